@@ -65,8 +65,9 @@ void copies_note_lost_install(struct plan *p, struct volume *v, const struct id 
     volume_keep_leftovers(v);
 }
 
-/* Advances the group by one step. Returns the phase that it has entered, STAY, or an error. The
- * least answer of the volumes counts, so an error wins, and no volume goes ahead of the others. */
+/* Advances the group by one step. Returns the phase that it has entered, STAY, or an error. Each
+ * volume is asked, and the lowest answer counts. So an error wins, and no volume goes ahead of
+ * the others. */
 static int step(struct plan *p, const struct machine *m, const struct group *g)
 {
     struct errmsg why = { "" };
@@ -113,13 +114,13 @@ static void match_command(void *ctx, const struct id *node, const struct copy_co
     struct backup_command backup;
 
     if (command->backup != NULL && m->command->backup != NULL &&
-        m->command->backup->hook_services.count == 0) { /* a node before 0.14 skips them */
+        m->command->backup->hook_services.count == 0) { /* nodes before 0.14 drop these fields */
         backup = *command->backup;
         backup.hook_services.count = 0;
         as_read.backup = &backup;
     }
-    as_read.discards = command->discards && m->command->discards; /* a node before 0.6 skips it */
-    as_read.epoch = m->command->epoch == 0 ? 0 : command->epoch;  /* a node before 0.7 skips it */
+    as_read.discards = command->discards && m->command->discards; /* nodes before 0.6 drop it */
+    as_read.epoch = m->command->epoch == 0 ? 0 : command->epoch;  /* nodes before 0.7 drop it */
     /* Installing cannot be cancelled, so its report must also match after a downgrade of the node. */
     if (command->action == COPY_INSTALL)
         as_read.set = m->command->set;
@@ -148,7 +149,7 @@ static void end_leftover(struct plan *p, const struct volume *seen, size_t index
     if (is_spare)
         volume_discard_copy(p, v, l.copy_id, l.node_id);
     if (l.discards && v->backup.drop_at != 0 && !volume_awaits_discard(p, v))
-        v->backup.drop_at = p->now.wall; /* the claim of a removed volume has waited for this */
+        v->backup.drop_at = p->now.wall; /* the removed volume's claim can go now */
 }
 
 /* Returns whether the copy's present phase waits for this report. An error always counts. The

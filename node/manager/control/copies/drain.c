@@ -71,12 +71,12 @@ static size_t load_of(const struct plan *p, const struct node *n)
     return load;
 }
 
-/* What speaks against a target, the weightiest first. */
+/* The reasons against a target, compared in the order of the fields. */
 struct rank {
     bool has_failed;    /* a retry would run into the same fault */
     bool lacks_room;    /* for a new mirror, or that would make writes wait */
     bool awaits_reboot; /* the volume would have to move again */
-    bool needs_copy;    /* the node of the mirror has the data already */
+    bool needs_copy;    /* false on the mirror's node, which has the data already */
     size_t load;
 };
 

@@ -187,7 +187,8 @@ static int request_verification(struct volume *v, const struct mirror_request *r
                           "its %s runs a version without checksums; upgrade that node, and move "
                           "the volume if it is the holder",
                           m->of_holder.has_checksums ? "mirror" : "holder");
-    /* A weekly comparison may have passed a part already. Another number begins a new one. */
+    /* A weekly comparison may be in progress, and would not read its finished part again.
+     * `compared_at` identifies the comparison, so changing it makes the holder start over. */
     m->compared_at++;
     m->is_verifying = m->is_comparing = true;
     return 0;
@@ -416,7 +417,8 @@ static void follow_nodes(struct plan *p, struct volume *v)
     copy_set_error(p, &m->of_holder.error, why.text);
 }
 
-/* As with the size, removing the label changes nothing. */
+/* Applies the service's label for the write mode. As with the size, removing the label changes
+ * nothing. */
 static void follow_write_mode(struct plan *p, struct volume *v)
 {
     const enum write_mode labelled = protection_write_mode(p, v);

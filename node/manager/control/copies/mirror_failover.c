@@ -35,8 +35,10 @@
  * shutdown the same time. */
 #define SHUTDOWN_NS (300 * (int64_t)NS_PER_S) /* as in shoal-containers.service */
 /* The progress of catching up is stored in about this many steps, since each costs a log entry. */
-#define PROGRESS_STEPS    16
-#define USED_PERCENT_STEP 3 /* the same for how full the file system is */
+#define PROGRESS_STEPS 16
+/* For the same reason, the used share of the file system is stored in steps of this many
+ * percent. */
+#define USED_PERCENT_STEP 3
 
 /* --- Handing over */
 

@@ -26,14 +26,16 @@
 
 /* --- Choosing */
 
-/* What speaks against a node, the weightiest first. */
+/* The reasons against a node, compared in the order of the fields. */
 struct rank {
     enum disk_room room;
     bool is_hindered;
     bool
-        holds_quorum; /* writes would wait while it is down, because nobody could drop the mirror */
+        /* The quorum needs this node. While it is down, the managers could not drop the mirror
+         * from the set, so writes would wait. */
+        holds_quorum;
     bool shares_zone;
-    size_t copies; /* in either role; each causes load */
+    size_t copies; /* as holder or mirror; each causes load */
 };
 
 static bool is_unmade_on(const struct mirror_copy *c, const struct node *n)

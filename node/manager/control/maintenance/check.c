@@ -1,13 +1,14 @@
-/* Checks whether an upgrade or a reboot can begin.
- * Before any node is changed, all are asked. One answer can refuse the whole run. */
+/* Checks whether an upgrade or a reboot can begin. Every node is asked before any node is
+ * changed, and the answer of a single node can refuse the whole run. */
 #include <string.h>
 
 #include "base/err.h"
 #include "node/manager/control/maintenance/impl.h"
 #include "node/shared/release/release.h"
 
-#define ANSWER_WAIT_NS   (30 * NS_PER_S)
-#define MANAGERS_WAIT_NS (5 * NS_PER_S) /* a new leader has not heard from all at once */
+#define ANSWER_WAIT_NS (30 * NS_PER_S)
+/* A new leader needs some time to hear from all managers. */
+#define MANAGERS_WAIT_NS (5 * NS_PER_S)
 
 static bool has_answered(const struct watch *w)
 {

@@ -6,10 +6,13 @@
  *        `-> refused                  no node was changed
  *
  * Invariants:
- *   - Workers come first, then followers, then the leader. In a reboot, the volumes of the nodes count before that.
- *   - Nodes go one at a time. Only workers whose file has succeeded on another node upgrade in parallel.
- *   - After a failure no further node begins, and the run ends when those in progress have ended.
- *   - A run is done only if every node is. */
+ *   - Workers come first, then followers, then the leader. In a reboot, the nodes' volumes
+ *     take precedence over that order: see struct burden.
+ *   - Nodes go one at a time. Workers upgrade in parallel only once their release file has been
+ *     installed successfully on another node.
+ *   - After a failure no further node begins, and the run ends when the nodes in progress
+ *     have finished.
+ *   - A run is done only if every node is done. */
 #include "node/manager/control/maintenance/coordinator.h"
 
 #include <stdlib.h>
@@ -130,9 +133,9 @@ static bool may_run_in_parallel(const struct round *r, const struct node_step *v
     return false;
 }
 
-/* What speaks against a node as the next one, the weightiest first. A volume moves only once if it
- * can go to a node that has rebooted already. So nodes without volumes come first, and the node of a
- * mirror comes before the holder. */
+/* The reasons to take a node later, compared in the order of the fields. A volume has to move
+ * only once if it can go to a node that has rebooted already. So nodes without volumes come
+ * first, and the node of a mirror comes before the holder. */
 struct burden {
     size_t early_mirrors; /* its volumes whose mirror is on a node that has yet to reboot */
     size_t volumes;
@@ -190,7 +193,8 @@ static struct node_step *first_waiting(struct round *r)
 
 /* --- The end */
 
-/* Marks each node without the new version as skipped, also one that has joined or gone back meanwhile. */
+/* Marks each node that lacks the new version as skipped. This includes a node that has joined,
+ * or was downgraded, during the run. */
 static void note_other_versions(struct round *r)
 {
     struct store_iter it;
@@ -285,7 +289,8 @@ static void advance(struct round *r)
     begin_next(r);
 }
 
-/* Checks the stored indexes of files, which are used without a further check. */
+/* Returns whether each step's index of a release file is in range. Later code uses these stored
+ * indexes without a check. */
 static bool is_sound(const struct maintenance *m)
 {
     for (size_t i = 0; i < m->steps.count; i++) {

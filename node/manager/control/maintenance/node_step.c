@@ -3,8 +3,9 @@
  *     upgrade   waiting -> fetching -> installing ------------> done
  *     reboot    waiting -> draining -> rebooting -> resuming -> done
  *
- * The second phase can be left without harm. A manager enters the third only while the others can do
- * without it. Each has a time limit, which begins again with each leader. */
+ * Fetching and draining can be cancelled without harm. A manager begins installing or rebooting only
+ * while the other managers can do without it. Each phase has a time limit, which begins again when
+ * the leader changes. */
 #include <stdio.h>
 #include <string.h>
 
@@ -14,10 +15,13 @@
 #define PHASE_MINUTES    15
 #define PHASE_NS         (PHASE_MINUTES * 60 * NS_PER_S)
 #define MANAGERS_WAIT_NS (120 * NS_PER_S)
-#define RESUME_MIN_NS    (2 * NS_PER_S) /* until it has been assigned its tasks */
-#define RESUME_MAX_NS    (120 * NS_PER_S)
-#define STUCK_NS         (30 * NS_PER_S) /* less than a move of a volume waits between two attempts */
-#define ANSWER_AGE_NS    (5 * NS_PER_S)
+/* The leader needs a moment to assign tasks to a node that is active again. */
+#define RESUME_MIN_NS (2 * NS_PER_S)
+#define RESUME_MAX_NS (120 * NS_PER_S)
+/* How long a drain may be stuck. This is shorter than the pause between two attempts to move a
+ * volume, so a failed move is noticed before the next attempt. */
+#define STUCK_NS      (30 * NS_PER_S)
+#define ANSWER_AGE_NS (5 * NS_PER_S)
 
 static bool is_fresh(const struct round *r, const struct watch *w)
 {
@@ -37,7 +41,8 @@ static void set_availability(struct round *r, const struct node *n, enum availab
         r->err = rc;
 }
 
-/* A drain is undone, unless a user has chosen another availability meanwhile. */
+/* Ends the node's present phase, and enters `phase`. If the run has drained the node, the node
+ * gets its earlier availability back, unless a user has set another availability meanwhile. */
 static void leave(struct round *r, struct node_step *v, enum node_step_phase phase, const char *why)
 {
     const struct node *n = store_node(r->store, &v->node_id);
@@ -82,7 +87,9 @@ bool node_step_sees_ready(const struct round *r, const struct watch *w)
 
 /* --- Before the daemon stops */
 
-/* False: not yet, or the node step has failed. */
+/* Returns whether the node's daemon may stop now. A manager must wait until the other managers
+ * are reachable, and the leader must first hand over. If that takes too long, the node's step
+ * fails. */
 static bool may_stop(struct round *r, struct node_step *v, struct watch *w, const struct node *n)
 {
     const struct node *lost = round_unreachable_manager(r);
@@ -114,7 +121,9 @@ static bool may_run(const struct task *t)
     return t->status.state >= TASK_ASSIGNED && !task_state_is_terminal(t->status.state);
 }
 
-/* It is stopping, it is a job, or a task of its service elsewhere is its replacement or is starting. */
+/* Returns whether the task will leave its drained node without help. That is so if the task is
+ * stopping or is a job, or if another node has its replacement or is starting a task of its
+ * service. */
 static bool is_on_its_way(const struct round *r, const struct task *t)
 {
     struct store_iter it;
@@ -131,7 +140,7 @@ static bool is_on_its_way(const struct round *r, const struct task *t)
 struct remains {
     size_t tasks;
     bool is_copying;
-    const struct task *stuck; /* NULL unless all of them are */
+    const struct task *stuck; /* one of the tasks, if none of them can leave; else NULL */
 };
 
 static struct remains remains_of(const struct round *r, const struct node *n)
@@ -194,8 +203,9 @@ static void drain(struct round *r, struct node_step *v, struct watch *w, const s
 
 /* --- Afterwards */
 
-/* A database may need minutes to start, so this wait has the limit of a whole phase. It ends when a
- * user stops the run. */
+/* Returns whether services or mirrors that worked before the reboot have yet to recover. A
+ * database may need minutes to start, so only the time limit of the phase, or a user who stops
+ * the run, ends this wait. */
 static bool awaits_displaced(struct round *r, struct node_step *v, struct watch *w)
 {
     struct errmsg what;
@@ -212,7 +222,8 @@ static bool awaits_displaced(struct round *r, struct node_step *v, struct watch 
     return true;
 }
 
-/* So that the next drain does not stop the last running task of a service. */
+/* Waits until the rebooted node's tasks have started. Otherwise the drain of the next node could
+ * stop the last running task of a service. */
 static void resume(struct round *r, struct node_step *v, struct watch *w)
 {
     mono_ns waited = r->host->now - MAX(w->since, w->lacked_at);

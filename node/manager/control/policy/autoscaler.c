@@ -11,12 +11,14 @@
 #include "node/manager/control/tasks/service.h"
 
 #define SAMPLE_LIFE_NS (3 * LOAD_INTERVAL_NS)
-#define NOTICE_NS      (10 * LOAD_INTERVAL_NS) /* so the status does not follow every measurement */
+/* "limited" stays set this long, and "unmeasured" is set only after this long, so that the
+ * status does not flip with every measurement. */
+#define NOTICE_NS (10 * LOAD_INTERVAL_NS)
 
 struct sample {
     struct task_load counters;
     double rate[LOAD_KINDS];        /* between the last two reports */
-    mono_ns expires;                /* of `rate` */
+    mono_ns expires;                /* when `rate` becomes too old to use */
     mono_ns counted_at, rate_since; /* when the last two reports came */
 };
 
@@ -101,7 +103,8 @@ static void toggle_status(struct plan *p, const struct id *service)
         p->err = -ENOMEM;
 }
 
-/* The same for all services, so that they share a pass. */
+/* Returns the time of the next decision. All services get the same time, so that one reconcile
+ * pass serves them all. */
 static mono_ns next_decision(const struct plan *p)
 {
     return (p->now.mono / LOAD_INTERVAL_NS + 1) * LOAD_INTERVAL_NS;
@@ -122,7 +125,8 @@ void autoscaler_reconcile(struct autoscaler *a, struct plan *p, const struct ser
 
 /* --- Decisions */
 
-/* What a task computes at its start is no reason for more tasks, which would compute the same. */
+/* Returns whether the sample is from the task's start-up. The CPU time of a start must not count
+ * as load: Shoal would add tasks, whose starts would add more load. */
 static bool is_warming_up(const struct plan *p, const struct autoscale_rule *rule,
                           const struct task *t, const struct sample *sample)
 {
@@ -152,14 +156,16 @@ static struct autoscale_load sum_load(const struct autoscaler *a, const struct p
         if (is_warming_up(p, rule, t, sample))
             continue;
         load.sum[LOAD_CPU] += sample->rate[LOAD_CPU];
-        load.measured += task_is_ready(t); /* one that gets no requests only seems idle */
+        /* A task that is not ready gets no requests, and would lower the average. */
+        load.measured += task_is_ready(t);
     }
     if (complete || w->complete_at == 0)
         w->complete_at = p->now.mono;
     return load;
 }
 
-/* The spec keeps its version: this is not an update, and nothing to roll back. */
+/* Sets the number of replicas. The spec's version stays the same, so the change starts no update
+ * and cannot be rolled back. */
 static void scale(struct plan *p, struct service *s, const struct autoscale_rule *rule,
                   const struct autoscale_load *load, const struct autoscale_decision *d)
 {
@@ -190,7 +196,7 @@ static void decide(struct autoscaler *a, struct plan *p, const struct id *id,
     }
     load = sum_load(a, p, s, rule, w);
     if (update_is_unfinished(p, s))
-        w->trend.lower = 0; /* the delay begins after it */
+        w->trend.lower = 0; /* the delay of a scale-down starts after the update */
     d = autoscale_decide(rule, &load, &w->trend, p->now.mono);
     if (d.limited)
         w->limited_until = p->now.mono + NOTICE_NS;
@@ -207,7 +213,7 @@ mono_ns autoscaler_pass(struct autoscaler *a, struct plan *p)
     while (p->err == 0 && timers_due(&a->due, p->now.mono, &id)) {
         const struct service *s = plan_get_service(p, &id);
         struct autoscale_rule rule;
-        struct errmsg why; /* `service why` shows it */
+        struct errmsg why; /* unused here; `service why` reports invalid labels */
 
         if (s == NULL || s->autoscale == NULL || autoscale_read(&s->spec, &rule, &why) < 0) {
             timers_cancel(&a->due, &id);

@@ -1,6 +1,9 @@
 /* Chooses the next move of a task when a service is rebalanced.
- * Within a smallest group only the fullest giver and the emptiest taker matter, so the work is
- * quadratic in the number of groups, not of nodes. */
+ *
+ * Each spread preference is a level that divides the nodes into groups. A giver is a node that
+ * could give up a task, and a taker is a node that could take it. Within a group of the last
+ * level, only the fullest giver and the emptiest taker matter. So the work is quadratic in the
+ * number of groups, not of nodes. */
 #include "node/manager/control/policy/best_move.h"
 
 #include <stdlib.h>
@@ -8,9 +11,10 @@
 
 enum { LAST = BALANCE_LEVELS_MAX - 1 };
 
-/* Of a move: at which level it improves the spread, and by how many tasks the groups differ there. */
+/* What a move gains: the level at which it improves the spread, and the difference in tasks
+ * between the two groups of that level. */
 struct gain {
-    size_t level, gap; /* gap 0: it does not */
+    size_t level, gap; /* a gap of 0 means no gain */
 };
 
 static int compare_values(const struct balance_node *a, const struct balance_node *b, size_t level)

@@ -1,4 +1,5 @@
-/* Tracks who uses the versions of secrets and configs, and removes replaced ones that are unused. */
+/* Tracks which services and tasks use each version of a secret or config, so that a replaced
+ * version can be removed once it is unused. */
 #include "node/manager/control/policy/data_versions.h"
 
 #include <errno.h>
@@ -45,13 +46,16 @@ static const struct object *referenced(const struct store *s, unsigned kind,
     return id_parse(slice_of_str(*ref.id), &id) < 0 ? NULL : store_get(s, kind, &id);
 }
 
-/* That which its last version has. */
+/* Returns the name by which users know the secret or config. A replaced version has another name
+ * of its own, and stores the users' name in `replaced_by`. */
 static const char *name_of(unsigned kind, const struct object *o)
 {
     return str_or(rotation_of(kind, o)->replaced_by, object_name(kind, o));
 }
 
-/* The version that the service has, which after a rotation that failed is not the last. NULL: none. */
+/* Returns the version of `name` that the spec `present` uses. After a failed rotation, that is
+ * not the newest version. If the spec uses no version, returns the newest, or NULL if there is
+ * none. */
 static const struct object *version_in_use(const struct store *s, unsigned kind,
                                            const struct task_spec *present, const char *name)
 {
@@ -85,7 +89,8 @@ int data_catch_up(const struct store *s, unsigned kind, const struct task_spec *
     return 0;
 }
 
-/* Services come first: while an update lasts, no task is looked at. */
+/* Services are checked first because that is cheaper: during an update the previous spec needs
+ * the version, and the walk over all tasks is skipped. */
 bool data_is_needed(struct plan *p, unsigned kind, const struct id *id)
 {
     struct store_iter it;

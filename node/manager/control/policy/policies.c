@@ -47,7 +47,8 @@ static void find_replaced(struct timers *replaced, struct plan *p, unsigned kind
             p->err = timers_set(replaced, &o->id, 0);
 }
 
-/* A timer outlives its object: the plan may be refused. */
+/* Removes the replaced versions of secrets and configs that nothing needs any more. The timer is
+ * set again even for a version that is being removed, because the plan may still be refused. */
 static void remove_replaced(struct timers *replaced, struct plan *p)
 {
     struct id id;
@@ -56,7 +57,8 @@ static void remove_replaced(struct timers *replaced, struct plan *p)
         unsigned kind = plan_get_secret(p, &id) != NULL ? OBJECT_SECRET : OBJECT_CONFIG;
         const struct object *o = plan_get(p, kind, &id);
 
-        if (o == NULL || str_is_empty(rotation_of(kind, o)->replaced_by)) { /* or restored */
+        /* The version is gone, or a rollback has made it current again. */
+        if (o == NULL || str_is_empty(rotation_of(kind, o)->replaced_by)) {
             timers_cancel(replaced, &id);
             continue;
         }

@@ -12,7 +12,7 @@
 #include "node/shared/object/sidecar.h"
 
 #define REST_NS           (500 * NS_PER_MS) /* between two passes that examine services */
-#define RETRY_NS          (2 * NS_PER_S)    /* of a service that will soon be steady */
+#define RETRY_NS          (2 * NS_PER_S) /* before a service that is not steady is examined again */
 #define FAILURE_MEMORY_NS (INT64_C(3600) * 1000000000)
 #define EXAMINED_MAX      32 /* services in a pass */
 #define ARRIVING_MAX      4  /* moved tasks that start on one node at the same time */
@@ -60,8 +60,12 @@ const char *rebalance_obstacle(const struct service_spec *spec)
     return service_uses_host_network(spec) ? "it uses the host's network" : NULL;
 }
 
-/* Stop-first lowers the capacity, clients of dnsrr keep addresses, and a task that is never restarted
- * may not be meant to run twice. Volumes of sidecars' images are not known. Moving a primary is a failover. */
+/* Returns whether the service is rebalanced only if its label asks for that. The reasons are:
+ *   - Moving a primary causes a failover.
+ *   - The image of a sidecar may declare volumes, which the managers cannot see.
+ *   - A stop-first move lowers the service's capacity for a while.
+ *   - Clients of a dnsrr service may have cached the addresses of its tasks.
+ *   - A task that is never restarted may not be meant to run twice. */
 static bool needs_consent(const struct service_spec *spec)
 {
     return primary_check_is_used(&spec->task) ||
@@ -80,7 +84,8 @@ static bool may_move(const struct service *s)
            (label == NULL ? !needs_consent(&s->spec) : strcmp(label, "true") == 0);
 }
 
-/* Only a task's node knows the volumes that its image declares, and older versions do not tell. */
+/* Returns whether the task may have data in a volume that its image declares. Only the task's
+ * node knows that, and an older node does not report it. */
 static bool may_have_volumes(struct plan *p, const struct task *t)
 {
     const struct node *n = plan_get_node(p, &t->node_id);
@@ -89,7 +94,9 @@ static bool may_have_volumes(struct plan *p, const struct task *t)
            (n != NULL && !node_has(&n->description, CAPABILITY_POLICIES));
 }
 
-/* How long the service needs to be left alone at least; 0: it is steady. */
+/* Returns 0 if the service is steady, which means that all its tasks are ready and none is new.
+ * Otherwise returns how long to wait before looking again, or MONO_NEVER if its tasks must not
+ * move. */
 static mono_ns unsteady_for(struct plan *p, const struct service *s, const struct tasks_view *tasks)
 {
     int64_t pause = update_pause(s);
@@ -116,7 +123,9 @@ static mono_ns unsteady_for(struct plan *p, const struct service *s, const struc
 
 /* --- Which task, and where to */
 
-/* One failure alone does not count: tasks also fail when their node loses power. */
+/* Returns whether the task's failure is a reason to move no task of the service to its node. A
+ * single failure of an ordinary task is not, because tasks also fail when their node loses
+ * power. */
 static bool blames_node(const struct plan *p, const struct service *s, const struct task *t)
 {
     bool failed_its_move =
@@ -134,7 +143,8 @@ static int compare_with_node(const void *id, const void *node)
     return id_cmp(id, &((const struct balance_node *)node)->id);
 }
 
-/* One for each result. Returns owned; NULL: no memory. */
+/* Describes each node of the filter results `v` for best_move.c. Returns owned, or NULL if
+ * memory runs out. */
 static struct balance_node *describe_nodes(const struct rebalancer *r, struct plan *p,
                                            const struct service *s, const struct filter_results *v,
                                            const struct tasks_view *tasks)
@@ -178,7 +188,8 @@ static bool is_crowded(const struct plan *p, const struct id *node)
     return arriving >= ARRIVING_MAX;
 }
 
-/* The replacement, not yet allocated; NULL: none. */
+/* Begins to replace a task of the move's source by a task on its target. Returns the new task,
+ * which has no addresses yet, or NULL if no task can move. */
 static const struct task *start_move(struct plan *p, const struct service *s,
                                      const struct balance_move *move)
 {
@@ -202,7 +213,8 @@ static const struct task *start_move(struct plan *p, const struct service *s,
     return NULL;
 }
 
-/* Returns after how long the service is to be examined again; MONO_NEVER: it is even. */
+/* Starts a move if that would even out the service. Returns the time until the service is to be
+ * examined again, or MONO_NEVER if there is nothing to do. */
 static mono_ns examine(const struct rebalancer *r, struct plan *p, struct schedule **schedule,
                        const struct service *s, const struct task **out_started)
 {
@@ -265,7 +277,7 @@ void rebalancer_changed(struct rebalancer *r, const struct store_change *c)
         may_move(object_service(c->after)))
         rc = timers_set(&r->queue, &c->after->id, 0);
     if (rc < 0)
-        rebalancer_clear(r); /* begins again, like a new leader */
+        rebalancer_clear(r); /* out of memory: start over, as a new leader does */
 }
 
 static void follow_nodes(struct rebalancer *r, struct plan *p, mono_ns delay)
@@ -316,7 +328,9 @@ static const struct task *start_next_move(struct rebalancer *r, struct plan *p,
     return started;
 }
 
-/* It has to wait for an address, and by then its node may be gone. */
+/* Takes the chosen node away from a new task that could not be assigned at once, because it
+ * waits for an address. That node may be gone by the time an address is free, so the scheduler
+ * chooses again then. */
 static void unpin(struct plan *p, const struct id *task_id)
 {
     struct task *t = plan_edit_task(p, task_id);

@@ -72,7 +72,8 @@ static bool deploy_needs(const struct store *store, unsigned kind, const struct 
     return false;
 }
 
-/* An update that tolerates failures can be completed without being done. */
+/* Returns whether the service may still return to its previous spec. An update that tolerates
+ * failures can reach the state "completed" while its outcome is still open. */
 static bool may_roll_back(const struct plan *p, const struct service *s)
 {
     const struct revision *now = revision_present(s);
@@ -88,7 +89,7 @@ bool rollback_needs(const struct store *store, unsigned kind, const struct id *i
     struct store_iter it;
     struct plan p;
 
-    plan_init(&p, store, (struct control_time){ 0 }, NULL); /* it makes nothing */
+    plan_init(&p, store, (struct control_time){ 0 }, NULL); /* only for reading */
     STORE_EACH (&it, store, OBJECT_SERVICE, struct service, s)
         if (s->previous_spec != NULL && uses(s->previous_spec, kind, id) && may_roll_back(&p, s))
             is_needed = true;
@@ -108,7 +109,8 @@ bool removed_network_is_needed(const struct store *store, const struct id *id)
 
 /* --- After a rollback */
 
-/* Another object may have got the name back in this very plan. */
+/* Gives a removed object its former name back, unless another object has that name. The search
+ * goes through the plan, because this very plan may have given the name to another object. */
 static void restore_name(struct plan *p, unsigned kind, char **name, char **former)
 {
     struct objects_view all = plan_all(p, kind);

@@ -18,7 +18,9 @@
 
 typedef void (*visit_task)(void *ctx, const struct task *t, const struct volume *v);
 
-/* A task on a lost node is meant to run until its replacement has a node. The two need room only once. */
+/* Returns whether the task has ended, or is on a lost node and has a replacement. A task on a
+ * lost node stays live until its replacement has a node, and counting both would keep the room
+ * twice. */
 static bool is_being_replaced(struct plan *p, const struct task *t, const struct tasks_view *all)
 {
     for (size_t i = 0; task_is_dead(p, t) && i < all->count; i++)
@@ -132,7 +134,8 @@ void failover_room_enter(struct plan *p, struct candidate *c, const struct task 
     c->awaited.memory -= MIN(c->awaited.memory, r->memory_bytes);
 }
 
-/* Kept room never makes the amount negative, which would also exclude a task that reserves none of it. */
+/* Subtracts the kept room from the free amount, but not below 0. A negative result would exclude
+ * even a task that reserves nothing. */
 static int64_t without(int64_t left, int64_t kept)
 {
     return left <= 0 ? left : MAX(left - kept, 0);
@@ -157,7 +160,7 @@ struct reserved failover_room_left(const struct candidate *c, const struct task 
 struct others {
     struct candidate *candidate;
     const struct group *group;
-    const struct id *holder; /* that is assumed to be lost; NULL: none */
+    const struct id *holder; /* the holder that is assumed to be lost; NULL: none */
 };
 
 static void count_other(void *others, const struct task *t, const struct volume *v)

@@ -1,4 +1,6 @@
-/* Applies the scheduler's filters to the tasks of a group of volumes, for one node. */
+/* Decides whether the tasks that mount a group of volumes could run on a given node, such as the
+ * target of a move or the node of a mirror. It applies the scheduler's filters to imaginary
+ * tasks. */
 #include "node/manager/control/schedule/fit.h"
 
 #include "node/manager/control/schedule/impl.h"
@@ -20,8 +22,9 @@ static bool keeps_running(const struct task *t)
     return task_is_live(t) && task_holds_resources(t);
 }
 
-/* Returns how many of the service's tasks would follow the group, which is at least one. Replicas that do not
- * run now are left out: the node need not be better than the holder. */
+/* Returns how many of the service's tasks would follow the group, which is at least one.
+ * Replicas that do not run now are left out: the node need not fit more tasks than the holder
+ * does. */
 static size_t count_followers(struct plan *p, const struct group *g, const struct service *s)
 {
     const struct tasks_view tasks = plan_tasks_of_service(p, &s->id);

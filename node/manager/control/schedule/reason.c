@@ -138,7 +138,8 @@ void schedule_tie_text(const struct plan *p, const struct task *t, const struct 
                        v->name, v->node_name, apart->name, apart->node_name);
     else if (volume_is_mirrored(v) &&
              (refusal == FILTER_MAX_REPLICAS || refusal == FILTER_HOST_PORT))
-        /* Its other replicas are in the way, and would be on any holder. */
+        /* The service's other replicas exclude the holder, and would exclude any other holder
+         * too. So a move would not help. */
         (void)snprintf(
             out, TIE_TEXT_MAX,
             TIED "%s on %s, which %s%s; all tasks that mount a mirrored volume run on one node, so "

@@ -50,7 +50,8 @@ struct candidate *schedule_candidate(struct schedule *s, const struct id *node)
                    compare_with_candidate);
 }
 
-/* No task has been placed in this plan yet, but some may have ended in it. */
+/* Corrects the nodes' loads, which come from the store, for the tasks that have ended in this
+ * plan. Nothing has to be added, because the plan has not placed a task yet. */
 static void subtract_ended(struct schedule *s, struct plan *p)
 {
     for (const struct omap_node *n = omap_first(&p->changed[OBJECT_TASK]); n != NULL;
@@ -110,8 +111,10 @@ struct schedule *schedule_new(struct plan *p)
     return s;
 }
 
-/* What the task says against its node, up to RECENT_FAILURES_MAX: a program can fail by itself, but a
- * node rejects what it cannot provide, such as room for the image. */
+/* Returns how much a recent failure of the task counts against its node. The scheduler avoids a
+ * node whose sum reaches RECENT_FAILURES_MAX. A task that has failed counts 1, since its program
+ * may be at fault. A task that the node has rejected counts in full, since the node lacks
+ * something, such as room for the image. */
 static size_t count_failure(const struct plan *p, const struct task *t)
 {
     if (p->now.wall - t->status.timestamp >= RECENT_FAILURE_NS)
@@ -171,7 +174,8 @@ const struct task *candidate_first_task(struct plan *p, const struct candidate *
 
 /* --- Counting the tasks of a service */
 
-/* The nodes are counted once per pass, perhaps before this task's service had its part in it. */
+/* Returns whether this pass has told the task to stop. The nodes' task counts were taken from
+ * the store, so they still include such a task. */
 static bool stops_in_this_pass(const struct plan *p, const struct task *t)
 {
     const struct task *stored =
@@ -180,7 +184,8 @@ static bool stops_in_this_pass(const struct plan *p, const struct task *t)
     return stored != NULL && task_is_live(stored);
 }
 
-/* Tasks of one service are counted when its first task is placed. */
+/* Counts the service's tasks on each node. The counts are kept until a task of another service
+ * is placed. */
 static void count_service(struct schedule *s, struct plan *p, const struct id *service)
 {
     struct tasks_view tasks;
@@ -231,8 +236,9 @@ static void set_replaced(const struct schedule *s, struct candidate *c, size_t c
 
 enum marking { MARK, UNMARK };
 
-/* Marks the tasks that `t` replaces, so that a start-first update keeps the spread. Tasks of global
- * services do not move. */
+/* Leaves the running tasks of the slot of `t` out of their nodes' counts (MARK), or counts them
+ * again (UNMARK). Otherwise a start-first update would avoid the node of the task that it
+ * replaces, and unbalance the service. Tasks of global services have no slot, and never move. */
 static void mark_replaced(struct schedule *s, const struct task *t, enum marking how)
 {
     size_t first = 0, end = s->seat_count;
@@ -260,7 +266,7 @@ static bool may_go_to(const struct task *t, const struct candidate *c)
     return id_is_none(&t->node_id) || id_equal(&t->node_id, &c->node->id);
 }
 
-/* --- What is the same for all tasks with one placement */
+/* --- Preparation that all tasks of one spec share */
 
 const char *spread_value(const struct placement_preference *preference, const struct node *n)
 {
@@ -277,7 +283,7 @@ const char *spread_value(const struct placement_preference *preference, const st
 }
 
 struct spread_entry {
-    size_t parent; /* number of its group by the preferences before */
+    size_t parent; /* its group by the earlier preferences */
     const char *value;
     struct candidate *candidate;
 };
@@ -290,7 +296,9 @@ static int compare_spread(const void *a, const void *b)
                                   : strcmp(x->value, y->value);
 }
 
-/* Divides the groups of the preferences before `depth`. `loads` has a zero for each node. */
+/* Applies the spread preference number `depth`: divides each group of nodes that the earlier
+ * preferences have formed by the nodes' values for this preference. Each new group gets a
+ * counter of its tasks from `loads`, which must have one zeroed entry for each node. */
 static void divide_groups(struct spread_entry *entries, size_t count, size_t depth, size_t *loads)
 {
     size_t group = 0;
@@ -345,7 +353,8 @@ static void group_nodes(struct schedule *s, struct plan *p, const struct placeme
     free(entries);
 }
 
-/* What failed with another spec, such as a wrong image, says nothing against its node. */
+/* Adds up, for each node, the recent failures of tasks with this spec. Failures with another
+ * spec are ignored, because that spec may have been the cause, as with a wrong image. */
 static void count_spec_failures(struct schedule *s, struct plan *p, const struct task_spec *spec)
 {
     struct tasks_view tasks = plan_tasks_of_service(p, &s->service);
@@ -383,9 +392,11 @@ static void count_held_volumes(struct schedule *s, struct plan *p)
         count_held_volume(s, object_volume(all.items[i]));
 }
 
-/* Rates each node as the holder of the mirrored volumes that the task asks for. A holder without room
- * could not make the image. A volume whose holder the quorum needs could never fail over. The volumes whose
- * sizes Shoal chooses are spread, so that the loss of one machine interrupts few of them. */
+/* Rates each node as the holder of the mirrored volumes that the task asks for. The worst
+ * drawback is a lack of room, since the node could not create the image. The next is that the
+ * managers have no quorum without the node, since the volume could then never fail over. With
+ * `survive: true`, the volumes are also spread over the nodes, so that the loss of one machine
+ * interrupts few of them. */
 static void rate_holders(struct schedule *s, struct plan *p, const struct task *t)
 {
     const struct wanted_volumes wanted = volumes_of_task(p, t);
@@ -466,7 +477,8 @@ struct filter_results schedule_filter_results(struct schedule *s, struct plan *p
 
 /* --- Scores */
 
-/* The ranking of schedule.h. Negative: `a` is the better node for a task of the service. */
+/* Ranks two nodes as schedule.h describes, up to the number of the service's own tasks. The
+ * result is negative if `a` is the better node. */
 static int compare_shares(const struct schedule *s, const struct candidate *a,
                           const struct candidate *b)
 {
@@ -484,7 +496,7 @@ static int compare_shares(const struct schedule *s, const struct candidate *a,
     return (x > y) - (x < y);
 }
 
-/* Negative: `a` has less to do. */
+/* Like compare_shares(), but breaks a tie by the number of tasks of all services. */
 static int compare_loads(const struct schedule *s, const struct candidate *a,
                          const struct candidate *b)
 {
@@ -503,7 +515,8 @@ static bool is_better(const struct schedule *s, const struct candidate *a,
         return b == s->shunned;
     if (order != 0)
         return order < 0;
-    return a->memory_left != b->memory_left ? a->memory_left > b->memory_left : a < b; /* by id */
+    /* The lower ID breaks the last tie; the candidates are sorted by ID. */
+    return a->memory_left != b->memory_left ? a->memory_left > b->memory_left : a < b;
 }
 
 static struct candidate *best_of_block(const struct schedule *s, struct plan *p,
@@ -520,7 +533,8 @@ static struct candidate *best_of_block(const struct schedule *s, struct plan *p,
     return b->best;
 }
 
-/* Accepts NULL. */
+/* Makes `c` rank below all other nodes, or no node if `c` is NULL. The cached best nodes of the
+ * affected blocks become invalid. */
 static void set_shunned(struct schedule *s, const struct candidate *c)
 {
     if (s->shunned != NULL)
@@ -530,7 +544,8 @@ static void set_shunned(struct schedule *s, const struct candidate *c)
     s->shunned = c;
 }
 
-/* NULL: none suits. */
+/* Returns the best node that passes the filters, or NULL. `shunned`, which may be NULL, is
+ * chosen only if no other node passes. */
 static struct candidate *best_of_all(struct schedule *s, struct plan *p, const struct task *t,
                                      const struct candidate *shunned)
 {
@@ -547,8 +562,9 @@ static struct candidate *best_of_all(struct schedule *s, struct plan *p, const s
     return best;
 }
 
-/* The last resort of a task that replaces another, or belongs to a job. Work that has run so far matters
- * more than a failover that may never come. NULL: none suits. */
+/* Returns the best node if the task may use the room that nodes keep free for failovers
+ * (failover_room.c), or NULL. This is the last resort for a replacement or a job: keeping
+ * existing work running matters more than a failover that may never come. */
 static struct candidate *best_with_standby_room(struct schedule *s, struct plan *p,
                                                 const struct task *t)
 {
@@ -567,10 +583,12 @@ static struct candidate *best_with_standby_room(struct schedule *s, struct plan 
 struct choice {
     struct candidate *candidate; /* NULL: no node suits */
     enum homing how;
-    enum filter refusal; /* by the node on which the task wanted to stay */
+    enum filter refusal; /* why the task's home or holder was excluded */
 };
 
-/* The tasks of other services are no reason to fetch the images again. */
+/* Returns whether the task should leave its home for the node `to`. It never leaves its volume.
+ * If the home has the images already, the tasks of other services are not counted: a lower load
+ * alone is not worth fetching the images again. */
 static bool is_worth_moving(const struct schedule *s, const struct home *h,
                             const struct candidate *to)
 {
@@ -580,7 +598,9 @@ static bool is_worth_moving(const struct schedule *s, const struct home *h,
                           : compare_loads(s, to, h->candidate)) < 0;
 }
 
-/* `h` is a copy. A claim leaves one node to ask; a cache only says which is asked first. */
+/* Chooses the task's node. With a claim, only the holder is possible. The holder of a cache is
+ * merely tried first, in the same way as a home. `h` is passed by value because it is changed
+ * here. */
 static struct choice choose_from(struct schedule *s, struct plan *p, const struct task *t,
                                  struct home h, const struct tie *tie)
 {
@@ -696,7 +716,9 @@ static void place(const struct schedule *s, struct plan *p, const struct id *tas
     c->block->has_best = false;
 }
 
-/* Data comes before availability: where both do not fit, start-first becomes stop-first. */
+/* Lets the task wait for room on its home. If the node has no room for both the old and the new
+ * task, the old task is stopped first, even in a start-first update: staying with the data
+ * matters more than avoiding a gap. */
 static void wait_at_home(struct plan *p, const struct task *t, const struct home *h,
                          const struct choice *c)
 {
@@ -710,7 +732,8 @@ static void wait_at_home(struct plan *p, const struct task *t, const struct home
 static void count_refusals(const struct schedule *s, struct plan *p, const struct task *t,
                            struct block *b, size_t *refused)
 {
-    (void)best_of_block(s, p, t, b); /* it notices whether the counts are outdated */
+    /* This call clears `has_refused` if the block has changed since its refusals were counted. */
+    (void)best_of_block(s, p, t, b);
     if (!b->has_refused) {
         b->has_refused = true;
         memset(b->refused, 0, sizeof(b->refused));
@@ -779,8 +802,10 @@ static void serve(struct schedule *s, struct plan *p, const struct task *stored)
         decide(s, p, t);
 }
 
-/* They take or claim their room before any other task of the pass. `current` is last, because the counts
- * of a service that has yet to be reconciled must not be kept. */
+/* Schedules the tasks that already wait for room at their volumes, so that they get or reserve
+ * that room before any other task of the pass. The service `current` comes last, so that its
+ * counts are those that stay cached. The counts of another service would become stale when that
+ * service is reconciled later in the pass. */
 static void serve_waiting(struct schedule *s, struct plan *p, const struct id *current)
 {
     struct store_iter it;

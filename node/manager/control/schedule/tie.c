@@ -1,5 +1,11 @@
-/* node/manager/control/schedule/tie.c - Finds the volumes whose claims or data tie a task to one node.
- * docs/guides/volumes.md has the rules. */
+/* node/manager/control/schedule/tie.c - Finds the volumes whose claims or data tie a task to one
+ * node. docs/reference/volume-claims.md has the rules.
+ *
+ * Terms:
+ *   - The predecessor is the earlier task of the same slot (home.c).
+ *   - A copy is a volume of the wanted name on some node, whether or not that node is the
+ *     holder.
+ *   - An own copy is a copy that the predecessor has used without having the claim. */
 #include <errno.h>
 #include <string.h>
 
@@ -8,7 +14,8 @@
 #include "node/manager/control/schedule/impl.h"
 #include "node/manager/control/volumes/claim.h"
 
-/* The predecessor has run with the volume on its node, and without a claim. The node may be removed. */
+/* Returns whether the predecessor `old` has run with a volume of this name without having its
+ * claim, and that volume may still exist. The answer can be yes although the node was removed. */
 static bool had_own_copy(struct plan *p, const struct task *old, const char *name)
 {
     const struct node *n = old == NULL ? NULL : plan_get_node(p, &old->node_id);
@@ -21,8 +28,10 @@ static bool had_own_copy(struct plan *p, const struct task *old, const char *nam
     return wanted_find(&had, name) != NULL;
 }
 
-/* The node with the largest copy among those that the placement allows; `favourite` before all.
- * What a rejected task has left does not count. */
+/* Returns the node with the largest copy among the nodes that the task's placement allows, or
+ * NULL. If the holder of `favourite`, another volume of the task, has a copy, that node wins. An
+ * empty copy on a node where a task of the service has just failed is ignored, since that task
+ * probably left it behind. */
 static const struct node *find_copy(const struct schedule *s, const char *name,
                                     const struct volume *favourite)
 {
@@ -64,13 +73,14 @@ struct question {
     const struct task *t;
     const struct wanted_volume *w;
     const struct task *old; /* NULL: no predecessor */
-    const struct node *own; /* that has the predecessor's own copy; NULL: none, or removed */
+    const struct node *own; /* the node of the own copy; NULL: none, or removed */
     bool had_own;
 };
 
 enum bond { PREFERS, NEEDS };
 
-/* A copy without a claim is in the tie as a volume without an id. */
+/* Ties the task to the node of a copy that has no claim. The tie needs a struct volume, so the
+ * copy gets a temporary struct without an ID. */
 static void add_copy(const struct question *q, struct tie *tie, const struct id *node,
                      enum bond how)
 {
@@ -95,8 +105,10 @@ static void follow(const struct question *q, struct tie *tie, const struct volum
         add_claim(tie, v, volume_is_cache(q->p, q->t, q->w));
 }
 
-/* Data may be older than any claim: from before an upgrade, or put there by a user. Without any, a writer
- * joins a reader that was placed before it. */
+/* Handles a volume that has no claim yet. A node may have data of that name anyway, from before
+ * an upgrade or because a user has put it there, and the task then goes to that node. If no node
+ * has a copy, the task prefers the node of another task that mounts the name, so that the two
+ * tasks share the volume. */
 static void tie_unclaimed(const struct question *q, struct tie *tie)
 {
     const struct node *n = q->own != NULL ? q->own : find_copy(q->s, q->w->name, tie->volume);
@@ -115,7 +127,8 @@ static void tie_unclaimed(const struct question *q, struct tie *tie)
         follow(q, tie, v);
 }
 
-/* To abandon the holder's data is not to abandon a copy on another node. */
+/* Handles a volume whose claim is unbound. Unbinding has abandoned only the former holder's
+ * data, so a slot with its own copy on another node stays with that copy. */
 static void tie_unbound(const struct question *q, struct tie *tie, const struct volume *v)
 {
     if (!wanted_chooses_holder(q->w))
@@ -125,8 +138,9 @@ static void tie_unbound(const struct question *q, struct tie *tie, const struct 
     follow(q, tie, v);
 }
 
-/* The service has never used the holder's data, and its placement says that it is not meant to. A service
- * that is to survive gets no second directory of that name, which would have no mirror. */
+/* Returns whether the service is meant to have a separate volume of this name: it has never used
+ * the holder's data, and its placement excludes the holder. This never applies with `survive:
+ * true`, because the separate volume would have no mirror. */
 static bool is_pinned_apart(const struct question *q, const struct volume *v)
 {
     if (q->w->is_to_survive || volume_serves(v, q->t->service_name))
@@ -137,7 +151,8 @@ static bool is_pinned_apart(const struct question *q, const struct volume *v)
     return false;
 }
 
-/* If not, a new service may be one of them under another name. */
+/* Returns whether any service that has used the volume still exists. If none does, a new service
+ * may be such a service under a new name, and must not start with an empty volume. */
 static bool has_a_service(const struct plan *p, const struct volume *v)
 {
     for (size_t i = 0; i < v->services.count; i++)
@@ -146,7 +161,9 @@ static bool has_a_service(const struct plan *p, const struct volume *v)
     return false;
 }
 
-/* A slot that wrote to another copy must not exchange its data for the holder's. */
+/* Handles a volume that has a holder. The task normally follows the claim. But a slot that has
+ * written to its own copy on another node stays with that copy, or it would suddenly see other
+ * data. A service whose placement excludes the holder uses a separate copy. */
 static void tie_claimed(const struct question *q, struct tie *tie, const struct volume *v)
 {
     bool keeps_own = q->had_own && !q->w->is_read_only && !id_equal(&v->node_id, &q->old->node_id);
@@ -161,7 +178,9 @@ static void tie_claimed(const struct question *q, struct tie *tie, const struct 
         follow(q, tie, v);
 }
 
-/* Of several slots with one name, only that which had the claim before the service grew keeps it. */
+/* Handles a name that several replicas mount, each on its own node. If the volume was claimed
+ * while the service had one replica, the slot that had the claim keeps it. The other slots are
+ * not tied. */
 static void tie_shared(const struct question *q, struct tie *tie, const struct volume *v)
 {
     const struct task_volume *had =

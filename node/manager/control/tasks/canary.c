@@ -31,7 +31,7 @@ int canary_promote(struct service *s, wall_ns now)
 
 /* --- The two groups */
 
-enum group { OLD_TASKS, CANARIES, STALE_CANARIES /* of a spec that has changed again */ };
+enum group { OLD_TASKS, CANARIES, STALE_CANARIES /* of an outdated spec */ };
 
 static enum group group_of(struct plan *p, const struct service *s, const struct task *t)
 {
@@ -40,7 +40,7 @@ static enum group group_of(struct plan *p, const struct service *s, const struct
     return update_is_dirty(s, t, plan_get_node(p, &t->node_id)) ? STALE_CANARIES : CANARIES;
 }
 
-/* Copies of the slots that have a live task of that group. */
+/* Returns copies of the slots whose live task belongs to `group`. */
 static struct slots slots_in(struct plan *p, const struct service *s, enum group group)
 {
     struct slots all = slots_of(p, s), some = { .items = all.items };
@@ -62,7 +62,8 @@ static void remove_stale(struct plan *p, const struct service *s)
         scale_down(p, s, &stale, stale.count);
 }
 
-/* `as` is the service as the group's tasks see it. */
+/* Keeps `wanted` tasks of the group running. `as` is the service with the spec that the group's
+ * tasks must have, which for the old tasks is the previous spec. */
 static void keep_group(struct plan *p, const struct service *s, const struct service *as,
                        enum group group, uint64_t wanted)
 {
@@ -95,13 +96,14 @@ void canary_finish(struct plan *p, const struct service *s)
     edited = plan_edit_service(p, &s->id);
     if (edited == NULL)
         return;
-    free(edited->canary); /* it owns nothing */
+    free(edited->canary); /* it has no pointers to free */
     edited->canary = NULL;
 }
 
 /* --- How the canaries do */
 
-/* Unlike in the rest of an update, any failure counts, however late. */
+/* Returns whether a canary has failed. Unlike in the rest of an update, a failure after the
+ * monitor time counts too. */
 static bool has_failed(struct plan *p, const struct service *s)
 {
     struct tasks_view tasks = plan_tasks_of_service(p, &s->id);
@@ -158,7 +160,9 @@ static void judge(struct plan *p, const struct service *s)
 
     if (update_awaits_nodes(p, s))
         return;
-    if (canary_has_check(&s->spec)) /* nobody is there to decide */
+    /* With a check, no user is expected to watch the update, so a failure must not leave it
+     * paused. */
+    if (canary_has_check(&s->spec))
         action = FAILURE_ROLLBACK;
     if (has_failed(p, s))
         update_fail(p, s, action, "due to failure or early termination of a canary");
@@ -185,7 +189,7 @@ void canary_reconcile(struct plan *p, const struct service *s)
     keep_group(p, s, &old, OLD_TASKS, service_replicas(&s->spec));
     keep_group(p, s, s, CANARIES, canary_count(&s->spec));
     if (!s->canary->is_proven)
-        canary_check_remove(p, s); /* that of an earlier revision */
+        canary_check_remove(p, s); /* a check can only be left from an earlier revision */
     if (s->update_status == NULL)
         update_set_status(p, &id, UPDATE_UPDATING, "the canaries are starting");
     s = plan_get_service(p, &id);

@@ -14,10 +14,12 @@
 #include "node/manager/control/tasks/one_off.h"
 #include "node/manager/control/tasks/revisions.h"
 
-#define POLL_NS   ((int64_t)NS_PER_S) /* its tasks give a pass only to the job */
+/* The check is a service of its own, so the end of its task does not wake the service that waits
+ * for it. That service polls instead. */
+#define POLL_NS   ((int64_t)NS_PER_S)
 #define LINGER_NS (3600 * (int64_t)NS_PER_S)
 
-/* On the service's first network; "" if it has none. */
+/* Returns the task's address on the service's first network, or "" if it has none. */
 static const char *address_of(const struct service *s, const struct task *t)
 {
     for (size_t i = 0; s->spec.task.networks.count > 0 && i < t->attachments.count; i++)
@@ -53,7 +55,9 @@ static int name_canaries(struct plan *p, const struct service *s, const struct s
     return rc;
 }
 
-/* Without labels it has no sidecars and no readiness check; without aliases it gets no requests. */
+/* Makes the spec of the check's job from the service's spec. The labels are dropped, so the job
+ * has no sidecars and no readiness check. The network aliases are dropped, so the job gets none
+ * of the service's requests. */
 static int make_spec(const struct service *s, const struct id *id, struct service_spec *out)
 {
     char name[OBJECT_NAME_LEN_MAX + 1], shell[] = "/bin/sh", option[] = "-c", none[] = "NONE";
@@ -104,7 +108,7 @@ static void start(struct plan *p, const struct service *s, const struct slots *c
         job->job_status->last_execution = p->now.wall;
 }
 
-/* One that ran when its node was lost, or NULL. */
+/* Returns a canary that was running when its node went down, or NULL. */
 static const struct task *find_lost_canary(struct plan *p, const struct service *s)
 {
     struct tasks_view tasks = plan_tasks_of_service(p, &s->id);
@@ -129,7 +133,8 @@ static void fail(struct plan *p, const struct service *s, const struct service *
 
     if (edited == NULL)
         return;
-    edited->canary->check_id = (struct id){ "" }; /* so it stays */
+    /* Forget the job, so that it is not removed with the canaries, and users can read its logs. */
+    edited->canary->check_id = (struct id){ "" };
     if (lost != NULL)
         (void)snprintf(loss, sizeof(loss),
                        "the canary %.63s.%" PRIu64 " was lost with its node, and ", s->spec.name,

@@ -16,7 +16,9 @@
 #include "node/manager/control/tasks/revisions.h"
 #include "node/shared/object/work.h"
 
-#define CRASHES_MAX 3 /* of one slot in a row: 15 s with the default restart delay */
+/* This many failures of one slot in a row are a crash loop. They take 15 s with the default
+ * restart delay. */
+#define CRASHES_MAX 3
 
 static void conclude(struct change_outcome *v, enum outcome_state state, const char *format, ...)
     PRINTF_LIKE(3, 4);
@@ -72,14 +74,14 @@ void outcome_blame(struct plan *p, const struct service *s, const char *cause,
 
 struct census {
     const struct service *s;
-    wall_ns since;         /* of the change */
-    wall_ns progressed_at; /* the last time that it came closer to its end */
+    wall_ns since;         /* when the change began */
+    wall_ns progressed_at; /* when the change last made progress */
     int64_t run_expected;  /* update_run_expected() */
     uint64_t wanted, live, done;
     uint64_t settled;   /* done, and have run for the monitor time; or have ended as they should */
-    bool skips_monitor; /* for tasks that replace no failed one */
+    bool skips_monitor; /* tasks need no monitor time, unless they were restarted */
     uint64_t working;   /* tasks of a job that run, and tasks whose node has yet to report */
-    const struct task *given_up, *crashed, *waiting; /* one of each; NULL: none */
+    const struct task *given_up, *crashed, *waiting; /* an example of each; NULL: none */
 };
 
 static bool is_current(struct plan *p, const struct service *s, const struct task *t)
@@ -89,13 +91,16 @@ static bool is_current(struct plan *p, const struct service *s, const struct tas
     return !update_is_dirty(s, t, plan_get_node(p, &t->node_id));
 }
 
-/* The last failure, if the slot is in a crash loop. Failures before the change count if they had its
- * spec, but do not suffice: their cause may be gone. */
+/* Returns the slot's last failed task if the slot is in a crash loop, and otherwise NULL.
+ * Failures from before the change count if those tasks had the same spec. But at least one
+ * failure must be newer than the change, because the cause may be gone. */
 static const struct task *last_crash(struct plan *p, const struct census *c, struct tasks_view slot,
                                      const struct task *live)
 {
     const struct task *last = NULL;
-    size_t count = 0, brief = 0; /* exits with 0 in a row, which reset the count of restarts */
+    /* `brief` counts quick exits with status 0 in a row. `restart_count` misses those, because a
+     * success resets it. */
+    size_t count = 0, brief = 0;
 
     for (size_t i = 0; i < slot.count; i++) {
         const struct task *t = slot.items[i];
@@ -113,7 +118,8 @@ static const struct task *last_crash(struct plan *p, const struct census *c, str
     return count >= CRASHES_MAX && last->status.timestamp >= c->since ? last : NULL;
 }
 
-/* A monitor time that the user has given always counts. */
+/* Returns whether a health or readiness check makes the monitor time unnecessary. A monitor time
+ * that the user has set explicitly is never skipped. */
 static bool check_stands_for_monitor(const struct service_spec *spec)
 {
     const struct task_container *c = spec->task.container;
@@ -133,7 +139,8 @@ static bool only_scaled_since_done(const struct service *s)
     return false;
 }
 
-/* "Done" alone proves nothing: a service without replicas is done at once. */
+/* Returns whether a task of the current spec has run for the monitor time. The outcome "done" of
+ * an earlier revision does not prove that, since a service without replicas is done at once. */
 static bool has_proven_task(struct plan *p, const struct service *s, struct tasks_view tasks)
 {
     for (size_t i = 0; i < tasks.count; i++) {
@@ -145,7 +152,9 @@ static bool has_proven_task(struct plan *p, const struct service *s, struct task
     return false;
 }
 
-/* The monitor time is there to show that a spec works, which may be known already. */
+/* Returns whether new tasks count as working without the monitor time. That time only serves to
+ * show that a spec works. A check may show that instead, and after mere scaling the older tasks
+ * have shown it. */
 static bool skips_monitor(struct plan *p, const struct service *s, struct tasks_view tasks)
 {
     const struct revision *now = revision_present(s);
@@ -209,7 +218,8 @@ static void count_slot(struct plan *p, struct census *c, const struct slot *slot
         return;
     }
     if (!slot->live_is_dead && node_is_unconfirmed(node) && node_is_fit(node)) {
-        c->working++; /* no verdict: soon the node reports, is down, or has a condition */
+        /* Do not judge the task until its node reports, or is found to be down or faulty. */
+        c->working++;
         return;
     }
     if (!is_job && !slot->live_is_dead && task_is_ready(t) && !node_is_unconfirmed(node) &&
@@ -334,8 +344,8 @@ static void evaluate_tasks(struct plan *p, const struct census *c, struct change
 
 /* --- The change */
 
-/* True if the present revision is an automatic rollback. Without a record of the revision, that shows in
- * the lack of a previous spec. */
+/* Returns whether the present revision is an automatic rollback. If the revision has no record,
+ * the sign is that the service has no previous spec. */
 static bool is_revert(const struct service *s)
 {
     const struct revision *now = revision_present(s);
@@ -368,7 +378,7 @@ static void evaluate_update(struct plan *p, const struct census *c, struct chang
     const struct update_status *u = c->s->update_status;
 
     if (canary_is_active(c->s) &&
-        (u == NULL || u->state == UPDATE_UPDATING)) { /* canary.c ends it */
+        (u == NULL || u->state == UPDATE_UPDATING)) { /* canary.c decides the end */
         bool awaits_promotion = c->s->canary->is_proven && !canary_has_check(&c->s->spec);
 
         v->wanted = canary_count(&c->s->spec);
@@ -387,7 +397,8 @@ static void evaluate_update(struct plan *p, const struct census *c, struct chang
         return;
     case UPDATE_UPDATING:
     case UPDATE_ROLLBACK_STARTED:
-        if (update_ignores_failures(c->s)) /* then update.c never fails it */
+        /* Such an update never fails by itself, so the tasks have to show a failure. */
+        if (update_ignores_failures(c->s))
             evaluate_tasks(p, c, v);
         if (v->state != OUTCOME_FAILED)
             conclude(v, OUTCOME_IN_PROGRESS, "%s", str_or_empty(u->message));
@@ -433,8 +444,11 @@ struct change_outcome service_outcome(struct plan *p, const struct service *s)
     return v;
 }
 
-/* Whether the revisions that are left cannot tell how it ended. They can if the next one has reverted it;
- * or if it was automatic, as all are that revisions.c drops from behind the two oldest. */
+/* Returns whether `revision` has been dropped from the history, and its outcome cannot be
+ * inferred. It can be inferred in two cases. If the next revision is an automatic rollback,
+ * `revision` was rolled back. If `revision` is newer than the two oldest kept revisions, it was
+ * an automatic change, because revisions.c drops only automatic changes from the middle of the
+ * history. */
 static bool is_forgotten(const struct service *s, uint64_t revision)
 {
     const struct revision *next = revision_find(s, revision + 1);
@@ -483,7 +497,7 @@ int outcome_read(const struct store *store, wall_ns now, const struct service *s
     struct plan p;
     int rc;
 
-    plan_init(&p, store, (struct control_time){ .wall = now }, NULL); /* it makes nothing */
+    plan_init(&p, store, (struct control_time){ .wall = now }, NULL); /* only for reading */
     *out = (struct change_outcome){ .revision = s->spec_version };
     if (work_begin(WORK_EXPLAIN, &s->id, s->spec_version))
         *out = outcome_of_revision(&p, s, revision == 0 ? s->spec_version : revision);

@@ -65,7 +65,8 @@ static bool can_fetch_for(const struct service *s, const struct node *n)
            node_has_platform(n, s->spec.task.placement);
 }
 
-/* The task that an update of the slot would stop, if it is worth keeping until the images are there. */
+/* Returns the task that an update of the slot would stop, if that task should keep serving until
+ * its node has the new images. Otherwise returns NULL. */
 static const struct task *task_to_keep(struct plan *p, const struct service *s,
                                        const struct slot *slot)
 {
@@ -88,7 +89,9 @@ static int compare_nodes(const void *a, const void *b)
     return id_cmp(&((const struct fetcher *)a)->node_id, &((const struct fetcher *)b)->node_id);
 }
 
-/* The first of a node is its fetcher: the one that has the command, or else the last to be replaced. */
+/* Sorts by node, with each node's fetcher first. The fetcher is the task that carries the node's
+ * command to pre-pull: the task that has the command already, or else the task that will be
+ * replaced last. */
 static int compare_fetchers(const void *a, const void *b)
 {
     const struct fetcher *x = a, *y = b;
@@ -99,7 +102,7 @@ static int compare_fetchers(const void *a, const void *b)
     return command != 0 ? command : (y->slot > x->slot) - (y->slot < x->slot);
 }
 
-/* One for each slot. */
+/* Lists the possible fetchers, at most one for each slot. */
 static struct prepull list_candidates(struct plan *p, const struct service *s,
                                       const struct slots *slots)
 {
@@ -183,7 +186,8 @@ static int list_images(const struct task_spec *spec, struct str_list *out)
     return rc;
 }
 
-/* Returns the task without a command; NULL: no memory. */
+/* Takes the command to pre-pull away from the task. Returns the task for editing, or NULL if
+ * memory runs out. */
 static struct task *withdraw(struct plan *p, const struct id *task_id)
 {
     struct task *t = plan_edit_task(p, task_id);
@@ -209,7 +213,9 @@ static void give_command(struct plan *p, const struct service *s, const struct i
         t->prepull->spec_version = s->spec_version;
 }
 
-/* A node that has no fetcher for a while, as when its daemon restarts, keeps its command and so the images. */
+/* Withdraws the task's command if another task has become its node's fetcher, or if the command
+ * is outdated. A node may have no fetcher for a while, as when its daemon restarts. The command
+ * then stays, so that the node keeps the images. */
 static void withdraw_if_superseded(struct plan *p, const struct service *s, const struct prepull *a,
                                    const struct id *task_id)
 {
@@ -223,7 +229,8 @@ static void withdraw_if_superseded(struct plan *p, const struct service *s, cons
         (void)withdraw(p, task_id); /* p->err says if it failed */
 }
 
-/* A task that stops keeps its command: its node keeps the images for as long, for its successor. */
+/* A task that is stopping keeps its command, so that its node keeps the images for the task's
+ * successor. */
 struct prepull prepull_reconcile(struct plan *p, const struct service *s, const struct slots *slots)
 {
     struct prepull a = prepull_read(p, s, slots);

@@ -348,7 +348,8 @@ static bool lists_service(const struct volume *v, const char *service_name)
 
 bool volume_serves(const struct volume *v, const char *service_name)
 {
-    /* An empty list or a full list cannot rule a service out, so the answer is then yes. */
+    /* An empty list of services, or a list that has reached its limit, may omit this service.
+     * The answer is then yes. */
     return v->state != VOLUME_UNBOUND &&
            (v->services.count == 0 || v->services.count == VOLUME_SERVICES_MAX ||
             lists_service(v, service_name));

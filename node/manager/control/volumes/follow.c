@@ -1,4 +1,8 @@
-/* Keeps the claims of volumes in line with what nodes and tasks report. */
+/* Keeps the claims of volumes in line with what nodes and tasks report. claim.c defines the
+ * terms.
+ *
+ * Each node reports a list of its volumes, with the size and the creation time (`made_at`) of
+ * each. The creation time tells a volume from another volume of the same name. */
 #include "node/manager/control/volumes/follow.h"
 
 #include <string.h>
@@ -25,13 +29,16 @@ static void set_state(struct plan *p, const struct volume *seen, enum volume_sta
         v->backup.was_missing = true;
 }
 
-/* A node also creates the volume for a task that it then rejects. */
+/* Records that the holder has listed the volume. A new claim stays new while the volume is
+ * empty: a node also creates the volume for a task that it then rejects, so an empty volume does
+ * not prove that a task has used it. */
 static void note_listed(struct plan *p, const struct volume *seen, const struct node_volume *listed)
 {
     enum volume_state state =
         seen->state == VOLUME_NEW && listed->size == 0 ? VOLUME_NEW : VOLUME_BOUND;
     wall_ns made_at = MAX(listed->made_at, 1);
-    /* A new holder lists 0 until it has measured. */
+    /* After a change of the holder, the new holder lists the size 0 until it has measured the
+     * volume. Keep the known size meanwhile. */
     uint64_t size = listed->size == 0 && seen->state == VOLUME_BOUND && seen->epoch > 1
                         ? seen->size
                         : listed->size;
@@ -45,14 +52,17 @@ static void note_listed(struct plan *p, const struct volume *seen, const struct 
     if (v->state == VOLUME_MISSING || (v->made_at != 0 && v->made_at != made_at)) {
         volume_keep_leftovers(v);
         if (v->standby != NULL)
-            v->standby->copy.epoch = 0; /* of other data, so no refresh overwrites it */
+            /* The volume was created again, so the standby copy has other data. Epoch 0 keeps
+             * refreshes from overwriting that copy. */
+            v->standby->copy.epoch = 0;
     }
     v->state = state;
     v->size = size;
     v->made_at = made_at;
 }
 
-/* A user has removed the volume, and so its standby copy, unless that is of other data. */
+/* Ends the claim, because a user has removed the volume on its holder. The standby copy is
+ * deleted too, but only if it is a copy of the very data that the user has removed. */
 static void release(struct plan *p, const struct volume *seen, const struct node_volume *removed)
 {
     struct volume *v = plan_edit_volume(p, &seen->id);
@@ -65,7 +75,9 @@ static void release(struct plan *p, const struct volume *seen, const struct node
     volume_release(p, v);
 }
 
-/* Until the holder has listed the volume, its list may be older than the claim. */
+/* Updates the claim from the holder's list of volumes. A volume counts as missing or removed
+ * only if the holder has listed it before (`made_at` is set). Until then, the list may simply be
+ * older than the claim. */
 static void follow_holder(struct plan *p, const struct volume *v, const struct node *holder)
 {
     const struct node_volumes *all = &holder->description.volumes;
@@ -84,7 +96,8 @@ static void follow_holder(struct plan *p, const struct volume *v, const struct n
     }
 }
 
-/* All else about a mirrored volume comes with the reports of its copies. */
+/* Updates the size of a mirrored volume. The rest of its state comes from the reports of its two
+ * copies (copies/mirror_failover.c), not from the holder's list of volumes. */
 static void follow_size(struct plan *p, const struct volume *seen, const struct node *holder)
 {
     const struct node_volume *listed = holder == NULL ? NULL : node_copy(holder, seen->name);
@@ -94,8 +107,11 @@ static void follow_size(struct plan *p, const struct volume *seen, const struct 
         v->size = listed->size;
 }
 
-/* The node that has the very volume of a holder that is gone: the same machine, with a new id. While the
- * holder may come back, a node of another name is taken for a clone. NULL: none, or several. */
+/* Returns the heir of a holder that is down or removed: the same machine, which has joined again
+ * under a new ID. The heir is recognized by a volume with the claim's name and creation time.
+ * While the holder is still a member, the heir must also have the holder's host name, or it
+ * might be a clone of a machine that will return. Returns NULL unless exactly one node
+ * qualifies. */
 static const struct node *find_heir(const struct plan *p, const struct volume *v,
                                     const struct node *holder)
 {
@@ -130,7 +146,9 @@ static void pass_to_heir(struct plan *p, const struct volume *seen, const struct
     note_listed(p, v, node_copy(heir, v->name));
 }
 
-/* While a copy exists, the claim keeps it from being adopted again. */
+/* Returns whether an unbound claim can be removed. The claim stays while any node has a volume
+ * of that name. Without the claim, the scheduler would find the abandoned data and claim it
+ * again. */
 static bool is_forgotten(const struct plan *p, const struct volume *v)
 {
     struct store_iter it;
@@ -139,7 +157,7 @@ static bool is_forgotten(const struct plan *p, const struct volume *v)
         p->now.wall < MAX(v->unbound_at + UNBOUND_KEPT_NS, v->backup.drop_at))
         return false;
     if (v->standby != NULL || v->move != NULL || v->backup.job != NULL || v->leftovers.count > 0)
-        return false; /* their commands are part of the claim */
+        return false; /* the claim stores the commands for these */
     STORE_EACH (&it, p->store, OBJECT_NODE, struct node, n)
         if (node_copy(n, v->name) != NULL)
             return false;
@@ -150,7 +168,9 @@ void volumes_follow_nodes(struct plan *p)
 {
     struct store_iter it;
 
-    /* At an upgrade, running tasks choose before any service adopts a copy that is idle. */
+    /* The cluster has no claims yet, as after an upgrade from a version without claims. Let all
+     * running tasks claim their volumes first. Otherwise a service that is reconciled earlier
+     * could claim an unused volume of the same name on another node. */
     if (store_count(p->store, OBJECT_VOLUME) == 0)
         STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s)
             volumes_follow_tasks(p, &s->id);
@@ -172,7 +192,8 @@ void volumes_follow_nodes(struct plan *p)
 
 /* --- Tasks */
 
-/* As its node has reported. A task of a node that is silent may have done anything. */
+/* Returns whether the task's node has reported that the task never ran. Without such a report
+ * the task may have run and written data, even if the managers never saw it running. */
 static bool never_started(const struct task *t)
 {
     return t->running_since == 0 &&
@@ -185,7 +206,8 @@ static bool may_write(const struct task *t, const struct volume *v)
     return t != NULL && task_volume_find(&t->volumes, v->name) != NULL && !never_started(t);
 }
 
-/* The store's index of the holder lacks the tasks that were placed in this pass. */
+/* Returns whether any task has written, or may yet write, to the volume. The second loop covers
+ * the tasks that this pass has placed, which the store does not list for the holder yet. */
 static bool may_have_data(struct plan *p, const struct volume *v)
 {
     struct store_iter it;
@@ -218,7 +240,8 @@ static void follow_task(struct plan *p, const struct task *t, const struct task_
         plan_remove(p, OBJECT_VOLUME, &v->id);
 }
 
-/* Also one whose volume is missing: to claim that again would unbind it. */
+/* Returns whether the task has the claim already, or must not get it. A claim whose data is
+ * missing is left alone, because claiming it again would abandon that data. */
 static bool needs_no_claim(const struct task *t, const struct volume *v)
 {
     const struct task_volume *used = task_volume_find(&t->volumes, v->name);
@@ -246,7 +269,8 @@ static const struct task *with_larger_copy(struct plan *p, const struct task *t,
                : t;
 }
 
-/* Of the running writers of a name without a claim, that with the largest copy. */
+/* Chooses the task whose node becomes the holder of a volume without a claim: among `t` and the
+ * other running tasks that write to that name, the task with the largest copy. */
 static const struct task *first_holder(struct plan *p, const struct task *t,
                                        const struct wanted_volume *w)
 {

@@ -1,4 +1,5 @@
-/* Chooses the sizes of the volumes of a service that is to survive. */
+/* Chooses the sizes of mirrored volumes for a service that has `survive: true`, and raises them
+ * as the volumes fill. */
 #include "node/manager/control/volumes/mirror_size.h"
 
 #include "node/manager/control/volumes/claim.h"
@@ -7,8 +8,9 @@
 #define GRAIN          (64 * (uint64_t)MIB) /* every size and step is a multiple of this */
 #define EMPTY_SIZE_MIN (128 * (uint64_t)MIB)
 #define EMPTY_SIZE_MAX (2 * (uint64_t)GIB)
-#define DISK_SHARE     16 /* an empty volume takes at most this part of the free space */
-#define DOUBLES_UP_TO  (16 * (uint64_t)GIB) /* a larger volume grows by a quarter */
+/* An empty volume takes at most 1/DISK_SHARE of the free space. */
+#define DISK_SHARE    16
+#define DOUBLES_UP_TO (16 * (uint64_t)GIB) /* a larger volume grows by a quarter */
 
 /* How full a volume is when it grows. Both are below the 75 % at which `shoal doctor` warns. */
 #define SMALL_GROWS_AT_PERCENT 50
@@ -31,8 +33,9 @@ static uint64_t size_when_empty(uint64_t room)
     return size;
 }
 
-/* The files fill less than the share at which the volume would grow again. If the disk lacks the room for
- * that, they get a quarter more than their size, which the file system needs for itself. */
+/* Returns the size for a volume that already has `files` bytes. The size is large enough that
+ * the volume is not due to grow at once. If the disk lacks the room for that, the size is a
+ * quarter more than the files, since the file system needs space of its own. */
 static uint64_t size_for_files(uint64_t files, uint64_t room)
 {
     const uint64_t ample = files <= DOUBLES_UP_TO / 2 ? files / 2 * 5 : files / 5 * 8;

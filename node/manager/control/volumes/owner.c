@@ -138,9 +138,10 @@ static int consider_revision(struct search *q, const struct store *s,
     return rc;
 }
 
-/* Reads the specs of the asking stacks, or those of the others. A stack's last good revision counts,
- * because a failed deploy returns to it. So does another stack's deploy that is under way: the leader
- * applies its specs later, on its own authority. */
+/* Searches the specs of the stacks in q->stacks if `of_own` is set, and otherwise those of all
+ * other stacks. A stack's last good revision counts, because a failed deploy returns to it.
+ * Another stack's deploy in progress counts too, because the leader applies its specs later
+ * without checking the owner again. */
 static int consider_specs(struct search *q, const struct store *s, bool of_own)
 {
     struct store_iter it;
@@ -171,7 +172,8 @@ static void consider_copy(struct search *q, const struct node_volume *v)
         q->found.has_unlabelled_copy = true;
 }
 
-/* Only a name with a template needs a look at every volume. */
+/* Searches the nodes' volumes. A plain name is looked up directly; a name with a template has to
+ * be compared with every volume and every claim. */
 static void consider_volumes(struct search *q, const struct store *s)
 {
     const bool has_template = strchr(q->source, '{') != NULL;
@@ -200,7 +202,8 @@ int volume_find_owner(const struct store *s, const char *source, const struct st
     int rc = 0;
 
     *out = q.found;
-    /* A name with a single '_' is that of one stack only. This spares most deploys the search. */
+    /* A name with a single '_' can be split into STACK_NAME in only one way, so no other stack
+     * can own it. This spares most deploys the search. */
     for (size_t i = 0; i < stacks->count; i++)
         if (is_named_after(stacks->items[i], source) && strchr(source, '_') == strrchr(source, '_'))
             return 0;
@@ -232,8 +235,9 @@ void volume_note_owner(struct plan *p, const struct volume *v, const struct serv
         return;
     if (volume_find_owner(p->store, v->name, &(struct str_list){ &stack, 1 }, &owner) < 0)
         p->err = -ENOMEM;
-    /* The service may only have joined a stack that has used the volume without a claim. The stack whose
-     * label is on a node's copy records itself, when its own service has the claim. */
+    /* If another stack has used the volume before it had a claim, this service is not the owner,
+     * and nothing is recorded. That other stack is recorded later, when one of its own services
+     * has the claim. */
     if (p->err != 0 || (owner.other != NULL && !owner.is_own))
         return;
     edited = plan_edit_volume(p, &v->id);
@@ -249,7 +253,9 @@ struct inquiry {
     struct volume_mixup *out;
 };
 
-/* Both clients give the stack's label to each volume that the file does not call `external`. */
+/* Checks whether a mount names a volume of another stack. External volumes are skipped. They are
+ * recognized by the lack of the stack's label, which both Docker's client and Shoal's give to
+ * all other volumes. */
 static int inquire(void *inquiry, const struct mount *m)
 {
     struct inquiry *q = inquiry;

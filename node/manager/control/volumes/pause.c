@@ -5,7 +5,8 @@
 
 #include "node/manager/control/volumes/claim.h"
 
-/* Without a holder, the task could go to a node that is about to put data of that name aside. */
+/* Returns whether a running node has yet to rename its old data of this unbound volume. The task
+ * must wait: it could be placed on that very node, and would then start on the old data. */
 static bool awaits_leftover(const struct plan *p, const struct volume *v)
 {
     for (size_t i = 0; v != NULL && v->state == VOLUME_UNBOUND && i < v->leftovers.count; i++) {

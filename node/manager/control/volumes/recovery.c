@@ -29,7 +29,9 @@ bool volume_is_rewritten(const struct volume *v)
     return node != NULL && (id_is_none(&v->node_id) || id_equal(node, &v->node_id));
 }
 
-/* Any other plain volume is missing only after its holder has listed it. */
+/* Recognizes a volume whose node was removed in the middle of installing a restore or an
+ * adoption (copies_note_lost_install()). Only that case leaves a plain volume missing with
+ * `made_at` 0: otherwise a volume becomes missing only after its holder has listed it. */
 bool volume_is_incomplete(const struct store *s, const struct volume *v)
 {
     return v->state == VOLUME_MISSING && v->made_at == 0 && !volume_is_mirrored(v) &&
@@ -79,14 +81,15 @@ bool volume_prefers_mirror(const struct store *s, const struct volume *v)
            (m->set.is_in_sync || (m->of_mirror.is_whole && m->alone_since > failover_time(s, v)));
 }
 
-/* Whether the other volumes of its tasks have their copies on the node of its own. */
+/* Returns whether all volumes that tasks mount together with `v` have their standby copies on
+ * the same node as `v`, so that they can fail over together. */
 static bool is_set_whole(const struct store *s, const struct volume *v)
 {
     bool is_whole = true;
     struct group g;
     struct plan p;
 
-    if (store_volume(s, &v->id) == NULL) /* a claim that is only planned */
+    if (store_volume(s, &v->id) == NULL) /* the claim is not stored yet */
         return true;
     plan_init(&p, s, (struct control_time){ 0 }, NULL);
     g = group_by_tasks(&p, v);

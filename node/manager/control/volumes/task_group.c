@@ -29,7 +29,8 @@ bool group_has(const struct group *g, const struct volume *v)
     return has_id(g->volumes, g->count, &v->id);
 }
 
-/* Adds the slot's other volumes, if it mounts `v`. A cache is not worth its copy. */
+/* If the slot mounts `v`, adds the slot's service and its other volumes to the group. Caches are
+ * left out, because their data is not worth copying. */
 static void add_slot(struct plan *p, struct group *g, const struct volume *v,
                      const struct service *s, uint64_t slot, bool is_anywhere)
 {

@@ -14,8 +14,10 @@ struct name {
     char text[VOLUME_NAME_LEN_MAX + 1];
 };
 
-/* What the name would be for another task on another node: `mark` is all of their ids and names.
- * "": it has none; the node rejects such a task. */
+/* Expands the template in a volume's name for an imaginary task in `slot`, with `mark` in place
+ * of every ID and name of the task and its node. If two marks give different results, the name
+ * depends on the task or the node. Returns "" if the template gives no valid name; a node
+ * rejects such a task. */
 static struct name expand(struct plan *p, const char *source, const struct task *t, uint64_t slot,
                           char mark)
 {
@@ -132,7 +134,8 @@ bool service_is_to_survive(const struct service_spec *spec)
     return label_is_true(&spec->labels, LABEL_SURVIVE);
 }
 
-/* An older leader would not know the labels or the rule, and would place the tasks differently. */
+/* Returns whether all managers have the capability. Any manager may become the leader, and an
+ * older leader would place the tasks by other rules. */
 static bool managers_have(const struct plan *p, enum capability c)
 {
     return manager_lacking(p->store, c) == NULL;
@@ -153,7 +156,8 @@ static void add_mirror(const struct plan *p, const struct service *s, struct wan
     w->is_mirrored_by_service = w->mirror_size != 0;
 }
 
-/* A mirrored volume is one directory, so all replicas run on its holder. */
+/* Returns whether all replicas share the volume's files. That is so for a mirrored volume, whose
+ * replicas therefore all run on its holder. */
 static bool is_one_directory(const struct plan *p, const struct wanted_volume *w)
 {
     return (w->mirror_size != 0 ||
@@ -222,7 +226,8 @@ struct wanted_volumes volumes_of_task(struct plan *p, const struct task *t)
 {
     const struct task_container *c = t->spec.container;
 
-    if (c == NULL || c->mounts.count + c->labels.count == 0) /* sidecars are in a label */
+    /* Labels count too, because a label may add sidecars with mounts. */
+    if (c == NULL || c->mounts.count + c->labels.count == 0)
         return (struct wanted_volumes){ 0 };
     return collect(p, plan_get_service(p, &t->service_id), t);
 }
@@ -273,7 +278,7 @@ bool task_mounts(struct plan *p, const struct task *t, const char *name)
     const struct wanted_volumes all = volumes_of_task(p, t);
     const struct task_container *c = t->spec.container;
 
-    /* The list has no volumes of a global service. */
+    /* `all` is empty for a task of a global service, so look at the mounts directly too. */
     for (size_t i = 0; c != NULL && i < c->mounts.count; i++)
         if (is_local(&c->mounts.items[i]) && strcmp(c->mounts.items[i].source, name) == 0)
             return true;

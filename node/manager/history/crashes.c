@@ -23,8 +23,8 @@ bool task_was_out_of_memory(const struct task *t)
     return strstr(str_or_empty(t->status.err), FIXED_TEXT_OUT_OF_MEMORY) != NULL;
 }
 
-/* Returns the last revision that was more than scaling. Failures from before it may be those of other tasks, such
- * as an update that was rolled back. */
+/* Returns the last revision that did more than scale the service. Older failures may belong to
+ * another spec, such as that of an update that was rolled back. */
 static struct revision last_change(const struct service *service)
 {
     for (size_t i = service->revisions.count; i-- > 0;)
@@ -204,7 +204,8 @@ static void check_failures(const struct store *s, const struct history *h, const
         history_newest(h, enum_text(&finding_kind_names, (int)kind), &n->subject);
     char rate[80] = "", command[OBJECT_NAME_LEN_MAX + 16];
 
-    /* A change of the service must not end a finding that was told: the change may not have helped. */
+    /* Once a finding has been reported, a change of the service does not end it, because the
+     * change may not have helped. */
     if (!repeats && !lacks_memory && !notice_is(told, NOTICE_BEGAN))
         return;
     if (repeats)

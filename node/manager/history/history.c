@@ -74,7 +74,9 @@ static void drop(struct history *h, size_t i)
     memmove(n, n + 1, (--h->notices.count - i) * sizeof(*n));
 }
 
-/* An open finding stays, or it would be told again. The observer keeps them to half of the limit. */
+/* Returns the index of the oldest notice that may be dropped. The notice of an open problem must
+ * stay, or the problem would be reported again. problems.c lets open problems fill at most half
+ * of the history. */
 static size_t oldest_closed(const struct history *h)
 {
     size_t i = 0;
@@ -84,7 +86,8 @@ static size_t oldest_closed(const struct history *h)
     return i;
 }
 
-/* The newest notice bounds the time too, so a clock that jumps ahead does not empty the history by itself. */
+/* Ages are measured from the newest notice if that is earlier than `now`. Otherwise a clock that
+ * jumps ahead would empty the history. */
 void history_expire(struct history *h, wall_ns now)
 {
     while (h->notices.count > 1 &&
@@ -131,7 +134,8 @@ int history_merge(struct history *h, const struct notice *n)
     for (size_t i = own->owed.count; i-- > 0;)
         if (!notice_is_owed(n, own->owed.items[i]))
             history_delivered(h, &n->id, own->owed.items[i]);
-    /* The own copy has come through a manager that drops memos. */
+    /* This manager may have got its copy from an older manager, which drops the memo of a
+     * notice. */
     if (n->count == own->count && !has_memo(own) && has_memo(n)) {
         own->memo = n->memo;
         own->change = ++h->change;

@@ -18,7 +18,8 @@
 #include "node/manager/history/step.h"
 
 #define INCIDENT_CODE "node_lost"
-#define MARK_STOPPED  100 /* of a `node` notice; the other marks are the node's state */
+/* The mark of a `node` notice is the node's state, or this value if its daemon is stopped. */
+#define MARK_STOPPED 100
 
 #define DETECTION_NS SECONDS(4) /* from a node's last sign of life until it is marked as down */
 #define RECOVERY_NS \
@@ -74,8 +75,9 @@ static wall_ns time_of_loss(const struct step *s, const struct node *n)
     return estimate;
 }
 
-/* A node that fails again right after its return has not been back. Otherwise a node that flaps would begin one
- * incident after another, and none would last long enough to be told. */
+/* Returns whether a node that has failed at `at` continues its previous incident, because it had
+ * only just returned. Otherwise a node that flaps would begin one incident after another, and
+ * none would last long enough to be reported. */
 static bool relapses(const struct step *s, const struct notice *last, wall_ns at)
 {
     const struct notice *told;
@@ -191,7 +193,7 @@ static void tell(const struct step *s, const struct incident *i, enum stage stag
                  const struct effects *effects)
 {
     const char *name = node_name(i->lost.node);
-    /* What has happened to the services was told with the stage before. */
+    /* The previous notice has already described the effect on the services. */
     const bool is_repeat = i->told == STAGE_COVERED && effects->waiting == NULL;
     struct event e = { NOTICE_INCIDENT,
                        INCIDENT_CODE,
@@ -226,14 +228,16 @@ static bool has_more_to_tell(const struct step *s, const struct incident *i)
         return false;
     if (i->lost.back_at == 0)
         return i->told == STAGE_UNTOLD ? i->changed_at >= s->horizon : i->told < STAGE_COVERED;
-    /* After that time, a service that is still away has a finding of its own, whose end is told. */
+    /* After FRESH_NS the incident stops following a service that is still down. The service has
+     * a finding of its own, whose end is reported. */
     if (i->told == STAGE_BACK_IN_VAIN)
         return !step_has_passed(s, i->changed_at, FRESH_NS);
     return i->told != STAGE_UNTOLD || !step_has_passed(s, i->changed_at, PLANNED_NS);
 }
 
-/* The leader deletes old tasks, also that of the lost node, once enough of its replacements have failed. So a
- * service without a serving task is waited for too, unless it had that problem before, or was changed since. */
+/* Adds a service that is down, although no task links it to the lost node any more. The leader
+ * deletes old tasks, including the task of the lost node, once enough replacements have failed.
+ * A service is left out if it had the problem before the loss, or has been changed since. */
 static void add_other_outage(const struct step *s, const struct incident *i,
                              struct effects *effects)
 {
@@ -282,7 +286,7 @@ static enum loss loss_of(const struct step *s, const struct incident *i)
         return LOSS_NONE;
     if (i->is_excused)
         return LOSS_PLANNED;
-    /* A harmless loss is never told, so it must not hold other notices back for long. */
+    /* A harmless loss is never reported, so other notices must not wait long for it. */
     if (i->told == STAGE_UNTOLD && is_back && step_has_passed(s, i->changed_at, RECOVERY_NS))
         return LOSS_NONE;
     if (i->told == STAGE_UNTOLD || (i->told == STAGE_STOPPED && !is_back && i->lost.cut_at != 0))
@@ -329,7 +333,8 @@ enum loss incidents_loss_behind(const struct step *s, const struct service *serv
         if (n == NULL || t->running_since == 0)
             continue;
         i = incident_of(s, n);
-        /* In two stages, the incident says that all services work. */
+        /* In STAGE_COVERED and STAGE_BACK, the incident has reported that all services work, so
+         * it explains no outage. */
         if (i.since != 0 && !i.is_excused && i.told != STAGE_COVERED && i.told != STAGE_BACK &&
             loss_of(s, &i) != LOSS_NONE && harm_to(&i.lost, service, &until) == HARM_LASTS)
             return loss_of(s, &i);

@@ -20,7 +20,8 @@
 #define TITLE_MAX 120
 #define TAIL_LEN  160 /* room for the last two lines */
 
-/* Standard Webhooks advises less than 20 kB. The text has 4000 bytes, and twice that if all are escaped. */
+/* Standard Webhooks advises a body of less than 20 kB. Beside the notices, the body has a text
+ * of up to 4000 bytes, which escaping may double. */
 #define WEBHOOK_NOTICES_LEN_MAX 11000
 
 /* --- Text */
@@ -90,7 +91,9 @@ static void put_escaped(struct buf *out, const char *text, enum receiver_format 
     }
 }
 
-/* A text has room for few notices, so the first of each code goes before a storm of another code. */
+/* Returns the part of the text in which a notice belongs. A text has room for only a few
+ * notices. So further notices of one code are moved back, or a flood of them would hide the
+ * other codes. */
 static enum place place_in(const struct message_content *c, size_t index)
 {
     const struct notice *n = c->notices[index];
@@ -114,7 +117,8 @@ static void put_notice(struct buf *out, const struct notice *n, enum receiver_fo
     time_format(n->at, time);
     buf_putf(out, "%.10s %.8s UTC, %s: ", time, time + strlen("2000-01-01T"), heading_of(n));
     put_escaped(out, n->message, format, limit);
-    /* A standalone container that has stayed dead does not fail any more, which is no all-clear. */
+    /* Do not claim that the problem has ended: a standalone container that stays dead also stops
+     * failing. */
     if (notice_is(n, NOTICE_ENDED) &&
         strcmp(str_or_empty(n->code), enum_text(&finding_kind_names, FINDING_KEEPS_FAILING)) == 0)
         buf_put_str(out, " (it has not failed again)");
@@ -154,7 +158,8 @@ static void put_text(struct buf *out, const struct message_content *c, enum rece
     put_escaped(out, c->sender, format, limit + TAIL_LEN - 8);
 }
 
-/* The same for each attempt with these notices, so that a receiver can drop a repeat. */
+/* Returns a number that identifies the message. Each attempt to send the same notices has the
+ * same number, so that a receiver can drop duplicates. */
 static uint64_t number_of(const struct message_content *c)
 {
     uint64_t sum = c->is_brief;
@@ -166,7 +171,8 @@ static uint64_t number_of(const struct message_content *c)
 
 /* --- Formats */
 
-/* jansson ignores a failure to write a key, so every later piece must fail too. */
+/* Appends a piece of jansson's output. jansson ignores a failure to write a key, so after one
+ * failure every later piece must fail too. */
 static int put_piece(const char *bytes, size_t len, void *body)
 {
     buf_put(body, bytes, len);
@@ -302,7 +308,8 @@ struct brief_notice {
     char message[128];
 };
 
-/* Codes and kinds are our own words. Names, errors and URLs are what filters refuse. */
+/* Writes the message with only the code or kind of each notice, for a receiver that has refused
+ * the full text. Content filters object to names, errors and URLs, and not to these fixed words. */
 static int write_brief(const struct receiver *to, const struct message_content *c,
                        struct str_list *headers, struct buf *body)
 {
@@ -343,7 +350,8 @@ int message_write(const struct receiver *to, const struct message_content *c,
                                        : write_full(to, c, headers, body);
 }
 
-/* Other formats count the notices that they have no room for. A program needs each one. */
+/* A message for people only says how many notices did not fit. A webhook's program needs every
+ * notice, so its messages are split instead. */
 size_t message_capacity(const struct receiver *to, const struct notice *const *notices,
                         size_t count)
 {

@@ -61,7 +61,8 @@ bool outbox_sent(struct outbox *o, struct outside_result result, mono_ns now)
     }
     o->is_brief |= is_unwanted;
     o->failures++;
-    /* A receiver that is still working may have the message, and a quick repeat would double it. */
+    /* A receiver that is still processing the request may yet accept the message. Wait as long
+     * as possible then, or the retry would deliver the message twice. */
     o->due_at = now + outside_wait(result, result.kind == OUTSIDE_WORKING
                                                ? RETRY_MAX_NS
                                                : backoff_linear(RETRY_NS, RETRY_MAX_NS,

@@ -33,7 +33,7 @@
 #define OPEN_MAX         (NOTICES_MAX / 2)
 #define OPEN_OF_CODE_MAX 200
 #define OPEN_OF_CODE_MIN \
-    4 /* are recorded even beyond OPEN_MAX, so that no storm hides another code */
+    4 /* of each code are recorded beyond OPEN_MAX, so that one code cannot hide another */
 
 #define KEY_MAX                                              128
 #define KIND_ROW(constant, code, severity, sentence, remedy) 0,
@@ -72,12 +72,13 @@ static enum family family_of(enum finding_kind kind)
 /* One code and subject: what the report and the history say of it. */
 struct problem {
     struct id subject;
-    enum finding_kind code;        /* the first row with its code */
+    enum finding_kind code;        /* the first kind of finding that has this code */
     const struct finding *finding; /* the most severe; NULL: it is absent */
     size_t findings;
     bool is_reported; /* the finding is from a node's report */
     bool is_open;
-    int64_t mark; /* these three are those of its newest notice, if there is one */
+    /* `mark`, `at` and `memo` are copied from the problem's newest notice, if there is one. */
+    int64_t mark;
     wall_ns at;
     struct notice_memo memo;
 };
@@ -106,7 +107,9 @@ static struct slice key_of(const struct id *subject, const char *code, const cha
     return slice_of_str(room);
 }
 
-/* NULL: no memory, or the code is that of a later version, which must judge it. */
+/* Returns the table's entry for the problem, and adds the entry if needed. Returns NULL if
+ * memory runs out, or if the code is unknown. Such a code comes from a newer version, and is
+ * left to the managers of that version. */
 static struct problem *open_problem(struct review *r, const char *code, const struct id *subject)
 {
     char key[KEY_MAX];
@@ -312,15 +315,16 @@ static bool is_symptom(const struct review *r, const struct problem *p)
 {
     if (loss_behind(r, p) >= LOSS_OLD)
         return true;
-    /* That a service has not converged adds nothing to a problem that says why. */
+    /* "Not converged" adds nothing if another problem of the service already gives the reason. */
     return p->code == FINDING_SERVICE_NOT_CONVERGED &&
            (stands(r, FINDING_NONE_READY, &p->subject) ||
             stands(r, FINDING_KEEPS_FAILING, &p->subject) ||
             stands(r, FINDING_CHANGE_FAILED, &p->subject));
 }
 
-/* Nodes, services and the quorum are exempt: each of their outages is told, and so is its end. `doctor` shows
- * failing deliveries for as long as that problem is open. */
+/* Returns whether the problem can count as recurring, which delays the notice of its end.
+ * Outages of nodes, services and the quorum cannot: each outage and each end is reported. Nor
+ * can a failed delivery, because `doctor` shows it for as long as the problem is open. */
 static bool may_recur(const struct problem *p)
 {
     return family_of(p->code) != FAMILY_NODE && family_of(p->code) != FAMILY_OUTAGE &&
@@ -397,7 +401,8 @@ static void note_beginning(struct review *r, const struct problem *p)
 
     if (w == NULL)
         return;
-    /* The brief problems of the other families are usual whenever tasks or nodes change. */
+    /* Only FAMILY_OTHER is watched for flapping. Brief problems of the other families are normal
+     * whenever tasks or nodes change. */
     w->is_counted = may_recur(p) && family_of(p->finding->kind) == FAMILY_OTHER && !p->is_open &&
                     r->losses.most == LOSS_NONE && !r->has_planned_work;
     flickers = w->is_counted && w->times >= 3;
@@ -417,12 +422,14 @@ static void note_beginning(struct review *r, const struct problem *p)
     *w = (struct wait){ 0 };
 }
 
-/* Webhooks have got the symptom already. */
+/* Sends a symptom to people once nothing explains it any more. Webhooks have received it
+ * already. */
 static void note_unexplained(const struct review *r, const struct problem *p)
 {
     const struct wait *w =
         is_symptom(r, p) || is_part_of_update(r, p) ? NULL : renew_wait(r, p, "/unexplained");
-    /* An outage goes into one message with the last notice of the incident that has explained it. */
+    /* An outage is recorded without delay, so that it shares a message with the last notice of
+     * the incident that used to explain it. */
     const int64_t length = family_of(p->code) == FAMILY_OUTAGE ? 0 : STABLE_NS;
 
     if (w != NULL && has_lasted(r, w->since, is_excused(r, p) ? PLANNED_NS : length))
@@ -498,7 +505,8 @@ static void note_end(const struct review *r, const struct problem *p)
 
 /* --- The review */
 
-/* The finding of an outage appears some seconds after its beginning, when nothing else may cause a step. */
+/* Asks for further steps while a service's outage is young. The finding appears only some
+ * seconds after the outage has begun, and by then nothing else may trigger a step. */
 static void await_outage(const struct step *s, const struct id *subject)
 {
     const struct service *service = store_service(s->seen->store, subject);
@@ -554,7 +562,7 @@ void problems_note(const struct step *s)
     add_operations(&r, &seen->operations);
     add_findings(&r, &seen->health->findings, seen->reported_from, seen->reported_to);
     add_notices(&r, &s->o->history->notices);
-    /* A problem that is missing from the table would be called over. */
+    /* If memory ran out, the table may lack a problem, which would then be reported as ended. */
     if (!r.is_incomplete) {
         note_problems(&r, /*of_counts=*/false);
         count_left_out(&r, &counts);

@@ -43,7 +43,7 @@ static bool is_recorded(const struct step *s, const struct event *e)
 enum telling {
     BY_ITSELF,
     BY_OTHER,
-    UNDECIDED, /* another one is about to, but the next change may still prevent that */
+    UNDECIDED, /* a finding will probably report it, but has no notice yet */
 };
 
 /* An update that is a step of a deploy is told by the result of that deploy. */
@@ -103,7 +103,7 @@ static enum telling telling_of_latest(const struct step *s, const struct operati
     told = history_newest(s->o->history, enum_text(&finding_kind_names, (int)kind), &op->target_id);
     if (!notice_is(told, NOTICE_BEGAN))
         return UNDECIDED;
-    /* A finding that is still open from an earlier failure says nothing of this one. */
+    /* A finding that was opened by an earlier failure has not reported this failure. */
     return told->at >= op->started_at ? BY_OTHER : BY_ITSELF;
 }
 
@@ -159,8 +159,9 @@ static void note_operation(const struct step *s, const struct operation *op, boo
     step_record(s, &e);
 }
 
-/* The list of operations has only the latest of each target, so a failure that the next change has
- * followed at once is read from the revisions. It gets the ID that it had in the list. */
+/* Records a failure that is known only from a revision. The list of operations has only the
+ * latest operation of each target, so it lacks a failure that the next change has followed at
+ * once. The failure gets the ID that it had in that list. */
 static void note_earlier(const struct step *s, struct operation op, uint64_t revision)
 {
     char id[OPERATION_ID_LEN_MAX + 1];

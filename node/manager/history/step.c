@@ -31,8 +31,9 @@ static bool gets(const struct receiver *r, enum audience audience)
            (audience & (r->format == RECEIVER_WEBHOOK ? TO_PROGRAMS : TO_PEOPLE)) != 0;
 }
 
-/* A leader that is cut off and its successor may both record the next notice of a problem. If its ID follows from
- * the notice before it, the two merge into one, and receivers get it once. */
+/* Returns the ID for a new notice. A leader that is cut off and its successor may both record
+ * the same notice. So the ID is derived from the event and from the previous notice, where
+ * possible: the two notices then merge, and receivers get only one. */
 static struct id id_for(const struct step *s, const struct event *e, const struct notice *last)
 {
     const struct notice_list *all = &s->o->history->notices;
@@ -41,14 +42,16 @@ static struct id id_for(const struct step *s, const struct event *e, const struc
     char text[256];
     struct id id;
 
-    /* The day tells a first notice from a first notice that has expired. */
+    /* A first notice has no predecessor to derive its ID from. Including the day keeps it from
+     * repeating the ID of an earlier first notice, which has expired. */
     (void)snprintf(text, sizeof(text), "%s %s %s %s %" PRId64 " %" PRId64, e->kind, e->code,
                    e->subject.text, last == NULL ? "" : last->id.text, e->mark,
                    last == NULL ? s->seen->now / HOURS(24) : 0);
     id = notice_subject(&store_the_cluster(s->seen->store)->id, text);
     for (size_t i = 0; is_unique && i < all->count; i++)
         is_unique = !id_equal(&all->items[i].id, &id);
-    /* In a full history, the notices before it may have been dropped on the same day. */
+    /* A full history may have dropped such an earlier first notice on the same day, so a random
+     * ID is used then. */
     if (is_unique && (last != NULL || all->count < NOTICES_MAX))
         return id;
     prng_bytes(&s->o->random, random, sizeof(random));

@@ -74,7 +74,8 @@ static int follow_interface(struct entry *e, const struct lan *lan)
     return index == 0 ? 0 : MIN(e->socket, 0);
 }
 
-/* A frame that cannot be sent is like one that is lost. */
+/* Carries out one decision of holding.c. Errors in sending a frame are ignored, because the LAN
+ * may lose frames anyway. */
 static int act(struct floating *f, struct entry *e, const struct lan *lan, unsigned leased_on,
                struct holding_output out)
 {
@@ -95,12 +96,12 @@ static int act(struct floating *f, struct entry *e, const struct lan *lan, unsig
     if (rc == 0 && e->socket >= 0 && out.announces)
         (void)send(e->socket, frame, neigh_announce(&e->address, lan->mac, frame), 0);
     if (rc == 0 && e->socket >= 0 && out.probes &&
-        !e->has_hook) /* a cloud answers for any address */
+        !e->has_hook) /* a cloud's network answers probes for any address */
         (void)send(e->socket, frame, neigh_probe(&e->address, lan->mac, frame), 0);
     return rc;
 }
 
-/* True: it has changed. */
+/* Updates what the node reports about the address, and returns whether the report has changed. */
 static bool describe(struct entry *e, const char *obstacle, mono_ns now)
 {
     const struct description before = e->told;
@@ -211,7 +212,9 @@ void floating_command(struct floating *f, const struct floating_address_list *al
         struct entry *e = find_or_add(f, a->address);
 
         if (e == NULL)
-            continue; /* the managers choose only a node that reports on it */
+            /* Without an entry the node does not report on the address, so the managers do not
+             * choose this node. */
+            continue;
         e->is_listed = true;
         e->has_hook = a->has_hook;
         e->wanted = (struct holding_input){ .epoch = a->epoch,
@@ -261,7 +264,7 @@ void floating_leave(struct floating *f)
     f->cfg.ctx = NULL;
     on_step(&f->timer);
     for (struct entry *e = f->entries; e != NULL; e = e->next)
-        process_child_forget(&e->hook.child); /* after the fork it is nobody's child */
+        process_child_forget(&e->hook.child); /* the hook is not a child of the forked process */
 }
 
 static void on_closed(uv_handle_t *timer)

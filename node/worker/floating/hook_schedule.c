@@ -20,7 +20,9 @@ void hook_schedule_begin(struct hook_schedule *s, uint64_t epoch, mono_ns limit,
     s->due_at = now + limit;
 }
 
-/* A hook that names no cause may have met the provider's lock, or may be broken on this node alone. */
+/* Returns how long the hook may keep failing before another node should try. A failure of
+ * unknown cause gets a middle value: the provider may be busy for a moment, or the hook may be
+ * broken on this node alone. */
 static mono_ns patience_for(enum outside_kind result, mono_ns limit)
 {
     if (result == OUTSIDE_REFUSED)

@@ -101,7 +101,8 @@ int lan_open(const struct lan *lan, const struct ip_addr *address)
     return rc;
 }
 
-/* Linux answers on each interface of a LAN. */
+/* Returns whether the MAC address belongs to this machine. Linux answers a probe on each
+ * interface that it has on the LAN, and those answers are not conflicts. */
 static bool is_own_mac(const struct ifaddrs *all, const uint8_t *mac)
 {
     for (const struct ifaddrs *i = all; i != NULL; i = i->ifa_next) {

@@ -20,13 +20,17 @@
 
 #define BLOCK_LEN      4096
 #define BLOCK_COUNT_AT 1028 /* in the superblock; its lower half is enough for the largest volume */
-#define GROWTH_MIN     2048 /* blocks; ext4 leaves out a last group that is much shorter */
-#define RESIZE         _IOW('f', 16, uint64_t)
-#define OPTIONS        "errors=remount-ro,noinit_itable"
-#define DIRTY_BYTES    "16777216" /* a round of write-back may have to send twice as many */
-#define TOOL_MS        (UINT64_C(6) * 3600 * 1000)
+/* The least growth, in blocks. ext4 does not use a last block group that is much shorter. */
+#define GROWTH_MIN 2048
+#define RESIZE     _IOW('f', 16, uint64_t)
+#define OPTIONS    "errors=remount-ro,noinit_itable"
+/* The limit on a volume's unwritten data. One round of write-back may have to send twice as
+ * much. */
+#define DIRTY_BYTES "16777216"
+#define TOOL_MS     (UINT64_C(6) * 3600 * 1000)
 
-/* Far from the numbers that people and other programs choose. */
+/* The first number of a loop device to try, far from the numbers that people and other programs
+ * choose. */
 #define DEVICE_FIRST      7000
 #define DEVICE_COUNT      4096
 #define VANISHED_MAX      16
@@ -61,8 +65,9 @@ int ext4_format(const char *file, const char *contents, struct errmsg *why)
                0, why);
 }
 
-/* A device keeps its settings when it is detached, and "write through" would swallow every flush. So an
- * unused one is made again.  -EBUSY: take another */
+/* Attaches `file` to the loop device `number`, and returns the device's descriptor, or -EBUSY if
+ * the device is in use. An unused device is deleted and created again, because it would keep its
+ * earlier settings, and the setting "write through" makes the kernel drop every flush. */
 static int take_device(int control, int number, int file, const char *name)
 {
     const struct loop_config config = { .fd = (uint32_t)file,
@@ -89,7 +94,8 @@ static void tune_device(int number)
         const char *file;
         int value;
     } settings[] = {
-        /* While its flushes wait, it must leave memory for the daemon that ends the wait. */
+        /* Limit the device's share of dirty memory. While its flushes wait for the managers, the
+         * daemon needs memory to end that wait. */
         { "bdi/max_ratio", 10 },
         { "queue/nr_requests", EXT4_REQUESTS_MAX },
         { "queue/max_sectors_kb", EXT4_REQUEST_KIB },
@@ -171,8 +177,9 @@ static struct path device_of(const char *target)
 
 /* --- Writes that no program syncs */
 
-/* The kernel turns the bytes into a share of the host's limit, which changes, so the caller repeats this. It refuses
- * them if the host's limit is lower. Before Linux 6.2 neither file exists. */
+/* The kernel converts the byte limit into a share of the host's dirty limit. The host's limit
+ * changes, so the caller repeats this call. The kernel refuses a value above the host's limit.
+ * Before Linux 6.2 neither of the two files exists. */
 void ext4_limit_dirty_data(const char *target)
 {
     const struct path bdi = path_of("/sys/block/%s/bdi", device_of(target).text);
@@ -223,8 +230,9 @@ int ext4_fill_device(int device, const char *name, const char *target, struct er
     return rc < 0 ? rc : mount_device(name, target, why);
 }
 
-/* As in ext4_open_device(), the kernel must first ask for the size of the FUSE file. Reading the device's status
- * makes it do so, but it discards an answer that a write has overtaken. */
+/* Makes the loop device take the new size of its FUSE file. As in ext4_open_device(), the kernel
+ * must first ask the server for that size, which LOOP_GET_STATUS64 makes it do. The kernel
+ * discards the answer if a write has happened meanwhile, so several attempts may be needed. */
 static int grow_device(int device, uint64_t size)
 {
     for (int i = 0; i < SIZE_ATTEMPTS_MAX; i++) {

@@ -140,7 +140,8 @@ static int make_checksums(const char *dir, const uint8_t *written)
     return rc;
 }
 
-/* A file system may call zeros data, but never the reverse. */
+/* Marks each extent that may have data. SEEK_DATA may report zeros as data, but never reports
+ * data as a hole, so no data is missed. */
 static int mark_data(int fd, uint8_t *marks)
 {
     for (off_t at = lseek(fd, 0, SEEK_DATA); at >= 0;) {
@@ -246,7 +247,8 @@ void mirror_image_uncache(const struct mirror_image *m, uint64_t offset, size_t 
     (void)posix_fadvise(m->image_fd, (off_t)offset, (off_t)len, POSIX_FADV_DONTNEED); /* a hint */
 }
 
-/* Without room the block is not kept: the copies must become equal all the same. */
+/* If the block cannot be saved, as on a full disk, it is replaced anyway: the copies must become
+ * equal. */
 void mirror_image_keep(const struct mirror_image *m, uint64_t offset, struct slice data)
 {
     int fd = openat(m->dir_fd, "replaced", O_WRONLY | O_CREAT | O_DSYNC | O_CLOEXEC, 0600);
@@ -283,7 +285,9 @@ int mirror_image_open_checksums(struct mirror_image *m, const char *dir, uint8_t
     m->checksums_fd = openat(m->dir_fd, "checksums", O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     if (m->checksums_fd < 0)
         rc = -errno;
-    /* The zeros of a new file are not the image's checksums. That is saved before the file looks whole. */
+    /* A new or short file would be extended with zeros, which are not the image's checksums. So
+     * first record that the checksums are invalid. After a crash, a file of full length would be
+     * trusted. */
     if (rc == 0 &&
         lseek(m->checksums_fd, 0, SEEK_END) < (off_t)checksums_len(m->header.state.set.size))
         rc = forget_checksums(m);

@@ -1,10 +1,13 @@
-/* Writes a mounted volume back in rounds.
+/* Flushes a mounted volume in rounds, so that writes without fsync also reach the mirror soon.
  *
- * A write that just misses a round is flushed when the next one ends. That is within a second as long as a round
- * takes half a second at most, so the amount of dirty data is limited too.
+ * A write that just misses a round is flushed by the end of the next round. That takes at most a
+ * second if no round takes more than half a second, which is why the amount of dirty data is
+ * limited too.
  *
- * The process locks one byte of the image for each millisecond of the monotonic clock up to which all is flushed.
- * That one advisory lock keeps a second process out, shows the progress to any daemon without I/O, and ends with its owner. */
+ * The process publishes its progress as an advisory lock on the image. The lock covers one byte
+ * for each millisecond of the monotonic clock up to which everything is flushed. This lock also
+ * keeps a second process out, can be read by any daemon without I/O, and disappears with its
+ * owner. */
 #include "node/worker/mirror/write_back.h"
 
 #include <errno.h>
@@ -15,8 +18,9 @@
 
 #include "node/worker/mirror/ext4.h"
 
-#define ROUND_NS  (400 * NS_PER_MS) /* from one start to the next */
-#define LOCK_FILE "image"           /* a new file could not be made on a full disk */
+#define ROUND_NS (400 * NS_PER_MS) /* from one start to the next */
+/* An existing file is locked, because a new file could not be created on a full disk. */
+#define LOCK_FILE "image"
 
 static int announce(int file, mono_ns flushed_until)
 {

@@ -83,7 +83,8 @@ static void set_complaint(struct background_job *bg, void *words)
 
 /* --- On the thread */
 
-/* A daemon that has just started has its commands from disk, but secrets only from a manager. */
+/* Waits until the node has the secret. A daemon that has just started reads its commands from
+ * disk, but has to get the secrets from a manager. */
 static int await_secret(struct background_job *bg, const struct id *id, struct secret *out)
 {
     mono_ns deadline = uv_hrtime() + SECRET_WAIT_S * (mono_ns)NS_PER_S;
@@ -148,14 +149,16 @@ static int renew_snapshot(void *copy)
                : errmsg_set(&c->job.errmsg, -EIO, "cannot take a btrfs snapshot; try again");
 }
 
-/* In a set, the first snapshot only shows that the volume needs no copy. */
+/* Makes a copy of the volume at one moment, by a btrfs snapshot if possible, and otherwise by
+ * rsync. In a set, the first snapshot only tests that btrfs works; the snapshot is taken again
+ * while all volumes of the set are frozen. */
 static int make_consistent(struct copy *c)
 {
     const struct path data_dir = copy_data_dir(c, c->report.command.volume);
     int rc = incomplete_check(data_dir.text, &c->job.errmsg);
 
     if (rc < 0)
-        return rc; /* it would be restored as the newest backup */
+        return rc; /* partial data must not become the newest backup */
     c->taken_at = clock_wall_exact();
     if (mirrored_is_set(data_dir.text) || !btrfs_snapshot(data_dir.text, c->dir.text))
         return run_send(&c->job);
@@ -163,7 +166,8 @@ static int make_consistent(struct copy *c)
     return rc < 0 || !copy_is_in_set(c) ? rc : set_freeze_during(c, renew_snapshot, c);
 }
 
-/* A set is named by its moment, because a job that is repeated has another. */
+/* Saves the copy in the repository. A set is identified by the time of its freeze, and not by
+ * its job's ID: a job that is repeated keeps its ID, but copies another moment. */
 static int add_snapshot(struct copy *c, const struct restic *r)
 {
     const struct backup_command *command = c->report.command.backup;
@@ -199,10 +203,11 @@ static int upload(struct copy *c, const struct restic *r)
     if (rc == 0 && set_meet(c) < 0)
         rc = -ENODATA; /* its set lacks a volume */
     cause = c->job.errmsg;
-    /* What was written of it would keep the repository full. */
+    /* Remove the data of the failed backup, or it would keep the repository full. */
     if (rc == -ENOSPC)
         IGNORE(RESTIC(r, "prune", "--max-repack-size", "0"));
-    /* It would be restored as the newest, and count for the retention. */
+    /* Remove the incomplete snapshot. It would be restored as the newest backup, and would count
+     * for the retention. */
     if (deletion_refusal(&(struct deletion){ .is_worthless = rc == -ENODATA }) == NULL &&
         RESTIC(r, "forget", "--tag", tag.text, "latest") < 0)
         errmsg_prefix(&cause, rc,
@@ -212,7 +217,8 @@ static int upload(struct copy *c, const struct restic *r)
     return rc;
 }
 
-/* The repository is tried first, so that nothing is frozen in vain. Only stale locks are removed. */
+/* Makes one backup. The repository is tried first, so that the task is not frozen for nothing.
+ * `restic unlock` serves as that test, and removes only stale locks. */
 static int save(struct copy *c, const struct restic *r)
 {
     const struct backup_settings *s = &c->report.command.backup->settings;
@@ -284,12 +290,15 @@ static int fetch_snapshot(struct copy *c, const struct restic *r, const struct s
     rc = data_dir_check_exchange(
         &c->job, path_of("%s/data", c->dir.text).text,
         copy_data_dir(c, str_or(command->as, c->report.command.volume)).text);
-    if (rc == 0 && copy_is_in_set(c)) /* it could not give up later */
+    /* Refuse a volume that a standalone container uses now, because the installing of a set
+     * cannot be given up later. */
+    if (rc == 0 && copy_is_in_set(c))
         rc = copy_refuse_standalone(c);
     return rc < 0 ? rc : complete_fetched(c);
 }
 
-/* A companion that has no part in the chosen backup needs no repository, and reports no time. */
+/* Fetches this volume's part of the chosen backup. If the backup does not include a companion's
+ * volume, that companion succeeds even without its repository, and reports no time. */
 static int fetch(struct copy *c, const struct restic *r, int opened)
 {
     const struct backup_command *command = c->report.command.backup;
@@ -366,7 +375,7 @@ int run_backup(struct background_job *bg)
         return rc;
     if (!str_is_empty(command->as) &&
         staging_describe(c->dir.text, NULL, &(struct errmsg){ "" }) == 0)
-        return 0; /* the last daemon has done it */
+        return 0; /* the previous daemon has finished the job */
     rc = use_secrets(bg);
     if (rc == 0 && !str_is_empty(command->as))
         rc = names_install_as(bg);

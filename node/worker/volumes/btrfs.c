@@ -22,7 +22,9 @@
 #define ROOT_INODE      256 /* of every subvolume */
 #define FIND_TIMEOUT_MS (UINT64_C(3600) * 1000)
 
-/* *out_len is the length of its path, with which `path` begins. -1: none is mounted above it. */
+/* Opens the subvolume that contains `path`, and sets *out_len to the length of the subvolume's
+ * path, which is a prefix of `path`. Returns -1 if `path` is not on btrfs, or the subvolume's
+ * root is not mounted. */
 static int open_subvolume(const char *path, size_t *out_len)
 {
     struct stat first, st;
@@ -54,7 +56,8 @@ static bool control(const char *dir, unsigned long request, int source_fd)
     return is_done;
 }
 
-/* In a snapshot, a subvolume is an empty directory with the inode 2. */
+/* Returns whether the snapshot has all files. A snapshot leaves out nested subvolumes, and shows
+ * each as an empty directory with the inode number 2. */
 static bool is_whole(const char *dir)
 {
     const char *argv[] = { "find", dir, "-inum", "2", "-print", "-quit", NULL };

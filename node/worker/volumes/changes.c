@@ -42,7 +42,9 @@ static bool has_dir(const struct baseline *b, uint64_t hash)
            bsearch(&hash, b->dirs.items, b->dirs.count, sizeof(hash), compare) != NULL;
 }
 
-/* In doubt, yes. A container may have put a device in the file's place, which must not be opened. */
+/* Returns whether the file has a hole, and true if that cannot be found out. A container may
+ * have replaced the file by a device, which must not be opened, so the type is checked through
+ * O_PATH first. */
 static bool has_hole(int dir_fd, const char *name)
 {
     int found = openat(dir_fd, name, O_PATH | O_NOFOLLOW | O_CLOEXEC), fd = -1;
@@ -67,7 +69,8 @@ static void note_file(struct walk *w, int dir_fd, const char *name, const struct
 
     w->out->count++;
     w->out->bytes += MIN(size, room) / MAX(st->st_nlink, 1u);
-    /* Blocks of metadata, or reserved ones, can hide a hole from the comparison. */
+    /* A file with fewer blocks than its size needs has a hole. A file with enough blocks may
+     * have one too, because metadata and reserved blocks are counted. */
     if (!w->out->has_holes)
         w->out->has_holes = room < size || (size > SMALLEST_HOLE && has_hole(dir_fd, name));
     if (!w->out->is_everything)
@@ -106,7 +109,8 @@ static int walk_entry(struct walk *w, int dir_fd, size_t dir_len, const char *na
     return walk_dir(w, fd, len);
 }
 
-/* 1: the baseline has another directory, or none, at this path. */
+/* Records the directory for the next baseline. Returns 1 if the last baseline has another
+ * directory at this path, or none, so that all files below count as changed. */
 static int note_dir(struct walk *w, int fd, size_t len)
 {
     struct hash_seed seed = { { 0 } };
@@ -152,7 +156,9 @@ static int walk_dir(struct walk *w, int fd, size_t len)
     return rc;
 }
 
-/* tmpfs never makes a page clean. */
+/* Returns whether a file's ctime shows if the file has changed since the baseline. It does not
+ * after the clock was set. Nor does it on tmpfs, where pages never become clean, so that further
+ * writes through a mapping do not update the ctime. */
 static bool ctime_tells(int fd, const struct baseline *since, const struct baseline *now)
 {
     struct statfs fs;
@@ -211,7 +217,8 @@ void changes_end(struct changes *c, struct baseline *b, bool is_baseline)
         *b = c->next;
         return;
     }
-    /* The copy may now have either state of a directory that has moved. */
+    /* The round was incomplete, so the copy may have the old or the new content of a directory
+     * that was moved. Keep only the directories that both walks have seen. */
     for (size_t i = 0; i < b->dirs.count; i++)
         if (has_dir(&c->next, b->dirs.items[i]))
             b->dirs.items[kept++] = b->dirs.items[i];

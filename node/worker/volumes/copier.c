@@ -172,7 +172,8 @@ static void on_command_done(struct background_job *bg, int err)
 {
     struct copy *c = copy_of(bg);
     const char *why = bg->errmsg.text[0] != '\0' ? bg->errmsg.text : err_text(err);
-    /* A former holder's tasks are about to stop, so this is tried at each tick, and logged once. */
+    /* The tasks of a former holder still use the volume, but are about to stop. So the command
+     * is retried at each tick, and the failure is logged only once. */
     bool awaits_stop = err == ERR_IN_USE && is_repeated(c->report.command.action, err);
 
     if (err < 0 && !bg->is_cancelled && !(awaits_stop && c->retry_at != 0))
@@ -251,7 +252,7 @@ static int run_release(struct background_job *bg)
     return mirror_release(copy_of(bg));
 }
 
-/* The sweep repeats it, and logs a failure. */
+/* A failure is ignored here, because the sweep repeats the work and logs its failure. */
 static void on_released(struct background_job *bg, UNUSED int err)
 {
     struct copy *c = copy_of(bg);

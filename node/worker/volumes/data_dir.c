@@ -1,8 +1,9 @@
 /* Moves data into and out of a volume's directory: by a rename, or for a mount point by copying.
  *
- * While a mount point may have only a part of the data, the file `whole` in the copy's directory names the
- * directory that has all of it. That directory appears and disappears by one rename. The mount point is
- * emptied only while it is there.
+ * Copying is not atomic, so a crash may leave a mount point with a part of the data. During the
+ * copying, a note (the file `whole` in the copy's directory) therefore names the directory that has
+ * all of the data. That directory appears and disappears by a single rename, and the mount point is
+ * emptied only while that directory exists.
  *
  * That note stays on this node, so a restore or adoption also marks the volume's own directory as incomplete:
  * from before its first file is deleted until the last new one is on disk. */
@@ -75,7 +76,8 @@ int data_dir_rename(const char *from, const char *to)
     return rc < 0 ? (rc == -EEXIST ? -ENOTEMPTY : rc) : dir_sync(path_of("%s/..", to).text);
 }
 
-/* An adoption has two volumes, and the note about one must never empty the other. */
+/* Returns the name of the note for `data_dir`. An adoption involves two volumes, and each has
+ * its own note, so that the note about one volume can never get the other emptied. */
 static const char *note_of(const struct copy *c, const char *data_dir)
 {
     const struct copy_command *command = &c->report.command;

@@ -81,7 +81,8 @@ static void step_done(struct freeze *z)
     background_job_return(z->bg, 0);
 }
 
-/* One that has exited meanwhile writes nothing; note_runner() finds any other. */
+/* A container that is no longer running is not an error, because it writes nothing. If a
+ * container runs although its pause has failed, note_runner() finds it. */
 static void on_paused(void *owner, int err, const char *message)
 {
     struct freeze *z = owner;
@@ -168,7 +169,8 @@ static void end(UNUSED struct background_job *bg, void *arg)
 
 /* --- On the thread */
 
-/* An empty file for each container, which a reboot may remove along with the container. */
+/* Records the frozen containers as empty files in the run directory, so that the next daemon can
+ * thaw them after a crash. A reboot may remove the files, but it ends the containers too. */
 static int mark(struct freeze *z, bool is_frozen)
 {
     int rc = z->ids.count == 0 ? 0 : dir_make(path_of("%s/frozen", z->request->run_dir).text, 0700);
@@ -179,7 +181,7 @@ static int mark(struct freeze *z, bool is_frozen)
         if (is_frozen)
             rc = file_write(file.text, slice_of("", 0), 0600);
         else
-            (void)unlink(file.text); /* a mark too many thaws what is not frozen */
+            (void)unlink(file.text); /* a leftover file only causes a harmless thaw */
     }
     return rc < 0 ? errmsg_system(&z->errmsg, rc, "%s/frozen", z->request->run_dir) : 0;
 }

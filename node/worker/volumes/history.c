@@ -147,7 +147,9 @@ static int check_whole(const struct set_history *all, const struct snapshot_reco
     return 0;
 }
 
-/* `cluster` NULL: of any. Goes back from the present, and then back from the latest future date. */
+/* Finds the newest complete snapshot whose ID begins with `id` and, unless `cluster` is NULL,
+ * that this cluster has made. Snapshots that are dated in the future come from a wrong clock,
+ * and are tried last. */
 static int find_newest(const struct set_history *all, const struct backup_history *h,
                        const char *id, const struct id *cluster, const struct snapshot_record **out,
                        struct errmsg *why)

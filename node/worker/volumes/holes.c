@@ -66,7 +66,8 @@ static bool punch_zeros(struct digger *d, int fd)
     return punch(fd, from, to) || is_changed;
 }
 
-/* The kernel takes a new hole for a write, which ends the capabilities of a file. */
+/* Punching a hole counts as a write, which clears the file's capabilities and changes its times.
+ * Both are restored afterwards. */
 static int dig_file(struct digger *d, int fd, const struct stat *st)
 {
     char capabilities[64];

@@ -1,11 +1,14 @@
-/* Looks after one copy of a mirrored volume for as long as its command stands: keeps its process running,
- * passes the command to it and its status to the managers, and mounts the volume while that process serves.
+/* Looks after one copy of a mirrored volume for as long as its command stands. Each round keeps
+ * the copy's process running, passes the command to the process, reports the process's status to
+ * the managers, and mounts the volume while the process serves it.
  *
  * mirror/protocol/mounting.h decides what happens to the mount.
  *
  * Invariants:
- *   - No round waits for the volume itself: the report that ends such a wait comes from here.
- *   - The containers of a mount that has died are killed, and it is unmounted before the next one. */
+ *   - No round waits for I/O on the volume. A blocked volume may be waiting for the managers,
+ *     who act only on the reports that the rounds send.
+ *   - If a mount has died, its containers are killed and it is unmounted before the volume is
+ *     mounted again. */
 #include "node/worker/volumes/mirror.h"
 
 #include <errno.h>
@@ -183,7 +186,9 @@ static int allocate_room(struct watch *w)
     return rc;
 }
 
-/* After a refused growth. Managers that have gone back to a backup may know only a smaller size. */
+/* Frees the space that was allocated for a growth that the managers have refused. Nothing is
+ * freed while the versions of the set differ: managers that were restored from a backup may know
+ * only an older, smaller size. */
 static void give_room_back(const struct watch *w)
 {
     const uint64_t needed = MAX(w->command->room, w->status.set.size);
@@ -254,7 +259,8 @@ static int leave_name(struct watch *w)
 {
     const char *volume = w->copy->report.command.volume;
 
-    (void)unlink(path_of("%s/" MIRROR_REMOVED, w->dir.text).text); /* it was of outdated data */
+    /* A removal of the volume on this node concerned outdated data, so forget it. */
+    (void)unlink(path_of("%s/" MIRROR_REMOVED, w->dir.text).text);
     return mirrored_by(w->data_dir.text, w->copy->id.text) &&
                    mirror_kill_users(w->copy, volume) == 0
                ? mirror_give_name(w->copy, volume)
@@ -378,7 +384,9 @@ static bool was_not_flushed(const struct watch *w)
     return access(file.text, F_OK) == 0;
 }
 
-/* A holder without a process that answers resigns. One that is only slow keeps its mount. */
+/* Updates the copy's status. If its process does not answer, the copy resigns as the holder. If
+ * the process has only timed out, the device still counts as attached, so that the mount is
+ * kept. */
 static void refresh(struct watch *w)
 {
     struct ext4_state fs = { 0 };
@@ -414,7 +422,8 @@ static void refresh(struct watch *w)
     mirror_name_losses(w->copy, &w->status);
 }
 
-/* The holder may be the only node that has them. */
+/* Fetches the container images of the volume's services in advance. The holder may be the only
+ * node that has them, and would be gone at a failover. */
 static void fetch_images(struct watch *w)
 {
     const struct str_list *images = &w->command->images;
@@ -435,7 +444,8 @@ static int pause_ms(const struct watch *w)
     return misses_holder(w) ? URGENT_MS : ROUND_MS;
 }
 
-/* The status is read after the mounter has ended, so it includes what that has done. */
+/* The status is read after await_action(), so that it includes the result of a mount or check
+ * that has just ended. */
 static void run_round(struct watch *w)
 {
     struct background_job *bg = &w->copy->job;
@@ -458,7 +468,8 @@ static void run_round(struct watch *w)
     (void)await_packet(w, pause_ms(w));
 }
 
-/* The managers give up a holder that fails at this, and wait for a mirror. */
+/* Creates the copy's image, and reports its key or the error. If the holder fails at this, the
+ * managers give up the conversion. If the mirror fails, they wait. */
 static void make(struct watch *w)
 {
     int rc = mirror_make(w->copy, w->status.key);

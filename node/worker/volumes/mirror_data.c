@@ -41,7 +41,7 @@ static int peek(const struct copy *c, struct mirror_image *out)
     return rc;
 }
 
-/* No process has ever served it. */
+/* Returns whether no process has ever served the image. */
 static bool is_unused(const struct copy *c)
 {
     struct mirror_image image;
@@ -177,7 +177,9 @@ static int mark_name(struct copy *c)
     return rc < 0 ? rc : mirrored_set(data_dir.text, c->id.text);
 }
 
-/* Files under a name that has the mark already are those that the image was filled with. */
+/* If the volume's name is already marked as mirrored by this copy, its plain files are those
+ * that were copied into the image, so they are set aside as redundant and may expire. Any other
+ * files are kept as diverged data. */
 int mirror_take_name(struct copy *c)
 {
     const struct path data_dir = copy_data_dir(c, c->report.command.volume);
@@ -189,7 +191,8 @@ int mirror_take_name(struct copy *c)
     return rc < 0 ? rc : mark_name(c);
 }
 
-/* Plain files that were never set aside stay: their conversion may have been given up. */
+/* Plain files that were never set aside stay under the name, because their conversion may have
+ * been given up. */
 int mirror_give_name(struct copy *c, const char *volume)
 {
     const struct path data_dir = copy_data_dir(c, volume);
@@ -247,7 +250,9 @@ static int fill_rest(void *job)
     return rc < 0 ? rc : transfer(copy_of(job), send_last_into);
 }
 
-/* Also the mirror's node must be able to mount. An image that has just lost its command gives the name back. */
+/* Checks that this node can mount a mirrored volume. A mirror's node must be able to as well, or
+ * it could not take over. Then waits briefly for the volume's name, which an earlier image may
+ * be about to release. */
 static int check_host(struct copy *c, const char *data_dir)
 {
     const struct path program = process_companion(MIRROR_PROGRAM);

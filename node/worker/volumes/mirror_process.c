@@ -93,7 +93,7 @@ mono_ns mirror_keep_writing_back(struct copy *c, const char *target)
                  why.text);
     if (progress != MONO_NEVER)
         return progress;
-    /* It has been started, and has yet to take its lock. */
+    /* The process has been started, but has not taken its lock yet. */
     if (state > 0)
         return clock_mono();
     if (process_child_start(&c->write_back,

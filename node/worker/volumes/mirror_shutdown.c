@@ -58,7 +58,8 @@ void mirrors_depart(const char *state_dir)
 
 /* --- The last flush */
 
-/* The file lets the next daemon tell the managers. Nobody reads the log of a machine that goes down. */
+/* Records in a file that the last flush has failed, so that the next daemon tells the managers.
+ * The log alone would probably go unread. */
 static void give_up(struct shutdown *s, const struct last_flush *f, const char *reason)
 {
     s->err = -EIO;

@@ -54,8 +54,8 @@ static void remove_volume(struct background_job *bg, void *name)
     runtime_volume_remove(copy_of(bg)->copier->cfg.runtime, name, background_job_on_done, bg);
 }
 
-/* Removes the volume if it has no data. While a stopped container refers to it, or a disk is mounted on it,
- * it stays with a mark. */
+/* Removes the volume if it has no data. The volume cannot be removed while a stopped container
+ * refers to it, or a disk is mounted on it. It is then only marked as retired. */
 static int remove_if_empty(struct background_job *bg, char *name)
 {
     const struct path path = copy_data_dir(copy_of(bg), name);
@@ -158,7 +158,8 @@ static int retire(void *job)
 
     if (rc == 0)
         rc = remove_if_empty(bg, command->volume);
-    return rc == -ENOTEMPTY ? 0 : rc; /* done before, and the name has new data since */
+    /* A repeated command finds new data under the name, which stays. */
+    return rc == -ENOTEMPTY ? 0 : rc;
 }
 
 /* Makes a volume of a complete copy that was never installed, as it may be all that is left of the data.
@@ -255,7 +256,7 @@ static int install_as(void *job)
     return staging_install(c->dir.text, copy_data_dir(c, c->report.command.backup->as).text, bg);
 }
 
-/* It gets no labels: they would make it part of the original's stack. */
+/* The new volume gets no labels, because they would make it a part of the original's stack. */
 int names_install_as(struct background_job *bg)
 {
     const struct copy *c = copy_of(bg);
@@ -327,7 +328,8 @@ static int take_source(void *job)
                : remove_if_empty(bg, command->source);
 }
 
-/* A volume that is adopted first becomes the complete copy, which is kept whatever fails afterwards. */
+/* The first step of an adoption: turns the adopted volume into this node's complete copy. A
+ * complete copy is kept whatever fails afterwards. */
 static int stage_source(struct background_job *bg)
 {
     const struct copy *c = copy_of(bg);
@@ -340,8 +342,9 @@ static int stage_source(struct background_job *bg)
                                                        .arg = bg });
 }
 
-/* A restore or adoption that has made the volume, or put its data aside, may not give up: tasks would start on an empty
- * directory. */
+/* Returns -EINPROGRESS if the command must be retried instead of failing. That applies once a
+ * restore or adoption has created the volume or put its data aside, because tasks would
+ * otherwise start on an empty directory. */
 int run_install(struct background_job *bg)
 {
     const struct copy *c = copy_of(bg);

@@ -51,7 +51,8 @@ static int run_files(struct background_job *bg)
     return rc;
 }
 
-/* The stream ends only now, so that the next request finds the copy free. */
+/* The stream is closed only after the job has ended, so that the sender's next request does not
+ * find the copy busy. */
 static void on_files_done(struct background_job *bg, int err)
 {
     struct copy *c = copy_of(bg);

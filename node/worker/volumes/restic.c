@@ -53,7 +53,8 @@ static struct path path_of_fd(int fd)
     return path_of("/proc/%d/fd/%d", (int)getpid(), fd);
 }
 
-/* Returns a descriptor. restic gets only the keys of the secret, which could also name a program. */
+/* Returns the descriptor of a credentials file for restic. Only the access keys are copied from
+ * the secret, because such a file can also name a program to run. */
 static int s3_file(const char *name, struct slice secret, struct errmsg *why)
 {
     struct s3_credentials keys;
@@ -93,7 +94,7 @@ int restic_open(struct restic *r, struct background_job *bg, const struct backup
         return rc == ERR_INVALID
                    ? rc
                    : errmsg_system(&bg->errmsg, rc, "cannot pass the secrets to restic");
-    /* restic would make it, also where a disk should have been mounted. */
+    /* restic would create a missing directory, which would hide that a disk is not mounted. */
     if (r->kind == REPOSITORY_DIRECTORY && access(s->repository, F_OK) < 0)
         return errmsg_set(&bg->errmsg, -ENOENT, "directory %.400s: %s; create or mount it",
                           s->repository, err_text(err_errno()));
@@ -131,8 +132,9 @@ static void add_proxies(const char *variables[PROCESS_VARIABLES_MAX + 1], size_t
                 variables[count++] = *each;
 }
 
-/* A proxy that does not lead to a server on the LAN answers in its place, and that reads like the server's refusal.
- * Its address is left out, because it may contain a password. */
+/* Returns a hint for error messages if restic uses a proxy. A proxy that cannot reach the server
+ * answers by itself, and that answer looks like a refusal by the server. The hint omits the
+ * proxy's address, which may contain a password. */
 static const char *proxy_advice(const struct restic *r)
 {
     bool is_tls = strncmp(r->repository.text, "s3:https:", strlen("s3:https:")) == 0;
@@ -143,8 +145,9 @@ static const char *proxy_advice(const struct restic *r)
     return " (through the daemon's proxy, unless no_proxy names its server)";
 }
 
-/* At SIGINT restic removes its lock; setpriv has it sent when the daemon dies. A restore has no lock, and
- * may be stopped then. */
+/* Starts restic through setpriv, which signals restic when the daemon dies. The signal is
+ * normally SIGINT, at which restic removes its lock. A restore gets SIGKILL: it has no lock, and
+ * may be suspended by make_room(). */
 static int spawn(const struct restic *r, const char *const *args, bool restores, int output_fd,
                  int errors_fd, pid_t *out)
 {
@@ -174,7 +177,8 @@ static int spawn(const struct restic *r, const char *const *args, bool restores,
     return process_spawn(argv, r->dir, variables, fds, output_fd < 0 ? 1 : 2, out);
 }
 
-/* Stops a restore while the zeros that it has written become holes. True: it may continue. */
+/* Suspends a restore that is running out of space, and turns the zeros that it has written into
+ * holes. Returns whether that has freed enough, in which case the restore continues. */
 static bool make_room(const struct restic *r, pid_t pid, const struct disk_limit *min_free)
 {
     siginfo_t info;
@@ -253,7 +257,8 @@ static int await(struct run *run, pid_t pid, int *status)
     return has_room ? rc : -ENOSPC;
 }
 
-/* backup_error_outline() knows some of these words. */
+/* Turns restic's failure into a message. backup_error_outline() matches some of these texts, so
+ * change both together. */
 static int explain(struct run *run, int status)
 {
     const char *repository = run->restic->repository.text, *words;
@@ -404,8 +409,9 @@ static int check_entry(const struct restic *r, const char *id, const char *name,
                       id, name, type == S_IFDIR ? "directory" : "file");
 }
 
-/* Without a lock, so that a repository that is full or read-only will do. Any other entry of a snapshot would
- * be taken for one of the node's own files in that directory, such as the name of a volume to empty. */
+/* The restore takes no lock, so that it also works with a full or read-only repository. Only
+ * `data` and `labels` are restored. Any other entry of a snapshot could pass for one of the
+ * node's own files in that directory, such as the note that names a volume to empty. */
 int restic_restore(const struct restic *r, const char *id, const struct disk_limit *min_free)
 {
     const char *const args[] = { "restore", "--no-lock", "--verify", "--include",

@@ -76,7 +76,7 @@ static int measure_last_untagged(const struct copy *c, const struct restic *r,
     return str_list_append(&s->tags, path_of(TAG_SIZE "%" PRId64, size).text);
 }
 
-/* Also removes them from `h`. */
+/* Removes the expired snapshots from the repository and from `h`. */
 static int forget_expired(const struct restic *r, struct backup_history *h)
 {
     const char *args[RESTIC_ARGS_MAX + 1] = { "forget", "--prune" };
@@ -109,8 +109,9 @@ static bool has_expired(const struct backup_history *h)
     return false;
 }
 
-/* Only the snapshot that this job has made is evidence, whatever the clocks of other nodes said. It does
- * not replace the one that has passed a trial. */
+/* Keeps each snapshot that the snapshot of this job does not replace. A snapshot that merely has
+ * a later date proves nothing, because another node's clock may have been wrong. The snapshot
+ * that has passed a trial is always kept. */
 static void spare_unreplaced(const struct copy *c, struct backup_history *h)
 {
     struct deletion d = { .cause = DELETION_REPLACED };

@@ -71,7 +71,9 @@ int rsync_check(struct errmsg *f)
     return rc < 0 ? explain_spawn(f, rc) : 0;
 }
 
-/* A container may put a link in the place of a directory at any moment, and so may a sender. */
+/* Mounts `dir` over itself so that symbolic links in it are not followed. A container or a
+ * sender may replace a directory by a link at any moment, which would lead rsync out of the
+ * volume. */
 static int bind_confined(const char *dir, struct errmsg *f)
 {
     if (mount(dir, dir, NULL, MS_BIND, NULL) < 0 ||
@@ -99,8 +101,8 @@ static int confine(const char *dir, const char *other, struct errmsg *f)
     return rc;
 }
 
-/* Keeps the beginning of what it prints, until it has exited or the background job is cancelled.
- * False: it has reached the reserve. */
+/* Collects the beginning of rsync's output, until rsync exits or the job is cancelled. Returns
+ * false if the target's disk has reached its reserve of free space. */
 static bool watch(const struct background_job *bg, struct target to, int pidfd, int output_fd,
                   char *text, size_t cap)
 {
@@ -215,8 +217,9 @@ int rsync_copy(struct background_job *bg, const char *dir, const struct rsync_pa
     return transfer(bg, dir, pass, -1, (struct target){ to, min_free });
 }
 
-/* It has to exit with the daemon, because the next one empties `to`. rsync itself would remove the mark of
- * an incomplete `to` before it copies the first file. */
+/* rsync is made to exit with the daemon, because the next daemon empties `to`. The filter
+ * protects the attribute that marks `to` as incomplete, which rsync would otherwise remove
+ * before it copies the first file. */
 int rsync_clone(struct background_job *bg, const char *dir, const char *to,
                 const struct disk_limit *min_free)
 {

@@ -112,7 +112,8 @@ static void note_standalone(void *job, const struct container_info *user)
                    user->spec->name, volume);
 }
 
-/* A move stops only tasks, so its final sync would fail. */
+/* Fails if a standalone container uses the volume. A move stops only tasks, so the final sync
+ * would fail later. */
 static void refuse_standalone(struct background_job *bg, UNUSED void *arg)
 {
     bg->errmsg.text[0] = '\0';
@@ -239,7 +240,9 @@ static int send_round(struct sender *s, enum changes_use use)
     return rc > 0 ? -EIO : rc;
 }
 
-/* A round takes as long as the next would, once they get no shorter or have no file to send. */
+/* Sends rounds while the task runs, until a round has no file to send, is short, or is not much
+ * shorter than the round before. The final sync will take about as long as that last round, so
+ * its duration is reported as the expected pause. */
 static int send_live(struct sender *s)
 {
     mono_ns before = MONO_NEVER;
@@ -277,7 +280,8 @@ int send_last_into(struct copy *c, const char *into)
         .c = c, .dir = copy_data_dir(c, c->report.command.volume), .into = into });
 }
 
-/* The target completes a set with its last copy, so each member waits for that before it reports. */
+/* Asks the target to complete the copy. The target completes a set only with the set's last
+ * copy, so each member waits for all the others before it reports success. */
 static int complete(struct copy *c)
 {
     struct completion done = { .c = c };
@@ -303,7 +307,8 @@ int run_send(struct background_job *bg)
 
     if (rc == 0 && command->action != COPY_SEND_LAST)
         rc = send_live(&s);
-    /* What has changed while it waited for a larger volume would lengthen the freeze. */
+    /* This volume may have waited for a larger volume of its set. Send what has changed
+     * meanwhile, or those changes would lengthen the freeze. */
     if (rc == 0 && copy_is_in_set(c) && (rc = set_meet(c)) == 0)
         rc = send_live(&s);
     if (rc < 0)

@@ -1,5 +1,8 @@
-/* Keeps the jobs for the volumes of one task in step. A thread waits in a call to the loop, which returns
- * when all have made that call, or when one no longer can. */
+/* Keeps the jobs for the volumes of one task in step. These jobs are the members of a set, and
+ * each has its own thread.
+ *
+ * A meeting is a barrier. Each member waits in a call to the loop, which returns when all
+ * members have made that call, or with an error when some member no longer can. */
 #include "node/worker/volumes/set.h"
 
 #include <errno.h>
@@ -26,7 +29,8 @@ static bool is_member(const struct copy *other, const struct copy *c)
     return other == c || (other->is_wanted && has_set_of(&other->wanted, c));
 }
 
-/* 1: all wait with `c`. 0: some are on their way. */
+/* Returns 1 if all members wait at the same meeting as `c`, 0 if some have yet to arrive, or an
+ * error if the set is broken. */
 static int judge_meeting(struct copy *c)
 {
     size_t members = 0, waiting = 0;
@@ -139,7 +143,8 @@ static int pass_together(void *frozen)
     return rc < 0 ? rc : set_meet(pass->c);
 }
 
-/* The first member freezes for all. It comes to the last meeting only if the freeze has held. */
+/* The first member freezes the containers for the whole set. If the freeze has not held, that
+ * member misses the last meeting, so all members fail. */
 int set_freeze_during(struct copy *c, int (*pass)(void *arg), void *arg)
 {
     struct frozen_pass frozen = { c, pass, arg };
@@ -168,7 +173,8 @@ static struct path dir_of(const struct copy *c, const struct id *member)
     return path_of("%s/%s", c->copier->copies_dir.text, member->text);
 }
 
-/* Through files, so that no thread reads the memory of one that may have failed. */
+/* The members exchange their lists of snapshots through files, so that no thread reads the
+ * memory of a thread that may have failed. */
 int set_share(struct copy *c, struct backup_history *own, struct set_history *out)
 {
     struct set_members all = { 0 };
@@ -199,7 +205,9 @@ int set_share(struct copy *c, struct backup_history *own, struct set_history *ou
     return rc;
 }
 
-/* Each member finds the same lack before any has begun. After that none gives up, as another may be done. */
+/* Each member first checks that all members have their complete copies, so a missing copy fails
+ * them all before any is installed. After that check, a member retries instead of failing,
+ * because another member may be installed already. */
 int set_install(struct background_job *bg)
 {
     struct copy *c = copy_of(bg);

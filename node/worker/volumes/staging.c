@@ -68,8 +68,9 @@ static int link_copy(const char *dir, uint64_t time, struct errmsg *f)
 
 /* --- Completing a copy, or a set of them
  *
- * A set is complete from the moment at which all its directories have a `ready` of the same time. Whatever
- * uses one of them first finishes the renames of such a set, and `ready` goes before data/ changes again. */
+ * A set is complete from the moment at which all its directories have a `ready` of the same
+ * time. A crash may interrupt the renames that follow, so each function that uses such a
+ * directory finishes them first. `ready` is removed before data/ is changed again. */
 
 static pthread_mutex_t sets_lock = PTHREAD_MUTEX_INITIALIZER;
 
@@ -132,7 +133,8 @@ static int step_member(const char *dir, wall_ns taken_at, enum set_step step)
     return rc;
 }
 
-/* Completes the set of `dir` if it can, and returns 1 then. `leaves`: if not now, then never. */
+/* Completes the set of `dir` if all its copies are ready, and then returns 1. Otherwise, with
+ * `leaves`, this copy's `ready` is removed, so that the set can never be completed. */
 static int settle(const char *dir, bool leaves)
 {
     struct volume_sync own = { 0 };
@@ -326,7 +328,8 @@ int staging_install(const char *dir, const char *data_dir, struct background_job
     int rc = settle(dir, /*leaves=*/true);
     uint64_t time = newest_copy(dir);
 
-    /* Its files are also the copy's, whose counts of links would be wrong. */
+    /* The files in data/ are hard links to those of the complete copy. Remove them, or the
+     * installed files would have too high a link count. */
     if (rc >= 0)
         rc = tree_remove(path_of("%s/data", dir).text);
     if (rc == 0)

@@ -212,8 +212,9 @@ static int poll_until_decided(struct trial *t, void (*look)(struct background_jo
     return rc;
 }
 
-/* Sets `out` to what the mount shows of the fetched data; "": its volume has none. Nothing else has that data
- * yet, so no link changes after this check. */
+/* Sets `out` to the path in the fetched data that the mount stands for, or to "" if the trial
+ * has no data for the mount. No container has that data yet, so no symbolic link can change
+ * after this check. */
 static int find_data(struct copy *c, const struct set_members *all, const struct container_mount *m,
                      char out[PATH_MAX])
 {
@@ -252,7 +253,8 @@ static int check_file(void *job, const struct walk_entry *entry)
     return S_ISREG(mode) || S_ISLNK(mode) ? 0 : -EPERM;
 }
 
-/* False: the trial must do without the mount. */
+/* Makes sure that the trial cannot write to the host through a bind mount. Returns false if the
+ * mount has to be left out. */
 static bool make_harmless(struct copy *c, struct container_mount *m)
 {
     int fd, rc;

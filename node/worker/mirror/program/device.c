@@ -1,7 +1,9 @@
 /* Serves the kernel's reads, writes and flushes through FUSE.
  *
- * A flush fails only by the end of the session: after one answer of ENOSYS, the kernel would report success
- * without asking. There is no fallocate(), so the kernel writes zeros itself, and never frees the image's space.
+ * A flush fails only when the session is ending, and never with ENOSYS. After that answer, the
+ * kernel would report all later flushes as successful without asking.
+ *
+ * There is no fallocate(), so the kernel writes zeros itself, and never frees the image's space.
  *
  * Reads and writes come through one queue. So a write for which the link has no room is set aside, unanswered, and the
  * reads behind it are served. A flush need not wait for such a write, because it covers only those that have returned. */
@@ -48,7 +50,8 @@ static struct {
     uint8_t data[DEVICE_IO_LEN_MAX];
 } device;
 
-/* An answer fails only when the session is over, which the next read finds. */
+/* The results of libfuse's reply functions are ignored. A reply fails only when the session is
+ * over, which the next read of a request notices. */
 
 static void on_init(UNUSED void *ctx, struct fuse_conn_info *conn)
 {

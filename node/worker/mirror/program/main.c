@@ -22,7 +22,8 @@ static int fsck(const char *dir, enum ext4_check how, struct errmsg *why)
 static int write_back(const char *dir, const char *target, struct errmsg *why)
 {
     (void)setsid();
-    /* It needs CAP_SYS_RESOURCE, and the daemon warns if it lacks that. */
+    /* Keep the OOM killer away. This needs CAP_SYS_RESOURCE; the daemon warns if it lacks that
+     * capability. */
     IGNORE(file_write("/proc/self/oom_score_adj", slice_of_str("-1000"), 0));
     (void)mlockall(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT); /* needs CAP_IPC_LOCK */
     return write_back_run(dir, target, why);
@@ -66,5 +67,6 @@ int main(int argc, char **argv)
         rc = name_losses(argv[2], argv[3], strcmp(argv[4], "final") == 0, &why);
     if (rc < 0)
         (void)fprintf(stderr, "%s\n", why.text);
-    _exit(rc < 0 ? 1 : rc); /* the server has no files left for what runs at exit() */
+    /* The server has unmounted its root (serve.c), so exit handlers would find no files. */
+    _exit(rc < 0 ? 1 : rc);
 }

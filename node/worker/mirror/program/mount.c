@@ -2,8 +2,9 @@
  *
  *     the volume's directory -> ext4 -> loop device -> FUSE file -> the process of the copy
  *
- * Only the first has a name, and each keeps the next alive, so a crash at any step leaves nothing behind.
- * The host's mount is the last to come and the last to go: it is the one that the daemon sees. */
+ * Only the directory has a name. Each layer keeps the next alive, so a crash at any step leaves
+ * nothing behind. The volume is mounted in two namespaces, the runtime's and the host's. The daemon
+ * sees the host's mount, so that mount is made last and removed last. */
 #include <errno.h>
 #include <fcntl.h>
 #include <sched.h>
@@ -23,7 +24,8 @@
 
 enum { OF_RUNTIME, OF_HOST, NAMESPACES };
 
-/* A command of the last daemon may still run. */
+/* Locks the copy's directory, and opens the mount namespaces. The lock is needed because a
+ * command that the previous daemon has started may still be running. */
 static int begin(const char *dir, const char *namespace, int out[NAMESPACES], struct errmsg *why)
 {
     int lock = open(dir, O_RDONLY | O_CLOEXEC);
@@ -35,7 +37,8 @@ static int begin(const char *dir, const char *namespace, int out[NAMESPACES], st
                : 0;
 }
 
-/* The FUSE file covers the image, in a namespace that ends with this process. */
+/* Mounts the server's FUSE file over the image, and returns its descriptor. That mount is in a
+ * private namespace, which ends with this process. */
 static int open_served_file(const char *dir, struct errmsg *why)
 {
     const struct path image = path_of("%s/image", dir);
@@ -48,7 +51,9 @@ static int open_served_file(const char *dir, struct errmsg *why)
         mount("shoal", image.text, "fuse", MS_NOATIME, options.text) < 0)
         return errmsg_system(why, -errno, "cannot use /dev/fuse, of the kernel module fuse");
     rc = mirror_control_tell(dir, MIRROR_ATTACH, fuse);
-    close(fuse); /* while a second one is open, callers would wait for a dead server */
+    /* If this descriptor stayed open, the kernel would not notice the death of the server, and
+     * I/O would hang. */
+    close(fuse);
     if (rc == 0 && (rc = open(image.text, O_RDWR | O_CLOEXEC)) < 0)
         rc = -errno;
     return rc < 0 ? errmsg_system(why, rc,
@@ -149,7 +154,8 @@ int check_copy(const char *dir, enum ext4_check how, struct errmsg *why)
     return rc;
 }
 
-/* Unmounting flushes nothing while another namespace has a copy of the mount. */
+/* The volume is flushed explicitly, because unmounting flushes nothing while another namespace
+ * still has the mount. */
 static int flush_and_unmount(const char *dir, const char *target, const char *namespace,
                              int *out_flush_err, struct errmsg *why)
 {

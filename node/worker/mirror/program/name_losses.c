@@ -76,7 +76,9 @@ int name_losses(const char *dir, const char *sectors, bool is_final, struct errm
 
         if (!find_file(image.text, blocks[i], name)) {
             has_all_files = false;
-            /* An unused block harms nobody. But a full list may hide further losses, so it must not look empty. */
+            /* The loss of an unused block is not reported. The exception is a list of losses
+             * that has reached its limit: it may hide further losses, so the report must not be
+             * empty. */
             if (is_final && count < MIRROR_LOSSES_MAX && is_unused(image.text, blocks[i]))
                 continue;
             (void)snprintf(name, sizeof(name), "block %" PRIu64 " of its file system", blocks[i]);

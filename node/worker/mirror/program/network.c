@@ -82,7 +82,8 @@ static int seal(struct noise_cipher *c, const uint8_t head[REPLICA_HEAD_LEN], st
     return record_seal(c, out, REPLICA_HEAD_LEN + data.len);
 }
 
-/* Blocks wait for the flush or the ping that follows them, so that the mirror wakes once for all. */
+/* Blocks are buffered until a flush or a ping follows them, so that the mirror wakes up once for
+ * all of them. */
 void network_send(struct network *n, const uint8_t head[REPLICA_HEAD_LEN], struct slice data)
 {
     uint8_t *out;
@@ -176,7 +177,8 @@ static int send_handshake(struct handshake *h, struct slice payload)
     return rc < 0 ? rc : send_whole(h->fd, message, len);
 }
 
-/* 1: the message of that length has come. */
+/* Reads a handshake message of `len` bytes. Returns 1 once it is complete, 0 until then, or an
+ * error. */
 static int read_handshake(struct handshake *h, size_t len, uint8_t *out_payload)
 {
     int rc = receive(h->fd, h->received, &h->len, len);
@@ -261,7 +263,7 @@ static int continue_dial(struct network *n)
     replica_greet(n->replica, answer[0], salt, answer + 1);
     rc = send_handshake(h, slice_of(answer, sizeof(answer)));
     take_connection(n, h);
-    n->attempts = (n->attempts - 1) % MAX(n->addresses.count, 1u); /* this address comes first */
+    n->attempts = (n->attempts - 1) % MAX(n->addresses.count, 1u); /* redial this address first */
     n->dial_error = 0;
     return rc;
 }

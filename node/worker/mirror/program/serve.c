@@ -87,7 +87,9 @@ static int write_checksums(UNUSED void *ctx, uint64_t offset, struct slice check
 static void begin_sync(UNUSED void *ctx, bool with_checksums)
 {
     server.syncs_checksums = with_checksums;
-    server.is_sync_due = true; /* after the mirror was asked, which has the longer way */
+    /* The local sync starts only after the request to the mirror is sent, since the mirror's
+     * answer takes longer. */
+    server.is_sync_due = true;
 }
 
 static int save_checksums(UNUSED void *ctx)
@@ -99,7 +101,8 @@ static int save_state(UNUSED void *ctx, const struct replica_state *state)
 {
     int rc = 0;
 
-    /* Checksums that are shorter than the saved size would count as lost. */
+    /* Extend the checksums before the new size is saved. At the next start, a file that is too
+     * short for the saved size would count as lost. */
     if (state->set.size > server.image.header.state.set.size)
         rc = mirror_image_extend_checksums(&server.image, state->set.size);
     return rc < 0 ? rc : mirror_image_save_state(&server.image, state);
@@ -187,7 +190,8 @@ static void read_client(struct client *c)
     fields_deinit(&mirror_packet_type, &packet);
 }
 
-/* The daemon asks every second, and is woken for what cannot wait so long. */
+/* Answers the daemon's request for the status. The daemon asks once a second, and is also woken
+ * for changes that cannot wait that long. */
 static void inform(struct client *c)
 {
     struct mirror_status s = replica_status(server.replica);
@@ -235,7 +239,8 @@ static void read_events(void)
         vacant->fd = accept4(MIRROR_LISTENER_FD, NULL, NULL, SOCK_NONBLOCK);
 }
 
-/* Sending may make room for which the replica has waited. */
+/* Steps the replica and sends its output. If the send buffer was full and now has room, the
+ * replica is stepped again, because it may have been waiting for that room. */
 static void step(void)
 {
     for (bool was_full = true; was_full;) {
@@ -256,8 +261,10 @@ static void step(void)
 
 /* --- The start */
 
-/* It gives up all mounts: as the last user of its own volume, it would wait for itself at its exit. The
- * other calls need CAP_SYS_RESOURCE, and the daemon warns if it lacks that. */
+/* Detaches the process from its session and from all mounts. If it kept the mounts, it could
+ * become the last user of the volume that it serves, and would wait for itself when it exits.
+ * The prctl() and the OOM score need CAP_SYS_RESOURCE; the daemon warns if it lacks that
+ * capability. */
 static int isolate(void)
 {
     (void)setsid();

@@ -101,8 +101,10 @@ static bool is_tombstone(const struct replica *r, uint64_t offset, const uint8_t
     return true;
 }
 
-/* A listed sector keeps its checksum over a crash. So that checksum must be on disk before the list is, and
- * must not be that of older data, which an outdated mirror could match. Overwrites the entries in memory. */
+/* Adds the sector to the list of lost sectors. The checksum of a listed sector is trusted even
+ * after a crash, so it must be on disk before the list is. In a stale extent the checksum may be
+ * that of older data, which an outdated mirror could match, so it is replaced by
+ * CHECKSUM_UNKNOWN. This overwrites the entries in memory. */
 void losses_add(struct replica *r, uint64_t offset)
 {
     const uint64_t sector = offset / r->cfg.sector_len;
@@ -136,7 +138,8 @@ static bool write_in_extent(struct replica *r, uint64_t offset, struct slice dat
             has_ended_loss = true;
         }
     }
-    /* After a crash, a sector that was still listed as lost would fail its old checksum. */
+    /* Save the shorter list now. If the sector were still listed after a crash, its new data
+     * would be compared with its old checksum, and count as damaged. */
     return r->disk_error == 0 && (!has_ended_loss || generation_save(r, r->cfg.state));
 }
 
@@ -173,8 +176,9 @@ static uint64_t read_block(struct replica *r, uint64_t offset, uint8_t *out, siz
     return unreadable;
 }
 
-/* Expects the checksum of the sector as the entry `i`. In a stale extent, only a sector that is known
- * to be lost has a checksum that counts: it has not been written since. */
+/* Returns whether the sector is undamaged; its recorded checksum must be loaded as entry `i`. In
+ * a stale extent, checksums are ignored, except that of a lost sector, which has not been
+ * written since it was listed. */
 static bool is_intact(const struct replica *r, uint64_t offset, const uint8_t *sector, size_t i)
 {
     const bool has_checksum = !is_stale(r, offset / extent_len(r)) ||
@@ -254,7 +258,8 @@ static bool sum_extent(struct replica *r, uint64_t extent)
         for (size_t i = 0; i < r->cfg.block_sectors; i++, count++) {
             const bool is_lost = mirror_losses_have(&r->losses, at / r->cfg.sector_len + i);
 
-            /* A new checksum would turn a known loss into data. */
+            /* Keep the old checksum of a lost sector. A new checksum would make its damaged
+             * content look valid. */
             if (is_lost && has_old_entries)
                 continue;
             set_entry(r, count,
@@ -301,7 +306,9 @@ static void record_clean_extents(struct replica *r)
     struct replica_state state = r->cfg.state;
     bool has_cleared = false;
 
-    /* The holder may come back on a disk that lacks the marks of its last writes. */
+    /* A mirror that has not caught up with its holder turns its dirty bits into marks before
+     * they are cleared. The holder may come back on an older disk, which lacks the marks of the
+     * last writes. */
     if (!replica_is_holder(r) && r->session.stage != STAGE_CAUGHT_UP && !replica_mark_dirty(r))
         return;
     for (size_t i = 0; i < bitmap_used(r); i++) {

@@ -76,7 +76,8 @@ static void pass_extents(struct replica *r, uint64_t count)
         r->scrub.next_extent = c->extent;
 }
 
-/* Starts the repair of the first block in `damaged` that has had none. False: there is no such block. */
+/* Starts to repair the first block in `damaged` whose repair has not been tried yet. Returns
+ * false if there is no such block. */
 static bool must_repair(struct replica *r, uint64_t damaged)
 {
     const struct comparison *c = &r->session.comparison;

@@ -142,7 +142,8 @@ bool generation_check_mirror(struct replica *r, uint64_t shared)
     /* The marks say how the image differs from the mirror's newest state, not from an older one. */
     if (!replica_mark_all(r))
         return false;
-    /* A release without generations never announces one again, and would be compared every time. */
+    /* A mirror of a release without generations will never announce one. Forget the last
+     * generation heard, or every connection would cause a full comparison. */
     if (r->session.protocol == 1)
         g->heard = 0;
     else

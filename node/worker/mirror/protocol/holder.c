@@ -85,7 +85,8 @@ bool holder_may_count_mirror(const struct replica *r)
 /* Returns whether a flush may succeed on the holder's disk alone. */
 static bool may_go_alone(const struct replica *r)
 {
-    /* A mirror that is about to become whole would be offered without such a flush. */
+    /* The mirror is about to become whole, and will then be offered to the managers as in sync.
+     * It must not miss a flush in between. */
     if (r->session.stage == STAGE_CAUGHT_UP)
         return false;
     /* A user who has demanded two copies still wants the machine to be able to shut down. */
@@ -233,7 +234,7 @@ static bool receive_greeting(struct replica *r, const struct message *m)
         (void)generation_check_own(r, m->value);
         return false;
     }
-    /* An inquiry is always refused. */
+    /* This connection is an inquiry (generation.c), to which a refusal is the only valid answer. */
     if (!r->is_serving)
         return false;
     if (m->kind == MESSAGE_MARKS && m->at < bitmap_used(r) &&

@@ -128,8 +128,9 @@ bool mirror_receive(struct replica *r, const struct message *m)
 
 /* --- Steps */
 
-/* The dirty extents have the last minute's writes. The holder has marked those too, unless its disk has
- * gone back by less than its generation shows. */
+/* Tells the holder which extents to compare: the marked extents, and the dirty extents, which
+ * have the writes of about the last minute. The holder has normally marked those too. But its
+ * disk may have gone back by so little that its generation does not show it. */
 static void send_marks(struct replica *r)
 {
     const uint8_t *marks = r->cfg.bitmaps[BITMAP_MARKS], *dirty = r->cfg.bitmaps[BITMAP_DIRTY];

@@ -29,7 +29,8 @@ enum mount_action mounting_decide(const struct mounting *m, const struct mirror_
 {
     if (has_mount && !status->is_mounted)
         return ACTION_KILL_AND_UNMOUNT;
-    /* The managers have gone back to a backup, and learn the newer set from the report. */
+    /* The node may know a newer set than the managers, as after a restore of the cluster. Do
+     * nothing until they have learnt that set from the report. */
     if (status->set.version != command->set.version)
         return ACTION_NONE;
     if (status->is_mounted && command->unmounts)
@@ -38,7 +39,8 @@ enum mount_action mounting_decide(const struct mounting *m, const struct mirror_
         return ACTION_REMOUNT;
     if (status->is_mounted)
         return command->grows && !status->has_grown && !m->cannot_grow ? ACTION_GROW : ACTION_NONE;
-    /* A container's namespace may still have the last mount, which must not write beside the next. */
+    /* A container's namespace may still have the previous mount. Detach its device first, or two
+     * mounts would write to the image. */
     if (status->is_attached)
         return ACTION_DETACH;
     if (!holds)
@@ -49,7 +51,8 @@ enum mount_action mounting_decide(const struct mounting *m, const struct mirror_
 void mounting_begin(struct mounting *m, enum mount_action action,
                     const struct mirror_command *command, wall_ns now)
 {
-    /* The other copy is the holder now, and will replace what this one has found. */
+    /* The other copy has become the holder, and will overwrite this image. So the errors found
+     * in this image no longer matter. */
     if (action == ACTION_LEAVE_NAME)
         *m = (struct mounting){ 0 };
     m->running = action;
@@ -62,7 +65,8 @@ void mounting_begin(struct mounting *m, enum mount_action action,
 static void end_mount(struct mounting *m, bool has_succeeded)
 {
     m->failures = has_succeeded ? 0 : m->failures + 1;
-    /* The kernel flags a file system that it refuses for its errors. */
+    /* The mount may have failed because of errors in the file system, which the kernel then
+     * flags. After a first failure, look for that flag. */
     m->must_look_for_flag = m->failures == 1;
     m->cannot_grow = false;
     /* Mounting grows the file system to the size of its device. */
@@ -72,8 +76,8 @@ static void end_mount(struct mounting *m, bool has_succeeded)
 
 static void end_fsck(struct mounting *m, enum fsck_outcome outcome)
 {
-    /* The kernel's error has cost the tasks a restart, which the user must hear of even if e2fsck only
-     * had to clear the record of that error. */
+    /* An error that the kernel has found has restarted the tasks. So report the check as a
+     * repair, even if e2fsck only had to clear the record of that error. */
     m->fsck =
         (struct fsck_result){ m->running_for,
                               m->has_errors && outcome == FSCK_CLEAN ? FSCK_REPAIRED : outcome };
@@ -97,7 +101,8 @@ void mounting_end(struct mounting *m, enum fsck_outcome outcome)
     m->running = ACTION_NONE;
 }
 
-/* The lag is the longest of late, rounded up to a power of two. */
+/* The reported lag is the longest of the last LAG_COUNTS_NS, rounded up to a power of two
+ * seconds. */
 void mounting_note_write_back(struct mounting *m, mono_ns flushed_until, mono_ns now)
 {
     uint32_t lag_s = 1;

@@ -106,7 +106,8 @@ int replica_read(struct replica *r, uint64_t offset, uint8_t *out, size_t len)
     return r->is_serving ? 0 : -EIO;
 }
 
-/* An answer that is on its way has older data for the sectors that are written now. */
+/* Records a write. If a block has been requested from the mirror, the answer has outdated data
+ * for the sectors that this write covers. */
 void repair_note_write(struct replica *r, uint64_t offset, size_t len)
 {
     r->repair.failed_sectors &= ~sectors_in(r, r->repair.failed_block, offset, len);
@@ -118,7 +119,8 @@ void repair_note_write(struct replica *r, uint64_t offset, size_t len)
 static bool take_sector(struct replica *r, uint64_t offset, struct slice sector)
 {
     if (!r->session.is_fetched_equal && !checksums_confirm(r, offset, sector.ptr)) {
-        /* The mirror's sector may be outdated, or the last good one. A tombstone will replace it. */
+        /* The mirror's sector may be outdated, so it is not used. But it may also be the last
+         * good content, so save it before a tombstone replaces it. */
         r->cfg.io->keep(r->cfg.ctx, offset, sector);
         return false;
     }
@@ -175,7 +177,8 @@ void repair_step(struct replica *r)
     struct session *s = &r->session;
     struct repair *p = &r->repair;
 
-    /* Both times start here, because `now` is out of date after a slow read. */
+    /* The time limits of a repair start here, and not at the failed read, because r->now is out
+     * of date after a slow read. */
     if (p->failed_until == 0)
         p->failed_until = r->now + 2 * REPLICA_TICK_NS;
     if (r->now >= p->failed_until)

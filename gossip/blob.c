@@ -1,5 +1,5 @@
-/* A chained hash table of counted blobs. It doubles when it is full and never shrinks: a
- * member table does not shrink either. */
+/* Stores each distinct byte string once, as a blob with a reference count. The pool is a chained
+ * hash table, which doubles when it is full. Like the table of members, it never shrinks. */
 #include "gossip/blob.h"
 
 #include <errno.h>
@@ -43,7 +43,8 @@ void gossip_pool_free(struct gossip_pool *pool)
     free(pool);
 }
 
-/* The chains are ours alone and blobs are counted, so a failed growth only costs time. */
+/* Doubles the table. If memory is short, the table keeps its size, which only makes the chains
+ * longer. */
 static void grow(struct gossip_pool *pool)
 {
     size_t count = pool->chain_count * 2;

@@ -1,4 +1,6 @@
-/* free -> held (host asked once it is complete) -> admitted, or refused for a minute. */
+/* Holds the records of nodes that the host has not admitted yet. The host is asked about a
+ * candidate once its record and metadata are complete. The candidate then becomes a member, or
+ * is refused for a minute. */
 #include "gossip/candidate.h"
 
 #include <stdlib.h>
@@ -28,7 +30,8 @@ static void clear(struct gossip *g, struct candidate *c)
     g->candidates.count--;
 }
 
-/* A free place, or that of the entry whose record has not arrived for the longest time. */
+/* Returns a free entry. If there is none, evicts the candidate whose record was last received
+ * longest ago. */
 static struct candidate *take_place(struct gossip *g, node_ref ref)
 {
     struct candidate *oldest;
@@ -76,8 +79,9 @@ static void ask_host(struct gossip *g, struct candidate *c)
         g->oom = true;
 }
 
-/* Whether the record replaces the stored one. A later one does, unless only the stored one has its
- * metadata: the host needs it, and the node that has the other metadata may be gone. */
+/* Returns whether the record replaces the stored record. A record with its metadata beats a
+ * record without, even a newer one: the host needs the metadata to decide, and the node that has
+ * the missing metadata may be gone. Otherwise the higher incarnation wins. */
 static bool is_better(const struct candidate *c, const struct record *r, struct slice meta)
 {
     struct record held = record_of(c->record);

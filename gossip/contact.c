@@ -1,5 +1,5 @@
-/* A configured contact is not tried while the member at its address is alive. This is checked every
- * second. */
+/* Probes the contacts, the configured addresses through which this node finds its group. A
+ * contact is not probed while the member at its address is alive, which is checked every second. */
 #include "gossip/contact.h"
 
 #include "gossip/exchange.h"

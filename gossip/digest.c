@@ -1,4 +1,7 @@
-/* SUMMARY  u8 bits, u32 hash for each of 2^bits buckets
+/* Finds out by packets which records differ, when a member's digest of its view differs from ours.
+ * The messages are:
+ *
+ * SUMMARY  u8 bits, u32 hash for each of 2^bits buckets
  * ITEMS    u8 bits, then groups: u8 bucket, u16 count, count * (u64 ref, u32 version)
  * WANT     u64 ref ..
  * A member's bucket is given by the top bits of its ref. */
@@ -23,8 +26,8 @@
 #define BACKOFF_MIN       (100 * NS_PER_MS)
 #define BACKOFF_MAX       (5 * NS_PER_S)
 #define STRANGER_INTERVAL NS_PER_S
-#define FRUITLESS_FREE    6 /* this many can be due to lost packets */
-#define FRUITLESS_STREAM  4 /* then a stream is tried too */
+#define FRUITLESS_FREE    6 /* comparisons in vain before backing off; packets get lost */
+#define FRUITLESS_STREAM  4 /* every n-th comparison in vain also tries a stream */
 #define STREAM_SHARE      4 /* a stream when more than 1/n of the buckets differ */
 
 static unsigned bucket_of(node_ref ref, unsigned bits)
@@ -170,8 +173,8 @@ void digest_received(struct gossip *g, struct member *from, const struct gossip_
     start_comparing(g, from, addr);
 }
 
-/* A node that has our record answers with the records that we lack, including its own; others
- * ignore it. */
+/* Starts a comparison with a peer whose record this node lacks. If the peer has our record, it
+ * answers with the records that we lack, including its own. Otherwise it ignores the request. */
 void digest_of_unknown_peer(struct gossip *g, const struct gossip_addr *addr, uint64_t digest)
 {
     if (digest == g->digest || g->now < g->reconcile.unknown_peer_next)

@@ -1,4 +1,5 @@
-/* Chunks of members behind a hash index. Slots are reused last freed first. */
+/* Keeps the table of members, in chunks that are found through a hash index. The slot that was
+ * freed last is reused first. */
 #include "gossip/member.h"
 
 #include <errno.h>

@@ -1,4 +1,5 @@
-/* Until output_finish(), a slice's ptr is not set: the bytes are in the buffers, in order. */
+/* Collects what one step returns. The bytes are appended to buffers in order, and the slices get
+ * their pointers only in output_finish(). */
 #include "gossip/output.h"
 
 #include <stdlib.h>

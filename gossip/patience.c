@@ -1,4 +1,5 @@
-/* A leaky bucket: each refutation adds time, and the clock takes it away. */
+/* Computes the patience that patience.h describes. It is a leaky bucket: each refutation adds
+ * time, which drains as the clock runs. */
 #include "gossip/patience.h"
 
 #define COST_PER_MEMBER (10 * NS_PER_MS) /* a refutation is work for all of them */

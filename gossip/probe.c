@@ -2,8 +2,9 @@
  * Answers are matched by a random number, so an attacker cannot guess it and late answers to
  * earlier probes are ignored.
  *
- * Only the distance is learnt from late answers too, or a member beyond the timeout would never be
- * measured. So the first ping of a probe has a number of its own, which the member's entry keeps. */
+ * A late answer is still used to measure the round trip. Otherwise a member whose round trip
+ * exceeds the timeout would never be measured. For that purpose the first ping of a probe has a
+ * number of its own, which is kept in the member's entry. */
 #include "gossip/probe.h"
 
 #include <string.h>
@@ -16,10 +17,10 @@
 
 #define RTT_UNKNOWN    (150 * NS_PER_MS) /* first probe of a member */
 #define INDIRECT_PINGS 3 /* and as many direct timeouts, so that packet loss alone rarely accuses */
-#define PAUSE_DIVISOR  4 /* of a probe's age: one that lasts long pings less often */
+#define PAUSE_DIVISOR  4 /* pings pause for this fraction of the probe's age */
 #define JITTER_DIVISOR 8 /* of the interval, so that members do not probe at the same time */
 #define CONTACT_WAIT   NS_PER_S
-#define FARTHEST_DECAY 16 /* each nearer answer takes this part away */
+#define FARTHEST_DECAY 16 /* `farthest` loses this fraction with each answer */
 
 static mono_ns stretch(const struct gossip *g, mono_ns t)
 {
@@ -120,7 +121,8 @@ static void write_accusations(struct draft *d, const struct member *m)
     }
 }
 
-/* One ping at a time, until its answer is too late for any distance. */
+/* Times this ping, unless an earlier ping is still being timed. That ping is given up only when
+ * no possible distance could explain its delay. */
 static void time_ping(const struct gossip *g, struct peer *peer, uint32_t seq)
 {
     if (peer->timed_seq != 0 && g->now - peer->timed_at < ROUND_TRIP_MAX_NS)
@@ -235,7 +237,8 @@ static void send_nack(struct gossip *g, const struct gossip_addr *to, uint32_t s
     draft_send(g, &d);
 }
 
-/* `m` is the subject if it has answered by itself. */
+/* Ends a probe that was answered. `m` is the probed member if the answer came directly from it,
+ * and otherwise NULL. */
 static void finish(struct gossip *g, struct probe *p, struct member *m, node_ref sender)
 {
     if (m != NULL && member_peer(m) != NULL) {
@@ -257,7 +260,8 @@ static void finish(struct gossip *g, struct probe *p, struct member *m, node_ref
     give_back(g, p);
 }
 
-/* A long answer may be distance or a stall: the next probe decides, at once. */
+/* Records the round trip of the timed ping. An unusually slow answer may mean a distant member,
+ * or only a stall. Another probe is started at once to find out. */
 static void measure_distance(struct gossip *g, struct member *m)
 {
     struct round_trip *distance = &m->peer->distance;

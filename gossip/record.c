@@ -1,4 +1,4 @@
-/* Signed statements as bytes. */
+/* Encodes, signs and verifies the statements that members gossip. */
 #include "gossip/record.h"
 
 #include <assert.h>

@@ -20,8 +20,8 @@
 #define REFUTE_TRIPS      6 /* round trips in which an accusation, or its refutation, may be lost */
 #define OWN_FAILURE_VALID (2 * NS_PER_S) /* how long a failed probe of this node is evidence */
 
-/* Accusers for the shortest timeout. In a small group it must not require all of the others, or one
- * slow member would delay every decision. */
+/* Returns how many accusers it takes to reach the shortest timeout. A small group must not need
+ * all other members for that, or one slow member would delay every decision. */
 static unsigned accusers_needed(size_t n)
 {
     size_t others = n <= 2 ? 0 : n - 2; /* without subject and first accuser */
@@ -29,7 +29,8 @@ static unsigned accusers_needed(size_t n)
     return (unsigned)MIN(1 + (others + 1) / 2, ACCUSERS_ENOUGH);
 }
 
-/* suspicion_min plus a quarter of it for each factor of ten in n, by thirds of a decade. */
+/* Returns the shortest timeout in a group of `n` members. It is suspicion_min, plus a quarter of
+ * that for each factor of ten in `n`, added in three steps. */
 static mono_ns timeout_min(const struct gossip_config *cfg, size_t n)
 {
     static const size_t steps[] = {
@@ -116,7 +117,8 @@ static void maybe_verify(struct gossip *g, struct member *m)
     probe_start(g, m);
 }
 
-/* What this node can add to another member's accusation. */
+/* Reacts to another member's accusation. If this node's own probe of the member has just failed,
+ * it confirms the accusation. Otherwise it may probe the member itself. */
 static void judge_accusation(struct gossip *g, struct member *m)
 {
     const struct peer *p = m->peer;

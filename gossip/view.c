@@ -1,6 +1,9 @@
-/* A received record is known already, stale, refused, of a candidate, our own, or newer than the
- * stored one. Only the last kind changes the view. A record with a higher incarnation drops the
- * accusations against the old one: that is a refutation. */
+/* Merges received records into this node's view of the group.
+ *
+ * A record may be known already, stale, refused, a candidate's, this node's own, or newer than
+ * the stored record. Only a newer record changes the view. A record with a higher incarnation
+ * also drops the accusations against the earlier incarnation, which is how a member refutes
+ * them. */
 #include "gossip/view.h"
 
 #include <errno.h>
@@ -135,8 +138,8 @@ static void replace_record(struct gossip *g, struct member *m, struct blob *reco
         view_notice(g, m, GOSSIP_NOTICE_META);
 }
 
-/* -1, 0, 1: which record stays. Equal incarnations of different bytes are ordered by them, so that
- * all nodes keep the same one. */
+/* Compares two records of one member; the greater record is kept. Records of the same
+ * incarnation are ordered by their bytes, so that all nodes keep the same record. */
 static int record_cmp(const struct record *a, struct slice a_bytes, const struct record *b,
                       struct slice b_bytes)
 {
@@ -155,8 +158,10 @@ static bool may_step_over(const struct gossip *g, uint64_t epoch)
     return !g->left && g->now >= g->epoch_jump_after && epoch < EPOCH_MAX;
 }
 
-/* Another process of this identity used `epoch`: either this host lost its last epochs, or another
- * host, at `other` if that is known, has our key. If it happens again, it is the latter. */
+/* Moves this node to an epoch above `epoch`, which another process with the same identity has
+ * used. Either this host has lost its last epochs, or another host has our key; `other` is that
+ * host's address, if known. A second occurrence means another host, and is reported as a
+ * conflict. */
 static void step_over(struct gossip *g, uint64_t epoch, const struct gossip_addr *other)
 {
     struct record held = record_of(g->self->record);
@@ -307,7 +312,8 @@ bool view_take_accusation(struct gossip *g, struct slice bytes)
     subject = member_find(&g->members, a.subject);
     if (subject == NULL || subject->record == NULL || subject->status == GOSSIP_LEFT)
         return false;
-    /* Against another incarnation: refuted already, or that record has not arrived yet. */
+    /* An accusation against another incarnation is ignored. Either it has been refuted, or the
+     * accused record has not arrived yet. */
     if (gossip_incarnation_cmp(a.incarnation, record_of(subject->record).incarnation) != 0)
         return false;
     if (subject != g->self && !suspicion_wants(subject, a.accuser)) {
@@ -377,7 +383,7 @@ struct gossip_incarnation view_next_incarnation(const struct gossip *g)
 {
     struct gossip_incarnation next = g->incarnation;
 
-    if (next.counter == UINT32_MAX) /* a change each millisecond for seven weeks */
+    if (next.counter == UINT32_MAX) /* takes seven weeks at one change per millisecond */
         return (struct gossip_incarnation){ .epoch = next.epoch + 1 };
     next.counter++;
     return next;

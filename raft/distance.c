@@ -81,7 +81,8 @@ bool is_active(const struct raft *r, const struct progress *p)
     return r->now - p->contact_at < timeout_for(r, p->id);
 }
 
-/* Entries of former members make room, so there is always one for a member. */
+/* The entries of former members are dropped first, so the array always has room for a present
+ * member. */
 void note_distance(struct raft *r, const struct raft_distance *d)
 {
     const struct raft_conf *c = current_conf(r);

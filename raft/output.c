@@ -137,7 +137,8 @@ static size_t collect_writes(struct raft *r)
     return count;
 }
 
-/* 0 when the write is durable already. */
+/* Returns the number of the write that a message must wait for, or 0 if that write is durable
+ * already. */
 static raft_write resolve_wait(const struct raft *r, raft_write wait)
 {
     raft_write after = 0;

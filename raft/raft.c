@@ -242,7 +242,9 @@ static int check_message(const struct raft *r, const struct raft_message *m)
 {
     if (m->from == 0 || m->from == r->cfg.id)
         return ERR_MALFORMED;
-    if (m->to != r->cfg.id) /* a removed member may know no present one: it must get its refusal */
+    /* A message for another ID is malformed, unless its sender was removed. Such a sender may
+     * know none of the present members, and must still get its refusal. */
+    if (m->to != r->cfg.id)
         return m->type != RAFT_REFUSED && is_removed(r, m->from) ? 0 : ERR_MALFORMED;
     if (m->type == RAFT_APPEND)
         return check_append(r, m);
@@ -263,16 +265,18 @@ bool is_from_leader(enum raft_message_type type)
 /* Compares terms: [Raft] 5.1. Returns false when the message needs no further handling. */
 static bool settle_term(struct raft *r, const struct raft_message *m)
 {
-    bool is_vote = m->type == RAFT_VOTE_REQ; /* adopts the term itself, if at all */
+    /* A vote request is exempt, because election.c decides whether to adopt its term. */
+    bool is_vote = m->type == RAFT_VOTE_REQ;
     bool is_pre_grant = m->type == RAFT_VOTE_RES && m->vote_res.pre && m->vote_res.granted;
 
     if (m->type == RAFT_SNAPSHOT_REQ || m->type == RAFT_SNAPSHOT_RES)
-        return true; /* bytes have no term */
+        return true; /* the chunks of a snapshot are valid in any term */
     if (m->term > r->term && !is_vote && !is_pre_grant)
         become_follower(r, m->term, is_from_leader(m->type) ? m->from : 0);
     if (m->term >= r->term || is_vote)
         return true;
-    if (is_from_leader(m->type)) /* a leader of an older term steps down when it gets the answer */
+    /* Answer a leader of an older term, so that it learns the newer term and steps down. */
+    if (is_from_leader(m->type))
         out_message(r, m->from, RAFT_HEARTBEAT_RES)->heartbeat_res.read_round = 0;
     return m->type == RAFT_READ_REQ || m->type == RAFT_RECALL_REQ || m->type == RAFT_RECALL_RES;
 }

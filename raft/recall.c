@@ -65,8 +65,9 @@ void begin_recall(struct raft *r)
     r->recall.ends_at = mono_after(r->now, r->cfg.recall_ns);
 }
 
-/* While asking, only questions and answers are handled. Later a leader that was elected before the
- * start, and has not answered, must answer first. */
+/* Returns whether the message may be handled. While the node is asking, it handles only the
+ * messages of the recall. Afterwards it still ignores a leader that was elected before the
+ * start, until that leader has answered the recall. */
 bool recall_admits(struct raft *r, const struct raft_message *m)
 {
     if (m->type == RAFT_RECALL_REQ || m->type == RAFT_RECALL_RES || m->term > r->recall.floor)
@@ -150,7 +151,8 @@ static void end_recall(struct raft *r)
     become_follower(r, r->term, 0);
 }
 
-/* When a node with a shorter log asks again, unless a leader sends it the missing entries. */
+/* Returns when a node whose log is shorter than the reported one asks the voters again. Messages
+ * from a leader postpone this, because the leader will send the missing entries. */
 static mono_ns next_recall_at(const struct raft *r)
 {
     return MAX(r->recall.ask_at, mono_after(r->leader_contact_at, timeout_for(r, r->leader)));
@@ -160,7 +162,8 @@ void run_recall(struct raft *r)
 {
     if (!is_recalling(r) && r->now >= r->recall.ends_at)
         r->recall.floor = 0;
-    /* The longer log may have been lost meanwhile: then its entries were never committed. */
+    /* Ask again, because the longer log that was reported may have been lost meanwhile. Its
+     * entries were then never committed, and this node need not wait for them. */
     if (!is_recalling(r) && is_behind_recall(r) && r->now >= next_recall_at(r))
         begin_recall(r);
     if (!is_recalling(r))

@@ -73,7 +73,7 @@ static void evict_oldest(struct session_table *t)
 void session_open(struct session_table *t, uint64_t id)
 {
     if (t->count > 0 && t->sessions[t->count - 1].id >= id)
-        return; /* entries are applied in order, so this one was */
+        return; /* IDs rise with the log, so this entry was applied before */
     if (t->count == SESSION_MAX)
         evict_oldest(t);
     memset(&t->sessions[t->count], 0, sizeof(t->sessions[0]));

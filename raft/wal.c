@@ -283,8 +283,8 @@ static void append_entry(struct wal *w, const struct raft_entry *e)
     s->entries++;
 }
 
-/* The log now ends at `last`. The record's first_index records it, so it must have no entries
- * yet. */
+/* Makes the log end at `last`. The cut is stored as the `first_index` of the open record, so
+ * that record must have no entries yet. */
 static void cut_log(struct wal *w, struct raft_entry_id last)
 {
     if (w->open.is_open && w->open.entry_count > 0)
@@ -415,7 +415,8 @@ static struct disk_op *next_op(struct wal_stage *s, size_t *count, enum disk_op_
     return op;
 }
 
-/* All writes, then a sync of each file: any prefix is a state that the core may crash in. */
+/* The job has all writes first, and then a sync of each file. A crash after any prefix of these
+ * operations leaves a state that the Raft core can recover from. */
 static bool take_flush(struct wal *w, struct disk_job *out)
 {
     struct wal_stage *s = gathering(w);

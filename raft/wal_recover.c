@@ -152,7 +152,8 @@ static int replay_records(struct wal_replay *r)
 
 /* --- 4. */
 
-/* This node may have acknowledged any entry up to the newest term on its disk. */
+/* Records the worst case: this node may have acknowledged any entry up to the newest term on its
+ * disk. */
 static void lose_all_up_to_term(struct wal_replay *r)
 {
     struct raft_entry_id any = { .term = MAX(r->result->hard_state.term, 1), .index = UINT64_MAX };
@@ -202,7 +203,9 @@ static void end_log(struct wal_replay *r)
 
 /* --- 5. */
 
-/* Keeps a known vote. If a vote may have been cast, no other one is allowed in that term. */
+/* Accounts for a lost record that may have changed the term and the vote. A known vote is kept.
+ * Otherwise the vote becomes WAL_VOTE_UNKNOWN: the node may have voted, so it must not vote
+ * again in that term. */
 static void lose_hard_state(struct wal_replay *r, raft_term term, raft_node_id vote)
 {
     struct raft_hard_state *hard = &r->result->hard_state;
@@ -259,8 +262,9 @@ static bool has_record_at_start(const struct wal_scan *s, uint64_t segment)
     return false;
 }
 
-/* A segment after the last record. Where that record is followed by a torn one, or this segment
- * starts with one that was cut, it belongs to the same interrupted flush. */
+/* Judges a segment that follows the last readable record. Damage there counts as a torn write of
+ * the same interrupted flush in two cases: the last record is followed by a torn record, or the
+ * segment starts with a record that recovery has cut off. */
 static int judge_later_segment(struct wal_replay *r, const struct wal_keys *keys,
                                const struct disk_reader *reader, uint64_t segment)
 {

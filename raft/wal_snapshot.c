@@ -164,8 +164,8 @@ static int on_file(void *arg, const char *name, uint64_t len)
     return 0;
 }
 
-/* A longer file that was here under the temporary name leaves bytes behind; only the first count.
- */
+/* Decrypts and verifies a snapshot file. Extra bytes at its end are ignored: they are left over
+ * if the temporary file has overwritten a longer one. */
 static int open_file(const struct wal_keys *k, const uint8_t *file, uint64_t file_len,
                      struct wal_snapshot_found *out)
 {

@@ -58,7 +58,8 @@ static uint64_t remove_oldest(struct wal *w)
     return id;
 }
 
-/* The slot that does not hold the newest version, so that tearing it costs nothing. */
+/* Writes the manifest into the slot that does not hold the newest version, so that a torn write
+ * leaves that version intact. */
 static void add_manifest_write(struct wal *w, struct disk_job *job, const char *file)
 {
     struct wal_manifest m = {
@@ -95,7 +96,9 @@ static void take_make(struct wal *w, struct disk_job *out)
     if (may_drop_oldest(w)) {
         wal_segment_name(remove_oldest(w), name);
         add_rename(w, out, name, WAL_FILL_FILE);
-        (void)add_op(w, out, DISK_SYNC_DIR, NULL); /* else its zeros may outlive its new name */
+        /* Make the rename durable before the file is zeroed. Otherwise a crash could leave zeros
+         * under the old segment's name. */
+        (void)add_op(w, out, DISK_SYNC_DIR, NULL);
     }
     w->has_stray_fill = true; /* until the job is done */
     w->segment_id_max++;

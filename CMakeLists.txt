@@ -375,7 +375,7 @@ shoal_library(node_api_buildkit DIR node/daemon/api/buildkit
   LIBS buildkit_messages PkgConfig::NGHTTP2)
 shoal_library(node_api_containers DIR node/daemon/api/containers
   USES base base_sys runtime_spec runtime runtime_volume node_object node_control_plan node_local node_api_json
-       node_api_http node_api_images node_peer node_remote node_control_tasks node_control_volumes)
+       node_api_http node_api_images node_peer node_remote node_control_tasks node_control_volumes node_logs)
 shoal_library(node_api_cluster DIR node/daemon/api/cluster
   USES base base_sys overlaynet_address node_object node_control_allocate node_control_tasks node_control_explain
        node_control_plan node_control_admit node_store node_identity node_oidc node_backup node_link node_local node_api_json

@@ -68,12 +68,21 @@ struct health_result {
     char *output;  /* cut at HEALTH_OUTPUT_MAX; any bytes */
 };
 
+#define CONTAINER_LONG_ID_LEN 64
+
+/* Programs on the host recognize a container by 64 hexadecimal digits in the names of its control group
+ * and files. So an id of another form, such as a task's, has a second one: its SHA-256. */
+void container_long_id(const char *id, char out[CONTAINER_LONG_ID_LEN + 1]);
+/* The name of its control group, below the parent. Versions up to 0.13 have used the id. */
+#define CONTAINER_CGROUP_FORMAT "docker-%s" /* of the long id */
+
 struct container_info {
-    const struct container_spec *spec;    /* as given to create; spec->id is the key */
-    const char *image_id;                 /* config digest, "sha256:.." */
-    const struct str_map *volumes;        /* anonymous ones, also of the image: target -> name */
-    const struct str_list *event_volumes; /* only in an event: those created or removed with it */
-    const char *volumes_dir;              /* the files of a volume are in NAME/_data below it */
+    const struct container_spec *spec;     /* as given to create; spec->id is the key */
+    const char *long_id;                   /* also finds the container */
+    const char *image_id;                  /* config digest, "sha256:.." */
+    const struct str_map *volumes;         /* anonymous ones, also of the image: target -> name */
+    const struct str_list *event_volumes;  /* only in an event: those created or removed with it */
+    const char *volumes_dir;               /* the files of a volume are in NAME/_data below it */
     const char *dir; /* has its hosts, hostname and resolv.conf once it starts */
     const struct str_list *command, *args; /* the spec's, or else the image's */
     const char *apparmor_profile;          /* NULL = none */
@@ -127,6 +136,7 @@ struct runtime_config {
     const char *init; /* for spec.init: a static program; NULL = docker-init, catatonit, tini */
     const char *cgroup_parent;   /* NULL = "/shoal" */
     const char *registry_config; /* path of docs/guides/registries.md's file; NULL = none */
+    bool logs_json; /* new containers that name no other log driver get spec.log_json */
     uint64_t log_file_bytes_max; /* of one log file; 0 = 10 MiB */
     uint32_t log_file_count_max; /* files kept per container; 0 = 3 */
     uint32_t threads;            /* for quick work, and kept for slow work; 0 = 8 */
@@ -183,8 +193,8 @@ void runtime_container_create(struct runtime *rt, const struct container_spec *s
  * texts for 127 and 126 have the phrases that Docker's clients look for (spec/refusal.h). */
 void runtime_container_start(struct runtime *rt, const char *id, runtime_done done, void *owner);
 
-/* More lines for /etc/hosts, from the next start on: addresses that were unknown at creation. They are
- * not stored.  ERR_NOT_FOUND, ERR_CONFLICT (it is being started), -ENOMEM */
+/* More lines for /etc/hosts: addresses that were unknown at creation. If the container runs, its file is
+ * written again. The lines are not stored.  ERR_NOT_FOUND, ERR_CONFLICT (it is being started), -ENOMEM */
 NODISCARD int runtime_container_set_hosts(struct runtime *rt, const char *id, struct slice lines);
 
 /* Done when the process has exited; at once when it is not running. `grace_ns` UINT64_MAX and

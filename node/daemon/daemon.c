@@ -298,6 +298,7 @@ static void on_runtime_ready(void *owner, int err, const char *message)
     log_info("daemon", "ready: %s, cgroups %s, socket %s", runtime_host(d->runtime)->oci_runtime,
              runtime_host(d->runtime)->cgroup_layout, d->options.socket);
     d->ready = true;
+    log_forwarder_settle(d->logs);
     show_socket(d);
     task_api_start(d->task_api);
     runtime_serve_registry(d->runtime);
@@ -435,6 +436,7 @@ int daemon_open_runtime(const struct daemon_options *options, struct runtime_con
     cfg->run_dir = run;
     cfg->oci_runtime = options->oci_runtime;
     cfg->cgroup_parent = options->cgroup_parent;
+    cfg->logs_json = options->logs_json;
     cfg->registry_config = options->registries;
     return runtime_open(cfg, out);
 }

@@ -138,6 +138,11 @@ static const struct option_def settings[] = {
       .help = "file with mirrors, proxies and insecure registries (default "
               "/etc/shoal/registries.json)" },
     { .include = periodic_options },
+    { .name = "log-driver",
+      .kind = OPTION_TEXT,
+      .placeholder = "NAME",
+      .help = "json-file also writes the logs of new containers in Docker's format, for log "
+              "shippers (default local)" },
     { .name = "log-level",
       .kind = OPTION_TEXT,
       .placeholder = "LEVEL",
@@ -213,6 +218,14 @@ static int parse_level(const char *text, enum log_level *out)
             return 0;
         }
     return refuse("log-level", text, "debug, info, warn or error");
+}
+
+static int parse_log_driver(const char *text, bool *out_is_json)
+{
+    *out_is_json = strcmp(text, "json-file") == 0;
+    return *out_is_json || strcmp(text, "local") == 0
+               ? 0
+               : refuse("log-driver", text, "local or json-file");
 }
 
 static int parse_format(const char *text, enum log_format *out)
@@ -329,6 +342,8 @@ static int parse_values(const struct args *a, struct daemon_options *out)
         rc = parse_port("data-port", args_text(a, "data-port", ""), &out->data_port);
     if (rc == 0 && args_given(a, "relay-limit"))
         rc = parse_relay_limit(args_text(a, "relay-limit", ""), out);
+    if (rc == 0)
+        rc = parse_log_driver(args_text(a, "log-driver", "local"), &out->logs_json);
     if (rc == 0 && args_given(a, "log-level"))
         rc = parse_level(args_text(a, "log-level", ""), &out->log_level);
     if (rc == 0 && args_given(a, "log-format"))

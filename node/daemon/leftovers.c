@@ -55,8 +55,11 @@ bool leftovers_have_containers(const struct daemon_options *options)
 static int kill_container(void *arg, UNUSED int dir_fd, const char *id)
 {
     const struct groups *g = arg;
+    char long_id[CONTAINER_LONG_ID_LEN + 1];
 
-    cgroup_remove(&g->host, path_of("%s/%s", g->parent, id).text);
+    container_long_id(id, long_id);
+    cgroup_remove(&g->host, path_of("%s/" CONTAINER_CGROUP_FORMAT, g->parent, long_id).text);
+    cgroup_remove(&g->host, path_of("%s/%s", g->parent, id).text); /* of an earlier version */
     return 0;
 }
 

@@ -9,6 +9,7 @@
 #include "base/slice.h"
 #include "runtime/container/bundle/confinement.h"
 #include "runtime/container/container.h"
+#include "runtime/host/digest.h"
 #include "runtime/spec/names.h"
 
 /* --- Memory and handles */
@@ -30,19 +31,45 @@ int container_new(struct runtime *rt, struct container **out)
     return 0;
 }
 
-void container_set_paths(struct container *c, const char *id)
+void container_long_id(const char *id, char out[CONTAINER_LONG_ID_LEN + 1])
+{
+    const bool is_long = strspn(id, "0123456789abcdef") == CONTAINER_LONG_ID_LEN;
+    const struct digest hash = digest_of(slice_of_str(id));
+
+    (void)snprintf(out, CONTAINER_LONG_ID_LEN + 1, "%.64s",
+                   is_long ? id : strchr(hash.text, ':') + 1);
+}
+
+static void set_cgroup_path(struct container *c, const char *name)
 {
     char parent[NORMAL_PATH_MAX];
 
-    c->state_dir = path_of("%s/containers/%s", c->rt->state_dir.text, id);
-    c->run_dir = path_of("%s/containers/%s", c->rt->run_dir.text, id);
     /* Below a name of its own, no parent can be a group that is removed with all its processes. */
     if (path_normalize_in_root(str_or_empty(c->record.spec.cgroup_parent), PATH_REFUSE_PARENTS,
                                parent))
-        (void)snprintf(c->cgroup_path, sizeof(c->cgroup_path), "%.200s/_parents%.101s/%.64s",
-                       c->rt->cgroup_parent, parent, id);
+        (void)snprintf(c->cgroup_path, sizeof(c->cgroup_path), "%.200s/_parents%.101s/%.71s",
+                       c->rt->cgroup_parent, parent, name);
     else
-        (void)snprintf(c->cgroup_path, sizeof(c->cgroup_path), "%s/%s", c->rt->cgroup_parent, id);
+        (void)snprintf(c->cgroup_path, sizeof(c->cgroup_path), "%s/%.71s", c->rt->cgroup_parent,
+                       name);
+}
+
+void container_set_paths(struct container *c, const char *id)
+{
+    c->state_dir = path_of("%s/containers/%s", c->rt->state_dir.text, id);
+    c->run_dir = path_of("%s/containers/%s", c->rt->run_dir.text, id);
+    container_long_id(id, c->long_id);
+    set_cgroup_path(c, path_of(CONTAINER_CGROUP_FORMAT, c->long_id).text);
+}
+
+void container_find_paths(struct container *c, const char *id)
+{
+    container_set_paths(c, id);
+    if (cgroup_exists(&c->rt->cgroup, c->cgroup_path))
+        return;
+    set_cgroup_path(c, id); /* where an earlier version has started it */
+    if (!cgroup_exists(&c->rt->cgroup, c->cgroup_path))
+        container_set_paths(c, id);
 }
 
 void container_release(struct container *c)
@@ -172,6 +199,7 @@ void container_refresh(struct container *c)
     struct container_info *i = &c->info;
 
     i->spec = &c->record.spec;
+    i->long_id = c->long_id;
     i->image_id = str_or_empty(c->record.image_id);
     i->volumes = &c->record.volumes;
     i->volumes_dir = c->rt->volumes.dir.text;

@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "base/slice.h"
 #include "runtime/container/container.h"
+#include "runtime/container/launch.h"
 
 static void fail(struct runtime *rt, runtime_done done, void *owner, int err, const char *id)
 {
@@ -117,6 +118,8 @@ void runtime_container_create(struct runtime *rt, const struct container_spec *s
     rc = check_new(rt, &c->record.spec, &f);
     if (rc < 0)
         goto fail;
+    if (rt->logs_json && !spec->log_none && str_is_empty(spec->log_driver))
+        c->record.spec.log_json = true;
     container_set_paths(c, spec->id);
     c->state.phase = PHASE_CREATED;
     c->record.created = clock_wall_exact();
@@ -159,7 +162,11 @@ int runtime_container_set_hosts(struct runtime *rt, const char *id, struct slice
     head = list_first(&c->ops);
     if (head != NULL && CONTAINER_OF(head, struct op, link)->kind == OP_START)
         return ERR_CONFLICT;
-    return bytes_set(&c->more_hosts, lines);
+    if (slice_equal(bytes_slice(&c->more_hosts), lines))
+        return 0;
+    if (bytes_set(&c->more_hosts, lines) < 0)
+        return -ENOMEM;
+    return c->info.pid == 0 ? 0 : bundle_update_hosts(c);
 }
 
 static void enqueue_stop(struct container *c, struct op *op, int signal, uint64_t grace_ns)

@@ -69,7 +69,7 @@ static int load_container(struct opening *o, const char *id)
 
     if (rc < 0)
         return rc;
-    container_set_paths(c, id);
+    container_find_paths(c, id);
     rc = access(spec.text, F_OK) < 0 ? -ENOENT : record_load(dir.text, &c->record, &c->next, &f);
     if (rc == 0 && strcmp(c->record.spec.id, id) != 0)
         rc = errmsg_set(&f, ERR_CORRUPT, "%s: the record of another container", spec.text);
@@ -86,7 +86,7 @@ static int load_container(struct opening *o, const char *id)
         container_release(c);
         return 0;
     }
-    container_set_paths(c, id); /* again: now the spec's cgroup parent is known */
+    container_find_paths(c, id); /* again: now the spec's cgroup parent is known */
     if (load_image(o, c, &f) < 0)
         log_warn("runtime", "container %s cannot be started again: %s", id, f.text);
     rc = launch_recover(c, &how, &f);
@@ -126,7 +126,7 @@ static int sweep_entry(void *arg, UNUSED int dir_fd, const char *name)
     if (container_new(s->opening->rt, &c) < 0)
         return -ENOMEM;
     c->record.spec.id = strdup(name);
-    container_set_paths(c, name);
+    container_find_paths(c, name);
     if (c->record.spec.id != NULL)
         launch_clean_up(c);
     container_release(c);

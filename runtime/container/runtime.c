@@ -27,6 +27,20 @@ struct container *runtime_find_id(const struct runtime *rt, const char *id)
     return omap_get(&rt->by_id, slice_of_str(id));
 }
 
+/* Programs show and keep at least 12 characters of an id. */
+static struct container *find_long_id(const struct runtime *rt, struct slice prefix)
+{
+    for (const struct omap_node *n = omap_first(&rt->by_id); prefix.len >= 12 && n != NULL;
+         n = omap_next(n)) {
+        struct container *c = omap_value(n);
+
+        if (strcmp(c->long_id, c->record.spec.id) != 0 &&
+            strncmp(c->long_id, (const char *)prefix.ptr, prefix.len) == 0)
+            return c;
+    }
+    return NULL;
+}
+
 const struct container_info *runtime_container_inspect(struct runtime *rt, const char *key)
 {
     struct container *c = runtime_find_id(rt, key);
@@ -42,6 +56,8 @@ const struct container_info *runtime_container_inspect(struct runtime *rt, const
             (next == NULL || !omap_has_prefix(next, prefix)))
             c = omap_value(node);
     }
+    if (c == NULL && key[strspn(key, "0123456789abcdef")] == '\0')
+        c = find_long_id(rt, prefix);
     return c == NULL ? NULL : &c->info;
 }
 
@@ -88,6 +104,7 @@ static int copy_config(struct runtime *rt, const struct runtime_config *config)
     rt->loop = config->loop;
     rt->state_dir = path_of("%s", config->state_dir);
     rt->run_dir = path_of("%s", config->run_dir);
+    rt->logs_json = config->logs_json;
     (void)snprintf(rt->cgroup_parent, sizeof(rt->cgroup_parent), "%s",
                    config->cgroup_parent == NULL ? "/shoal" : config->cgroup_parent);
     rt->log_file_bytes_max =

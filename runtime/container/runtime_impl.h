@@ -56,6 +56,7 @@ struct runtime {
     struct path state_dir, run_dir;
     char boot_id[64];
     char cgroup_parent[256];
+    bool logs_json;
     char init_path[512]; /* "" = none was found */
     struct oci oci;
     struct spec_host facts;
@@ -160,6 +161,7 @@ struct container {
     struct runtime *rt;
     struct path state_dir; /* STATE/containers/ID */
     struct path run_dir;   /* RUN/containers/ID, the bundle while it runs */
+    char long_id[CONTAINER_LONG_ID_LEN + 1];
     char cgroup_path[384];
 
     /* constant once created, but for what change.c changes; threads may read them during an
@@ -220,6 +222,8 @@ void container_emit(struct container *c, enum container_event_kind kind);
 /* container.c, container_end.c, container_queue.c */
 NODISCARD int container_new(struct runtime *rt, struct container **out);
 void container_set_paths(struct container *c, const char *id);
+/* The same for one that an earlier daemon has left. It looks into the file system. */
+void container_find_paths(struct container *c, const char *id);
 NODISCARD int container_list(struct container *c); /* makes it findable */
 void container_release(struct container *c);       /* one that was never listed */
 /* Keeps its memory for a thread that reads it outside of an operation. It may be removed meanwhile. */

@@ -130,6 +130,13 @@ static uint64_t number_after(const char *text, const char *key)
     return 0;
 }
 
+/* Under version 1 it asks the hierarchy of devices, which every container needs. */
+bool cgroup_exists(const struct cgroup_host *host, const char *path)
+{
+    return access(path_of(ROOT "%s%s", host->layout == CGROUP_V2 ? "" : "/devices", path).text,
+                  F_OK) == 0;
+}
+
 uint64_t cgroup_oom_kills(const struct cgroup_host *host, const char *path)
 {
     struct buf text;

@@ -26,6 +26,8 @@ NODISCARD int cgroup_check_cpusets(const struct container_limits *limits, struct
 
 /* The functions below take the path as the OCI runtime got it, "/shoal/ID". */
 
+bool cgroup_exists(const struct cgroup_host *host, const char *path);
+
 /* How many of its processes the kernel has killed because memory ran out; 0 when it is gone. */
 uint64_t cgroup_oom_kills(const struct cgroup_host *host, const char *path);
 

@@ -223,6 +223,7 @@ FIELDS_STRUCT(container_paths, CONTAINER_PATHS_FIELDS);
     X(S, 62, U32, RANGE(0, 1000), log_file_count_max, "LogMaxFile", OPTIONAL)                      \
     /* where they are sent besides, which is not the runtime's task: node/worker/logs */           \
     X(S, 63, STR, LEN(64), log_driver, "LogDriver", OPTIONAL)                                      \
+    X(S, 65, BOOL, ANY, log_json, "LogJSON", OPTIONAL) /* into a file of json-file's format */     \
     X(S, 64, MAP_STR, COUNT(64), log_options, "LogOptions", OPTIONAL)
 FIELDS_STRUCT(container_spec, CONTAINER_SPEC_FIELDS);
 

@@ -316,6 +316,7 @@ static int translate_log(const struct driver *d, struct container_spec *out, str
     if (d == NULL || rc < 0)
         return rc == ERR_UNSUPPORTED ? ERR_INVALID : rc;
     out->log_none = o.none;
+    out->log_json = o.is_json;
     out->log_file_bytes_max = o.file_bytes_max;
     out->log_file_count_max = o.file_count_max;
     return log_options_keep(&o, d->name, &d->options, &out->log_driver, &out->log_options);

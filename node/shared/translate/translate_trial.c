@@ -43,7 +43,7 @@ static void isolate(struct container_spec *spec)
     str_map_clear(&spec->labels);
     str_map_clear(&spec->log_options);
     str_clear(&spec->log_driver);
-    spec->log_none = false;
+    spec->log_none = spec->log_json = false;
 }
 
 int translate_trial(const struct backup_command *command, const struct id *id,

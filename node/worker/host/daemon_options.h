@@ -40,6 +40,7 @@ struct daemon_options {
     const char *oci_runtime;
     const char *cgroup_parent; /* of every container; NULL = the runtime's choice */
     const char *registries;    /* path of the file that docs/guides/registries.md describes */
+    bool logs_json;            /* the default log driver is json-file */
     bool shut_down;            /* stop all containers instead of running a node */
     struct backup_options backup;
     struct disk_limit disk;

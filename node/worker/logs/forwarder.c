@@ -14,14 +14,16 @@
 
 #include "base/err.h"
 #include "base/log.h"
+#include "node/worker/logs/json_file.h"
 #include "node/worker/logs/origin.h"
 #include "node/worker/logs/positions.h"
 #include "node/worker/logs/sender.h"
 #include "runtime/log_lines.h"
 
-#define TICK_MS    1000
-#define SAVE_TICKS 10
-#define LAST_TICKS 60 /* for what a removed container has printed last */
+#define TICK_MS     1000
+#define SAVE_TICKS  10
+#define SWEEP_TICKS 10 /* for a shipper to read the last lines */
+#define LAST_TICKS  60 /* for what a removed container has printed last */
 
 struct forward {
     struct list link;
@@ -32,8 +34,11 @@ struct forward {
     struct log_queue queue;
     struct log_lines lines;
     struct log_part parts[STREAM_STDERR + 1];
-    bool is_at_end;            /* of the log: what comes ends its line */
-    struct log_sender *sender; /* NULL: everything is sent */
+    bool is_at_end;               /* of the log: what comes ends its line */
+    struct json_file_config json; /* with the driver json-file */
+    /* One of the two takes the queue's packets. Both are NULL once everything is sent. */
+    struct log_sender *sender;
+    struct json_file *file;
     bool is_sender_closing;
     struct runtime_logs *logs; /* NULL: everything is read */
     bool read_again;           /* it has restarted meanwhile */
@@ -53,6 +58,8 @@ struct log_forwarder {
     struct log_positions saved; /* of the daemon before this one, then as last saved */
     struct log_positions last;  /* saved once `save` is done */
     bool is_changed, is_saving;
+    unsigned
+        sweep_ticks; /* until the JSON files of removed containers are deleted; 0 = there are none */
     uv_work_t save;
     int save_err;
     int open; /* handles, senders, readers and work that still call back */
@@ -147,8 +154,15 @@ static void free_if_closed(struct log_forwarder *f)
 
 /* --- One container */
 
+static bool is_sending(const struct forward *w)
+{
+    return w->sender != NULL || w->file != NULL;
+}
+
 static void free_forward(struct forward *w)
 {
+    if (w->collector.driver == LOG_JSON_FILE && w->forwarder->sweep_ticks == 0)
+        w->forwarder->sweep_ticks = SWEEP_TICKS;
     list_remove(&w->link);
     log_lines_deinit(&w->lines);
     log_queue_deinit(&w->queue);
@@ -159,7 +173,7 @@ static void free_forward(struct forward *w)
 
 static void free_if_over(struct forward *w)
 {
-    if ((w->is_removed || w->forwarder->closing) && w->logs == NULL && w->sender == NULL)
+    if ((w->is_removed || w->forwarder->closing) && w->logs == NULL && !is_sending(w))
         free_forward(w);
 }
 
@@ -188,6 +202,7 @@ static void on_sender_closed(void *owner)
     struct log_forwarder *f = w->forwarder;
 
     w->sender = NULL;
+    w->file = NULL;
     w->is_sender_closing = false;
     f->open--;
     if (w->logs != NULL && !f->closing)
@@ -199,10 +214,13 @@ static void on_sender_closed(void *owner)
 
 static void close_sender(struct forward *w)
 {
-    if (w->sender == NULL || w->is_sender_closing)
+    if (!is_sending(w) || w->is_sender_closing)
         return;
     w->is_sender_closing = true;
-    log_sender_close(w->sender, on_sender_closed, w);
+    if (w->file != NULL)
+        json_file_close(w->file, on_sender_closed, w);
+    else
+        log_sender_close(w->sender, on_sender_closed, w);
 }
 
 static void open_sender(struct forward *w)
@@ -212,7 +230,8 @@ static void open_sender(struct forward *w)
                                               .queue = &w->queue,
                                               .owner = w,
                                               .on_change = on_change };
-    int rc = log_sender_open(&config, &w->sender);
+    int rc = w->collector.driver == LOG_JSON_FILE ? json_file_open(&w->json, &w->file)
+                                                  : log_sender_open(&config, &w->sender);
 
     if (rc == 0)
         w->forwarder->open++;
@@ -246,6 +265,16 @@ static void on_line(void *owner, enum stream_source source, wall_ns time, struct
         w->queue.dropped++;
 }
 
+static void poke(struct forward *w)
+{
+    if (w->is_sender_closing)
+        return;
+    if (w->file != NULL)
+        json_file_poke(w->file);
+    if (w->sender != NULL)
+        log_sender_poke(w->sender);
+}
+
 static void on_record(void *owner, enum stream_source source, wall_ns time, struct slice text,
                       bool partial)
 {
@@ -253,8 +282,7 @@ static void on_record(void *owner, enum stream_source source, wall_ns time, stru
 
     w->read_until = MAX(w->read_until, time);
     log_lines_add(&w->lines, source, time, text, partial);
-    if (w->sender != NULL && !w->is_sender_closing)
-        log_sender_poke(w->sender);
+    poke(w);
 }
 
 static void read_logs(struct forward *w);
@@ -273,6 +301,7 @@ static void on_read(void *owner, int err, const char *message)
     w->is_at_end = true;
     log_lines_finish(&w->lines);
     w->is_at_end = false;
+    poke(w);
     info = f->closing ? NULL : runtime_container_inspect(f->runtime, w->origin.id);
     if (err == 0 && info != NULL && info->state == CONTAINER_EXITED)
         w->read_until =
@@ -293,7 +322,7 @@ static void read_logs(struct forward *w)
                                       .tail = LOGS_TAIL_ALL };
 
     w->read_again = false;
-    if (w->sender == NULL)
+    if (!is_sending(w))
         open_sender(w);
     f->open++;
     w->logs = runtime_logs_open(f->runtime, w->origin.id, &all, on_record, on_read, w);
@@ -320,7 +349,9 @@ static int new_forward(struct log_forwarder *f, const struct container_info *inf
 
     for (size_t i = 0; i < options->count && rc == 0; i++)
         rc = str_map_set(&w->options, options->items[i].key, options->items[i].value);
-    if (rc == 0)
+    if (rc == 0 && info->spec->log_json)
+        w->collector = log_collector_of_json_file(&w->options);
+    else if (rc == 0)
         rc = log_collector_read(info->spec->log_driver, &w->options, &w->collector, &why);
     if (rc == 0)
         rc = log_origin_init(&w->origin, info, &w->collector);
@@ -333,6 +364,11 @@ static int new_forward(struct log_forwarder *f, const struct container_info *inf
         return rc;
     }
     w->forwarder = f;
+    w->json = (struct json_file_config){ .loop = f->loop,
+                                         .path = json_file_path(f->state_dir, info),
+                                         .bytes_max = info->spec->log_file_bytes_max,
+                                         .count_max = info->spec->log_file_count_max,
+                                         .queue = &w->queue };
     w->read_until = w->sent_until = log_positions_find(&f->saved, info->spec->id);
     log_queue_init(&w->queue, w->collector.buffer_max, w->collector.lines_max);
     log_lines_init(&w->lines, on_line, w);
@@ -344,11 +380,11 @@ static int new_forward(struct log_forwarder *f, const struct container_info *inf
 void log_forwarder_on_container(struct log_forwarder *f, enum container_event_kind kind,
                                 const struct container_info *info)
 {
-    struct forward *w =
-        f->closing || str_is_empty(info->spec->log_driver) ? NULL : find(f, info->spec->id);
+    struct forward *w;
 
-    if (f->closing || str_is_empty(info->spec->log_driver))
+    if (f->closing || (str_is_empty(info->spec->log_driver) && !info->spec->log_json))
         return;
+    w = find(f, info->spec->id);
     if (kind == CONTAINER_EVENT_REMOVED && w != NULL) {
         w->is_removed = f->is_changed = true;
         w->ticks_left = LAST_TICKS;
@@ -400,6 +436,17 @@ static void look_at(struct forward *w)
         close_sender(w);
 }
 
+/* The last lines of a removed container may still be on their way. */
+static bool has_json_file(void *forwarder, const char *long_id)
+{
+    const struct log_forwarder *f = forwarder;
+
+    LIST_EACH (it, &f->forwards)
+        if (strstr(CONTAINER_OF(it, struct forward, link)->json.path.text, long_id) != NULL)
+            return true;
+    return runtime_container_inspect(f->runtime, long_id) != NULL;
+}
+
 static void on_tick(uv_timer_t *timer)
 {
     struct log_forwarder *f = timer->data;
@@ -410,6 +457,8 @@ static void on_tick(uv_timer_t *timer)
         look_at(w);
         free_if_over(w);
     }
+    if (f->sweep_ticks > 0 && --f->sweep_ticks == 0)
+        json_file_sweep(f->state_dir, has_json_file, f);
     if (++f->ticks % SAVE_TICKS == 0)
         save(f);
 }
@@ -445,6 +494,11 @@ int log_forwarder_open(uv_loop_t *loop, struct runtime *rt, const char *state_di
     return uv_timer_start(&f->tick, on_tick, TICK_MS, TICK_MS);
 }
 
+void log_forwarder_settle(struct log_forwarder *f)
+{
+    f->sweep_ticks = SWEEP_TICKS;
+}
+
 static void on_timer_closed(uv_handle_t *handle)
 {
     struct log_forwarder *f = handle->data;
@@ -468,7 +522,7 @@ void log_forwarder_close(struct log_forwarder *f, void (*on_closed)(void *owner)
     LIST_EACH_SAFE (it, &f->forwards) {
         struct forward *w = CONTAINER_OF(it, struct forward, link);
 
-        if (w->logs == NULL && w->sender == NULL) {
+        if (w->logs == NULL && !is_sending(w)) {
             free_forward(w);
             continue;
         }

@@ -17,6 +17,9 @@ NODISCARD int log_forwarder_open(uv_loop_t *loop, struct runtime *rt, const char
 void log_forwarder_on_container(struct log_forwarder *f, enum container_event_kind kind,
                                 const struct container_info *info);
 
+/* The runtime knows all its containers now, so the files of others can go. */
+void log_forwarder_settle(struct log_forwarder *f);
+
 /* Before the runtime is closed. */
 void log_forwarder_close(struct log_forwarder *f, void (*on_closed)(void *owner), void *owner);
 

@@ -25,6 +25,8 @@ static int write_message(const struct log_collector *to, const struct log_origin
         return gelf_message(from, line, out);
     case LOG_FLUENTD:
         return fluentd_message(to, from, line, out);
+    case LOG_JSON_FILE:
+        return json_line_message(to, from, line, out);
     }
     return ERR_UNSUPPORTED;
 }

@@ -46,6 +46,8 @@ NODISCARD int journald_message(const struct log_origin *from, const struct log_l
                                struct buf *out);
 NODISCARD int gelf_message(const struct log_origin *from, const struct log_line *line,
                            struct buf *out);
+NODISCARD int json_line_message(const struct log_collector *to, const struct log_origin *from,
+                                const struct log_line *line, struct buf *out);
 NODISCARD int fluentd_message(const struct log_collector *to, const struct log_origin *from,
                               const struct log_line *line, struct buf *out);
 

@@ -296,24 +296,55 @@ static int write_text(const struct container *c, const char *name, struct buf *t
     return rc < 0 ? errmsg_system(f, rc, "%s", p.text) : 0;
 }
 
-static int write_hosts(const struct container *c, struct errmsg *f)
+static int hosts_text(const struct container *c, struct buf *out)
 {
     const struct container_spec *spec = &c->record.spec;
-    struct buf text, host;
+    struct buf host;
     int rc;
 
-    buf_init(&text, HOSTS_BYTES_MAX + MIB);
     buf_init(&host, HOSTS_BYTES_MAX);
     if (strcmp(str_or_empty(spec->netns_path), "host") == 0 &&
         file_read(AT_FDCWD, "/etc/hosts", &host) < 0)
         buf_clear(&host); /* then it has the usual lines */
-    rc = spec_hosts_text(spec, buf_slice(&host), &text);
-    if (rc == 0)
-        rc = buf_append_slice(&text, bytes_slice(&c->more_hosts));
-    rc = write_text(c, "hosts", &text, rc, f);
-    buf_deinit(&text);
+    rc = spec_hosts_text(spec, buf_slice(&host), out);
     buf_deinit(&host);
+    return rc < 0 ? rc : buf_append_slice(out, bytes_slice(&c->more_hosts));
+}
+
+/* The file is mounted in the container, so it is overwritten and not replaced. */
+int bundle_update_hosts(const struct container *c)
+{
+    struct buf text;
+    int rc;
+
+    buf_init(&text, HOSTS_BYTES_MAX + MIB);
+    rc = hosts_text(c, &text);
+    if (rc == 0)
+        rc = file_write(etc_path(c, "hosts").text, buf_slice(&text), 0644);
+    buf_deinit(&text);
     return rc;
+}
+
+/* Programs in a container find its id in the source of this mount, and expect a long one. */
+static struct path hostname_path(const struct container *c)
+{
+    return strcmp(c->long_id, id_of(c)) == 0
+               ? etc_path(c, "hostname")
+               : path_of("%s/%s/hostname", c->state_dir.text, c->long_id);
+}
+
+static int link_hostname(const struct container *c, struct errmsg *f)
+{
+    const struct path file = etc_path(c, "hostname"), mounted = hostname_path(c);
+    int rc;
+
+    if (strcmp(file.text, mounted.text) == 0)
+        return 0;
+    (void)unlink(mounted.text); /* of an earlier run */
+    rc = dir_make(etc_path(c, c->long_id).text, 0755);
+    if (rc == 0 && link(file.text, mounted.text) < 0)
+        rc = -errno;
+    return rc < 0 ? errmsg_system(f, rc, "%s", mounted.text) : 0;
 }
 
 static int write_etc(const struct container *c, struct errmsg *f)
@@ -322,11 +353,13 @@ static int write_etc(const struct container *c, struct errmsg *f)
     struct buf text, resolv;
     int rc;
 
-    buf_init(&text, MIB);
+    buf_init(&text, HOSTS_BYTES_MAX + MIB);
     buf_init(&resolv, RESOLV_BYTES_MAX);
-    rc = write_hosts(c, f);
+    rc = write_text(c, "hosts", &text, hosts_text(c, &text), f);
     if (rc == 0)
         rc = write_text(c, "hostname", &text, spec_hostname_text(spec, &text), f);
+    if (rc == 0)
+        rc = link_hostname(c, f);
     if (rc == 0 && file_read(AT_FDCWD, "/etc/resolv.conf", &resolv) == ERR_TOO_LARGE) /* or none */
         rc = errmsg_set(f, ERR_INVALID,
                         "the host's /etc/resolv.conf is larger than %d KiB; shorten it",
@@ -477,7 +510,7 @@ static int write_config_json(struct container *c, const struct sources *sources,
     struct path rootfs = path_of("%s/rootfs", c->run_dir.text);
     struct path hosts = etc_path(c, "hosts");
     struct path resolv = etc_path(c, "resolv.conf");
-    struct path hostname = etc_path(c, "hostname");
+    struct path hostname = hostname_path(c);
     struct file_paths files = { 0 };
     struct sharing sharing = { 0 };
     struct user *user = calloc(1, sizeof(*user));

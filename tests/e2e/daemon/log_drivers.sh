@@ -78,3 +78,29 @@ twice=$(sort <<<"$numbers" | uniq -d | wc -l)
 [ "$twice" -le 1 ] || fail "$twice lines came twice"
 kill "$collector"
 say "the log drivers work"
+
+say "-- json-file: a file of Docker's lines, which is rotated, continued after a restart, and removed with its container"
+run json --log-driver json-file --log-opt env=COLOUR --env COLOUR=blue
+run plain
+inspect() { api 1 GET "/containers/$1/json" 2>/dev/null | jq -r "$2"; }
+expect_prints '' inspect plain.1 '.LogPath // ""'
+task=$(inspect json.1 .Id) path=$(inspect json.1 .LogPath)
+long=$(basename "$(dirname "$path")")
+expect_prints "$WORK/1/state/containers/$long/$long-json.log" echo "$path"
+expect_prints "$task" inspect "${long:0:12}" .Id
+expect_success "/docker-$long\$" cat "/proc/$(inspect json.1 .State.Pid)/cgroup"
+expect_success "/$long/hostname /etc/hostname " shoal 1 container exec "$task" cat /proc/self/mountinfo
+expect_match_within 20 '^\{"log":"oops\\n","stream":"stderr","attrs":\{"COLOUR":"blue"\},"time":"[0-9T:.-]+Z"\}$' cat "$path"
+daemon_stop 1
+daemon_start 1
+expect_ready 1 1
+last=$(shoal 1 service logs --tail 1 json | awk '{ print $NF + 2 }')
+expect_match_within 20 "count $last" cat "$path"
+expect_prints "$(seq "$last")" sh -c "jq -j .log '$path' | sed -n 's/^count //p' | head -n $last"
+expect_exit 0 shoal 1 run -d --name loud --network none --log-driver json-file --log-opt max-size=100k --log-opt max-file=2 web:1 seq 2500
+loud=$(inspect loud .LogPath)
+expect_match_within 20 '"log":"2500' cat "$loud"
+expect_prints "$loud $loud.1" echo "$loud"*
+expect_exit 0 shoal 1 container rm loud
+expect_within 40 test ! -e "$(dirname "$loud")"
+expect_exit 0 test -e "$path"

@@ -26,6 +26,7 @@
 #include "node/daemon/api/containers/task_json.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/json/unset.h"
+#include "node/worker/logs/json_file.h"
 
 #define GRACE_UNLIMITED_NS (UINT64_MAX / 2)
 
@@ -334,6 +335,9 @@ static void on_image(void *owner, int err, UNUSED const char *message,
         details = container_detail_json(info, err < 0 ? NULL : image);
         networks_add_details(details, &r->api->cfg.backend, info);
         standalone_add_details(details, r->api->cfg.local, info);
+        if (info->spec->log_json)
+            (void)json_object_set_new(
+                details, "LogPath", json_string(json_file_path(r->api->cfg.state_dir, info).text));
         (void)json_object_set_new(details, "ExecIDs", execs_ids_json(r->api, i->id));
         show_runtime(details, r->api->cfg.runtime);
         sent_restore(info->spec->request, details);

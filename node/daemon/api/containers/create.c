@@ -117,6 +117,7 @@ static int take_log(const struct create_log *log, struct container_spec *spec, s
     if (rc < 0)
         return errmsg_prefix(err, rc, "failed to initialize logging driver");
     spec->log_none = o.none;
+    spec->log_json = o.is_json;
     spec->log_file_bytes_max = o.file_bytes_max;
     spec->log_file_count_max = o.file_count_max;
     return log_options_keep(&o, log->type, &log->config, &spec->log_driver, &spec->log_options);

@@ -325,6 +325,19 @@ int log_collector_read(const char *driver, const struct str_map *options, struct
     return rc;
 }
 
+struct log_collector log_collector_of_json_file(const struct str_map *options)
+{
+    return (struct log_collector){ .driver = LOG_JSON_FILE,
+                                   .buffer_max = BUFFER_OF_LINES,
+                                   .tag = str_or_empty(str_map_get(options, "tag")),
+                                   .has_tag = !str_is_empty(str_map_get(options, "tag")),
+                                   .labels = str_or_empty(str_map_get(options, "labels")),
+                                   .env = str_or_empty(str_map_get(options, "env")),
+                                   .labels_pattern =
+                                       str_or_empty(str_map_get(options, "labels-regex")),
+                                   .env_pattern = str_or_empty(str_map_get(options, "env-regex")) };
+}
+
 bool log_collector_has_new_option(const char *driver, const struct str_map *options)
 {
     static const char *const names[] = { "labels-regex", "env-regex", "gelf-compression-level",

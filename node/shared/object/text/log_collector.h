@@ -7,7 +7,7 @@
 #include "base/errmsg.h"
 #include "base/fields/fields.h"
 
-enum log_driver { LOG_SYSLOG, LOG_JOURNALD, LOG_GELF, LOG_FLUENTD };
+enum log_driver { LOG_SYSLOG, LOG_JOURNALD, LOG_GELF, LOG_FLUENTD, LOG_JSON_FILE };
 enum log_transport { LOG_UDP, LOG_TCP, LOG_UNIX_DATAGRAM, LOG_UNIX_STREAM };
 enum syslog_format {
     SYSLOG_LOCAL, /* as the C library sends them to /dev/log */
@@ -30,6 +30,7 @@ struct log_collector {
     uint64_t buffer_max; /* bytes that wait while the collector does not take them */
     uint64_t lines_max;  /* of them; 0: any number */
     const char *tag;
+    bool has_tag;             /* of json-file, which writes none by default */
     const char *labels, *env; /* "a,b": names whose values are sent too; "" = none */
     const char *labels_pattern, *env_pattern; /* the same, as regular expressions */
 };
@@ -38,6 +39,9 @@ struct log_collector {
  *   ERR_UNSUPPORTED  there is no such driver; ERR_INVALID  an option: `err` has the sentence */
 NODISCARD int log_collector_read(const char *driver, const struct str_map *options,
                                  struct log_collector *out, struct errmsg *err);
+
+/* Reads what json-file adds to a line. Its options were never checked, so no value is an error. */
+struct log_collector log_collector_of_json_file(const struct str_map *options);
 
 /* Whether 0.2.0 refuses one of these options. */
 bool log_collector_has_new_option(const char *driver, const struct str_map *options);

@@ -108,7 +108,7 @@ int log_options_read(const char *driver, const struct str_map *options, struct l
 {
     int rc = 0;
 
-    *out = (struct log_options){ 0 };
+    *out = (struct log_options){ .is_json = strcmp(str_or_empty(driver), "json-file") == 0 };
     if (str_is_empty(driver))
         driver = "json-file";
     out->none = strcmp(driver, "none") == 0;

@@ -9,10 +9,11 @@ struct log_options {
     bool none;               /* keep no logs */
     uint64_t file_bytes_max; /* 0: the host's default, as below */
     uint32_t file_count_max;
+    bool is_json; /* json-file was named: also into a file of its format */
     bool is_sent; /* also to a collector: log_collector.h */
 };
 
-/* Drivers "json-file" and "local" (one and the same here), "none", and "" or NULL for the host's
+/* Drivers "json-file" and "local", "none", and "" or NULL for the host's
  * default; options max-size ("10m") and max-file. Options of json-file that only add to what is
  * written are let pass. Drivers of log_collector.h have options cache-max-size and cache-max-file.
  *   ERR_UNSUPPORTED  another driver; ERR_INVALID  an option: `err` has the sentence */

@@ -50,6 +50,7 @@
 #define OVERLAY_IFNAME_MAX      16 /* with the NUL, as the kernel's IFNAMSIZ */
 #define OVERLAY_PATH_MAX        256
 #define OVERLAY_NAME_MAX        64
+#define OVERLAY_DNS_NAME_MAX    256
 #define OVERLAY_PEER_ADDRS_MAX  4
 #define OVERLAY_ATTACHMENTS_MAX 64
 #define OVERLAY_PUBLISH_MAX     1024 /* unless the sandbox is local */
@@ -175,7 +176,8 @@ struct overlay_network {
     bool encrypted;                    /* false: kernel VXLAN, readable on the wire */
     bool internal;                     /* no external connectivity */
     bool ingress;                      /* carries published ports between nodes */
-    bool local; /* of this host alone: no VNI, no peers; the host has the gateway addresses */
+    bool local;    /* of this host alone: no VNI, no peers; the host has the gateway addresses */
+    bool isolates; /* a local network whose containers cannot reach each other */
 };
 
 /* Sets a network. It costs kernel objects from its first sandbox on this node until it is
@@ -266,6 +268,19 @@ struct overlay_publish {
 /* Whether a packet could be meant for both. Pure. */
 bool overlay_publish_overlap(const struct overlay_publish *a, const struct overlay_publish *b);
 
+/* The sandbox's end of a published port. */
+struct overlay_open_port {
+    uint8_t protocol;
+    bool is_host_mode;
+    uint16_t port;
+};
+
+/* For one sandbox, `alias` is another name of whatever has `name` on that network. */
+struct overlay_link {
+    struct id network_id;
+    char alias[OVERLAY_DNS_NAME_MAX], name[OVERLAY_DNS_NAME_MAX];
+};
+
 struct overlay_sandbox {
     struct id id;
     bool local; /* of a standalone container: overlay_leave() keeps it */
@@ -281,6 +296,12 @@ struct overlay_sandbox {
     const struct ip_addr *name_servers; /* for names outside the cluster, asked from inside the
                                          * sandbox; none: the host's, asked from the host */
     size_t name_server_count;
+    /* Only overlay_services_attach() reads the rest. */
+    const char *owner; /* the name of its service or container, for reports; may be NULL */
+    const struct overlay_open_port *open_ports;
+    size_t open_port_count;
+    const struct overlay_link *links;
+    size_t link_count;
 };
 
 /* `err` is 0 or an error; `why` is a sentence, "" on success, borrowed for the call. */
@@ -303,6 +324,9 @@ NODISCARD int overlay_sandbox_keep(struct overlay *o, const struct id *sandbox_i
  * without interfaces. */
 void overlay_sandbox_destroy(struct overlay *o, const struct id *sandbox_id, overlay_done done,
                              void *ctx);
+
+/* The IPv4 address of its interface "egress0"; none if it has none, or is not up yet. */
+struct ip_addr overlay_sandbox_egress(const struct overlay *o, const struct id *sandbox_id);
 
 /* The path of its namespace, for an OCI runtime or setns(2); it need not exist yet. */
 void overlay_sandbox_netns(const struct overlay *o, const struct id *sandbox_id,

@@ -135,13 +135,6 @@ struct overlay_rule {
     uint16_t port;                 /* 0 = all ports and protocols */
 };
 
-/* The sandbox's end of a published port, which is open whatever the rules say. */
-struct overlay_open_port {
-    uint8_t protocol;
-    bool is_host_mode;
-    uint16_t port;
-};
-
 /* What becomes of a connection that no rule allows: accepted, refused, or accepted and counted. */
 enum overlay_allow_mode { OVERLAY_OPEN, OVERLAY_ENFORCE, OVERLAY_AUDIT };
 
@@ -150,7 +143,7 @@ struct overlay_allow {
     enum overlay_allow_mode mode;
     const struct overlay_rule *rules;
     size_t rule_count;
-    const struct overlay_open_port *ports;
+    const struct overlay_open_port *ports; /* are open whatever the rules say */
     size_t port_count;
     struct id isolated; /* in any mode, on this network all are refused; none = no such ... */
     char only[OVERLAY_NAME_MAX]; /* ... except the backends of this service */
@@ -182,6 +175,21 @@ struct overlay_refusal {
  * the loop continues. */
 const struct overlay_refusal *overlay_services_refusals(const struct overlay_services *s,
                                                         size_t *out_count);
+
+/* --- Published ports that no program listens on ----------------------------------------------- */
+
+#define OVERLAY_MISDIRECTED_MAX 32
+
+struct overlay_misdirected {
+    const char *owner; /* as in struct overlay_sandbox; borrowed until the loop continues */
+    bool is_local;
+    uint16_t port;                 /* the sandbox's end of a published TCP port */
+    struct ip_endpoint listens_at; /* instead: loopback with that port, or another port */
+};
+
+/* Lists one for each owner, and returns their number. Asks the kernel. */
+size_t overlay_services_misdirected(struct overlay_services *s,
+                                    struct overlay_misdirected out[OVERLAY_MISDIRECTED_MAX]);
 
 /* --- While the program does not run ----------------------------------------------------------
  *

@@ -124,6 +124,15 @@ NODISCARD int ipam_allocate(struct ipam *t, struct slice network, struct slice o
 NODISCARD int ipam_reserve(struct ipam *t, struct slice network, struct slice owner,
                            const struct ip_addr *addr, struct errmsg *why);
 
+/* Auxiliary addresses are those of other machines in a subnet, by any names. They are never leased.
+ * The first function checks them.  ERR_INVALID
+ * The second keeps them from being leased, and skips those that are invalid.  -ENOMEM */
+struct str_map;
+NODISCARD int ipam_check_auxiliary(const struct str_map *addresses, const struct ip_prefix *subnet,
+                                   struct errmsg *why);
+NODISCARD int ipam_reserve_auxiliary(struct ipam *t, struct slice network,
+                                     const struct str_map *addresses);
+
 /* The owner's address; none when it has none there. */
 struct ip_addr ipam_lookup(const struct ipam *t, struct slice network, struct slice owner,
                            uint8_t family_len);

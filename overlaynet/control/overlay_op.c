@@ -29,6 +29,7 @@ static void run_op(struct work *work)
     case OP_SANDBOX_UP:
     case OP_SANDBOX_CHECK:
         op->rc = plumb_sandbox_up(plumb, &op->sandbox, &op->changes, &op->why);
+        op->egress4 = plumb_sandbox_egress(plumb, &op->sandbox.id);
         return;
     case OP_SANDBOX_DOWN:
         op->rc = plumb_sandbox_down(plumb, &op->sandbox, &op->why);

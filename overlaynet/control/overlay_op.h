@@ -12,7 +12,8 @@
 /* A sandbox. */
 struct sandbox {
     struct plumb_sandbox spec;
-    unsigned pending; /* operations under way */
+    struct ip_addr egress4; /* once it is up */
+    unsigned pending;       /* operations under way */
     bool is_up;
     bool is_kept; /* of an earlier run; its spec is not known yet */
     bool is_gone; /* destroyed, or never came up: freed with the last operation */
@@ -40,6 +41,7 @@ struct op {
     bool has_uso;
     struct sandbox *record;
     struct plumb_sandbox sandbox;
+    struct ip_addr egress4;       /* that the sandbox has got */
     struct plumb_remote *remotes; /* OP_VXLAN_SYNC */
     size_t remote_count;
     bool is_refresh;

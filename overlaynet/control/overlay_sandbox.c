@@ -80,6 +80,7 @@ static int fill_interface(struct overlay *o, const struct overlay_attachment *a,
         .bits6 = n->spec.subnet6.bits,
         .mtu = overlay_net_mtu(o, n),
         .gateway = a->gateway,
+        .is_isolated = n->spec.isolates,
     };
     memcpy(out->mac, a->mac, OVERLAY_MAC_LEN);
     memcpy(out->ifname, a->ifname, OVERLAY_IFNAME_MAX);
@@ -382,6 +383,13 @@ void overlay_destroy_cluster_sandboxes(struct overlay *o)
     }
 }
 
+struct ip_addr overlay_sandbox_egress(const struct overlay *o, const struct id *sandbox_id)
+{
+    const struct sandbox *s = find_sandbox(o, sandbox_id);
+
+    return s == NULL ? (struct ip_addr){ 0 } : s->egress4;
+}
+
 void overlay_sandbox_netns(const struct overlay *o, const struct id *sandbox_id,
                            char out[OVERLAY_PATH_MAX])
 {
@@ -394,8 +402,10 @@ void overlay_sandbox_done(struct overlay *o, struct op *op, bool is_cancelled)
 
     if (op->kind == OP_SANDBOX_CHECK && op->rc == 0 && !is_cancelled && !s->is_gone)
         overlay_count_drift(o, &s->spec.id, op->changes);
-    if (op->kind == OP_SANDBOX_UP && op->rc == 0 && !is_cancelled)
+    if (op->kind == OP_SANDBOX_UP && op->rc == 0 && !is_cancelled) {
         s->is_up = true;
+        s->egress4 = op->egress4;
+    }
     if (op->kind == OP_SANDBOX_UP && op->rc < 0 && !is_cancelled && !s->is_up && !s->is_gone &&
         s->pending == 1) {
         /* It never came up: remove what was made. The answer is the first error. */

@@ -52,6 +52,7 @@ uint32_t netlink_index(struct netlink *nl, const char *name);
 
 enum netlink_port_role {
     NETLINK_PORT_CONTAINER, /* locked to its MAC; takes no unknown unicast */
+    NETLINK_PORT_ISOLATED,  /* the same, and exchanges no frames with other ports of this role */
     NETLINK_PORT_UPLINK,    /* takes frames for MACs that are not on this host */
     NETLINK_PORT_EGRESS,    /* may talk to the host only */
 };

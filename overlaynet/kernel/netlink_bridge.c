@@ -16,7 +16,8 @@ int netlink_set_port(struct netlink *nl, uint32_t index, enum netlink_port_role 
 {
     struct nlmsghdr *h = netlink_begin(nl, RTM_SETLINK, 0);
     struct ifinfomsg *i = mnl_nlmsg_put_extra_header(h, sizeof(*i));
-    bool is_container = role == NETLINK_PORT_CONTAINER, is_uplink = role == NETLINK_PORT_UPLINK;
+    bool is_container = role == NETLINK_PORT_CONTAINER || role == NETLINK_PORT_ISOLATED;
+    bool is_uplink = role == NETLINK_PORT_UPLINK;
     struct nlattr *info;
 
     i->ifi_family = AF_BRIDGE;
@@ -28,7 +29,8 @@ int netlink_set_port(struct netlink *nl, uint32_t index, enum netlink_port_role 
     mnl_attr_put_u8(h, IFLA_BRPORT_MCAST_FLOOD, is_container || is_uplink);
     mnl_attr_put_u8(h, IFLA_BRPORT_BCAST_FLOOD, is_container || is_uplink);
     mnl_attr_put_u8(h, NETLINK_BRPORT_LOCKED, is_container || role == NETLINK_PORT_EGRESS);
-    mnl_attr_put_u8(h, IFLA_BRPORT_ISOLATED, role == NETLINK_PORT_EGRESS);
+    mnl_attr_put_u8(h, IFLA_BRPORT_ISOLATED,
+                    role == NETLINK_PORT_EGRESS || role == NETLINK_PORT_ISOLATED);
     mnl_attr_nest_end(h, info);
     return netlink_request(nl, h);
 }

@@ -2,7 +2,7 @@
  * inside one.
  *
  * A namespace is kept alive by a bind mount of its handle on a file, as ip-netns(8) does; so it
- * survives this process. Entering changes the calling thread only: use it on the plumbing thread.
+ * survives this process. Entering changes the calling thread only: on the loop, leave before anything else runs.
  */
 #ifndef OVERLAYNET_KERNEL_NETNS_H
 #define OVERLAYNET_KERNEL_NETNS_H

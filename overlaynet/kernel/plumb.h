@@ -41,6 +41,7 @@ struct plumb_interface {
     uint8_t mac[OVERLAY_MAC_LEN];
     uint32_t mtu;
     bool gateway;
+    bool is_isolated; /* from the other containers of the network */
     char ifname[OVERLAY_IFNAME_MAX];
 };
 
@@ -100,6 +101,8 @@ NODISCARD int plumb_sandbox_up(struct plumb *p, const struct plumb_sandbox *sand
                                unsigned *changes, struct errmsg *why);
 NODISCARD int plumb_sandbox_down(struct plumb *p, const struct plumb_sandbox *sandbox,
                                  struct errmsg *why);
+
+struct ip_addr plumb_sandbox_egress(const struct plumb *p, const struct id *id); /* none without */
 
 /* Removes namespaces under run_dir and links of ours that belong to none of the ids (networks and
  * sandboxes together). */

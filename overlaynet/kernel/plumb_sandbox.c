@@ -151,7 +151,9 @@ int plumb_connect(struct plumb *p, struct netlink *nl, int netns,
     }
     if (rc == 0 && !is_port_right(n, &port)) {
         (*changes)++;
-        rc = bridge_port_set_up(n->nl, port.index, n->bridge, NETLINK_PORT_CONTAINER, &who);
+        rc = bridge_port_set_up(n->nl, port.index, n->bridge,
+                                iface->is_isolated ? NETLINK_PORT_ISOLATED : NETLINK_PORT_CONTAINER,
+                                &who);
     }
     if (rc == 0)
         rc = set_up_interface(nl, netns, iface, changes);
@@ -241,6 +243,11 @@ int plumb_sandbox_up(struct plumb *p, const struct plumb_sandbox *sandbox, unsig
     netlink_close(nl);
     (void)close(netns);
     return rc;
+}
+
+struct ip_addr plumb_sandbox_egress(const struct plumb *p, const struct id *id)
+{
+    return p->uplink == NULL ? (struct ip_addr){ 0 } : uplink_addr4(p->uplink, id);
 }
 
 static void join_group(struct netlink *nl, const char *ifname)

@@ -51,6 +51,7 @@ NODISCARD int uplink_connect(struct uplink *u, const struct id *sandbox_id, stru
 NODISCARD int uplink_publish(struct uplink *u, const struct id *sandbox_id,
                              const struct overlay_publish *ports, size_t count, struct errmsg *why);
 
+struct ip_addr uplink_addr4(const struct uplink *u, const struct id *sandbox_id);
 void uplink_disconnect(struct uplink *u, const struct id *sandbox_id);
 
 /* All sandboxes were connected or disconnected: closes ports of an earlier run. */

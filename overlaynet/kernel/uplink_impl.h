@@ -34,7 +34,6 @@ struct uplink {
 };
 
 /* The sandbox's addresses on the bridge; none when it is not connected. */
-struct ip_addr uplink_addr4(const struct uplink *u, const struct id *sandbox_id);
 struct ip_addr uplink_addr6(const struct uplink *u, const struct ip_addr *addr4);
 
 /* The bridge's addresses, with the routes to their subnets. */

@@ -6,6 +6,7 @@
 
 #include "base/err.h"
 #include "overlaynet/kernel/conntrack.h"
+#include "overlaynet/kernel/forwarding.h"
 #include "overlaynet/kernel/nft.h"
 #include "overlaynet/kernel/uplink_impl.h"
 #include "overlaynet/publish_set.h"
@@ -56,6 +57,21 @@ static int open_ports(struct uplink *u, const struct published *p, struct errmsg
     add_ports(u, p, IP4_LEN, &b);
     add_ports(u, p, IP6_LEN, &b);
     return nft_finish(&b) == 0 ? 0 : uplink_load_ports(u, why); /* a port led elsewhere */
+}
+
+/* The kernel takes replies to ::1 from the bridge only by a route of their own. */
+static int open_loopback6(const struct published *p, struct errmsg *why)
+{
+    static const struct ip_addr loopback6 = { .len = IP6_LEN, .bytes[IP6_LEN - 1] = 1 };
+
+    for (size_t i = 0; i < p->count; i++) {
+        if (ip_equal(&p->ports[i].host_addr, &loopback6)) {
+            const int rc = forwarding_allow_loopback(EGRESS_BRIDGE, /*has_ip6=*/true);
+
+            return rc < 0 ? errmsg_system(why, rc, "route for a port at ::1") : 0;
+        }
+    }
+    return 0;
 }
 
 enum port_change { PORTS_OPENED, PORTS_CLOSED };
@@ -192,6 +208,8 @@ int uplink_publish(struct uplink *u, const struct id *sandbox_id,
     }
     list_push_back(&u->published, &p->link);
     rc = open_ports(u, p, why);
+    if (rc == 0)
+        rc = open_loopback6(p, why);
     if (rc == 0)
         forget_flows(u, p, PORTS_OPENED);
     return rc;

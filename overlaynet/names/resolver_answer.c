@@ -289,9 +289,28 @@ static const char *own_stack(const struct resolver_view *view)
     return NULL;
 }
 
+/* As in Docker, a link comes before all other names, but only while its target exists. */
+static bool follow_link(struct choice *c, const struct resolver_view *view, struct slice name)
+{
+    for (size_t i = 0; i < view->link_count; i++) {
+        const struct overlay_link *l = &view->links[i];
+        const struct resolver_view one = { .table = view->table,
+                                           .networks = &l->network_id,
+                                           .network_count = 1 };
+
+        if (strlen(l->alias) == name.len &&
+            strncasecmp(l->alias, (const char *)name.ptr, name.len) == 0 &&
+            search_networks(c, &one, slice_of_str(l->name)))
+            return true;
+    }
+    return false;
+}
+
 /* Fills `c`; false: no name of ours. */
 static bool look_up(struct choice *c, const struct resolver_view *view, struct slice name)
 {
+    if (follow_link(c, view, name))
+        return true;
     c->stack = own_stack(view);
     if (c->stack != NULL && search_networks(c, view, name))
         return true;

@@ -7,6 +7,7 @@
  *     web.3.<task id> likewise a task by its name, short id or host name
  *     www             an alias: of a service as its name, of backends the ready ones
  *     web.shop        "web" in network "shop"; the same for all of the above
+ *     database        the alias of one of the sandbox's links: whatever has the linked name now
  *     10.0.1.5        in a reverse lookup: the task or service that has it, with its network
  *
  * A name with several owners on a network leads to all that have ready backends. Names are looked up
@@ -35,6 +36,8 @@ struct resolver_view {
     const struct id *networks; /* that the sandbox is attached to */
     size_t network_count;
     struct id endpoint_id; /* of the sandbox, on all of them; may be none */
+    const struct overlay_link *links;
+    size_t link_count;
 };
 
 enum resolver_verdict { RESOLVER_DROP, RESOLVER_REPLY, RESOLVER_FORWARD };

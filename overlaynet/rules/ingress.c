@@ -566,7 +566,8 @@ int ingress_write_zones(const struct ingress_interface *interfaces, size_t count
  * the connections it gets the address that was asked, and the way back. A table of its own, that
  * stays when the others are replaced: what was asked before is answered after. nft 1.0.6 confuses
  * the registers of maps with longer keys than 16 bytes that a rule fills, so IPv6 has the clients in
- * a set and what they asked by their address alone; the way back is the connection's. */
+ * a set and what they asked by their address alone; the way back is the connection's. The chain `asking` runs after NAT, because
+ * entrance.h may change the address that was asked. */
 int ingress_write_datagrams(const struct services_table *table,
                             const struct ingress_interface *interfaces, size_t count,
                             struct buf *out)
@@ -595,13 +596,12 @@ int ingress_write_datagrams(const struct services_table *table,
                       "    type ipv6_addr : ipv6_addr\n"
                       "    size %d; flags dynamic,timeout; timeout %ds\n"
                       "  }\n"
-                      "  chain arriving { type filter hook prerouting priority -149; }\n"
+                      "  chain asking { type filter hook prerouting priority -99; }\n"
                       "  chain answers { type route hook output priority raw; }\n"
                       "}\n"
-                      "flush chain inet shoal_datagrams arriving\n"
-                      "flush chain inet shoal_datagrams answers\n"
+                      "flush table inet shoal_datagrams\n"
                       "table inet shoal_datagrams {\n"
-                      "  chain arriving {\n"
+                      "  chain asking {\n"
                       "    meta l4proto != udp return\n"
                       "    ct direction original ct mark != 0"
                       " update @asked { ip saddr . udp sport . udp dport : ip daddr }"

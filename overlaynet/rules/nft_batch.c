@@ -362,6 +362,22 @@ void nft_need_equal(struct nft_batch *b, uint32_t reg, const void *value, size_t
     expression_end(b, e);
 }
 
+void nft_need_meta(struct nft_batch *b, uint32_t key, uint8_t value)
+{
+    nft_meta(b, key, NFT_REG_1);
+    nft_need_equal(b, NFT_REG_1, &value, sizeof(value));
+}
+
+/* Loading any property of the socket ends the rule if there is no socket. */
+void nft_need_socket(struct nft_batch *b)
+{
+    struct expression e = expression(b, "socket");
+
+    put_u32(b, NFTA_SOCKET_KEY, NFT_SOCKET_TRANSPARENT);
+    put_u32(b, NFTA_SOCKET_DREG, NFT_REG_1);
+    expression_end(b, e);
+}
+
 void nft_immediate(struct nft_batch *b, const void *value, size_t len, uint32_t into)
 {
     struct expression e = expression(b, "immediate");

@@ -86,6 +86,9 @@ void nft_rule_end(struct nft_batch *b);
 void nft_meta(struct nft_batch *b, uint32_t key, uint32_t into);
 void nft_payload(struct nft_batch *b, uint32_t base, uint32_t offset, uint32_t len, uint32_t into);
 void nft_need_equal(struct nft_batch *b, uint32_t reg, const void *value, size_t len);
+void nft_need_meta(struct nft_batch *b, uint32_t key, uint8_t value); /* uses NFT_REG_1 */
+/* A socket of this namespace must be there to take the packet. Uses NFT_REG_1. */
+void nft_need_socket(struct nft_batch *b);
 void nft_immediate(struct nft_batch *b, const void *value, size_t len, uint32_t into);
 void nft_random(struct nft_batch *b, uint32_t below, uint32_t into);
 /* In a set: must be there. In a map: `into` gets what belongs to it (0: a set). */

@@ -341,16 +341,10 @@ static void add_sets(const struct family *f, struct nft_batch *b)
     nft_set_add(b, &(struct nft_set){ .name = f->idle, .key_type = f->type, .key_len = f->len });
 }
 
-static void need_meta(struct nft_batch *b, uint32_t key, uint8_t value)
-{
-    nft_meta(b, key, NFT_REG_1);
-    nft_need_equal(b, NFT_REG_1, &value, sizeof(value));
-}
-
 /* The destination's address, in NFT_REG_1. */
 static void load_daddr(const struct family *f, struct nft_batch *b)
 {
-    need_meta(b, NFT_META_NFPROTO, f->protocol);
+    nft_need_meta(b, NFT_META_NFPROTO, f->protocol);
     nft_payload(b, NFT_PAYLOAD_NETWORK_HEADER, f->daddr_at, f->len, NFT_REG_1);
 }
 
@@ -364,7 +358,7 @@ static void lead_to_resolver(uint8_t protocol, uint16_t port, struct nft_batch *
     nft_rule_begin(b, CHAIN_CONNECTING);
     load_daddr(&families[0], b);
     nft_need_equal(b, NFT_REG_1, resolver, sizeof(resolver));
-    need_meta(b, NFT_META_L4PROTO, protocol);
+    nft_need_meta(b, NFT_META_L4PROTO, protocol);
     nft_payload(b, NFT_PAYLOAD_TRANSPORT_HEADER, 2, sizeof(asked), NFT_REG_1);
     nft_need_equal(b, NFT_REG_1, asked, sizeof(asked));
     nft_immediate(b, resolver, sizeof(resolver), NFT_REG_1);
@@ -380,8 +374,8 @@ static void hide_closed_resolver(struct nft_batch *b)
     static const uint8_t type = ICMP_UNREACHABLE;
 
     nft_rule_begin(b, CHAIN_REFUSING);
-    need_meta(b, NFT_META_L4PROTO, PROTOCOL_ICMP);
-    need_meta(b, NFT_META_NFPROTO, NFPROTO_IPV4);
+    nft_need_meta(b, NFT_META_L4PROTO, PROTOCOL_ICMP);
+    nft_need_meta(b, NFT_META_NFPROTO, NFPROTO_IPV4);
     nft_payload(b, NFT_PAYLOAD_NETWORK_HEADER, SADDR_AT, sizeof(resolver), NFT_REG_1);
     nft_need_equal(b, NFT_REG_1, resolver, sizeof(resolver));
     nft_payload(b, NFT_PAYLOAD_TRANSPORT_HEADER, 0, sizeof(type), NFT_REG_1);
@@ -395,7 +389,7 @@ static void lead_to_backend(const struct family *f, unsigned slots, bool counts_
 {
     nft_rule_begin(b, CHAIN_CONNECTING);
     if (counts_udp)
-        need_meta(b, NFT_META_L4PROTO, PROTOCOL_UDP);
+        nft_need_meta(b, NFT_META_L4PROTO, PROTOCOL_UDP);
     load_daddr(f, b);
     nft_random(b, slots, f->after);
     nft_lookup(b, f->slots, NFT_REG_1, NFT_REG_1);
@@ -410,7 +404,7 @@ static void refuse(const struct family *f, struct nft_batch *b)
     nft_rule_begin(b, CHAIN_REFUSING);
     load_daddr(f, b);
     nft_lookup(b, f->idle, NFT_REG_1, 0);
-    need_meta(b, NFT_META_L4PROTO, PROTOCOL_TCP);
+    nft_need_meta(b, NFT_META_L4PROTO, PROTOCOL_TCP);
     nft_reject(b, NFT_REJECT_TCP_RST, 0);
     nft_rule_end(b);
     nft_rule_begin(b, CHAIN_REFUSING);

@@ -48,6 +48,8 @@ struct resolver_seat {
     size_t network_count;
     struct id networks[OVERLAY_ATTACHMENTS_MAX];
     struct id endpoint_id;
+    const struct overlay_link *links;
+    size_t link_count;
 };
 
 struct connection {
@@ -210,7 +212,9 @@ static void answer(struct resolver_seat *seat, struct connection *c, const struc
     const struct resolver_view view = { .table = seat->resolver->table,
                                         .networks = seat->networks,
                                         .network_count = seat->network_count,
-                                        .endpoint_id = seat->endpoint_id };
+                                        .endpoint_id = seat->endpoint_id,
+                                        .links = seat->links,
+                                        .link_count = seat->link_count };
     struct resolver *r = seat->resolver;
     struct dns_query q;
     size_t len = 0, max = DNS_MESSAGE_MAX;
@@ -445,6 +449,13 @@ void resolver_seat_set_networks(struct resolver_seat *seat, const struct id *end
     memcpy(seat->networks, networks, count * sizeof(*networks));
     seat->network_count = count;
     seat->endpoint_id = *endpoint_id;
+}
+
+void resolver_seat_set_links(struct resolver_seat *seat, const struct overlay_link *links,
+                             size_t count)
+{
+    seat->links = links;
+    seat->link_count = count;
 }
 
 static void on_udp_closed(uv_handle_t *handle)

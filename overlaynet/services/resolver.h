@@ -47,7 +47,10 @@ NODISCARD int resolver_seat_set_servers(struct resolver_seat *seat, const struct
                                         size_t count, int netns);
 void resolver_seat_set_networks(struct resolver_seat *seat, const struct id *endpoint_id,
                                 const struct id *networks,
-                                size_t count);        /* at most OVERLAY_ATTACHMENTS_MAX */
+                                size_t count); /* at most OVERLAY_ATTACHMENTS_MAX */
+/* Borrows `links` until the next call, or until the seat is closed. */
+void resolver_seat_set_links(struct resolver_seat *seat, const struct overlay_link *links,
+                             size_t count);
 void resolver_seat_close(struct resolver_seat *seat); /* accepts NULL */
 
 #endif /* OVERLAYNET_SERVICES_RESOLVER_H */

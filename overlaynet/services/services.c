@@ -115,6 +115,8 @@ static void free_target(struct rule_target *target)
     nft_close(target->netlink);
     vip_plan_deinit(&target->plan);
     free(target->leads.items);
+    free(target->links);
+    free(target->entrance);
     free(target->allow);
     free(target->allowed.items);
     free(target);
@@ -153,6 +155,7 @@ static void set_names(struct rule_target *target)
 
     resolver_seat_set_networks(target->seat, &target->id, named,
                                services_named_networks(target, named));
+    resolver_seat_set_links(target->seat, target->links, target->link_count);
 }
 
 static int set_servers(const struct rule_target *target, struct resolver_seat *seat)
@@ -667,6 +670,18 @@ static void keep_servers(struct rule_target *target, const struct overlay_sandbo
             target->servers[target->server_count++] = sandbox->name_servers[i];
 }
 
+static int keep_links(struct rule_target *target, const struct overlay_sandbox *sandbox)
+{
+    const size_t bytes = sandbox->link_count * sizeof(*sandbox->links);
+
+    free(target->links);
+    target->links = bytes == 0 ? NULL : malloc(bytes);
+    target->link_count = target->links == NULL ? 0 : sandbox->link_count;
+    if (target->links != NULL)
+        memcpy(target->links, sandbox->links, bytes);
+    return target->link_count == sandbox->link_count ? 0 : -ENOMEM;
+}
+
 static void set_networks(struct rule_target *target, const struct overlay_sandbox *sandbox)
 {
     target->network_count = sandbox->attachment_count;
@@ -704,6 +719,7 @@ void overlay_services_attach(struct overlay_services *s, const struct overlay_sa
         return;
     }
     if (rc == 0) {
+        rc = keep_links(target, sandbox);
         set_networks(target, sandbox);
         keep_servers(target, sandbox);
         target->is_dirty = false;
@@ -711,8 +727,11 @@ void overlay_services_attach(struct overlay_services *s, const struct overlay_sa
         target->loading = s->changes; /* an adopted sandbox has old rules until then */
         target->loaded = 0;
         op->apply.opens_sockets = target->seat == NULL;
-        rc = services_keep_allow(target, allow);
     }
+    if (rc == 0)
+        rc = services_keep_allow(target, allow);
+    if (rc == 0)
+        rc = services_keep_entrance(target, sandbox);
     if (rc == 0)
         rc = services_write_sandbox(target, op);
     op->rc = rc;

@@ -15,6 +15,7 @@
 #include "overlaynet/kernel/netns.h"
 #include "overlaynet/kernel/nft.h"
 #include "overlaynet/kernel/nft_list.h"
+#include "overlaynet/rules/entrance.h"
 
 /* Replies to a connection through a gateway leave by another interface than the route to the client,
  * and what arrives seems to come in at the wrong one. */
@@ -220,6 +221,28 @@ static int end_flows(const struct services_apply_sandbox *a, struct errmsg *why)
     return rc;
 }
 
+/* A failure does not fail the sandbox, because most programs listen on all addresses and need no such table. */
+static void load_entrance(const struct services_apply_sandbox *a)
+{
+    const bool exists = nft_has_table(ENTRANCE_TABLE);
+    struct nft_batch removal;
+    int rc = 0;
+
+    if (exists && !a->replaces_entrance)
+        return;
+    if (exists) {
+        nft_batch_begin(&removal, ENTRANCE_TABLE, SERVICES_RULES_MAX);
+        nft_table_remove(&removal, ENTRANCE_TABLE);
+        rc = nft_finish(&removal);
+    }
+    if (rc == 0)
+        rc = nft_send_keeping(a->entrance, a->netlink);
+    if (rc < 0)
+        log_warn_limited("entrance", "services",
+                         "published ports reach only programs that listen on all addresses: %s",
+                         rc == -ENOENT ? "the kernel lacks the module nft_socket" : err_text(rc));
+}
+
 static int apply_inside(const struct services_apply_sandbox *a, struct errmsg *why)
 {
     int rc = a->opens_sockets ? resolver_sockets_open(a->sockets) : 0;
@@ -229,6 +252,8 @@ static int apply_inside(const struct services_apply_sandbox *a, struct errmsg *w
         return rc;
     }
     rc = a->is_check ? restore_rules(a, why) : load(a, why);
+    if (rc == 0 && a->entrance != NULL)
+        load_entrance(a);
     if (rc == 0 && (a->has_text || (a->is_check && !a->clears_text))) {
         rc = make_marked_routes(a);
         if (rc < 0)

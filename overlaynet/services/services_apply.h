@@ -47,6 +47,8 @@ struct services_apply_sandbox {
     const struct buf *allow_text; /* allow_write_table(); NULL: anyone may connect */
     const struct allow_plan *allowed;
     const struct allow_plan *allowed_before; /* in force; NULL: replace or remove that table */
+    const struct nft_batch *entrance; /* entrance_write_table(); NULL: that table stays as it is */
+    bool replaces_entrance;           /* else it is loaded only if it is missing */
     size_t interface_count;
     char ifnames[OVERLAY_ATTACHMENTS_MAX][OVERLAY_IFNAME_MAX];
     const struct ingress_gateway *gateways; /* of its ingress networks */

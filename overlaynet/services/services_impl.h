@@ -15,6 +15,7 @@
 #include "overlaynet/kernel/plumb.h"
 #include "overlaynet/kernel/worker.h"
 #include "overlaynet/names/services_table.h"
+#include "overlaynet/rules/entrance.h"
 #include "overlaynet/rules/ingress.h"
 #include "overlaynet/rules/vip.h"
 #include "overlaynet/services.h"
@@ -31,6 +32,13 @@ struct rule_target {
     char ifnames[OVERLAY_ATTACHMENTS_MAX][OVERLAY_IFNAME_MAX];
     struct ip_addr servers[OVERLAY_SERVERS_MAX]; /* name servers of its own */
     size_t server_count;
+    struct overlay_link *links; /* owned */
+    size_t link_count;
+    struct entrance
+        *entrance; /* owned; NULL: it has no published ports, and the next three are not set */
+    char owner[OVERLAY_DNS_NAME_MAX];
+    bool is_local;
+    bool is_served; /* a program was seen to listen on those ports */
     struct resolver_seat *seat;
     struct resolver_sockets ports; /* of the seat; the descriptors are not kept */
     unsigned pending;              /* operations under way */
@@ -95,7 +103,7 @@ struct rules_op {
     struct work work;
     struct rule_target *target;
     struct buf rules;          /* text */
-    struct nft_batch contents; /* of the host's maps */
+    struct nft_batch contents; /* of the host's maps, or a sandbox's table of entrance.h */
     struct vip_plan plan;
     struct vip_leads leads;
     struct buf allow_text;
@@ -122,6 +130,12 @@ struct rules_op {
  * -ENOMEM */
 NODISCARD int services_write_sandbox(struct rule_target *b, struct rules_op *op);
 NODISCARD int services_write_host(struct rule_target *b, struct rules_op *op);
+
+/* A part of the first. */
+NODISCARD int services_write_entrance(const struct rule_target *target, struct rules_op *op);
+/* Copies the published ports of the sandbox.  -ENOMEM */
+NODISCARD int services_keep_entrance(struct rule_target *target,
+                                     const struct overlay_sandbox *sandbox);
 
 /* A part of the first; it adds to the hash. */
 NODISCARD int services_write_allow(const struct rule_target *target, struct rules_op *op);

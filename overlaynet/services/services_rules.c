@@ -128,7 +128,8 @@ int services_write_sandbox(struct rule_target *target, struct rules_op *op)
     op->apply.sockets = &op->sockets;
     op->apply.interface_count = target->network_count;
     memcpy(op->apply.ifnames, target->ifnames, sizeof(target->ifnames));
-    return services_write_allow(target, op);
+    rc = services_write_entrance(target, op);
+    return rc < 0 ? rc : services_write_allow(target, op);
 }
 
 /* --- Rules of the host ----------------------------------------------------------------------- */

@@ -273,6 +273,12 @@ void overlay_sandbox_destroy(struct overlay *o, const struct id *sandbox_id, ove
     op_start(op);
 }
 
+struct ip_addr overlay_sandbox_egress(UNUSED const struct overlay *o,
+                                      UNUSED const struct id *sandbox_id)
+{
+    return (struct ip_addr){ 0 };
+}
+
 void overlay_sandbox_netns(UNUSED const struct overlay *o, const struct id *sandbox_id,
                            char out[OVERLAY_PATH_MAX])
 {

@@ -74,7 +74,7 @@ int service_why_run(struct invocation *in)
         (void)fprintf(stderr, "shoal: --format %s: must be table or json\n", format);
         return EXIT_USAGE;
     }
-    why = get_json(in, "/services/%s/why", in_url(in, in->args.positional[0]).text);
+    why = get_json(in, "/services/%s/why?ports=true", in_url(in, in->args.positional[0]).text);
     if (why == NULL)
         return EXIT_ERROR;
     if (strcmp(format, "json") == 0)

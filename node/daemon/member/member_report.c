@@ -294,12 +294,35 @@ const struct node_usage *member_usage(void *member)
     return m->usage;
 }
 
+static int read_misdirected(const struct member *m, struct node_report *out)
+{
+    struct overlay_misdirected all[OVERLAY_MISDIRECTED_MAX];
+    const size_t count = m->services == NULL ? 0 : overlay_services_misdirected(m->services, all);
+
+    for (size_t i = 0; i < count && i < REPORT_MISDIRECTED_MAX; i++) {
+        struct misdirected_port *p = LIST_ADD(&out->misdirected);
+        const struct ip_addr *addr = &all[i].listens_at.addr;
+        char text[IP_TEXT_MAX];
+
+        if (p == NULL || str_set(&p->name, all[i].owner) < 0 ||
+            (!ip_is_none(addr) && str_set(&p->address, ip_format(addr, text)) < 0))
+            return -ENOMEM;
+        p->is_standalone = all[i].is_local;
+        p->port = all[i].port;
+        p->listen_port = all[i].listens_at.port;
+    }
+    return 0;
+}
+
 int member_report_ports(void *member, const struct port_question *q, struct node_report *out)
 {
     const struct member *m = member;
 
     if (m->agent == NULL || m->is_closing)
         return 0;
+    /* A question with ports is about a change that is yet to come. */
+    if ((q == NULL || q->ranges.count == 0) && read_misdirected(m, out) < 0)
+        return -ENOMEM;
     return agent_driver_port_conflicts(m->agent, q, &out->ports);
 }
 

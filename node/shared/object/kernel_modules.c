@@ -19,6 +19,7 @@ const struct kernel_module kernel_modules[] = {
     { "nft_fib_inet", "published ports" },
     { "nft_chain_nat", "published ports" },
     { "nft_nat", "published ports" },
+    { "nft_socket", "published ports of programs that listen only on their host name" },
     { "nft_masq", "connections from containers to the outside" },
     { "nft_numgen", "load balancing" },
     { "nf_conntrack_netlink", "moving connections away from a task that stops" },

@@ -70,6 +70,16 @@ FIELDS_STRUCT(crashed_container, CRASHED_CONTAINER_FIELDS);
 NODISCARD int crashed_containers_add(struct crashed_container_list *all, const char *name,
                                      wall_ns at, int exit_code, bool is_out_of_memory);
 
+/* A published TCP port on which the program of a service or standalone container does not listen. */
+#define REPORT_MISDIRECTED_MAX 32
+#define MISDIRECTED_PORT_FIELDS(X, S)                                          \
+    X(S, 1, STR, LEN(256), name, "Name", ALWAYS)                               \
+    X(S, 2, BOOL, ANY, is_standalone, "Standalone", OPTIONAL)                  \
+    X(S, 3, U32, ANY, port, "TargetPort", ALWAYS)                              \
+    X(S, 4, STR, LEN(64), address, "ListenAddress", OPTIONAL) /* none = all */ \
+    X(S, 5, U32, ANY, listen_port, "ListenPort", ALWAYS)
+FIELDS_STRUCT(misdirected_port, MISDIRECTED_PORT_FIELDS);
+
 #define NODE_REPORT_FIELDS(X, S)                                                                  \
     X(S, 1, TIME, ANY, time, "Time", OPTIONAL)                                                    \
     X(S, 2, U64, ANY, load, "LoadPercent", OPTIONAL) /* of one minute, per CPU */                 \
@@ -102,6 +112,8 @@ NODISCARD int crashed_containers_add(struct crashed_container_list *all, const c
     X(S, 40, STRUCT, served, https, "HTTPS", OPTIONAL) /* by its task of the proxy */             \
     X(S, 50, LIST, OF(refused_source, REPORT_REFUSED_MAX), refused, "RefusedByRules", OPTIONAL)   \
     X(S, 60, LIST, OF(port_conflict, PORT_CONFLICTS_MAX), ports, "PortConflicts", OPTIONAL)       \
+    X(S, 61, LIST, OF(misdirected_port, REPORT_MISDIRECTED_MAX), misdirected, "MisdirectedPorts", \
+      OPTIONAL)                                                                                   \
     X(S, 71, OPT_U64, ANY, grants, NULL, OPTIONAL)   /* how many a manager has */                 \
     X(S, 72, U64, ANY, newest_grant, NULL, OPTIONAL) /* the index of its entry in the log */      \
     X(S, 70, LIST, OF(crashed_container, REPORT_CRASHED_MAX), crashed, NULL, OPTIONAL)

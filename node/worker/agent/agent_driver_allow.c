@@ -47,19 +47,20 @@ static void read_isolation(const struct str_map *labels, struct overlay_allow *o
         (void)snprintf(out->only, sizeof(out->only), "%s", colon + 1);
 }
 
-static void read_ports(const struct task *task, struct task_allow *out)
+size_t open_ports_of_task(const struct task *task, struct overlay_open_port out[OBJECT_LIST_MAX])
 {
-    out->allow.ports = out->ports;
-    out->allow.port_count = MIN(task->ports.count, ARRAY_LEN(out->ports));
-    for (size_t i = 0; i < out->allow.port_count; i++) {
+    const size_t count = MIN(task->ports.count, OBJECT_LIST_MAX);
+
+    for (size_t i = 0; i < count; i++) {
         const struct port *p = &task->ports.items[i];
 
-        out->ports[i] = (struct overlay_open_port){
+        out[i] = (struct overlay_open_port){
             .protocol = p->protocol == PORT_UDP ? IPPROTO_UDP : IPPROTO_TCP,
             .port = (uint16_t)p->target_port,
             .is_host_mode = p->publish_mode == PUBLISH_HOST,
         };
     }
+    return count;
 }
 
 int allow_of_task(const struct task *task, struct overlay_allow **out)
@@ -81,7 +82,8 @@ int allow_of_task(const struct task *task, struct overlay_allow **out)
     a->allow.rules = a->rules;
     a->allow.rule_count = read_rules(&task->labels, a->rules);
     read_isolation(&task->labels, &a->allow);
-    read_ports(task, a);
+    a->allow.ports = a->ports;
+    a->allow.port_count = open_ports_of_task(task, a->ports);
     *out = &a->allow;
     return 0;
 }

@@ -132,7 +132,10 @@ struct task_sandbox {
     struct overlay_attachment attachments[OVERLAY_ATTACHMENTS_MAX];
     struct overlay_publish publish[OVERLAY_PUBLISH_MAX];
     struct ip_addr name_servers[OVERLAY_SERVERS_MAX];
+    struct overlay_open_port open_ports[OBJECT_LIST_MAX];
 };
+/* Lists the task's ends of its published ports, and returns their number. */
+size_t open_ports_of_task(const struct task *task, struct overlay_open_port out[OBJECT_LIST_MAX]);
 NODISCARD int sandbox_of_task(const struct agent_driver *d, const struct task *task,
                               struct task_sandbox *out, struct errmsg *err);
 /* Who may connect to it. The caller owns *out: free(); NULL: anyone.  -ENOMEM */

@@ -479,6 +479,9 @@ int sandbox_of_task(const struct agent_driver *d, const struct task *task, struc
     *out = (struct task_sandbox){ .sandbox = { .id = task->id, .egress = has_egress(d, task) } };
     out->sandbox.attachments = out->attachments;
     out->sandbox.publish = out->publish;
+    out->sandbox.owner = task->service_name;
+    out->sandbox.open_ports = out->open_ports;
+    out->sandbox.open_port_count = open_ports_of_task(task, out->open_ports);
     for (size_t i = 0; i < task->attachments.count; i++) {
         int rc = i < OVERLAY_ATTACHMENTS_MAX ? add_attachment(d, task, i, out, err) : ERR_FULL;
 
@@ -548,6 +551,11 @@ int task_addresses(const struct agent_driver *d, const struct task *task, bool h
         rc = append_attached(d, task, /*ingress=*/false, out);
         if (rc == 0 && out->count == 0) /* ingress carries published ports, not peers' traffic */
             rc = append_attached(d, task, /*ingress=*/true, out);
+        if (rc == 0 && out->count == 0) { /* ports in host mode arrive there */
+            const struct ip_addr egress = overlay_sandbox_egress(d->cfg.overlay, &task->id);
+
+            rc = append_address(out, &egress);
+        }
     } else if (advertised->count > 0 && parse_host_port(advertised->items[0], &node) == 0) {
         rc = append_address(out, &node.addr);
     }

@@ -130,9 +130,10 @@ int interface_admit(const struct local_record *r, const struct network *n, struc
 
         if (strcmp(option->key, NAME_OPTION) == 0)
             rc = admit_name(r, option->value, e, why);
-        else if (!str_is_empty(option->value))
+        else if (!str_is_empty(option->value) && !subnets_is_foreign_option(option->key))
             rc = errmsg_set(why, ERR_UNSUPPORTED,
-                            "option %.100s of an endpoint: only " NAME_OPTION " is supported; set "
+                            "option %.100s of an endpoint: of Docker's options, only " NAME_OPTION
+                            " is supported; set "
                             "kernel parameters with --sysctl",
                             option->key);
     }

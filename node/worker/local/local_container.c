@@ -213,6 +213,7 @@ static int start_container(struct call *call)
     rc = names_write_hosts(c, &call->why);
     if (rc < 0)
         return rc;
+    names_update_linkers(c);
     runtime_container_start(c->local->cfg.runtime, c->record.id, call_continue, call);
     return STEP_WAITS;
 }

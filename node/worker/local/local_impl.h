@@ -119,6 +119,10 @@ bool names_is_word(const char *name); /* fits into a line of /etc/hosts */
 NODISCARD int names_check_links(const struct local *l, const struct local_endpoint *e,
                                 struct errmsg *why);
 NODISCARD int names_write_hosts(const struct standalone *c, struct errmsg *why);
+/* Writes /etc/hosts again in the running containers that link to `target`. */
+void names_update_linkers(const struct standalone *target);
+/* Lists the links that the DNS serves, and returns their number. `out` NULL: it only counts them. */
+size_t names_list_links(const struct standalone *c, struct overlay_link *out);
 
 /* --- local_call.c
  *

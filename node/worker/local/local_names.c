@@ -1,5 +1,6 @@
 /* node/worker/local/local_names.c - Gives a standalone container its names in the DNS, and writes the
- * lines of its /etc/hosts that depend on addresses: its own name, host-gateway and links. */
+ * lines of its /etc/hosts that depend on addresses: its own name, host-gateway, and links on the
+ * default network. */
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -162,6 +163,30 @@ int names_check_links(const struct local *l, const struct local_endpoint *e, str
     return 0;
 }
 
+size_t names_list_links(const struct standalone *c, struct overlay_link *out)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < c->record.endpoints.count; i++) {
+        const struct local_endpoint *e = &c->record.endpoints.items[i];
+        const struct network *n = is_default(e) ? NULL : local_endpoint_network(c->local, e);
+
+        for (size_t k = 0; n != NULL && k < e->links.count; k++, count++) {
+            struct link link;
+
+            if (out == NULL)
+                continue;
+            find_link(c->local, e->links.items[k], &link);
+            out[count].network_id = n->id;
+            (void)snprintf(out[count].alias, sizeof(out->alias), "%.255s", link.alias);
+            (void)snprintf(out[count].name, sizeof(out->name), "%.255s",
+                           link.info == NULL ? link.name
+                                             : str_or(link.info->spec->name, link.name));
+        }
+    }
+    return count;
+}
+
 /* --- /etc/hosts */
 
 static int add_lines(struct buf *out, const struct local_addrs *addrs, const char *name)
@@ -181,55 +206,30 @@ static const struct local_record *network_owner(const struct local *l, const cha
     return r;
 }
 
-/* The connected containers that have the link's name as an alias on this network. */
-static int add_link_to_alias(const struct local *l, const struct local_endpoint *e,
-                             const struct link *link, struct buf *out)
-{
-    struct map_iter it = { 0 };
-    int rc = 0;
-
-    if (strcasecmp(link->name, link->alias) == 0) /* the DNS has it */
-        return 0;
-    while (map_next(&l->containers, &it)) {
-        const struct standalone *c = it.value;
-        const struct local_endpoint *theirs =
-            c->record.is_connected ? record_endpoint(&c->record, e->network) : NULL;
-
-        for (size_t i = 0; rc == 0 && theirs != NULL && i < theirs->aliases.count; i++)
-            if (strcasecmp(theirs->aliases.items[i], link->name) == 0)
-                rc = add_lines(out, &theirs->leased, link->alias);
-    }
-    return rc;
-}
-
-/* As in Docker, the other container must run only on the default network. */
-static int add_link(const struct local *l, const struct local_endpoint *e, const char *text,
-                    struct buf *out, struct errmsg *why)
+/* The default network has no names in the DNS, so its links are lines of /etc/hosts. */
+static int add_link(const struct local *l, const char *text, struct buf *out, struct errmsg *why)
 {
     const struct local_endpoint *theirs = NULL;
     const struct local_record *other = NULL;
-    struct local_names names;
     struct link link;
     char buffer[64];
-    int rc = 0;
+    int rc;
 
     find_link(l, text, &link);
     if (link.info != NULL)
         other = network_owner(l, link.info->spec->id);
     if (other != NULL && other->is_connected)
-        theirs = record_endpoint(other, e->network);
-    if (theirs == NULL && is_default(e))
-        return errmsg_set(why, ERR_CONFLICT,
-                          "Cannot link to a non running container: start %s on network %s first",
-                          link.name, e->network);
+        theirs = record_endpoint(other, LOCAL_DEFAULT_NETWORK);
     if (theirs == NULL)
-        return add_link_to_alias(l, e, &link, out);
-    local_names(link.info->spec, theirs, &names);
-    if (!has_name(&names, link.alias))
-        rc = add_lines(out, &theirs->leased, link.alias);
-    if (rc == 0 && is_default(e) && strcmp(link.name, link.alias) != 0)
+        return errmsg_set(
+            why, ERR_CONFLICT,
+            "Cannot link to a non running container: start %s on network " LOCAL_DEFAULT_NETWORK
+            " first",
+            link.name);
+    rc = add_lines(out, &theirs->leased, link.alias);
+    if (rc == 0 && strcmp(link.name, link.alias) != 0)
         rc = add_lines(out, &theirs->leased, link.name);
-    if (rc == 0 && is_default(e) && names_is_word(spec_hostname(link.info->spec, buffer)))
+    if (rc == 0 && names_is_word(spec_hostname(link.info->spec, buffer)))
         rc = add_lines(out, &theirs->leased, spec_hostname(link.info->spec, buffer));
     return rc;
 }
@@ -275,8 +275,8 @@ static int add_hosts(const struct standalone *c, const struct container_spec *sp
         const struct local_endpoint *e = &r->endpoints.items[i];
 
         rc = add_lines(out, &e->leased, hostname);
-        for (size_t k = 0; rc == 0 && k < e->links.count; k++)
-            rc = add_link(c->local, e, e->links.items[k], out, why);
+        for (size_t k = 0; rc == 0 && is_default(e) && k < e->links.count; k++)
+            rc = add_link(c->local, e->links.items[k], out, why);
     }
     return rc;
 }
@@ -293,4 +293,23 @@ int names_write_hosts(const struct standalone *c, struct errmsg *why)
         rc = runtime_container_set_hosts(c->local->cfg.runtime, c->record.id, buf_slice(&lines));
     buf_deinit(&lines);
     return rc;
+}
+
+void names_update_linkers(const struct standalone *target)
+{
+    struct map_iter it = { 0 };
+
+    while (map_next(&target->local->containers, &it)) {
+        const struct standalone *c = it.value;
+        const struct str_list *links = c->record.is_connected ? links_of(&c->record) : NULL;
+
+        for (size_t i = 0; links != NULL && i < links->count; i++) {
+            struct link link;
+
+            find_link(c->local, links->items[i], &link);
+            /* This fails while another linked container is stopped, and is repeated when that one starts. */
+            if (link.info != NULL && link.info == standalone_info(target))
+                IGNORE(names_write_hosts(c, &(struct errmsg){ "" }));
+        }
+    }
 }

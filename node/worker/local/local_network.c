@@ -106,7 +106,8 @@ int local_network_set(struct local *l, const struct network *n, struct errmsg *w
                                        .gateway6 = subnets->gateway6,
                                        .mtu = n->mtu,
                                        .internal = n->spec.internal,
-                                       .local = true };
+                                       .local = true,
+                                       .isolates = subnets_isolates(&n->spec) };
     int rc = local_open_networks(l, why);
 
     if (rc < 0)

@@ -245,10 +245,33 @@ void sandbox_create(struct standalone *c, overlay_done done, void *ctx)
 
 void sandbox_attach(struct standalone *c, overlay_done done, void *ctx)
 {
+    const struct container_info *info = standalone_info(c);
+    const struct local_port_list *ports = &c->record.ports;
+    struct overlay_open_port *open = calloc(ports->count + 1, sizeof(*open));
+    struct overlay_link *links = calloc(names_list_links(c, NULL) + 1, sizeof(*links));
     struct described d;
 
+    if (open == NULL || links == NULL) {
+        done(ctx, -ENOMEM, "out of memory");
+        goto out;
+    }
     describe(c, &d);
+    d.sandbox.owner = info == NULL ? c->record.id : str_or(info->spec->name, c->record.id);
+    d.sandbox.links = links;
+    d.sandbox.link_count = names_list_links(c, links);
+    d.sandbox.open_ports = open;
+    for (size_t i = 0; d.sandbox.egress && i < ports->count; i++) {
+        const struct overlay_publish p = ports_publish_of(&ports->items[i]);
+
+        if (ports->items[i].chosen != 0)
+            open[d.sandbox.open_port_count++] = (struct overlay_open_port){ .protocol = p.protocol,
+                                                                            .is_host_mode = true,
+                                                                            .port = p.target_port };
+    }
     overlay_services_attach(c->local->services, &d.sandbox, NULL, done, ctx);
+out:
+    free(links);
+    free(open);
 }
 
 /* --- Giving it back */

@@ -56,7 +56,6 @@ static int add_port(struct local_record *r, const struct local_port *p, const ch
 int ports_bind(struct local_record *r, const char *target, const char *host_addr,
                const char *host_ports, struct errmsg *why)
 {
-    static const struct ip_addr loopback6 = { .len = IP6_LEN, .bytes = { [IP6_LEN - 1] = 1 } };
     struct local_port p = { .is_bound = true };
     struct ip_addr addr = subnets_addr(host_addr);
 
@@ -72,8 +71,7 @@ int ports_bind(struct local_record *r, const char *target, const char *host_addr
     if (host_addr[0] != '\0' && ip_is_none(&addr))
         return errmsg_set(why, ERR_INVALID, "host address \"%.64s\": must be an IP address",
                           host_addr);
-    if (ip_equal(&addr, &loopback6))
-        return errmsg_set(why, ERR_INVALID, "publishing at ::1 is not supported; use 127.0.0.1");
+
     if (r->ports.count >= LOCAL_PORTS_MAX)
         return errmsg_set(why, ERR_INVALID,
                           "published ports: must be at most %d; use the host network for more",

@@ -10,6 +10,7 @@
 
 #define DOCKER_OPTIONS "com.docker."
 #define MTU_OPTION     "com.docker.network.driver.mtu"
+#define ICC_OPTION     "com.docker.network.bridge.enable_icc"
 #define MTU_MIN        1280
 #define MTU_MAX        65521
 
@@ -46,6 +47,8 @@ int subnets_parse(const struct subnet_config_list *configs, struct ipam_network 
         if (ipam_range_parse(c->ip_range, &subnet,
                              subnet.addr.len == IP4_LEN ? &out->range4 : &out->range6, why) < 0)
             return ERR_INVALID;
+        if (ipam_check_auxiliary(&c->auxiliary, &subnet, why) < 0)
+            return ERR_INVALID;
         *slot = subnet;
         *(subnet.addr.len == IP4_LEN ? &out->gateway4 : &out->gateway6) = gateway;
     }
@@ -68,11 +71,27 @@ static int check_name(const char *name, struct errmsg *why)
     return 0;
 }
 
+/* The spellings of Go's strconv.ParseBool(), which Docker uses. */
+static bool is_spelled(const char *text, bool value)
+{
+    static const char *const words[2][6] = { { "0", "f", "F", "false", "FALSE", "False" },
+                                             { "1", "t", "T", "true", "TRUE", "True" } };
+
+    for (size_t i = 0; i < ARRAY_LEN(words[value]); i++)
+        if (strcmp(text, words[value][i]) == 0)
+            return true;
+    return false;
+}
+
 static bool is_always_so(const struct str_map_item *option)
 {
-    return (strcmp(option->key, "com.docker.network.bridge.enable_icc") == 0 ||
-            strcmp(option->key, "com.docker.network.bridge.enable_ip_masquerade") == 0) &&
-           strcmp(option->value, "true") == 0;
+    return strcmp(option->key, "com.docker.network.bridge.enable_ip_masquerade") == 0 &&
+           is_spelled(option->value, true);
+}
+
+bool subnets_isolates(const struct network_spec *spec)
+{
+    return is_spelled(str_or_empty(str_map_get(&spec->options, ICC_OPTION)), false);
 }
 
 bool subnets_is_foreign_option(const char *key)
@@ -89,6 +108,11 @@ static int read_options(struct network *n, struct errmsg *why)
 
         if (is_always_so(option) || subnets_is_foreign_option(option->key))
             continue;
+        if (strcmp(option->key, ICC_OPTION) == 0) {
+            if (!is_spelled(option->value, true) && !is_spelled(option->value, false))
+                return errmsg_set(why, ERR_INVALID, ICC_OPTION ": must be true or false");
+            continue;
+        }
         if (strcmp(option->key, MTU_OPTION) != 0)
             return errmsg_set(why, ERR_UNSUPPORTED,
                               "option %.100s is not supported for bridge networks; omit it",
@@ -188,6 +212,16 @@ static int add_config(struct network *n, const struct ip_prefix *subnet,
     return str_set(&c->gateway, ip_format(gateway, text));
 }
 
+static int reserve_auxiliary(struct ipam *ipam, const struct network_spec *s)
+{
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && s->ipam != NULL && i < s->ipam->configs.count; i++)
+        rc = ipam_reserve_auxiliary(ipam, slice_of_str(s->name),
+                                    &s->ipam->configs.items[i].auxiliary);
+    return rc;
+}
+
 int subnets_admit(struct ipam *ipam, struct network *n, const struct ip_prefix *routes,
                   size_t route_count, struct errmsg *why)
 {
@@ -209,7 +243,8 @@ int subnets_admit(struct ipam *ipam, struct network *n, const struct ip_prefix *
     if (rc < 0)
         return rc;
     if (add_config(n, &got.subnet4, &got.range4, &got.gateway4) == 0 &&
-        add_config(n, &got.subnet6, &got.range6, &got.gateway6) == 0)
+        add_config(n, &got.subnet6, &got.range6, &got.gateway6) == 0 &&
+        reserve_auxiliary(ipam, &n->spec) == 0)
         return 0;
     ipam_network_remove(ipam, key);
     return errmsg_system(why, -ENOMEM, "network %s", n->spec.name);
@@ -220,9 +255,9 @@ int subnets_restore(struct ipam *ipam, const struct network *n, struct errmsg *w
     struct ipam_network stored, got;
     int rc = subnets_parse(&n->subnets, &stored, why);
 
-    return rc < 0
-               ? rc
-               : ipam_network_create(ipam, slice_of_str(n->spec.name), &stored, false, &got, why);
+    if (rc == 0)
+        rc = ipam_network_create(ipam, slice_of_str(n->spec.name), &stored, false, &got, why);
+    return rc < 0 ? rc : reserve_auxiliary(ipam, &n->spec);
 }
 
 /* --- Addresses */
@@ -271,8 +306,9 @@ static int lease_one(struct ipam *ipam, const struct id *owner, struct local_end
         ipam_set_position(ipam, key, position);
     if (rc == ERR_CONFLICT && !str_is_empty(fixed))
         return errmsg_set(why, ERR_FORBIDDEN,
-                          "Address already in use: another container has %s on network %s", fixed,
-                          e->network);
+                          "Address already in use: another container has %s on network %s, or it "
+                          "is an auxiliary address there",
+                          fixed, e->network);
     if (rc < 0 && str_is_empty(fixed))
         rc = ipam_allocate(ipam, key, id_slice(owner), family, &addr, why);
     return rc < 0 ? rc : str_set(leased, ip_format(&addr, text));

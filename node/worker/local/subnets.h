@@ -18,6 +18,8 @@ NODISCARD int subnets_parse(const struct subnet_config_list *configs, struct ipa
 
 /* It means nothing to Docker either, which only stores it. */
 bool subnets_is_foreign_option(const char *key);
+/* Whether its option enable_icc keeps containers from reaching each other. */
+bool subnets_isolates(const struct network_spec *spec);
 
 /* Checks n->spec, sets n->subnets and n->mtu, and adds the network to `ipam`.
  *   ERR_INVALID, ERR_UNSUPPORTED, ERR_FORBIDDEN (overlap), ERR_EXHAUSTED, -ENOMEM */

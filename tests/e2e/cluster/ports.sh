@@ -77,4 +77,26 @@ say "-- a removed service does not answer in either family"
 shoal 1 service rm in-tcp in-udp at-tcp at-udp >/dev/null || fail "rm"
 within 10 silent tcp "$(address 3):8080" || fail "port 8080 still answers"
 within 10 silent tcp6 "[fd99::3]:8080" || fail "port 8080 still answers over IPv6"
+say "-- servers that listen only on the address of their host name, with and without a network"
+shoal 1 network create back >/dev/null || fail "network create"
+# shellcheck disable=SC2016 # the container's shell expands it
+named='bind=bind=$(busybox hostname -i),fork
+    socat UDP-RECVFROM:80,$bind "SYSTEM:read x; echo \$SOCAT_PEERADDR" &
+    exec socat TCP-LISTEN:80,$bind "SYSTEM:echo \$SOCAT_PEERADDR"'
+create() { expect_exit 0 shoal 1 service create -d --constraint node.hostname==h2 --stop-signal KILL --name "$@"; }
+create named --network back -p 8082:80 -p 8082:80/udp --publish mode=host,published=8083,target=80 web:1 sh -c "$named"
+create alone --publish mode=host,published=8084,target=80 web:1 sh -c "$named"
+create loopback -p 8085:80 web:1 socat TCP-LISTEN:80,bind=127.0.0.1 -
+create elsewhere -p 8086:80 web:1 socat TCP-LISTEN:3000 -
+for service in named alone loopback elsewhere; do expect_running 1 $service 1; done
+for target in 1:8082 2:8082 2:8083 2:8084; do sees tcp client "$(address "${target%:*}"):${target#*:}" "$(address 100)"; done
+for i in 1 2; do sees udp client "$(address $i):8082" "$(address 100)"; done
+
+say "-- servers that no published port reaches are named"
+expect_match_within 10 'port_misdirected .*port 80 only at 127.0.0.1' shoal 1 service why loopback
+expect_match_within 10 'port_misdirected .*leads to port 80, but its program listens on port 3000' shoal 1 service why elsewhere
+expect_absent port_misdirected shoal 1 service why named
+expect_match_within 10 'service loopback on node h2: its program listens on port 80 only' shoal 1 doctor
+expect_success 'publish port 3000 instead' shoal 1 doctor
+expect_absent 'service (named|alone)' shoal 1 doctor
 say "ok"

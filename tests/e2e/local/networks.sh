@@ -85,6 +85,34 @@ expect_exit 0 docker run --rm --network "$long" web:1 echo
 expect_exit 0 docker network create "$id"
 expect_prints "$long" docker network inspect --format '{{.Name}}' "$id"
 
+say "-- links follow a container that is replaced"
+expect_exit 0 docker network create linking
+for network in linking bridge; do
+    serve store --network $network
+    serve user --network $network --link store:alias
+    expect_exit 0 docker rm -f store
+    serve store --network $network
+    expect_exit 0 reaches user alias store
+    expect_exit 0 unknown store alias
+    expect_exit 0 docker rm -f user store
+done
+
+say "-- auxiliary addresses, and a network whose containers cannot reach each other"
+expect_success 'must be an address in the subnet' api 1 POST /networks/create \
+    '{"Name": "x", "IPAM": {"Config": [{"Subnet": "172.26.0.0/29", "AuxiliaryAddresses": {"a": "172.27.0.2"}}]}}'
+expect_error 'enable_icc: must be true or false' docker network create -o com.docker.network.bridge.enable_icc=no x
+expect_exit 0 docker network create --subnet 172.26.0.0/29 --aux-address printer=172.26.0.2 -o com.docker.network.bridge.enable_icc=false apart
+expect_has apart '.IPAM.Config[0].AuxiliaryAddresses.printer == "172.26.0.2"'
+serve one --network apart
+serve two --network apart -p 8070:80
+expect_prints 172.26.0.3 address_of one apart
+expect_error 'auxiliary address' docker run --rm --network apart --ip 172.26.0.2 web:1 echo
+blocked 172.26.0.4 docker exec one
+expect_exit 0 host_reaches 1 172.26.0.4 two
+expect_exit 0 reaches one 172.26.0.1:8070 two
+expect_exit 0 docker rm -f one two
+expect_exit 0 docker network rm apart linking
+
 say "-- bad input creates nothing"
 expect_error 'network nowhere not found' docker run --network nowhere web:1 echo
 expect_error 'no configured subnet' docker run --network front --ip 172.26.0.1 web:1 echo

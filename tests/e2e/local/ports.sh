@@ -27,6 +27,9 @@ if [ -d /proc/sys/net/ipv6 ]; then
     serve six -p '[fd00:99::1]:8081:80'
     expect_within 30 host_reaches client '[fd00:99::1]:8081' six
     expect_within 30 host_reaches client '[fd00:99::1]:8080' web
+    serve loopback -p '[::1]:8081:80'
+    expect_within 30 host_reaches 1 '[::1]:8081' loopback
+    blocked '[::1]:8080' host 1
 fi
 
 say "-- containers reach published ports of their host"
@@ -57,6 +60,25 @@ for name in first second; do
     expect_within 30 answers $name
     expect_exit 0 docker rm -f udp
 done
+
+say "-- a server that listens only on the address of its host name"
+# shellcheck disable=SC2016 # the container's shell expands it
+expect_exit 0 docker run -d --name named -p 8090:80 -p 5300:53/udp web:1 sh -c 'bind=bind=$(busybox hostname -i),fork
+    socat UDP-RECVFROM:53,$bind "SYSTEM:read l; echo named" &
+    socat TCP-LISTEN:81,$bind "SYSTEM:echo closed" &
+    exec socat TCP-LISTEN:80,$bind "SYSTEM:echo \$SOCAT_PEERADDR"'
+expect_match_within 30 "^$(address 100)\$" host client socat -u "TCP:$HERE:8090" -
+expect_within 30 answers named
+egress=$(docker exec named ip -4 -o addr show egress0 | awk '{ sub("/.*", "", $4); print $4 }')
+expect_error 'refused' host 1 socat -u "TCP:$egress:81" -
+expect_exit 0 docker rm -f named
+
+say "-- UDP: datagrams that come before the server do not spoil their flow"
+expect_exit 0 docker run -d --name udp --stop-timeout 0 -p 5300:53/udp web:1 sleep 1d
+expect_exit 1 answers late
+expect_exit 0 docker exec -d udp socat UDP-RECVFROM:53,fork "SYSTEM:read l; echo late"
+expect_within 10 answers late
+expect_exit 0 docker rm -f udp
 
 say "-- a port in use is named with its owner"
 expect_error 'Bind for 0.0.0.0:8080 failed: port is already allocated by container web' \

@@ -40,7 +40,7 @@ expect_prints "$first" address_of db back IPAddress
 expect_exit 0 docker network disconnect back db
 expect_error 'renaming interface to eth0: .* network shop' \
     docker network connect --driver-opt com.docker.network.endpoint.ifname=eth0 back db
-expect_error 'option odd of an endpoint' docker network connect --driver-opt odd=1 back db
+expect_error 'option com.docker.odd of an endpoint' docker network connect --driver-opt com.docker.odd=1 back db
 
 say "-- containers made from their inspections"
 recreate db

@@ -15,7 +15,7 @@ whole_shoal() { "$SHOAL" --socket "$WORK/$1/run/shoal.sock" "${@:2}"; }
 create() { shoal 1 service create --update-monitor 100ms "$@"; }
 run() { shoal 1 container run --rm "$@"; }
 in_limited() { shoal 1 container exec limited "$@"; }
-expect_limit() { expect_success "^$2" cat /sys/fs/cgroup/"$GROUP"/h1/"$LIMITED"/"$1"; } # FILE PATTERN
+expect_limit() { expect_success "^$2" cat /sys/fs/cgroup/"$GROUP"/h1/docker-"$LIMITED"/"$1"; } # FILE PATTERN
 
 cluster_up 2
 mkdir -p "$WORK"/root/{bin,etc}
@@ -59,7 +59,7 @@ for network in encrypted unencrypted; do
     expect_exit 0 create --name "web-$network" --network "$network" --constraint node.hostname==h2 \
         --stop-signal KILL --allow client:80 web:1 sh -c "$(web_server "$network")"
 done
-expect_exit 0 create --name client --network encrypted --network unencrypted -p 8080:80 \
+expect_exit 0 create --name client --network encrypted --network unencrypted -p 8080:80 -p 8081:81 \
     --constraint node.hostname==h1 --stop-signal KILL web:1 sh -c "$(web_server published)"
 CLIENT=$(shoal 1 service ps -q client)
 for network in encrypted unencrypted; do
@@ -67,6 +67,9 @@ for network in encrypted unencrypted; do
         'busybox timeout 2 wget -qO- "$(nslookup -type=a "$0" | busybox sed -n "s/^Address: //p")"' "web-$network"
 done
 expect_match_within 30 '^published ' ask 2
+# shellcheck disable=SC2016 # the container's shell expands it
+expect_exit 0 shoal 1 container exec "$CLIENT" sh -c 'echo own >/tmp/index.html; httpd -h /tmp -p "$(busybox hostname -i | busybox cut -d " " -f 1):81"'
+expect_match_within 30 '^own$' ask 1 8081
 expect_exit 0 shoal 1 address create front 10.99.0.50
 expect_match_within 30 '^published ' ask 50
 ip -n "$CLUSTER-2" route add 10.98.0.0/24 dev eth0

@@ -248,6 +248,12 @@ void overlay_status(UNUSED const struct overlay *o, struct overlay_status *out)
     *out = (struct overlay_status){ .host_error = "" };
 }
 
+struct ip_addr overlay_sandbox_egress(UNUSED const struct overlay *o,
+                                      UNUSED const struct id *sandbox_id)
+{
+    return (struct ip_addr){ 0 };
+}
+
 void overlay_sandbox_netns(const struct overlay *o, const struct id *sandbox_id,
                            char out[OVERLAY_PATH_MAX])
 {

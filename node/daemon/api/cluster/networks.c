@@ -20,6 +20,17 @@
 #define SERIAL_OPTION "com.docker.network.ipam.serial"
 #define VNI_OPTION    "com.docker.network.driver.overlay.vxlanid_list"
 
+/* Only the spec has the auxiliary addresses. It has at most one subnet of each family. */
+static struct subnet_config with_auxiliary(struct subnet_config c,
+                                           const struct subnet_config_list *asked)
+{
+    for (size_t i = 0; asked != NULL && i < asked->count; i++)
+        if ((strchr(str_or_empty(asked->items[i].subnet), ':') == NULL) ==
+            (strchr(c.subnet, ':') == NULL))
+            c.auxiliary = asked->items[i].auxiliary; /* borrows */
+    return c;
+}
+
 static json_t *subnets_json(const struct network *n)
 {
     const struct subnet_config_list *asked = n->spec.ipam != NULL ? &n->spec.ipam->configs : NULL;
@@ -28,12 +39,12 @@ static json_t *subnets_json(const struct network *n)
     json_t *json = json_array();
 
     for (size_t i = 0; i < list->count; i++) {
+        const struct subnet_config c = with_auxiliary(list->items[i], asked);
         json_t *one = NULL;
 
-        if (strcmp(list->items[i].subnet, "-") ==
-            0) /* "none", as versions up to 0.9 have stored it */
+        if (strcmp(c.subnet, "-") == 0) /* "none", as versions up to 0.9 have stored it */
             continue;
-        IGNORE(fields_to_json(&subnet_config_type, &list->items[i], FIELDS_JSON_PLAIN, &one));
+        IGNORE(fields_to_json(&subnet_config_type, &c, FIELDS_JSON_PLAIN, &one));
         list_json_add(&json, one); /* NULL: no memory */
     }
     return json;

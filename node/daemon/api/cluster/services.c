@@ -16,6 +16,7 @@
 #include "node/manager/control/explain/exposure.h"
 #include "node/manager/control/explain/health.h"
 #include "node/manager/control/explain/names.h"
+#include "node/manager/control/explain/node_report.h"
 #include "node/manager/control/explain/volumes.h"
 #include "node/manager/control/follow/follow.h"
 #include "node/manager/control/tasks/followed.h"
@@ -266,22 +267,47 @@ void handle_service_remove(struct request *r)
     request_commit(r, admit_service_remove(&a, &s->id), MHD_HTTP_OK, NULL);
 }
 
-/* Not in Docker: why the service has not converged. */
+struct explanation {
+    struct service_why why;
+    struct survey survey;
+};
+
+static void on_listeners_known(void *owner)
+{
+    struct request *r = owner;
+    struct explanation *e = r->state;
+    const int rc = survey_explain_listeners(&e->survey, &e->why);
+
+    if (!request_is_over(r) && rc < 0)
+        reply_error(r, rc, NULL);
+    else if (!request_is_over(r))
+        reply_object(r, &service_why_type, &e->why);
+    fields_deinit(&service_why_type, &e->why);
+    fields_deinit(&survey_type, &e->survey);
+    request_release(r);
+}
+
+/* Not in Docker: why the service has not converged. A node is asked only on request, because
+ * commands that show their progress ask this often. */
 void handle_service_why(struct request *r)
 {
+    const struct api_backend *b = &r->api->cfg.backend;
     const struct service *s = find_service(r);
-    struct service_why why;
+    struct explanation *e = s == NULL ? NULL : request_state(r, sizeof(*e));
     int rc;
 
-    if (s == NULL)
+    if (e == NULL)
         return;
-    rc = explain_service(request_store(r), clock_wall(), &s->id, &why);
+    rc = explain_service(request_store(r), clock_wall(), &s->id, &e->why);
     if (rc < 0) {
         reply_error(r, rc, NULL);
         return;
     }
-    reply_object(r, &service_why_type, &why);
-    fields_deinit(&service_why_type, &why);
+    request_hold(r);
+    if (!request_flag(r, "ports") || b->survey == NULL ||
+        survey_plan_listeners(request_store(r), s, &e->survey) < 0 || e->survey.probes.count == 0 ||
+        b->survey(b->ctx, &e->survey, on_listeners_known, r) < 0)
+        on_listeners_known(r);
 }
 
 /* Not in Docker. It ignores the body, so a webhook cannot choose the image. */

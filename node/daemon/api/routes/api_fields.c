@@ -113,8 +113,6 @@ static const struct api_field network_create_body[] = {
     REFUSED("ConfigOnly", "is not supported; give each network its own settings"),
     REFUSED("ConfigFrom", "is not supported; give each network its own settings"),
     REFUSED_UNLESS("IPAM.Driver", "default", "IPAM drivers other than default are not supported"),
-    REFUSED("IPAM.Config.AuxiliaryAddresses",
-            "is not supported; choose an IPRange without addresses of other machines"),
     WARNED("IPAM.Options", "have no effect; omit them"),
     { .path = "EnableIPv4",
       .class = API_FIELD_REFUSED,

@@ -118,12 +118,14 @@ static int check_ranges(struct admit *a, const struct network_spec *spec)
         const struct subnet_config *c = &spec->ipam->configs.items[i];
         struct ip_prefix subnet = { 0 }, range;
 
-        if (str_is_empty(c->ip_range))
-            continue;
         IGNORE(ip_prefix_parse(slice_of_str(str_or_empty(c->subnet)), &subnet)); /* or none */
         rc = ipam_range_parse(c->ip_range, &subnet, &range, a->err);
-        if (rc == 0)
+        if (rc == 0 && !str_is_empty(c->ip_range))
             rc = check_managers_have(a, CAPABILITY_IP_RANGE, "IP ranges");
+        if (rc == 0)
+            rc = ipam_check_auxiliary(&c->auxiliary, &subnet, a->err);
+        if (rc == 0 && c->auxiliary.count > 0)
+            rc = check_managers_have(a, CAPABILITY_AUXILIARY, "auxiliary addresses");
     }
     return rc;
 }

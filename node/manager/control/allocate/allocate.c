@@ -216,6 +216,15 @@ static int new_ipam(struct allocator *a, const struct cluster *cluster, struct i
     return ipam_new(&cfg, out);
 }
 
+static int reserve_auxiliary(struct ipam *ipam, const struct id *id, const struct network_spec *s)
+{
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && s->ipam != NULL && i < s->ipam->configs.count; i++)
+        rc = ipam_reserve_auxiliary(ipam, id_slice(id), &s->ipam->configs.items[i].auxiliary);
+    return rc;
+}
+
 static int restore_network(struct ipam *ipam, const struct network *n)
 {
     struct ipam_network stored;
@@ -226,6 +235,8 @@ static int restore_network(struct ipam *ipam, const struct network *n)
         return 0;
     to_ipam(n, &stored);
     rc = ipam_network_restore(ipam, id_slice(&n->id), &stored, &why);
+    if (rc == 0)
+        rc = reserve_auxiliary(ipam, &n->id, &n->spec);
     return rc == -ENOMEM ? rc : 0; /* conflicts in the store are old */
 }
 
@@ -395,6 +406,8 @@ static void allocate_network(struct allocator *a, struct plan *p, const struct i
     if (ip_is_none(&want.subnet4.addr) && !ip_is_none(&want.subnet6.addr))
         return; /* IPAM would accept IPv6 alone, with which no task can start */
     rc = ipam_network_create(a->ipam, id_slice(id), &want, n->spec.enable_ipv6, &got, &why);
+    if (rc == 0)
+        rc = reserve_auxiliary(a->ipam, id, &n->spec);
     if (rc < 0)
         return; /* the tasks of the network report it: it has no subnet */
     n->vni = got.vni;

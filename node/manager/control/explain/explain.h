@@ -59,8 +59,9 @@
     E(WHY_AUTOSCALED, 47, "autoscaled")                                                          \
     E(WHY_FOLLOWING, 154, "following")                                                           \
     E(WHY_PRIMARY, 153, "primary")                                                               \
-    E(WHY_NODE_CONDITION, 140, "node_condition") /* of a node that has one of its tasks */       \
-    E(WHY_UNUSED_RULE, 130, "unused_rule")       /* its source is not there */
+    E(WHY_NODE_CONDITION, 140, "node_condition")     /* of a node that has one of its tasks */   \
+    E(WHY_PORT_MISDIRECTED, 155, "port_misdirected") /* its program listens elsewhere */         \
+    E(WHY_UNUSED_RULE, 130, "unused_rule")           /* its source is not there */
 FIELDS_ENUM(why_code, WHY_CODE_LIST);
 
 #define WHY_FILTER_KIND_LIST(E)                   \

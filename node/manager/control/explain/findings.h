@@ -167,6 +167,12 @@
     F(FINDING_PORT_SHARED, "port_conflict", SEVERITY_NOTE, \
       "A node serves a published port that a program of its host also uses.", \
       "{the ways out for that kind of conflict}") \
+    F(FINDING_PORT_ON_LOOPBACK, "port_misdirected", SEVERITY_NOTE, \
+      "A program listens only on loopback, where its published port does not arrive.", \
+      "make the program listen on 0.0.0.0") \
+    F(FINDING_PORT_ELSEWHERE, "port_misdirected", SEVERITY_NOTE, \
+      "A program listens on another port than the published one.", \
+      "publish port {PORT} instead, or change the port of the program") \
     /* Without the slash, a stack would put its name before the source's full name. */ \
     F(FINDING_REFUSED_BY_RULES, "refused_by_rules", SEVERITY_NOTE, \
       "Network rules refuse a service.", \

@@ -413,5 +413,6 @@ int survey_check(const struct survey *survey, struct cluster_health *out)
             break;
         }
     }
+    survey_check_listeners(survey, out);
     return out->err;
 }

@@ -23,6 +23,18 @@ NODISCARD int survey_plan_ports(const struct store *s, const struct service *now
 /* Appends a warning for each conflict that those probes have found.  -ENOMEM */
 NODISCARD int survey_warn_of_ports(const struct survey *survey, struct str_list *out);
 
+/* Adds a probe that asks one node with a running task where the program of the service listens. Adds
+ * none if the service publishes no port.  -ENOMEM */
+NODISCARD int survey_plan_listeners(const struct store *s, const struct service *service,
+                                    struct survey *out);
+
+/* Adds a reason if that probe has found that the program misses its port.  -ENOMEM */
+struct service_why;
+NODISCARD int survey_explain_listeners(const struct survey *survey, struct service_why *out);
+
+/* Adds a finding for each such program, once however many nodes report it. */
+void survey_check_listeners(const struct survey *survey, struct cluster_health *out);
+
 /* Adds the findings that those in `out` do not explain.  -ENOMEM */
 NODISCARD int survey_check(const struct survey *survey, struct cluster_health *out);
 

@@ -133,6 +133,21 @@ int survey_plan_ports(const struct store *s, const struct service *now,
     return 0;
 }
 
+int survey_plan_listeners(const struct store *s, const struct service *service, struct survey *out)
+{
+    struct store_iter it;
+
+    STORE_EACH_OF_SERVICE (&it, s, &service->id, t) {
+        const struct node *n = store_node(s, &t->node_id);
+
+        if (t->ports.count > 0 && t->desired_state == TASK_RUNNING && n != NULL &&
+            n->status.state == NODE_READY &&
+            (t->status.state == TASK_RUNNING || t->status.state == TASK_STARTING))
+            return question_for(n, out) == NULL ? -ENOMEM : 0;
+    }
+    return 0;
+}
+
 /* --- The answers. Most conflicts are the same on all nodes, and get one warning. */
 
 static bool has_conflict(const struct node_probe *p, const struct port_conflict *c)

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "overlaynet/rules/entrance.h"
-#include "tests/support/test.h"
+#include "tests/support/unit.h"
 
 TEST(test_listeners_are_compared_with_the_published_ports)
 {

@@ -346,7 +346,7 @@ shoal_library(node_api_json DIR node/daemon/api/json USES base runtime LIBS PkgC
 shoal_library(node_api_http DIR node/daemon/api/http
   USES base base_sys node_object node_remote node_store node_control_admit node_control_scope node_backup node_api_json node_history
        runtime_spec
-  LIBS PkgConfig::UV PkgConfig::MHD PkgConfig::CRYPTO)
+  LIBS PkgConfig::UV PkgConfig::MHD PkgConfig::CRYPTO PkgConfig::ZSTD)
 shoal_library(node_api_images DIR node/daemon/api/images
   USES base base_sys runtime_image runtime_dockerfile runtime node_object node_control_tasks node_agent
        node_local node_api_json node_api_http node_peer)

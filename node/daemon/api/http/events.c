@@ -27,38 +27,19 @@ struct listener {
     uv_timer_t *timer;
 };
 
-static void forget(struct events *e, size_t i)
-{
-    json_decref(e->kept[i]);
-    e->kept[i] = NULL;
-    e->len -= e->lens[i];
-    e->lens[i] = 0;
-}
-
 void events_deinit(struct events *e)
 {
-    for (size_t i = 0; i < API_EVENTS_KEPT; i++)
-        forget(e, i);
+    past_events_deinit(&e->past);
 }
 
-/* It is kept as one string with its text, because the tree of objects takes several times that memory.
- * Without memory it is not kept. */
+/* Without memory it is not kept. */
 static void keep(struct events *e, const json_t *event)
 {
     char *text = json_dumps(event, JSON_COMPACT);
-    json_t *kept = json_string_nocheck(text);
-    size_t len = json_string_length(kept) + strlen("\r\n");
 
+    if (text != NULL)
+        past_events_add(&e->past, text, KEPT_BYTES_MAX);
     free(text);
-    if (kept == NULL)
-        return;
-    forget(e, e->next);
-    for (size_t i = 1; i < API_EVENTS_KEPT && e->len + len > KEPT_BYTES_MAX; i++)
-        forget(e, (e->next + i) % API_EVENTS_KEPT);
-    e->kept[e->next] = kept;
-    e->lens[e->next] = len;
-    e->len += len;
-    e->next = (e->next + 1) % API_EVENTS_KEPT;
 }
 
 static wall_ns event_time(const json_t *event)
@@ -167,6 +148,21 @@ static void send_event(struct request *r, json_t *event)
 
     if (shown != NULL && is_wanted(&l->filters, shown))
         (void)stream_json(r, json_incref(shown)); /* false: it was cut off */
+}
+
+struct replay {
+    struct request *request;
+    wall_ns since, until;
+};
+
+static void replay_event(void *replay, const char *text)
+{
+    const struct replay *p = replay;
+    json_auto_t *event = json_loads(text, JSON_ALLOW_NUL, NULL);
+
+    if (event != NULL && event_time(event) >= p->since &&
+        (p->until == 0 || event_time(event) <= p->until))
+        send_event(p->request, event);
 }
 
 /* Fields of older APIs, which clients before Docker 25 cannot do without. */
@@ -580,14 +576,8 @@ void handle_events(struct request *r)
         let_go(r);
         return;
     }
-    for (size_t i = 0; wants_past && i < API_EVENTS_KEPT; i++) {
-        const char *text = json_string_value(e->kept[(e->next + i) % API_EVENTS_KEPT]);
-        json_auto_t *event = text == NULL ? NULL : json_loads(text, JSON_ALLOW_NUL, NULL);
-
-        if (event != NULL && event_time(event) >= since &&
-            (until == 0 || event_time(event) <= until))
-            send_event(r, event);
-    }
+    if (wants_past)
+        past_events_each(&e->past, replay_event, &(struct replay){ r, since, until });
     if (until > 0 && start_until(r, l) < 0)
         stream_end(r, -ENOMEM);
 }

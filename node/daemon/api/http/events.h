@@ -7,16 +7,14 @@
 
 #include "base/collections/list.h"
 #include "node/daemon/api/api.h"
+#include "node/daemon/api/http/past_events.h"
 #include "node/shared/object/labels.h"
 
 struct network;
 struct store_change;
 
 struct events {
-    json_t *kept[API_EVENTS_KEPT];              /* a ring; the oldest is dropped */
-    size_t lens[API_EVENTS_KEPT];               /* as they are sent */
-    size_t len;                                 /* their sum */
-    size_t next;                                /* where the next goes */
+    struct past_events past;
     uint64_t failed_tasks, oom_kills, restarts; /* in the cluster, since this daemon started */
 };
 

@@ -410,6 +410,8 @@ shoal_library(node_stack_plan DIR node/client/stack/plan
 shoal_library(node_stack_build DIR node/client/stack/build
   USES base base_sys runtime_dockerfile node_cli_client node_stack_file node_stack_plan
   LIBS PkgConfig::ARCHIVE PURE_FILES ignore.c)
+shoal_library(node_stack_import DIR node/client/stack/import
+  USES base base_sys node_object node_cli_client node_stack_file node_stack_plan)
 shoal_library(node_setup DIR node/client/setup
   USES base base_sys base_web node_release node_remote node_cli_output node_cli_client LIBS PkgConfig::CURL
   PURE_FILES checks.c facts.c script.c setup.c)
@@ -417,7 +419,7 @@ shoal_embed(node/client/setup/script.c MACHINE_FILE ${CMAKE_SOURCE_DIR}/node/cli
 shoal_library(node_cli DIR node/client/cli
   USES base base_sys node_ui node_https node_backup
        node_object node_options node_cli_output node_cli_client node_cli_spec node_stack_file node_stack_plan
-       node_stack_build node_setup node_remote
+       node_stack_build node_stack_import node_stack_compose node_setup node_remote
        node_release LIBS PkgConfig::ARCHIVE)
 shoal_library(node_tools DIR node/tools
   USES base base_sys runtime_copy runtime chaos_scenario chaos_lab node_options node_cli_output node_cli_client

@@ -11,6 +11,8 @@
 #include "node/client/cli/commands.h"
 #include "node/client/cli/service_listing.h"
 #include "node/client/cli/spec/text_file.h"
+#include "node/client/cli/stack_import.h"
+#include "node/client/cli/stack_steps.h"
 #include "node/client/stack/build/build.h"
 #include "node/client/stack/file/file.h"
 #include "node/client/stack/plan/apply.h"
@@ -120,6 +122,13 @@ static void warn(UNUSED void *ctx, const char *text)
     (void)stack_report("warning: %s", text);
 }
 
+struct compose_host stack_host_in(const char *dir)
+{
+    return (struct compose_host){
+        .dir = dir, .read_text = read_text, .read_bytes = read_bytes, .warn = warn
+    };
+}
+
 /* Compose would read it. It usually has settings for development, and has never been deployed. */
 static void warn_of_override(const char *usual)
 {
@@ -139,10 +148,7 @@ static json_t *read_files(const struct args *a)
     static const char *const usual[] = { "compose.yaml", "compose.yml", "docker-compose.yaml",
                                          "docker-compose.yml" };
     char dir[PATH_MAX];
-    const struct compose_host host = { .dir = getcwd(dir, sizeof(dir)),
-                                       .read_text = read_text,
-                                       .read_bytes = read_bytes,
-                                       .warn = warn };
+    const struct compose_host host = stack_host_in(getcwd(dir, sizeof(dir)));
     struct compose_request request = { .name = a->count > 0 ? a->positional[0] : NULL,
                                        .files = *args_list(a, "compose-file"),
                                        .env_files = *args_list(a, "env-file"),
@@ -274,28 +280,36 @@ static enum attempt try_deploy(struct stack_api *api, struct stack_plan *plan,
     return ATTEMPT_DONE;
 }
 
-static int run_deploy(struct invocation *in)
+bool stack_deploy(struct stack_api *api, const json_t *wanted,
+                  const struct stack_settings *settings, const struct args *a)
 {
-    struct stack_api api = { .client = in->client };
-    struct stack_submission s = { .settings = { .prunes = args_flag(&in->args, "prune"),
-                                                .keeps_failure =
-                                                    args_flag(&in->args, "no-rollback") } };
+    struct stack_submission s = { .settings = *settings };
     enum attempt last = ATTEMPT_OVERTAKEN;
-    struct stack_builds builds = { 0 };
-    json_auto_t *wanted = NULL;
 
-    if (!read_settings(&in->args, &s.settings) || !read_policy(&in->args, &builds.policy))
-        return EXIT_USAGE;
-    wanted = read_wanted(&api, &in->args, &builds);
-    if (wanted == NULL)
-        last = ATTEMPT_FAILED;
     for (int i = 0; i < ATTEMPTS_MAX && last == ATTEMPT_OVERTAKEN; i++) {
         struct stack_plan plan = { .wanted = json_deep_copy(wanted), .prunes = s.settings.prunes };
 
-        last = try_deploy(&api, &plan, &s, &in->args);
+        last = try_deploy(api, &plan, &s, a);
         stack_plan_deinit(&plan);
     }
-    return exit_after(last, &api, &s);
+    return exit_after(last, api, &s) == EXIT_OK;
+}
+
+static int run_deploy(struct invocation *in)
+{
+    struct stack_api api = { .client = in->client };
+    struct stack_settings settings = { .prunes = args_flag(&in->args, "prune"),
+                                       .keeps_failure = args_flag(&in->args, "no-rollback") };
+    struct stack_builds builds = { 0 };
+    json_auto_t *wanted = NULL;
+
+    if (!read_settings(&in->args, &settings) || !read_policy(&in->args, &builds.policy))
+        return EXIT_USAGE;
+    wanted = read_wanted(&api, &in->args, &builds);
+    if (wanted != NULL)
+        return stack_deploy(&api, wanted, &settings, &in->args) ? EXIT_OK : EXIT_ERROR;
+    json_decref(api.logins);
+    return EXIT_ERROR;
 }
 
 static int run_diff(struct invocation *in)
@@ -408,22 +422,25 @@ static bool forget(struct stack_api *api, const char *name)
     return code == HTTP_NOT_FOUND || stack_api_check(api, code, name);
 }
 
+bool stack_remove(struct stack_api *api, const char *name)
+{
+    json_auto_t *stack = forget(api, name) ? fetch_existing(api, name) : NULL;
+    bool is_gone = stack != NULL;
+
+    EACH_FIELD (objects, stack) { /* services come first */
+        EACH_FIELD (m, objects.value)
+            is_gone &= stack_api_remove(api, objects.key, m.key);
+    }
+    return is_gone;
+}
+
 static int run_remove(struct invocation *in)
 {
     struct stack_api api = { .client = in->client };
     int result = EXIT_OK;
 
     for (size_t i = 0; i < in->args.count; i++) {
-        json_auto_t *stack = forget(&api, in->args.positional[i])
-                                 ? fetch_existing(&api, in->args.positional[i])
-                                 : NULL;
-        bool is_gone = stack != NULL;
-
-        EACH_FIELD (objects, stack) { /* services come first */
-            EACH_FIELD (m, objects.value)
-                is_gone &= stack_api_remove(&api, objects.key, m.key);
-        }
-        if (is_gone)
+        if (stack_remove(&api, in->args.positional[i]))
             (void)puts(in->args.positional[i]);
         else
             result = EXIT_ERROR;
@@ -561,6 +578,13 @@ const struct command stack_commands[] = {
       .options = deploy_options,
       .max_args = 1,
       .run = run_deploy },
+    { .name = "stack import",
+      .usage = "[PROJECT]",
+      .help = "turn a project that Docker Compose runs on this node's machine into a stack, with "
+              "its data",
+      .options = stack_import_options,
+      .max_args = 1,
+      .run = stack_import_run },
     { .name = "stack diff",
       .usage = "[STACK]",
       .help = "show what a deploy would change",

@@ -209,3 +209,19 @@ bool host_access_is_denied(const struct task_spec *spec, const struct node_descr
     sidecars_clear(&sidecars);
     return denied;
 }
+
+bool host_access_is_system_path(const char *path)
+{
+    static const char *const roots[] = { "/dev",     "/proc",          "/sys",         "/run",
+                                         "/var/run", "/etc/localtime", "/etc/timezone" };
+    const size_t len = strlen(path);
+
+    for (size_t i = 0; i < ARRAY_LEN(roots); i++) {
+        const size_t root_len = strlen(roots[i]);
+
+        if (strncmp(path, roots[i], root_len) == 0 &&
+            (path[root_len] == '\0' || path[root_len] == '/'))
+            return true;
+    }
+    return len > strlen(".sock") && strcmp(path + len - strlen(".sock"), ".sock") == 0;
+}

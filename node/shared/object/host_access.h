@@ -46,4 +46,7 @@ NODISCARD int host_access_announce(bool privileged, const struct str_list *devic
 bool host_access_is_denied(const struct task_spec *spec, const struct node_description *node,
                            char out[ALLOW_OPTION_MAX]);
 
+/* Whether every host has this path of its own accord, so that a bind of it holds no data of the application. */
+bool host_access_is_system_path(const char *path);
+
 #endif /* NODE_SHARED_OBJECT_HOST_ACCESS_H */

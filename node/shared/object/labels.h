@@ -70,6 +70,7 @@ struct service_spec;
 #define LABEL_STACK_RECORD              "shoal.stack.record"
 #define LABEL_STACK_VERSION_OF          "shoal.stack.version-of"
 #define LABEL_STANDBY_EVERY             "shoal.standby.every"
+#define LABEL_PORTS_CLOSED              "shoal.ports-closed"
 #define LABEL_TAKE_PORTS                "shoal.take-ports"
 #define LABEL_VOLUME_CACHE              "shoal.volume.cache"
 #define LABEL_VOLUME_MIRROR             "shoal.volume.mirror"
@@ -267,6 +268,8 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
     X(LABEL_SURVIVE, LABEL_ON_SERVICE, "false", "", "", \
       "the service is to survive the loss of any machine: Shoal mirrors its volumes, and chooses their sizes", \
       LABEL_IS_FLAG, LABEL_NEEDS(ONLINE_MIRRORS)) \
+    X(LABEL_PORTS_CLOSED, LABEL_ON_SERVICE, "false", "", "", \
+      "keep the ports in ingress mode closed until the first change of the service, as `stack import` does", LABEL_IS_FLAG) \
     X(LABEL_VOLUME_TWO_WRITERS, LABEL_ON_SERVICE, "false", "", "", \
       "two tasks may safely write to the service's volumes at once, so start-first causes no " \
       "warning", \

@@ -3,6 +3,8 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <limits.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/err.h"
@@ -511,6 +513,39 @@ static int find_files(struct loader *here, const char *usual, struct compose_val
     return compose_add_text(here->c, files, files, slice_of_str(""), usual);
 }
 
+void compose_companion(const char *first, char *out, size_t cap)
+{
+    const char *dot = strrchr(first, '.');
+    const size_t len =
+        dot == NULL || strchr(dot, '/') != NULL ? strlen(first) : (size_t)(dot - first);
+
+    (void)snprintf(out, cap, "%.*s.shoal.yaml", (int)len, first);
+}
+
+static int add_companion(struct compose *c, struct compose_value *files)
+{
+    const char *first = compose_path(c, c->host.dir, files->first->text);
+    char path[8192]; /* twice the longest path of Linux */
+    struct buf text;
+    int rc;
+
+    if (first == NULL)
+        return ERR_TOO_LARGE;
+    compose_companion(first, path, sizeof(path));
+    COMPOSE_EACH (file, files) {
+        if (strcmp(file->text, "-") == 0 ||
+            strcmp(str_or_empty(compose_path(c, c->host.dir, file->text)), path) == 0)
+            return 0;
+    }
+    buf_init(&text, COMPOSE_TEXT_MAX);
+    rc = c->host.read_text(c->host.ctx, path, &text);
+    buf_deinit(&text);
+    /* A file that exists but cannot be read is reported when it is loaded. */
+    return rc == -ENOENT || rc == -ENOTDIR
+               ? 0
+               : compose_add_text(c, files, files, slice_of_str(""), path);
+}
+
 int compose_load(struct compose *c, const struct compose_request *request,
                  struct compose_project *out)
 {
@@ -535,6 +570,8 @@ int compose_load(struct compose *c, const struct compose_request *request,
         l.given.outer = &here.given;
         l.env_dir = here.dir;
     }
+    if (rc == 0)
+        rc = add_companion(c, &files);
     if (rc == 0)
         rc = load(&l, &out->root);
     if (rc < 0)

@@ -27,6 +27,9 @@ struct compose_project {
     struct compose_value *root;
 };
 
+/* Names the file that is read after all others if it exists: compose.shoal.yaml, if the first is compose.yaml. */
+void compose_companion(const char *first, char *out, size_t cap);
+
 /* *out borrows from `c`.  Errors: see c->why */
 NODISCARD int compose_load(struct compose *c, const struct compose_request *request,
                            struct compose_project *out);

@@ -1,5 +1,5 @@
 /* Reads `volumes`, `tmpfs` and `shm_size` of a compose service. Of two mounts at one target the later wins,
- * which is how an override file replaces one. */
+ * which is how an override file replaces one. A config or secret replaces a bind at its target too. */
 #include <string.h>
 
 #include "base/err.h"
@@ -83,7 +83,12 @@ static void resolve_source(struct stack_reader *r, const struct compose_value *v
     const char *source = text_at(mount, "Source");
 
     if (*source != '\0' && text_is(mount, "Type", "bind")) {
-        spec_put(mount, "Source", json_string(reader_path(r, v, source)));
+        const char *path = reader_path(r, v, source);
+
+        if (*source != '/')
+            (void)json_object_set_new(spec_object(r->stack, "RelativeBinds"), path,
+                                      json_string(source));
+        spec_put(mount, "Source", json_string(path));
     } else if (*source != '\0' && text_is(mount, "Type", "volume")) {
         json_t *volume = reader_defined(r, v, "volumes", source);
         json_t *labels = json_incref(spec_at(mount, "VolumeOptions.Labels"));
@@ -126,6 +131,41 @@ static void read_mount(struct stack_reader *r, struct compose_value *v, const ch
     (void)json_array_append_new(list, mount);
 }
 
+static bool has_file_at(const json_t *spec, const json_t *mount)
+{
+    for (size_t i = 0; i < STACK_DATA_KINDS; i++) {
+        EACH_ITEM (ref, at(spec, stack_data_kinds[i].references)) {
+            if (slice_equal(target_of(mount), slice_of_str(text_at(ref.value, "File.Name"))))
+                return true;
+        }
+    }
+    return false;
+}
+
+/* A task mounts a path of its node, and that is seldom where the compose file is. */
+static void finish_binds(struct stack_reader *r, const struct compose_value *service,
+                         const json_t *spec, json_t *list)
+{
+    for (size_t i = json_array_size(list); i-- > 0;)
+        if (text_is(json_array_get(list, i), "Type", "bind") &&
+            has_file_at(spec, json_array_get(list, i)))
+            (void)json_array_remove(list, i);
+    EACH_ITEM (m, list) {
+        const char *source = text_at(m.value, "Source");
+        const json_t *written = stack_get(r->stack, "RelativeBinds", source);
+
+        if (written != NULL && text_is(m.value, "Type", "bind"))
+            compose_warn(r->c, compose_get(service, "volumes"),
+                         "%.200s is not sent to the cluster, and must exist as %.200s on each node "
+                         "that runs the service; %s",
+                         text_at(written, ""), source,
+                         json_is_true(at(m.value, "ReadOnly"))
+                             ? "use `configs` for files that are only read"
+                             : "use a named volume, which `shoal stack import` fills from a "
+                               "running project");
+    }
+}
+
 void stack_file_mounts(struct stack_reader *r, struct compose_value *service, json_t *spec)
 {
     const struct compose_value *shm = reader_take(r, service, "shm_size", COMPOSE_TEXT);
@@ -141,4 +181,5 @@ void stack_file_mounts(struct stack_reader *r, struct compose_value *service, js
         read_mount(r, v, "tmpfs", list);
     COMPOSE_EACH (v, reader_take(r, service, "volumes", COMPOSE_LIST))
         read_mount(r, v, "volume", list);
+    finish_binds(r, service, spec, list);
 }

@@ -5,6 +5,7 @@
  *     { "Name": STACK,
  *       "services": { NAME: SPEC }, "networks": .., "secrets": .., "configs": ..,
  *       "After": { SERVICE: { SERVICE: true } },       each service's dependencies
+ *       "RelativeBinds": { PATH: as it was written },  only from files
  *       "Builds": { SERVICE: BUILD } }                 only from files, and only if there are any
  *
  * A BUILD has "Context" and "Dockerfile" (absolute paths) or "Inline" (its text), "Query" (parameters of

@@ -370,6 +370,12 @@ static void split_ports(const struct port_list *all, struct port room[OBJECT_LIS
             r->bound_ports.items[r->bound_ports.count++] = all->items[i];
 }
 
+/* The label counts only in a new service, so that a rollback to its first spec does not close the ports again. */
+static bool has_closed_ports(const struct service *s)
+{
+    return s->spec_version <= 1 && label_is_true(&s->spec.labels, LABEL_PORTS_CLOSED);
+}
+
 static void offer_service(const struct derivation *d, const struct service *s,
                           const struct network *n)
 {
@@ -391,7 +397,7 @@ static void offer_service(const struct derivation *d, const struct service *s,
     }
     if (snprintf(stack, sizeof(stack), "%s", stack_of(&s->spec)) < (int)sizeof(stack))
         r.stack = stack;
-    if (n->spec.ingress) {
+    if (n->spec.ingress && !has_closed_ports(s)) {
         split_ports(&s->endpoint.ports, ports, &r);
         r.takes_ports = port_conflict_is_overridden(&s->spec.task);
     }

@@ -13,29 +13,13 @@
 #include "node/manager/control/schedule/constraint.h"
 #include "node/manager/control/schedule/schedule.h"
 #include "node/manager/control/volumes/claim.h"
+#include "node/shared/object/host_access.h"
 #include "node/shared/object/sidecar.h"
 
 #define TO_MARK_CACHE \
     "give the volume the label " LABEL_VOLUME_CACHE "=true if its data may be lost"
 
 /* --- Mounts */
-
-/* Files mount these without `:ro` out of habit. They are not the application's data. */
-static bool is_part_of_host(const char *path)
-{
-    static const char *const roots[] = { "/dev",     "/proc",          "/sys",         "/run",
-                                         "/var/run", "/etc/localtime", "/etc/timezone" };
-    const size_t len = strlen(path);
-
-    for (size_t i = 0; i < ARRAY_LEN(roots); i++) {
-        const size_t root_len = strlen(roots[i]);
-
-        if (strncmp(path, roots[i], root_len) == 0 &&
-            (path[root_len] == '\0' || path[root_len] == '/'))
-            return true;
-    }
-    return len > strlen(".sock") && strcmp(path + len - strlen(".sock"), ".sock") == 0;
-}
 
 static const char *driver_option(const struct mount *m, const char *key)
 {
@@ -59,7 +43,7 @@ static bool describe_mount(struct plan *p, const struct service *s, const struct
 {
     const char *path = bound_path(m);
 
-    if (m->read_only || mount_is_cache(m) || (path != NULL && is_part_of_host(path)))
+    if (m->read_only || mount_is_cache(m) || (path != NULL && host_access_is_system_path(path)))
         return false;
     if (path != NULL) {
         errmsg_set(reason, 0, "service %s writes to the host's path %.300s", s->spec.name, path);

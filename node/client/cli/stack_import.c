@@ -1,0 +1,551 @@
+/* The steps of a move:
+ *
+ *     plan      compare the files with what runs, and ask the managers; nothing has changed yet
+ *     prepare   copy images and files while the project runs
+ *     switch    stop the project, copy the last changes, and start the stack on this node with its ports closed
+ *     open      publish the ports; from here on there is no way back
+ *     finish    deploy the stack as its files ask: on any node, and with its mirrors
+ *
+ * Invariants:
+ *   - Docker's volumes and the project's folders are only read.
+ *   - No client reaches the stack before all its services are healthy. So going back to the project loses no write.
+ *   - Once the project has been stopped, no signal ends the command before the project or the stack serves. */
+#include "node/client/cli/stack_import.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/sys/clock.h"
+#include "base/sys/file.h"
+#include "base/sys/process.h"
+#include "base/time/time_text.h"
+#include "node/client/cli/client/wait.h"
+#include "node/client/cli/output/printable.h"
+#include "node/client/cli/stack_steps.h"
+#include "node/client/stack/build/build.h"
+#include "node/client/stack/file/file.h"
+#include "node/client/stack/import/docker.h"
+#include "node/client/stack/import/files.h"
+#include "node/client/stack/import/images.h"
+#include "node/client/stack/import/plan.h"
+#include "node/client/stack/plan/deploy.h"
+#include "node/client/stack/plan/progress.h"
+#include "node/shared/remote/dial.h"
+
+#ifdef __APPLE__
+extern char **environ;
+#endif
+
+#define ROUNDS_MAX      4
+#define QUICK_ROUND_NS  (2 * NS_PER_S)
+#define REMOVAL_WAIT_NS (120 * NS_PER_S)
+
+const struct option_def stack_import_options[] = {
+    { .name = "dry-run", .kind = OPTION_FLAG, .help = "only show the plan" },
+    { .name = "survive",
+      .kind = OPTION_FLAG,
+      .help = "let the stack survive the loss of any machine, as `x-shoal: {survive: true}` does" },
+    { .name = "profile",
+      .kind = OPTION_LIST,
+      .placeholder = "NAME",
+      .help = "include the services of a profile" },
+    { .name = "docker-socket",
+      .placeholder = "PATH",
+      .help = "socket of the Docker that runs the project (default /var/run/docker.sock)" },
+    { .name = "timeout",
+      .kind = OPTION_DURATION,
+      .placeholder = "TIME",
+      .help = "time after which a service without progress has failed, and the project starts "
+              "again (default 2m)" },
+    OPTIONS_END,
+};
+
+struct import {
+    const struct args *args;
+    struct stack_api api;
+    struct client *docker;
+    struct stack_settings settings;
+    json_t *info;    /* of this node */
+    json_t *project; /* docker.h */
+    json_t *plan;    /* plan.h */
+    json_t *stack;   /* of the files and the override */
+    const char *name;
+    struct path override_path;
+    struct buf override; /* its text; empty: none is needed */
+    bool has_stopped, has_deployed;
+};
+
+static volatile sig_atomic_t is_interrupted;
+
+/* --- Plan */
+
+static int read_with_override(void *import, const char *path, struct buf *out)
+{
+    const struct import *m = import;
+    int rc;
+
+    if (strcmp(path, m->override_path.text) != 0)
+        return stack_host_in("/").read_text(NULL, path, out);
+    if (m->override.len == 0)
+        return -ENOENT;
+    rc = buf_append_slice(out, buf_slice(&m->override));
+    return rc < 0 ? rc : buf_append_byte(out, '\0');
+}
+
+static void keep_quiet(UNUSED void *ctx, UNUSED const char *text)
+{
+}
+
+static bool list_paths(const json_t *paths, struct str_list *out)
+{
+    EACH_ITEM (path, paths) {
+        if (str_list_append(out, text_at(path.value, "")) < 0)
+            return stack_report("out of memory");
+    }
+    return true;
+}
+
+/* Only the second reading warns, because the override ends some of the warnings. Returns owned. */
+static json_t *read_files(struct import *m)
+{
+    struct compose_host host = stack_host_in(text_at(m->project, "Dir"));
+    struct compose_request request = { .name = m->name,
+                                       .profiles = *args_list(m->args, "profile"),
+                                       .environment = environ };
+    json_t *stack = NULL;
+
+    host.ctx = m;
+    host.read_text = read_with_override;
+    host.warn = m->plan == NULL ? keep_quiet : host.warn;
+    if (list_paths(at(m->project, "Files"), &request.files) &&
+        list_paths(at(m->project, "EnvFiles"), &request.env_files))
+        stack = stack_file_read(&host, &request);
+    str_list_clear(&request.files);
+    str_list_clear(&request.env_files);
+    return stack;
+}
+
+static bool find_project(struct import *m)
+{
+    const char *socket = args_text(m->args, "docker-socket", "/var/run/docker.sock");
+    json_auto_t *engine = NULL;
+    char why[1024];
+
+    if (!json_is_true(at(m->info, "Swarm.ControlAvailable")))
+        return stack_report("this machine is not a manager; run `shoal init`, or `shoal node "
+                            "promote %s` on a manager",
+                            text_at(m->info, "Name"));
+    if (access(socket, R_OK | W_OK) < 0 || client_open(socket, &m->docker) < 0)
+        return stack_report("cannot use Docker at %s: %s; run this command as root on the "
+                            "project's machine, or name the socket with --docker-socket",
+                            socket, strerror(errno));
+    if (client_try(m->docker, "GET", "/info", NULL, &engine, why, sizeof(why)) < 0)
+        return false;
+    if (text_is(engine, "DockerRootDir", text_at(m->info, "DockerRootDir")))
+        return stack_report(
+            "%s leads to Shoal, not to Docker; go to the project's machine with `shoal --host "
+            "URL`. A project that runs on Shoal has its volumes here: stop it, and deploy its file",
+            socket);
+    m->project = docker_read_project(m->docker, m->args->count > 0 ? m->args->positional[0] : NULL);
+    m->name = text_at(m->project, "Name");
+    return m->project != NULL;
+}
+
+/* Older managers would open the ports too early. */
+static bool check_managers(struct import *m)
+{
+    json_auto_t *nodes = stack_api_get(&m->api, "nodes", NULL, "");
+
+    EACH_ITEM (n, nodes) {
+        if (text_is(n.value, "Spec.Role", "manager") &&
+            !text_is(n.value, "Description.Engine.EngineVersion",
+                     text_at(m->info, "ServerVersion")))
+            return stack_report(
+                "the manager %s has another version than this one; finish `shoal upgrade` first",
+                text_at(n.value, "Description.Hostname"));
+    }
+    return nodes != NULL;
+}
+
+/* Going back removes the stack and its volumes, so none of them may be somebody else's. */
+static bool check_names(struct import *m)
+{
+    json_auto_t *current = stack_api_fetch(&m->api, m->name), *volumes = NULL;
+
+    EACH_FIELD (objects, current) {
+        if (json_object_size(objects.value) > 0)
+            return stack_report("the cluster has a stack %s already; if it is left from an "
+                                "attempt, run `shoal stack rm %s`",
+                                m->name, m->name);
+    }
+    volumes = current == NULL ? NULL : stack_api_get(&m->api, "cluster", "volumes", "");
+    EACH_ITEM (v, volumes) {
+        if (stack_get(m->plan, "Copies", text_at(v.value, "Name")) != NULL)
+            return stack_report("%s has a volume %s already; if it is left from an attempt, run "
+                                "`shoal volume rm %s`",
+                                str_or(text_at(v.value, "Node"), "the cluster"),
+                                text_at(v.value, "Name"), text_at(v.value, "Name"));
+    }
+    if (access(m->override_path.text, F_OK) == 0)
+        return stack_report("%s exists already; if it is left from an attempt, remove it",
+                            m->override_path.text);
+    return volumes != NULL;
+}
+
+static bool make_plan(struct import *m)
+{
+    json_auto_t *as_written = NULL;
+    struct errmsg why;
+
+    compose_companion(text_at(json_array_get(at(m->project, "Files"), 0), ""),
+                      m->override_path.text, sizeof(m->override_path.text));
+    as_written = read_files(m);
+    if (as_written == NULL)
+        return false;
+    m->plan = import_plan_make(&(struct import_facts){ .project = m->project,
+                                                       .stack = as_written,
+                                                       .node = text_at(m->info, "Name"),
+                                                       .survives = args_flag(m->args, "survive"),
+                                                       .look = import_files_look },
+                               &why);
+    if (m->plan == NULL)
+        return stack_report("%s", why.text);
+    if (at(m->plan, "Override") != NULL && import_plan_write_override(m->plan, &m->override) < 0)
+        return stack_report("out of memory");
+    m->stack = read_files(m);
+    return m->stack != NULL && check_managers(m) && check_names(m) &&
+           import_files_measure(spec_at(m->plan, "Copies"), text_at(m->info, "DockerRootDir"));
+}
+
+static void print_plan(const struct import *m)
+{
+    printable_printf(stdout, "the Compose project %s in %s becomes the stack %s\n", m->name,
+                     text_at(m->project, "Dir"), m->name);
+    EACH_FIELD (c, at(m->plan, "Copies"))
+        printable_printf(stdout, "+ volume %s (%.1f MB from %s, on %s)\n", c.key,
+                         (double)number_at(c.value, "Bytes") / 1e6, text_at(c.value, "What"),
+                         text_at(m->info, "Name"));
+    if (m->override.len > 0)
+        printable_printf(stdout, "+ file %s\n", m->override_path.text);
+    EACH_ITEM (line, at(m->plan, "Notes"))
+        printable_printf(stdout, "note: %s\n", text_at(line.value, ""));
+    if (!args_flag(m->args, "dry-run"))
+        return;
+    EACH_FIELD (s, at(m->stack, "services"))
+        printable_printf(stdout, "+ service %s\n", s.key);
+    (void)puts(
+        "the project would run while its files are copied, and stop only for the last changes");
+}
+
+/* --- Prepare */
+
+static void on_signal(UNUSED int number)
+{
+    is_interrupted = 1;
+}
+
+static void handle_signals(void (*handler)(int number))
+{
+    (void)signal(SIGINT, handler);
+    (void)signal(SIGTERM, handler);
+    (void)signal(SIGHUP, handler);
+    (void)signal(SIGPIPE, handler);
+}
+
+static bool create_volumes(struct import *m)
+{
+    EACH_FIELD (c, at(m->plan, "Copies")) {
+        json_auto_t *body = json_pack("{s:s}", "Name", c.key), *made = NULL;
+
+        if (!json_is_true(at(c.value, "IsExternal")))
+            (void)json_object_set_new(spec_object(body, "Labels"), STACK_LABEL,
+                                      json_string(m->name));
+        if (!stack_api_check(
+                &m->api, stack_api_try(&m->api, "POST", "volumes", NULL, "/create", body, &made),
+                c.key))
+            return false;
+        /* The node may have got a volume of that name since the cluster's list was made. */
+        if (dir_check_empty(text_at(made, "Mountpoint")) < 0)
+            return stack_report("the volume %s of this node is not empty; if it is left from an "
+                                "attempt, run `shoal volume rm %s`",
+                                c.key, c.key);
+        spec_put(c.value, "To", json_string(text_at(made, "Mountpoint")));
+    }
+    return true;
+}
+
+/* The stack of the first deploy. All tasks start on this node, which has the images and the data, and get their
+ * mirrors later, while they run. Returns owned. */
+static json_t *stack_for_switch(const struct import *m)
+{
+    json_t *stack = json_deep_copy(m->stack);
+
+    EACH_FIELD (s, at(stack, "services")) {
+        json_t *labels = spec_object(s.value, "Labels");
+
+        (void)json_object_del(labels, LABEL_SURVIVE);
+        if (at(s.value, "EndpointSpec.Ports") != NULL)
+            (void)json_object_set_new(labels, LABEL_PORTS_CLOSED, json_string("true"));
+        (void)json_array_append_new(spec_array(s.value, "TaskTemplate.Placement.Constraints"),
+                                    json_sprintf("node.id==%s", text_at(m->info, "Swarm.NodeID")));
+    }
+    return stack;
+}
+
+/* A refusal must come while the project still runs. */
+static bool is_acceptable(struct import *m)
+{
+    json_auto_t *status = stack_status(&m->api, m->name);
+    struct stack_plan plan = { .wanted = json_deep_copy(m->stack) };
+    const bool is_good =
+        status != NULL && stack_plan_make(&m->api, &plan) && stack_check(&m->api, &plan, status);
+
+    stack_plan_deinit(&plan);
+    return is_good;
+}
+
+static bool prepare(struct import *m, time_t *round)
+{
+    const json_t *copies = at(m->plan, "Copies");
+    int rc;
+
+    if (!import_images(&m->api, m->docker, m->project, m->stack) ||
+        !stack_build(&m->api, m->stack, &(struct stack_builds){ 0 }) || !create_volumes(m))
+        return false;
+    stack_say(m->name, "copying its files while it runs");
+    if (is_interrupted || !import_files_copy(copies, round) || !is_acceptable(m))
+        return false;
+    for (int i = 1; i < ROUNDS_MAX; i++) {
+        const mono_ns began = clock_mono();
+
+        if (is_interrupted || !import_files_copy(copies, round))
+            return false;
+        if (i > 1 && clock_mono() - began < QUICK_ROUND_NS)
+            break;
+    }
+    if (!import_files_flush(copies))
+        return false;
+    rc = m->override.len == 0
+             ? 0
+             : file_replace(m->override_path.text, buf_slice(&m->override), 0644, FILE_SYNCED);
+    return rc < 0 ? stack_report("cannot write %s: %s", m->override_path.text, strerror(-rc))
+                  : !is_interrupted;
+}
+
+/* --- Switch, and going back */
+
+static bool switch_over(struct import *m, time_t *round)
+{
+    json_auto_t *first = stack_for_switch(m);
+
+    stack_say(m->name, "stopping the project, and copying its last changes");
+    m->has_stopped = true;
+    if (!docker_stop(m->docker, at(m->plan, "Order")) ||
+        !import_files_copy(at(m->plan, "Copies"), round))
+        return false;
+    m->has_deployed = true;
+    return stack_deploy(&m->api, first, &m->settings, NULL) &&
+           import_files_flush(at(m->plan, "Copies"));
+}
+
+struct removal {
+    struct import *import;
+    mono_ns began;
+};
+
+/* A volume is in use until the containers of the removed tasks are gone. */
+static int look_for_removal(struct waiter *w)
+{
+    const struct removal *r = w->ctx;
+    struct stack_api *api = &r->import->api;
+
+    EACH_FIELD (c, at(r->import->plan, "Copies")) {
+        const int status = at(c.value, "To") == NULL
+                               ? HTTP_NOT_FOUND
+                               : stack_api_try(api, "DELETE", "volumes", c.key, "", NULL, NULL);
+
+        if (status == HTTP_CONFLICT && clock_mono() - r->began < REMOVAL_WAIT_NS)
+            return WAIT_AGAIN;
+        if (status != HTTP_NOT_FOUND)
+            (void)stack_api_check(api, status, c.key);
+        spec_put(c.value, "To", NULL);
+    }
+    return EXIT_OK;
+}
+
+static void go_back(struct import *m)
+{
+    bool runs = true;
+
+    if (m->has_deployed)
+        (void)stack_remove(&m->api, m->name);
+    if (m->has_stopped) {
+        stack_say(m->name, "starting the project again");
+        runs = docker_start(m->docker, at(m->plan, "Order"));
+    }
+    (void)unlink(m->override_path.text); /* it may not have been written */
+    (void)wait_without_id(
+        &(struct waiter){ .look = look_for_removal, .ctx = &(struct removal){ m, clock_mono() } });
+    if (runs)
+        (void)stack_report("%s has not moved; it runs under Docker, with all its data", m->name);
+    else
+        (void)stack_report(
+            "%s has not moved, and its data is unchanged; start it with `docker compose up -d`",
+            m->name);
+}
+
+/* --- Open and finish */
+
+/* The last deploy would open them too, but only at each service's turn. */
+static void open_ports(struct import *m)
+{
+    json_auto_t *services = stack_api_list(&m->api, "services", m->name);
+
+    EACH_ITEM (s, services) {
+        json_t *spec = spec_at(s.value, "Spec");
+
+        if (json_object_del(spec_at(spec, "Labels"), LABEL_PORTS_CLOSED) == 0)
+            (void)stack_api_update(&m->api, "services", s.value, spec);
+    }
+}
+
+static void print_next_steps(const struct import *m)
+{
+    printable_printf(stdout, "Deploy changes in %s with:\n\n    shoal stack deploy",
+                     text_at(m->project, "Dir"));
+    EACH_ITEM (file, at(m->project, "Files"))
+        printable_printf(stdout, " -c %s", text_at(file.value, ""));
+    EACH_ITEM (file, at(m->project, "EnvFiles"))
+        printable_printf(stdout, " --env-file %s", text_at(file.value, ""));
+    for (size_t i = 0; i < args_list(m->args, "profile")->count; i++)
+        printable_printf(stdout, " --profile %s", args_list(m->args, "profile")->items[i]);
+    printable_printf(stdout,
+                     " %s\n\nDocker keeps the stopped project, with its data as it was. Do not "
+                     "start it again.\n",
+                     m->name);
+}
+
+static bool move(struct import *m)
+{
+    time_t round = 0;
+    mono_ns stopped_at;
+    bool is_good;
+
+    handle_signals(on_signal);
+    is_good = prepare(m, &round);
+    handle_signals(SIG_IGN);
+    stopped_at = clock_mono();
+    if (!is_good || !switch_over(m, &round)) {
+        go_back(m);
+        return false;
+    }
+    open_ports(m);
+    docker_keep_stopped(m->docker, m->project);
+    stack_say(
+        m->name,
+        path_of("serves again after %.1f s", (double)(clock_mono() - stopped_at) / NS_PER_S).text);
+    m->settings.timeout = MAX(m->settings.timeout, (int64_t)(600 * NS_PER_S));
+    is_good = stack_deploy(&m->api, m->stack, &m->settings, NULL);
+    if (!is_good)
+        (void)stack_report(
+            "%s has moved, but its last deploy has failed; correct the cause, and deploy it",
+            m->name);
+    print_next_steps(m);
+    return is_good;
+}
+
+/* --- The command */
+
+static void put_word(struct buf *command, const char *prefix, const char *text)
+{
+    buf_putf(command, " %s'", prefix);
+    for (const char *c = text; *c != '\0'; c++)
+        buf_put(command, *c == '\'' ? "'\\''" : c, *c == '\'' ? 4 : 1);
+    buf_put_byte(command, '\'');
+}
+
+/* The files are on the node's machine, so the command runs there. */
+static int run_over_ssh(const struct api_url *url, const struct args *a)
+{
+    const struct process_fds fds[] = { { STDOUT_FILENO, STDOUT_FILENO },
+                                       { STDERR_FILENO, STDERR_FILENO } };
+    const char *argv[SSH_ARGUMENTS_MAX];
+    struct buf command;
+    int status = -1, rc;
+    pid_t pid;
+
+    buf_init(&command, 64 * KIB);
+    buf_put_str(&command, url->uses_sudo ? "sudo -n shoal" : "shoal");
+    put_word(&command, "--socket ", str_or(url->socket, "/run/shoal/shoal.sock"));
+    buf_put_str(&command, " stack import");
+    for (const struct option_def *o = stack_import_options; o->name != NULL; o++) {
+        const struct path prefix = path_of("--%s ", o->name);
+
+        if (o->kind == OPTION_FLAG && args_flag(a, o->name))
+            buf_putf(&command, " --%s", o->name);
+        else if (o->kind != OPTION_FLAG && o->kind != OPTION_LIST && args_given(a, o->name))
+            put_word(&command, prefix.text, args_text(a, o->name, ""));
+        for (size_t i = 0; o->kind == OPTION_LIST && i < args_list(a, o->name)->count; i++)
+            put_word(&command, prefix.text, args_list(a, o->name)->items[i]);
+    }
+    if (a->count > 0)
+        put_word(&command, "-- ", a->positional[0]);
+    buf_put_byte(&command, '\0');
+    rc = buf_error(&command);
+    if (rc == 0) {
+        dial_ssh_arguments(url, NULL, (const char *)command.ptr, argv);
+        rc = process_spawn(argv, NULL, process_inherit, fds, ARRAY_LEN(fds), &pid);
+    }
+    if (rc < 0)
+        (void)stack_report("cannot run ssh: %s", strerror(-rc));
+    else
+        (void)waitpid(pid, &status, 0); /* else `status` stays a failure */
+    buf_deinit(&command);
+    return status == 0 ? EXIT_OK : EXIT_ERROR;
+}
+
+static bool run_here(struct import *m)
+{
+    if (!find_project(m) || !make_plan(m))
+        return false;
+    print_plan(m);
+    return args_flag(m->args, "dry-run") || move(m);
+}
+
+int stack_import_run(struct invocation *in)
+{
+    struct import m = { .args = &in->args,
+                        .api.client = in->client,
+                        .settings.keeps_failure = true };
+    const char *timeout = args_text(&in->args, "timeout", "2m");
+    int result = EXIT_ERROR;
+    struct api_url url;
+    struct errmsg why;
+
+    if (duration_parse(slice_of_str(timeout), &m.settings.timeout) < 0 || m.settings.timeout <= 0) {
+        (void)stack_report("--timeout %s: must be a length of time, such as 90s or 10m", timeout);
+        return EXIT_USAGE;
+    }
+    (void)setvbuf(stdout, NULL, _IOLBF, 0); /* over SSH it is no terminal */
+    buf_init(&m.override, COMPOSE_TEXT_MAX);
+    m.info = get_json(in, "/info");
+    if (m.info != NULL && api_url_parse(client_socket(in->client), &url, &why) == 0) {
+        if (url.scheme == API_TLS)
+            (void)stack_report("stack import needs the machine's files; run it there, or with "
+                               "--host ssh://USER@HOST");
+        else
+            result = url.scheme == API_SSH ? run_over_ssh(&url, &in->args)
+                     : run_here(&m)        ? EXIT_OK
+                                           : EXIT_ERROR;
+    }
+    client_close(m.docker);
+    json_decref(m.info);
+    json_decref(m.project);
+    json_decref(m.plan);
+    json_decref(m.stack);
+    buf_deinit(&m.override);
+    return result;
+}

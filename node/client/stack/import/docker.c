@@ -1,0 +1,258 @@
+#include "node/client/stack/import/docker.h"
+
+#include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/sys/clock.h"
+#include "base/sys/file.h"
+#include "node/client/cli/client/wait.h"
+
+#define COMPOSE_LABEL  "com.docker.compose."
+#define HEALTH_WAIT_NS (60 * NS_PER_S)
+
+/* Returns owned. */
+static json_t *get(struct client *docker, const char *path)
+{
+    json_t *answer = NULL;
+
+    if (exit_of(client_call(docker, "GET", path, NULL, &answer)) == EXIT_OK)
+        return answer;
+    json_decref(answer);
+    return NULL;
+}
+
+static const char *label_of(const json_t *object, const char *key)
+{
+    return stack_label(object, path_of(COMPOSE_LABEL "%s", key).text);
+}
+
+bool docker_is_running(const json_t *container)
+{
+    return json_is_true(at(container, "State.Running"));
+}
+
+/* --- Reading */
+
+/* Returns borrowed from `all`, or NULL. */
+static const char *choose_project(const json_t *all, const char *name)
+{
+    json_auto_t *running = json_object();
+    const char *last = NULL;
+    struct errmsg names = { "" };
+
+    EACH_ITEM (c, all) {
+        const char *project = label_of(c.value, "project");
+
+        if (*project == '\0' || !text_is(c.value, "State", "running") ||
+            json_object_get(running, project) != NULL)
+            continue;
+        if (name != NULL && strcmp(project, name) == 0)
+            return project;
+        (void)json_object_set_new(running, project, json_true());
+        (void)snprintf(names.text + strlen(names.text), sizeof(names.text) - strlen(names.text),
+                       "%s%s", last == NULL ? "" : ", ", project);
+        last = project;
+    }
+    if (last == NULL)
+        (void)stack_report("Docker runs no Compose project on this machine; start it, or go to its "
+                           "machine with `shoal --host URL`");
+    else if (name != NULL)
+        (void)stack_report("Docker runs no Compose project %s on this machine, but: %s", name,
+                           names.text);
+    else if (json_object_size(running) > 1)
+        (void)stack_report("name one of the Compose projects of this machine: %s", names.text);
+    else
+        return last;
+    return NULL;
+}
+
+/* Compose separates paths by commas. Version 1 records them relative to the working directory. */
+static json_t *paths_of(const char *list, const char *dir)
+{
+    json_t *paths = json_array();
+
+    while (*list != '\0') {
+        const int len = (int)strcspn(list, ",");
+
+        (void)json_array_append_new(paths, *list == '/' ? json_sprintf("%.*s", len, list)
+                                                        : json_sprintf("%s/%.*s", dir, len, list));
+        list += len + (list[len] != '\0');
+    }
+    return paths;
+}
+
+static json_t *network_keys_of(const json_t *container, const json_t *networks)
+{
+    json_t *keys = json_array();
+
+    EACH_ITEM (n, networks) {
+        if (*label_of(n.value, "network") != '\0' &&
+            strcmp(label_of(n.value, "project"), label_of(at(container, "Config"), "project")) ==
+                0 &&
+            json_object_get(at(container, "NetworkSettings.Networks"), text_at(n.value, "Name")) !=
+                NULL)
+            (void)json_array_append_new(keys, json_string(label_of(n.value, "network")));
+    }
+    return keys;
+}
+
+static bool add_container(struct client *docker, const json_t *listed, const json_t *networks,
+                          json_t *project)
+{
+    json_t *c = get(docker, path_of("/containers/%.64s/json", text_at(listed, "Id")).text);
+    const char *dir = label_of(listed, "project.working_dir");
+
+    if (c == NULL)
+        return false;
+    spec_put(c, "Service", json_string(label_of(listed, "service")));
+    spec_put(c, "NetworkKeys", network_keys_of(c, networks));
+    (void)json_array_append_new(spec_array(project, "Containers"), c);
+    /* Docker lists the newest container first, and that one knows the present files. */
+    if (at(project, "Dir") == NULL && docker_is_running(c)) {
+        spec_put(project, "Dir", json_string(dir));
+        spec_put(project, "Files", paths_of(label_of(listed, "project.config_files"), dir));
+        spec_put(project, "EnvFiles", paths_of(label_of(listed, "project.environment_file"), dir));
+    }
+    return true;
+}
+
+json_t *docker_read_project(struct client *docker, const char *name)
+{
+    json_auto_t *all = get(docker, "/containers/json?all=1");
+    json_auto_t *networks = all == NULL ? NULL : get(docker, "/networks"), *project = NULL;
+
+    name = networks == NULL ? NULL : choose_project(all, name);
+    if (name == NULL)
+        return NULL;
+    project = json_pack("{s:s}", "Name", name);
+    EACH_ITEM (c, all) {
+        /* `docker compose run` makes the one-off containers. */
+        const bool is_left_over = strcmp(label_of(c.value, "oneoff"), "True") == 0 &&
+                                  !text_is(c.value, "State", "running");
+
+        if (strcmp(label_of(c.value, "project"), name) == 0 && !is_left_over &&
+            !add_container(docker, c.value, networks, project))
+            return NULL;
+    }
+    if (json_array_size(at(project, "Files")) > 0 && text_at(project, "Dir")[0] == '/')
+        return json_incref(project);
+    (void)stack_report("the containers of %s do not name their files; run `docker compose up -d "
+                       "--force-recreate` with Compose 1.25 or later",
+                       name);
+    return NULL;
+}
+
+/* --- Stopping and starting */
+
+static bool post(struct client *docker, const json_t *container, const char *verb,
+                 const json_t *body)
+{
+    char why[1024] = "";
+    const int status = client_try(
+        docker, "POST", path_of("/containers/%.64s/%s", text_at(container, "Id"), verb).text, body,
+        NULL, why, sizeof(why));
+
+    return exit_of(status) == EXIT_OK ||
+           stack_report("Docker cannot %s %s: %s", verb, text_at(container, "Name") + 1, why);
+}
+
+struct stopper {
+    pthread_t thread;
+    struct client *docker;
+    const json_t *container;
+    bool has_thread, has_stopped;
+};
+
+static void *run_stopper(void *stopper)
+{
+    struct stopper *s = stopper;
+
+    s->has_stopped = post(s->docker, s->container, "stop", NULL);
+    return NULL;
+}
+
+/* A program that ignores its stop signal takes ten seconds, so all are stopped at once. */
+static bool stop_together(struct client *docker, const json_t *containers)
+{
+    struct stopper *all = calloc(json_array_size(containers) + 1, sizeof(*all));
+    bool have_stopped = true;
+
+    if (all == NULL)
+        return stack_report("out of memory");
+    EACH_ITEM (c, containers) {
+        struct stopper *s = &all[c.index];
+
+        s->container = c.value;
+        s->has_thread = client_open(client_socket(docker), &s->docker) == 0 &&
+                        pthread_create(&s->thread, NULL, run_stopper, s) == 0;
+    }
+    EACH_ITEM (c, containers) {
+        struct stopper *s = &all[c.index];
+
+        if (s->has_thread)
+            (void)pthread_join(s->thread, NULL);
+        else
+            s->has_stopped = post(docker, c.value, "stop", NULL);
+        have_stopped = have_stopped && s->has_stopped;
+        client_close(s->docker);
+    }
+    free(all);
+    return have_stopped;
+}
+
+bool docker_stop(struct client *docker, const json_t *order)
+{
+    for (size_t i = json_array_size(order); i-- > 0;)
+        if (!stop_together(docker, json_array_get(order, i)))
+            return false;
+    return true;
+}
+
+struct start {
+    struct client *docker;
+    const json_t *containers;
+    mono_ns began;
+};
+
+static int look_for_health(struct waiter *w)
+{
+    const struct start *s = w->ctx;
+
+    EACH_ITEM (c, s->containers) {
+        json_auto_t *now =
+            get(s->docker, path_of("/containers/%.64s/json", text_at(c.value, "Id")).text);
+
+        if (text_is(now, "State.Health.Status", "starting") &&
+            clock_mono() - s->began < HEALTH_WAIT_NS)
+            return WAIT_AGAIN;
+    }
+    return EXIT_OK;
+}
+
+bool docker_start(struct client *docker, const json_t *order)
+{
+    bool have_started = true;
+
+    EACH_ITEM (level, order) {
+        EACH_ITEM (c, level.value)
+            have_started = post(docker, c.value, "start", NULL) && have_started;
+        if (level.index + 1 < json_array_size(order))
+            (void)wait_without_id(
+                &(struct waiter){ .look = look_for_health,
+                                  .ctx = &(struct start){ docker, level.value, clock_mono() } });
+    }
+    return have_started;
+}
+
+void docker_keep_stopped(struct client *docker, const json_t *project)
+{
+    json_auto_t *policy = json_pack("{s:{s:s}}", "RestartPolicy", "Name", "unless-stopped");
+
+    EACH_ITEM (c, at(project, "Containers")) {
+        if (text_is(c.value, "HostConfig.RestartPolicy.Name", "always") &&
+            !post(docker, c.value, "update", policy))
+            (void)stack_report(
+                "warning: it will start again with Docker, on its old data; remove it");
+    }
+}

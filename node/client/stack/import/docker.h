@@ -1,0 +1,30 @@
+/* node/client/stack/import/docker.h - Reads a Compose project from a Docker Engine on this machine, and stops and
+ * starts its containers.
+ *
+ * A project is a JSON object:
+ *
+ *     { "Name": PROJECT, "Dir": its working directory, "Files": [PATH], "EnvFiles": [PATH],
+ *       "Containers": [ its containers' inspections, each with these members added:
+ *                       "Service": its key in the files,
+ *                       "NetworkKeys": the keys in the files of its networks ] }
+ *
+ * False or NULL: the error has been printed. */
+#ifndef NODE_CLIENT_STACK_IMPORT_DOCKER_H
+#define NODE_CLIENT_STACK_IMPORT_DOCKER_H
+
+#include "node/client/stack/file/stack.h"
+
+/* `name` NULL: the only project that runs. Returns owned. */
+json_t *docker_read_project(struct client *docker, const char *name);
+
+bool docker_is_running(const json_t *container);
+
+/* `order` is an array of arrays of containers: each array depends only on those before it. The first function
+ * stops them from the last array to the first. The second starts all that it can. */
+bool docker_stop(struct client *docker, const json_t *order);
+bool docker_start(struct client *docker, const json_t *order);
+
+/* Keeps the stopped containers from starting with the next dockerd. It only warns of a failure. */
+void docker_keep_stopped(struct client *docker, const json_t *project);
+
+#endif /* NODE_CLIENT_STACK_IMPORT_DOCKER_H */

@@ -1,0 +1,25 @@
+/* node/client/stack/import/files.h - Copies the files of a running project into volumes of this machine.
+ *
+ * `copies` is that member of a plan (plan.h), in which the caller has added "To", the volume's directory.
+ * False: the error has been printed. */
+#ifndef NODE_CLIENT_STACK_IMPORT_FILES_H
+#define NODE_CLIENT_STACK_IMPORT_FILES_H
+
+#include <time.h>
+
+#include "node/client/stack/file/stack.h"
+
+/* For `look` in plan.h. */
+json_t *import_files_look(const char *path);
+
+/* Adds "Bytes" to each copy, and checks that rsync is there and that the disk of `dir` has room for all. */
+bool import_files_measure(json_t *copies, const char *dir);
+
+/* Makes each volume equal to its source, apart from what changes meanwhile. *began is the time at which the
+ * previous round began, or 0, and is set to that of this round. */
+bool import_files_copy(const json_t *copies, time_t *began);
+
+/* Waits until the copies are on disk. */
+bool import_files_flush(const json_t *copies);
+
+#endif /* NODE_CLIENT_STACK_IMPORT_FILES_H */

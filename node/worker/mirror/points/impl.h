@@ -1,0 +1,101 @@
+/* node/worker/mirror/points/impl.h - Declares what the parts of the undo log share. */
+#ifndef NODE_WORKER_MIRROR_POINTS_IMPL_H
+#define NODE_WORKER_MIRROR_POINTS_IMPL_H
+
+#include "node/worker/mirror/points/log.h"
+
+#define HELD_WRITES_MAX 256
+
+/* Writes that have not been applied to the image, in their order. */
+struct held_writes {
+    struct held_write {
+        uint64_t offset;
+        size_t len;
+    } writes[HELD_WRITES_MAX];
+    size_t count, len;
+    uint8_t *data;
+};
+
+/* A file that gets records, with the sectors that it has. The set may forget a sector. The file then
+ * gets a second record of it, which readers ignore. */
+struct record_writer {
+    uint64_t file;
+    struct saved_group {
+        uint64_t group, sectors;
+    } * saved;
+};
+
+enum sync_job { JOB_NONE, JOB_RECORDS, JOB_IMAGE, JOB_DRAFT };
+
+/* One round of syncs: first the records, and then the image if `reaches_image`. */
+struct round {
+    bool reaches_image, is_requested, with_checksums;
+    uint64_t newest, newest_len; /* of the newest point when the round began */
+};
+
+struct thinning {
+    bool is_running, has_read_all;
+    struct point draft; /* replaces the point of its number, and all before `draft.next` */
+    wall_ns retry_at;
+    struct point_reader reader;
+    struct record_writer writer;
+};
+
+struct point_log {
+    struct point_log_config cfg;
+    struct point_policy policy;
+    bool has_policy;
+    uint64_t shrinks_to; /* bytes, while the disk runs low; else 0 */
+    int error;
+
+    struct point_list all;
+    uint64_t last_number;
+    uint64_t first_unconfirmed; /* of the points that this process has taken; 0: none */
+    struct record_writer writer;
+    uint8_t *record; /* room for one */
+
+    /* `waiting` has the held writes that the running sync of records covers, and `filling` the later ones. */
+    struct held_writes waiting, filling;
+    uint64_t first_unsynced; /* the oldest file that has changed since a sync began; 0: none */
+    uint64_t first_syncing;  /* the same for the running sync */
+    bool has_unsynced_names;
+    bool is_requested, wants_checksums;
+    enum sync_job job;
+    struct round round;
+
+    struct thinning thinning;
+};
+
+static inline struct point *newest_point(const struct point_log *l)
+{
+    return l->all.count == 0 ? NULL : &l->all.items[l->all.count - 1];
+}
+
+/* log.c */
+void log_note_error(struct point_log *l, int err);
+struct point *log_find_number(const struct point_log *l, uint64_t number);
+uint64_t log_used(const struct point_log *l);
+void log_drop_at(struct point_log *l, size_t index);
+bool log_may_drop_oldest(const struct point_log *l);
+void log_drop_all(struct point_log *l);
+void log_give_up(struct point_log *l, int err);
+void log_rewrite_header(struct point_log *l, const struct point *p);
+void writer_reset(const struct point_log *l, struct record_writer *w, uint64_t file);
+uint64_t writer_unsaved(const struct point_log *l, const struct record_writer *w, uint64_t sector,
+                        size_t count);
+NODISCARD int writer_append(struct point_log *l, struct record_writer *w, struct point *p,
+                            const struct point_record *r);
+
+/* syncs.c */
+void syncs_advance(struct point_log *l);
+
+/* recover.c */
+NODISCARD int log_recover(struct point_log *l, bool is_trusted);
+
+/* thin.c */
+bool thinning_step(struct point_log *l, wall_ns now); /* true: it has more work */
+void thinning_cancel(struct point_log *l);
+bool thinning_wants_sync(const struct point_log *l);
+void thinning_synced(struct point_log *l, int err);
+
+#endif /* NODE_WORKER_MIRROR_POINTS_IMPL_H */

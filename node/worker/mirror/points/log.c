@@ -1,0 +1,359 @@
+/* Takes points, appends records to the newest, and drops the oldest. syncs.c orders the writes.
+ *
+ * Invariants:
+ *   - Points are dropped from the oldest on, each durably, so each remaining point has its whole chain.
+ *   - If a record cannot be kept, all points are durably dropped before the write is applied. A point
+ *     that lacked the record would read back wrong.
+ *   - A file in which a header or a record has changed counts as unsynced. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "node/worker/mirror/points/impl.h"
+
+int point_log_open(const struct point_log_config *cfg, bool is_trusted, struct point_log **out)
+{
+    const size_t record_len = point_record_len_max(cfg->store.sector_len);
+    struct point_log *l = calloc(1, sizeof(*l) + cfg->points_max * sizeof(struct point) +
+                                        2 * cfg->cache_len * sizeof(struct saved_group) +
+                                        2 * cfg->held_len + 2 * record_len);
+    int rc;
+
+    if (l == NULL)
+        return -ENOMEM;
+    l->cfg = *cfg;
+    l->all = (struct point_list){ .items = (struct point *)(l + 1), .cap = cfg->points_max };
+    l->writer.saved = (struct saved_group *)(l->all.items + cfg->points_max);
+    l->thinning.writer.saved = l->writer.saved + cfg->cache_len;
+    l->waiting.data = (uint8_t *)(l->thinning.writer.saved + cfg->cache_len);
+    l->filling.data = l->waiting.data + cfg->held_len;
+    l->record = l->filling.data + cfg->held_len;
+    l->thinning.reader =
+        (struct point_reader){ .store = cfg->store, .buffer = l->record + record_len };
+    rc = log_recover(l, is_trusted);
+    if (rc < 0)
+        free(l);
+    else
+        *out = l;
+    return rc;
+}
+
+void point_log_free(struct point_log *l)
+{
+    free(l);
+}
+
+void log_note_error(struct point_log *l, int err)
+{
+    if (err < 0 && l->error == 0)
+        l->error = err;
+}
+
+const struct point_list *point_log_points(const struct point_log *l)
+{
+    return &l->all;
+}
+
+int64_t point_log_interval(const struct point_log *l)
+{
+    return l->cfg.interval;
+}
+
+struct point *log_find_number(const struct point_log *l, uint64_t number)
+{
+    for (size_t i = l->all.count; i-- > 0 && l->all.items[i].number >= number;)
+        if (l->all.items[i].number == number)
+            return &l->all.items[i];
+    return NULL;
+}
+
+uint64_t log_used(const struct point_log *l)
+{
+    uint64_t used = 0;
+
+    for (size_t i = 0; i < l->all.count; i++)
+        used += l->all.items[i].len;
+    return used;
+}
+
+/* --- Dropping */
+
+void log_drop_at(struct point_log *l, size_t index)
+{
+    const struct point_store *s = &l->cfg.store;
+    struct point *p = &l->all.items[index];
+
+    log_note_error(l, s->io->remove(s->ctx, p->number));
+    memmove(p, p + 1, (--l->all.count - index) * sizeof(*p));
+}
+
+static void drop_oldest(struct point_log *l)
+{
+    const struct point_store *s = &l->cfg.store;
+
+    if (l->thinning.draft.number == l->all.items[0].number)
+        thinning_cancel(l);
+    log_drop_at(l, 0);
+    if (l->all.count == 0)
+        l->first_unconfirmed = 0;
+    /* If the file came back after a crash without its successors, it would pass for the newest. */
+    if (l->error == 0)
+        log_note_error(l,
+                       s->io->sync(s->ctx, (struct point_sync){ .first = 1, .with_names = true }));
+}
+
+/* The current point costs nothing, and so always stays. */
+bool log_may_drop_oldest(const struct point_log *l)
+{
+    const struct point *oldest = l->all.items;
+
+    return l->has_policy && l->error == 0 && l->all.count > 0 && oldest->until != 0 &&
+           (l->policy.pin == 0 || oldest->until < l->policy.pin);
+}
+
+void log_drop_all(struct point_log *l)
+{
+    while (l->all.count > 0 && l->error == 0)
+        drop_oldest(l);
+    l->first_unsynced = 0;
+}
+
+/* Handles a record or header that cannot be kept. Before the first policy, the log cannot know that
+ * no rewind is under way. */
+void log_give_up(struct point_log *l, int err)
+{
+    if (l->all.count > 0 && (!l->has_policy || l->policy.is_rewinding))
+        log_note_error(l, err);
+    else
+        log_drop_all(l);
+}
+
+/* Returns whether a write that has failed with `err` is worth repeating. */
+static bool make_room(struct point_log *l, int err)
+{
+    if (err != -ENOSPC && err != -EDQUOT)
+        return false;
+    if (l->thinning.is_running)
+        thinning_cancel(l);
+    else if (l->all.count > 1 && log_may_drop_oldest(l))
+        drop_oldest(l);
+    else
+        return false;
+    return true;
+}
+
+void point_log_set_policy(struct point_log *l, const struct point_policy *policy)
+{
+    l->policy = *policy;
+    l->has_policy = true;
+}
+
+void point_log_shrink(struct point_log *l)
+{
+    l->shrinks_to = log_used(l) / 8 * 7 + 1;
+}
+
+static bool must_drop_oldest(const struct point_log *l, wall_ns now)
+{
+    const uint64_t budget =
+        l->shrinks_to != 0 ? MIN(l->shrinks_to, l->policy.budget) : l->policy.budget;
+
+    if (l->has_policy && l->policy.keep == 0 && l->error == 0)
+        return l->all.count > 0;
+    return log_may_drop_oldest(l) &&
+           (log_used(l) > budget || l->all.items[0].until < now - l->policy.keep);
+}
+
+/* A step drops one point at most, because that waits for the disk. */
+int point_log_step(struct point_log *l, wall_ns now)
+{
+    bool has_work = must_drop_oldest(l, now);
+
+    if (l->shrinks_to != 0 || l->policy.pin != 0)
+        thinning_cancel(l);
+    if (has_work)
+        drop_oldest(l);
+    else if (l->shrinks_to != 0)
+        l->shrinks_to = 0;
+    else if (l->policy.pin == 0 && l->error == 0)
+        has_work = thinning_step(l, now);
+    syncs_advance(l);
+    return l->error < 0 ? l->error : has_work;
+}
+
+/* --- Points */
+
+static void note_unsynced(struct point_log *l, uint64_t number)
+{
+    l->first_unsynced = l->first_unsynced == 0 ? number : MIN(l->first_unsynced, number);
+}
+
+void log_rewrite_header(struct point_log *l, const struct point *p)
+{
+    const int rc = point_header_write(&l->cfg.store, p->number, p);
+
+    note_unsynced(l, p->number);
+    if (rc < 0)
+        log_give_up(l, rc);
+}
+
+/* A point that a crash has kept from being confirmed may lack writes, and never counts. */
+const struct point *point_log_current(const struct point_log *l)
+{
+    const struct point *p = newest_point(l);
+
+    return p != NULL && p->until == 0 && (p->is_confirmed || l->first_unconfirmed != 0) ? p : NULL;
+}
+
+static int create_file(const struct point_store *s, const struct point *p)
+{
+    const int rc = s->io->resize(s->ctx, p->number, 0);
+
+    return rc < 0 ? rc : point_header_write(s, p->number, p);
+}
+
+bool point_log_take(struct point_log *l, wall_ns since, uint64_t epoch)
+{
+    const struct point_store *s = &l->cfg.store;
+    const struct point p = {
+        .number = ++l->last_number, .since = since, .epoch = epoch, .len = POINT_HEADER_LEN
+    };
+    struct point *previous;
+    int rc;
+
+    if (l->all.count == l->all.cap && log_may_drop_oldest(l))
+        drop_oldest(l);
+    if (l->error < 0 || l->all.count == l->all.cap)
+        return false;
+    while ((rc = create_file(s, &p)) < 0 && make_room(l, rc))
+        continue;
+    if (rc < 0) {
+        log_note_error(l, s->io->remove(s->ctx, p.number));
+        return false;
+    }
+    previous = newest_point(l);
+    l->all.items[l->all.count++] = p;
+    l->first_unconfirmed = l->first_unconfirmed == 0 ? p.number : l->first_unconfirmed;
+    l->has_unsynced_names = true;
+    note_unsynced(l, p.number);
+    writer_reset(l, &l->writer, p.number);
+    if (previous != NULL) {
+        /* Only the holder knows for how long the previous point was current, and it has not said. */
+        previous->until = previous->until == 0 ? previous->since : previous->until;
+        previous->next = p.number;
+        log_rewrite_header(l, previous);
+    }
+    return l->all.count > 0 && l->error == 0;
+}
+
+int point_log_mark(struct point_log *l)
+{
+    struct point *p = newest_point(l);
+
+    if (point_log_current(l) != NULL && !p->is_marked) {
+        p->is_marked = true;
+        log_rewrite_header(l, p);
+    }
+    return l->error;
+}
+
+int point_log_end_current(struct point_log *l, wall_ns until)
+{
+    struct point *p = newest_point(l);
+
+    if (p != NULL && p->until == 0) {
+        p->until = MAX(until, p->since);
+        log_rewrite_header(l, p);
+    }
+    return l->error;
+}
+
+/* --- Records */
+
+static uint64_t mask_of(size_t count)
+{
+    return count >= 64 ? UINT64_MAX : (UINT64_C(1) << count) - 1;
+}
+
+static struct saved_group *slot_of(const struct point_log *l, const struct record_writer *w,
+                                   uint64_t sector)
+{
+    const uint64_t group = sector / POINT_RECORD_SECTORS;
+
+    return &w->saved[(group * UINT64_C(0x9e3779b97f4a7c15) >> 32) & (l->cfg.cache_len - 1)];
+}
+
+void writer_reset(const struct point_log *l, struct record_writer *w, uint64_t file)
+{
+    w->file = file;
+    memset(w->saved, 0, l->cfg.cache_len * sizeof(*w->saved));
+}
+
+uint64_t writer_unsaved(const struct point_log *l, const struct record_writer *w, uint64_t sector,
+                        size_t count)
+{
+    const struct saved_group *slot = slot_of(l, w, sector);
+    const uint64_t saved = slot->group == sector / POINT_RECORD_SECTORS ? slot->sectors : 0;
+
+    return ~(saved >> (sector % POINT_RECORD_SECTORS)) & mask_of(count);
+}
+
+/* After an error, the same record can be appended again. */
+int writer_append(struct point_log *l, struct record_writer *w, struct point *p,
+                  const struct point_record *r)
+{
+    const struct point_store *s = &l->cfg.store;
+    const size_t len = point_record_encode(r, s->sector_len, p->number, p->len, l->record);
+    const int rc = s->io->write(s->ctx, w->file, p->len, slice_of(l->record, len));
+    struct saved_group *slot = slot_of(l, w, r->sector);
+
+    if (rc < 0)
+        return rc;
+    p->len += len;
+    if (slot->group != r->sector / POINT_RECORD_SECTORS)
+        *slot = (struct saved_group){ .group = r->sector / POINT_RECORD_SECTORS };
+    slot->sectors |= mask_of(r->count) << (r->sector % POINT_RECORD_SECTORS);
+    return 0;
+}
+
+uint64_t point_log_unsaved(const struct point_log *l, uint64_t sector, size_t count)
+{
+    return l->all.count == 0 ? 0 : writer_unsaved(l, &l->writer, sector, count);
+}
+
+static bool is_zeros(const uint8_t *bytes, size_t len)
+{
+    return bytes[0] == 0 && memcmp(bytes, bytes + 1, len - 1) == 0;
+}
+
+static void save_record(struct point_log *l, const struct point_record *r)
+{
+    int rc;
+
+    while ((rc = writer_append(l, &l->writer, newest_point(l), r)) < 0 && make_room(l, rc))
+        continue;
+    note_unsynced(l, l->writer.file);
+    if (rc < 0)
+        log_give_up(l, rc);
+}
+
+/* Each run of sectors becomes one record. A run of zeros has no data, so writing to unused space costs
+ * almost nothing. */
+int point_log_save(struct point_log *l, uint64_t sector, uint64_t mask, const uint8_t *content)
+{
+    const size_t len = l->cfg.store.sector_len;
+
+    while (mask != 0 && l->all.count > 0 && l->error == 0) {
+        const size_t first = (size_t)__builtin_ctzll(mask);
+        const bool are_zeros = is_zeros(content + first * len, len);
+        size_t end = first + 1;
+
+        while (end < 64 && (mask >> end & 1) != 0 &&
+               is_zeros(content + end * len, len) == are_zeros)
+            end++;
+        save_record(l, &(struct point_record){ sector + first, end - first,
+                                               are_zeros ? NULL : content + first * len });
+        mask &= ~mask_of(end);
+    }
+    return l->error;
+}

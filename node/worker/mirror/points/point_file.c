@@ -1,0 +1,232 @@
+/* Encodes, lists and reads the files of points. */
+#include "node/worker/mirror/points/point_file.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+#include "base/byte_order.h"
+#include "base/err.h"
+
+#define SUM_LEN 8
+#define VERSION 1
+/* Another process may rewrite a header while it is read. */
+#define HEADER_ATTEMPTS 3
+
+enum { FLAG_MARKED = 1, FLAG_CONFIRMED = 2 };
+
+/* The sum depends on the file and the place, so bytes that a disk has misplaced do not pass. */
+static uint64_t sum_of(const uint8_t *bytes, size_t len, uint64_t number, uint64_t offset)
+{
+    return XXH3_64bits_withSeed(bytes + SUM_LEN, len - SUM_LEN, (number << 40) + offset);
+}
+
+/* --- Headers */
+
+int point_header_write(const struct point_store *s, uint64_t file, const struct point *p)
+{
+    const uint64_t flags =
+        (p->is_marked ? FLAG_MARKED : 0u) | (p->is_confirmed ? FLAG_CONFIRMED : 0u);
+    const uint64_t words[] = { (uint64_t)p->since,        (uint64_t)p->until, p->epoch, p->next,
+                               p->next == 0 ? 0 : p->len, p->synced_len };
+    uint8_t bytes[POINT_HEADER_LEN];
+    uint8_t *at = be_put(be_put(bytes + SUM_LEN, VERSION, 4), flags, 4);
+
+    for (size_t i = 0; i < ARRAY_LEN(words); i++)
+        at = be_put(at, words[i], 8);
+    (void)be_put(bytes, sum_of(bytes, sizeof(bytes), p->number, 0), SUM_LEN);
+    return s->io->write(s->ctx, file, 0, slice_of(bytes, sizeof(bytes)));
+}
+
+static int read_header_once(const struct point_store *s, uint64_t number, struct point *out)
+{
+    static const uint8_t zeros[POINT_HEADER_LEN];
+    uint8_t bytes[POINT_HEADER_LEN];
+    const int len = s->io->read(s->ctx, number, 0, bytes, sizeof(bytes));
+
+    if (len < 0)
+        return len;
+    if (len < POINT_HEADER_LEN || memcmp(bytes, zeros, sizeof(bytes)) == 0)
+        return -ENOENT;
+    if (be_get(bytes, SUM_LEN) != sum_of(bytes, sizeof(bytes), number, 0) ||
+        be_get(bytes + 8, 4) != VERSION)
+        return ERR_CORRUPT;
+    *out = (struct point){ .number = number,
+                           .is_marked = (be_get(bytes + 12, 4) & FLAG_MARKED) != 0,
+                           .is_confirmed = (be_get(bytes + 12, 4) & FLAG_CONFIRMED) != 0,
+                           .since = (wall_ns)be_get(bytes + 16, 8),
+                           .until = (wall_ns)be_get(bytes + 24, 8),
+                           .epoch = be_get(bytes + 32, 8),
+                           .next = be_get(bytes + 40, 8),
+                           .len = be_get(bytes + 48, 8),
+                           .synced_len = be_get(bytes + 56, 8) };
+    /* A chain that led backwards would never end. */
+    return out->next != 0 && out->next <= number ? ERR_CORRUPT : 0;
+}
+
+int point_header_read(const struct point_store *s, uint64_t number, struct point *out)
+{
+    int rc = ERR_CORRUPT;
+
+    for (int i = 0; i < HEADER_ATTEMPTS && rc == ERR_CORRUPT; i++)
+        rc = read_header_once(s, number, out);
+    return rc;
+}
+
+bool point_covers(const struct point *p, wall_ns time)
+{
+    return p->is_confirmed && p->since <= time && (p->until == 0 || time <= p->until);
+}
+
+/* --- Lists */
+
+struct listing {
+    const struct point_store *store;
+    struct point_list *all;
+};
+
+/* Inserts the point in the order of numbers. A file that cannot be read is left out, and so breaks
+ * the chain of all older points. */
+static int add_point(void *listing, uint64_t number)
+{
+    const struct listing *l = listing;
+    struct point_list *all = l->all;
+    size_t at = all->count;
+    struct point p;
+
+    if (number == POINT_DRAFT || point_header_read(l->store, number, &p) < 0)
+        return 0;
+    while (at > 0 && all->items[at - 1].number > number)
+        at--;
+    if (all->count < all->cap) {
+        memmove(&all->items[at + 1], &all->items[at], (all->count++ - at) * sizeof(p));
+        all->items[at] = p;
+    } else if (at > 0) {
+        memmove(&all->items[0], &all->items[1], (at - 1) * sizeof(p));
+        all->items[at - 1] = p;
+    }
+    return 0;
+}
+
+static bool has_number(const struct point *items, size_t count, uint64_t number)
+{
+    for (size_t i = 0; i < count && items[i].number <= number; i++)
+        if (items[i].number == number)
+            return true;
+    return false;
+}
+
+int points_list(const struct point_store *s, struct point_list *out)
+{
+    struct point *items = out->items;
+    size_t end, first;
+    int rc;
+
+    out->count = 0;
+    rc = s->io->list(s->ctx, add_point, &(struct listing){ s, out });
+    end = rc < 0 ? 0 : out->count;
+    while (end > 0 && !items[end - 1].is_confirmed)
+        end--;
+    /* The usable points collect at the end of the array, from `first` on. An older file is usable if
+     * it leads to a usable file. */
+    first = end == 0 ? 0 : end - 1;
+    for (size_t i = first; i-- > 0;)
+        if (has_number(&items[first], end - first, items[i].next))
+            items[--first] = items[i];
+    out->count = end - first;
+    memmove(items, &items[first], out->count * sizeof(*items));
+    return rc;
+}
+
+const struct point *points_find(const struct point_list *all, wall_ns time)
+{
+    for (size_t i = all->count; i-- > 0;)
+        if (point_covers(&all->items[i], time))
+            return &all->items[i];
+    return NULL;
+}
+
+/* --- Records */
+
+size_t point_record_encode(const struct point_record *r, size_t sector_len, uint64_t number,
+                           uint64_t offset, uint8_t *out)
+{
+    const size_t data_len = r->data == NULL ? 0 : r->count * sector_len;
+    uint8_t *data =
+        be_put(be_put(be_put(out + SUM_LEN, r->sector, 8), r->count, 4), r->data == NULL, 4);
+
+    if (data_len > 0)
+        memcpy(data, r->data, data_len);
+    (void)be_put(out, sum_of(out, POINT_RECORD_HEAD_LEN + data_len, number, offset), SUM_LEN);
+    return POINT_RECORD_HEAD_LEN + data_len;
+}
+
+int point_reader_start(struct point_reader *r, uint64_t number)
+{
+    r->offset = POINT_HEADER_LEN;
+    return point_header_read(&r->store, number, &r->point);
+}
+
+/* Returns 1 if all the bytes exist, and 0 if the file ends before. */
+static int read_whole(const struct point_reader *r, size_t at, size_t len)
+{
+    const int rc =
+        r->store.io->read(r->store.ctx, r->point.number, r->offset + at, r->buffer + at, len);
+
+    return rc < 0 ? rc : (size_t)rc == len;
+}
+
+/* Returns 1 and a record, or 0 if the file ends before the record does. */
+static int read_record(struct point_reader *r, struct point_record *out)
+{
+    const uint8_t *head = r->buffer;
+    int rc = read_whole(r, 0, POINT_RECORD_HEAD_LEN);
+    size_t data_len;
+
+    if (rc <= 0)
+        return rc;
+    *out = (struct point_record){ .sector = be_get(head + 8, 8), .count = be_get(head + 16, 4) };
+    if (out->count == 0 || out->count > POINT_RECORD_SECTORS - out->sector % POINT_RECORD_SECTORS)
+        return ERR_CORRUPT;
+    data_len = be_get(head + 20, 4) != 0 ? 0 : out->count * r->store.sector_len;
+    if (data_len > 0 && (rc = read_whole(r, POINT_RECORD_HEAD_LEN, data_len)) <= 0)
+        return rc;
+    if (be_get(head, SUM_LEN) !=
+        sum_of(head, POINT_RECORD_HEAD_LEN + data_len, r->point.number, r->offset))
+        return ERR_CORRUPT;
+    out->data = data_len == 0 ? NULL : head + POINT_RECORD_HEAD_LEN;
+    r->offset += POINT_RECORD_HEAD_LEN + data_len;
+    return 1;
+}
+
+int point_reader_next_in_file(struct point_reader *r, struct point_record *out)
+{
+    int rc;
+
+    if (r->point.next == 0) {
+        rc = read_record(r, out);
+        if (rc != 0)
+            return rc;
+        /* The writer may have closed the file meanwhile, or dropped it. */
+        rc = point_header_read(&r->store, r->point.number, &r->point);
+        if (rc < 0 || r->point.next == 0)
+            return rc;
+    }
+    if (r->offset >= r->point.len)
+        return 0;
+    rc = read_record(r, out);
+    return rc == 0 ? ERR_CORRUPT : rc;
+}
+
+int point_reader_next(struct point_reader *r, struct point_record *out)
+{
+    int rc;
+
+    while ((rc = point_reader_next_in_file(r, out)) == 0 && r->point.next != 0)
+        if ((rc = point_reader_start(r, r->point.next)) < 0)
+            break;
+    return rc;
+}

@@ -1,0 +1,119 @@
+/* node/worker/mirror/points/point_file.h - Encodes, lists and reads the files in which a copy of a
+ * mirrored volume keeps its past: docs/formats/mirrors.md. Pure.
+ *
+ * Terms:
+ *   - A point is a past state of the image. Each point has one numbered file.
+ *   - A record has the content that some sectors had before a write replaced them. A point's file
+ *     has the records of the writes between that point and the next point.
+ *   - A file is closed once its header names the next file. The files then form a chain, and only the
+ *     newest file is open.
+ *
+ * To read a point, take each sector from its first record in the chain from that point on. A sector
+ * without such a record has not changed, and is in the image. */
+#ifndef NODE_WORKER_MIRROR_POINTS_POINT_FILE_H
+#define NODE_WORKER_MIRROR_POINTS_POINT_FILE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/attr.h"
+#include "base/slice.h"
+#include "base/units.h"
+
+#define POINT_HEADER_LEN      64
+#define POINT_RECORD_HEAD_LEN 24
+#define POINT_RECORD_SECTORS  64 /* at most; a record stays within an aligned group of so many */
+#define POINT_DRAFT           0  /* the number of the file into which thinning writes */
+
+struct point {
+    uint64_t number;
+    /* The volume had this state at each time from `since` to `until`. While `until` is 0, nothing has
+     * been written since, and the point is called current. */
+    wall_ns since, until;
+    uint64_t epoch; /* of the holder that took the point; with `since`, it identifies the point */
+    uint64_t next;  /* 0: the file is open */
+    uint64_t len;   /* of the file; the header has it only once the file is closed */
+    uint64_t synced_len; /* so many bytes are known to be on disk */
+    bool is_marked;      /* someone has asked for this point, so thinning spares it */
+    bool is_confirmed;   /* all writes before the point are on disk; only such a point is offered */
+};
+
+/* The files to make durable: those from `first` to `last` that exist, and perhaps the directory. */
+struct point_sync {
+    uint64_t first, last;
+    bool with_names;
+};
+
+/* Access to the files. Errors are negative errnos. A reader needs only the first two calls. */
+struct point_io {
+    int (*list)(void *ctx, int (*each)(void *arg, uint64_t number), void *arg); /* in any order */
+    /* Returns how many bytes it has read, which is fewer only at the end of the file. */
+    int (*read)(void *ctx, uint64_t number, uint64_t offset, uint8_t *out, size_t len);
+    int (*write)(void *ctx, uint64_t number, uint64_t offset, struct slice bytes);
+    int (*resize)(void *ctx, uint64_t number, uint64_t len); /* creates a file that is missing */
+    int (*remove)(void *ctx, uint64_t number);               /* a missing file is no error */
+    int (*replace)(void *ctx, uint64_t number);              /* by the draft */
+    int (*sync)(void *ctx, struct point_sync which);
+};
+
+struct point_store {
+    const struct point_io *io;
+    void *ctx;
+    size_t sector_len;
+};
+
+/* --- Headers */
+
+NODISCARD int point_header_write(const struct point_store *s, uint64_t file, const struct point *p);
+/* -ENOENT: the file or its header is missing, as after a crash.  ERR_CORRUPT */
+NODISCARD int point_header_read(const struct point_store *s, uint64_t number, struct point *out);
+
+bool point_covers(const struct point *p, wall_ns time);
+
+struct point_list {
+    struct point *items; /* oldest first */
+    size_t count, cap;
+};
+
+/* Lists the files whose chain leads to the newest confirmed point, and ends with that point. If there
+ * are more than `cap`, the oldest are left out. */
+NODISCARD int points_list(const struct point_store *s, struct point_list *out);
+
+/* Returns the newest confirmed point that covers the time, or NULL. */
+const struct point *points_find(const struct point_list *all, wall_ns time);
+
+/* --- Records */
+
+struct point_record {
+    uint64_t sector;
+    size_t count;
+    const uint8_t *data; /* NULL: the sectors were zeros */
+};
+
+static inline size_t point_record_len_max(size_t sector_len)
+{
+    return POINT_RECORD_HEAD_LEN + POINT_RECORD_SECTORS * sector_len;
+}
+
+/* Encodes the record for that place in the file of point `number`, and returns its length. */
+size_t point_record_encode(const struct point_record *r, size_t sector_len, uint64_t number,
+                           uint64_t offset, uint8_t *out);
+
+struct point_reader {
+    struct point_store store;
+    uint8_t *buffer; /* borrowed; of point_record_len_max() bytes */
+    struct point point;
+    uint64_t offset;
+};
+
+NODISCARD int point_reader_start(struct point_reader *r, uint64_t number);
+
+/* Returns 1 and the next record of the present file, or 0 at its end. An open file may get more
+ * records later. The record borrows the buffer.  ERR_CORRUPT, -ENOENT: the point was dropped */
+NODISCARD int point_reader_next_in_file(struct point_reader *r, struct point_record *out);
+
+/* The same, but it continues along the chain. */
+NODISCARD int point_reader_next(struct point_reader *r, struct point_record *out);
+
+#endif /* NODE_WORKER_MIRROR_POINTS_POINT_FILE_H */

@@ -436,10 +436,11 @@ shoal_library(node_floating DIR node/worker/floating USES base base_sys overlayn
 shoal_library(node_peer DIR node/worker/peer
   USES base base_sys runtime runtime_host node_object node_report node_link node_agent LIBS PkgConfig::UV
   PURE_FILES image_fallback.c image_relay.c image_search.c)
-shoal_library(node_mirror_protocol DIR node/worker/mirror/protocol PURE USES base node_object)
-shoal_library(node_mirror DIR node/worker/mirror USES base base_sys node_object node_mirror_protocol)
+shoal_library(node_mirror_points DIR node/worker/mirror/points PURE USES base)
+shoal_library(node_mirror_protocol DIR node/worker/mirror/protocol PURE USES base node_object node_mirror_points)
+shoal_library(node_mirror DIR node/worker/mirror USES base base_sys node_object node_mirror_points node_mirror_protocol)
 shoal_library(node_mirror_program DIR node/worker/mirror/program
-  USES base base_sys runtime_host node_link node_mirror_protocol node_mirror LIBS PkgConfig::FUSE Threads::Threads)
+  USES base base_sys runtime_host node_link node_mirror_points node_mirror_protocol node_mirror LIBS PkgConfig::FUSE Threads::Threads)
 shoal_library(node_volumes DIR node/worker/volumes
   USES base base_sys runtime_host runtime_volume runtime node_object node_space node_peer node_mirror
        node_mirror_protocol runtime_copy runtime_spec node_translate node_agent
@@ -468,7 +469,7 @@ shoal_library(node_main DIR node USES node node_cli node_tools) # main.c, main_c
 shoal_library(sim DIR chaos/sim USES base raft)
 shoal_library(sim_raft DIR chaos/sim/raft USES base raft chaos_scenario sim)
 shoal_library(sim_gossip DIR chaos/sim/gossip USES base gossip)
-shoal_library(sim_mirror DIR chaos/sim/mirror USES base node_mirror_protocol sim)
+shoal_library(sim_mirror DIR chaos/sim/mirror USES base node_mirror_points node_mirror_protocol sim)
 shoal_library(sim_cluster DIR chaos/sim/cluster
   USES base base_sys raft gossip overlaynet runtime runtime_volume chaos_scenario node_object node_store node_identity
        node_driver node_link node_manager node_agent node_host node_peer node_member node_volumes

@@ -16,6 +16,7 @@
 #include "node/worker/peer/task_files.h"
 #include "node/worker/peer/task_logs.h"
 #include "node/worker/task_api/task_api.h"
+#include "node/worker/volumes/copier.h"
 
 static void status(void *ctx, struct api_status *out)
 {
@@ -173,6 +174,8 @@ static int task_files(void *ctx, const struct id *node, const struct id *contain
 {
     struct links *links = member_links(ctx);
 
+    if (links != NULL && call->kind >= FILES_LIST_POINTS && id_equal(node, member_node_id(ctx)))
+        return copier_read_points(member_copier(ctx), container, call);
     return links == NULL ? ERR_UNAVAILABLE : task_files_call(links, node, container, call);
 }
 

@@ -6,11 +6,12 @@ cd "$(dirname "$0")/../.."
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 protocol=node/worker/mirror/protocol
+points=node/worker/mirror/points
 sets=node/shared/object/volume_mirror.c
 failed=0
 
 compile() { cc -std=c17 -O1 -w -D_GNU_SOURCE -I. -x c -c - -o "$work/${1//\//_}.o"; } # FILE <TEXT
-for file in "$protocol"/*.c "$sets" chaos/sim/mirror/*.c chaos/sim/{program,trace}.c; do
+for file in "$protocol"/*.c "$points"/*.c "$sets" node/shared/object/volume_points.c chaos/sim/mirror/*.c chaos/sim/{program,trace}.c; do
     compile "$file" <"./$file"
 done
 
@@ -63,4 +64,17 @@ plant 'a comparison sends a damaged block' $protocol/compare.c 'damaged & ~c->un
 plant 'a mirror leaves without a record' $protocol/mirror.c 'if (!record_being_behind(r))' 'if (false)'
 plant 'flushes wait for a mirror that has left' $protocol/holder.c 'r->has_mirror_left = true;' ''
 plant 'flushes never wait again for a mirror that had left' $protocol/compare.c 'r->has_mirror_left = false;' ''
+
+plant 'a write overtakes its record' $points/syncs.c 'l->first_unsynced != 0 || l->job == JOB_RECORDS ||' 'l->job == JOB_RECORDS ||'
+plant 'a write overtakes the sync of records' $points/syncs.c '|| l->job == JOB_RECORDS || h->count' '|| h->count'
+plant 'a flush leaves the held writes' $points/syncs.c $'apply(l, &l->waiting);\n    if (l->round' 'if (l->round'
+plant 'a full buffer is applied without a sync' $points/syncs.c 'first == 0 ? 0 :' 'true ? 0 :'
+plant 'a point is confirmed before the image is synced' $points/syncs.c 'if (l->round.reaches_image &&' 'confirm_points(l); if (l->round.reaches_image &&'
+plant "a new file's name is not synced" $points/log.c 'l->has_unsynced_names = true;' ''
+plant 'a dropped point may come back' $points/log.c $'newest. */\n    if (l->error == 0)' $'newest. */\n    if (false)'
+plant 'a record that does not fit is left out' $points/log.c $'writer.file);\n    if (rc < 0)' $'writer.file);\n    if (false)'
+plant 'a restart trusts the page cache' $points/recover.c $'cache. */\n    if (l->error == 0)' $'cache. */\n    if (false)'
+plant 'a merge replaces a file before it is synced' $points/syncs.c '{ POINT_DRAFT, POINT_DRAFT, false }' '{ 1, 0, false }'
+plant 'a mirror takes a point while it catches up' $protocol/points.c '(flags & POINT_IS_PRESENT) == 0' 'false'
+plant 'a write does not look at the clock' $protocol/points.c $'take_due_points(r, now);\n    r->points.written_at = now;' ''
 exit "$failed"

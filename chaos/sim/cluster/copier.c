@@ -419,6 +419,13 @@ void copies_deinit(struct computer *c)
     omap_free_records(&c->kept);
 }
 
+/* The simulated copies keep no points; chaos/sim/mirror has those. */
+int copier_read_points(UNUSED struct copier *c, UNUSED const struct id *copy,
+                       UNUSED const struct files_call *call)
+{
+    return ERR_UNAVAILABLE;
+}
+
 bool copier_holds_mirrored(struct copier *c)
 {
     LIST_EACH (link, &c->jobs) {

@@ -59,6 +59,8 @@ void restore_snapshot(struct host *h)
     host_stop_replica(h, /*loses_power=*/false);
     h->disk = h->snapshot;
     h->cache = h->disk.files;
+    if (h->world->options.interval_ms != 0)
+        point_disk_lose_power(h);
     h->has_gone_back = true;
     h->has_snapshot = h->may_restore = false;
     h->world->restores++;
@@ -84,9 +86,11 @@ static bool has_any_gone_back(const struct mirror_world *w)
 /* Connected copies may still differ by a write that is on its way, or that a catch-up has yet to send. */
 static bool is_on_both_disks(const struct host *h, size_t sector)
 {
-    const uint32_t write = h->cache.image.sectors[sector];
+    const uint32_t write = host_image(h).sectors[sector];
 
     return h->disk.files.image.sectors[sector] == write &&
+           h->cache.image.sectors[sector] == write &&
+           host_image(h->peer).sectors[sector] == write &&
            h->peer->cache.image.sectors[sector] == write &&
            h->peer->disk.files.image.sectors[sector] == write;
 }
@@ -102,6 +106,11 @@ void add_disk_faults(struct mirror_world *w, struct host *h)
         w->departures++;
         replica_depart(h->replica);
     }
+    if (h->is_disk_full ? world_happens(h, 500, "has room again")
+                        : world_happens(h, o->full, "has a full disk"))
+        h->is_disk_full = !h->is_disk_full;
+    if (o->interval_ms != 0 && world_happens(h, o->mark, "is asked for a point"))
+        w->command.points.mark_at = world_wall_time(w) + (wall_ns)prng_below(&w->random, NS_PER_S);
     if (!is_calm(w) || h->connection == 0 || is_any_damaged(w))
         return;
     if (is_on_both_disks(h, sector) && world_happens(h, 20 * o->damage, "has a damaged sector")) {

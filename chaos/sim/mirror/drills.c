@@ -219,7 +219,8 @@ static void drill_exit(struct mirror_world *w)
     world_write(holder_of(w), any_sector(w), 1, /*flushes=*/true);
     world_run_steps(w, 200);
     replica_close(h->replica);
-    for (int i = 0; i < 3; i++) {
+    /* With points, each sync takes two, and may have to wait for two of the log's own. */
+    for (int i = 0; i < (h->log == NULL ? 3 : 12); i++) {
         (void)replica_step(h->replica, w->now);
         host_end_sync(h);
     }

@@ -7,7 +7,7 @@
 
 /* --- The disk */
 
-static int use_disk(struct host *h)
+int host_use_disk(struct host *h)
 {
     h->good_calls -= h->good_calls > 1;
     return h->good_calls == 1 ? -EIO : 0;
@@ -41,7 +41,7 @@ static int write_image(void *ctx, uint64_t offset, struct slice data)
     memcpy(&h->cache.image.sectors[offset / SECTOR_LEN], data.ptr, data.len);
     for (size_t i = 0; i < data.len / SECTOR_LEN; i++)
         h->disk.damage[offset / SECTOR_LEN + i] = DAMAGE_NONE;
-    return use_disk(h);
+    return host_use_disk(h);
 }
 
 static void uncache(UNUSED void *ctx, UNUSED uint64_t offset, UNUSED size_t len)
@@ -53,7 +53,7 @@ static int read_checksums(void *ctx, uint64_t offset, uint8_t *out, size_t len)
     struct host *h = ctx;
 
     memcpy(out, &h->cache.checksums.sectors[offset / REPLICA_CHECKSUM_LEN], len);
-    return use_disk(h);
+    return host_use_disk(h);
 }
 
 static int write_checksums(void *ctx, uint64_t offset, struct slice checksums)
@@ -62,7 +62,7 @@ static int write_checksums(void *ctx, uint64_t offset, struct slice checksums)
 
     memcpy(&h->cache.checksums.sectors[offset / REPLICA_CHECKSUM_LEN], checksums.ptr,
            checksums.len);
-    return use_disk(h);
+    return host_use_disk(h);
 }
 
 static void begin_sync(void *ctx, bool with_checksums)
@@ -81,8 +81,12 @@ void host_end_sync(struct host *h)
 
     if (!h->is_syncing || h->is_stalled[STALL_DISK])
         return;
-    err = use_disk(h);
     h->is_syncing = false;
+    if (h->is_syncing_points) {
+        replica_synced(h->replica, point_disk_end_sync(h));
+        return;
+    }
+    err = host_use_disk(h);
     if (err < 0)
         h->cache = h->disk.files;
     else if (h->syncs_checksums)
@@ -107,7 +111,7 @@ void host_write_back(struct host *h)
 static int save_checksums(void *ctx)
 {
     struct host *h = ctx;
-    int err = use_disk(h);
+    int err = host_use_disk(h);
 
     if (takes_effect(h, err))
         h->disk.files.checksums = h->syncing.checksums = h->cache.checksums;
@@ -117,7 +121,7 @@ static int save_checksums(void *ctx)
 static int save_state(void *ctx, const struct replica_state *state)
 {
     struct host *h = ctx;
-    int err = use_disk(h);
+    int err = host_use_disk(h);
 
     if (takes_effect(h, err))
         h->disk.state = *state;
@@ -127,7 +131,7 @@ static int save_state(void *ctx, const struct replica_state *state)
 static int save_bits(void *ctx, enum replica_bitmap which, size_t offset, struct slice bits)
 {
     struct host *h = ctx;
-    int err = use_disk(h);
+    int err = host_use_disk(h);
 
     for (size_t i = 0; i < bits.len; i++)
         if (takes_effect(h, err))
@@ -238,6 +242,37 @@ static void detach(void *ctx)
     h->epoch = h->flush_count = 0;
 }
 
+static wall_ns wall_time(void *ctx)
+{
+    return world_wall_time(((const struct host *)ctx)->world);
+}
+
+struct image host_image(const struct host *h)
+{
+    struct image image = h->cache.image;
+
+    if (h->log != NULL)
+        (void)point_log_overlay(h->log, 0, (uint8_t *)image.sectors, sizeof(image.sectors));
+    return image;
+}
+
+static int open_log(struct host *h)
+{
+    static const struct point_log_io io = { .write = write_image,
+                                            .begin_image_sync = begin_sync,
+                                            .begin_files_sync = point_disk_begin_sync };
+    const struct point_log_config cfg = { .store = { &point_disk_io, h, SECTOR_LEN },
+                                          .io = &io,
+                                          .ctx = h,
+                                          .interval =
+                                              (int64_t)(h->world->options.interval_ms * NS_PER_MS),
+                                          .points_max = POINTS_MAX,
+                                          .held_len = 16 * SECTOR_LEN,
+                                          .cache_len = 1 };
+
+    return cfg.interval == 0 ? 0 : point_log_open(&cfg, /*is_trusted=*/true, &h->log);
+}
+
 void host_start_replica(struct host *h)
 {
     static const struct replica_io io = { .read = read_image,
@@ -253,7 +288,8 @@ void host_start_replica(struct host *h)
                                           .send = send,
                                           .can_send = can_send,
                                           .disconnect = disconnect,
-                                          .detach = detach };
+                                          .detach = detach,
+                                          .wall_time = wall_time };
     struct replica_config cfg = { .io = &io,
                                   .ctx = h,
                                   .sector_len = SECTOR_LEN,
@@ -266,13 +302,23 @@ void host_start_replica(struct host *h)
 
     memcpy(h->bitmaps, h->disk.bitmaps, sizeof(h->bitmaps));
     memcpy(cfg.key, h->copy.key, sizeof(cfg.key));
+    if (open_log(h) < 0) {
+        host_stop_replica(h, /*loses_power=*/true); /* its disk has failed */
+        return;
+    }
+    cfg.points = h->log;
     CHECK(replica_new(&cfg, &h->replica) == 0);
+    points_check(h);
 }
 
 void host_stop_replica(struct host *h, bool loses_power)
 {
     replica_free(h->replica);
+    point_log_free(h->log);
     h->replica = NULL;
+    h->log = NULL;
+    h->is_syncing_points = false;
+    memset(h->syncing_points, 0, sizeof(h->syncing_points));
     h->is_syncing = h->is_departing = false;
     h->good_calls = 0;
     disconnect(h);
@@ -281,6 +327,8 @@ void host_stop_replica(struct host *h, bool loses_power)
         host_write_back(h);
     if (loses_power)
         h->cache = h->disk.files;
+    if (loses_power && h->world->options.interval_ms != 0)
+        point_disk_lose_power(h);
     /* A checksum cannot tell damage from a torn write where the last process has written. */
     for (size_t i = 0; i < SECTORS; i++)
         if ((h->disk.bitmaps[BITMAP_DIRTY][i / 4 / 8] >> (i / 4 % 8) & 1) != 0)

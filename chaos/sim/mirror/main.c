@@ -10,15 +10,16 @@
     }
 
 static const struct sim_column columns[] = {
-    COLUMN(steps),    COLUMN(needs_both), COLUMN(writes), COLUMN(power),
-    COLUMN(kill),     COLUMN(disk_error), COLUMN(stall),  COLUMN(reset),
-    COLUMN(promote),  COLUMN(replace),    COLUMN(leap),   COLUMN(damage),
-    COLUMN(snapshot), COLUMN(depart),     COLUMN(grow),   { NULL, 0 },
+    COLUMN(steps),   COLUMN(needs_both), COLUMN(interval_ms), COLUMN(budget), COLUMN(writes),
+    COLUMN(power),   COLUMN(kill),       COLUMN(disk_error),  COLUMN(stall),  COLUMN(reset),
+    COLUMN(promote), COLUMN(replace),    COLUMN(leap),        COLUMN(damage), COLUMN(snapshot),
+    COLUMN(depart),  COLUMN(grow),       COLUMN(full),        COLUMN(mark),   { NULL, 0 },
 };
 
 static struct mirror_options options, drawn;
 static struct mirror_world world;
-static uint64_t current_seed, acknowledged, promotions, restores, damages, departures;
+static uint64_t current_seed, acknowledged, promotions, restores, damages, departures, points_read,
+    thinnings;
 
 static void draw(uint64_t seed)
 {
@@ -29,8 +30,10 @@ static void draw(uint64_t seed)
     options.steps = STEPS_MAX;
     options.needs_both = prng_chance(&p, 0.2);
     options.writes = UINT64_C(10) << prng_below(&p, 9);
-    for (const struct sim_column *c = columns + 3; c->name != NULL; c++)
+    for (const struct sim_column *c = columns + 5; c->name != NULL; c++)
         *sim_column_in(&options, c) = sim_maybe(&p, 0.6, 1, UINT64_C(2) << prng_below(&p, 6));
+    options.interval_ms = prng_chance(&p, 0.3) ? 0 : UINT64_C(20) << prng_below(&p, 8);
+    options.budget = UINT64_C(512) << prng_below(&p, 8);
     options.stall *= 4;
     options.leap *= 4;
     drawn = options;
@@ -71,13 +74,16 @@ static void count(void)
     restores += world.restores;
     damages += world.damages;
     departures += world.departures;
+    points_read += world.points_read;
+    thinnings += world.thinnings;
 }
 
 static void totals(void)
 {
     printf("%" PRIu64 " flushes, %" PRIu64 " failovers, %" PRIu64 " disks put back, %" PRIu64
-           " damaged sectors, %" PRIu64 " shutdowns\n",
-           acknowledged, promotions, restores, damages, departures);
+           " damaged sectors, %" PRIu64 " shutdowns, %" PRIu64 " points read, %" PRIu64
+           " thinnings\n",
+           acknowledged, promotions, restores, damages, departures, points_read, thinnings);
 }
 
 int main(int argc, char **argv)

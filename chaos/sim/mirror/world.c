@@ -71,10 +71,12 @@ static void mount(struct host *h, uint64_t epoch)
         other->has_successor = true;
         other->of_successor = h->disk.files.image;
     }
-    world_demand(w, w->is_drilling || world_is_current(w, &h->cache.image),
+    h->view = host_image(h);
+    world_demand(w, w->is_drilling || world_is_current(w, &h->view),
                  "a mount lacks an acknowledged write");
     h->epoch = epoch;
-    h->view = h->cache.image;
+    h->state = NULL;
+    points_note_state(h);
     h->has_successor = false;
     world_note(h, "mounts");
 }
@@ -92,6 +94,7 @@ void world_write(struct host *h, size_t at, size_t count, bool flushes)
         for (size_t i = 0; i < count && other != h; i++)
             other->disk.damage[at + i] = DAMAGE_NONE;
     w->is_forked[w->next_write++] = h->has_successor;
+    points_note_state(h);
     if (replica_write(h->replica, at * SECTOR_LEN, slice_of(sectors, count * SECTOR_LEN)) == 0 &&
         h->flush_count < ARRAY_LEN(h->flushes) && flushes)
         h->flushes[h->flush_count++] =
@@ -152,11 +155,15 @@ static void command(struct host *h)
 {
     struct mirror_world *w = h->world;
     struct mirror_command *c = &w->commands[prng_below(&w->random, HISTORY_LEN)];
+    const uint64_t epoch = h->disk.state.set.epoch;
 
     if (prng_chance(&w->random, 0.7))
         *c = w->command;
-    if (!h->is_stalled[STALL_COMMANDS])
-        replica_command(h->replica, c);
+    if (h->is_stalled[STALL_COMMANDS])
+        return;
+    replica_command(h->replica, c);
+    if (h->disk.state.set.epoch != epoch)
+        h->began_at = world_wall_time(w);
 }
 
 /* Returns whether the copy's present status says that it has gone back. */
@@ -278,6 +285,8 @@ static void step_host(struct mirror_world *w, struct host *h)
     if (status.is_serving && h->epoch == 0)
         mount(h, status.set.epoch);
     end_flushes(h);
+    if (h->log != NULL && status.disk_error == 0 && world_happens(h, 50, NULL))
+        points_check(h);
     if (status.disk_error < 0 || (h->is_departing && world_happens(h, 200, "has shut down")))
         host_stop_replica(h, prng_chance(&w->random, 0.5));
 }
@@ -287,7 +296,7 @@ void world_run_steps(struct mirror_world *w, uint64_t count)
     for (; count > 0 && w->violation == NULL; count--) {
         struct host *h = &w->hosts[prng_below(&w->random, HOSTS)];
 
-        w->now += prng_below(&w->random, 20 * NS_PER_MS);
+        w->now += 2 + prng_below(&w->random, 20 * NS_PER_MS);
         add_faults(w, h);
         if (h->replica != NULL)
             step_host(w, h);
@@ -319,6 +328,7 @@ static void check_settled(struct mirror_world *w)
             w, (holder->disk.bitmaps[BITMAP_DIRTY][i] | mirror->disk.bitmaps[BITMAP_DIRTY][i]) == 0,
             "an extent stays dirty for ever");
     }
+    points_check_settled(holder, mirror);
     if (w->violation == NULL)
         run_drills(w);
 }
@@ -336,14 +346,21 @@ void mirror_world_run(struct mirror_world *w, uint64_t seed, FILE *text)
                                           .holder = w->hosts[0].copy,
                                           .needs_both = w->options.needs_both != 0 };
     mirror_set_begin_epoch(&w->command.set);
+    w->command.points =
+        (struct points_command){ .keep = (int64_t)(2000 * w->options.interval_ms * NS_PER_MS),
+                                 .budget = w->options.budget };
+    /* No command from before the points were asked for comes again. It would drop them all. */
+    for (size_t i = 0; i < HISTORY_LEN; i++)
+        w->commands[i].points = w->command.points;
     w->commands[0] = w->command;
     mirror_set_replace(&w->command.set, &w->hosts[1].copy);
     world_run_steps(w, MIN(w->options.steps, STEPS_MAX));
-    w->options = (struct mirror_options){ 0 };
+    w->options = (struct mirror_options){ .interval_ms = w->options.interval_ms };
     if (w->command.set.size < FULL_SIZE)
         mirror_set_grow(&w->command.set, FULL_SIZE);
     for (size_t i = 0; i < HOSTS; i++) {
         w->hosts[i].good_calls = 0;
+        w->hosts[i].is_disk_full = false;
         memset(w->hosts[i].is_stalled, 0, sizeof(w->hosts[i].is_stalled));
     }
     world_run_steps(w, SETTLE_STEPS);

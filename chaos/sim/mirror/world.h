@@ -9,6 +9,7 @@
  *     that it is behind, need not be, but it is never mounted.
  *   - A former holder acknowledges only what its successor began with, and its later writes appear nowhere.
  *   - A read returns the last write. It fails only for a damaged sector, and only if the mirror could not help.
+ *   - Each point that a copy offers, also after a crash, reads back as the volume was at the point's times.
  *   - After the faults the copies become equal and lose their marks. drills.c then checks each kind of repair. */
 #ifndef CHAOS_SIM_MIRROR_WORLD_H
 #define CHAOS_SIM_MIRROR_WORLD_H
@@ -17,20 +18,23 @@
 #include "chaos/sim/trace.h"
 #include "node/worker/mirror/protocol/replica.h"
 
-#define HOSTS       3
-#define EXTENTS     12
-#define SECTORS     (4 * EXTENTS) /* two in a block */
-#define SECTOR_LEN  sizeof(uint32_t)
-#define MARKS_LEN   ((EXTENTS + 7) / 8)
-#define WIRE_LEN    256
-#define HISTORY_LEN 16
-#define STEPS_MAX   20000
+#define HOSTS          3
+#define EXTENTS        12
+#define SECTORS        (4 * EXTENTS) /* two in a block */
+#define SECTOR_LEN     sizeof(uint32_t)
+#define MARKS_LEN      ((EXTENTS + 7) / 8)
+#define WIRE_LEN       256
+#define HISTORY_LEN    16
+#define STEPS_MAX      20000
+#define POINTS_MAX     24
+#define POINT_FILE_LEN 8192
 
-/* All but the first two are chances in 10000 steps. */
+/* From `writes` on, they are chances in 10000 steps. */
 struct mirror_options {
     uint64_t steps, needs_both;
+    uint64_t interval_ms, budget; /* of points; without an interval there are none */
     uint64_t writes, power, kill, disk_error, stall, reset, promote, replace, leap;
-    uint64_t damage, snapshot, depart, grow;
+    uint64_t damage, snapshot, depart, grow, full, mark;
 };
 
 struct image {
@@ -42,8 +46,17 @@ struct files {
     struct image image, checksums;
 };
 
+/* A point's file. Beside its header it only grows, so the disk has a beginning of what the cache has. */
+struct point_inode {
+    uint64_t name, durable_name; /* its number plus one; 0: none */
+    size_t len, durable_len;
+    uint8_t durable_header[POINT_HEADER_LEN];
+    uint8_t bytes[POINT_FILE_LEN];
+};
+
 /* All that survives a loss of power. */
 struct disk {
+    struct point_inode points[2 * POINTS_MAX];
     struct files files;
     struct replica_state state;
     uint8_t bitmaps[BITMAP_COUNT][MARKS_LEN];
@@ -67,6 +80,12 @@ struct wire {
 
 enum stall { STALL_NETWORK, STALL_DISK, STALL_COMMANDS, STALL_REPORTS, STALL_COUNT };
 
+/* A state that a mounted volume has had. */
+struct past_state {
+    struct image image;
+    wall_ns from, until;
+};
+
 struct host {
     struct mirror_world *world;
     struct replica *replica; /* NULL: it does not run */
@@ -77,7 +96,18 @@ struct host {
     struct files cache, syncing;
     uint8_t bitmaps[BITMAP_COUNT][MARKS_LEN];
     bool is_syncing, syncs_checksums, is_departing;
-    uint64_t kept_count; /* calls of `keep` */
+    struct point_log *log;
+    bool is_syncing_points, is_disk_full;
+    /* What the running sync of points covers, by the index of the inode */
+    struct synced_inode {
+        uint64_t name;
+        size_t len;
+        bool has_content, has_name;
+        uint8_t header[POINT_HEADER_LEN];
+    } syncing_points[2 * POINTS_MAX];
+    wall_ns began_at;         /* its epoch */
+    struct past_state *state; /* the last of this mount */
+    uint64_t kept_count;      /* calls of `keep` */
 
     struct disk snapshot;
     bool has_snapshot, has_gone_back;
@@ -119,6 +149,9 @@ struct mirror_world {
     bool is_drilling; /* sectors may be lost on purpose */
     uint32_t next_write;
     bool is_forked[2 * STEPS_MAX]; /* by write */
+    struct past_state states[2 * STEPS_MAX];
+    size_t state_count;
+    uint64_t points_read, thinnings;
 };
 
 /* world.c; only the options are set */
@@ -136,10 +169,24 @@ void watch_calm(struct mirror_world *w);
 bool has_damage(const struct host *h, size_t at, size_t count);
 void restore_snapshot(struct host *h);
 
+/* point_disk.c */
+extern const struct point_io point_disk_io;
+void point_disk_begin_sync(void *host, struct point_sync which);
+int point_disk_end_sync(struct host *h);
+void point_disk_lose_power(struct host *h);
+
+/* points.c */
+wall_ns world_wall_time(const struct mirror_world *w);
+void points_note_state(struct host *h); /* after a mount or a write */
+void points_check(struct host *h);
+void points_check_settled(struct host *holder, struct host *mirror);
+
 /* drills.c */
 void run_drills(struct mirror_world *w);
 
 /* host.c */
+int host_use_disk(struct host *h);
+struct image host_image(const struct host *h); /* with the writes that its log holds back */
 void host_start_replica(struct host *h);
 void host_stop_replica(struct host *h, bool loses_power);
 void host_write_back(struct host *h);

@@ -9,6 +9,9 @@
 #include "base/time/time_text.h"
 #include "node/client/cli/client/logs.h"
 #include "node/client/cli/commands.h"
+#include "node/client/cli/output/printable.h"
+#include "node/client/cli/prompt.h"
+#include "node/client/cli/rewind.h"
 #include "node/client/cli/service_listing.h"
 #include "node/client/cli/spec/text_file.h"
 #include "node/client/cli/stack_import.h"
@@ -93,6 +96,10 @@ static const struct option_def rollback_options[] = {
     { .include = pace_options },
     { .include = login_options },
     { .name = "dry-run", .kind = OPTION_FLAG, .help = "only show the changes" },
+    { .name = "with-data",
+      .kind = OPTION_FLAG,
+      .help = "then take the volumes back to just before the first deploy that is reverted" },
+    { .name = "yes", .letter = 'y', .kind = OPTION_FLAG, .help = "do not ask before --with-data" },
     { .name = "to",
       .kind = OPTION_TEXT,
       .placeholder = "N",
@@ -192,7 +199,7 @@ static bool is_unprotected(const json_t *status)
 
 static bool read_logins(struct stack_api *api, const json_t *wanted, const struct args *a)
 {
-    return !args_flag(a, "with-registry-auth") || api->logins != NULL ||
+    return a == NULL || !args_flag(a, "with-registry-auth") || api->logins != NULL ||
            stack_api_read_logins(api, wanted);
 }
 
@@ -262,7 +269,7 @@ static enum attempt try_deploy(struct stack_api *api, struct stack_plan *plan,
                                struct stack_submission *s, const struct args *a)
 {
     const char *name = text_at(plan->wanted, "Name");
-    bool replaces = args_flag(a, "replace");
+    bool replaces = a != NULL && args_flag(a, "replace");
     json_auto_t *status = replaces ? stack_status(api, name) : stack_status_when_idle(api, name);
     const json_int_t last = number_at(stack_status_last(status), "Revision");
 
@@ -391,7 +398,7 @@ static bool read_revision(const struct args *a, uint64_t *out)
            stack_report("--to %s: must be a revision that `shoal stack history` lists", text);
 }
 
-static int run_rollback(struct invocation *in)
+static int roll_back_specs(struct invocation *in)
 {
     struct stack_api api = { .client = in->client };
     struct stack_submission s = { .settings.prunes = true, .is_rollback = true };
@@ -408,6 +415,78 @@ static int run_rollback(struct invocation *in)
         stack_plan_deinit(&plan);
     }
     return exit_after(last, &api, &s);
+}
+
+/* Finds the point that the first deploy after the rollback's target has taken. A deploy that was rolled
+ * back by itself has left its data, so then the target is the present revision. */
+static bool find_deploy_point(struct invocation *in, wall_ns *out, bool *out_has_specs)
+{
+    struct stack_api api = { .client = in->client };
+    json_auto_t *status = stack_status(&api, in->args.positional[0]);
+    const json_t *last = stack_status_last(status);
+    uint64_t target = (uint64_t)number_at(status, "RollbackTo");
+
+    if (status == NULL || !read_revision(&in->args, &target))
+        return false;
+    *out_has_specs = !args_given(&in->args, "to") && text_is(last, "State", "rolled_back");
+    if (*out_has_specs)
+        target = (uint64_t)number_at(last, "Revision") - 1;
+    EACH_ITEM (r, at(status, "Revisions")) {
+        if ((uint64_t)number_at(r.value, "Revision") > target &&
+            time_parse(slice_of_str(text_at(r.value, "PointAt")), out) == 0)
+            return true;
+    }
+    return stack_report(
+        "no deploy after revision %llu has taken a point; use `shoal stack rewind --to TIME`",
+        (unsigned long long)target);
+}
+
+/* The specs go back first. The other order would let the newer tasks migrate the older data again. */
+static int roll_back_with_data(struct invocation *in, struct rewind_plan *plan)
+{
+    const char *name = in->args.positional[0];
+    struct stack_api api = { .client = in->client };
+    json_auto_t *status = NULL;
+    char exact[TIME_TEXT_MAX];
+    bool has_specs = false;
+    wall_ns time = 0;
+
+    if (!find_deploy_point(in, &time, &has_specs) || !rewind_plan_add_stack(in, plan, name) ||
+        !rewind_plan_aim(in, plan, time))
+        return EXIT_ERROR;
+    rewind_plan_print(plan);
+    if (args_flag(&in->args, "dry-run"))
+        return has_specs ? EXIT_OK : roll_back_specs(in);
+    if (!prompt_confirm(in, "Go back with the services and their data?"))
+        return EXIT_ERROR;
+    time_format(plan->request.targets.items[0].time, exact);
+    printable_printf(
+        stdout, "if this command is interrupted, `shoal stack rewind %s --to %s` completes it\n",
+        name, exact);
+    /* The older services may well fail on the newer data, and still have their specs. */
+    if (!has_specs && roll_back_specs(in) != EXIT_OK) {
+        status = stack_status(&api, name);
+        if (!text_is(stack_status_last(status), "Cause", "rollback") ||
+            !text_is(stack_status_last(status), "State", "failed"))
+            return EXIT_ERROR;
+    }
+    return rewind_plan_run(in, plan, path_of("stack rewind %.300s", name).text);
+}
+
+static int run_rollback(struct invocation *in)
+{
+    struct rewind_plan plan = { 0 };
+    int result;
+
+    if (!args_flag(&in->args, "with-data"))
+        return roll_back_specs(in);
+    if (args_flag(&in->args, "detach")) {
+        (void)stack_report("--with-data cannot be combined with --detach");
+        return EXIT_USAGE;
+    }
+    result = roll_back_with_data(in, &plan);
+    rewind_plan_deinit(&plan);
+    return result;
 }
 
 /* First, or a deploy would go on creating services. */

@@ -7,6 +7,7 @@
 #include "node/client/cli/client/operation_wait.h"
 #include "node/client/cli/commands.h"
 #include "node/client/cli/output/printable.h"
+#include "node/client/cli/spec/moment.h"
 #include "node/shared/object/deletion.h"
 #include "node/shared/object/volume_mirror.h"
 
@@ -332,6 +333,25 @@ static void print_writes(const json_t *m)
         printable_printf(stdout, "its last failover may have lost %s\n", text_at(m, "Missing"));
 }
 
+static void print_points(const json_t *points)
+{
+    char asked[DURATION_TEXT_MAX];
+    wall_ns oldest;
+
+    duration_format(number_at(points, "Keep"), asked);
+    if (time_parse(slice_of_str(text_at(points, "Oldest")), &oldest) == 0)
+        (void)printf("it can go back to about %s, and keeps its past for %s%s\n",
+                     moment_show(oldest).text, asked,
+                     at(points, "Short") != NULL ? " if it has the space" : "");
+    else if (number_at(points, "Keep") != 0)
+        (void)printf("it is to keep its past for %s, but has no points now\n", asked);
+    if (at(points, "Rewind.Step") != NULL)
+        printable_printf(stdout, "it is being rewound to %s: %s\n",
+                         text_at(points, "Rewind.Target"), text_at(points, "Rewind.Step"));
+    if (at(points, "Rewind.Error") != NULL)
+        printable_printf(stdout, "its last rewind failed: %s\n", text_at(points, "Rewind.Error"));
+}
+
 static void print_mirror(struct invocation *in, const json_t *m)
 {
     static const char *const texts[][2] = { { "Failure", "the last change of its mirror failed" },
@@ -363,6 +383,7 @@ static void print_mirror(struct invocation *in, const json_t *m)
                                                                 : "not mounted",
                          json_is_true(at(m, "Set.NeedsBoth")) ? "wait" : "continue");
     print_writes(m);
+    print_points(at(m, "Points"));
     for (size_t i = 0; i < ARRAY_LEN(texts); i++)
         if (text_at(m, texts[i][0])[0] != '\0')
             printable_printf(stdout, "%s: %s\n", texts[i][1], text_at(m, texts[i][0]));

@@ -285,6 +285,11 @@ struct links *member_links(const struct member *m)
     return m->links;
 }
 
+struct copier *member_copier(const struct member *m)
+{
+    return m->peer_server.copier;
+}
+
 struct agent_driver *member_agent(const struct member *m)
 {
     return m->agent;

@@ -153,6 +153,7 @@ const char *member_address(const struct member *m);        /* advertised; "" whi
 struct manager *member_manager(const struct member *m);    /* NULL: not a manager */
 struct links *member_links(const struct member *m);        /* NULL: not active */
 struct agent_driver *member_agent(const struct member *m); /* NULL: not active */
+struct copier *member_copier(const struct member *m);      /* NULL: not active */
 struct id member_leader(const struct member *m); /* that serves this node; none: not known */
 /* Managers that this node knows, for clients that need one. Returns how many were written. */
 size_t member_remotes(const struct member *m, struct remote_manager *out, size_t max);

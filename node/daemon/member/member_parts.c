@@ -492,6 +492,7 @@ int member_activate(struct member *m)
                                            .serve_history = serve_history,
                                            .serve_tokens = member_serve_tokens,
                                            .serve_copy = copier_serve,
+                                           .read_points = copier_read_points,
                                            .task_api = m->cfg.task_api,
                                            .serve_task_api = m->cfg.serve_task_api,
                                            .upgrade_agent = &m->upgrade_agent };

@@ -110,6 +110,7 @@ static const struct {
     [CAPABILITY_FOLLOW] = { .name = "followed-tags" },
     [CAPABILITY_ONLINE_MIRRORS] = { .name = "online-mirrors", .is_needed = uses_sync_writes },
     [CAPABILITY_AUXILIARY] = { .name = "auxiliary-addresses" },
+    [CAPABILITY_POINTS] = { .name = "points" },
     [CAPABILITY_PREPULL] = { .name = "fetch-ahead" },
 };
 

@@ -67,6 +67,7 @@ enum capability {
     /* Since 0.14.0 */
     CAPABILITY_ONLINE_MIRRORS, /* it converts and grows a volume that is in use, and runs e2fsck */
     CAPABILITY_AUXILIARY,      /* as a leader, it gives out no auxiliary address of a network */
+    CAPABILITY_POINTS,         /* volume_points.h */
 
     CAPABILITY_COUNT
 };

@@ -76,6 +76,8 @@ struct service_spec;
 #define LABEL_VOLUME_MIRROR             "shoal.volume.mirror"
 #define LABEL_VOLUME_MIRROR_WRITES      "shoal.volume.mirror.writes"
 #define LABEL_VOLUME_EXPIRES            "shoal.volume.expires"
+#define LABEL_VOLUME_REWIND             "shoal.volume.rewind"
+#define LABEL_VOLUME_REWIND_SPACE       "shoal.volume.rewind-space"
 #define LABEL_SURVIVE                   "shoal.survive"
 #define LABEL_VOLUME_TWO_WRITERS        "shoal.volume.two-writers"
 #define LABEL_VOLUME_MAX_PAUSE          "shoal.volume.max-pause"
@@ -127,7 +129,8 @@ enum label_type {
 
 /* While the label is set, all managers must have this capability (capability.h); for a label of the
  * container, so must the task's node. Whether network rules need theirs depends on values: allow.h. */
-#define LABEL_NEEDS(name) .needs = UINT64_C(1) << CAPABILITY_##name
+#define LABEL_NEEDS(name)  .needs = UINT64_C(1) << CAPABILITY_##name
+#define LABEL_NEEDS_POINTS LABEL_NEEDS(PROTECTION) | UINT64_C(1) << CAPABILITY_POINTS
 
 struct label_def {
     const char *key;
@@ -323,6 +326,12 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
     X(LABEL_VOLUME_MIRROR, LABEL_ON_SERVICE, "", "volume-mirror", "SIZE", \
       "give each volume of the service this size, and a mirror that takes over by itself", \
       LABEL_IS_MIRROR, LABEL_NEEDS(PROTECTION)) \
+    X(LABEL_VOLUME_REWIND, LABEL_ON_SERVICE, "", "volume-rewind", "TIME", \
+      "how far back in time its mirrored volumes can go; 24h for a service that is to survive", \
+      LABEL_IS_TIME("a time from 0s to 720h", 0, 720 * 3600e9), LABEL_NEEDS_POINTS) \
+    X(LABEL_VOLUME_REWIND_SPACE, LABEL_ON_SERVICE, "", "volume-rewind-space", "SIZE", \
+      "disk space for the past of each copy of those volumes; without it, as much as the volume's size", \
+      LABEL_IS_MIRROR, LABEL_NEEDS_POINTS) \
     \
     X(LABEL_READINESS_CMD, LABEL_ON_CONTAINER, "", "ready-cmd", "COMMAND", \
       "readiness check: while it fails, the task runs but receives no connections (empty = none)", \

@@ -295,6 +295,26 @@ static int describe_fsck(struct operation *op, const struct volume *v)
     return 0;
 }
 
+static int describe_rewind(struct operation *op, const struct volume *v)
+{
+    const struct volume_rewind *r = volume_is_mirrored(v) ? &v->mirror->points.rewind : NULL;
+    char time[TIME_TEXT_MAX];
+
+    if (r == NULL || id_is_none(&r->id))
+        return operation_say(op, OUTCOME_FAILED, "volume %s has no rewind on record", v->name);
+    if (r->step == REWIND_WRITING && !str_is_empty(v->mirror->of_holder.error))
+        return operation_say(op, OUTCOME_IN_PROGRESS, "waiting for the holder of volume %s: %s",
+                             v->name, v->mirror->of_holder.error);
+    if (r->step != REWIND_NONE)
+        return proceed(op,
+                       r->is_returning ? "returning" : enum_text(&rewind_step_names, (int)r->step));
+    op->ended_at = r->since;
+    if (!str_is_empty(r->error))
+        return operation_say(op, OUTCOME_FAILED, "the data stays as it was: %s", r->error);
+    time_format(r->target, time);
+    return operation_say(op, OUTCOME_DONE, "volume %s has the data of %s", v->name, time);
+}
+
 int operation_of_mirror(struct operation *op, const struct volume *v)
 {
     const struct volume_mirror *m = v->mirror;
@@ -304,6 +324,8 @@ int operation_of_mirror(struct operation *op, const struct volume *v)
         return describe_verification(op, v);
     if (strcmp(str_or_empty(op->instance), "fsck") == 0)
         return describe_fsck(op, v);
+    if (strcmp(str_or_empty(op->instance), "rewind") == 0)
+        return describe_rewind(op, v);
     if (m == NULL) /* the instance "off" waits for this */
         return str_is_empty(op->instance)
                    ? 0

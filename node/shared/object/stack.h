@@ -83,17 +83,19 @@ FIELDS_ENUM(step_state, STEP_STATE_LIST);
     X(S, 10, TIME, ANY, progressed_at, NULL, OPTIONAL)                                             \
     X(S, 11, U64, ANY, revision, NULL, OPTIONAL)    /* of the service, as it was sent */           \
     X(S, 12, BOOL, ANY, is_checked, NULL, OPTIONAL) /* awaited even without a change */            \
+    X(S, 14, BOOL, ANY, has_point, NULL, OPTIONAL)  /* its volumes were asked for one */           \
     X(S, 13, BOOL, ANY, skips_run, "NotRun", OPTIONAL)
 FIELDS_STRUCT(stack_step, STACK_STEP_FIELDS);
 
-#define STACK_DEPLOY_FIELDS(X, S)                                                   \
-    X(S, 1, STRUCT, stack_settings, settings, "Settings", ALWAYS)                   \
-    X(S, 2, LIST, OF(stack_step, STACK_SERVICES_MAX), steps, "Steps", ALWAYS)       \
-    X(S, 3, LIST_STR, COUNT(STACK_SERVICES_MAX), removals, "Removals",              \
-      OPTIONAL) /* before the steps */                                              \
-    X(S, 4, BOOL, ANY, is_undoing, "RollingBack", OPTIONAL)                         \
-    X(S, 5, STR, LEN(STACK_REASON_LEN_MAX), failure, "Failure", OPTIONAL)           \
-    X(S, 6, U64, ANY, least_to_protect, NULL, OPTIONAL) /* a new low is progress */ \
+#define STACK_DEPLOY_FIELDS(X, S)                                                               \
+    X(S, 1, STRUCT, stack_settings, settings, "Settings", ALWAYS)                               \
+    X(S, 2, LIST, OF(stack_step, STACK_SERVICES_MAX), steps, "Steps", ALWAYS)                   \
+    X(S, 3, LIST_STR, COUNT(STACK_SERVICES_MAX), removals, "Removals",                          \
+      OPTIONAL) /* before the steps */                                                          \
+    X(S, 4, BOOL, ANY, is_undoing, "RollingBack", OPTIONAL)                                     \
+    X(S, 5, STR, LEN(STACK_REASON_LEN_MAX), failure, "Failure", OPTIONAL)                       \
+    X(S, 6, U64, ANY, least_to_protect, NULL, OPTIONAL) /* a new low is progress */             \
+    X(S, 8, TIME, ANY, point_at, NULL, OPTIONAL)        /* no spec is sent before this point */ \
     X(S, 7, TIME, ANY, protection_progressed_at, NULL, OPTIONAL)
 FIELDS_STRUCT(stack_deploy, STACK_DEPLOY_FIELDS);
 
@@ -114,17 +116,18 @@ FIELDS_ENUM(stack_cause, STACK_CAUSE_LIST);
     E(STACK_UNPROTECTED, 2, "unprotected")
 FIELDS_ENUM(stack_protection, STACK_PROTECTION_LIST);
 
-#define STACK_REVISION_FIELDS(X, S)                                                          \
-    X(S, 1, U64, ANY, number, "Revision", ALWAYS)                                            \
-    X(S, 2, TIME, ANY, made_at, "CreatedAt", ALWAYS)                                         \
-    X(S, 3, TIME, ANY, ended_at, "EndedAt", OPTIONAL)                                        \
-    X(S, 4, STR, LEN(REVISION_AUTHOR_LEN_MAX), author, "Author", OPTIONAL)                   \
-    X(S, 5, ENUM, stack_cause, cause, "Cause", ALWAYS)                                       \
-    X(S, 6, U64, ANY, source, "RollbackTo", OPTIONAL)                                        \
-    X(S, 7, ENUM, outcome_state, state, "State", ALWAYS)                                     \
-    X(S, 8, STR, LEN(STACK_REASON_LEN_MAX), reason, "Reason", OPTIONAL)                      \
-    X(S, 9, ID, ANY, content, NULL, OPTIONAL) /* what is wanted; once done, what resulted */ \
-    X(S, 10, STR, LEN(64), token, NULL, OPTIONAL)                                            \
+#define STACK_REVISION_FIELDS(X, S)                                                            \
+    X(S, 1, U64, ANY, number, "Revision", ALWAYS)                                              \
+    X(S, 2, TIME, ANY, made_at, "CreatedAt", ALWAYS)                                           \
+    X(S, 3, TIME, ANY, ended_at, "EndedAt", OPTIONAL)                                          \
+    X(S, 4, STR, LEN(REVISION_AUTHOR_LEN_MAX), author, "Author", OPTIONAL)                     \
+    X(S, 5, ENUM, stack_cause, cause, "Cause", ALWAYS)                                         \
+    X(S, 6, U64, ANY, source, "RollbackTo", OPTIONAL)                                          \
+    X(S, 7, ENUM, outcome_state, state, "State", ALWAYS)                                       \
+    X(S, 8, STR, LEN(STACK_REASON_LEN_MAX), reason, "Reason", OPTIONAL)                        \
+    X(S, 9, ID, ANY, content, NULL, OPTIONAL) /* what is wanted; once done, what resulted */   \
+    X(S, 10, STR, LEN(64), token, NULL, OPTIONAL)                                              \
+    X(S, 12, TIME, ANY, point_at, "PointAt", OPTIONAL) /* of its volumes, before any change */ \
     X(S, 11, ENUM, stack_protection, protection, "Protection", OPTIONAL)
 FIELDS_STRUCT(stack_revision, STACK_REVISION_FIELDS);
 

@@ -89,9 +89,13 @@ static void visit_mirror(const struct visit *at, const struct volume_mirror *m)
     wanted.grows = m->growth >= GROWTH_RESIZING;
     wanted.fsck = m->phase == MIRROR_UNMOUNTING ? m->fsck_due : 0;
     wanted.is_fsck_forced = wanted.fsck != 0 && m->is_fsck_forced;
+    if (is_made)
+        wanted.points = points_command_of(&m->points, m->set.size);
     if (is_made || m->phase == MIRROR_FILLING || m->is_precopying)
         at->each(at->ctx, &m->set.holder.node_id, &command);
-    wanted = (struct mirror_command){ .set = m->set, .room = m->size, .images = m->images };
+    wanted = (struct mirror_command){
+        .set = m->set, .room = m->size, .images = m->images, .points = wanted.points
+    };
     wanted.knows_of_lost_flush = id_equal(&m->not_flushed_on, &m->set.mirror.node_id);
     command.copy_id = m->set.mirror.id;
     command.action = COPY_MIRROR;

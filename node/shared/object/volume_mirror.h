@@ -13,6 +13,7 @@
 #define NODE_SHARED_OBJECT_VOLUME_MIRROR_H
 
 #include "node/shared/object/volume_copy.h"
+#include "node/shared/object/volume_points.h"
 
 #define MIRROR_IMAGES_MAX     8u
 #define MIRROR_LOSSES_MAX     8
@@ -78,6 +79,7 @@ FIELDS_STRUCT(fsck_result, FSCK_RESULT_FIELDS);
     X(S, 11, U64, ANY, fsck, NULL, OPTIONAL)      /* the number of a check that is due, or 0 */   \
     X(S, 12, BOOL, ANY, is_fsck_forced, NULL, OPTIONAL) /* its repairs may drop files */          \
     X(S, 13, BOOL, ANY, syncs_writes, NULL, OPTIONAL)   /* each waits for both disks */           \
+    X(S, 14, STRUCT, points_command, points, NULL, OPTIONAL)                                      \
     X(S, 6, LIST_STR, COUNT(MIRROR_IMAGES_MAX), images, NULL, OPTIONAL) /* to fetch in advance */
 FIELDS_STRUCT(mirror_command, MIRROR_COMMAND_FIELDS);
 
@@ -138,6 +140,7 @@ bool mirror_losses_are_none(const struct mirror_losses *l);
     X(S, 30, STRUCT, fsck_result, fsck, NULL, OPTIONAL)                                            \
     X(S, 31, U32, RANGE(0, 100), used_percent, NULL, OPTIONAL) /* of its blocks or inodes */       \
     X(S, 32, BOOL, ANY, syncs_writes, NULL, OPTIONAL)                                              \
+    X(S, 34, STRUCT, points_status, points, NULL, OPTIONAL)                                        \
     X(S, 33, U32, ANY, lag_s, NULL, OPTIONAL) /* of writes that nobody syncs; 0: it has no limit */
 FIELDS_STRUCT(mirror_status, MIRROR_STATUS_FIELDS);
 
@@ -218,6 +221,7 @@ FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
     X(S, 38, BOOL, ANY, syncs_writes, "SyncWrites", OPTIONAL) /* wanted */                         \
     X(S, 39, BOOL, ANY, cannot_sync_writes, "CannotSyncWrites", OPTIONAL) /* a node is too old */  \
     X(S, 40, STR, LEN(COPY_ERROR_MAX), missing, "Missing", OPTIONAL) /* since the last failover */ \
+    X(S, 41, STRUCT, volume_points, points, "Points", OPTIONAL)                                    \
     X(S, 19, LIST_STR, COUNT(MIRROR_IMAGES_MAX), images, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_mirror, VOLUME_MIRROR_FIELDS);
 
@@ -259,6 +263,12 @@ void mirror_doubt(struct volume_mirror *m);
 static inline bool mirror_is_in_doubt(const struct volume_mirror *m)
 {
     return m->of_holder.is_in_doubt || m->of_mirror.is_in_doubt;
+}
+
+/* Accepts NULL. */
+static inline bool mirror_is_rewound(const struct volume_mirror *m)
+{
+    return m != NULL && m->points.rewind.step != REWIND_NONE;
 }
 
 bool mirror_copy_is_made(const struct mirror_copy *c);

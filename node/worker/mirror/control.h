@@ -10,7 +10,8 @@ struct mirror_image;
 
 #define MIRROR_PROGRAM "shoal-mirror"
 
-/* Exit codes of `shoal-mirror fsck`, beside 0 for no errors and 1 for a check that could not run. */
+/* Exit codes of `shoal-mirror fsck`, beside 0 for no errors and 1 for a check that could not run.
+ * `shoal-mirror rewind` uses the second for a point that it cannot read. */
 enum { MIRROR_EXIT_REPAIRED = 2, MIRROR_EXIT_DAMAGED };
 
 /* The descriptors that `shoal-mirror serve` is started with. */
@@ -24,13 +25,15 @@ enum { MIRROR_LISTENER_FD = 3, MIRROR_IMAGE_FD, MIRROR_STATE_FD };
     E(MIRROR_ATTACH, 4, "attach")         /* with /dev/fuse */                          \
     E(MIRROR_DETACH, 5, "detach")         /* all I/O of the device fails from now on */ \
     E(MIRROR_EXIT, 6, "exit")                                                           \
-    E(MIRROR_DEPART, 7, "depart") /* the machine shuts down */
+    E(MIRROR_DEPART, 7, "depart") /* the machine shuts down */                          \
+    E(MIRROR_MARK, 8, "mark")     /* a point, at the `mark_at` of its command */
 FIELDS_ENUM(mirror_packet_kind, MIRROR_PACKET_KIND_LIST);
 
 #define MIRROR_PACKET_FIELDS(X, S)                           \
     X(S, 1, ENUM, mirror_packet_kind, kind, NULL, OPTIONAL)  \
     X(S, 2, STRUCT, mirror_command, command, NULL, OPTIONAL) \
-    X(S, 3, STRUCT, mirror_status, status, NULL, OPTIONAL)
+    X(S, 3, STRUCT, mirror_status, status, NULL, OPTIONAL)   \
+    X(S, 4, BOOL, ANY, is_disk_low, NULL, OPTIONAL) /* with a command */
 FIELDS_STRUCT(mirror_packet, MIRROR_PACKET_FIELDS);
 
 /* Starts `shoal-mirror VERB` for the copy in `dir`, with its open image and its socket. */

@@ -147,6 +147,22 @@ int ext4_open_device(int file, struct path *out_name, struct errmsg *why)
                       out_name->text, (long long)len, (long long)st.st_size);
 }
 
+int ext4_mount_fuse_file(const char *target, struct errmsg *why)
+{
+    const int fuse = open("/dev/fuse", O_RDWR | O_CLOEXEC);
+    const struct path options = path_of("fd=%d,rootmode=100600,user_id=0,group_id=0,max_read=%d",
+                                        fuse, EXT4_REQUEST_KIB * 1024);
+    int rc;
+
+    if (fuse >= 0 && unshare(CLONE_NEWNS) == 0 &&
+        mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) == 0 &&
+        mount("shoal", target, "fuse", MS_NOATIME, options.text) == 0)
+        return fuse;
+    rc = errmsg_system(why, -errno, "cannot use /dev/fuse, of the kernel module fuse");
+    fd_close(fuse);
+    return rc;
+}
+
 static int mount_device(const char *name, const char *target, struct errmsg *why)
 {
     return mount(name, target, "ext4", 0, OPTIONS) < 0

@@ -15,6 +15,10 @@
 /* The file must be all zeros. The file system gets a copy of the directory `contents`; NULL: it is empty. */
 NODISCARD int ext4_format(const char *file, const char *contents, struct errmsg *why);
 
+/* Moves the calling thread into a mount namespace of its own, and mounts a FUSE file over the file
+ * `target` there. Returns the descriptor of /dev/fuse, for the process that is to serve the file. */
+NODISCARD int ext4_mount_fuse_file(const char *target, struct errmsg *why);
+
 /* Returns a new loop device for the file, which it borrows. The device ends with its last use. */
 NODISCARD int ext4_open_device(int file, struct path *out_name, struct errmsg *why);
 

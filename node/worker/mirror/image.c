@@ -326,3 +326,47 @@ int mirror_image_save_checksums(const struct mirror_image *m)
 {
     return m->checksums_fd >= 0 && fdatasync(m->checksums_fd) < 0 ? -errno : 0;
 }
+
+/* --- Reading beside the copy's process */
+
+int mirror_image_open_to_read(const char *dir, struct mirror_image *out)
+{
+    *out = (struct mirror_image){ .checksums_fd = open(path_of("%s/checksums", dir).text,
+                                                       O_RDONLY | O_CLOEXEC) };
+    out->image_fd = open(path_of("%s/image", dir).text, O_RDONLY | O_CLOEXEC);
+    if (out->image_fd < 0)
+        return -errno;
+    out->state_fd = open(path_of("%s/state", dir).text, O_RDONLY | O_CLOEXEC);
+    return out->state_fd < 0 ? -errno : mirror_image_load(out, NULL);
+}
+
+static bool has_trusted_checksums(const struct mirror_image *m, uint64_t offset)
+{
+    const uint64_t extent = offset / MIRROR_EXTENT_LEN;
+    uint8_t dirty;
+
+    return m->checksums_fd >= 0 && extent < m->header.state.summed_extents &&
+           read_at(m->checksums_fd, extent / 8, &dirty, 1) == 0 && (dirty >> (extent % 8) & 1) == 0;
+}
+
+int mirror_image_read_checked(const struct mirror_image *m, uint64_t offset, uint8_t *out,
+                              size_t count, uint64_t *out_damaged)
+{
+    static const uint8_t zeros[MIRROR_SECTOR_LEN];
+    const uint32_t of_zeros = replica_hash(slice_of(zeros, sizeof(zeros)));
+    const size_t len = count * MIRROR_SECTOR_LEN;
+    const bool checks =
+        has_trusted_checksums(m, offset) && has_trusted_checksums(m, offset + len - 1);
+    uint8_t entries[64 * REPLICA_CHECKSUM_LEN];
+    int rc = mirror_image_read(m, offset, out, len);
+
+    *out_damaged = 0;
+    if (rc == 0 && checks)
+        rc = mirror_image_read_checksums(m, offset / MIRROR_SECTOR_LEN * REPLICA_CHECKSUM_LEN,
+                                         entries, count * REPLICA_CHECKSUM_LEN);
+    for (size_t i = 0; i < count && rc == 0 && checks; i++)
+        if ((replica_hash(slice_of(out + i * MIRROR_SECTOR_LEN, MIRROR_SECTOR_LEN)) ^ of_zeros) !=
+            be_get32(entries + i * REPLICA_CHECKSUM_LEN))
+            *out_damaged |= UINT64_C(1) << i;
+    return rc;
+}

@@ -4,6 +4,7 @@
  *     image       an ext4 file system, whose directory /data is the volume
  *     state       the copy's key, its replica's state and its marks; the copy exists once this does
  *     checksums   the dirty bits, and a checksum for each sector; a copy of an older release gets it later
+ *     point-N     the past: points/point_file.h
  *     replaced    blocks that may have been right when a comparison replaced them, at their offsets
  *
  * The first three are allocated in full and overwritten in place, so that they work on a full disk. */
@@ -18,9 +19,11 @@
 
 #define MIRROR_MARKS_LEN (MIRROR_SIZE_MAX / MIRROR_EXTENT_LEN / 8)
 
-#define MIRROR_HEADER_FIELDS(X, S)                                       \
-    X(S, 1, FIXED, SIZE(MIRROR_KEY_LEN), secret, NULL, SECRET(REQUIRED)) \
-    X(S, 2, STRUCT, replica_state, state, NULL, OPTIONAL)
+#define MIRROR_HEADER_FIELDS(X, S)                                                    \
+    X(S, 1, FIXED, SIZE(MIRROR_KEY_LEN), secret, NULL, SECRET(REQUIRED))              \
+    X(S, 2, STRUCT, replica_state, state, NULL, OPTIONAL)                             \
+    /* A program that does not know this tag drops it before it changes the image. */ \
+    X(S, 3, BOOL, ANY, has_recorded_writes, NULL, OPTIONAL) /* for the points, if there are any */
 FIELDS_STRUCT(mirror_header, MIRROR_HEADER_FIELDS);
 
 struct mirror_image {
@@ -53,6 +56,13 @@ NODISCARD int mirror_image_open_checksums(struct mirror_image *m, const char *di
 
 /* Makes room for the checksums of an image of that size. */
 NODISCARD int mirror_image_extend_checksums(const struct mirror_image *m, uint64_t size);
+
+/* For a process that reads beside the one that serves the copy. It keeps the files open until it exits. */
+NODISCARD int mirror_image_open_to_read(const char *dir, struct mirror_image *out);
+/* Reads up to 64 sectors, and sets a bit for each that fails a checksum which can be trusted. A sector
+ * that is being written may fail too. */
+NODISCARD int mirror_image_read_checked(const struct mirror_image *m, uint64_t offset, uint8_t *out,
+                                        size_t count, uint64_t *out_damaged);
 
 /* As in struct replica_io. */
 NODISCARD int mirror_image_read(const struct mirror_image *m, uint64_t offset, uint8_t *out,

@@ -1,6 +1,7 @@
 /* node/worker/peer/files_call.c - Carries out an operation on a container's files that is given as a
  * value. */
 #include "node/worker/peer/files_call.h"
+#include "base/check.h"
 
 void files_call_run(struct runtime *rt, const char *id, const struct files_call *call)
 {
@@ -19,5 +20,9 @@ void files_call_run(struct runtime *rt, const char *id, const struct files_call 
     case FILES_CHANGES:
         runtime_files_changes(rt, id, call->on_change, call->done, call->owner);
         break;
+    case FILES_LIST_POINTS:
+    case FILES_READ_POINT:
+    case FILES_COPY_POINT:
+        UNREACHABLE("the callers pass these to the copier");
     }
 }

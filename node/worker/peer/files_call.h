@@ -6,15 +6,27 @@
 #include "runtime/files.h"
 
 /* Sent to other nodes: never renumbered. */
-enum files_kind { FILES_STAT = 1, FILES_READ, FILES_WRITE, FILES_EXPORT, FILES_CHANGES };
+enum files_kind {
+    FILES_STAT = 1,
+    FILES_READ,
+    FILES_WRITE,
+    FILES_EXPORT,
+    FILES_CHANGES,
+    /* These concern the copy of a mirrored volume instead of a container: volumes/points.c. */
+    FILES_LIST_POINTS,
+    FILES_READ_POINT,
+    FILES_COPY_POINT, /* into the new volume that `path` names */
+};
 
 struct files_call {
     uv_loop_t *loop; /* of the callbacks; needed for another node */
     enum files_kind kind;
     const char *path; /* STAT, READ, WRITE; borrowed until the call has begun */
     unsigned flags;   /* WRITE: enum files_write_flag */
-    int socket;       /* of the archive; -1 for STAT and CHANGES */
-    void (*on_found)(void *owner, const struct path_info *info);               /* STAT, READ */
+    wall_ns time;     /* of a point */
+    int socket;       /* of the archive; -1 for STAT, CHANGES and COPY_POINT */
+    void (*on_found)(void *owner,
+                     const struct path_info *info); /* STAT, READ, and before bytes of points */
     void (*on_change)(void *owner, const char *path, enum file_change change); /* CHANGES */
     runtime_done done;
     void *owner;

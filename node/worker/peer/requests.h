@@ -99,6 +99,7 @@ NODISCARD int peer_ask(struct links *links, const struct id *node, enum peer_req
 
 struct copier;
 struct credential;
+struct files_call;
 struct grant;
 struct node_report;
 struct node_usage;
@@ -136,6 +137,7 @@ struct peer_server {
     int (*serve_history)(const struct peer_call *call);
     int (*serve_tokens)(const struct peer_call *call);
     int (*serve_copy)(const struct peer_call *call);
+    int (*read_points)(struct copier *c, const struct id *copy, const struct files_call *call);
     struct task_api *task_api; /* node/worker/task_api/task_api.h; NULL: none */
     int (*serve_task_api)(struct task_api *t, const struct peer_call *call);
     const struct peer_upgrade_agent *upgrade_agent; /* may be NULL */

@@ -8,6 +8,7 @@
 
 #include "base/err.h"
 #include "base/log.h"
+#include "base/sys/file.h"
 #include "base/sys/socket.h"
 #include "base/utf8.h"
 #include "node/worker/peer/files_relay.h"
@@ -109,7 +110,7 @@ static int open_relay(struct files_relay *r, uv_loop_t *loop, struct files_call 
     r->ops = &ops;
     r->is_sender = call->kind != FILES_WRITE;
     files_relay_start(r);
-    if (call->kind == FILES_STAT || call->kind == FILES_CHANGES)
+    if (call->kind == FILES_STAT || call->kind == FILES_CHANGES || call->kind == FILES_COPY_POINT)
         (void)close(far); /* unused */
     else
         call->socket = far;
@@ -123,6 +124,7 @@ static int serve(struct peer_server *server, const struct files_request *request
     struct files_call call = { .kind = (enum files_kind)request->kind,
                                .path = str_or(request->path, NULL),
                                .flags = request->flags,
+                               .time = request->time,
                                .socket = -1,
                                .on_found = on_found,
                                .on_change = on_change,
@@ -139,7 +141,12 @@ static int serve(struct peer_server *server, const struct files_request *request
         return rc;
     }
     peer_stream_accept(&s->relay.stream, &files_relay_stream_ops, stream);
-    files_call_run(server->runtime, request->task_id.text, &call);
+    if (call.kind < FILES_LIST_POINTS) {
+        files_call_run(server->runtime, request->task_id.text, &call);
+    } else if ((rc = server->read_points(server->copier, &request->task_id, &call)) < 0) {
+        fd_close(call.socket);
+        on_done(s, rc, "");
+    }
     return 0;
 }
 
@@ -149,7 +156,9 @@ int task_files_serve(const struct peer_call *call)
 
     if (call->server->command_count >= TASK_EXEC_SERVED_MAX)
         return ERR_FULL;
-    if (r->kind != FILES_STAT)
+    if (r->kind >= FILES_LIST_POINTS && call->server->read_points == NULL)
+        return ERR_UNSUPPORTED;
+    if (r->kind != FILES_STAT && r->kind < FILES_LIST_POINTS)
         log_info("exec", "task %s: manager %s %s %s", r->task_id.text, call->from->text,
                  r->kind == FILES_WRITE ? "writes to" : "reads", r->path);
     return serve(call->server, r, call->stream);

@@ -11,6 +11,7 @@
 #include "node/worker/volumes/btrfs.h"
 #include "node/worker/volumes/copier_impl.h"
 #include "node/worker/volumes/data_dir.h"
+#include "node/worker/volumes/mirror.h"
 #include "node/worker/volumes/restic.h"
 #include "node/worker/volumes/set.h"
 #include "node/worker/volumes/staging.h"
@@ -149,16 +150,19 @@ static int renew_snapshot(void *copy)
                : errmsg_set(&c->job.errmsg, -EIO, "cannot take a btrfs snapshot; try again");
 }
 
-/* Makes a copy of the volume at one moment, by a btrfs snapshot if possible, and otherwise by
+/* Gets the files of one moment: from a point or a btrfs snapshot if possible, and otherwise as a copy by
  * rsync. In a set, the first snapshot only tests that btrfs works; the snapshot is taken again
  * while all volumes of the set are frozen. */
-static int make_consistent(struct copy *c)
+static int make_consistent(struct copy *c, struct point_view *view)
 {
     const struct path data_dir = copy_data_dir(c, c->report.command.volume);
     int rc = incomplete_check(data_dir.text, &c->job.errmsg);
 
     if (rc < 0)
         return rc; /* partial data must not become the newest backup */
+    rc = mirror_mount_for_backup(c, view);
+    if (rc != 0)
+        return MIN(rc, 0);
     c->taken_at = clock_wall_exact();
     if (mirrored_is_set(data_dir.text) || !btrfs_snapshot(data_dir.text, c->dir.text))
         return run_send(&c->job);
@@ -222,6 +226,7 @@ static int upload(struct copy *c, const struct restic *r)
 static int save(struct copy *c, const struct restic *r)
 {
     const struct backup_settings *s = &c->report.command.backup->settings;
+    struct point_view view = { 0 };
     int rc = RESTIC_LOOK(r, "unlock");
 
     if (rc == ERR_NOT_FOUND && c->report.command.backup->must_exist)
@@ -240,9 +245,10 @@ static int save(struct copy *c, const struct restic *r)
     if (rc == 0 && !str_is_empty(s->hook))
         rc = run_hook(&c->job);
     if (rc == 0)
-        rc = make_consistent(c);
+        rc = make_consistent(c, &view);
     if (rc == 0)
         rc = upload(c, r);
+    rc = mirror_unmount_after_backup(c, &view, rc);
     if (rc < 0) {
         c->taken_at = 0;
         return rc;

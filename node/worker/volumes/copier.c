@@ -324,12 +324,15 @@ void copy_ended(struct copy *c)
 
 /* --- Volumes that a move has left */
 
-static void on_call_done(void *owner, UNUSED int err, UNUSED const char *message)
+void copier_call_ended(struct copier *c)
 {
-    struct copier *c = owner;
-
     c->calls--;
     finish_close(c);
+}
+
+static void on_call_done(void *owner, UNUSED int err, UNUSED const char *message)
+{
+    copier_call_ended(owner);
 }
 
 static bool has_command_for(const struct copier *c, const char *volume)
@@ -516,6 +519,7 @@ int copier_open(const struct copier_config *cfg, struct copier **out)
     /* On the volumes' file system, so that a copy becomes a volume by a new name. */
     c->copies_dir = path_of("%s/" COPIES_DIR, cfg->state_dir);
     list_init(&c->copies);
+    list_init(&c->readings);
     CHECK(uv_timer_init(cfg->loop, &c->timer) == 0);
     c->timer.data = c;
     *out = c;
@@ -531,6 +535,8 @@ void copier_close(struct copier *c, void (*on_closed)(void *ctx), void *ctx)
 {
     c->on_closed = on_closed;
     c->closed_ctx = ctx;
+    LIST_EACH (link, &c->readings)
+        CONTAINER_OF(link, struct point_reading, link)->job.is_cancelled = true;
     c->calls++;
     advance_all(c);
     uv_close((uv_handle_t *)&c->timer, on_timer_closed);

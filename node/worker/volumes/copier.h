@@ -37,6 +37,12 @@ void copier_command(struct copier *c, const struct copy_command_list *commands);
 /* To the process of a mirrored copy, if this node has a command for it. Borrows `fd`. */
 void copier_pass_connection(struct copier *c, const struct id *copy, int fd);
 
+/* Begins a call about the points of a copy. It takes the call's socket unless it fails at once.
+ *   ERR_UNAVAILABLE: `c` is NULL, or this node does not hold that copy with points */
+struct files_call;
+NODISCARD int copier_read_points(struct copier *c, const struct id *copy,
+                                 const struct files_call *call);
+
 /* Whether this node holds a volume that its mirror could take over. */
 bool copier_holds_mirrored(struct copier *c);
 

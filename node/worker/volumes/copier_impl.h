@@ -20,14 +20,22 @@ struct copier {
     struct copier_config cfg;
     struct path volumes_dir, copies_dir;
     struct list copies;
+    struct list readings; /* struct point_reading */
     uv_timer_t timer;
     mono_ns expire_at;
     struct str_list expired;      /* volumes, while the leader is asked about them */
-    size_t calls;                 /* of the runtime, and the closing of the timer */
+    size_t calls;                 /* of the runtime, the readings, and the closing of the timer */
     void (*on_closed)(void *ctx); /* set while it closes */
     void *closed_ctx;
     bool has_swept;
     bool may_lack_commands; /* their list was full, and so perhaps cut */
+};
+
+/* A request about the past of a mirrored volume: points.c. */
+struct point_reading {
+    struct list link;
+    struct id id;
+    struct background_job job;
 };
 
 /* One background job at a time works on a copy: its command, a request of the sender, or its removal. */
@@ -63,7 +71,8 @@ struct copy {
     struct mounting mounting;
     bool is_precopied; /* its first image has the files of `baseline` */
     bool may_serve;
-    int wake; /* an eventfd on which its job waits, if above 0 */
+    unsigned protocol; /* of its process, when it last answered */
+    int wake;          /* an eventfd on which its job waits, if above 0 */
 
     /* The receiver */
     uint64_t room;
@@ -86,6 +95,7 @@ NODISCARD int copy_start(struct copy *c, int (*run)(struct background_job *bg),
                          void (*done)(struct background_job *bg, int err));
 void copy_ended(struct copy *c); /* the last call of `done` */
 void copier_report(struct copier *c);
+void copier_call_ended(struct copier *c); /* one of `calls`; may free the copier */
 
 /* names.c, for the volume of the command */
 NODISCARD int names_create(struct background_job *bg, const char *volume);

@@ -26,6 +26,7 @@
 #include "node/worker/mirror/ext4.h"
 #include "node/worker/mirror/image.h"
 #include "node/worker/peer/images.h"
+#include "node/worker/volumes/reserve.h"
 #include "runtime/volume/mirrored.h"
 
 #define ROUND_MS      1000
@@ -97,6 +98,7 @@ static void publish(struct background_job *bg, void *watch)
     struct copy_report *r = &w->copy->report;
     bool is_news = r->mirror == NULL || !fields_equal(&mirror_status_type, r->mirror, &w->status);
 
+    w->copy->protocol = w->status.protocol;
     if (r->mirror == NULL)
         r->mirror = malloc(sizeof(*r->mirror));
     if (r->mirror != NULL)
@@ -149,6 +151,8 @@ static int exchange(struct watch *w)
     int rc, fd;
 
     packet.command.images.count = 0;
+    packet.is_disk_low = w->command->points.keep != 0 &&
+                         !reserve_has_room(w->dir.text, 0, &w->copy->copier->cfg.min_free);
     rc = mirror_control_send(w->control, &packet);
     for (bool is_answer = false; rc == 0 && !is_answer;) {
         rc = await_packet(w, ANSWER_MS);
@@ -280,6 +284,18 @@ static int start_helper(struct watch *w, const char *verb, const char *place, ui
                                NULL, 0, &w->copy->job.errmsg);
 }
 
+static int start_rewind(struct watch *w)
+{
+    const struct points_command *points = &w->command->points;
+
+    return process_child_start(&w->copy->mounter,
+                               (const char *[]){ process_companion(MIRROR_PROGRAM).text, "rewind",
+                                                 w->dir.text,
+                                                 path_of("%" PRId64, points->target).text,
+                                                 path_of("%" PRId64, points->origin).text, NULL },
+                               NULL, 0, &w->copy->job.errmsg);
+}
+
 static int start_action(struct watch *w, enum mount_action action)
 {
     struct copy *c = w->copy;
@@ -305,6 +321,8 @@ static int start_action(struct watch *w, enum mount_action action)
     case ACTION_REMOUNT:
         return mirror_start_mounter(c, w->command->syncs_writes ? "remount-sync" : "remount",
                                     volume);
+    case ACTION_REWIND:
+        return start_rewind(w);
     case ACTION_GROW:
         return start_helper(w, "grow", w->data_dir.text, w->command->set.size);
     case ACTION_FSCK_IF_FLAGGED:
@@ -338,6 +356,7 @@ static int await_action(struct watch *w)
 {
     struct copy *c = w->copy;
     const bool was_growing = c->mounting.running == ACTION_GROW;
+    const bool was_rewinding = c->mounting.running == ACTION_REWIND;
     const int rc = process_child_poll(&c->mounter, &c->job.errmsg);
     const enum fsck_outcome outcome = rc >= 0                                        ? FSCK_CLEAN
                                       : c->mounter.exit_code == MIRROR_EXIT_REPAIRED ? FSCK_REPAIRED
@@ -347,7 +366,7 @@ static int await_action(struct watch *w)
     if (rc > 0)
         return rc;
     mounting_end(&c->mounting, outcome);
-    if (outcome == FSCK_FAILED && !was_growing)
+    if (was_rewinding || (outcome == FSCK_FAILED && !was_growing))
         return rc;
     /* After a growth that has failed, the managers stop the tasks, and the next mount grows. */
     if (outcome == FSCK_FAILED)
@@ -414,6 +433,8 @@ static void refresh(struct watch *w)
                                             .is_lost = rc == ERR_NOT_FOUND };
     }
     mounting_describe(&w->copy->mounting, w->command, w->has_mount, &w->status);
+    w->status.points.lacks_room = w->status.points.rewind_len != 0 &&
+                                  !reserve_has_room(w->dir.text, w->status.points.rewind_len, NULL);
     w->status.used_percent = fs.used_percent;
     w->status.syncs_writes = fs.syncs_writes;
     w->status.is_removed = access(path_of("%s/" MIRROR_REMOVED, w->dir.text).text, F_OK) == 0;

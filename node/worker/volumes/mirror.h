@@ -4,6 +4,7 @@
 #define NODE_WORKER_VOLUMES_MIRROR_H
 
 #include "node/shared/object/volume_mirror.h"
+#include "node/worker/mirror/point_view.h"
 #include "node/worker/volumes/copier_impl.h"
 
 /* mirror_process.c */
@@ -45,6 +46,15 @@ NODISCARD int mirror_discard(struct copy *c);
 
 /* mirror_losses.c. Fills in `lost_files`, with a placeholder while a child process looks for the names. */
 void mirror_name_losses(struct copy *c, struct mirror_status *s);
+
+/* points.c, on the loop. Accepts NULL. */
+bool copy_serves_points(const struct copy *c);
+
+/* backup_point.c, for the job of a backup. The first returns 1 if a point of now is mounted on the
+ * job's directory `data`, and 0 if a volume of its set keeps no points. `view` starts as zeros. Call the
+ * second in any case; it returns `err`. */
+NODISCARD int mirror_mount_for_backup(struct copy *c, struct point_view *view);
+NODISCARD int mirror_unmount_after_backup(struct copy *c, struct point_view *view, int err);
 
 /* mirror.c */
 int run_mirror(struct background_job *bg);

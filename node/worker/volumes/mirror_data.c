@@ -362,8 +362,8 @@ int mirror_discard(struct copy *c)
     return rc < 0 ? rc : tree_remove(dir.text);
 }
 
-/* Mounting writes to the image, which stays in service if the rest fails. So neither the mirror nor the
- * checksums can be relied on afterwards. */
+/* Mounting writes to the image, which stays in service if the rest fails. So neither the mirror, the
+ * checksums nor the points can be relied on afterwards. */
 static int mark_all(const char *dir)
 {
     struct mirror_image image;
@@ -372,6 +372,7 @@ static int mark_all(const char *dir)
     struct replica_state state = image.header.state;
 
     state.summed_extents = 0;
+    image.header.has_recorded_writes = false;
     if (rc == 0 && marks == NULL)
         rc = -ENOMEM;
     if (rc == 0)

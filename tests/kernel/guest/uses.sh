@@ -52,6 +52,13 @@ expect_prints $'20\n256' cat "$device"/queue/{nr_requests,max_sectors_kb}
 echo planted >"$(echo /sys/fs/ext4/loop*)/trigger_fs_error"
 expect_match_within 30 '"Outcome": *"(clean|repaired)"' shoal 1 volume status --format json data
 
+say "-- points: the undo log, the mount of a past state, and a rewind"
+expect_exit 0 shoal 1 service update --volume-rewind 1h db
+expect_match_within 30 'can go back to' shoal 1 volume status data
+expect_prints before shoal 1 volume extract data /plain
+expect_exit 0 shoal 1 volume rewind --yes --to 0s data
+expect_within 60 db_is_on 2
+
 say "-- networks with and without encryption, names, rules, a published port and a floating address"
 expect_exit 0 shoal 1 network create encrypted
 expect_exit 0 shoal 1 network create -o encrypted=false unencrypted

@@ -7,6 +7,7 @@
 #include "node/daemon/api/http/scoped.h"
 #include "node/daemon/api/routes/routes.h"
 #include "node/shared/object/labels.h"
+#include "node/shared/object/volume_points.h"
 #include "node/shared/report/timeline_report.h"
 #include "tests/support/generated.h"
 
@@ -136,9 +137,14 @@ static const struct own_route {
     { "POST /volumes/{id}/backups", "Begin a job that lists its backups", .in.type = &backup_request_type, .out.more = "ID" },
     { "POST /volumes/{id}/restore", "Begin a restore", .in.type = &backup_request_type, .out.more = "ID" },
     { "POST /volumes/{id}/restore-as", "Begin a restore under the name `As`", .in.type = &backup_request_type, .out.more = "ID" },
+    { "POST /volumes/rewind", "Begin to take mirrored volumes back to points, all or none",
+      .in.type = &rewind_request_type, .out.more = "ID" },
+    { "GET /cluster/volumes/{id}/points", "The times to which it can go back", .out.type = &point_spans_type },
+    { "GET /cluster/volumes/{id}/points/file", "The file `path` as it was at `time`; a directory as a tar archive", .out.more = "" },
+    { "POST /cluster/volumes/{id}/points/copy", "Make the new volume `as` of its files at `time`", .out.more = "" },
     { "GET /cluster/volumes/{id}", "The claim of a volume, with its moves, copies and backups", .out.type = &volume_type },
     { "GET /cluster/volumes", "List the named volumes of all nodes",
-      .out = { .more = "Name NodeID Node State Size:integer BackedUpAt Trial:object Mirror:object", .is_list = true } },
+      .out = { .more = "Name NodeID Node State Size:integer BackedUpAt Trial:object Mirror:object Services:array KeepsPoints:boolean", .is_list = true } },
 };
 /* clang-format on */
 

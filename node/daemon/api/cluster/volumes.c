@@ -72,6 +72,22 @@ static json_t *with_mirror(json_t *claim, const struct volume *v)
     return NULL;
 }
 
+/* Takes `claim`, and returns it; NULL: out of memory. */
+static json_t *with_users(json_t *claim, const struct volume *v)
+{
+    json_t *names = json_array();
+    int rc;
+
+    for (size_t i = 0; i < v->services.count; i++)
+        list_json_add(&names, json_string(v->services.items[i]));
+    rc = json_object_set_new(claim, "Services", names);
+    if (volume_is_mirrored(v) && v->mirror->points.keep != 0)
+        rc |= json_object_set_new(claim, "KeepsPoints", json_true());
+    if (rc != 0)
+        json_decref(claim);
+    return rc == 0 ? claim : NULL;
+}
+
 static void add_unclaimed(const struct store *s, const struct node *n, size_t max, json_t **list)
 {
     const struct node_volume_list *all = &n->description.volumes.list;
@@ -93,7 +109,7 @@ json_t *cluster_volumes_json(const struct store *s, size_t max)
 
     STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
         if (json_array_size(list) < max)
-            list_json_add(&list, with_mirror(with_backups(claim_row(s, v), &v->backup), v));
+            list_json_add(&list, with_users(with_mirror(with_backups(claim_row(s, v), &v->backup), v), v));
     STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
         add_unclaimed(s, n, max, &list);
     return list;

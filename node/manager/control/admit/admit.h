@@ -108,6 +108,14 @@ NODISCARD int admit_volume_copy(struct admit *a, enum copy_request what, const c
 struct mirror_request;
 NODISCARD int admit_volume_mirror(struct admit *a, const char *name,
                                   const struct mirror_request *r);
+struct rewind_request;
+NODISCARD int admit_volume_rewind(struct admit *a, const struct rewind_request *r,
+                                  struct id *out_id);
+/* These two change nothing. The first finds a volume whose points can be read now, and the second
+ * fails unless a new volume can have the name. */
+NODISCARD int admit_volume_with_points(const struct store *s, const char *name,
+                                       const struct volume **out, struct errmsg *why);
+NODISCARD int admit_volume_name(struct admit *a, const char *name);
 /* The volume `source` becomes the data of `name`. `node` may be empty if only one has it. */
 NODISCARD int admit_volume_adopt(struct admit *a, const char *name, const char *source,
                                  const char *node, struct id *out_move);

@@ -86,3 +86,52 @@ int admit_volume_adopt(struct admit *a, const char *name, const char *source, co
     plan_deinit(&p);
     return rc;
 }
+
+/* --- Points */
+
+int admit_volume_with_points(const struct store *s, const char *name, const struct volume **out,
+                             struct errmsg *why)
+{
+    *out = object_volume(store_find_name(s, OBJECT_VOLUME, name));
+    if (*out == NULL)
+        return errmsg_set(
+            why, ERR_NOT_FOUND,
+            "volume %.100s has no claim; `shoal volume ls --cluster` lists all volumes", name);
+    return volume_check_points(s, *out, why) < 0
+               ? errmsg_prefix(why, ERR_CONFLICT, "volume %.100s", name)
+               : 0;
+}
+
+int admit_volume_rewind(struct admit *a, const struct rewind_request *r, struct id *out_id)
+{
+    int rc = r->targets.count == 0 ? refuse(a, ERR_INVALID, "Volumes: name at least one") : 0;
+    struct plan p;
+
+    *out_id = admit_fresh_id(a);
+    plan_init(&p, a->store, (struct control_time){ .wall = a->wall }, a->ids);
+    for (size_t i = 0; i < r->targets.count && rc == 0; i++) {
+        const struct rewind_target *t = &r->targets.items[i];
+        const struct volume *v;
+
+        rc = admit_volume_with_points(a->store, t->volume, &v, a->err);
+        if (rc == 0 && (rc = rewind_request(&p, plan_get_volume(&p, &v->id), t->time, out_id,
+                                            (uint32_t)r->targets.count, a->err)) < 0)
+            errmsg_prefix(a->err, rc, "volume %.100s", t->volume);
+    }
+    if (rc == 0)
+        rc = plan_finish(&p, a->out);
+    plan_deinit(&p);
+    return rc;
+}
+
+int admit_volume_name(struct admit *a, const char *name)
+{
+    int rc = check_name_up_to(a, "volume", name, VOLUME_NAME_LEN_MAX);
+    struct plan p;
+
+    plan_init(&p, a->store, (struct control_time){ .wall = a->wall }, a->ids);
+    if (rc == 0)
+        rc = volume_check_name_is_free(&p, name, a->err);
+    plan_deinit(&p);
+    return rc;
+}

@@ -21,6 +21,7 @@
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/volumes/claim.h"
 #include "node/shared/object/text/s3_credentials.h"
+#include "node/shared/object/volume_mirror.h"
 
 #define SNAPSHOT_ID_LEN_MIN 8
 
@@ -104,6 +105,8 @@ static int check_idle(const struct volume *v, struct errmsg *why)
     if (v->backup.job != NULL)
         return errmsg_set(why, ERR_CONFLICT, "a backup or restore is in progress (%s); try again",
                           enum_text(&backup_step_names, (int)v->backup.job->step));
+    if (mirror_is_rewound(v->mirror))
+        return errmsg_set(why, ERR_CONFLICT, "it is being rewound; try again");
     return v->move == NULL ? 0 : errmsg_set(why, ERR_CONFLICT, "it is being moved; try again");
 }
 
@@ -397,8 +400,7 @@ int backup_request_restore(struct plan *p, const char *name, const struct node *
                : add_companions(p, v, on, r, why);
 }
 
-/* Fails if a claim, a volume on any node or another restore in progress has the name. */
-static int check_name_is_free(struct plan *p, const char *name, struct errmsg *why)
+int volume_check_name_is_free(struct plan *p, const char *name, struct errmsg *why)
 {
     bool is_taken = volume_named(p, name) != NULL;
     struct store_iter it;
@@ -426,7 +428,8 @@ int backup_request_copy(struct plan *p, const char *name, const struct node *on,
     if (rc < 0)
         return rc;
     on = choose_node(p, v, NULL, on, why);
-    if (on == NULL || check_protection(p, on, why) < 0 || check_name_is_free(p, r->as, why) < 0)
+    if (on == NULL || check_protection(p, on, why) < 0 ||
+        volume_check_name_is_free(p, r->as, why) < 0)
         return ERR_CONFLICT;
     return begin(p, v, BACKUP_COPYING, on, r, why);
 }

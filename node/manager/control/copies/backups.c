@@ -37,6 +37,7 @@
 #include "node/manager/control/copies/protection.h"
 #include "node/manager/control/plan/invariants.h"
 #include "node/manager/control/volumes/claim.h"
+#include "node/shared/object/volume_mirror.h"
 
 #define RETRY_NS (300 * (int64_t)NS_PER_S)
 /* How long a claim that was created only for a job outlasts the job, so that the client can read
@@ -523,6 +524,9 @@ static void enter(struct plan *p, struct volume *v, int step)
     } else {
         v->backup.job->step = (enum backup_step)step;
         v->backup.job->is_done = false;
+        /* With this point, a rewind can undo the restore. */
+        if (step == BACKUP_STOPPING && volume_is_mirrored(v) && v->mirror->points.keep != 0)
+            v->mirror->points.mark_at = p->now.wall;
     }
 }
 

@@ -112,7 +112,14 @@ static void match_command(void *ctx, const struct id *node, const struct copy_co
     struct match *m = ctx;
     struct copy_command as_read = *command; /* borrows */
     struct backup_command backup;
+    struct mirror_command mirror;
 
+    if (command->mirror != NULL && m->command->mirror != NULL &&
+        m->command->mirror->points.keep == 0) { /* nodes before 0.14 drop it */
+        mirror = *command->mirror;
+        mirror.points = m->command->mirror->points;
+        as_read.mirror = &mirror;
+    }
     if (command->backup != NULL && m->command->backup != NULL &&
         m->command->backup->hook_services.count == 0) { /* nodes before 0.14 drop these fields */
         backup = *command->backup;

@@ -44,4 +44,13 @@ void copies_reported(struct plan *p, const struct id *node, const struct copy_re
 /* Call it before the services are reconciled. True: tasks have to stop, or may get a node. */
 bool copies_reconcile(struct plan *p);
 
+/* Fails unless the volume keeps points, and its holder is up. */
+NODISCARD int volume_check_points(const struct store *s, const struct volume *v,
+                                  struct errmsg *why);
+/* Adds the volume to the rewind `id`, which has `size` volumes. */
+NODISCARD int rewind_request(struct plan *p, const struct volume *seen, wall_ns target,
+                             const struct id *id, uint32_t size, struct errmsg *why);
+/* Fails if a claim, a volume on any node or a restore in progress has the name. */
+NODISCARD int volume_check_name_is_free(struct plan *p, const char *name, struct errmsg *why);
+
 #endif /* NODE_MANAGER_CONTROL_COPIES_COPIES_H */

@@ -336,13 +336,15 @@ static void step_growth(const struct plan *p, struct volume *v)
         m->growth = GROWTH_RESIZING;
 }
 
-/* Returns whether the volume has to be unmounted: to be made plain, to grow, for a check, or because its holder
+/* Returns whether the volume has to be unmounted: to be made plain, to grow, for a check or a rewind, or because its holder
  * shuts down and the mirror needs the last writes. A move or a restore goes first, since each stops
  * the tasks itself and depends on the state of the mount. */
 static bool must_unmount(const struct volume *v, const struct node *holder)
 {
     const struct volume_mirror *m = v->mirror;
 
+    if (m->points.rewind.step >= REWIND_STOPPING)
+        return true;
     return v->move == NULL && !volume_is_restored(v) &&
            (m->size == 0 || can_grow(m) || m->fsck_due != 0 ||
             (m->growth == GROWTH_REMOUNTING && str_is_empty(m->failure)) ||
@@ -387,7 +389,7 @@ static void step_phase(struct plan *p, struct volume *v)
         m->phase = volume_has_tasks(p, v) ? MIRROR_STOPPING
                    : is_made              ? MIRROR_UNMOUNTING
                                           : MIRROR_FILLING;
-    else if (!m->is_mounted)
+    else if (!m->is_mounted && !mirror_is_rewound(m))
         after_unmounting(m);
 }
 
@@ -461,6 +463,7 @@ void mirror_reconcile(struct plan *p, const struct id *volume)
         mirror_give_up(p, v, why.text);
         return;
     }
+    rewind_reconcile(p, v);
     /* In doubt, a resize or conversion might be applied to an outdated image. Before the first
      * image is made, there is no such image. */
     if (!mirror_is_in_doubt(m) || !mirror_copy_is_made(&m->set.holder))

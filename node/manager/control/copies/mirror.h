@@ -37,6 +37,13 @@ void gather_mirrors(struct plan *p, const struct group *g, const struct volume *
 void mirror_give_up(struct plan *p, struct volume *v, const char *failure);
 void mirror_reconcile(struct plan *p, const struct id *volume);
 
+/* rewind.c */
+void rewind_follow_holder(struct plan *p, struct volume *v, const struct mirror_status *s,
+                          const char *error);
+/* False: the mirror's image may be a mixture of two states, and its points lead to neither. */
+bool rewind_allows_failover(const struct volume_mirror *m);
+void rewind_reconcile(struct plan *p, struct volume *v);
+
 /* mirror_failover.c */
 
 /* False: the report is not of a mirrored copy. `error` names the node, or is "". */

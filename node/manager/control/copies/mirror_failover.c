@@ -55,7 +55,9 @@ static void forget_views(struct volume_mirror *m, bool is_exchange)
         m->of_holder.generation = of_former_mirror;
         m->of_mirror.generation = of_former_holder;
     }
-    m->phase = MIRROR_ON;
+    /* The new holder repeats the step of a rewind, and mounts nothing meanwhile. */
+    m->phase = m->points.rewind.step >= REWIND_MARKING ? MIRROR_UNMOUNTING : MIRROR_ON;
+    m->points.rewind.is_done = m->points.rewind.mirror_has_origin = false;
     m->is_mounted = m->resigns = m->is_hindered = false;
     m->remaining = 0;
     str_clear(&m->missing);
@@ -199,11 +201,13 @@ static bool is_holder_lost(const struct plan *p, const struct volume *v)
  *   - The set is not in doubt, or the holder might have dropped the mirror in a newer set.
  *   - The mirror's node has no error, or the volume would go to a node that cannot serve it.
  *   - No adoption is in progress and no restore is being installed. Both replace the files one by
- *     one, and the new holder would mount a part of them as if they were all. */
+ *     one, and the new holder would mount a part of them as if they were all.
+ *   - No rewind is writing, or the mirror could take it back. */
 static bool is_ready(const struct volume *v)
 {
     return v->mirror->set.is_in_sync && !mirror_is_in_doubt(v->mirror) &&
            str_is_empty(v->mirror->of_mirror.error) && !volume_is_adopting(v) &&
+           rewind_allows_failover(v->mirror) &&
            (v->backup.job == NULL || v->backup.job->step != BACKUP_INSTALLING);
 }
 
@@ -306,7 +310,7 @@ int mirror_force_failover(struct plan *p, const struct volume *v, struct id *out
         /* A mirror that is not whole mixes old and new blocks. A mirror whose own view is in doubt
          * has not confirmed the set. Doubt about the holder alone is accepted: forcing a failover
          * is how a user gives up a holder that never reports again. */
-        if (each->mirror->of_mirror.is_in_doubt ||
+        if (each->mirror->of_mirror.is_in_doubt || !rewind_allows_failover(each->mirror) ||
             !(each->mirror->of_mirror.is_whole || is_ready(each)))
             return errmsg_set(
                 why, ERR_CONFLICT,
@@ -387,6 +391,7 @@ static void follow_mirror(struct plan *p, struct volume *v, const struct mirror_
         return;
     }
     note_images(p, &g, m);
+    m->points.rewind.mirror_has_origin = s->points.has_origin;
     /* A failover to a node that cannot mount the volumes or run their tasks would not end the
      * outage. The reason is stored as the obstacle, so that users see it before the holder
      * fails. */
@@ -659,6 +664,9 @@ static void take_status(struct plan *p, struct volume *v, const struct copy_repo
         refuse_change(p, m, error);
     else if (!str_is_empty(error) && holds && m->phase == MIRROR_UNMOUNTING && s->is_mounted)
         refuse_unmount(p, m, error);
+    /* A report for an earlier command without points says nothing about a rewind. */
+    if (holds && (r->command.mirror->points.keep != 0 || !mirror_is_rewound(m)))
+        rewind_follow_holder(p, v, s, error);
     if (holds)
         follow_holder(p, v, s, r->command.mirror->unmounts);
     else

@@ -37,6 +37,8 @@ struct wish {
     int64_t interval;
     bool has_mirror_label;
     struct wanted_volume mirror; /* the largest */
+    bool is_to_survive, has_rewind_label;
+    int64_t rewind, rewind_space; /* the largest of the labels */
     struct errmsg problem;
 };
 
@@ -131,6 +133,10 @@ static void add_service(struct plan *p, struct wish *w, const struct service *s,
     }
     if (str_map_get(labels, LABEL_VOLUME_MIRROR) != NULL || service_is_to_survive(&s->spec))
         w->has_mirror_label = true;
+    w->is_to_survive = w->is_to_survive || service_is_to_survive(&s->spec);
+    w->has_rewind_label = w->has_rewind_label || str_map_get(labels, LABEL_VOLUME_REWIND) != NULL;
+    w->rewind = MAX(w->rewind, label_number(labels, LABEL_VOLUME_REWIND));
+    w->rewind_space = MAX(w->rewind_space, label_number(labels, LABEL_VOLUME_REWIND_SPACE));
     /* A size that a user has given ends the automatic growth. */
     if (mount->mirror_size > w->mirror.mirror_size ||
         (mount->mirror_size != 0 && w->mirror.is_sized_by_shoal))
@@ -273,13 +279,36 @@ static void follow_mirror(struct plan *p, struct volume *v, struct wish *w)
     }
 }
 
+/* Sets how far back the volume's points reach. If no service mounts the volume any more, they stay. */
+static void follow_points(struct plan *p, struct volume *v, struct wish *w)
+{
+    const int64_t keep = w->has_rewind_label ? w->rewind
+                         : w->is_to_survive  ? POINTS_OF_SURVIVOR_NS
+                                             : 0;
+    struct volume_points *points = volume_is_mirrored(v) ? &v->mirror->points : NULL;
+
+    if (points == NULL && w->rewind != 0 && w->mirror.mirror_size == 0)
+        errmsg_set(&w->problem, 0,
+                   "only a mirrored volume can go back in time; add the label " LABEL_VOLUME_MIRROR
+                   ", or remove " LABEL_VOLUME_REWIND);
+    /* A rewind needs its points. An older leader would forget the setting, and the points with it. */
+    if (points == NULL || !w->is_mounted || mirror_is_rewound(v->mirror) ||
+        manager_lacking(p->store, CAPABILITY_POINTS) != NULL)
+        return;
+    if (keep > points->keep)
+        points->kept_since = MAX(points->kept_since, p->now.wall - points->keep);
+    points->keep = keep;
+    points->budget = keep == 0 ? 0 : (uint64_t)w->rewind_space;
+}
+
 /* Returns whether labels affect the volume now, or have left a state that may need clearing. A
  * temporary claim (`drop_at`) gets no protection. */
 static bool is_concerned(struct plan *p, const struct volume *v, const struct group *asking)
 {
     const struct volume_protection *own = &v->protection;
     bool is = own->backups != ORIGIN_NONE || own->standby != ORIGIN_NONE ||
-              own->mirror != ORIGIN_NONE || !str_is_empty(own->problem);
+              own->mirror != ORIGIN_NONE || !str_is_empty(own->problem) ||
+              (volume_is_mirrored(v) && v->mirror->points.keep != 0);
 
     for (size_t i = 0; i < asking->service_count && !is; i++)
         is = mount_of(p, store_service(p->store, &asking->services[i]), v) != NULL;
@@ -313,6 +342,7 @@ void protection_reconcile(struct plan *p)
         follow_backups(p, v, &w);
         follow_standby(p, v, &w);
         follow_mirror(p, v, &w);
+        follow_points(p, v, &w);
         /* Only one problem is stored. An unreadable repository is the most serious, so it wins. */
         if (!str_is_empty(v->protection.look_error))
             errmsg_set(

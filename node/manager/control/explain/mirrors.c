@@ -1,5 +1,6 @@
 /* Reports mirrored volumes that would not survive the loss of their holder, or that take no writes. */
 #include "base/err.h"
+#include "base/time/time_text.h"
 #include "node/manager/control/explain/volumes.h"
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/volumes/recovery.h"
@@ -86,6 +87,20 @@ static void check_quorum(const struct store *s, const struct volume *v, struct c
                          v->name, node_name(n));
 }
 
+static void check_points(const struct volume *v, struct cluster_health *out)
+{
+    const struct volume_points *points = &v->mirror->points;
+    char oldest[TIME_TEXT_MAX], asked[DURATION_TEXT_MAX];
+
+    time_format(points->oldest - points->oldest % (wall_ns)NS_PER_S, oldest);
+    duration_format(points->keep, asked);
+    if (points->is_short)
+        finding_add_with(out, FINDING_POINTS_SHORT, &v->id, PARTICULARS(v->name),
+                         "volume %s is to keep the past of %s, but %s%s", v->name, asked,
+                         points->oldest == 0 ? "has no points" : "can go back only to ",
+                         points->oldest == 0 ? "" : oldest);
+}
+
 void health_check_mirror(const struct store *s, const struct volume *v, struct cluster_health *out)
 {
     const struct volume_mirror *m = v->mirror;
@@ -96,6 +111,7 @@ void health_check_mirror(const struct store *s, const struct volume *v, struct c
             out, FINDING_MIRROR_FAILED, &v->id, PARTICULARS(v->name), "volume %s %s: %.600s",
             v->name, m->phase == MIRROR_OFF ? "is not mirrored" : "stays as it was", m->failure);
     check_space(v, out);
+    check_points(v, out);
     check_quorum(s, v, out);
     check_damage(s, v, out);
     if (!m->is_mounted && !str_is_empty(m->of_holder.error))

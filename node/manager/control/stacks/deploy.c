@@ -52,6 +52,9 @@
 
 /* How long a step waits for a port to become free. Then its spec is sent, and may be refused. */
 #define HANDOVER_NS (30 * (int64_t)NS_PER_S)
+/* A point lies this far ahead when it is asked for, so that each holder hears of it in time. The deploy
+ * waits as long again after it, since a holder's clock may be behind. */
+#define POINT_LEAD_NS (750 * (int64_t)NS_PER_MS)
 
 struct run {
     struct admit *a;
@@ -423,6 +426,27 @@ static bool waits_for_port(struct run *r, struct stack_step *s, const struct ser
     return r->a->wall - MAX(s->progressed_at, r->listens_since) < HANDOVER_NS;
 }
 
+/* Asks the stack's volumes for a point before the deploy's first change, and before each job, which
+ * may be a migration. Returns 1 if the step has to wait for that point. */
+static int await_point(struct run *r, struct stack_step *s)
+{
+    struct stack_revision *last = history_last(&r->st);
+    struct stack_deploy *d = &r->st.deploy;
+    int rc;
+
+    if (d->point_at != 0 && r->a->wall < d->point_at + POINT_LEAD_NS)
+        return 1;
+    if (s->has_point || d->is_undoing || (last->point_at != 0 && !s->is_job))
+        return 0;
+    rc = protect_mark_point(r->a, r->st.name, r->a->wall + POINT_LEAD_NS);
+    if (rc <= 0)
+        return rc;
+    s->has_point = true;
+    d->point_at = r->a->wall + POINT_LEAD_NS;
+    last->point_at = last->point_at != 0 ? last->point_at : d->point_at;
+    return 1;
+}
+
 /* Starts the steps whose dependencies are ready, up to the first step that changes a service. If no
  * spec can be sent and a step needs another service's port or host name, takes it from that
  * service. Returns 1 if it has changed a service or failed a step, and otherwise 0 or an error. */
@@ -451,7 +475,9 @@ static int start_next(struct run *r)
         } else if (!s->is_changed) {
             (void)start(r, s, spec); /* it sends nothing, so it cannot fail */
         } else if (!waits_for_port(r, s, spec)) {
-            rc = start(r, s, spec);
+            rc = await_point(r, s);
+            if (rc == 0)
+                rc = start(r, s, spec);
             return rc < 0 ? rc : 1;
         }
     }

@@ -379,6 +379,37 @@ int protect_with_spec(struct admit *a, const struct service_spec *spec)
     return end_plan(&p, a, &all);
 }
 
+static bool serves_stack(const struct store *s, const struct volume *v, const char *stack)
+{
+    for (size_t i = 0; i < v->services.count; i++) {
+        const struct service *user = service_named(s, v->services.items[i]);
+
+        if (user != NULL && is_of_stack(&user->spec.labels, stack))
+            return true;
+    }
+    return false;
+}
+
+int protect_mark_point(struct admit *a, const char *stack, wall_ns at)
+{
+    bool has_points = false;
+    struct store_iter it;
+    struct volume *edited;
+    struct plan p;
+    int rc;
+
+    begin_plan(&p, a);
+    STORE_EACH (&it, a->store, OBJECT_VOLUME, struct volume, v) {
+        if (!volume_is_mirrored(v) || v->mirror->points.keep == 0 ||
+            !serves_stack(a->store, v, stack) || (edited = plan_edit_volume(&p, &v->id)) == NULL)
+            continue;
+        edited->mirror->points.mark_at = at;
+        has_points = true;
+    }
+    rc = end_plan(&p, a, &(struct askers){ 0 });
+    return rc < 0 ? rc : has_points;
+}
+
 /* Whether the deploy has sent the spec of a service that asks for a copy of `v`. */
 static bool was_tried(const struct stack *st, const struct askers *all, const struct volume *v)
 {

@@ -5,6 +5,7 @@
 
 #include <stdbool.h>
 
+#include "base/units.h"
 #include "node/worker/mirror/ext4.h"
 
 /* Keeps the copy in `dir`, whose image and state it is started with, until it is told to exit. */
@@ -20,6 +21,9 @@ NODISCARD int unmount_copy(const char *dir, const char *target, const char *name
                            struct errmsg *why);
 /* Checks the file system of a copy that is not mounted. Returns what ext4_check() does. */
 NODISCARD int check_copy(const char *dir, enum ext4_check how, struct errmsg *why);
+/* Gives a copy that is not mounted the state of the point `target`.  ERR_NOT_FOUND, ERR_CORRUPT */
+NODISCARD int rewind_copy(const char *dir, wall_ns target, wall_ns origin, struct errmsg *why);
+
 /* As unmount_copy(), but a flush that fails is an error. */
 NODISCARD int shut_down_copy(const char *dir, const char *target, const char *namespace,
                              struct errmsg *why);
@@ -27,6 +31,9 @@ NODISCARD int shut_down_copy(const char *dir, const char *target, const char *na
 /* Writes the file MIRROR_LOST_FILES in `dir`: the line `sectors`, which has a comma after each number; then '!' if the
  * answer is final, else '?'; then the names of the files. Only a final answer leaves unused sectors out. */
 NODISCARD int name_losses(const char *dir, const char *sectors, bool is_final, struct errmsg *why);
+
+/* Serves the point of that time until it is unmounted: point_view.h. */
+NODISCARD int view_point(const char *dir, wall_ns time, struct errmsg *why);
 
 /* Mounts a tiny volume and writes to it. `dir` is any directory, which only this process sees covered. */
 NODISCARD int self_test(const char *dir, struct errmsg *why);

@@ -148,6 +148,21 @@ static void on_fsync(fuse_req_t req, UNUSED fuse_ino_t ino, UNUSED int only_data
     device.awaited[device.waiting_count++] = replica_flush(device.replica);
 }
 
+struct fuse_session *device_open_session(const struct fuse_lowlevel_ops *ops, int fd)
+{
+    char name[] = "shoal", *argv[] = { name, NULL };
+    struct fuse_args args = FUSE_ARGS_INIT(1, argv);
+    struct fuse_session *session = fcntl(fd, F_SETFL, O_NONBLOCK) < 0
+                                       ? NULL
+                                       : fuse_session_new(&args, ops, sizeof(*ops), NULL);
+
+    fuse_opt_free_args(&args);
+    if (session == NULL || fuse_session_mount(session, path_of("/dev/fd/%d", fd).text) == 0)
+        return session;
+    fuse_session_destroy(session);
+    return NULL;
+}
+
 void device_attach(struct replica *r, int fd)
 {
     static const struct fuse_lowlevel_ops ops = { .init = on_init,
@@ -156,23 +171,17 @@ void device_attach(struct replica *r, int fd)
                                                   .read = on_read,
                                                   .write = on_write,
                                                   .fsync = on_fsync };
-    char name[] = "shoal", *argv[] = { name, NULL };
-    struct fuse_args args = FUSE_ARGS_INIT(1, argv);
-    struct fuse_session *session = NULL;
+    struct fuse_session *session = device.session == NULL && replica_status(r).is_serving
+                                       ? device_open_session(&ops, fd)
+                                       : NULL;
 
-    if (device.session == NULL && replica_status(r).is_serving &&
-        fcntl(fd, F_SETFL, O_NONBLOCK) == 0)
-        session = fuse_session_new(&args, &ops, sizeof(ops), NULL);
-    fuse_opt_free_args(&args);
-    if (session != NULL && fuse_session_mount(session, path_of("/dev/fd/%d", fd).text) == 0) {
-        device.replica = r;
-        device.session = session;
-        device.is_ending = false;
+    if (session == NULL) {
+        close(fd);
         return;
     }
-    if (session != NULL)
-        fuse_session_destroy(session);
-    close(fd);
+    device.replica = r;
+    device.session = session;
+    device.is_ending = false;
 }
 
 bool device_is_attached(void)

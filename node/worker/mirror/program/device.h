@@ -10,6 +10,10 @@
 
 #define DEVICE_IO_LEN_MAX (EXT4_REQUEST_KIB * KIB)
 
+struct fuse_lowlevel_ops;
+/* Makes `fd` non-blocking, and returns a session of libfuse that owns it, or NULL. */
+struct fuse_session *device_open_session(const struct fuse_lowlevel_ops *ops, int fd);
+
 /* A process has one device. Takes `fd`, and closes it if it cannot serve it. */
 void device_attach(struct replica *r, int fd);
 bool device_is_attached(void);

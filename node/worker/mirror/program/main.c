@@ -4,6 +4,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "base/err.h"
 #include "base/sys/process.h"
 #include "base/text/parse.h"
 #include "node/worker/mirror/control.h"
@@ -17,6 +18,16 @@ static int fsck(const char *dir, enum ext4_check how, struct errmsg *why)
     return rc == EXT4_REPAIRED  ? MIRROR_EXIT_REPAIRED
            : rc == EXT4_DAMAGED ? MIRROR_EXIT_DAMAGED
                                 : rc;
+}
+
+static int rewind_to(const char *dir, uint64_t target, uint64_t origin, struct errmsg *why)
+{
+    const int rc = rewind_copy(dir, (wall_ns)target, (wall_ns)origin, why);
+
+    if (rc != ERR_NOT_FOUND && rc != ERR_CORRUPT)
+        return rc;
+    (void)fprintf(stderr, "%s\n", why->text);
+    return MIRROR_EXIT_DAMAGED;
 }
 
 static int write_back(const char *dir, const char *target, struct errmsg *why)
@@ -34,7 +45,7 @@ int main(int argc, char **argv)
     struct errmsg why = {
         "shoal-mirror: only `shoal daemon` runs this; see `shoal volume mirror --help`"
     };
-    uint64_t number;
+    uint64_t number, other;
     int rc = -1;
 
     if (argc == 3 && strcmp(argv[1], "serve") == 0)
@@ -63,6 +74,13 @@ int main(int argc, char **argv)
     else if (argc == 4 && strcmp(argv[1], "fsck") == 0 &&
              parse_uint(argv[3], 0, EXT4_ALL_REPAIRS, &number))
         rc = fsck(argv[2], (enum ext4_check)number, &why);
+    else if (argc == 5 && strcmp(argv[1], "rewind") == 0 &&
+             parse_uint(argv[3], 1, INT64_MAX, &number) &&
+             parse_uint(argv[4], 1, INT64_MAX, &other))
+        rc = rewind_to(argv[2], number, other, &why);
+    else if (argc == 4 && strcmp(argv[1], "view") == 0 &&
+             parse_uint(argv[3], 1, INT64_MAX, &number))
+        rc = view_point(argv[2], (wall_ns)number, &why);
     else if (argc == 5 && strcmp(argv[1], "name-losses") == 0)
         rc = name_losses(argv[2], argv[3], strcmp(argv[4], "final") == 0, &why);
     if (rc < 0)

@@ -13,11 +13,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/err.h"
 #include "node/worker/mirror/control.h"
 #include "node/worker/mirror/ext4.h"
 #include "node/worker/mirror/image.h"
 #include "node/worker/mirror/program/commands.h"
-#include "node/worker/mirror/program/device.h"
+#include "node/worker/mirror/program/past.h"
 #include "runtime/host/mount_tree.h"
 
 #define FSCK_LOG_LEN_MAX MIB
@@ -42,14 +43,11 @@ static int begin(const char *dir, const char *namespace, int out[NAMESPACES], st
 static int open_served_file(const char *dir, struct errmsg *why)
 {
     const struct path image = path_of("%s/image", dir);
-    int fuse = open("/dev/fuse", O_RDWR | O_CLOEXEC), rc;
-    const struct path options = path_of("fd=%d,rootmode=100600,user_id=0,group_id=0,max_read=%d",
-                                        fuse, (int)DEVICE_IO_LEN_MAX);
+    const int fuse = ext4_mount_fuse_file(image.text, why);
+    int rc;
 
-    if (fuse < 0 || unshare(CLONE_NEWNS) < 0 ||
-        mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) < 0 ||
-        mount("shoal", image.text, "fuse", MS_NOATIME, options.text) < 0)
-        return errmsg_system(why, -errno, "cannot use /dev/fuse, of the kernel module fuse");
+    if (fuse < 0)
+        return fuse;
     rc = mirror_control_tell(dir, MIRROR_ATTACH, fuse);
     /* If this descriptor stayed open, the kernel would not notice the death of the server, and
      * I/O would hang. */
@@ -152,6 +150,31 @@ int check_copy(const char *dir, enum ext4_check how, struct errmsg *why)
     if (rc >= 0 && prove_flush(file, device, name.text, why) < 0)
         return -EIO;
     return rc;
+}
+
+/* The writes go through the served file, so the mirror receives them, and the origin's file records
+ * what they replace. Those records come last in the chain, and repeat sectors that are copied already.
+ * So the rewind can be repeated from any state that a crash or a failover leaves. */
+int rewind_copy(const char *dir, wall_ns target, wall_ns origin, struct errmsg *why)
+{
+    static struct past past;
+    int namespaces[NAMESPACES], file, rc = begin(dir, "", namespaces, why);
+    struct point found, newest = { 0 };
+
+    if (rc == 0)
+        rc = point_files_find(dir, target, &found, &newest, why);
+    /* No point is taken during a rewind. So this one has ended, and the command comes from managers
+     * that were restored from a backup. */
+    if (newest.since > origin)
+        return 0;
+    if (rc == 0 && newest.since != origin)
+        rc = errmsg_set(why, ERR_NOT_FOUND,
+                        "its holder has no point of the state before the rewind");
+    if (rc == 0)
+        rc = past_open(&past, dir, &found, why);
+    file = rc < 0 ? rc : open_served_file(dir, why);
+    rc = file < 0 ? file : past_copy(&past, file, why);
+    return rc == 0 && fsync(file) < 0 ? errmsg_system(why, -errno, "cannot flush the rewind") : rc;
 }
 
 /* The volume is flushed explicitly, because unmounting flushes nothing while another namespace

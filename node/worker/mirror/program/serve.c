@@ -22,6 +22,7 @@
 #include "base/sys/socket.h"
 #include "node/worker/mirror/control.h"
 #include "node/worker/mirror/image.h"
+#include "node/worker/mirror/point_files.h"
 #include "node/worker/mirror/program/commands.h"
 #include "node/worker/mirror/program/device.h"
 #include "node/worker/mirror/program/network.h"
@@ -31,6 +32,8 @@
 #define SYNC_EVERY    (16 * MIB)
 #define CLOSE_NS      (1500 * NS_PER_MS)
 #define CLIENTS_MAX   8
+#define HELD_LEN      (4 * MIB)
+#define SAVED_GROUPS  16384 /* each stands for 256 KiB of the image */
 
 enum {
     AT_DEVICE = NETWORK_POLLS,
@@ -46,15 +49,24 @@ struct client {
     struct mirror_status told;
 };
 
+/* What the thread is to sync. */
+struct sync_order {
+    bool is_of_points, with_checksums;
+    struct point_sync points;
+};
+
 static struct {
     struct mirror_image image;
+    struct point_files point_files;
+    struct point_log *points;
     uint8_t bitmaps[BITMAP_COUNT][MIRROR_MARKS_LEN];
     struct replica *replica;
     struct network network;
     struct client clients[CLIENTS_MAX];
     int sync_pair[2];
     mono_ns step_at;
-    bool is_sync_due, syncs_checksums, departs, exits;
+    struct sync_order order;
+    bool is_sync_due, departs, exits;
 } server;
 
 /* --- What the replica does */
@@ -86,10 +98,21 @@ static int write_checksums(UNUSED void *ctx, uint64_t offset, struct slice check
 
 static void begin_sync(UNUSED void *ctx, bool with_checksums)
 {
-    server.syncs_checksums = with_checksums;
+    server.order = (struct sync_order){ .with_checksums = with_checksums };
     /* The local sync starts only after the request to the mirror is sent, since the mirror's
      * answer takes longer. */
     server.is_sync_due = true;
+}
+
+static void begin_points_sync(UNUSED void *ctx, struct point_sync which)
+{
+    server.order = (struct sync_order){ .is_of_points = true, .points = which };
+    server.is_sync_due = true;
+}
+
+static wall_ns wall_time(UNUSED void *ctx)
+{
+    return clock_wall_exact();
 }
 
 static int save_checksums(UNUSED void *ctx)
@@ -140,10 +163,13 @@ static void detach(UNUSED void *ctx)
 
 static void *run_syncs(UNUSED void *arg)
 {
-    for (bool with_checksums; read(server.sync_pair[1], &with_checksums, 1) == 1;) {
-        int err = fdatasync(MIRROR_IMAGE_FD) < 0 ? -errno : 0;
+    for (struct sync_order order;
+         read(server.sync_pair[1], &order, sizeof(order)) == sizeof(order);) {
+        int err = order.is_of_points ? point_files_sync(server.image.dir_fd, order.points)
+                  : fdatasync(MIRROR_IMAGE_FD) < 0 ? -errno
+                                                   : 0;
 
-        if (err == 0 && with_checksums)
+        if (err == 0 && order.with_checksums)
             err = mirror_image_save_checksums(&server.image);
         CHECK(write(server.sync_pair[1], &err, sizeof(err)) == sizeof(err));
     }
@@ -180,6 +206,10 @@ static void read_client(struct client *c)
         fd_close(fd);
     if (packet.kind == MIRROR_COMMAND)
         take_command(c, &packet.command);
+    if (packet.is_disk_low)
+        point_log_shrink(server.points);
+    if (packet.kind == MIRROR_MARK)
+        replica_mark_point(server.replica, packet.command.points.mark_at);
     if (packet.kind == MIRROR_DETACH || packet.kind == MIRROR_EXIT)
         device_detach();
     if (packet.kind == MIRROR_DEPART) {
@@ -200,7 +230,7 @@ static void inform(struct client *c)
     s.dial_error = s.is_serving ? server.network.dial_error : 0;
     if (!c->has_asked && s.wish == c->told.wish && s.is_attached == c->told.is_attached &&
         s.is_connected == c->told.is_connected && s.is_behind == c->told.is_behind &&
-        s.comparison == c->told.comparison)
+        s.comparison == c->told.comparison && s.points.current == c->told.points.current)
         return;
     IGNORE(mirror_control_send(
         c->fd, &(struct mirror_packet){ .kind = c->has_asked ? MIRROR_STATUS : MIRROR_CHANGED,
@@ -250,7 +280,8 @@ static void step(void)
         was_full = was_full && network_can_send(&server.network);
     }
     if (server.is_sync_due)
-        CHECK(write(server.sync_pair[0], &server.syncs_checksums, 1) == 1);
+        CHECK(write(server.sync_pair[0], &server.order, sizeof(server.order)) ==
+              sizeof(server.order));
     server.is_sync_due = false;
     if (device_step())
         server.step_at = 0;
@@ -291,6 +322,27 @@ static int start_sync_thread(void)
     return rc < 0 ? rc : -pthread_create(&thread, &attributes, run_syncs, NULL);
 }
 
+static int open_points(void)
+{
+    static const struct point_log_io io = { .write = write_image,
+                                            .begin_image_sync = begin_sync,
+                                            .begin_files_sync = begin_points_sync };
+    const struct point_log_config cfg = { .store = point_files_open(&server.point_files,
+                                                                    server.image.dir_fd),
+                                          .io = &io,
+                                          .interval = POINTS_INTERVAL_NS,
+                                          .points_max = POINTS_MAX,
+                                          .held_len = HELD_LEN,
+                                          .cache_len = SAVED_GROUPS };
+    struct mirror_header *header = &server.image.header;
+    const int rc = point_log_open(&cfg, header->has_recorded_writes, &server.points);
+
+    if (rc < 0 || header->has_recorded_writes)
+        return rc;
+    header->has_recorded_writes = true;
+    return mirror_image_save_state(&server.image, &header->state);
+}
+
 static int open_replica(const char *dir)
 {
     static const struct replica_io io = { .read = read_image,
@@ -306,7 +358,8 @@ static int open_replica(const char *dir)
                                           .send = send_message,
                                           .can_send = can_send,
                                           .disconnect = disconnect,
-                                          .detach = detach };
+                                          .detach = detach,
+                                          .wall_time = wall_time };
     struct replica_config cfg = { .io = &io,
                                   .sector_len = MIRROR_SECTOR_LEN,
                                   .block_sectors = BLOCK_SECTORS,
@@ -322,6 +375,9 @@ static int open_replica(const char *dir)
     rc = mirror_image_load(&server.image, server.bitmaps[BITMAP_MARKS]);
     if (rc == 0)
         rc = mirror_image_open_checksums(&server.image, dir, server.bitmaps[BITMAP_DIRTY]);
+    if (rc == 0)
+        rc = open_points();
+    cfg.points = server.points;
     cfg.has_no_checksums = server.image.checksums_fd < 0;
     cfg.state = server.image.header.state;
     memcpy(cfg.key, server.image.key, sizeof(cfg.key));

@@ -33,9 +33,14 @@ static size_t extent_sectors(const struct replica *r)
     return r->cfg.block_sectors * r->cfg.extent_blocks;
 }
 
+uint32_t replica_hash(struct slice sector)
+{
+    return (uint32_t)XXH3_64bits(sector.ptr, sector.len);
+}
+
 static uint32_t checksum_of(const struct replica *r, const uint8_t *sector)
 {
-    return (uint32_t)XXH3_64bits(sector, r->cfg.sector_len) ^ r->checksums.of_zeros;
+    return replica_hash(slice_of(sector, r->cfg.sector_len)) ^ r->checksums.of_zeros;
 }
 
 static uint32_t entry_at(const struct replica *r, size_t i)
@@ -82,23 +87,28 @@ void checksums_init(struct replica *r)
 
 /* A tombstone depends on its position. So an image that a user stores as a file inside a volume does
  * not bring tombstones with it. */
-static uint32_t tombstone_word(const struct replica *r, uint64_t offset, size_t i)
+static uint32_t tombstone_word(uint64_t sector, size_t i)
 {
-    return UINT32_C(0x6c6f7374) ^ ((uint32_t)(offset / r->cfg.sector_len) * (uint32_t)(2 * i + 1));
+    return UINT32_C(0x6c6f7374) ^ ((uint32_t)sector * (uint32_t)(2 * i + 1));
 }
 
 static void put_tombstone(const struct replica *r, uint64_t offset, uint8_t *sector)
 {
     for (size_t i = 0; i < r->cfg.sector_len / 4; i++)
-        (void)be_put(sector + 4 * i, tombstone_word(r, offset, i), 4);
+        (void)be_put(sector + 4 * i, tombstone_word(offset / r->cfg.sector_len, i), 4);
+}
+
+bool replica_is_tombstone(uint64_t offset, struct slice sector)
+{
+    for (size_t i = 0; i < sector.len / 4; i++)
+        if (be_get(sector.ptr + 4 * i, 4) != tombstone_word(offset / sector.len, i))
+            return false;
+    return true;
 }
 
 static bool is_tombstone(const struct replica *r, uint64_t offset, const uint8_t *sector)
 {
-    for (size_t i = 0; i < r->cfg.sector_len / 4; i++)
-        if (be_get(sector + 4 * i, 4) != tombstone_word(r, offset, i))
-            return false;
-    return true;
+    return replica_is_tombstone(offset, slice_of(sector, r->cfg.sector_len));
 }
 
 /* Adds the sector to the list of lost sectors. The checksum of a listed sector is trusted even
@@ -143,12 +153,18 @@ static bool write_in_extent(struct replica *r, uint64_t offset, struct slice dat
     return r->disk_error == 0 && (!has_ended_loss || generation_save(r, r->cfg.state));
 }
 
+static int write_image(struct replica *r, uint64_t offset, struct slice data)
+{
+    return r->cfg.points != NULL ? point_log_write(r->cfg.points, offset, data)
+                                 : r->cfg.io->write(r->cfg.ctx, offset, data);
+}
+
 /* Returns false once the disk has failed. */
 bool checksums_write(struct replica *r, uint64_t offset, struct slice data)
 {
     DCHECK(replica_covers(r, offset, data.len));
     if (!replica_set_bits(r, BITMAP_DIRTY, r->checksums.written, offset, data.len) ||
-        !replica_check(r, r->cfg.io->write(r->cfg.ctx, offset, data)))
+        !points_save(r, offset, data) || !replica_check(r, write_image(r, offset, data)))
         return false;
     for (size_t at = 0, len; at < data.len; at += len) {
         len = MIN(data.len - at, extent_len(r));
@@ -160,6 +176,14 @@ bool checksums_write(struct replica *r, uint64_t offset, struct slice data)
 
 /* --- Reading */
 
+/* A write that the undo log holds back counts as applied, also where the disk cannot be read. */
+static int read_image(struct replica *r, uint64_t offset, uint8_t *out, size_t len)
+{
+    const int rc = r->cfg.io->read(r->cfg.ctx, offset, out, len);
+
+    return r->cfg.points != NULL && point_log_overlay(r->cfg.points, offset, out, len) ? 0 : rc;
+}
+
 /* Returns a bit for each sector that cannot be read. A disk fails a whole request for one bad sector,
  * so the sectors are then tried one by one. */
 static uint64_t read_block(struct replica *r, uint64_t offset, uint8_t *out, size_t len)
@@ -167,11 +191,10 @@ static uint64_t read_block(struct replica *r, uint64_t offset, uint8_t *out, siz
     const size_t sector_len = r->cfg.sector_len;
     uint64_t unreadable = 0;
 
-    if (r->cfg.io->read(r->cfg.ctx, offset, out, len) == 0)
+    if (read_image(r, offset, out, len) == 0)
         return 0;
     for (size_t i = 0; i < len / sector_len; i++)
-        if (r->cfg.io->read(r->cfg.ctx, offset + i * sector_len, out + i * sector_len, sector_len) <
-            0)
+        if (read_image(r, offset + i * sector_len, out + i * sector_len, sector_len) < 0)
             unreadable |= UINT64_C(1) << i;
     return unreadable;
 }
@@ -215,7 +238,7 @@ bool checksums_read_intact(struct replica *r, uint64_t offset, uint8_t *out, siz
 {
     const size_t sector_len = r->cfg.sector_len, count = len / sector_len;
 
-    if (count > extent_sectors(r) || r->cfg.io->read(r->cfg.ctx, offset, out, len) < 0 ||
+    if (count > extent_sectors(r) || read_image(r, offset, out, len) < 0 ||
         !read_entries(r, offset, count))
         return false;
     for (size_t i = 0; i < count; i++)

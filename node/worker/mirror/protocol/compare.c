@@ -234,6 +234,7 @@ void compare_step(struct replica *r)
          * forgets that it has left, so flushes must wait for it again. */
         s->stage = STAGE_CAUGHT_UP;
         r->has_mirror_left = false;
+        points_send_current(r);
         s->first_whole = holder_request_flush(r);
     } else if (c->is_full) {
         end_full_comparison(r);

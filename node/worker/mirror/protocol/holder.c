@@ -57,6 +57,7 @@ void holder_begin(struct replica *r)
     r->is_serving = r->generations.is_trusted = true;
     r->has_mirror_left = false;
     r->repair = (struct repair){ 0 };
+    points_begin(r);
     r->first_flush = holder_request_flush(r);
 }
 
@@ -176,7 +177,7 @@ int replica_write(struct replica *r, uint64_t offset, struct slice data)
 {
     /* If the write came before its mark, a crash could leave a difference that is never compared. */
     if (!r->is_serving || !replica_covers(r, offset, data.len) ||
-        !replica_set_bits(r, BITMAP_MARKS, r->recent, offset, data.len) ||
+        !replica_set_bits(r, BITMAP_MARKS, r->recent, offset, data.len) || !points_note_write(r) ||
         !checksums_write(r, offset, data))
         return -EIO;
     r->has_written = true;
@@ -221,6 +222,7 @@ static bool receive_ready(struct replica *r, const struct message *m)
     /* Earlier flushes were not sent on this connection, so do not wait for their answers. This
      * acknowledges nothing, because the mirror is not whole yet. */
     r->session.answered = r->requested;
+    points_connected(r);
     compare_begin(r, 0);
     return true;
 }
@@ -242,6 +244,8 @@ static bool receive_greeting(struct replica *r, const struct message *m)
         memcpy(r->to_compare + m->at, m->data.ptr, m->data.len);
         return true;
     }
+    if (m->kind == MESSAGE_POINT)
+        return points_answer_mirror(r, m);
     return m->kind == MESSAGE_READY && receive_ready(r, m);
 }
 

@@ -32,6 +32,8 @@ enum message_kind {
     MESSAGE_BLOCK = 13,  /* offset, a bit for each damaged sector, bytes */
     MESSAGE_BLANK =
         14, /* extent, how many extents from there are blank; the answer has fewer or as many */
+    /* Only in version 3 */
+    MESSAGE_POINT = 15, /* since, until or 0, the point's epoch and flags */
 };
 
 struct message {
@@ -78,6 +80,7 @@ struct session {
     bool is_fetched_equal; /* the mirror was known to have the same data then */
     uint64_t overwritten;  /* the sectors of that block that were written since then */
     size_t retried_losses;
+    uint64_t point_of_mirror; /* the number here of the point that is current there */
 
     /* The mirror's: the newest FLUSH, and the one for which it syncs. */
     struct message requested, syncing;
@@ -120,11 +123,23 @@ struct repair {
     uint64_t repaired; /* bytes */
 };
 
+/* points.c */
+struct points {
+    struct points_command command;
+    wall_ns due_at, mark_at, written_at; /* the holder's */
+    bool has_taken_origin;
+    struct write_stream {
+        uint64_t end, len;
+    } streams[8];   /* the longest runs of sequential writes since the last point */
+    uint8_t *block; /* room for one */
+};
+
 struct replica {
     struct replica_config cfg; /* its state and bitmaps are kept equal to those on disk */
     struct session session;
     struct checksums checksums;
     struct generations generations;
+    struct points points;
     struct mirror_losses losses; /* these two are saved now and then */
     struct mirror_scrub scrub;
     mono_ns now, wake_at;
@@ -218,6 +233,18 @@ bool generation_check_own(struct replica *r, uint64_t heard_by_peer);
 bool generation_check_mirror(struct replica *r, uint64_t shared);
 bool generation_accepts_holder(struct replica *r, unsigned protocol);
 bool generation_save(struct replica *r, struct replica_state next);
+
+/* points.c */
+void points_command(struct replica *r, const struct points_command *command);
+void points_begin(struct replica *r);
+void points_step(struct replica *r);
+bool points_note_write(struct replica *r);
+bool points_save(struct replica *r, uint64_t offset, struct slice data);
+void points_send_current(struct replica *r);
+bool points_answer_mirror(struct replica *r, const struct message *m);
+void points_connected(struct replica *r);
+bool points_receive(struct replica *r, const struct message *m);
+struct points_status points_status(const struct replica *r);
 
 /* holder.c, mirror.c, compare.c, repair.c. Receiving returns false if no honest peer sends that. */
 bool holder_receive(struct replica *r, const struct message *m);

@@ -118,6 +118,8 @@ bool mirror_receive(struct replica *r, const struct message *m)
         return answer_blank(r, m);
     case MESSAGE_FETCH:
         return answer_fetch(r, m);
+    case MESSAGE_POINT:
+        return points_receive(r, m);
     case MESSAGE_BEHIND:
         r->generations.least = m->at;
         return record_being_behind(r);
@@ -143,6 +145,7 @@ static void send_marks(struct replica *r)
                                  .at = at,
                                  .data = slice_of(r->to_compare + at, MIN(bitmap_used(r) - at,
                                                                           REPLICA_DATA_LEN_MAX)) });
+    points_send_current(r);
     replica_send(r, (struct message){ .kind = MESSAGE_READY,
                                       .at = r->cfg.state.shared_generation,
                                       .value = r->generations.heard });

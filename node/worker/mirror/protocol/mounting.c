@@ -11,9 +11,23 @@ static bool is_fsck_due(const struct mounting *m, const struct mirror_command *c
     return command->fsck != 0 && command->fsck != m->fsck.number;
 }
 
+static enum rewind_outcome rewind_outcome(const struct mounting *m,
+                                          const struct points_command *command)
+{
+    const bool is_same = command->step == REWIND_WRITING && command->target == m->rewound.target &&
+                         command->origin == m->rewound.origin;
+
+    return is_same ? m->rewind_outcome : REWIND_PENDING;
+}
+
 static enum mount_action decide_unmounted(const struct mounting *m,
                                           const struct mirror_command *command)
 {
+    if (command->points.step == REWIND_WRITING &&
+        rewind_outcome(m, &command->points) == REWIND_PENDING)
+        return ACTION_REWIND;
+    if (command->points.step >= REWIND_MARKING)
+        return ACTION_NONE;
     if (is_fsck_due(m, command))
         return command->is_fsck_forced ? ACTION_FSCK_FORCED : ACTION_FSCK;
     /* Another check would find the same errors, and a mount would spread the damage. */
@@ -55,6 +69,9 @@ void mounting_begin(struct mounting *m, enum mount_action action,
      * in this image no longer matter. */
     if (action == ACTION_LEAVE_NAME)
         *m = (struct mounting){ 0 };
+    /* A rewind replaces the file system, and with it the errors that it had. */
+    if (action == ACTION_REWIND)
+        *m = (struct mounting){ .rewound = command->points, .fsck.number = m->fsck.number };
     m->running = action;
     if (action < ACTION_FSCK_IF_FLAGGED)
         m->running_for = command->set.size;
@@ -92,6 +109,8 @@ void mounting_end(struct mounting *m, enum fsck_outcome outcome)
 {
     if (m->running == ACTION_MOUNT)
         end_mount(m, outcome == FSCK_CLEAN);
+    else if (m->running == ACTION_REWIND && outcome != FSCK_FAILED)
+        m->rewind_outcome = outcome == FSCK_CLEAN ? REWIND_WRITTEN : REWIND_UNREADABLE;
     else if (m->running >= ACTION_FSCK_IF_FLAGGED)
         end_fsck(m, outcome);
     else if (m->running == ACTION_GROW && outcome == FSCK_CLEAN)
@@ -127,5 +146,6 @@ void mounting_describe(const struct mounting *m, const struct mirror_command *co
     status->cannot_grow_mounted = m->cannot_grow;
     status->cannot_mount = m->failures >= FAILURES_MAX || m->fsck.outcome == FSCK_DAMAGED;
     status->fsck = m->fsck;
+    status->points.outcome = rewind_outcome(m, &command->points);
     status->lag_s = status->is_mounted ? m->lag_s : 0;
 }

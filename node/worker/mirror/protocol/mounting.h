@@ -7,7 +7,8 @@
  * Invariants:
  *   - A file system in which the kernel has found errors counts as unmounted at once, and is mounted again only
  *     after e2fsck has left it without errors.
- *   - Only a user's request runs a repair that may drop files. */
+ *   - Only a user's request runs a repair that may drop files.
+ *   - From the origin of a rewind to its end, nothing else uses the image. */
 #ifndef NODE_WORKER_MIRROR_PROTOCOL_MOUNTING_H
 #define NODE_WORKER_MIRROR_PROTOCOL_MOUNTING_H
 
@@ -21,6 +22,7 @@ enum mount_action {
     ACTION_LEAVE_NAME,
     ACTION_MOUNT,
     ACTION_REMOUNT, /* to change whether each write waits */
+    ACTION_REWIND,
     ACTION_GROW,
     ACTION_FSCK_IF_FLAGGED, /* checks only if the superblock asks for it */
     ACTION_FSCK,
@@ -35,6 +37,8 @@ struct mounting {
     bool has_errors, must_look_for_flag, cannot_grow;
     uint64_t grown_to;
     struct fsck_result fsck;
+    struct points_command rewound; /* the command of the last rewind */
+    enum rewind_outcome rewind_outcome;
     uint32_t lag_s;
     mono_ns lag_counts_until;
 };
@@ -47,7 +51,8 @@ enum mount_action mounting_decide(const struct mounting *m, const struct mirror_
 void mounting_begin(struct mounting *m, enum mount_action action,
                     const struct mirror_command *command, wall_ns now);
 
-/* Ends the running action, if there is one. Any action but a check has FSCK_CLEAN or FSCK_FAILED. */
+/* Ends the running action, if there is one. Any action but a check has FSCK_CLEAN or FSCK_FAILED; a
+ * rewind has FSCK_DAMAGED if it cannot read its target. */
 void mounting_end(struct mounting *m, enum fsck_outcome outcome);
 
 /* Takes the time before which all writes of the mount are flushed; MONO_NEVER: nothing writes it back. */

@@ -45,8 +45,8 @@ FIELDS_DEFINE(replica_state, REPLICA_STATE_FIELDS);
 int replica_new(const struct replica_config *cfg, struct replica **out)
 {
     const size_t entries_len = cfg->extent_blocks * cfg->block_sectors * REPLICA_CHECKSUM_LEN;
-    struct replica *r = calloc(1, sizeof(*r) + cfg->sector_len * cfg->block_sectors + entries_len +
-                                      4 * cfg->bitmap_len);
+    struct replica *r = calloc(1, sizeof(*r) + 2 * cfg->sector_len * cfg->block_sectors +
+                                      entries_len + 4 * cfg->bitmap_len);
 
     if (r == NULL)
         return -ENOMEM;
@@ -54,7 +54,8 @@ int replica_new(const struct replica_config *cfg, struct replica **out)
     r->losses = cfg->state.losses;
     r->scrub = cfg->state.scrub;
     r->block = (uint8_t *)(r + 1);
-    r->checksums.entries = r->block + block_len(r);
+    r->points.block = r->block + block_len(r);
+    r->checksums.entries = r->points.block + block_len(r);
     r->checksums.stale = r->checksums.entries + entries_len;
     r->checksums.written = r->checksums.stale + cfg->bitmap_len;
     r->recent = r->checksums.written + cfg->bitmap_len;
@@ -155,11 +156,18 @@ void replica_begin_sync(struct replica *r)
     r->is_syncing = true;
     if (with_checksums)
         r->checksums.sweep = SWEEP_SYNCING;
-    r->cfg.io->begin_sync(r->cfg.ctx, with_checksums);
+    if (r->cfg.points != NULL)
+        point_log_begin_sync(r->cfg.points, with_checksums);
+    else
+        r->cfg.io->begin_sync(r->cfg.ctx, with_checksums);
 }
 
 void replica_synced(struct replica *r, int err)
 {
+    /* The log has syncs of its own, and one of the replica's may take it two. */
+    if (r->cfg.points != NULL && r->disk_error == 0 &&
+        (err = point_log_synced(r->cfg.points, err)) == 0)
+        return;
     r->is_syncing = false;
     if (!replica_check(r, err))
         return;
@@ -210,6 +218,7 @@ void replica_command(struct replica *r, const struct mirror_command *command)
 
     r->comparison_due = command->comparison;
     r->is_comparison_urgent = command->is_comparison_urgent;
+    points_command(r, &command->points);
     /* Ignore a set that is not newer, since a delayed command must not undo a failover. Also ignore
      * a set that does not name this replica, or whose size exceeds what the bitmaps can cover. */
     if (r->disk_error < 0 || r->is_closing || s->version <= r->cfg.state.set.version ||
@@ -274,7 +283,8 @@ struct mirror_status replica_status(const struct replica *r)
                                .went_back = r->cfg.state.went_back,
                                .has_refused_holder = r->generations.has_refused_holder,
                                .repaired = r->repair.repaired,
-                               .losses = r->losses };
+                               .losses = r->losses,
+                               .points = points_status(r) };
 
     /* The managers decide on restarts and promotions by the exact generation. While it changes all
      * the time, they get it less often. */
@@ -400,6 +410,7 @@ mono_ns replica_step(struct replica *r, mono_ns now)
     else if (s->stage != STAGE_ALONE && !replica_is_holder(r))
         mirror_step(r);
     checksums_step(r);
+    points_step(r);
     generation_step(r);
     if (wish(r) == WISH_RESTART)
         r->generations.wished_restart_in = r->cfg.state.set.version;

@@ -7,8 +7,9 @@
 #define NODE_WORKER_MIRROR_PROTOCOL_REPLICA_H
 
 #include "node/shared/object/volume_mirror.h"
+#include "node/worker/mirror/points/log.h"
 
-#define REPLICA_PROTOCOL     2  /* the highest version; 0.13.1 speaks version 1 */
+#define REPLICA_PROTOCOL     3  /* the highest version; 0.13.1 speaks version 1 */
 #define REPLICA_HEAD_LEN     17 /* of a message */
 #define REPLICA_DATA_LEN_MAX (60 * KIB)
 #define REPLICA_SALT_LEN     16
@@ -58,7 +59,8 @@ struct replica_io {
     void (*send)(void *ctx, const uint8_t head[REPLICA_HEAD_LEN], struct slice data);
     bool (*can_send)(void *ctx); /* there is room for one more write of the largest size */
     void (*disconnect)(void *ctx);
-    void (*detach)(void *ctx); /* the flushes that wait have failed, and the mount is over */
+    void (*detach)(void *ctx);       /* the flushes that wait have failed, and the mount is over */
+    wall_ns (*wall_time)(void *ctx); /* needed only with points */
 };
 
 struct replica_config {
@@ -71,6 +73,9 @@ struct replica_config {
     size_t sync_every;    /* bytes; at most twice as many are written and not on disk */
     bool
         has_no_checksums; /* there is no room: the state has none, and `io` drops what is written */
+    /* Borrowed; may be NULL. Writes and syncs of the image then pass through it instead of `io`, and
+     * its syncs end with replica_synced(). A block must not straddle POINT_RECORD_SECTORS. */
+    struct point_log *points;
     struct replica_state state;
     /* As saved. Borrowed until the end; their length limits the size of the volume. */
     uint8_t *bitmaps[BITMAP_COUNT];
@@ -88,6 +93,13 @@ void replica_synced(struct replica *r, int err);
 mono_ns replica_step(struct replica *r, mono_ns now); /* returns the time of the next step */
 bool replica_needs_step(const struct replica *r);     /* a read since that step has made work */
 struct mirror_status replica_status(const struct replica *r);
+
+/* Asks the holder for a point of that time, which thinning spares. It replaces an earlier request. */
+void replica_mark_point(struct replica *r, wall_ns at);
+
+/* For programs that read the image by themselves. A sector's checksum is its hash xor that of zeros. */
+uint32_t replica_hash(struct slice sector);
+bool replica_is_tombstone(uint64_t offset, struct slice sector);
 
 /* The machine shuts down. A mirror tells its holder to continue alone, and its process should run on while
  * the status says `is_connected`. A holder no longer insists on two copies. */

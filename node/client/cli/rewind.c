@@ -1,0 +1,197 @@
+/* Chooses the time to which volumes go back, shows that, and begins the rewind. */
+#include "node/client/cli/rewind.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/sys/clock.h"
+#include "base/time/time_text.h"
+#include "node/client/cli/client/operation_wait.h"
+#include "node/client/cli/output/printable.h"
+#include "node/client/cli/spec/moment.h"
+#include "node/client/stack/plan/api.h"
+
+void rewind_plan_deinit(struct rewind_plan *plan)
+{
+    fields_deinit(&rewind_request_type, &plan->request);
+    str_list_clear(&plan->unchanged);
+}
+
+bool moment_of_option(const struct args *a, const char *option, wall_ns *out)
+{
+    const char *text = args_text(a, option, "0s");
+    const wall_ns now = clock_wall_exact();
+
+    if (!moment_read(text, now, out))
+        return stack_report("--%s %s: must be " MOMENT_FORMS, option, text);
+    return *out <= now + POINTS_INTERVAL_NS ||
+           stack_report("--%s %s: %s lies in the future", option, text, moment_show(*out).text);
+}
+
+bool points_fetch(struct invocation *in, const char *volume, struct point_spans *out)
+{
+    json_auto_t *answer = get_json(in, "/cluster/volumes/%s/points", in_url(in, volume).text);
+    struct errmsg why;
+
+    *out = (struct point_spans){ 0 };
+    return answer != NULL && (fields_from_json(&point_spans_type, answer, 0, out, &why) == 0 ||
+                              stack_report("the points of volume %s: %s", volume, why.text));
+}
+
+/* --- Volumes */
+
+bool rewind_plan_add(struct rewind_plan *plan, const char *volume)
+{
+    struct rewind_target *t = LIST_ADD(&plan->request.targets);
+
+    return (t != NULL && str_set(&t->volume, volume) == 0) || stack_report("out of memory");
+}
+
+static bool has_service(const json_t *services, const char *name)
+{
+    EACH_ITEM (s, services) {
+        if (text_is(s.value, "Spec.Name", name))
+            return true;
+    }
+    return false;
+}
+
+/* Returns whether a service of the stack uses the volume, and warns if other services do too. */
+static bool is_of_stack(const json_t *row, const json_t *services)
+{
+    const char *other = NULL;
+    bool is_used = false;
+
+    EACH_ITEM (user, at(row, "Services")) {
+        if (has_service(services, text_at(user.value, "")))
+            is_used = true;
+        else
+            other = text_at(user.value, "");
+    }
+    if (is_used && other != NULL)
+        (void)stack_report("warning: volume %s has also been used by service %s",
+                           text_at(row, "Name"), other);
+    return is_used;
+}
+
+bool rewind_plan_add_stack(struct invocation *in, struct rewind_plan *plan, const char *stack)
+{
+    struct stack_api api = { .client = in->client };
+    json_auto_t *services = stack_api_list(&api, "services", stack);
+    json_auto_t *rows = services == NULL ? NULL : get_json(in, "/cluster/volumes");
+    bool is_good = rows != NULL;
+
+    if (is_good && json_array_size(services) == 0)
+        return stack_report("stack %s not found; `shoal stack ls` lists the stacks", stack);
+    EACH_ITEM (row, rows) {
+        if (!is_good || !is_of_stack(row.value, services))
+            continue;
+        if (at(row.value, "KeepsPoints") != NULL)
+            is_good = rewind_plan_add(plan, text_at(row.value, "Name"));
+        else if (str_list_append(&plan->unchanged, text_at(row.value, "Name")) < 0)
+            is_good = stack_report("out of memory");
+    }
+    return is_good &&
+           (plan->request.targets.count > 0 ||
+            stack_report(
+                "no volume of stack %s keeps points; deploy it with `x-shoal: {survive: true}`",
+                stack));
+}
+
+/* --- Times */
+
+static bool report_no_point(const struct rewind_target_list *targets, const struct point_spans *all,
+                            wall_ns time)
+{
+    for (size_t i = 0; i < targets->count; i++) {
+        if (all[i].spans.count == 0)
+            return stack_report("volume %s has no points; `shoal volume status` may say why",
+                                targets->items[i].volume);
+        if (points_common_time(&all[i], 1, time) == 0)
+            return stack_report("volume %s can go back only to %s; choose a later time",
+                                targets->items[i].volume,
+                                moment_show(all[i].spans.items[0].since + (wall_ns)NS_PER_S).text);
+    }
+    return stack_report("up to %s, the volumes have no point in common; choose a later time",
+                        moment_show(time).text);
+}
+
+bool rewind_plan_aim(struct invocation *in, struct rewind_plan *plan, wall_ns time)
+{
+    struct rewind_target_list *targets = &plan->request.targets;
+    struct point_spans *all = calloc(targets->count, sizeof(*all));
+    bool is_good = true;
+    wall_ns common = 0;
+
+    if (all == NULL)
+        return stack_report("out of memory");
+    for (size_t i = 0; i < targets->count && is_good; i++)
+        is_good = points_fetch(in, targets->items[i].volume, &all[i]);
+    if (is_good && (common = points_common_time(all, targets->count, time)) == 0)
+        is_good = report_no_point(targets, all, time);
+    if (is_good && time - common > POINTS_INTERVAL_NS)
+        (void)stack_report("warning: the last point up to %s is that of %s", moment_show(time).text,
+                           moment_show(common).text);
+    for (size_t i = 0; i < targets->count; i++) {
+        targets->items[i].time = common;
+        fields_deinit(&point_spans_type, &all[i]);
+    }
+    free(all);
+    return is_good;
+}
+
+bool rewind_plan_aim_at_undo(struct invocation *in, struct rewind_plan *plan)
+{
+    const struct rewind_target_list *targets = &plan->request.targets;
+
+    for (struct rewind_target *t = targets->items; t < targets->items + targets->count; t++) {
+        json_auto_t *v = get_json(in, "/cluster/volumes/%s", in_url(in, t->volume).text);
+
+        if (v == NULL)
+            return false;
+        if (time_parse(slice_of_str(text_at(v, "Mirror.Points.UndoTo")), &t->time) < 0)
+            return stack_report("volume %s has not been rewound, so there is nothing to undo",
+                                t->volume);
+    }
+    return true;
+}
+
+/* --- Going back */
+
+void rewind_plan_print(const struct rewind_plan *plan)
+{
+    const struct rewind_target_list *targets = &plan->request.targets;
+
+    for (size_t i = 0; i < targets->count; i++)
+        printable_printf(stdout, "volume %s gets the data of %s\n", targets->items[i].volume,
+                         moment_show(targets->items[i].time).text);
+    for (size_t i = 0; i < plan->unchanged.count; i++)
+        printable_printf(stdout, "volume %s keeps no points, and stays as it is\n",
+                         plan->unchanged.items[i]);
+    (void)puts(
+        "the tasks of those volumes stop meanwhile, and the present data is kept as a point");
+    (void)fflush(stdout);
+}
+
+int rewind_plan_run(struct invocation *in, const struct rewind_plan *plan, const char *undo)
+{
+    const bool detaches = args_flag(&in->args, "detach");
+    json_auto_t *body = NULL;
+    int result;
+
+    if (fields_to_json(&rewind_request_type, &plan->request, FIELDS_JSON_PLAIN, &body) < 0) {
+        (void)stack_report("out of memory");
+        return EXIT_ERROR;
+    }
+    result = exit_of(call(in, "POST", body, NULL, "/volumes/rewind"));
+    /* All volumes take each step together, so the first speaks for them all. */
+    if (result == EXIT_OK)
+        result = operation_wait(in, SHOWS_FAILURE, detaches, "mirror:%s:rewind",
+                                plan->request.targets.items[0].volume);
+    if (result == EXIT_OK && !detaches)
+        printable_printf(
+            stdout,
+            "the data has gone back, and the tasks start again; `shoal %s --undo` reverts that\n",
+            undo);
+    return result;
+}

@@ -1,0 +1,144 @@
+/* Turns a stack into a second stack. The clone has the first stack's passwords and addresses in its data,
+ * so it would send mail and call other servers as if it were the original. Therefore its networks are
+ * its own and internal, and of Shoal's labels it keeps only those that say how a container runs. */
+#include "node/client/stack/file/clone.h"
+
+#include <string.h>
+
+json_t *stack_clone_name(const struct stack_clone *c, const char *name)
+{
+    const size_t len = strlen(c->from);
+
+    return json_sprintf("%s_%s", c->to,
+                        strncmp(name, c->from, len) == 0 && name[len] == '_' ? name + len + 1
+                                                                             : name);
+}
+
+static bool is_kept(const struct stack_clone *c, const char *key)
+{
+    static const char *const harmless[] = { LABEL_READINESS_PREFIX, LABEL_PRIMARY_CMD,
+                                            LABEL_SIDECARS,         LABEL_PRIVILEGED,
+                                            LABEL_DEVICES,          LABEL_VOLUME_CACHE };
+
+    for (size_t i = 0; i < ARRAY_LEN(harmless); i++)
+        if (strncmp(key, harmless[i], strlen(harmless[i])) == 0)
+            return true;
+    return strncmp(key, LABEL_PREFIX, strlen(LABEL_PREFIX)) != 0 ||
+           (c->keeps_schedules && strncmp(key, LABEL_SCHEDULE, strlen(LABEL_SCHEDULE)) == 0);
+}
+
+static void relabel(const struct stack_clone *c, json_t *owner)
+{
+    json_t *labels = json_object();
+
+    EACH_FIELD (label, at(owner, "Labels")) {
+        if (is_kept(c, label.key))
+            (void)json_object_set(labels, label.key, label.value);
+    }
+    (void)json_object_set_new(labels, STACK_LABEL, json_string(c->to));
+    spec_put(owner, "Labels", labels);
+}
+
+/* Returns whether the container has a volume whose name is the same for all replicas. */
+static bool clone_container(const struct stack_clone *c, const char *service, json_t *container)
+{
+    bool shares_volume = false;
+
+    relabel(c, container);
+    EACH_ITEM (m, at(container, "Mounts")) {
+        const char *source = text_at(m.value, "Source");
+        const bool is_volume = text_is(m.value, "Type", "volume");
+
+        if (text_is(m.value, "Type", "bind") ||
+            (is_volume &&
+             json_object_size(at(m.value, "VolumeOptions.DriverConfig.Options")) > 0)) {
+            if (!json_is_true(at(m.value, "ReadOnly")))
+                (void)stack_report(
+                    "warning: %s gets %s read-only, because that data is the first stack's",
+                    service, source);
+            spec_put(m.value, "ReadOnly", json_true());
+        } else if (is_volume && source[0] != '\0') {
+            shares_volume = shares_volume || strstr(source, "{{") == NULL;
+            spec_put(m.value, "Source", stack_clone_name(c, source));
+            relabel(c, spec_object(m.value, "VolumeOptions"));
+        }
+    }
+    return shares_volume;
+}
+
+/* The service also answers to its former name, which the other services may have in their settings. */
+static void clone_networks(const struct stack_clone *c, const char *former_name, json_t *spec,
+                           json_t *clone)
+{
+    json_t *attachments = spec_array(spec, "TaskTemplate.Networks");
+
+    if (json_array_size(attachments) == 0)
+        (void)json_array_append_new(attachments, json_pack("{s:s}", "Target", "default"));
+    EACH_ITEM (a, attachments) {
+        json_auto_t *name = stack_clone_name(c, text_at(a.value, "Target"));
+
+        spec_put(a.value, "Target", json_incref(name));
+        (void)json_array_append_new(spec_array(a.value, "Aliases"), json_string(former_name));
+        (void)json_object_set_new(spec_at(clone, "networks"), text_at(name, ""),
+                                  json_pack("{s:O,s:s,s:b,s:{s:s}}", "Name", name, "Driver",
+                                            "overlay", "Internal", !c->keeps_egress, "Labels",
+                                            STACK_LABEL, c->to));
+    }
+}
+
+static void clone_service(const struct stack_clone *c, const char *former_name, json_t *spec,
+                          json_t *clone)
+{
+    json_auto_t *name = stack_clone_name(c, former_name);
+    json_t *sidecars = stack_get_sidecars(spec);
+    bool shares_volume = clone_container(c, text_at(name, ""), spec_object(spec, STACK_CONTAINER));
+
+    EACH_ITEM (sidecar, sidecars) {
+        if (clone_container(c, text_at(name, ""), spec_object(sidecar.value, "ContainerSpec")))
+            shares_volume = true;
+    }
+    stack_put_sidecars(spec, sidecars);
+    /* Without a mirror, replicas on other nodes would get empty volumes of that name. */
+    if (shares_volume && number_at(spec, "Mode.Replicated.Replicas") > 1)
+        spec_put(spec, "Mode.Replicated.Replicas", json_integer(1));
+    relabel(c, spec);
+    spec_put(spec, "Name", json_incref(name));
+    spec_put(spec, "EndpointSpec.Ports", NULL);
+    spec_put(spec, "Networks", NULL);
+    clone_networks(c, former_name, spec, clone);
+    (void)json_object_set(spec_at(clone, "services"), text_at(name, ""), spec);
+}
+
+static void clone_order(const struct stack_clone *c, const json_t *stack, json_t *clone)
+{
+    EACH_FIELD (service, at(stack, "After")) {
+        json_auto_t *name = stack_clone_name(c, service.key);
+        json_t *after = json_object();
+
+        EACH_FIELD (dependency, service.value) {
+            json_auto_t *other = stack_clone_name(c, dependency.key);
+
+            if (stack_get(clone, "services", text_at(other, "")) != NULL)
+                (void)json_object_set_new(after, text_at(other, ""), json_true());
+        }
+        (void)json_object_set_new(spec_at(clone, "After"), text_at(name, ""), after);
+    }
+}
+
+json_t *stack_clone(const struct stack_clone *c, const json_t *stack)
+{
+    json_t *clone = stack_new(c->to);
+
+    EACH_FIELD (service, at(stack, "services")) {
+        json_auto_t *spec = json_deep_copy(service.value);
+        const bool is_scheduled = stack_label(spec, LABEL_SCHEDULE)[0] != '\0';
+
+        /* A job may be the very migration whose damage the user wants to look behind. */
+        if (is_scheduled ? !c->keeps_schedules : stack_is_job(spec))
+            (void)stack_report("warning: the job %s is left out", service.key);
+        else
+            clone_service(c, service.key, spec, clone);
+    }
+    clone_order(c, stack, clone);
+    return clone;
+}

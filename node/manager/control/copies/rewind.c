@@ -1,0 +1,258 @@
+/* Takes mirrored volumes back to points, all of them or none. volume_points.h defines the terms.
+ *
+ *     checking -> stopping -> marking -> writing -> ended
+ *         `-----------`----------`          `-> writing, towards the origin -> ended with an error
+ *                                `-> ended with an error
+ *
+ * Invariants:
+ *   - All volumes of a rewind take each step together, in one log entry.
+ *   - From the origin to the end, no volume is mounted. A task therefore sees either the old state or
+ *     the new state of all of them.
+ *   - Once writing has begun, the rewind ends only when each holder has reported a whole state. No
+ *     timeout applies, and a new holder repeats the writing.
+ *   - The mirror takes over during that time only if it has the origin to return to. */
+#include <errno.h>
+
+#include "base/err.h"
+#include "base/invariant.h"
+#include "base/time/time_text.h"
+#include "node/manager/control/copies/mirror.h"
+#include "node/manager/control/plan/invariants.h"
+
+/* For each step before the writing. Tasks may take minutes to stop. */
+#define STEP_NS (600 * (int64_t)NS_PER_S)
+/* The oldest point moves each minute, and is stored only this often, since that costs a log entry. */
+#define OLDEST_STEP_NS (10 * POINTS_INTERVAL_NS)
+
+static struct volume_rewind *rewind_of(const struct volume *v)
+{
+    return &v->mirror->points.rewind;
+}
+
+/* --- Requests */
+
+int volume_check_points(const struct store *s, const struct volume *v, struct errmsg *why)
+{
+    const struct node *holder = store_node(s, &v->node_id),
+                      *old = manager_lacking(s, CAPABILITY_POINTS);
+
+    if (!volume_is_mirrored(v) || v->mirror->points.keep == 0)
+        return errmsg_set(why, ERR_CONFLICT,
+                          "it keeps no points; they need `survive: true`, or a mirror and the "
+                          "label " LABEL_VOLUME_REWIND);
+    if (check_copies(holder, why) < 0)
+        return errmsg_prefix(why, ERR_CONFLICT, "its holder");
+    if (old == NULL && !node_has(&holder->description, CAPABILITY_POINTS))
+        old = holder;
+    return old == NULL
+               ? 0
+               : errmsg_set(why, ERR_CONFLICT,
+                            "the version of Shoal on %s has no points; upgrade that node first",
+                            node_name(old));
+}
+
+static int check_at_rest(const struct volume *v, struct errmsg *why)
+{
+    const struct volume_mirror *m = v->mirror;
+
+    if (v->move != NULL || volume_is_restored(v) || m->size == 0)
+        return errmsg_set(why, ERR_CONFLICT,
+                          "it is being moved, restored or made plain; try again afterwards");
+    if (mirror_is_in_doubt(m))
+        return errmsg_set(why, ERR_CONFLICT, MIRROR_IN_DOUBT);
+    /* Such flushes would block, so the tasks would stay stopped. */
+    if (m->set.needs_both && !m->set.is_in_sync)
+        return errmsg_set(why, ERR_CONFLICT,
+                          "its writes wait for a mirror; use --min-copies 1 first");
+    return 0;
+}
+
+static struct group group_by_rewind(struct plan *p, const struct id *id)
+{
+    struct group g = group_new(p);
+    struct store_iter it;
+
+    STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, stored) {
+        const struct volume *v = plan_get_volume(p, &stored->id);
+
+        if (g.volumes != NULL && volume_is_mirrored(v) && id_equal(&rewind_of(v)->id, id))
+            g.volumes[g.count++] = v->id;
+    }
+    return g;
+}
+
+int rewind_request(struct plan *p, const struct volume *seen, wall_ns target, const struct id *id,
+                   uint32_t size, struct errmsg *why)
+{
+    struct volume *v;
+
+    if (volume_check_points(p->store, seen, why) < 0 || check_at_rest(seen, why) < 0)
+        return ERR_CONFLICT;
+    if (mirror_is_rewound(seen->mirror))
+        return errmsg_set(why, ERR_CONFLICT,
+                          "it is being rewound already; see `shoal volume status`");
+    /* The current point would cover any future time. */
+    if (target <= 0 || target > p->now.wall + POINTS_INTERVAL_NS)
+        return errmsg_set(why, ERR_INVALID, "the time must lie in the past");
+    if ((v = plan_edit_volume(p, &seen->id)) == NULL)
+        return -ENOMEM;
+    fields_deinit(&volume_rewind_type, rewind_of(v));
+    *rewind_of(v) = (struct volume_rewind){
+        .id = *id, .size = size, .step = REWIND_CHECKING, .since = p->now.wall, .target = target
+    };
+    return 0;
+}
+
+/* --- Reports */
+
+static void follow_oldest(const struct plan *p, struct volume_points *points, wall_ns oldest)
+{
+    const wall_ns asked = MAX(points->kept_since, p->now.wall - points->keep);
+
+    if ((oldest == 0) != (points->oldest == 0) || oldest < points->oldest ||
+        oldest - points->oldest >= OLDEST_STEP_NS)
+        points->oldest = oldest;
+    points->is_short =
+        points->keep != 0 && (oldest == 0 ? p->now.wall : oldest) > asked + OLDEST_STEP_NS;
+}
+
+static void note_error(struct plan *p, struct volume *v, const char *error)
+{
+    struct errmsg text;
+
+    errmsg_set(&text, 0, "volume %.100s: %.800s", v->name, error);
+    if (str_is_empty(rewind_of(v)->error))
+        copy_set_error(p, &rewind_of(v)->error, text.text);
+}
+
+static void follow_check(struct plan *p, struct volume *v, const struct mirror_status *s)
+{
+    struct errmsg why = { "" };
+    char time[TIME_TEXT_MAX];
+
+    time_format(rewind_of(v)->target, time);
+    if (!s->points.has_target)
+        errmsg_set(&why, 0, POINT_IS_MISSING, time);
+    else if (s->points.lacks_room)
+        errmsg_set(&why, 0,
+                   "%.64s needs %.0f MB of free space to keep the present state; free some space",
+                   v->node_name, (double)s->points.rewind_len / 1e6);
+    if (why.text[0] != '\0')
+        note_error(p, v, why.text);
+    rewind_of(v)->is_done = true;
+}
+
+void rewind_follow_holder(struct plan *p, struct volume *v, const struct mirror_status *s,
+                          const char *error)
+{
+    struct volume_rewind *r = rewind_of(v);
+
+    if (!s->is_serving)
+        return;
+    follow_oldest(p, &v->mirror->points, s->points.oldest);
+    switch (r->step) {
+    case REWIND_CHECKING:
+        follow_check(p, v, s);
+        break;
+    case REWIND_STOPPING:
+        /* A container that the managers do not stop keeps the volume mounted. */
+        if (v->mirror->phase == MIRROR_UNMOUNTING && s->is_mounted && !str_is_empty(error))
+            note_error(p, v, error);
+        break;
+    case REWIND_MARKING:
+        r->origin = s->points.current;
+        /* After a failover, the new holder may lack the target. */
+        if (r->origin != 0)
+            follow_check(p, v, s);
+        r->is_done = r->origin != 0;
+        break;
+    case REWIND_WRITING:
+        r->is_done = s->points.outcome == REWIND_WRITTEN;
+        if (s->points.outcome == REWIND_UNREADABLE)
+            note_error(p, v,
+                       str_or(error, "its holder cannot read the point; choose a later time"));
+        break;
+    case REWIND_NONE:
+        break;
+    }
+}
+
+bool rewind_allows_failover(const struct volume_mirror *m)
+{
+    const struct volume_rewind *r = &m->points.rewind;
+
+    return r->step == REWIND_WRITING ? r->mirror_has_origin
+                                     : m->set.is_in_sync || !m->points.is_mirror_mixed;
+}
+
+/* --- Steps */
+
+static void enter(struct plan *p, const struct group *g, enum rewind_step step, const char *error)
+{
+    struct volume *v;
+
+    for (size_t i = 0; (v = group_edit(p, g, i)) != NULL; i++) {
+        struct volume_points *points = &v->mirror->points;
+        struct volume_rewind *r = &points->rewind;
+
+        PLAN_REQUIRE(p, v->name, IMPLIES(step == REWIND_WRITING, r->origin != 0));
+        PLAN_REQUIRE(p, v->name,
+                     IMPLIES(r->step == REWIND_WRITING && step == REWIND_NONE, r->is_done));
+        if (r->step == REWIND_WRITING && step == REWIND_NONE && !r->is_returning)
+            points->undo_to = r->origin;
+        r->is_returning = r->step == REWIND_WRITING && step == REWIND_WRITING;
+        points->is_mirror_mixed = points->is_mirror_mixed || step == REWIND_WRITING;
+        r->step = step;
+        r->since = p->now.wall;
+        r->is_done = false;
+        copy_set_error(p, &r->error, error);
+    }
+}
+
+/* Returns whether the volume has finished the step. Before the writing, `why` may get a reason to give up. */
+static bool has_finished(struct plan *p, const struct volume *v, struct errmsg *why)
+{
+    const struct volume_rewind *r = rewind_of(v);
+    struct errmsg cause;
+
+    if (!str_is_empty(r->error))
+        errmsg_set(why, 0, "%s", r->error);
+    else if (r->step != REWIND_WRITING && check_at_rest(v, &cause) < 0)
+        errmsg_set(why, 0, "volume %.100s: %.800s", v->name, cause.text);
+    else if (r->step != REWIND_WRITING && plan_is_due(p, r->since + STEP_NS))
+        errmsg_set(
+            why, 0,
+            "volume %.100s has not finished %s within ten minutes; see `shoal volume status`",
+            v->name, enum_text(&rewind_step_names, (int)r->step));
+    return r->step == REWIND_STOPPING
+               ? v->mirror->phase == MIRROR_UNMOUNTING && !v->mirror->is_mounted
+               : r->is_done;
+}
+
+void rewind_reconcile(struct plan *p, struct volume *v)
+{
+    const struct volume_rewind r = *rewind_of(v); /* its error is not used */
+    struct errmsg why = { "" };
+    bool have_all_finished = true;
+    struct group g;
+
+    if (r.step == REWIND_NONE) {
+        v->mirror->points.is_mirror_mixed =
+            v->mirror->points.is_mirror_mixed && !v->mirror->set.is_in_sync;
+        return;
+    }
+    g = group_by_rewind(p, &r.id);
+    if (g.count == 0 || !id_equal(&g.volumes[0], &v->id))
+        return;
+    if (g.count != r.size)
+        errmsg_set(&why, 0, "another volume of the rewind was removed or abandoned meanwhile");
+    for (size_t i = 0; i < g.count; i++)
+        have_all_finished =
+            has_finished(p, plan_get_volume(p, &g.volumes[i]), &why) && have_all_finished;
+    /* A return has no alternative, so its error is only kept for the user. */
+    if (why.text[0] != '\0' && !r.is_returning)
+        enter(p, &g, r.step == REWIND_WRITING ? REWIND_WRITING : REWIND_NONE, why.text);
+    else if (have_all_finished)
+        enter(p, &g, r.step == REWIND_WRITING ? REWIND_NONE : (enum rewind_step)(r.step + 1),
+              why.text);
+}

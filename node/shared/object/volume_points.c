@@ -1,0 +1,54 @@
+/* Defines the types of points and rewinds, and finds a time that several volumes can go back to. */
+#include "node/shared/object/volume_points.h"
+
+FIELDS_ENUM_DEFINE(rewind_step, REWIND_STEP_LIST);
+FIELDS_DEFINE(points_command, POINTS_COMMAND_FIELDS);
+FIELDS_ENUM_DEFINE(rewind_outcome, REWIND_OUTCOME_LIST);
+FIELDS_DEFINE(points_status, POINTS_STATUS_FIELDS);
+FIELDS_DEFINE(volume_rewind, VOLUME_REWIND_FIELDS);
+FIELDS_DEFINE(volume_points, VOLUME_POINTS_FIELDS);
+FIELDS_DEFINE(rewind_target, REWIND_TARGET_FIELDS);
+FIELDS_DEFINE(rewind_request, REWIND_REQUEST_FIELDS);
+FIELDS_DEFINE(point_span, POINT_SPAN_FIELDS);
+FIELDS_DEFINE(point_spans, POINT_SPANS_FIELDS);
+
+static wall_ns latest_covered(const struct point_spans *volume, wall_ns time)
+{
+    wall_ns latest = 0;
+
+    for (size_t i = 0; i < volume->spans.count; i++) {
+        const struct point_span *s = &volume->spans.items[i];
+        const wall_ns until = s->until != 0 ? s->until : MAX(volume->now, s->since);
+
+        if (s->since <= time)
+            latest = MAX(latest, MIN(time, until));
+    }
+    return latest;
+}
+
+/* Each volume in turn lowers the time to one that it covers, until all agree. */
+wall_ns points_common_time(const struct point_spans *volumes, size_t count, wall_ns time)
+{
+    for (size_t i = 0, agreeing = 0; agreeing < count && time != 0; i = (i + 1) % count) {
+        const wall_ns covered = latest_covered(&volumes[i], time);
+
+        agreeing = covered == time ? agreeing + 1 : 1;
+        time = covered;
+    }
+    return time;
+}
+
+struct points_command points_command_of(const struct volume_points *p, uint64_t volume_size)
+{
+    const struct volume_rewind *r = &p->rewind;
+    struct points_command command = { .keep = p->keep,
+                                      .budget = p->budget != 0 ? p->budget : volume_size,
+                                      .mark_at = p->mark_at,
+                                      .step = r->step };
+
+    if (r->step != REWIND_NONE)
+        command.target = r->is_returning ? r->origin : r->target;
+    if (r->step == REWIND_WRITING)
+        command.origin = r->origin;
+    return p->keep == 0 ? (struct points_command){ 0 } : command;
+}

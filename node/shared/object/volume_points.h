@@ -1,0 +1,114 @@
+/* node/shared/object/volume_points.h - These types record how far back in time a mirrored volume can go,
+ * and the rewind that takes it there: docs/decisions/points.md. Pure.
+ *
+ * Terms:
+ *   - A point is a past state of a volume that its copies can reproduce. It is named by a time at which
+ *     the volume had that state.
+ *   - A rewind makes a point, its target, the present state of one or more volumes.
+ *   - The origin of a rewind is a point of the state just before. A rewind that fails returns to its
+ *     origin, and so does a user who undoes a rewind. */
+#ifndef NODE_SHARED_OBJECT_VOLUME_POINTS_H
+#define NODE_SHARED_OBJECT_VOLUME_POINTS_H
+
+#include "base/fields/fields.h"
+
+#define POINTS_INTERVAL_NS    (60 * (int64_t)NS_PER_S)
+#define POINTS_OF_SURVIVOR_NS (24 * 3600 * (int64_t)NS_PER_S) /* kept with `survive: true` */
+#define REWIND_VOLUMES_MAX    1024
+#define REWIND_ERROR_MAX      1024
+
+/* A format for a time. */
+#define POINT_IS_MISSING "it has no point at %s; `shoal volume points` lists the times that it has"
+
+#define REWIND_STEP_LIST(E)                                                            \
+    E(REWIND_NONE, 0, "none")                                                          \
+    E(REWIND_CHECKING, 1, "checking") /* that each holder has the target, and room */  \
+    E(REWIND_STOPPING, 2, "stopping") /* the tasks, until the volumes are unmounted */ \
+    E(REWIND_MARKING, 3, "marking")   /* the origin */                                 \
+    E(REWIND_WRITING, 4, "writing")   /* the only step that changes data */
+FIELDS_ENUM(rewind_step, REWIND_STEP_LIST);
+
+/* What both copies are told. It owns no memory. A node without CAPABILITY_POINTS skips it. */
+#define POINTS_COMMAND_FIELDS(X, S)                                                     \
+    X(S, 1, DURATION, RANGE(0, INT64_MAX), keep, NULL, OPTIONAL) /* 0: no points */     \
+    X(S, 2, U64, ANY, budget, NULL, OPTIONAL)                    /* bytes */            \
+    X(S, 3, TIME, ANY, mark_at, NULL, OPTIONAL) /* a point that thinning is to spare */ \
+    X(S, 4, ENUM, rewind_step, step, NULL, OPTIONAL)                                    \
+    X(S, 5, TIME, ANY, target, NULL, OPTIONAL)                                          \
+    X(S, 6, TIME, ANY, origin, NULL, OPTIONAL)
+FIELDS_STRUCT(points_command, POINTS_COMMAND_FIELDS);
+
+#define REWIND_OUTCOME_LIST(E)      \
+    E(REWIND_PENDING, 0, "pending") \
+    E(REWIND_WRITTEN, 1, "written") \
+    E(REWIND_UNREADABLE, 2, "unreadable") /* the target's files are missing or damaged */
+FIELDS_ENUM(rewind_outcome, REWIND_OUTCOME_LIST);
+
+/* What a node says of its copy's points. All but the first field are set only during a rewind. */
+#define POINTS_STATUS_FIELDS(X, S)                                                     \
+    X(S, 1, TIME, ANY, oldest, NULL, OPTIONAL)                                         \
+    X(S, 2, TIME, ANY, current, NULL, OPTIONAL) /* a point that equals the image */    \
+    X(S, 3, BOOL, ANY, has_target, NULL, OPTIONAL)                                     \
+    X(S, 4, BOOL, ANY, has_origin, NULL, OPTIONAL)                                     \
+    X(S, 5, U64, ANY, rewind_len, NULL, OPTIONAL)  /* the most bytes that it writes */ \
+    X(S, 6, BOOL, ANY, lacks_room, NULL, OPTIONAL) /* to record what those replace */  \
+    X(S, 7, ENUM, rewind_outcome, outcome, NULL, OPTIONAL)
+FIELDS_STRUCT(points_status, POINTS_STATUS_FIELDS);
+
+/* The present or last rewind of a volume. All volumes that go back together have the same ID. */
+#define VOLUME_REWIND_FIELDS(X, S)                                              \
+    X(S, 1, ID, ANY, id, "ID", OPTIONAL)                                        \
+    X(S, 2, U32, ANY, size, NULL, OPTIONAL) /* how many volumes have that ID */ \
+    X(S, 3, ENUM, rewind_step, step, "Step", OPTIONAL)                          \
+    X(S, 4, TIME, ANY, since, "Since", OPTIONAL) /* when the step began */      \
+    X(S, 5, TIME, ANY, target, "Target", OPTIONAL)                              \
+    X(S, 6, TIME, ANY, origin, NULL, OPTIONAL)                                  \
+    X(S, 7, BOOL, ANY, is_done, NULL, OPTIONAL)             /* with the step */ \
+    X(S, 8, BOOL, ANY, is_returning, "Returning", OPTIONAL) /* to the origin */ \
+    X(S, 9, STR, LEN(REWIND_ERROR_MAX), error, "Error", OPTIONAL)               \
+    X(S, 10, BOOL, ANY, mirror_has_origin, NULL, OPTIONAL)
+FIELDS_STRUCT(volume_rewind, VOLUME_REWIND_FIELDS);
+
+#define VOLUME_POINTS_FIELDS(X, S)                                                            \
+    X(S, 1, DURATION, RANGE(0, INT64_MAX), keep, "Keep", OPTIONAL)                            \
+    X(S, 2, U64, ANY, budget, "Budget", OPTIONAL)   /* 0: the volume's size */                \
+    X(S, 3, TIME, ANY, kept_since, NULL, OPTIONAL)  /* no earlier point was asked for */      \
+    X(S, 4, TIME, ANY, oldest, "Oldest", OPTIONAL)  /* on the holder; not up to the minute */ \
+    X(S, 5, BOOL, ANY, is_short, "Short", OPTIONAL) /* of what `keep` asks for */             \
+    X(S, 6, TIME, ANY, mark_at, NULL, OPTIONAL)                                               \
+    X(S, 7, STRUCT, volume_rewind, rewind, "Rewind", OPTIONAL)                                \
+    X(S, 8, TIME, ANY, undo_to, "UndoTo", OPTIONAL) /* the origin of the last good rewind */  \
+    /* The mirror has not been in sync since a rewind began to write. */                      \
+    X(S, 9, BOOL, ANY, is_mirror_mixed, NULL, OPTIONAL)
+FIELDS_STRUCT(volume_points, VOLUME_POINTS_FIELDS);
+
+#define REWIND_TARGET_FIELDS(X, S)                      \
+    X(S, 1, STR, LEN(1, 253), volume, "Name", REQUIRED) \
+    X(S, 2, TIME, ANY, time, "Time", REQUIRED)
+FIELDS_STRUCT(rewind_target, REWIND_TARGET_FIELDS);
+
+/* The body of POST /volumes/rewind. */
+#define REWIND_REQUEST_FIELDS(X, S) \
+    X(S, 1, LIST, OF(rewind_target, REWIND_VOLUMES_MAX), targets, "Volumes", REQUIRED)
+FIELDS_STRUCT(rewind_request, REWIND_REQUEST_FIELDS);
+
+/* The volume had one state from `since` to `until`. Without `until`, it still has that state. */
+#define POINT_SPAN_FIELDS(X, S)                  \
+    X(S, 1, TIME, ANY, since, "Since", ALWAYS)   \
+    X(S, 2, TIME, ANY, until, "Until", OPTIONAL) \
+    X(S, 3, BOOL, ANY, is_marked, "Marked", OPTIONAL)
+FIELDS_STRUCT(point_span, POINT_SPAN_FIELDS);
+
+/* The answer to GET /volumes/NAME/points. */
+#define POINT_SPANS_FIELDS(X, S)                                        \
+    X(S, 1, LIST, OF(point_span, 65536), spans, "Points", ALWAYS)       \
+    X(S, 2, TIME, ANY, now, "Now", ALWAYS)  /* by the holder's clock */ \
+    X(S, 3, U64, ANY, size, "Size", ALWAYS) /* bytes, without the newest point's */
+FIELDS_STRUCT(point_spans, POINT_SPANS_FIELDS);
+
+/* Returns the latest time up to `time` that a point of each volume covers, or 0 if there is none. */
+wall_ns points_common_time(const struct point_spans *volumes, size_t count, wall_ns time);
+
+struct points_command points_command_of(const struct volume_points *p, uint64_t volume_size);
+
+#endif /* NODE_SHARED_OBJECT_VOLUME_POINTS_H */

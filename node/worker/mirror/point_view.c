@@ -1,0 +1,72 @@
+/* Mounts a past state of a mirrored volume. Each layer keeps the next alive, so a crash of the daemon
+ * leaves nothing behind. */
+#include "node/worker/mirror/point_view.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <sched.h>
+#include <sys/mount.h>
+#include <unistd.h>
+
+#include "node/worker/mirror/control.h"
+#include "node/worker/mirror/ext4.h"
+#include "node/worker/mirror/point_files.h"
+
+#define EXIT_WAIT_MS 5000
+#define EXIT_POLL_MS 5
+
+/* Returns the descriptor of the served file. Its mount covers the file with the volume's name, which
+ * the server does not need, and is detached at once, or the server would keep it alive. */
+static int open_served_file(struct point_view *v, const char *dir, wall_ns time, struct errmsg *why)
+{
+    const struct path covered = path_of("%s/volume", dir);
+    const int fuse = ext4_mount_fuse_file(covered.text, why);
+    int rc;
+
+    if (fuse < 0)
+        return fuse;
+    rc = process_child_start(&v->server,
+                             (const char *[]){ process_companion(MIRROR_PROGRAM).text, "view", dir,
+                                               path_of("%" PRId64, time).text, NULL },
+                             &(struct process_fds){ POINT_VIEW_FUSE_FD, fuse }, 1, why);
+    close(fuse);
+    if (rc == 0 && (rc = open(covered.text, O_RDWR | O_CLOEXEC)) < 0)
+        rc = errmsg_system(why, -errno, "cannot read the point");
+    (void)umount2(covered.text, MNT_DETACH);
+    return rc;
+}
+
+int point_view_open(struct point_view *v, const char *dir, wall_ns time, struct errmsg *why)
+{
+    struct point found, newest;
+    struct path device_name;
+    int file, device, rc = point_files_find(dir, time, &found, &newest, why);
+
+    *v = (struct point_view){ .files = path_of("%s/" EXT4_DATA_DIR, dir) };
+    file = rc < 0 ? rc : open_served_file(v, dir, time, why);
+    device = file < 0 ? file : ext4_open_device(file, &device_name, why);
+    rc = device < 0 ? device : ext4_mount(device_name.text, dir, why);
+    if (rc == 0)
+        v->mount_point = path_of("%s", dir);
+    fd_close(device);
+    fd_close(file);
+    return rc;
+}
+
+int point_view_close(struct point_view *v, int err, struct errmsg *why)
+{
+    struct errmsg complaint;
+    int state = 0;
+
+    if (v->mount_point.text[0] != '\0')
+        (void)umount2(v->mount_point.text, MNT_DETACH);
+    for (int ms = 0; ms < EXIT_WAIT_MS && (state = process_child_poll(&v->server, &complaint)) > 0;
+         ms += EXIT_POLL_MS)
+        (void)usleep(EXIT_POLL_MS * 1000);
+    process_child_forget(&v->server);
+    v->mount_point.text[0] = '\0';
+    if (err < 0 && state < 0)
+        *why = complaint;
+    return err;
+}

@@ -1,0 +1,72 @@
+/* Copies the past content of changed sectors into a file. */
+#include "node/worker/mirror/program/past.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "node/worker/mirror/image.h"
+
+static int explain(int err, struct errmsg *why)
+{
+    if (err == -ENOENT)
+        return errmsg_set(why, ERR_NOT_FOUND,
+                          "the point was dropped or thinned while it was read; try again");
+    if (err == ERR_CORRUPT)
+        return errmsg_set(why, err,
+                          "a file of the points is damaged; choose a later time, or use the other "
+                          "copy's points after `shoal volume move`");
+    return errmsg_system(why, err, "cannot read the points");
+}
+
+int past_open(struct past *p, const char *dir, const struct point *from, struct errmsg *why)
+{
+    const int dir_fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int rc = dir_fd < 0 ? -errno : 0;
+
+    p->size = mirror_image_room(dir);
+    p->copied = calloc(p->size / MIRROR_SECTOR_LEN / 8 + 1, 1);
+    p->reader = (struct point_reader){ .store = point_files_open(&p->files, dir_fd),
+                                       .buffer = malloc(point_record_len_max(MIRROR_SECTOR_LEN)) };
+    if (rc == 0 && (p->copied == NULL || p->reader.buffer == NULL))
+        rc = -ENOMEM;
+    if (rc == 0)
+        rc = point_reader_start(&p->reader, from->number);
+    return rc < 0 ? explain(rc, why) : 0;
+}
+
+static int copy_record(struct past *p, int target, const struct point_record *r)
+{
+    static const uint8_t zeros[POINT_RECORD_SECTORS * MIRROR_SECTOR_LEN];
+    /* The volume may have grown since past_open(). The point has no data in the added space. */
+    const uint64_t sectors = p->size / MIRROR_SECTOR_LEN;
+    const size_t count = r->sector >= sectors ? 0 : MIN(r->count, sectors - r->sector);
+
+    for (size_t first = 0, end; first < count; first = end + 1) {
+        ssize_t done;
+
+        for (end = first; end < count && !past_has(p, r->sector + end); end++)
+            past_set(p, r->sector + end);
+        if (end == first)
+            continue;
+        done = pwrite(target, (r->data == NULL ? zeros : r->data) + first * MIRROR_SECTOR_LEN,
+                      (end - first) * MIRROR_SECTOR_LEN,
+                      (off_t)((r->sector + first) * MIRROR_SECTOR_LEN));
+        if (done != (ssize_t)((end - first) * MIRROR_SECTOR_LEN))
+            return done < 0 ? -errno : -ENOSPC;
+    }
+    return 0;
+}
+
+int past_copy(struct past *p, int target, struct errmsg *why)
+{
+    struct point_record record;
+    int rc;
+
+    while ((rc = point_reader_next(&p->reader, &record)) > 0)
+        if ((rc = copy_record(p, target, &record)) < 0)
+            return errmsg_system(why, rc, "cannot write the blocks of the point");
+    return rc < 0 ? explain(rc, why) : 0;
+}

@@ -1,0 +1,33 @@
+/* node/worker/mirror/program/past.h - Copies the sectors that have changed since a point, with the
+ * content that they had then, into a file. Blocks. */
+#ifndef NODE_WORKER_MIRROR_PROGRAM_PAST_H
+#define NODE_WORKER_MIRROR_PROGRAM_PAST_H
+
+#include "node/worker/mirror/point_files.h"
+
+/* It lasts as long as its process. */
+struct past {
+    struct point_files files;
+    struct point_reader reader;
+    uint64_t size;
+    uint8_t *copied; /* a bit for each sector */
+};
+
+NODISCARD int past_open(struct past *p, const char *dir, const struct point *from,
+                        struct errmsg *why);
+
+/* Copies all that the points have recorded by now to `target`, each sector at its offset. A later call continues with what was added. */
+NODISCARD int past_copy(struct past *p, int target, struct errmsg *why);
+
+static inline bool past_has(const struct past *p, uint64_t sector)
+{
+    return (p->copied[sector / 8] >> (sector % 8) & 1) != 0;
+}
+
+/* The target has content for the sector that no record may replace. */
+static inline void past_set(struct past *p, uint64_t sector)
+{
+    p->copied[sector / 8] |= (uint8_t)(1u << (sector % 8));
+}
+
+#endif /* NODE_WORKER_MIRROR_PROGRAM_PAST_H */

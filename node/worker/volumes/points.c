@@ -1,0 +1,257 @@
+/* Answers requests about the past of a mirrored volume that this node holds: lists its points, sends
+ * files from a point, and makes a new volume of a point. Each request has a thread of its own. */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <sodium.h>
+
+#include "base/err.h"
+#include "base/sys/clock.h"
+#include "node/worker/mirror/point_files.h"
+#include "node/worker/mirror/point_view.h"
+#include "node/worker/peer/files_call.h"
+#include "node/worker/volumes/data_dir.h"
+#include "node/worker/volumes/mirror.h"
+#include "node/worker/volumes/reserve.h"
+#include "node/worker/volumes/rsync.h"
+#include "node/worker/volumes/staging.h"
+#include "runtime/copy/tar.h"
+#include "runtime/host/tree.h"
+
+#define LISTING_LEN_MAX MIB
+#define PIECE_LEN       (64 * KIB)
+
+struct point_call {
+    struct point_reading reading;
+    struct copier *copier;
+    struct files_call call;
+    struct path dir, path;
+    struct channel channel;
+};
+
+static struct point_call *call_of(struct background_job *bg)
+{
+    return CONTAINER_OF(bg, struct point_call, reading.job);
+}
+
+static bool is_cancelled(void *job)
+{
+    return ((struct background_job *)job)->is_cancelled;
+}
+
+static void tell_found(struct background_job *bg, void *mode)
+{
+    const struct files_call *call = &call_of(bg)->call;
+
+    call->on_found(call->owner,
+                   &(struct path_info){ .name = "", .link_target = "", .mode = *(mode_t *)mode });
+    background_job_return(bg, 0);
+}
+
+static int send_all(struct channel *to, struct slice bytes)
+{
+    for (size_t at = 0; at < bytes.len;) {
+        const ssize_t sent = channel_send(to, slice_of(bytes.ptr + at, bytes.len - at));
+
+        if (sent < 0)
+            return to->err;
+        at += (size_t)sent;
+    }
+    return 0;
+}
+
+/* --- Listing */
+
+static int describe(const struct point_list *all, struct point_spans *out)
+{
+    for (const struct point *p = all->items; p < all->items + all->count; p++) {
+        struct point_span *span;
+
+        out->size += p->len;
+        if (!p->is_confirmed)
+            continue;
+        if ((span = LIST_ADD(&out->spans)) == NULL)
+            return -ENOMEM;
+        *span = (struct point_span){ p->since, p->until, p->is_marked };
+    }
+    return 0;
+}
+
+static int send_listing(struct point_call *c)
+{
+    /* The time is read first, because the current point may end while the files are listed. */
+    struct point_spans spans = { .now = clock_wall_exact() };
+    struct point_list all;
+    int rc = point_files_list(c->dir.text, &all);
+    struct buf text;
+
+    buf_init(&text, LISTING_LEN_MAX);
+    if (rc == 0)
+        rc = describe(&all, &spans);
+    if (rc == 0)
+        rc = fields_to_json_text(&point_spans_type, &spans, FIELDS_JSON_PLAIN, &text);
+    if (rc == 0)
+        rc = background_job_call(&c->reading.job, tell_found, &(mode_t){ S_IFREG });
+    if (rc == 0)
+        rc = send_all(&c->channel, buf_slice(&text));
+    buf_deinit(&text);
+    fields_deinit(&point_spans_type, &spans);
+    free(all.items);
+    return rc;
+}
+
+/* --- Files */
+
+static int send_content(struct point_call *c, int root)
+{
+    const int fd = file_open_in_root(root, c->path.text, O_RDONLY, 0);
+    uint8_t piece[PIECE_LEN];
+    int rc = MIN(fd, 0);
+
+    for (ssize_t len; rc == 0 && (len = read(fd, piece, sizeof(piece))) != 0;)
+        rc = len < 0 ? -errno : send_all(&c->channel, slice_of(piece, (size_t)len));
+    fd_close(fd);
+    return rc;
+}
+
+/* Sends the content of a file, or a tar archive of what is in a directory. No link leads out of the
+ * volume, and no device in it is opened. */
+static int send_path(struct point_call *c, const char *files)
+{
+    struct errmsg *why = &c->reading.job.errmsg;
+    const int root = open(files, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    const int fd = root < 0 ? -errno : file_open_in_root(root, c->path.text, O_PATH, 0);
+    struct stat st = { 0 };
+    int rc = fd < 0 ? fd : fstat(fd, &st) < 0 ? -errno : 0;
+
+    if (rc == -ENOENT || rc == -ENOTDIR)
+        rc = errmsg_set(
+            why, ERR_NOT_FOUND,
+            "it had no file %.300s at that time; give the path from the top of the volume",
+            c->path.text);
+    else if (rc == 0 && !S_ISREG(st.st_mode) && !S_ISDIR(st.st_mode))
+        rc = errmsg_set(why, ERR_INVALID, "%.300s is neither a file nor a directory", c->path.text);
+    if (rc == 0)
+        rc = background_job_call(&c->reading.job, tell_found, &st.st_mode);
+    if (rc == 0)
+        rc = S_ISDIR(st.st_mode) ? tar_send(fd, NULL, &c->channel, why) : send_content(c, root);
+    fd_close(fd);
+    fd_close(root);
+    return rc;
+}
+
+/* --- New volumes */
+
+static void on_created(void *job, int err, const char *message, UNUSED const struct volume_info *v)
+{
+    background_job_on_done(job, err, message);
+}
+
+static void create_volume(struct background_job *bg, UNUSED void *arg)
+{
+    const struct point_call *c = call_of(bg);
+
+    runtime_volume_create(c->copier->cfg.runtime, c->path.text, &(struct str_map){ 0 }, NULL,
+                          on_created, bg);
+}
+
+/* The files get the volume's name only when all are on disk. Until then they are in a directory without
+ * a command, which the next daemon would sweep away. */
+static int make_volume(struct point_call *c, const char *files)
+{
+    struct background_job *bg = &c->reading.job;
+    const struct disk_limit *min_free = &c->copier->cfg.min_free;
+    const struct path staging = path_of("%s/%s", c->copier->copies_dir.text, c->reading.id.text),
+                      data = path_of("%s/data", staging.text);
+    int rc = staging_prepare(staging.text, changes_size(files, &bg->is_cancelled).bytes, min_free,
+                             &bg->errmsg);
+
+    if (rc == 0)
+        rc = rsync_clone(bg, files, data.text, min_free);
+    if (rc == 0)
+        rc = file_system_sync(data.text);
+    if (rc == 0)
+        rc = background_job_call(bg, create_volume, NULL);
+    if (rc == 0)
+        rc = file_rename(data.text,
+                         path_of("%s/%s/_data", c->copier->volumes_dir.text, c->path.text).text);
+    if (rc == -ENOTEMPTY || rc == -EEXIST)
+        errmsg_set(&bg->errmsg, rc, "volume %.253s has data; choose another name", c->path.text);
+    tree_remove_leftover(staging.text);
+    return rc < 0 ? rc : file_system_sync(c->copier->volumes_dir.text);
+}
+
+/* --- Calls */
+
+static int run_call(struct background_job *bg)
+{
+    struct point_call *c = call_of(bg);
+    struct point_view view;
+    int rc;
+
+    if (c->call.kind == FILES_LIST_POINTS)
+        return send_listing(c);
+    rc = point_view_open(&view, c->dir.text, c->call.time, &bg->errmsg);
+    if (rc == 0)
+        rc = (c->call.kind == FILES_READ_POINT ? send_path : make_volume)(c, view.files.text);
+    return point_view_close(&view, rc, &bg->errmsg);
+}
+
+static void on_call_ended(struct background_job *bg, int err)
+{
+    struct point_call *c = call_of(bg);
+    struct copier *copier = c->copier;
+
+    fd_close(c->call.socket);
+    c->call.done(c->call.owner, err, err < 0 ? str_or(bg->errmsg.text, err_text(err)) : "");
+    list_remove(&c->reading.link);
+    free(c);
+    copier_call_ended(copier);
+}
+
+bool copy_serves_points(const struct copy *c)
+{
+    const struct mirror_command *m = c != NULL && c->is_wanted ? c->wanted.mirror : NULL;
+
+    /* A process of an older release writes without records, so the files that it finds are outdated. */
+    return m != NULL && id_equal(&m->set.holder.id, &c->id) && c->protocol >= 3;
+}
+
+int copier_read_points(struct copier *copier, const struct id *copy_id,
+                       const struct files_call *call)
+{
+    const struct copy *copy = copier == NULL ? NULL : copier_find(copier, copy_id);
+    struct point_call *c;
+    uint8_t random[ID_RANDOM_LEN];
+    int rc;
+
+    if (!copy_serves_points(copy))
+        return ERR_UNAVAILABLE;
+    if (strlen(str_or_empty(call->path)) >= PATH_MAX)
+        return -ENAMETOOLONG;
+    if ((c = calloc(1, sizeof(*c))) == NULL)
+        return -ENOMEM;
+    randombytes_buf(random, sizeof(random));
+    c->reading.id = id_from_random(random);
+    c->copier = copier;
+    c->call = *call;
+    c->dir = mirror_dir(copy);
+    c->path = path_of("%s", str_or_empty(call->path));
+    c->channel = (struct channel){ .socket = call->socket,
+                                   .is_cancelled = is_cancelled,
+                                   .arg = &c->reading.job };
+    c->reading.job.run = run_call;
+    c->reading.job.done = on_call_ended;
+    rc = background_job_start(&c->reading.job, copier->cfg.loop);
+    if (rc < 0) {
+        free(c);
+        return rc;
+    }
+    list_push_back(&copier->readings, &c->reading.link);
+    copier->calls++;
+    return 0;
+}

@@ -1,0 +1,103 @@
+#!/usr/bin/env bash
+# A stack goes back in time with all its volumes, also after the loss of their holder, and can look without going back.
+set -eu
+cd "$(dirname "$0")"
+. ../lib_cluster.sh
+. ../lib_volume.sh
+
+needs_mirrors
+need restic
+for i in 1 2 3; do disk "$WORK/$i/state" 1G ext4; done # small, so that the volumes begin small
+DAEMON_OPTIONS+=(--disk-min-free 10m)
+cluster_up 3
+make_image
+cluster_join
+cd "$WORK"
+
+# The writer syncs `first` before it writes `second`, so no instant has `second` ahead.
+write_file() { # VERSION [MIGRATION]
+    cat >compose.yaml <<YAML
+x-shoal: {survive: true}
+services:
+  db:
+    image: web:1
+    stop_signal: KILL
+    environment: {VERSION: "$1"}
+    volumes: ["db:/db", "uploads:/uploads"]
+    ports: ["8080:80"]
+    deploy: {update_config: {monitor: 1s}}
+    command: [sh, -c, '${2:-:}; cp /db/first /tmp/first; cp /uploads/second /tmp/second;
+      while :; do echo x >>/db/first; busybox sync /db/first; echo x >>/uploads/second; busybox sync /uploads/second; sleep 0.05; done']
+volumes: {uploads: {}, db: {}}
+YAML
+}
+in_db() { shoal "$at" exec "${STACK:-blog}_db.1" sh -c "$1"; }
+table_is() { [ "$(in_db 'cat /db/table /uploads/photo 2>/dev/null || true' | xargs)" = "$1" ]; }
+set_table() { expect_within 60 in_db "echo $1 >/db/table; echo $1 >/uploads/photo; busybox sync /db/table /uploads/photo"; }
+holder() { shoal "$at" volume status blog_db | sed -n '1s/.* held on h//p'; }
+point_of_deploy() { api "$at" GET /stacks/blog | jq -er '.Revisions[-1].PointAt'; }
+at=1
+expect_exit 0 shoal 1 image import image.tar web:1
+
+say "-- a deploy takes a point, and its rollback can take the data along"
+write_file 1
+expect_exit 0 shoal 1 stack deploy blog
+expect_match_within 30 'it can go back to about .*, and keeps its past for 24h' shoal 1 volume status blog_db
+set_table one
+write_file 2 'rm -f /db/table'
+expect_exit 0 shoal 1 stack deploy blog
+before=$(point_of_deploy)
+expect_within 30 table_is one
+expect_success 'before a deploy' shoal 1 volume points blog_db
+expect_error 'confirm with --yes' shoal 1 stack rollback --with-data blog </dev/null
+expect_success 'volume blog_uploads gets the data of' shoal 1 stack rollback --with-data --yes blog
+expect_within 60 table_is 'one one'
+expect_prints 1 in_db 'echo $VERSION'
+# shellcheck disable=SC2016
+expect_exit 0 in_db 'ahead=$(($(wc -l </tmp/first) - $(wc -l </tmp/second))); [ $ahead = 0 ] || [ $ahead = 1 ]'
+
+say "-- what is refused changes nothing"
+expect_error 'can go back only to' shoal 1 stack rewind --yes --to 2h blog
+expect_error 'lies in the future' shoal 1 stack rewind --yes --to 2099-01-01T00:00:00Z blog
+expect_error 'must be a time such as' shoal 1 stack rewind --to noon blog
+expect_error 'either --to TIME or --undo' shoal 1 volume rewind blog_db
+expect_error 'stack shop not found' shoal 1 stack rewind --to 1m shop
+expect_success 'ID' api 1 POST /volumes/rewind '{"Volumes":[{"Name":"blog_db","Time":"2020-01-01T00:00:00Z"}]}'
+expect_match_within 30 'last rewind failed: volume blog_db: it has no point at 2020' shoal 1 volume status blog_db
+
+say "-- files and a second stack come from a point, while the first goes on"
+set_table two
+for node in 1 2 3; do expect_prints one shoal "$node" volume extract --at "$before" blog_db /table; done
+expect_exit 0 shoal 1 volume extract --at "$before" -o uploads.tar blog_uploads /
+expect_success photo tar tf uploads.tar
+expect_error 'had no file /../image' shoal 1 volume extract --at "$before" blog_db /../image
+expect_exit 0 shoal 1 stack clone --at "$before" blog old
+STACK=old table_is 'one one' || fail "the clone lacks the data of the point"
+expect_exit 0 shoal 1 service inspect old_db
+expect_json '[.. | .PublishedPort? // empty] == []'
+STACK=old expect_absent default in_db 'busybox ip route'
+expect_error 'stack old exists' shoal 1 stack clone blog old
+expect_exit 0 shoal 1 stack rm old
+table_is 'two two' || fail "looking has changed the stack"
+
+say "-- a backup reads a point, with what was not synced"
+mkdir repository
+expect_exit 0 shoal 1 secret create word - <<<"hidden-word"
+since=$(date +%s)
+expect_exit 0 shoal 1 volume backup --repository "$WORK/repository" --password-secret word --hook 'echo dumped >/db/dump' blog_db
+RESTIC_PASSWORD=hidden-word expect_prints dumped restic -q --no-cache -r repository/blog_db dump latest /data/dump
+expect_absent pause docker_on "$(holder)" events --since "$since" --until "$(date +%s)"
+
+say "-- the points survive the loss of the holder, and going back can be undone"
+expect_match_within 60 '^blog survives|fails over' shoal 1 survival blog
+lost=$(holder)
+host_kill "$lost"
+at=$((lost % 3 + 1))
+expect_within 90 running_off "$at" blog_db 1 "$lost"
+expect_within 30 table_is 'two two'
+expect_exit 0 shoal "$at" stack rewind --yes --to "$before" blog
+expect_within 60 table_is 'one one'
+expect_exit 0 shoal "$at" stack rewind --yes --undo blog
+expect_within 60 table_is 'two two'
+expect_success 'has no errors' shoal "$at" volume fsck blog_db
+say "the stack goes back in time"

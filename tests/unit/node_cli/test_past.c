@@ -1,0 +1,87 @@
+/* Times as people give them, and the clone of a stack. */
+#include <stdlib.h>
+#include <time.h>
+
+#include "base/time/time_text.h"
+#include "node/client/cli/spec/moment.h"
+#include "node/client/stack/file/clone.h"
+#include "tests/support/unit.h"
+
+TEST(test_a_time_is_read_in_the_users_zone_and_lies_in_the_past)
+{
+    static const char *const rows[][2] = {
+        { "14:06", "2026-12-31T13:06:00Z" },
+        { "9:05:30", "2026-12-31T08:05:30Z" },
+        { "23:50", "2026-12-30T22:50:00Z" },
+        { "2026-07-01 14:06", "2026-07-01T12:06:00Z" },
+        { "2026-12-31T14:06:00+02:00", "2026-12-31T12:06:00Z" },
+        { "10m", "2026-12-31T13:50:00Z" },
+        { "1d", "2026-12-30T14:00:00Z" },
+        { "25:00", NULL },
+        { "2026-02-30 10:00", NULL },
+        { "2026-12-31", NULL },
+        { "-10m", NULL },
+        { "", NULL },
+    };
+    char text[TIME_TEXT_MAX];
+    wall_ns now, time;
+
+    assert_int_equal(setenv("TZ", "CET-1CEST,M3.5.0,M10.5.0/3", 1), 0);
+    tzset();
+    assert_int_equal(time_parse(slice_of_str("2026-12-31T14:00:00Z"), &now), 0);
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        assert_int_equal(moment_read(rows[i][0], now, &time), rows[i][1] != NULL);
+        if (rows[i][1] == NULL)
+            continue;
+        time_format(time, text);
+        assert_string_equal(text, rows[i][1]);
+    }
+}
+
+static json_t *service(void)
+{
+    return json_pack("{s:{s:s,s:s,s:s},s:{s:[{s:i}]},s:{s:{s:i}},s:{s:[{s:s}],s:{s:{s:s},s:[{s:s,s:"
+                     "s},{s:s,s:s}]}}}",
+                     "Labels", "team", "a", LABEL_HTTPS_HOSTS, "blog.test", LABEL_BACKUP_REPOSITORY,
+                     "/backups", "EndpointSpec", "Ports", "PublishedPort", 80, "Mode", "Replicated",
+                     "Replicas", 3, "TaskTemplate", "Networks", "Target", "mail", "ContainerSpec",
+                     "Labels", LABEL_API_ACCESS, "read", "Mounts", "Type", "volume", "Source",
+                     "blog_uploads", "Type", "bind", "Source", "/srv");
+}
+
+TEST(test_a_clone_shares_nothing_that_it_could_change_or_act_through)
+{
+    json_auto_t *stack = json_pack("{s:{s:o,s:{s:{s:s}}},s:{s:{s:b}}}", "services", "blog_web",
+                                   service(), "blog_mail", "Labels", LABEL_SCHEDULE, "@daily",
+                                   "After", "blog_web", "blog_mail", true);
+    json_auto_t *clone = stack_clone(&(struct stack_clone){ .from = "blog", .to = "old" }, stack);
+    json_auto_t *open = stack_clone(&(struct stack_clone){ "blog", "old", true, true }, stack);
+    json_auto_t *labels = json_pack("{s:s,s:s}", "team", "a", STACK_LABEL, "old");
+    const json_t *web = stack_get(clone, "services", "old_web"),
+                 *mounts = at(web, STACK_CONTAINER ".Mounts");
+
+    assert_int_equal(json_object_size(at(clone, "services")), 1);
+    assert_int_equal(json_object_size(stack_get(clone, "After", "old_web")), 0);
+    assert_true(json_equal(at(web, "Labels"), labels));
+    assert_string_equal(stack_label(at(web, STACK_CONTAINER), LABEL_API_ACCESS), "");
+    assert_null(at(web, "EndpointSpec.Ports"));
+    assert_int_equal(number_at(web, "Mode.Replicated.Replicas"), 1);
+    assert_string_equal(text_at(json_array_get(mounts, 0), "Source"), "old_uploads");
+    assert_true(json_is_true(at(json_array_get(mounts, 1), "ReadOnly")));
+    assert_string_equal(text_at(json_array_get(at(web, "TaskTemplate.Networks"), 0), "Target"),
+                        "old_mail");
+    assert_true(json_is_true(at(clone, "networks.old_mail.Internal")));
+    assert_true(json_is_false(at(open, "networks.old_mail.Internal")));
+    assert_string_equal(stack_label(stack_get(open, "services", "old_mail"), LABEL_SCHEDULE),
+                        "@daily");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_time_is_read_in_the_users_zone_and_lies_in_the_past),
+        cmocka_unit_test(test_a_clone_shares_nothing_that_it_could_change_or_act_through),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

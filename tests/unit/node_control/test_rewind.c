@@ -1,0 +1,222 @@
+/* Mirrored volumes go back to a point together, or not at all, whatever fails meanwhile. */
+#include <string.h>
+
+#include "base/err.h"
+#include "node/shared/object/operation.h"
+#include "tests/support/unit.h"
+#include "tests/unit/node_control/support_mirrors.h"
+
+#define SPEC(labels)                                                                         \
+    "'Name':'past','Mode':{'Replicated':{'Replicas':1}},'Labels':{" labels                   \
+    "},'TaskTemplate':{'ContainerSpec':{'Mounts':[{'Type':'volume','Source':'a','Target':'/" \
+    "a'},{'Type':'volume','Source':'b','Target':'/b'}]}}"
+#define FOR_AN_HOUR "'" LABEL_VOLUME_REWIND "':'1h'"
+#define ORIGIN      1234
+
+static struct id service;
+static wall_ns target;
+
+static const struct volume_rewind *rewind_of(const char *name)
+{
+    return &mirror_of(name)->points.rewind;
+}
+
+/* The nodes have the points, and never finish writing until a test says so. */
+static void begin_with_points(void)
+{
+    begin(2);
+    assert_int_equal(create_from(&t.l.w, SPEC(FOR_AN_HOUR), &service), 0);
+    target = t.l.w.now.wall;
+    for (size_t i = 0; i < NODES; i++)
+        t.says[i].points = (struct points_status){
+            .oldest = target, .current = ORIGIN, .has_target = true, .has_origin = true
+        };
+    run(5);
+}
+
+static int ask_rewind(wall_ns time)
+{
+    char a[] = "a", b[] = "b";
+    struct rewind_target both[] = { { a, time }, { b, time } };
+    struct id id;
+
+    return world_apply(&t.l.w, admit_volume_rewind(world_admit(&t.l.w),
+                                                   &(struct rewind_request){ { both, 2 } }, &id));
+}
+
+static void expect_step(enum rewind_step step)
+{
+    for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+        assert_int_equal(rewind_of(names[i])->step, step);
+        assert_int_equal(volume_is_paused(claim_of(&t.l.w, names[i])), step >= REWIND_STOPPING);
+    }
+}
+
+static void begin_writing(void)
+{
+    begin_with_points();
+    assert_int_equal(ask_rewind(target), 0);
+    run(15);
+    expect_step(REWIND_WRITING);
+}
+
+static void expect_end(enum outcome_state state, const char *words)
+{
+    struct operation op = { 0 };
+
+    run(5);
+    expect_step(REWIND_NONE);
+    assert_int_equal(operation_init(&op, OPERATION_MIRROR, "b", "rewind"), 0);
+    assert_int_equal(operation_of_mirror(&op, claim_of(&t.l.w, "b")), 0);
+    assert_int_equal(op.state, state);
+    assert_non_null(strstr(op.message, words));
+    fields_deinit(&operation_type, &op);
+}
+
+TEST(test_labels_turn_points_on_and_off)
+{
+    begin(2);
+    assert_int_equal(ask_rewind(t.l.w.now.wall), ERR_CONFLICT);
+    assert_non_null(strstr(world_error.text, "keeps no points"));
+    assert_int_equal(create_from(&t.l.w, SPEC("'" LABEL_SURVIVE "':'true'"), &service), 0);
+    run(5);
+    assert_int_equal(mirror_of("a")->points.keep, POINTS_OF_SURVIVOR_NS);
+    assert_int_equal(update_from(&t.l.w, &service,
+                                 SPEC("'" LABEL_SURVIVE "':'true','" LABEL_VOLUME_REWIND "':'0s'")),
+                     0);
+    run(5);
+    assert_int_equal(mirror_of("a")->points.keep, 0);
+}
+
+TEST(test_the_volumes_stay_unmounted_until_all_are_written)
+{
+    begin_writing();
+    assert_int_equal(ask_rewind(target), ERR_CONFLICT);
+    t.says[t.holder].points.outcome = REWIND_WRITTEN;
+    answer_for(claim_of(&t.l.w, "a"));
+    pass(&t.l.w, 1);
+    expect_step(REWIND_WRITING);
+    expect_end(OUTCOME_DONE, "has the data of");
+    assert_int_equal(mirror_of("a")->points.undo_to, ORIGIN);
+}
+
+TEST(test_a_missing_point_or_a_full_disk_stops_no_task)
+{
+    struct id task;
+
+    begin_with_points();
+    task = db_task();
+    assert_int_equal(ask_rewind(t.l.w.now.wall + 2 * POINTS_INTERVAL_NS), ERR_INVALID);
+    t.says[t.holder].points.lacks_room = true;
+    assert_int_equal(ask_rewind(target), 0);
+    expect_end(OUTCOME_FAILED, "free space");
+    t.says[t.holder].points.has_target = false;
+    assert_int_equal(ask_rewind(target), 0);
+    expect_end(OUTCOME_FAILED, "has no point");
+    assert_true(db_still_runs(task));
+}
+
+TEST(test_a_container_that_keeps_the_mount_ends_the_rewind)
+{
+    begin_with_points();
+    t.never_unmounts = true;
+    assert_int_equal(ask_rewind(target), 0);
+    run(10);
+    expect_end(OUTCOME_FAILED, "container x uses the volume");
+}
+
+TEST(test_one_unreadable_point_returns_all_volumes_to_their_origin)
+{
+    begin_writing();
+    t.says[t.holder].points.outcome = REWIND_UNREADABLE;
+    answer_for(claim_of(&t.l.w, "a"));
+    t.says[t.holder].points.outcome = REWIND_PENDING;
+    run(700); /* no timeout may mount a mixture */
+    expect_step(REWIND_WRITING);
+    assert_int_equal(points_command_of(&mirror_of("b")->points, 0).target, ORIGIN);
+    t.says[t.holder].points.outcome = REWIND_WRITTEN;
+    expect_end(OUTCOME_FAILED, "cannot read the point");
+    assert_int_equal(mirror_of("a")->points.undo_to, 0);
+}
+
+TEST(test_the_mirror_takes_over_only_with_the_origin_and_repeats_the_writing)
+{
+    begin_writing();
+    t.says[t.holder].points.outcome = REWIND_WRITTEN;
+    answer_for(claim_of(&t.l.w, "a"));
+    t.says[t.mirror].points.has_origin = false;
+    set_down(&t.l, t.holder, true);
+    assert_held_by(t.holder);
+    assert_int_equal(request(&t.l, REQUEST_FAILOVER, "a", NODES), ERR_CONFLICT);
+    t.says[t.mirror].points.has_origin = true;
+    assert_held_by(t.mirror);
+    expect_step(REWIND_WRITING);
+    assert_false(rewind_of("a")->is_done);
+    t.says[t.mirror].points.outcome = REWIND_WRITTEN;
+    expect_end(OUTCOME_DONE, "has the data of");
+}
+
+TEST(test_a_mirror_that_has_missed_the_end_cannot_be_forced_into_service)
+{
+    begin_writing();
+    t.is_cut[0] = t.is_cut[1] = true;
+    run(5);
+    t.says[t.holder].points.outcome = REWIND_WRITTEN;
+    expect_end(OUTCOME_DONE, "has the data of");
+    set_down(&t.l, t.holder, true);
+    run(5);
+    assert_int_equal(request(&t.l, REQUEST_FAILOVER, "a", NODES), ERR_CONFLICT);
+    assert_non_null(strstr(world_error.text, "has not caught up"));
+}
+
+TEST(test_no_conversion_begins_on_a_mixture)
+{
+    begin_writing();
+    assert_int_equal(ask("a", (struct mirror_request){ .is_off = true }), 0);
+    run(5);
+    assert_int_equal(mirror_of("a")->phase, MIRROR_UNMOUNTING);
+}
+
+TEST(test_points_that_reach_less_far_than_asked_are_a_finding)
+{
+    begin_with_points();
+    run(700);
+    assert_false(doctor_says("can go back only to"));
+    t.says[t.holder].points.oldest = t.l.w.now.wall;
+    run(2);
+    assert_true(doctor_says("can go back only to"));
+}
+
+TEST(test_the_common_time_is_one_that_every_volume_has)
+{
+    struct point_span busy[] = { { 60, 61, false }, { 120, 121, false }, { 180, 181, false } };
+    struct point_span idle[] = { { 10, 130, false }, { 190, 0, false } };
+    const struct point_spans all[] = { { { busy, 3 }, 200, 0 }, { { idle, 2 }, 200, 0 } };
+
+    begin_plain();
+    assert_int_equal(points_common_time(all, 2, 195), 121);
+    assert_int_equal(points_common_time(all, 2, 60), 60);
+    assert_int_equal(points_common_time(all, 2, 59), 0);
+    assert_int_equal(points_common_time(&all[1], 1, 500), 200);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(test_labels_turn_points_on_and_off, end),
+        cmocka_unit_test_teardown(test_the_volumes_stay_unmounted_until_all_are_written, end),
+        cmocka_unit_test_teardown(test_a_missing_point_or_a_full_disk_stops_no_task, end),
+        cmocka_unit_test_teardown(test_a_container_that_keeps_the_mount_ends_the_rewind, end),
+        cmocka_unit_test_teardown(test_one_unreadable_point_returns_all_volumes_to_their_origin,
+                                  end),
+        cmocka_unit_test_teardown(
+            test_the_mirror_takes_over_only_with_the_origin_and_repeats_the_writing, end),
+        cmocka_unit_test_teardown(
+            test_a_mirror_that_has_missed_the_end_cannot_be_forced_into_service, end),
+        cmocka_unit_test_teardown(test_no_conversion_begins_on_a_mixture, end),
+        cmocka_unit_test_teardown(test_points_that_reach_less_far_than_asked_are_a_finding, end),
+        cmocka_unit_test_teardown(test_the_common_time_is_one_that_every_volume_has, end),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -75,7 +75,7 @@ rows=$(sqlite3 -cmd '.timeout 1000' /data/rows.db "pragma synchronous = extra; c
 printf 'Content-Type: text/plain\r\n\r\n%s\n' "$rows"
 CGI
 shoal 1 node update --label-add db=yes h$lost >/dev/null
-expect_exit 0 shoal 1 service create --name db --constraint node.labels.db==yes -p 8081:80 \
+expect_exit 0 shoal 1 service create --name db --constraint node.labels.db==yes -p 8081:80 --volume-rewind 1h \
     --mount type=volume,source=data,target=/data,volume-label=shoal.volume.mirror=64M \
     --config source=rows,target=/www/cgi-bin/rows,mode=0755 web:1 httpd -f -p 80 -h /www
 shoal 1 address create --constraint node.labels.db==yes public $public | tail -n 1
@@ -115,6 +115,16 @@ read -r good bad <<<"$(load_stop update)"
 say "$good requests answered, $bad failed during the update"
 [ "$good" -gt 0 ] && [ "$bad" = 0 ] || fail "requests failed during the update"
 shoal 1 service ps web
+
+step "A table is dropped, and the database goes back to the last minute before"
+before_drop=$(date -u +%FT%T.%NZ)
+shoal 1 exec db.1 sqlite3 /data/rows.db 'drop table t'
+shoal 1 volume rewind --yes --to "$before_drop" data
+expect_within 60 commit 0 >/dev/null
+point=$(date +%s%3N -d "$(shoal 1 volume status --format json data | sed -n 's/.*"Target": *"\([^"]*\)".*/\1/p')")
+due=$(awk -v point="$point" '$2 < point { print $1 }' "$WORK/acknowledged" | sort)
+[ -n "$due" ] && [ -z "$(comm -23 <(echo "$due") <(commit 0 | sort))" ] || fail "rows from before the point are missing"
+say "all $(wc -l <<<"$due") rows from before that point are back"
 
 step "Done in $((SECONDS - began)) s"
 if [ -n "${KEEP:-}" ]; then

@@ -77,12 +77,12 @@ void container_long_id(const char *id, char out[CONTAINER_LONG_ID_LEN + 1]);
 #define CONTAINER_CGROUP_FORMAT "docker-%s" /* of the long id */
 
 struct container_info {
-    const struct container_spec *spec;     /* as given to create; spec->id is the key */
-    const char *long_id;                   /* also finds the container */
-    const char *image_id;                  /* config digest, "sha256:.." */
-    const struct str_map *volumes;         /* anonymous ones, also of the image: target -> name */
-    const struct str_list *event_volumes;  /* only in an event: those created or removed with it */
-    const char *volumes_dir;               /* the files of a volume are in NAME/_data below it */
+    const struct container_spec *spec;    /* as given to create; spec->id is the key */
+    const char *long_id;                  /* also finds the container */
+    const char *image_id;                 /* config digest, "sha256:.." */
+    const struct str_map *volumes;        /* anonymous ones, also of the image: target -> name */
+    const struct str_list *event_volumes; /* only in an event: those created or removed with it */
+    const char *volumes_dir;              /* the files of a volume are in NAME/_data below it */
     const char *dir; /* has its hosts, hostname and resolv.conf once it starts */
     const struct str_list *command, *args; /* the spec's, or else the image's */
     const char *apparmor_profile;          /* NULL = none */

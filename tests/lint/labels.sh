@@ -4,7 +4,7 @@
 . "$(dirname "$0")/lib.sh"
 
 # These names look like labels: files, a unit, a registry, and the contexts of signatures.
-others='shoal\.(sock|service|alt|marks|record\.v1|accuse\.v1)$'
+others='shoal\.(sock|yaml|service|alt|marks|record\.v1|accuse\.v1)$'
 
 sources '*.c' '*.h' | grep -vE '^(tests/|chaos/|node/shared/object/labels\.h$)' |
     { xargs -d '\n' grep -HnoP '"[^"]*?\b\Kshoal\.[a-z][-.a-z0-9]*' || true; } |

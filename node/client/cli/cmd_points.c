@@ -62,7 +62,7 @@ static int rewind_as_asked(struct invocation *in, struct rewind_plan *plan, cons
     wall_ns time;
 
     if (undoes == args_given(&in->args, "to")) {
-        (void)stack_report("%s: give either --to TIME or --undo", in->command->name);
+        (void)stack_report("%s needs either --to TIME or --undo", in->command->name);
         return EXIT_USAGE;
     }
     if (!moment_of_option(&in->args, "to", &time))

@@ -10,6 +10,7 @@ const struct first_screen_row first_screen_rows[] = {
 
     { NULL, "Run an application" },
     { "stack deploy", "create or update a stack from compose files" },
+    { "stack import", "move a running Compose project in, with its data" },
     { "stack diff", "show what a deploy would change" },
     { "stack rollback", "undo the last deploy" },
     { "stack rm", "remove a stack, but not its volumes" },
@@ -27,6 +28,7 @@ const struct first_screen_row first_screen_rows[] = {
 
     { NULL, "Keep the data safe" },
     { "survival", "show what the loss of each machine would cost" },
+    { "stack rewind", "take the data back to a minute of the past" },
     { "volume backup", "back up a volume, now or on a schedule" },
     { "volume restore", "bring back a volume from a backup" },
     { "notify add", "get a message when a problem begins or ends" },

@@ -487,7 +487,7 @@ json_t *import_plan_make(const struct import_facts *facts, struct errmsg *why)
     int rc = read_specs(&p);
 
     if (facts->survives)
-        spec_put(plan, "Override.x-shoal.survive", json_true());
+        spec_put(spec_object(plan, "Override.x-shoal"), "survive", json_true());
     EACH_ITEM (c, at(facts->project, "Containers")) {
         const char *key = text_at(c.value, "Service");
         const json_t *spec = json_object_get(specs, key);

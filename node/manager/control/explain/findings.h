@@ -337,7 +337,7 @@
       "check the memory of its holder and the application's data; `shoal volume verify {VOLUME}` ends this warning") \
     F(FINDING_POINTS_SHORT, "volume_points", SEVERITY_WARNING, \
       "A volume cannot go back as far in time as its labels ask, because its oldest points were dropped, or its holder has not had them.", \
-      "raise the label shoal.volume.rewind-space, or free space on its holder; `shoal volume points {VOLUME}` lists what is left") \
+      "raise the label " LABEL_VOLUME_REWIND_SPACE ", or free space on its holder; `shoal volume points {VOLUME}` lists what is left") \
     F(FINDING_MIRROR_MENDED, "volume_mirror", SEVERITY_WARNING, \
       "Blocks of one copy were damaged or differed, and were replaced from the other copy.", \
       "check the disks and the memory of both nodes; `shoal volume verify {VOLUME}` reads both copies") \

@@ -110,6 +110,7 @@ static void add_mirrors(struct demand *d, const struct service_spec *spec, uint6
     const uint64_t slots =
         job != NULL && job->total_completions != NULL ? *job->total_completions : replicas;
     const struct service service = { .spec = *spec }; /* borrows */
+    const uint64_t past = (uint64_t)label_number(&spec->labels, LABEL_VOLUME_REWIND_SPACE);
     uint64_t of_slot = 0;
 
     for (uint64_t slot = 1; slot <= MIN(slots, (uint64_t)SLOTS_READ_MAX); slot++) {
@@ -117,7 +118,7 @@ static void add_mirrors(struct demand *d, const struct service_spec *spec, uint6
 
         of_slot = 0;
         for (size_t i = 0; i < all.count; i++)
-            of_slot = sum(of_slot, add_size(d, all.items[i].name, all.items[i].mirror_size));
+            of_slot = sum(of_slot, add_size(d, all.items[i].name, all.items[i].mirror_size + past));
     }
     d->disk = sum(d->disk, product(of_slot, slots - MIN(slots, (uint64_t)SLOTS_READ_MAX)));
 }

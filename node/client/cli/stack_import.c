@@ -33,6 +33,7 @@
 #include "node/client/stack/import/plan.h"
 #include "node/client/stack/plan/deploy.h"
 #include "node/client/stack/plan/progress.h"
+#include "node/client/stack/plan/warnings.h"
 #include "node/shared/remote/dial.h"
 
 #ifdef __APPLE__
@@ -122,7 +123,7 @@ static json_t *read_files(struct import *m)
     host.warn = m->plan == NULL ? keep_quiet : host.warn;
     if (list_paths(at(m->project, "Files"), &request.files) &&
         list_paths(at(m->project, "EnvFiles"), &request.env_files))
-        stack = stack_file_read(&host, &request);
+        stack = stack_read_counting_warnings(&host, &request);
     str_list_clear(&request.files);
     str_list_clear(&request.env_files);
     return stack;

@@ -109,7 +109,8 @@ json_t *cluster_volumes_json(const struct store *s, size_t max)
 
     STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
         if (json_array_size(list) < max)
-            list_json_add(&list, with_users(with_mirror(with_backups(claim_row(s, v), &v->backup), v), v));
+            list_json_add(&list,
+                          with_users(with_mirror(with_backups(claim_row(s, v), &v->backup), v), v));
     STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
         add_unclaimed(s, n, max, &list);
     return list;

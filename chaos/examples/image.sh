@@ -16,7 +16,7 @@ redis) packages="redis-server redis-tools" programs=$(echo usr/bin/redis-{server
 etcd) packages="etcd-server etcd-client" programs=$(echo usr/bin/etcd{,ctl}) files= ;;
 mariadb)
     packages="mariadb-server mariadb-server-core mariadb-client-core"
-    programs=$(echo usr/sbin/mariadbd usr/bin/{mariadb,mariadb-install-db,my_print_defaults,resolveip})
+    programs=$(echo usr/sbin/mariadbd usr/bin/{mariadb,mariadb-check,mariadb-install-db,my_print_defaults,resolveip})
     files='usr/share/m*/english usr/share/m*/charsets usr/share/m*/*.sql'
     ;;
 wordpress)

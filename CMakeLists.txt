@@ -440,7 +440,7 @@ shoal_library(node_mirror_points DIR node/worker/mirror/points PURE USES base)
 shoal_library(node_mirror_protocol DIR node/worker/mirror/protocol PURE USES base node_object node_mirror_points)
 shoal_library(node_mirror DIR node/worker/mirror USES base base_sys node_object node_mirror_points node_mirror_protocol)
 shoal_library(node_mirror_program DIR node/worker/mirror/program
-  USES base base_sys runtime_host node_link node_mirror_points node_mirror_protocol node_mirror LIBS PkgConfig::FUSE Threads::Threads)
+  USES base base_sys runtime_host node_link node_object node_mirror_points node_mirror_protocol node_mirror LIBS PkgConfig::FUSE Threads::Threads)
 shoal_library(node_volumes DIR node/worker/volumes
   USES base base_sys runtime_host runtime_volume runtime node_object node_space node_peer node_mirror
        node_mirror_protocol runtime_copy runtime_spec node_translate node_agent

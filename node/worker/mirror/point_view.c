@@ -18,7 +18,8 @@
 
 /* Returns the descriptor of the served file. Its mount covers the file with the volume's name, which
  * the server does not need, and is detached at once, or the server would keep it alive. */
-static int open_served_file(struct point_view *v, const char *dir, wall_ns time, struct errmsg *why)
+static int open_served_file(struct point_view *v, const char *dir, wall_ns time, uint64_t room,
+                            struct errmsg *why)
 {
     const struct path covered = path_of("%s/volume", dir);
     const int fuse = ext4_mount_fuse_file(covered.text, why);
@@ -28,7 +29,8 @@ static int open_served_file(struct point_view *v, const char *dir, wall_ns time,
         return fuse;
     rc = process_child_start(&v->server,
                              (const char *[]){ process_companion(MIRROR_PROGRAM).text, "view", dir,
-                                               path_of("%" PRId64, time).text, NULL },
+                                               path_of("%" PRId64, time).text,
+                                               path_of("%" PRIu64, room).text, NULL },
                              &(struct process_fds){ POINT_VIEW_FUSE_FD, fuse }, 1, why);
     close(fuse);
     if (rc == 0 && (rc = open(covered.text, O_RDWR | O_CLOEXEC)) < 0)
@@ -37,14 +39,15 @@ static int open_served_file(struct point_view *v, const char *dir, wall_ns time,
     return rc;
 }
 
-int point_view_open(struct point_view *v, const char *dir, wall_ns time, struct errmsg *why)
+int point_view_open(struct point_view *v, const char *dir, wall_ns time, uint64_t room,
+                    struct errmsg *why)
 {
     struct point found, newest;
     struct path device_name;
     int file, device, rc = point_files_find(dir, time, &found, &newest, why);
 
     *v = (struct point_view){ .files = path_of("%s/" EXT4_DATA_DIR, dir) };
-    file = rc < 0 ? rc : open_served_file(v, dir, time, why);
+    file = rc < 0 ? rc : open_served_file(v, dir, time, room, why);
     device = file < 0 ? file : ext4_open_device(file, &device_name, why);
     rc = device < 0 ? device : ext4_mount(device_name.text, dir, why);
     if (rc == 0)

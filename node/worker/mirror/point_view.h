@@ -19,9 +19,10 @@ struct point_view {
     struct path files;       /* the volume's directory */
 };
 
-/* `dir` is the copy's, and is covered by the mount. Call point_view_close() also after an error.
+/* `dir` is the copy's, and is covered by the mount. Reads fail once the blocks that have changed since
+ * the point take more than `room` bytes in a temporary file there. Call point_view_close() also after an error.
  *   ERR_NOT_FOUND: no point covers the time */
-NODISCARD int point_view_open(struct point_view *v, const char *dir, wall_ns time,
+NODISCARD int point_view_open(struct point_view *v, const char *dir, wall_ns time, uint64_t room,
                               struct errmsg *why);
 
 /* Returns `err`. If that is an error which the server can explain, `why` gets the explanation. */

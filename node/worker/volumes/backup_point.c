@@ -9,6 +9,7 @@
 #include "node/worker/mirror/point_files.h"
 #include "node/worker/volumes/data_dir.h"
 #include "node/worker/volumes/mirror.h"
+#include "node/worker/volumes/reserve.h"
 #include "node/worker/volumes/set.h"
 
 /* The point lies this far ahead, so that the processes of all volumes of a set hear of it in time. */
@@ -96,7 +97,9 @@ int mirror_mount_for_backup(struct copy *c, struct point_view *view)
     if (rc == 0)
         rc = await_point(c, search.dir.text);
     if (rc == 0)
-        rc = point_view_open(view, search.dir.text, c->taken_at, &c->job.errmsg);
+        rc = point_view_open(view, search.dir.text, c->taken_at,
+                             reserve_room(search.dir.text, &c->copier->cfg.min_free),
+                             &c->job.errmsg);
     if (rc == 0)
         rc = dir_make(data.text, 0700);
     if (rc == 0 && mount(view->files.text, data.text, NULL, MS_BIND, NULL) < 0)

@@ -287,13 +287,16 @@ static int start_helper(struct watch *w, const char *verb, const char *place, ui
 static int start_rewind(struct watch *w)
 {
     const struct points_command *points = &w->command->points;
+    const uint64_t room = reserve_room(w->dir.text, &w->copy->copier->cfg.min_free);
 
-    return process_child_start(&w->copy->mounter,
-                               (const char *[]){ process_companion(MIRROR_PROGRAM).text, "rewind",
-                                                 w->dir.text,
-                                                 path_of("%" PRId64, points->target).text,
-                                                 path_of("%" PRId64, points->origin).text, NULL },
-                               NULL, 0, &w->copy->job.errmsg);
+    return process_child_start(
+        &w->copy->mounter,
+        (const char *[]){ process_companion(MIRROR_PROGRAM).text, "rewind", w->dir.text,
+                          path_of("%" PRId64, points->target).text,
+                          path_of("%" PRId64, points->origin).text,
+                          path_of("%" PRIu64, MIN(points->budget, (uint64_t)INT64_MAX)).text,
+                          path_of("%" PRIu64, room).text, NULL },
+        NULL, 0, &w->copy->job.errmsg);
 }
 
 static int start_action(struct watch *w, enum mount_action action)
@@ -351,6 +354,18 @@ static int follow_status(struct watch *w)
     return rc;
 }
 
+static void note_error(struct watch *w, int err)
+{
+    struct errmsg *why = &w->copy->job.errmsg;
+
+    if (why->text[0] == '\0')
+        errmsg_system(why, err, "its copy in %s", w->dir.text);
+    if (strcmp(why->text, w->error.text) != 0)
+        log_warn("volumes", "volume %s: %s", w->copy->report.command.volume, why->text);
+    w->error = *why;
+    why->text[0] = '\0';
+}
+
 /* Returns 1 while the action of an earlier round runs, and otherwise 0 or its error. */
 static int await_action(struct watch *w)
 {
@@ -366,6 +381,12 @@ static int await_action(struct watch *w)
     if (rc > 0)
         return rc;
     mounting_end(&c->mounting, outcome);
+    /* The managers take the reason from the first report that has the outcome. */
+    if (was_rewinding && outcome == FSCK_DAMAGED) {
+        note_error(w, rc);
+        w->retry_at = clock_mono() + RETRY_NS;
+        return 0;
+    }
     if (was_rewinding || (outcome == FSCK_FAILED && !was_growing))
         return rc;
     /* After a growth that has failed, the managers stop the tasks, and the next mount grows. */
@@ -380,18 +401,6 @@ static int await_action(struct watch *w)
 }
 
 /* --- Rounds */
-
-static void note_error(struct watch *w, int err)
-{
-    struct errmsg *why = &w->copy->job.errmsg;
-
-    if (why->text[0] == '\0')
-        errmsg_system(why, err, "its copy in %s", w->dir.text);
-    if (strcmp(why->text, w->error.text) != 0)
-        log_warn("volumes", "volume %s: %s", w->copy->report.command.volume, why->text);
-    w->error = *why;
-    why->text[0] = '\0';
-}
 
 /* A shutdown has left the file. It is removed once the managers have recorded the report. */
 static bool was_not_flushed(const struct watch *w)

@@ -195,7 +195,8 @@ static int run_call(struct background_job *bg)
 
     if (c->call.kind == FILES_LIST_POINTS)
         return send_listing(c);
-    rc = point_view_open(&view, c->dir.text, c->call.time, &bg->errmsg);
+    rc = point_view_open(&view, c->dir.text, c->call.time,
+                         reserve_room(c->dir.text, &c->copier->cfg.min_free), &bg->errmsg);
     if (rc == 0)
         rc = (c->call.kind == FILES_READ_POINT ? send_path : make_volume)(c, view.files.text);
     return point_view_close(&view, rc, &bg->errmsg);

@@ -8,14 +8,13 @@
 #define BYTES_PER_MS_MAX (4 * MIB) /* that a program writes to the page cache */
 #define WAIT_MS_MAX      50
 
-/* The bytes above the reserve; none if inodes are short. */
-static uint64_t room_of(const char *dir, const struct disk_limit *min_free)
+uint64_t reserve_room(const char *dir, const struct disk_limit *min_free)
 {
     struct disk_usage usage;
     struct statvfs fs;
 
     if (statvfs(dir, &fs) < 0 || fs.f_blocks == 0)
-        return UINT64_MAX;
+        return INT64_MAX;
     usage = (struct disk_usage){ .bytes = (uint64_t)fs.f_blocks * fs.f_frsize,
                                  .free_bytes = (uint64_t)fs.f_bavail * fs.f_frsize,
                                  .inodes = fs.f_files,
@@ -29,7 +28,7 @@ static uint64_t room_of(const char *dir, const struct disk_limit *min_free)
 
 bool reserve_has_room(const char *dir, uint64_t bytes, const struct disk_limit *min_free)
 {
-    return room_of(dir, min_free) >= bytes;
+    return reserve_room(dir, min_free) >= bytes;
 }
 
 bool reserve_has_inodes(const char *dir, uint64_t count)
@@ -42,7 +41,7 @@ bool reserve_has_inodes(const char *dir, uint64_t count)
 
 int reserve_wait_ms(const char *dir, const struct disk_limit *min_free)
 {
-    uint64_t room = room_of(dir, min_free);
+    uint64_t room = reserve_room(dir, min_free);
 
     return room == 0 ? 0 : (int)MIN(room / BYTES_PER_MS_MAX + 1, WAIT_MS_MAX);
 }

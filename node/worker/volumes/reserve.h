@@ -7,6 +7,9 @@
 
 #include "node/worker/space/space_rules.h"
 
+/* The bytes above the reserve on the file system of `dir`, at most INT64_MAX; none if inodes are short. */
+uint64_t reserve_room(const char *dir, const struct disk_limit *min_free);
+
 /* Whether `bytes` more on the file system of `dir` leave `min_free`, which may be NULL. */
 bool reserve_has_room(const char *dir, uint64_t bytes, const struct disk_limit *min_free);
 

@@ -21,8 +21,15 @@ NODISCARD int unmount_copy(const char *dir, const char *target, const char *name
                            struct errmsg *why);
 /* Checks the file system of a copy that is not mounted. Returns what ext4_check() does. */
 NODISCARD int check_copy(const char *dir, enum ext4_check how, struct errmsg *why);
-/* Gives a copy that is not mounted the state of the point `target`.  ERR_NOT_FOUND, ERR_CORRUPT */
-NODISCARD int rewind_copy(const char *dir, wall_ns target, wall_ns origin, struct errmsg *why);
+
+struct rewind_order {
+    wall_ns target, origin;
+    uint64_t budget; /* of the points, in bytes */
+    uint64_t room;   /* on the disk, above its reserve */
+};
+/* Gives a copy that is not mounted the state of the point `target`.
+ *   ERR_NOT_FOUND, ERR_CORRUPT; ERR_FULL: the origin could not be kept, and nothing was written */
+NODISCARD int rewind_copy(const char *dir, const struct rewind_order *order, struct errmsg *why);
 
 /* As unmount_copy(), but a flush that fails is an error. */
 NODISCARD int shut_down_copy(const char *dir, const char *target, const char *namespace,
@@ -33,7 +40,7 @@ NODISCARD int shut_down_copy(const char *dir, const char *target, const char *na
 NODISCARD int name_losses(const char *dir, const char *sectors, bool is_final, struct errmsg *why);
 
 /* Serves the point of that time until it is unmounted: point_view.h. */
-NODISCARD int view_point(const char *dir, wall_ns time, struct errmsg *why);
+NODISCARD int view_point(const char *dir, wall_ns time, uint64_t room, struct errmsg *why);
 
 /* Mounts a tiny volume and writes to it. `dir` is any directory, which only this process sees covered. */
 NODISCARD int self_test(const char *dir, struct errmsg *why);

@@ -20,11 +20,17 @@ static int fsck(const char *dir, enum ext4_check how, struct errmsg *why)
                                 : rc;
 }
 
-static int rewind_to(const char *dir, uint64_t target, uint64_t origin, struct errmsg *why)
+/* `numbers` has the four members of the order. */
+static int rewind_to(const char *dir, char **numbers, struct errmsg *why)
 {
-    const int rc = rewind_copy(dir, (wall_ns)target, (wall_ns)origin, why);
+    uint64_t n[4];
+    int rc;
 
-    if (rc != ERR_NOT_FOUND && rc != ERR_CORRUPT)
+    for (size_t i = 0; i < ARRAY_LEN(n); i++)
+        if (!parse_uint(numbers[i], 0, INT64_MAX, &n[i]))
+            return ERR_INVALID;
+    rc = rewind_copy(dir, &(struct rewind_order){ (wall_ns)n[0], (wall_ns)n[1], n[2], n[3] }, why);
+    if (rc != ERR_NOT_FOUND && rc != ERR_CORRUPT && rc != ERR_FULL)
         return rc;
     (void)fprintf(stderr, "%s\n", why->text);
     return MIRROR_EXIT_DAMAGED;
@@ -74,13 +80,12 @@ int main(int argc, char **argv)
     else if (argc == 4 && strcmp(argv[1], "fsck") == 0 &&
              parse_uint(argv[3], 0, EXT4_ALL_REPAIRS, &number))
         rc = fsck(argv[2], (enum ext4_check)number, &why);
-    else if (argc == 5 && strcmp(argv[1], "rewind") == 0 &&
+    else if (argc == 7 && strcmp(argv[1], "rewind") == 0)
+        rc = rewind_to(argv[2], argv + 3, &why);
+    else if (argc == 5 && strcmp(argv[1], "view") == 0 &&
              parse_uint(argv[3], 1, INT64_MAX, &number) &&
-             parse_uint(argv[4], 1, INT64_MAX, &other))
-        rc = rewind_to(argv[2], number, other, &why);
-    else if (argc == 4 && strcmp(argv[1], "view") == 0 &&
-             parse_uint(argv[3], 1, INT64_MAX, &number))
-        rc = view_point(argv[2], (wall_ns)number, &why);
+             parse_uint(argv[4], 0, INT64_MAX, &other))
+        rc = view_point(argv[2], (wall_ns)number, other, &why);
     else if (argc == 5 && strcmp(argv[1], "name-losses") == 0)
         rc = name_losses(argv[2], argv[3], strcmp(argv[4], "final") == 0, &why);
     if (rc < 0)

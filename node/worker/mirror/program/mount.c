@@ -8,12 +8,15 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <sched.h>
+#include <stdlib.h>
 #include <sys/file.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "base/err.h"
+#include "node/shared/object/labels.h"
 #include "node/worker/mirror/control.h"
 #include "node/worker/mirror/ext4.h"
 #include "node/worker/mirror/image.h"
@@ -152,24 +155,60 @@ int check_copy(const char *dir, enum ext4_check how, struct errmsg *why)
     return rc;
 }
 
+/* Returns how many bytes the origin's file can get and keep. If that file takes the disk below its
+ * reserve, the older points are dropped first, so their space counts too. */
+static uint64_t room_for_origin(const char *dir, uint64_t room)
+{
+    struct point_list all;
+    struct statvfs fs;
+
+    if (point_files_list(dir, &all) == 0)
+        for (size_t i = 0; i < all.count; i++)
+            room += all.items[i].len;
+    free(all.items);
+    return statvfs(dir, &fs) < 0 ? room : MIN(room, (uint64_t)fs.f_bavail * fs.f_frsize);
+}
+
+/* Fails unless the origin's file can keep all that the rewind replaces. Otherwise the present state
+ * would be dropped right after the rewind. The sizes of the points' files do not show that amount,
+ * because a record of zeros has no data. */
+static int check_origin_fits(const char *dir, const struct point *target,
+                             const struct rewind_order *order, struct errmsg *why)
+{
+    static struct past counted;
+    const uint64_t room = room_for_origin(dir, order->room);
+    int rc = past_open(&counted, dir, target, why);
+
+    if (rc == 0)
+        rc = past_copy(&counted, -1, why);
+    if (rc < 0 || counted.written <= MIN(order->budget, room))
+        return rc;
+    return errmsg_set(
+        why, ERR_FULL, "keeping the present state takes %.0f MB; %s", (double)counted.written / 1e6,
+        counted.written > order->budget ? "raise the label " LABEL_VOLUME_REWIND_SPACE " above that"
+                                        : "free that much space on its holder");
+}
+
 /* The writes go through the served file, so the mirror receives them, and the origin's file records
  * what they replace. Those records come last in the chain, and repeat sectors that are copied already.
  * So the rewind can be repeated from any state that a crash or a failover leaves. */
-int rewind_copy(const char *dir, wall_ns target, wall_ns origin, struct errmsg *why)
+int rewind_copy(const char *dir, const struct rewind_order *order, struct errmsg *why)
 {
     static struct past past;
     int namespaces[NAMESPACES], file, rc = begin(dir, "", namespaces, why);
     struct point found, newest = { 0 };
 
     if (rc == 0)
-        rc = point_files_find(dir, target, &found, &newest, why);
+        rc = point_files_find(dir, order->target, &found, &newest, why);
     /* No point is taken during a rewind. So this one has ended, and the command comes from managers
      * that were restored from a backup. */
-    if (newest.since > origin)
+    if (newest.since > order->origin)
         return 0;
-    if (rc == 0 && newest.since != origin)
+    if (rc == 0 && newest.since != order->origin)
         rc = errmsg_set(why, ERR_NOT_FOUND,
                         "its holder has no point of the state before the rewind");
+    if (rc == 0 && found.number != newest.number) /* a return has no alternative */
+        rc = check_origin_fits(dir, &found, order, why);
     if (rc == 0)
         rc = past_open(&past, dir, &found, why);
     file = rc < 0 ? rc : open_served_file(dir, why);

@@ -13,7 +13,8 @@ static int explain(int err, struct errmsg *why)
 {
     if (err == -ENOENT)
         return errmsg_set(why, ERR_NOT_FOUND,
-                          "the point was dropped or thinned while it was read; try again");
+                          "the point was dropped or thinned while it was read; try again, or give "
+                          "the points more space");
     if (err == ERR_CORRUPT)
         return errmsg_set(why, err,
                           "a file of the points is damaged; choose a later time, or use the other "
@@ -26,7 +27,7 @@ int past_open(struct past *p, const char *dir, const struct point *from, struct 
     const int dir_fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     int rc = dir_fd < 0 ? -errno : 0;
 
-    p->size = mirror_image_room(dir);
+    *p = (struct past){ .size = mirror_image_room(dir), .written_max = UINT64_MAX };
     p->copied = calloc(p->size / MIRROR_SECTOR_LEN / 8 + 1, 1);
     p->reader = (struct point_reader){ .store = point_files_open(&p->files, dir_fd),
                                        .buffer = malloc(point_record_len_max(MIRROR_SECTOR_LEN)) };
@@ -49,7 +50,12 @@ static int copy_record(struct past *p, int target, const struct point_record *r)
 
         for (end = first; end < count && !past_has(p, r->sector + end); end++)
             past_set(p, r->sector + end);
-        if (end == first)
+        if (end == first || (r->data == NULL && p->skips_zeros))
+            continue;
+        p->written += (end - first) * MIRROR_SECTOR_LEN;
+        if (p->written > p->written_max)
+            return -ENOSPC;
+        if (target < 0)
             continue;
         done = pwrite(target, (r->data == NULL ? zeros : r->data) + first * MIRROR_SECTOR_LEN,
                       (end - first) * MIRROR_SECTOR_LEN,
@@ -65,8 +71,14 @@ int past_copy(struct past *p, int target, struct errmsg *why)
     struct point_record record;
     int rc;
 
-    while ((rc = point_reader_next(&p->reader, &record)) > 0)
-        if ((rc = copy_record(p, target, &record)) < 0)
+    while ((rc = point_reader_next(&p->reader, &record)) > 0) {
+        rc = copy_record(p, target, &record);
+        if (p->written > p->written_max)
+            return errmsg_set(why, rc,
+                              "a copy of the blocks that have changed since then would take its "
+                              "holder's disk below --disk-min-free; free some space there");
+        if (rc < 0)
             return errmsg_system(why, rc, "cannot write the blocks of the point");
+    }
     return rc < 0 ? explain(rc, why) : 0;
 }

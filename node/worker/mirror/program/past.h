@@ -10,13 +10,19 @@ struct past {
     struct point_files files;
     struct point_reader reader;
     uint64_t size;
-    uint8_t *copied; /* a bit for each sector */
+    uint8_t *copied;  /* a bit for each sector */
+    uint64_t written; /* bytes */
+
+    /* The caller may set these two after past_open(). */
+    uint64_t written_max;
+    bool skips_zeros; /* the target reads as zeros where nothing was written */
 };
 
 NODISCARD int past_open(struct past *p, const char *dir, const struct point *from,
                         struct errmsg *why);
 
-/* Copies all that the points have recorded by now to `target`, each sector at its offset. A later call continues with what was added. */
+/* Copies all that the points have recorded by now to `target`, each sector at its offset. A later call
+ * continues with what was added. With a `target` of -1, it only counts the bytes. */
 NODISCARD int past_copy(struct past *p, int target, struct errmsg *why);
 
 static inline bool past_has(const struct past *p, uint64_t sector)

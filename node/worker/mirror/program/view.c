@@ -130,7 +130,7 @@ static int serve(struct errmsg *why)
     }
 }
 
-int view_point(const char *dir, wall_ns time, struct errmsg *why)
+int view_point(const char *dir, wall_ns time, uint64_t room, struct errmsg *why)
 {
     const int temporary = open(dir, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
     int rc = temporary < 0 ? -errno : mirror_image_open_to_read(dir, &view.image);
@@ -143,5 +143,9 @@ int view_point(const char *dir, wall_ns time, struct errmsg *why)
     rc = point_files_find(dir, time, &found, &newest, why);
     if (rc == 0)
         rc = past_open(&view.past, dir, &found, why);
+    if (rc == 0 && ftruncate(temporary, (off_t)view.past.size) < 0)
+        rc = errmsg_system(why, -errno, "cannot create a temporary file in %s", dir);
+    view.past.skips_zeros = true;
+    view.past.written_max = room;
     return rc < 0 ? rc : serve(why);
 }

@@ -19,7 +19,12 @@ static bool is_kept(const struct stack_clone *c, const char *key)
     static const char *const harmless[] = { LABEL_READINESS_PREFIX, LABEL_PRIMARY_CMD,
                                             LABEL_SIDECARS,         LABEL_PRIVILEGED,
                                             LABEL_DEVICES,          LABEL_VOLUME_CACHE };
+    /* By these labels, a proxy would send requests for the first stack's host names to the clone. */
+    static const char *const of_proxies[] = { "traefik.", "caddy" };
 
+    for (size_t i = 0; i < ARRAY_LEN(of_proxies); i++)
+        if (strncmp(key, of_proxies[i], strlen(of_proxies[i])) == 0)
+            return false;
     for (size_t i = 0; i < ARRAY_LEN(harmless); i++)
         if (strncmp(key, harmless[i], strlen(harmless[i])) == 0)
             return true;
@@ -39,6 +44,26 @@ static void relabel(const struct stack_clone *c, json_t *owner)
     spec_put(owner, "Labels", labels);
 }
 
+/* Returns the owned source with the service's name in place of each {{.Service.Name}}. A volume's copy
+ * is named after the original volume, and the clone's service would fill in its own name. */
+static json_t *with_service_name(const char *source, const char *name)
+{
+    static const char field[] = ".Service.Name";
+    json_auto_t *text = json_string("");
+
+    for (const char *open; (open = strstr(source, "{{")) != NULL;) {
+        const char *word = open + 2 + strspn(open + 2, " -"), *close = strstr(word, "}}");
+        const bool is_name = strncmp(word, field, strlen(field)) == 0 &&
+                             word + strlen(field) + strspn(word + strlen(field), " -") == close;
+        json_auto_t *before = text;
+
+        text = json_sprintf("%s%.*s%s", text_at(before, ""), (int)(open - source), source,
+                            is_name ? name : "{{");
+        source = is_name ? close + 2 : open + 2;
+    }
+    return json_sprintf("%s%s", text_at(text, ""), source);
+}
+
 /* Returns whether the container has a volume whose name is the same for all replicas. */
 static bool clone_container(const struct stack_clone *c, const char *service, json_t *container)
 {
@@ -53,13 +78,15 @@ static bool clone_container(const struct stack_clone *c, const char *service, js
             (is_volume &&
              json_object_size(at(m.value, "VolumeOptions.DriverConfig.Options")) > 0)) {
             if (!json_is_true(at(m.value, "ReadOnly")))
-                (void)stack_report(
-                    "warning: %s gets %s read-only, because that data is the first stack's",
-                    service, source);
+                (void)stack_report("warning: the clone of %s gets %s read-only, because that data "
+                                   "is the first stack's",
+                                   service, source);
             spec_put(m.value, "ReadOnly", json_true());
         } else if (is_volume && source[0] != '\0') {
-            shares_volume = shares_volume || strstr(source, "{{") == NULL;
-            spec_put(m.value, "Source", stack_clone_name(c, source));
+            json_auto_t *original = with_service_name(source, service);
+
+            shares_volume = shares_volume || strstr(text_at(original, ""), "{{") == NULL;
+            spec_put(m.value, "Source", stack_clone_name(c, text_at(original, "")));
             relabel(c, spec_object(m.value, "VolumeOptions"));
         }
     }
@@ -91,10 +118,10 @@ static void clone_service(const struct stack_clone *c, const char *former_name, 
 {
     json_auto_t *name = stack_clone_name(c, former_name);
     json_t *sidecars = stack_get_sidecars(spec);
-    bool shares_volume = clone_container(c, text_at(name, ""), spec_object(spec, STACK_CONTAINER));
+    bool shares_volume = clone_container(c, former_name, spec_object(spec, STACK_CONTAINER));
 
     EACH_ITEM (sidecar, sidecars) {
-        if (clone_container(c, text_at(name, ""), spec_object(sidecar.value, "ContainerSpec")))
+        if (clone_container(c, former_name, spec_object(sidecar.value, "ContainerSpec")))
             shares_volume = true;
     }
     stack_put_sidecars(spec, sidecars);

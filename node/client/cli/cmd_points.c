@@ -222,8 +222,7 @@ static bool make_clone(struct invocation *in, const struct stack_clone *c,
     bool is_good = clone != NULL;
 
     for (size_t i = 0; i < plan->unchanged.count && is_good; i++)
-        (void)stack_report("warning: volume %s keeps no points, so its clone starts empty",
-                           plan->unchanged.items[i]);
+        (void)stack_report("warning: %s, so its clone starts empty", plan->unchanged.items[i]);
     for (size_t i = 0; i < plan->request.targets.count && is_good; i++)
         is_good = copy_volume(in, c, &plan->request.targets.items[i]);
     return is_good && stack_deploy(&api, clone,

@@ -374,16 +374,23 @@ static json_t *read_target(struct stack_api *api, const char *name, const json_t
     return *revision == 0 ? stack_record_read(current) : stack_revision_read(api, name, *revision);
 }
 
+struct rollback {
+    json_int_t revision; /* 0: the previous */
+    bool is_dry;
+    bool has_differed; /* a result: a spec was not yet that of the revision */
+};
+
 static enum attempt try_rollback(struct stack_api *api, struct stack_plan *plan,
-                                 struct stack_submission *s, const struct args *a)
+                                 struct stack_submission *s, const struct args *a,
+                                 struct rollback *r)
 {
     json_auto_t *status = stack_status(api, a->positional[0]);
 
     plan->wanted = read_target(api, a->positional[0], status, &s->rollback_to);
     if (!show_plan(api, plan, status, a))
         return ATTEMPT_FAILED;
-    if (args_flag(a, "dry-run") ||
-        (stack_plan_is_empty(plan) && !json_is_true(at(status, "Partial"))))
+    r->has_differed = !stack_plan_is_empty(plan);
+    if (r->is_dry || (stack_plan_is_empty(plan) && !json_is_true(at(status, "Partial"))))
         return ATTEMPT_DONE;
     return stack_status_is_managed(status)
                ? hand_over(api, plan, status, s)
@@ -398,93 +405,95 @@ static bool read_revision(const struct args *a, uint64_t *out)
            stack_report("--to %s: must be a revision that `shoal stack history` lists", text);
 }
 
-static int roll_back_specs(struct invocation *in)
+static int roll_back_specs(struct invocation *in, struct rollback *r)
 {
     struct stack_api api = { .client = in->client };
     struct stack_submission s = { .settings.prunes = true, .is_rollback = true };
     enum attempt last = ATTEMPT_OVERTAKEN;
-    uint64_t asked = 0;
 
-    if (!read_settings(&in->args, &s.settings) || !read_revision(&in->args, &asked))
+    if (!read_settings(&in->args, &s.settings))
         return EXIT_USAGE;
     for (int i = 0; i < ATTEMPTS_MAX && last == ATTEMPT_OVERTAKEN; i++) {
         struct stack_plan plan = { .prunes = true };
 
-        s.rollback_to = (json_int_t)asked;
-        last = try_rollback(&api, &plan, &s, &in->args);
+        s.rollback_to = r->revision;
+        last = try_rollback(&api, &plan, &s, &in->args, r);
         stack_plan_deinit(&plan);
     }
     return exit_after(last, &api, &s);
 }
 
-/* Finds the point that the first deploy after the rollback's target has taken. A deploy that was rolled
- * back by itself has left its data, so then the target is the present revision. */
-static bool find_deploy_point(struct invocation *in, wall_ns *out, bool *out_has_specs)
+/* Returns whether a rollback has begun since `earlier_status`, and has failed. */
+static bool has_rollback_failed(struct stack_api *api, const char *name,
+                                const json_t *earlier_status)
 {
-    struct stack_api api = { .client = in->client };
-    json_auto_t *status = stack_status(&api, in->args.positional[0]);
+    json_auto_t *status = stack_status(api, name);
     const json_t *last = stack_status_last(status);
-    uint64_t target = (uint64_t)number_at(status, "RollbackTo");
 
-    if (status == NULL || !read_revision(&in->args, &target))
-        return false;
-    *out_has_specs = !args_given(&in->args, "to") && text_is(last, "State", "rolled_back");
-    if (*out_has_specs)
-        target = (uint64_t)number_at(last, "Revision") - 1;
-    EACH_ITEM (r, at(status, "Revisions")) {
-        if ((uint64_t)number_at(r.value, "Revision") > target &&
-            time_parse(slice_of_str(text_at(r.value, "PointAt")), out) == 0)
-            return true;
-    }
-    return stack_report(
-        "no deploy after revision %llu has taken a point; use `shoal stack rewind --to TIME`",
-        (unsigned long long)target);
+    return number_at(last, "Revision") > number_at(stack_status_last(earlier_status), "Revision") &&
+           text_is(last, "Cause", "rollback") && text_is(last, "State", "failed");
 }
 
-/* The specs go back first. The other order would let the newer tasks migrate the older data again. */
-static int roll_back_with_data(struct invocation *in, struct rewind_plan *plan)
+/* The specs go back first, because the newer tasks would migrate the older data again. The older
+ * services may well fail on the newer data. So a failed rollback is completed after the rewind. */
+static int roll_back_with_data(struct invocation *in, json_int_t asked, struct rewind_plan *plan)
 {
     const char *name = in->args.positional[0];
     struct stack_api api = { .client = in->client };
-    json_auto_t *status = NULL;
+    json_auto_t *status = stack_status(&api, name);
+    struct rollback specs = { .is_dry = true };
+    struct rollback_aim aim;
     char exact[TIME_TEXT_MAX];
-    bool has_specs = false;
-    wall_ns time = 0;
+    bool is_complete;
+    int result;
 
-    if (!find_deploy_point(in, &time, &has_specs) || !rewind_plan_add_stack(in, plan, name) ||
-        !rewind_plan_aim(in, plan, time))
+    if (status == NULL || !rewind_plan_add_stack(in, plan, name) ||
+        !rollback_aim_find(status, asked, &aim) || !rewind_plan_aim(in, plan, aim.time))
         return EXIT_ERROR;
+    specs.revision = aim.revision;
+    if (!aim.has_specs && (result = roll_back_specs(in, &specs)) != EXIT_OK)
+        return result;
     rewind_plan_print(plan);
     if (args_flag(&in->args, "dry-run"))
-        return has_specs ? EXIT_OK : roll_back_specs(in);
+        return EXIT_OK;
     if (!prompt_confirm(in, "Go back with the services and their data?"))
         return EXIT_ERROR;
     time_format(plan->request.targets.items[0].time, exact);
     printable_printf(
         stdout, "if this command is interrupted, `shoal stack rewind %s --to %s` completes it\n",
         name, exact);
-    /* The older services may well fail on the newer data, and still have their specs. */
-    if (!has_specs && roll_back_specs(in) != EXIT_OK) {
-        status = stack_status(&api, name);
-        if (!text_is(stack_status_last(status), "Cause", "rollback") ||
-            !text_is(stack_status_last(status), "State", "failed"))
-            return EXIT_ERROR;
-    }
-    return rewind_plan_run(in, plan, path_of("stack rewind %.300s", name).text);
+    specs.is_dry = false;
+    is_complete = aim.has_specs || roll_back_specs(in, &specs) == EXIT_OK;
+    if (!is_complete && !has_rollback_failed(&api, name, status))
+        return EXIT_ERROR;
+    result = rewind_plan_run(in, plan, path_of("stack rewind %.300s", name).text);
+    if (result != EXIT_OK || is_complete)
+        return result;
+    result = roll_back_specs(in, &specs);
+    if (specs.has_differed)
+        (void)stack_report(
+            "warning: newer services have run on the older data; `shoal stack rewind "
+            "%s --to %s` discards what has been written since",
+            name, exact);
+    return result;
 }
 
 static int run_rollback(struct invocation *in)
 {
     struct rewind_plan plan = { 0 };
+    uint64_t asked = 0;
     int result;
 
+    if (!read_revision(&in->args, &asked))
+        return EXIT_USAGE;
     if (!args_flag(&in->args, "with-data"))
-        return roll_back_specs(in);
+        return roll_back_specs(in, &(struct rollback){ .revision = (json_int_t)asked,
+                                                       .is_dry = args_flag(&in->args, "dry-run") });
     if (args_flag(&in->args, "detach")) {
         (void)stack_report("--with-data cannot be combined with --detach");
         return EXIT_USAGE;
     }
-    result = roll_back_with_data(in, &plan);
+    result = roll_back_with_data(in, (json_int_t)asked, &plan);
     rewind_plan_deinit(&plan);
     return result;
 }

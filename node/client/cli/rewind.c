@@ -5,11 +5,13 @@
 #include <string.h>
 
 #include "base/sys/clock.h"
+#include "base/sys/file.h"
 #include "base/time/time_text.h"
 #include "node/client/cli/client/operation_wait.h"
 #include "node/client/cli/output/printable.h"
 #include "node/client/cli/spec/moment.h"
 #include "node/client/stack/plan/api.h"
+#include "node/client/stack/plan/deploy.h"
 
 void rewind_plan_deinit(struct rewind_plan *plan)
 {
@@ -45,6 +47,25 @@ bool rewind_plan_add(struct rewind_plan *plan, const char *volume)
     struct rewind_target *t = LIST_ADD(&plan->request.targets);
 
     return (t != NULL && str_set(&t->volume, volume) == 0) || stack_report("out of memory");
+}
+
+static bool note_unchanged(struct rewind_plan *plan, const char *volume, const char *reason)
+{
+    return str_list_append(&plan->unchanged, path_of("volume %.300s %s", volume, reason).text) ==
+               0 ||
+           stack_report("out of memory");
+}
+
+static bool leave_out(struct rewind_plan *plan, size_t index, const char *reason)
+{
+    struct rewind_target_list *targets = &plan->request.targets;
+    struct rewind_target *t = &targets->items[index];
+
+    if (!note_unchanged(plan, t->volume, reason))
+        return false;
+    fields_deinit(&rewind_target_type, t);
+    memmove(t, t + 1, (--targets->count - index) * sizeof(*t));
+    return true;
 }
 
 static bool has_service(const json_t *services, const char *name)
@@ -88,8 +109,8 @@ bool rewind_plan_add_stack(struct invocation *in, struct rewind_plan *plan, cons
             continue;
         if (at(row.value, "KeepsPoints") != NULL)
             is_good = rewind_plan_add(plan, text_at(row.value, "Name"));
-        else if (str_list_append(&plan->unchanged, text_at(row.value, "Name")) < 0)
-            is_good = stack_report("out of memory");
+        else
+            is_good = note_unchanged(plan, text_at(row.value, "Name"), "keeps no points");
     }
     return is_good &&
            (plan->request.targets.count > 0 ||
@@ -116,7 +137,31 @@ static bool report_no_point(const struct rewind_target_list *targets, const stru
                         moment_show(time).text);
 }
 
-bool rewind_plan_aim(struct invocation *in, struct rewind_plan *plan, wall_ns time)
+/* Reads a time of a volume's claim, which is 0 if the claim lacks it. */
+static bool fetch_time(struct invocation *in, const char *volume, const char *member, wall_ns *out)
+{
+    json_auto_t *v = get_json(in, "/cluster/volumes/%s", in_url(in, volume).text);
+
+    if (time_parse(slice_of_str(text_at(v, member)), out) < 0)
+        *out = 0;
+    return v != NULL;
+}
+
+/* A volume that a deploy has added must not keep the others from returning to before that deploy.
+ * The last volume stays in the plan, so that the error says how far back it can go. */
+static bool leave_out_younger(struct invocation *in, struct rewind_plan *plan, wall_ns time)
+{
+    const struct rewind_target_list *targets = &plan->request.targets;
+    wall_ns created;
+
+    for (size_t i = targets->count; i-- > 0 && targets->count > 1;)
+        if (!fetch_time(in, targets->items[i].volume, "CreatedAt", &created) ||
+            (created > time && !leave_out(plan, i, "did not exist then")))
+            return false;
+    return true;
+}
+
+static bool aim_at_common_time(struct invocation *in, struct rewind_plan *plan, wall_ns time)
 {
     struct rewind_target_list *targets = &plan->request.targets;
     struct point_spans *all = calloc(targets->count, sizeof(*all));
@@ -140,20 +185,48 @@ bool rewind_plan_aim(struct invocation *in, struct rewind_plan *plan, wall_ns ti
     return is_good;
 }
 
+bool rewind_plan_aim(struct invocation *in, struct rewind_plan *plan, wall_ns time)
+{
+    return leave_out_younger(in, plan, time) && aim_at_common_time(in, plan, time);
+}
+
 bool rewind_plan_aim_at_undo(struct invocation *in, struct rewind_plan *plan)
 {
     const struct rewind_target_list *targets = &plan->request.targets;
 
-    for (struct rewind_target *t = targets->items; t < targets->items + targets->count; t++) {
-        json_auto_t *v = get_json(in, "/cluster/volumes/%s", in_url(in, t->volume).text);
+    for (size_t i = targets->count; i-- > 0;) {
+        struct rewind_target *t = &targets->items[i];
 
-        if (v == NULL)
+        if (!fetch_time(in, t->volume, "Mirror.Points.UndoTo", &t->time))
             return false;
-        if (time_parse(slice_of_str(text_at(v, "Mirror.Points.UndoTo")), &t->time) < 0)
+        if (t->time == 0 && targets->count == 1)
             return stack_report("volume %s has not been rewound, so there is nothing to undo",
                                 t->volume);
+        if (t->time == 0 && !leave_out(plan, i, "has not been rewound"))
+            return false;
     }
     return true;
+}
+
+/* The time is the point of the deploy that has replaced the revision. A deploy that was rolled back by
+ * itself has replaced nothing, and its point would discard all that was written until the next. */
+bool rollback_aim_find(const json_t *status, json_int_t asked, struct rollback_aim *out)
+{
+    const json_t *last = stack_status_last(status), *deploy = NULL;
+
+    *out =
+        (struct rollback_aim){ .revision = asked != 0 ? asked : number_at(status, "RollbackTo"),
+                               .has_specs = asked == 0 && text_is(last, "State", "rolled_back") };
+    EACH_ITEM (r, at(status, "Revisions")) {
+        if (deploy == NULL && number_at(r.value, "Revision") > out->revision &&
+            !text_is(r.value, "State", "rolled_back"))
+            deploy = r.value;
+    }
+    if (out->has_specs || deploy == NULL)
+        deploy = number_at(last, "Revision") > out->revision ? last : NULL;
+    return time_parse(slice_of_str(text_at(deploy, "PointAt")), &out->time) == 0 ||
+           stack_report("the deploy to revert has taken no point; use `shoal stack rollback` and "
+                        "`shoal stack rewind --to TIME`");
 }
 
 /* --- Going back */
@@ -166,8 +239,7 @@ void rewind_plan_print(const struct rewind_plan *plan)
         printable_printf(stdout, "volume %s gets the data of %s\n", targets->items[i].volume,
                          moment_show(targets->items[i].time).text);
     for (size_t i = 0; i < plan->unchanged.count; i++)
-        printable_printf(stdout, "volume %s keeps no points, and stays as it is\n",
-                         plan->unchanged.items[i]);
+        printable_printf(stdout, "%s, and stays as it is\n", plan->unchanged.items[i]);
     (void)puts(
         "the tasks of those volumes stop meanwhile, and the present data is kept as a point");
     (void)fflush(stdout);

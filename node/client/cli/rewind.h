@@ -9,21 +9,32 @@
 /* It starts as zeros; rewind_plan_deinit() in any case. */
 struct rewind_plan {
     struct rewind_request request;
-    struct str_list unchanged; /* the stack's volumes that keep no points */
+    struct str_list unchanged; /* for each other volume of the stack, a sentence that says why */
 };
 void rewind_plan_deinit(struct rewind_plan *plan);
 
 bool rewind_plan_add(struct rewind_plan *plan, const char *volume);
 bool rewind_plan_add_stack(struct invocation *in, struct rewind_plan *plan, const char *stack);
 
-/* Aims all volumes at the latest time up to `time` for which each has a point. */
+/* Aims all volumes at the latest time up to `time` for which each has a point. A volume that did not
+ * exist then is left out, unless none did. */
 bool rewind_plan_aim(struct invocation *in, struct rewind_plan *plan, wall_ns time);
-/* Aims each volume at its state before its last rewind. */
+/* Aims each volume at its state before its last rewind, and leaves out those that have had none. */
 bool rewind_plan_aim_at_undo(struct invocation *in, struct rewind_plan *plan);
 
 void rewind_plan_print(const struct rewind_plan *plan);
 /* Returns the exit status. `undo` is the command that reverts the rewind, without its option. */
 int rewind_plan_run(struct invocation *in, const struct rewind_plan *plan, const char *undo);
+
+/* What `stack rollback --with-data` returns to. */
+struct rollback_aim {
+    json_int_t revision;
+    bool
+        has_specs; /* the last deploy has reverted its services by itself, and has left only its data */
+    wall_ns time;
+};
+/* `status` is the stack's, and `asked` is the revision of --to, or 0. */
+bool rollback_aim_find(const json_t *status, json_int_t asked, struct rollback_aim *out);
 
 /* The caller owns *out, also after an error. */
 bool points_fetch(struct invocation *in, const char *volume, struct point_spans *out);

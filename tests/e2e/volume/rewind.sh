@@ -15,7 +15,7 @@ cluster_join
 cd "$WORK"
 
 # The writer syncs `first` before it writes `second`, so no instant has `second` ahead.
-write_file() { # VERSION [MIGRATION]
+write_file() { # VERSION FIRST_COMMAND [VOLUME]
     cat >compose.yaml <<YAML
 x-shoal: {survive: true}
 services:
@@ -23,12 +23,12 @@ services:
     image: web:1
     stop_signal: KILL
     environment: {VERSION: "$1"}
-    volumes: ["db:/db", "uploads:/uploads"]
+    volumes: ["db:/db", "uploads:/uploads"${3:+, $3:/$3}]
     ports: ["8080:80"]
-    deploy: {update_config: {monitor: 1s}}
-    command: [sh, -c, '${2:-:}; cp /db/first /tmp/first; cp /uploads/second /tmp/second;
+    deploy: {update_config: {monitor: 1s}, restart_policy: {delay: 200ms}}
+    command: [sh, -c, '$2; cp /db/first /tmp/first; cp /uploads/second /tmp/second;
       while :; do echo x >>/db/first; busybox sync /db/first; echo x >>/uploads/second; busybox sync /uploads/second; sleep 0.05; done']
-volumes: {uploads: {}, db: {}}
+volumes: {uploads: {}, db: {}${3:+, $3: null}}
 YAML
 }
 in_db() { shoal "$at" exec "${STACK:-blog}_db.1" sh -c "$1"; }
@@ -39,18 +39,22 @@ point_of_deploy() { api "$at" GET /stacks/blog | jq -er '.Revisions[-1].PointAt'
 at=1
 expect_exit 0 shoal 1 image import image.tar web:1
 
-say "-- a deploy takes a point, and its rollback can take the data along"
-write_file 1
+say "-- a deploy takes a point, and its rollback can take the data along, though the older version fails on the newer data"
+write_file 1 '[ ! -e /db/migrated ] || exit 1'
 expect_exit 0 shoal 1 stack deploy blog
 expect_match_within 30 'it can go back to about .*, and keeps its past for 24h' shoal 1 volume status blog_db
 set_table one
-write_file 2 'rm -f /db/table'
+write_file 2 'rm -f /db/table; : >/db/migrated' added
 expect_exit 0 shoal 1 stack deploy blog
 before=$(point_of_deploy)
 expect_within 30 table_is one
 expect_success 'before a deploy' shoal 1 volume points blog_db
 expect_error 'confirm with --yes' shoal 1 stack rollback --with-data blog </dev/null
+expect_match 'VERSION=1'
 expect_success 'volume blog_uploads gets the data of' shoal 1 stack rollback --with-data --yes blog
+expect_match 'volume blog_added did not exist then, and stays as it is'
+expect_exit 0 api 1 GET /stacks/blog
+expect_json '.Revisions[-1].State == "done"'
 expect_within 60 table_is 'one one'
 expect_prints 1 in_db 'echo $VERSION'
 # shellcheck disable=SC2016
@@ -79,6 +83,26 @@ STACK=old expect_absent default in_db 'busybox ip route'
 expect_error 'stack old exists' shoal 1 stack clone blog old
 expect_exit 0 shoal 1 stack rm old
 table_is 'two two' || fail "looking has changed the stack"
+
+say "-- neither going back nor looking may use up the space that the points need"
+budget_is() { api 1 GET /cluster/volumes/blog_db | holds ".Mirror.Points.Budget == $1"; }
+write_large() { expect_exit 0 in_db "busybox dd if=/dev/urandom of=/db/large bs=1M count=$1 conv=notrunc,fsync"; } # MEGABYTES
+expect_exit 0 shoal 1 service update -d --volume-rewind-space 32M blog_db
+expect_within 30 budget_is $((32 << 20))
+write_large 33
+expect_error 'takes [0-9]+ MB; raise the label shoal.volume.rewind-space' shoal 1 stack rewind --yes --to "$before" blog
+expect_within 60 table_is 'two two'
+refused=$(date -u +%FT%T.%NZ) disk=$WORK/$(holder)/state
+write_large 14
+sync -f "$disk"
+fallocate -l $(($(df -m --output=avail "$disk" | tail -n 1) - 19))M "$disk/filler"
+expect_error 'below --disk-min-free' shoal 1 volume extract --at "$refused" blog_db /table
+rm "$disk/filler"
+sync -f "$disk"
+expect_prints two shoal 1 volume extract --at "$refused" blog_db /table
+expect_exit 0 in_db 'rm /db/large'
+expect_exit 0 shoal 1 service update -d --label-rm shoal.volume.rewind-space blog_db
+expect_within 30 budget_is null
 
 say "-- a backup reads a point, with what was not synced"
 mkdir repository

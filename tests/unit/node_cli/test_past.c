@@ -1,8 +1,9 @@
-/* Times as people give them, and the clone of a stack. */
+/* Times as people give them, the point of a rollback, and the clone of a stack. */
 #include <stdlib.h>
 #include <time.h>
 
 #include "base/time/time_text.h"
+#include "node/client/cli/rewind.h"
 #include "node/client/cli/spec/moment.h"
 #include "node/client/stack/file/clone.h"
 #include "tests/support/unit.h"
@@ -76,11 +77,82 @@ TEST(test_a_clone_shares_nothing_that_it_could_change_or_act_through)
                         "@daily");
 }
 
+TEST(test_a_clone_mounts_the_copies_of_templated_volumes_and_takes_no_route_of_a_proxy)
+{
+    static const char *const rows[][2] = {
+        { "{{.Service.Name}}-{{.Task.Slot}}", "old_web-{{.Task.Slot}}" },
+        { "data-{{ .Service.Name }}", "old_data-blog_web" },
+        { "blog_data-{{.Task.Slot}}", "old_data-{{.Task.Slot}}" },
+        { "a{{.Service.Name", "old_a{{.Service.Name" },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        json_auto_t *stack =
+            json_pack("{s:{s:{s:{s:s},s:{s:{s:[{s:s,s:s}]}}}}}", "services", "blog_web", "Labels",
+                      "traefik.enable", "true", "TaskTemplate", "ContainerSpec", "Mounts", "Type",
+                      "volume", "Source", rows[i][0]);
+        json_auto_t *clone =
+            stack_clone(&(struct stack_clone){ .from = "blog", .to = "old" }, stack);
+        const json_t *web = stack_get(clone, "services", "old_web");
+
+        assert_string_equal(
+            text_at(json_array_get(at(web, STACK_CONTAINER ".Mounts"), 0), "Source"), rows[i][1]);
+        assert_string_equal(stack_label(web, "traefik.enable"), "");
+    }
+}
+
+/* Revision N has its point at second N. The letters: d is a deploy, f one that was rolled back by
+ * itself, and - a deploy without a point. */
+static json_t *status_of(const char *history, int rollback_to)
+{
+    json_t *revisions = json_array();
+
+    for (int n = 1; history[n - 1] != '\0'; n++) {
+        const char kind = history[n - 1];
+
+        assert_int_equal(
+            json_array_append_new(
+                revisions,
+                json_pack("{s:i,s:s,s:s,s:o*}", "Revision", n, "Cause", "deploy", "State",
+                          kind == 'f' ? "rolled_back" : "done", "PointAt",
+                          kind == '-' ? NULL : json_sprintf("1970-01-01T00:00:0%dZ", n))),
+            0);
+    }
+    return json_pack("{s:o,s:i}", "Revisions", revisions, "RollbackTo", rollback_to);
+}
+
+TEST(test_a_rollback_takes_the_point_of_the_deploy_that_it_reverts)
+{
+    static const struct {
+        const char *history;
+        int rollback_to, asked, point; /* 0: it is refused */
+        bool has_specs;
+    } rows[] = {
+        { "-d", 1, 0, 2, false },  { "-dd", 2, 1, 2, false }, { "-df", 1, 0, 3, true },
+        { "-fd", 1, 0, 3, false }, { "-f", 0, 1, 2, false },  { "--d", 2, 1, 0, false },
+        { "-d", 1, 2, 0, false },  { "-", 0, 0, 0, false },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        json_auto_t *status = status_of(rows[i].history, rows[i].rollback_to);
+        struct rollback_aim aim;
+
+        assert_int_equal(rollback_aim_find(status, rows[i].asked, &aim), rows[i].point != 0);
+        if (rows[i].point == 0)
+            continue;
+        assert_int_equal(aim.time, rows[i].point * (wall_ns)NS_PER_S);
+        assert_int_equal(aim.has_specs, rows[i].has_specs);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_time_is_read_in_the_users_zone_and_lies_in_the_past),
         cmocka_unit_test(test_a_clone_shares_nothing_that_it_could_change_or_act_through),
+        cmocka_unit_test(
+            test_a_clone_mounts_the_copies_of_templated_volumes_and_takes_no_route_of_a_proxy),
+        cmocka_unit_test(test_a_rollback_takes_the_point_of_the_deploy_that_it_reverts),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -39,20 +39,28 @@ static bool is_same(const json_t *ours, const json_t *theirs)
            json_array_size(at(ours, "Config.Env")) == json_array_size(at(theirs, "Config.Env"));
 }
 
+/* Returns owned; NULL: the node has no such image. */
+static json_t *inspect(struct stack_api *api, const char *id)
+{
+    json_auto_t *image = NULL;
+
+    return stack_api_try(api, "GET", "images", id, "/json?manifests=1", NULL, &image) == 200
+               ? json_incref(image)
+               : NULL;
+}
+
 /* Returns the node's inspection of Docker's image, owned; NULL: it has none. Docker's ID is the digest of the image's
  * configuration, as here, unless Docker keeps its images in containerd. Then only their contents tell. */
 static json_t *find(struct stack_api *api, const json_t *theirs)
 {
     json_auto_t *all = NULL;
-    json_t *ours = NULL;
+    json_t *ours = inspect(api, text_at(theirs, "Id"));
 
-    if (stack_api_try(api, "GET", "images", text_at(theirs, "Id"), "/json", NULL, &ours) == 200)
+    if (ours != NULL)
         return ours;
-    json_decref(ours);
     (void)stack_api_try(api, "GET", "images", NULL, "/json?all=1", NULL, &all);
     EACH_ITEM (image, at(theirs, "Descriptor") == NULL ? NULL : all) {
-        ours = NULL;
-        (void)stack_api_try(api, "GET", "images", text_at(image.value, "Id"), "/json", NULL, &ours);
+        ours = inspect(api, text_at(image.value, "Id"));
         if (is_same(ours, theirs))
             return ours;
         json_decref(ours);
@@ -83,7 +91,8 @@ static json_t *bring(struct stack_api *api, struct client *docker, const char *i
                                        path_of("/tag?repo=%s", name).text, NULL, NULL),
                          name))
         return NULL;
-    pinned = json_sprintf("%s@%s", name, text_at(ours, "Descriptor.digest"));
+    pinned = json_sprintf("%s@%s", name,
+                          text_at(json_array_get(at(ours, "Manifests"), 0), "Descriptor.digest"));
     /* No registry has this digest, so a second node must. The deploy warns if that has failed. */
     (void)stack_api_try(&once, "POST", "images", text_at(pinned, ""), "/share", NULL, NULL);
     return json_incref(pinned);

@@ -121,7 +121,8 @@ static void follow_tasks(struct plan *p)
 
 TEST(test_a_new_claim_follows_its_first_task)
 {
-#define REJECTED " t1.state=rejected "
+#define REJECTED  " t1.state=rejected "
+#define NO_SOURCE "t1.state=failed .status.err='bind source path does not exist: /a'"
     static const struct sketch_case cases[] = {
         { "a task that runs binds it", "", "v1.state=held" },
         { "also if its service is gone", "-s1", "v1.state=held" },
@@ -138,6 +139,9 @@ TEST(test_a_new_claim_follows_its_first_task)
         { "a claim that has ended stays ended", "-v1 v2 t1.state=failed", "" },
         { "a task that the pass has removed says nothing", "| -t1", "" },
         { "a rejected task ends it", REJECTED, "-v1" },
+        { "so does one whose node lacks the source of a bind", NO_SOURCE, "-v1" },
+        { "unless a sidecar may have run",
+          NO_SOURCE " t1.spec.container.image=a .labels[" LABEL_SIDECARS "]=[]", "v1.state=held" },
         { "a task that was stopped without a container ends it", "t1.state=shutdown", "-v1" },
         { "a later epoch has a history to keep", REJECTED "v1.epoch=2 t1.volumes.0.epoch=2", "" },
         { "another task on the node may write", REJECTED "t2.state=starting" CLAIMS(t2, v1), "" },

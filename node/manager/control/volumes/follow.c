@@ -13,6 +13,7 @@
 #include "node/manager/control/volumes/claim.h"
 #include "node/manager/control/volumes/owner.h"
 #include "node/manager/control/volumes/recovery.h"
+#include "node/shared/object/fixed_texts.h"
 
 #define UNBOUND_KEPT_NS (INT64_C(24) * 3600 * 1000000000)
 
@@ -192,12 +193,21 @@ void volumes_follow_nodes(struct plan *p)
 
 /* --- Tasks */
 
+/* A missing source shows only when the container starts. A sidecar may have run by then. */
+static bool lacked_bind_source(const struct task *t)
+{
+    return t->status.state == TASK_FAILED &&
+           strstr(str_or_empty(t->status.err), FIXED_TEXT_NO_BIND_SOURCE) != NULL &&
+           (t->spec.container == NULL ||
+            str_map_get(&t->spec.container->labels, LABEL_SIDECARS) == NULL);
+}
+
 /* Returns whether the task's node has reported that the task never ran. Without such a report
  * the task may have run and written data, even if the managers never saw it running. */
 static bool never_started(const struct task *t)
 {
     return t->running_since == 0 &&
-           (t->status.state == TASK_REJECTED ||
+           (t->status.state == TASK_REJECTED || lacked_bind_source(t) ||
             (t->status.state == TASK_SHUTDOWN && t->status.container == NULL));
 }
 

@@ -196,6 +196,21 @@ static bool check_names(struct import *m)
     return volumes != NULL;
 }
 
+/* A refusal must come while the project still runs. */
+static bool is_acceptable(struct import *m,
+                          bool (*check)(struct stack_api *api, const struct stack_plan *plan,
+                                        const json_t *status))
+{
+    json_auto_t *status = stack_status(&m->api, m->name);
+    struct stack_plan plan = { .wanted = json_deep_copy(m->stack) };
+    bool is_good;
+
+    import_name_built_images(plan.wanted);
+    is_good = status != NULL && stack_plan_make(&m->api, &plan) && check(&m->api, &plan, status);
+    stack_plan_deinit(&plan);
+    return is_good;
+}
+
 static bool make_plan(struct import *m)
 {
     json_auto_t *as_written = NULL;
@@ -217,7 +232,9 @@ static bool make_plan(struct import *m)
     if (at(m->plan, "Override") != NULL && import_plan_write_override(m->plan, &m->override) < 0)
         return stack_report("out of memory");
     m->stack = read_files(m);
+    /* The managers' warnings have to wait for the copies: so far they would be of empty volumes and missing images. */
     return m->stack != NULL && check_managers(m) && check_names(m) &&
+           is_acceptable(m, stack_check_quietly) &&
            import_files_measure(spec_at(m->plan, "Copies"), text_at(m->info, "DockerRootDir"));
 }
 
@@ -296,35 +313,27 @@ static json_t *stack_for_switch(const struct import *m)
     return stack;
 }
 
-/* A refusal must come while the project still runs. */
-static bool is_acceptable(struct import *m)
-{
-    json_auto_t *status = stack_status(&m->api, m->name);
-    struct stack_plan plan = { .wanted = json_deep_copy(m->stack) };
-    const bool is_good =
-        status != NULL && stack_plan_make(&m->api, &plan) && stack_check(&m->api, &plan, status);
-
-    stack_plan_deinit(&plan);
-    return is_good;
-}
-
 static bool prepare(struct import *m, time_t *round)
 {
     const json_t *copies = at(m->plan, "Copies");
+    mono_ns took = 0;
     int rc;
 
     if (!import_images(&m->api, m->docker, m->project, m->stack) ||
         !stack_build(&m->api, m->stack, &(struct stack_builds){ 0 }) || !create_volumes(m))
         return false;
     stack_say(m->name, "copying its files while it runs");
-    if (is_interrupted || !import_files_copy(copies, round) || !is_acceptable(m))
+    if (is_interrupted || !import_files_copy(copies, false, round) ||
+        !is_acceptable(m, stack_check))
         return false;
     for (int i = 1; i < ROUNDS_MAX; i++) {
-        const mono_ns began = clock_mono();
+        const mono_ns began = clock_mono(), before = took;
 
-        if (is_interrupted || !import_files_copy(copies, round))
+        if (is_interrupted || !import_files_copy(copies, false, round))
             return false;
-        if (i > 1 && clock_mono() - began < QUICK_ROUND_NS)
+        took = clock_mono() - began;
+        /* A large file that changes all the time is in every round. */
+        if (i > 1 && (took < QUICK_ROUND_NS || took > before / 2))
             break;
     }
     if (!import_files_flush(copies))
@@ -345,7 +354,7 @@ static bool switch_over(struct import *m, time_t *round)
     stack_say(m->name, "stopping the project, and copying its last changes");
     m->has_stopped = true;
     if (!docker_stop(m->docker, at(m->plan, "Order")) ||
-        !import_files_copy(at(m->plan, "Copies"), round))
+        !import_files_copy(at(m->plan, "Copies"), true, round))
         return false;
     m->has_deployed = true;
     return stack_deploy(&m->api, first, &m->settings, NULL) &&

@@ -37,6 +37,7 @@ curl -sf "http://orders:5432/cgi-bin/store?$QUERY_STRING" >/dev/null && echo "$Q
 SH
 cat >cgi-bin/store <<'SH'
 #!/bin/sh
+echo "$QUERY_STRING" | busybox dd of=/db/table conv=notrunc 2>/dev/null
 echo "$QUERY_STRING" >>/db/orders && echo "$QUERY_STRING" >>/index/orders && printf 'Content-Type: text/plain\n\n'
 SH
 chmod +x cgi-bin/*
@@ -89,12 +90,15 @@ expect_absent shop shoal 1 volume ls
 expect_exit 1 test -e compose.shoal.yaml
 expect_error 'no Compose project blog on this machine, but: shop' import blog
 expect_error 'another value of COLOUR' on_h1 env COLOUR=red "$SHOAL" --socket "$WORK/1/run/shoal.sock" stack import
+sed -i 's/^    depends_on: \[db\]/&\n    deploy: {labels: {shoal.https.hosts: "shop.test:80"}}/' compose.yaml
+expect_error 'has no HTTPS proxy' import --dry-run
+sed -i '/shoal.https.hosts/d' compose.yaml
 expect_success './uploads is not sent to the cluster' shoal 1 stack diff
 
 say "-- a stack that does not become healthy goes back"
 touch "$DB/refuse"
 load_start orders order
-expect_error 'shop has not moved; it runs under Docker' import
+expect_error 'shop has not moved; it runs under Docker' import --timeout 10s
 expect_within 30 order
 expect_all_orders cat "$DB/orders"
 expect_all_orders ls uploads
@@ -113,7 +117,7 @@ load_stop orders >/dev/null
 expect_all_orders shoal 1 exec shop_db.1 cat /db/orders
 expect_all_orders shoal 1 exec shop_db.1 cat /index/orders
 expect_all_orders shoal 1 exec shop_web.1 busybox ls /uploads
-expect_prints "$(sha256sum <"$DB/table")" shoal 1 exec shop_db.1 sh -c 'busybox sha256sum </db/table'
+expect_prints "$(tail -c +100 "$DB/table" | sha256sum)" shoal 1 exec shop_db.1 sh -c 'busybox tail -c +100 /db/table | busybox sha256sum'
 expect_prints "$stopped" sh -c "cat '$DB/orders' '$DB/table' | sha256sum"
 expect_prints '' on_h1 docker ps -q
 expect_prints unless-stopped on_h1 docker inspect -f '{{.HostConfig.RestartPolicy.Name}}' orders

@@ -211,9 +211,29 @@ bool docker_stop(struct client *docker, const json_t *order)
 
 struct start {
     struct client *docker;
+    const json_t *order;
     const json_t *containers;
     mono_ns began;
 };
+
+/* Docker's first probe comes after a whole interval, so a needless wait adds much to the outage. Compose 2
+ * records the dependencies as SERVICE:CONDITION:.., with commas between them. Compose 1 does not. */
+static bool is_health_awaited(const json_t *order, const json_t *container)
+{
+    const struct path needle = path_of(",%.200s:service_healthy", text_at(container, "Service"));
+
+    EACH_ITEM (level, order) {
+        EACH_ITEM (c, level.value) {
+            const json_t *list =
+                json_object_get(at(c.value, "Config.Labels"), COMPOSE_LABEL "depends_on");
+
+            if (list == NULL ||
+                strstr(path_of(",%.3000s", text_at(list, "")).text, needle.text) != NULL)
+                return true;
+        }
+    }
+    return false;
+}
 
 static int look_for_health(struct waiter *w)
 {
@@ -224,7 +244,7 @@ static int look_for_health(struct waiter *w)
             get(s->docker, path_of("/containers/%.64s/json", text_at(c.value, "Id")).text);
 
         if (text_is(now, "State.Health.Status", "starting") &&
-            clock_mono() - s->began < HEALTH_WAIT_NS)
+            is_health_awaited(s->order, c.value) && clock_mono() - s->began < HEALTH_WAIT_NS)
             return WAIT_AGAIN;
     }
     return EXIT_OK;
@@ -238,9 +258,9 @@ bool docker_start(struct client *docker, const json_t *order)
         EACH_ITEM (c, level.value)
             have_started = post(docker, c.value, "start", NULL) && have_started;
         if (level.index + 1 < json_array_size(order))
-            (void)wait_without_id(
-                &(struct waiter){ .look = look_for_health,
-                                  .ctx = &(struct start){ docker, level.value, clock_mono() } });
+            (void)wait_without_id(&(struct waiter){
+                .look = look_for_health,
+                .ctx = &(struct start){ docker, order, level.value, clock_mono() } });
     }
     return have_started;
 }

@@ -1,14 +1,20 @@
 /* rsync skips a file whose size and time are those of its copy. That is not enough for a file that was being
  * written: a write in the same tick of the clock, or to a mapped page that is dirty already, leaves the time as
  * it is. So each round first flushes the sources, after which the next write to any page sets the time. And
- * the following round copies every file that has changed since then, whatever its copy looks like. */
+ * the following round copies every file that has changed since then, whatever its copy looks like.
+ *
+ * A database changes a few blocks of its large files all the time. Writing those files anew, and waiting for the
+ * disk, would be most of the pause. So the last round compares them, and writes only the blocks that differ. */
 #include "node/client/stack/import/files.h"
 
+#include <errno.h>
 #include <fcntl.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/wait.h>
+#include <unistd.h>
 
 #include "base/err.h"
 #include "base/sys/process.h"
@@ -20,14 +26,17 @@
 #define RUN_MAX_MS  (24 * 3600 * 1000)
 #define SPARE_BYTES (256 * MIB)
 #define DEPTH_MAX   8
+#define LARGE_BYTES "4194304"
+#define LIST_MAX    (64 * MIB)
+#define BLOCK_BYTES (64 * KIB)
 
-/* $1 is the source directory, $2 the volume's, $3 one name in the source or ".", and $4 the time of the previous
- * round or "". Status 24 of rsync says that a file has vanished meanwhile. */
+/* $1 is the source directory, $2 the volume's, $3 one name in the source or ".", $4 the time of the previous
+ * round or "", and $5 a further condition for the changed files or "". Status 24 of rsync says that a file has vanished meanwhile. */
 static const char round_script[] =
     "copy() { rsync -aHAXS --numeric-ids --whole-file \"$@\" || [ $? = 24 ]; }\n"
     "cd \"$1\" && sync -f . || exit\n"
     "if [ -n \"$4\" ]; then\n"
-    "    find \"./$3\" -ignore_readdir_race -type f -newerct \"@$4\" -print0 |\n"
+    "    find \"./$3\" -ignore_readdir_race -type f -newerct \"@$4\" $5 -print0 |\n"
     "        copy --ignore-times --ignore-missing-args --force --from0 --files-from=- . \"$2/\" || "
     "exit\n"
     "fi\n"
@@ -141,7 +150,85 @@ bool import_files_measure(json_t *copies, const char *dir)
     return true;
 }
 
-bool import_files_copy(const json_t *copies, time_t *began)
+/* --- Large files */
+
+static int write_differences(int from, int to)
+{
+    uint8_t ours[BLOCK_BYTES], theirs[BLOCK_BYTES];
+    struct stat st;
+
+    if (fstat(from, &st) < 0 || ftruncate(to, st.st_size) < 0)
+        return -errno;
+    for (off_t at = 0; at < st.st_size; at += (off_t)BLOCK_BYTES) {
+        const size_t len = (size_t)MIN(st.st_size - at, (off_t)BLOCK_BYTES);
+
+        if (pread(from, theirs, len, at) != (ssize_t)len ||
+            pread(to, ours, len, at) != (ssize_t)len ||
+            (memcmp(ours, theirs, len) != 0 && pwrite(to, theirs, len, at) != (ssize_t)len))
+            return -EIO;
+    }
+    return 0;
+}
+
+/* Makes the copy equal to its source, in its time too, so that rsync skips it. */
+static bool patch(const char *from, const char *to)
+{
+    const int source = open(from, O_RDONLY | O_CLOEXEC), copy = open(to, O_RDWR | O_CLOEXEC);
+    const bool is_equal = source >= 0 && copy >= 0 && write_differences(source, copy) == 0;
+    struct errmsg output;
+
+    fd_close(source);
+    fd_close(copy);
+    return is_equal && run((const char *const[]){ "touch", "-r", from, to, NULL }, &output);
+}
+
+/* Patches the copy at `below`, or removes it, so that rsync copies the file as a whole. A path with a symbolic
+ * link could lead out of the volume, and rsync replaces that link anyway. A write to a file with several names
+ * would change them all, although they may be separate files in the source by now. */
+static bool patch_or_remove(const char *source_dir, const char *real_copy_dir, const char *below)
+{
+    const struct path from = path_of("%s/%s", source_dir, below),
+                      to = path_of("%s/%s", real_copy_dir, below);
+    char *real = realpath(to.text, NULL);
+    const bool is_there = real != NULL && strcmp(real, to.text) == 0;
+    struct stat st;
+
+    free(real);
+    return !is_there || lstat(to.text, &st) < 0 || !S_ISREG(st.st_mode) ||
+           (st.st_nlink == 1 && patch(from.text, to.text)) || unlink(to.text) == 0;
+}
+
+/* `name` is one name in `dir`, or "" for all. False: rsync has to copy these files. */
+static bool patch_large_files(const char *dir, const char *to, const char *name, const char *since)
+{
+    static const char script[] =
+        "cd \"$1\" && find \"./$2\" -type f -newerct \"@$3\" -size +" LARGE_BYTES "c -print0";
+    char *real = realpath(to, NULL);
+    struct buf list;
+    int status = 0;
+    bool is_done;
+
+    buf_init(&list, LIST_MAX);
+    is_done = real != NULL &&
+              process_run((const char *const[]){ "sh", "-c", script, "sh", dir, name, since, NULL },
+                          NULL, -1, RUN_MAX_MS, &list, &status) == 0 &&
+              status == 0 && list.len < LIST_MAX / 2 &&
+              (list.len == 0 || list.ptr[list.len - 1] == '\0');
+    for (size_t at = 0; is_done && at < list.len;) {
+        const char *path = (const char *)list.ptr + at;
+
+        at += strlen(path) + 1;
+        is_done = strlen(path) + MAX(strlen(dir), strlen(real)) < sizeof(struct path) &&
+                  patch_or_remove(dir, real, path + strlen("./"));
+    }
+    buf_deinit(&list);
+    free(real);
+    return is_done;
+}
+
+/* --- Copying */
+
+bool import_files_copy(const json_t *copies, bool is_stopped, time_t *began)
 {
     /* The clock of file times is coarse, and may be a tick behind. */
     const struct path since =
@@ -151,11 +238,14 @@ bool import_files_copy(const json_t *copies, time_t *began)
     EACH_FIELD (m, copies) {
         const char *name = text_at(m.value, "Name"), *from = text_at(m.value, "From");
         const struct path dir = path_of("%.*s", (int)(strlen(from) - strlen(name)), from);
+        const char *to = text_at(m.value, "To");
+        const bool is_patched = is_stopped && since.text[0] != '\0' &&
+                                patch_large_files(dir.text, to, name, since.text);
         struct errmsg output;
 
-        if (!run((const char *const[]){ "sh", "-c", round_script, "sh", dir.text,
-                                        text_at(m.value, "To"), str_or(name, "."), since.text,
-                                        NULL },
+        if (!run((const char *const[]){ "sh", "-c", round_script, "sh", dir.text, to,
+                                        str_or(name, "."), since.text,
+                                        is_patched ? "! -size +" LARGE_BYTES "c" : "", NULL },
                  &output))
             return stack_report("cannot copy %s: %s", text_at(m.value, "What"), output.text);
     }

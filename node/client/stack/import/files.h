@@ -16,8 +16,8 @@ json_t *import_files_look(const char *path);
 bool import_files_measure(json_t *copies, const char *dir);
 
 /* Makes each volume equal to its source, apart from what changes meanwhile. *began is the time at which the
- * previous round began, or 0, and is set to that of this round. */
-bool import_files_copy(const json_t *copies, time_t *began);
+ * previous round began, or 0, and is set to that of this round. `is_stopped`: nothing writes to the sources. */
+bool import_files_copy(const json_t *copies, bool is_stopped, time_t *began);
 
 /* Waits until the copies are on disk. */
 bool import_files_flush(const json_t *copies);

@@ -124,6 +124,19 @@ static struct path name_for(const json_t *spec, const json_t *build)
     return path_of("%.*s", (int)MIN(strcspn(image, "@"), REFERENCE_TEXT_MAX), image);
 }
 
+void import_name_built_images(json_t *stack)
+{
+    json_auto_t *builds = json_deep_copy(at(stack, "Builds"));
+
+    EACH_FIELD (build, builds) {
+        const char *key = build.key + strlen(text_at(stack, "Name")) + 1;
+        json_auto_t *spec = import_container_spec(stack, key),
+                    *image = json_string(name_for(spec, build.value).text);
+
+        assign(stack, build.key, key, image);
+    }
+}
+
 bool import_images(struct stack_api *api, struct client *docker, const json_t *project,
                    json_t *stack)
 {

@@ -10,4 +10,7 @@
 bool import_images(struct stack_api *api, struct client *docker, const json_t *project,
                    json_t *stack);
 
+/* Only names the images of the "Builds", so that the managers can check the stack before it has them. */
+void import_name_built_images(json_t *stack);
+
 #endif /* NODE_CLIENT_STACK_IMPORT_IMAGES_H */

@@ -208,10 +208,11 @@ static bool is_same_target(const char *a, const char *b)
     return a[len + strspn(a + len, "/")] == '\0' && b[len + strspn(b + len, "/")] == '\0';
 }
 
-static const json_t *mount_at(const json_t *spec, const char *target)
+/* A spec and a container have different names for the member with the target. */
+static const json_t *mount_at(const json_t *owner, const char *member_name, const char *target)
 {
-    EACH_ITEM (m, at(spec, "Mounts")) {
-        if (is_same_target(text_at(m.value, "Target"), target))
+    EACH_ITEM (m, at(owner, "Mounts")) {
+        if (is_same_target(text_at(m.value, member_name), target))
             return m.value;
     }
     return NULL;
@@ -385,13 +386,21 @@ static int plan_bind(const struct planner *p, const char *service, const json_t 
 
 /* --- Containers */
 
+static int refuse_mount(const struct planner *p, const char *service, const char *target)
+{
+    return errmsg_set(
+        p->why, ERR_CONFLICT,
+        "the files give service %s another mount at %s than its container has; " UP_TO_DATE,
+        service, target);
+}
+
 static int plan_mounts(const struct planner *p, const json_t *c, const json_t *spec, bool is_first)
 {
     const char *service = text_at(c, "Service");
     int rc = 0;
 
     EACH_ITEM (m, at(c, "Mounts")) {
-        const json_t *wanted = mount_at(spec, text_at(m.value, "Destination"));
+        const json_t *wanted = mount_at(spec, "Target", text_at(m.value, "Destination"));
         const bool is_bind = text_is(m.value, "Type", "bind");
         /* Compose delivers secrets and configs as read-only binds. */
         const bool differs = wanted == NULL
@@ -401,14 +410,17 @@ static int plan_mounts(const struct planner *p, const json_t *c, const json_t *s
                                                                    text_at(m.value, "Source")));
 
         if (rc == 0 && differs)
-            rc = errmsg_set(
-                p->why, ERR_CONFLICT,
-                "the files give service %s another mount at %s than its container has; " UP_TO_DATE,
-                service, text_at(m.value, "Destination"));
+            rc = refuse_mount(p, service, text_at(m.value, "Destination"));
         if (rc == 0 && text_is(m.value, "Type", "volume"))
             rc = plan_volume(p, service, m.value, wanted, is_first);
         if (rc == 0 && is_bind && wanted != NULL && is_first)
             rc = plan_bind(p, service, wanted);
+    }
+    /* The container has those files in its own layer, and the stack would start without them. */
+    EACH_ITEM (m, at(spec, "Mounts")) {
+        if (rc == 0 && (text_is(m.value, "Type", "volume") || text_is(m.value, "Type", "bind")) &&
+            mount_at(c, "Destination", text_at(m.value, "Target")) == NULL)
+            rc = refuse_mount(p, service, text_at(m.value, "Target"));
     }
     return rc;
 }

@@ -249,7 +249,8 @@ json_int_t stack_submit(struct stack_api *api, const struct stack_plan *plan, co
     return code < 0 || code == HTTP_UNAVAILABLE ? -1 : give_up(api, s); /* it may have begun */
 }
 
-bool stack_check(struct stack_api *api, const struct stack_plan *plan, const json_t *status)
+static bool check(struct stack_api *api, const struct stack_plan *plan, const json_t *status,
+                  bool warns)
 {
     const char *name = text_at(plan->wanted, "Name");
     json_auto_t *created = json_array(), *request = NULL, *answer = NULL;
@@ -266,13 +267,24 @@ bool stack_check(struct stack_api *api, const struct stack_plan *plan, const jso
     if (request == NULL)
         return false;
     code = stack_api_try(api, "POST", "stacks", name, "/check", request, &answer);
-    print_answer(plan, answer, NULL);
+    if (warns)
+        print_answer(plan, answer, NULL);
     /* A diff also works with an older manager, with the role read, and during another deploy. */
     if (code == HTTP_FORBIDDEN)
         (void)stack_report("warning: the managers would not accept this deploy from you: %s",
                            api->why);
     return code == HTTP_NOT_FOUND || code == HTTP_FORBIDDEN || code == HTTP_CONFLICT ||
            stack_api_check(api, code, name);
+}
+
+bool stack_check(struct stack_api *api, const struct stack_plan *plan, const json_t *status)
+{
+    return check(api, plan, status, true);
+}
+
+bool stack_check_quietly(struct stack_api *api, const struct stack_plan *plan, const json_t *status)
+{
+    return check(api, plan, status, false);
 }
 
 /* --- Following */

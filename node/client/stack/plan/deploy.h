@@ -38,6 +38,9 @@ json_int_t stack_submit(struct stack_api *api, const struct stack_plan *plan, co
 
 /* Asks whether the managers would accept the plan, and prints their warnings. It changes nothing. */
 bool stack_check(struct stack_api *api, const struct stack_plan *plan, const json_t *status);
+/* The same, but it prints only a refusal. */
+bool stack_check_quietly(struct stack_api *api, const struct stack_plan *plan,
+                         const json_t *status);
 
 /* Prints the progress until there is an outcome; with --detach until all specs are sent. */
 bool stack_follow(struct stack_api *api, const char *name, json_int_t revision,

@@ -1,0 +1,204 @@
+/* The data of a Compose project is copied or stays with its service, and a copy ends up equal to its source. */
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+
+#include "base/sys/file.h"
+#include "base/sys/process.h"
+#include "node/client/stack/file/file.h"
+#include "node/client/stack/import/files.h"
+#include "node/client/stack/import/plan.h"
+#include "tests/support/unit.h"
+
+/* JSON has ' for " in this file. */
+#define WEB(keys) "services: {web: {image: web, " keys "}}\nvolumes: {db: {}}\n"
+#define VOLUME(name, target)                                                      \
+    "{'Type':'volume','Driver':'local','Name':'" name "','Source':'/docker/" name \
+    "','Destination':'" target "'}"
+#define BIND(source, target) \
+    "{'Type':'bind','RW':true,'Source':'" source "','Destination':'" target "'}"
+#define TIED "Override.services.web.deploy.placement.constraints", "['node.hostname==h1']"
+
+struct row {
+    const char *why;
+    const char *file, *mounts;   /* the second are those of the container of web */
+    const char *path, *expected; /* in the plan; no path: a part of the refusal */
+};
+
+static json_t *parse(const char *text)
+{
+    char *copy = strdup(text);
+    json_t *json;
+
+    for (char *c = copy; (c = strchr(c, '\'')) != NULL;)
+        *c = '"';
+    json = json_loads(copy, JSON_DECODE_ANY, NULL);
+    free(copy);
+    assert_non_null(json);
+    return json;
+}
+
+static int read_file(void *file, const char *path, struct buf *out)
+{
+    return strcmp(path, "/app/compose.yaml") == 0 ? buf_append(out, file, strlen(file) + 1)
+                                                  : -ENOENT;
+}
+
+static void keep_quiet(UNUSED void *ctx, UNUSED const char *text)
+{
+}
+
+static json_t *look(const char *path)
+{
+    if (strcmp(path, "/app/motd") == 0)
+        return parse("{'IsFile':true,'Files':{'':{'Mode':420}}}");
+    if (strcmp(path, "/app/key") == 0)
+        return parse("{'IsFile':true,'Files':{'':{'Mode':384}}}");
+    return parse("{'IsFile':false}");
+}
+
+static void check(const struct row *row)
+{
+    const struct compose_host host = { "/app", unconst(row->file), read_file, read_file,
+                                       keep_quiet };
+    char *environment[] = { NULL };
+    json_auto_t *stack = stack_file_read(
+        &host, &(struct compose_request){
+                   .name = "s", .usual_file = "compose.yaml", .environment = environment });
+    json_auto_t *project = parse(
+        path_of(
+            "{'Name':'s','Dir':'/app','Files':['/app/compose.yaml'],'Containers':[{'Service':'web',"
+            "'Name':'/"
+            "shop','NetworkKeys':['default'],'State':{'Running':true},'Config':{'Env':['A=1']},'"
+            "Mounts':[%s]}]}",
+            row->mounts)
+            .text);
+    json_auto_t *plan = NULL, *expected = NULL;
+    struct errmsg why = { "" };
+
+    assert_non_null(stack);
+    plan = import_plan_make(&(struct import_facts){ project, stack, "h1", false, look }, &why);
+    if (row->path == NULL) {
+        if (plan != NULL || strstr(why.text, row->expected) == NULL)
+            fail_msg("%s: said '%s'", row->why, why.text);
+        return;
+    }
+    expected = parse(row->expected);
+    if (plan == NULL ||
+        !json_equal(at(plan, row->path) == NULL ? json_null() : at(plan, row->path), expected))
+        fail_msg("%s: %s", row->why, plan == NULL ? why.text : json_dumps(plan, 0));
+}
+
+TEST(test_data_is_copied_or_its_service_stays)
+{
+    static const struct row rows[] = {
+        { "a named volume", WEB("volumes: ['db:/db']"), VOLUME("old_db", "/db"), "Copies.s_db.From",
+          "'/docker/old_db'" },
+        { "a volume of the image", WEB(""), VOLUME("0a1b", "/db"), "Copies.s_web-db_volume.From",
+          "'/docker/0a1b'" },
+        { "replicas have no anonymous data", WEB("deploy: {replicas: 2}"), VOLUME("0a1b", "/db"),
+          "Copies", "null" },
+        { "replicas share a named volume", WEB("deploy: {replicas: 2}, volumes: ['db:/db']"),
+          VOLUME("s_db", "/db"), TIED },
+        { "a folder of the project", WEB("volumes: ['./up:/up']"), BIND("/app/up", "/up"),
+          "Copies.s_up_dir.From", "'/app/up'" },
+        { "binds that overlap", WEB("volumes: ['./up:/up', './up/a:/a:ro']"),
+          BIND("/app/up", "/up") "," BIND("/app/up/a", "/a"), "Override.services.web.volumes",
+          "[{'type':'volume','source':'up_dir','target':'/up','volume':{'nocopy':true}},"
+          "{'type':'volume','source':'up_dir','target':'/"
+          "a','read_only':true,'volume':{'nocopy':true,'subpath':'a'}}]" },
+        { "a file that is written", WEB("volumes: ['./motd:/m']"), BIND("/app/motd", "/m"),
+          "Copies.s_motd_file.Name", "'motd'" },
+        { "a file that is only read", WEB("volumes: ['./motd:/m:ro']"), BIND("/app/motd", "/m"),
+          "Override.configs", "{'motd_file':{'file':'./motd'}}" },
+        { "a private file", WEB("volumes: ['./key:/k:ro']"), BIND("/app/key", "/k"),
+          "Override.secrets", "{'key_file':{'file':'./key'}}" },
+        { "a folder of the host", WEB("volumes: ['/application:/a']"), BIND("/application", "/a"),
+          TIED },
+        { "every host has a time zone", WEB("volumes: ['/etc/localtime:/z:ro']"),
+          BIND("/etc/localtime", "/z"), "Override.services.web.deploy", "null" },
+        { "the name of the container", WEB(""), "",
+          "Override.services.web.networks.default.aliases", "['shop']" },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++)
+        check(&rows[i]);
+}
+
+TEST(test_files_that_do_not_describe_what_runs_are_refused)
+{
+    static const struct row rows[] = {
+        { "a variable", WEB("environment: [A=2]"), "", NULL, "another value of A " },
+        { "another source", WEB("volumes: ['./new:/up']"), BIND("/app/up", "/up"), NULL,
+          "another mount at /up" },
+        { "another kind", WEB("volumes: ['db:/up']"), BIND("/app/up", "/up"), NULL,
+          "another mount at /up" },
+        { "a bind that is gone", WEB(""), BIND("/app/up", "/up"), NULL, "another mount at /up" },
+        { "a mount that the container lacks", WEB("volumes: ['db:/db']"), "", NULL,
+          "another mount at /db" },
+        { "a service that is gone", "services: {db: {image: db}}", "", NULL, "no service web" },
+        { "a plugin", WEB(""), "{'Type':'volume','Driver':'nas','Name':'v','Destination':'/v'}",
+          NULL, "has the driver nas" },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++)
+        check(&rows[i]);
+}
+
+/* --- Copies */
+
+static void shell(const char *dir, const char *script)
+{
+    struct buf output;
+    int status = -1;
+
+    buf_init(&output, 4096);
+    assert_int_equal(
+        process_run(
+            (const char *const[]){ "sh", "-ec", path_of("cd \"$0\"; %s", script).text, dir, NULL },
+            NULL, -1, 60000, &output, &status),
+        0);
+    if (status != 0)
+        fail_msg("%s: %.*s", script, (int)output.len, (const char *)output.ptr);
+    buf_deinit(&output);
+}
+
+TEST(test_the_last_round_writes_only_the_differences_of_large_files)
+{
+    char dir[] = "/tmp/shoal-import.XXXXXX";
+    json_auto_t *copies = NULL;
+    time_t round = 0;
+
+    assert_non_null(mkdtemp(dir));
+    copies = parse(path_of("{'v':{'From':'%s/from','To':'%s/to'},'f':{'From':'%s/outside/"
+                           "one','Name':'one','To':'%s/file'}}",
+                           dir, dir, dir, dir)
+                       .text);
+    shell(dir, "mkdir from to file outside; head -c 5000000 /dev/urandom >big; cd from;"
+               "for f in table grows shrinks linked ../outside/one ../outside/other; do cp ../big "
+               "$f; done;"
+               "ln linked twin; ln -s \"$0/outside\" folder; echo old >small");
+    assert_true(import_files_copy(copies, false, &round));
+    /* The times of table and small stay, as after a write through a mapping. */
+    shell(dir,
+          "stat -c %i to/table file/one >inodes; cd from; put() { echo new | dd of=$1 bs=1 seek=$2 "
+          "conv=notrunc; };"
+          "put table 4999990; put small 0; touch -r ../to/table table; touch -r ../to/small small;"
+          "put grows 6000000; truncate -s 4500000 shrinks; put ../outside/one 7;"
+          "rm twin; cp linked twin; put twin 9; cp table new; rm folder; mkdir folder; cp table "
+          "folder/other");
+    assert_true(import_files_copy(copies, true, &round));
+    shell(dir, "diff -r --no-dereference from to; cmp outside/one file/one; cmp big outside/other;"
+               "stat -c %i to/table file/one | cmp - inodes; rm -r \"$0\"");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_data_is_copied_or_its_service_stays),
+        cmocka_unit_test(test_files_that_do_not_describe_what_runs_are_refused),
+        cmocka_unit_test(test_the_last_round_writes_only_the_differences_of_large_files),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

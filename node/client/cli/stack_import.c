@@ -305,8 +305,8 @@ static json_t *stack_for_switch(const struct import *m)
         json_t *labels = spec_object(s.value, "Labels");
 
         (void)json_object_del(labels, LABEL_SURVIVE);
-        if (at(s.value, "EndpointSpec.Ports") != NULL)
-            (void)json_object_set_new(labels, LABEL_PORTS_CLOSED, json_string("true"));
+        /* A service without ports gets the label too, because it brings the first health check forward. */
+        (void)json_object_set_new(labels, LABEL_PORTS_CLOSED, json_string("true"));
         (void)json_array_append_new(spec_array(s.value, "TaskTemplate.Placement.Constraints"),
                                     json_sprintf("node.id==%s", text_at(m->info, "Swarm.NodeID")));
     }
@@ -417,7 +417,8 @@ static void open_ports(struct import *m)
     EACH_ITEM (s, services) {
         json_t *spec = spec_at(s.value, "Spec");
 
-        if (json_object_del(spec_at(spec, "Labels"), LABEL_PORTS_CLOSED) == 0)
+        if (at(spec, "EndpointSpec.Ports") != NULL &&
+            json_object_del(spec_at(spec, "Labels"), LABEL_PORTS_CLOSED) == 0)
             (void)stack_api_update(&m->api, "services", s.value, spec);
     }
 }

@@ -386,8 +386,9 @@ static int translate_container(const struct translate_input *in, const struct ta
         rc = translate_process(in, c, out, err);
     if (rc == 0)
         rc = translate_checks(c, out, err);
-    /* After a failover, the service would otherwise stay down for a whole interval of its health check. */
-    out->checks_health_early = label_is_true(&in->context.task->labels, LABEL_SURVIVE);
+    /* After a failover, or in the pause of an import, the service would otherwise stay down for a whole interval of its health check. */
+    out->checks_health_early = label_is_true(&in->context.task->labels, LABEL_SURVIVE) ||
+                               label_is_true(&in->context.task->labels, LABEL_PORTS_CLOSED);
     if (rc == 0)
         rc = translate_names(in, c, out, err);
     if (rc == 0)

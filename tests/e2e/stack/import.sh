@@ -9,14 +9,14 @@ need iptables runc docker-compose
 . ../lib_overlay_firewalls.sh
 packages_fetch docker.io containerd
 
-HOSTS=3
+HOSTS=3 TABLE_BYTES=$(numfmt --from=iec "${IMPORT_BYTES:-20M}") # with 1G, the script measures the pause
 echo "$GUARD $CLUSTER $HOSTS" >"$WORK/owner"
 switch_up
 wire client 10.99.0.100
 make_image
 for i in 1 2 3; do
     wire $i "$(address $i)"
-    disk "$WORK/$i/state" 2G ext4 # small, so that the mirrors are small
+    disk "$WORK/$i/state" $((2 * 1024 ** 3 + 6 * TABLE_BYTES)) ext4 # small, so that the mirrors are small
     host_start $i
 done
 packages_install 1 docker.io containerd
@@ -60,6 +60,7 @@ services:
   mailer: # it starts last, and fails in a task as long as the database says so
     <<: *server
     command: sh -c '[ ! -e /db/refuse -o ! -e /sys/class/net/egress0 ] && exec sleep 1d'
+    healthcheck: {test: [CMD, sh, -c, "[ ! -e /db/refuse ]"], interval: 1h} # the move must not wait that long
     volumes: ["db:/db:ro"]
     depends_on: [web]
 volumes: {db: {}}
@@ -69,7 +70,7 @@ expect_error 'runs no Compose project' import
 on_h1 docker import "$WORK/image.tar" web:1 >/dev/null
 expect_exit 0 on_h1 /usr/bin/docker-compose -f compose.yaml up -d
 DB=$(on_h1 docker volume inspect -f '{{.Mountpoint}}' shop_db)
-head -c "${IMPORT_BYTES:-20M}" /dev/urandom >"$DB/table"
+head -c "$TABLE_BYTES" /dev/urandom >"$DB/table"
 
 order() { # every order that the shop has confirmed is in $WORK/confirmed
     local number
@@ -84,8 +85,9 @@ expect_all_orders() { # COMMAND..: it prints orders
 expect_within 30 order
 
 say "-- the plan, and projects that cannot move as they are"
-expect_success '\+ volume shop_db \([0-9.]+ MB from Docker.s volume shop_db, on h1\)' import --dry-run
+expect_success '\+ volume shop_db \([0-9.]+ MB from Docker.s volume shop_db, on h1\)' import --dry-run --survive
 for line in 'shop_uploads_dir .* from ./uploads' 'shop_db-index_volume .*anonymous' './cgi-bin is only read' '\+ service shop_web'; do expect_match "$line"; done
+expect_absent 'warning.*(image|empty)' sh -c 'echo "$0"' "$ERR"
 expect_absent shop shoal 1 volume ls
 expect_exit 1 test -e compose.shoal.yaml
 expect_error 'no Compose project blog on this machine, but: shop' import blog

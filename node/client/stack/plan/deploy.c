@@ -130,18 +130,18 @@ static json_t *resolve(struct stack_api *api, const json_t *wanted, bool is_chec
 }
 
 static json_t *service_json(struct stack_api *api, const struct stack_plan *plan, const char *name,
-                            const json_t *spec, bool is_check)
+                            const json_t *spec, const struct stack_submission *s)
 {
     const char *login = stack_api_login(api, text_at(spec, STACK_CONTAINER ".Image"));
     json_t *resolved = NULL, *after;
     struct json_builder b = { 0 };
 
     if (json_object_get(plan->changed, name) != NULL) {
-        resolved = resolve(api, spec, is_check);
+        resolved = resolve(api, spec, s->is_check);
         if (resolved == NULL)
             return NULL;
         /* Only for the warning about an image that a single node has. */
-        if (is_check && strcmp(stack_label(spec, LABEL_SURVIVE), "true") == 0 &&
+        if (s->is_check && !s->is_quiet && strcmp(stack_label(spec, LABEL_SURVIVE), "true") == 0 &&
             stack_get(plan->wanted, "Builds", name) == NULL)
             (void)stack_api_post(api, "stacks", NULL, "/resolve", resolved, NULL);
         json_put(&b, "Spec", resolved);
@@ -164,7 +164,7 @@ static json_t *request_json(struct stack_api *api, const struct stack_plan *plan
 
     EACH_FIELD (m, at(plan->wanted, "services")) {
         if (json_array_append_new(spec_array(request, "Services"),
-                                  service_json(api, plan, m.key, m.value, s->is_check)) < 0)
+                                  service_json(api, plan, m.key, m.value, s)) < 0)
             return NULL;
     }
     for (size_t i = 0; i < ARRAY_LEN(part_kinds); i++)
@@ -260,10 +260,11 @@ static bool check(struct stack_api *api, const struct stack_plan *plan, const js
         EACH_FIELD (m, objects.value)
             (void)json_array_append_new(created, part_json(objects.key, m.key));
     }
-    request =
-        request_json(api, plan, status,
-                     &(struct stack_submission){
-                         .settings.prunes = plan->prunes, .is_check = true, .created = created });
+    request = request_json(api, plan, status,
+                           &(struct stack_submission){ .settings.prunes = plan->prunes,
+                                                       .is_check = true,
+                                                       .is_quiet = !warns,
+                                                       .created = created });
     if (request == NULL)
         return false;
     code = stack_api_try(api, "POST", "stacks", name, "/check", request, &answer);

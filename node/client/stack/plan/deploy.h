@@ -24,9 +24,9 @@ json_t *stack_revision_read(struct stack_api *api, const char *name, json_int_t 
 struct stack_submission {
     struct stack_settings settings;
     bool is_rollback;
-    bool is_check;          /* set only by stack_check() */
-    json_int_t rollback_to; /* 0: to the record */
-    json_t *created;        /* array of what they have created; the caller frees it */
+    bool is_check, is_quiet; /* set only by stack_check() and stack_check_quietly() */
+    json_int_t rollback_to;  /* 0: to the record */
+    json_t *created;         /* array of what they have created; the caller frees it */
     json_t *unplaced; /* array of the names of new volumes whose node is not known yet; the same */
     char token[33];
 };

@@ -1,6 +1,6 @@
 /* rsync skips a file whose size and time are those of its copy. That is not enough for a file that was being
  * written: a write in the same tick of the clock, or to a mapped page that is dirty already, leaves the time as
- * it is. So each round first flushes the sources, after which the next write to any page sets the time. And
+ * it is. So a round first flushes the sources, after which the next write to any page sets the time. And
  * the following round copies every file that has changed since then, whatever its copy looks like.
  *
  * A database changes a few blocks of its large files all the time. Writing those files anew, and waiting for the
@@ -34,7 +34,7 @@
  * round or "", and $5 a further condition for the changed files or "". Status 24 of rsync says that a file has vanished meanwhile. */
 static const char round_script[] =
     "copy() { rsync -aHAXS --numeric-ids --whole-file \"$@\" || [ $? = 24 ]; }\n"
-    "cd \"$1\" && sync -f . || exit\n"
+    "cd \"$1\" || exit\n"
     "if [ -n \"$4\" ]; then\n"
     "    find \"./$3\" -ignore_readdir_race -type f -newerct \"@$4\" $5 -print0 |\n"
     "        copy --ignore-times --ignore-missing-args --force --from0 --files-from=- . \"$2/\" || "
@@ -243,7 +243,9 @@ bool import_files_copy(const json_t *copies, bool is_stopped, time_t *began)
                                 patch_large_files(dir.text, to, name, since.text);
         struct errmsg output;
 
-        if (!run((const char *const[]){ "sh", "-c", round_script, "sh", dir.text, to,
+        /* No round follows the last one, and a flush of a busy disk would lengthen the pause. */
+        if ((!is_stopped && !run((const char *const[]){ "sync", "-f", dir.text, NULL }, &output)) ||
+            !run((const char *const[]){ "sh", "-c", round_script, "sh", dir.text, to,
                                         str_or(name, "."), since.text,
                                         is_patched ? "! -size +" LARGE_BYTES "c" : "", NULL },
                  &output))

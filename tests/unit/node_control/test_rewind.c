@@ -96,6 +96,10 @@ TEST(test_the_volumes_stay_unmounted_until_all_are_written)
     answer_for(claim_of(&t.l.w, "a"));
     pass(&t.l.w, 1);
     expect_step(REWIND_WRITING);
+    t.says[t.holder].is_attached = true;
+    run(3);
+    expect_step(REWIND_WRITING);
+    t.says[t.holder].is_attached = false;
     expect_end(OUTCOME_DONE, "has the data of");
     assert_int_equal(mirror_of("a")->points.undo_to, ORIGIN);
 }

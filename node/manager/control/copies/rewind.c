@@ -167,7 +167,8 @@ void rewind_follow_holder(struct plan *p, struct volume *v, const struct mirror_
         r->is_done = r->origin != 0;
         break;
     case REWIND_WRITING:
-        r->is_done = s->points.outcome == REWIND_WRITTEN;
+        /* While the writer's device is attached, the volume counts as mounted, and would get its tasks too early. */
+        r->is_done = s->points.outcome == REWIND_WRITTEN && !s->is_attached;
         if (s->points.outcome == REWIND_UNREADABLE)
             note_error(p, v,
                        str_or(error, "its holder cannot read the point; choose a later time"));

@@ -203,6 +203,12 @@ static int follow_namespace(struct call *call)
     return STEP_WAITS;
 }
 
+static int update_linkers(struct call *call)
+{
+    names_update_linkers(call->container);
+    return 0;
+}
+
 static int start_container(struct call *call)
 {
     struct standalone *c = call->container;
@@ -247,7 +253,7 @@ static const struct call_kind start = { STEPS(skip_if_running, reset_policy, STA
                                         STEPS(keep_error, stay_stopped) };
 static const struct call_kind restart = { STEPS(skip_if_running, START),
                                           STEPS(keep_error, try_again) };
-static const struct call_kind renaming = { STEPS(lease, set_names), NULL };
+static const struct call_kind renaming = { STEPS(lease, set_names, update_linkers), NULL };
 
 void local_container_start(struct local *l, const char *id, runtime_done done, void *owner)
 {

@@ -252,8 +252,9 @@ static struct ip_addr host_gateway(const struct standalone *c)
     return ip_prefix_at(&status.egress4, 1);
 }
 
-static int add_hosts(const struct standalone *c, const struct container_spec *spec, struct buf *out,
-                     struct errmsg *why)
+/* With `skips_stopped`, a link to a container that does not run gets no line, and is no error. */
+static int add_hosts(const struct standalone *c, const struct container_spec *spec,
+                     bool skips_stopped, struct buf *out, struct errmsg *why)
 {
     const struct local_record *r = &c->record, *owner = network_owner(c->local, r->id);
     struct ip_addr gateway = host_gateway(c);
@@ -275,24 +276,31 @@ static int add_hosts(const struct standalone *c, const struct container_spec *sp
         const struct local_endpoint *e = &r->endpoints.items[i];
 
         rc = add_lines(out, &e->leased, hostname);
-        for (size_t k = 0; rc == 0 && is_default(e) && k < e->links.count; k++)
+        for (size_t k = 0; rc == 0 && is_default(e) && k < e->links.count; k++) {
             rc = add_link(c->local, e->links.items[k], out, why);
+            rc = rc == ERR_CONFLICT && skips_stopped ? 0 : rc;
+        }
     }
     return rc;
 }
 
-int names_write_hosts(const struct standalone *c, struct errmsg *why)
+static int write_hosts(const struct standalone *c, bool skips_stopped, struct errmsg *why)
 {
     const struct container_info *info = standalone_info(c);
     struct buf lines;
     int rc;
 
     buf_init(&lines, HOSTS_BYTES_MAX);
-    rc = info == NULL ? ERR_NOT_FOUND : add_hosts(c, info->spec, &lines, why);
+    rc = info == NULL ? ERR_NOT_FOUND : add_hosts(c, info->spec, skips_stopped, &lines, why);
     if (rc == 0)
         rc = runtime_container_set_hosts(c->local->cfg.runtime, c->record.id, buf_slice(&lines));
     buf_deinit(&lines);
     return rc;
+}
+
+int names_write_hosts(const struct standalone *c, struct errmsg *why)
+{
+    return write_hosts(c, /*skips_stopped=*/false, why);
 }
 
 void names_update_linkers(const struct standalone *target)
@@ -307,9 +315,9 @@ void names_update_linkers(const struct standalone *target)
             struct link link;
 
             find_link(c->local, links->items[i], &link);
-            /* This fails while another linked container is stopped, and is repeated when that one starts. */
+            /* A failure must not keep the target from starting. */
             if (link.info != NULL && link.info == standalone_info(target))
-                IGNORE(names_write_hosts(c, &(struct errmsg){ "" }));
+                IGNORE(write_hosts(c, /*skips_stopped=*/true, &(struct errmsg){ "" }));
         }
     }
 }

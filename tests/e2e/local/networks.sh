@@ -89,12 +89,18 @@ say "-- links follow a container that is replaced"
 expect_exit 0 docker network create linking
 for network in linking bridge; do
     serve store --network $network
-    serve user --network $network --link store:alias
+    serve cache --network $network
+    serve user --network $network --link store:alias --link cache
+    expect_exit 0 docker kill cache
     expect_exit 0 docker rm -f store
     serve store --network $network
     expect_exit 0 reaches user alias store
     expect_exit 0 unknown store alias
-    expect_exit 0 docker rm -f user store
+    serve next --network $network
+    expect_exit 0 docker rm -f store
+    expect_exit 0 docker rename next store
+    expect_within 10 reaches user alias next
+    expect_exit 0 docker rm -f user store cache
 done
 
 say "-- auxiliary addresses, and a network whose containers cannot reach each other"

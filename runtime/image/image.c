@@ -420,6 +420,20 @@ static int find_by_id(const struct image_store *store, const char *name, struct 
     return found == NULL ? ERR_NOT_FOUND : 0;
 }
 
+/* A pull records the name with the digest, and knows no namer. A copy of a built image gets its namer
+ * with its tag, which counts if it still means the same image. */
+static uint64_t namer_of_tag(const struct image_store *store, struct reference ref,
+                             const char *manifest)
+{
+    char tagged[REFERENCE_TEXT_MAX];
+    const struct image_reference *r;
+
+    ref.digest.text[0] = '\0';
+    reference_format(&ref, tagged);
+    r = fields_map_get(&image_reference_type, &store->references.names, tagged);
+    return r != NULL && strcmp(r->manifest, manifest) == 0 ? r->namer : 0;
+}
+
 static int find_by_name(const struct image_store *store, const char *name, struct image *out)
 {
     char full[REFERENCE_TEXT_MAX];
@@ -443,6 +457,8 @@ static int find_by_name(const struct image_store *store, const char *name, struc
     if (r == NULL)
         return ERR_NOT_FOUND;
     take_meaning(r, out);
+    if (out->namer == 0)
+        out->namer = namer_of_tag(store, ref, r->manifest);
     return 0;
 }
 

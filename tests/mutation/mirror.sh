@@ -69,7 +69,7 @@ plant 'a write overtakes its record' $points/syncs.c 'l->first_unsynced != 0 || 
 plant 'a write overtakes the sync of records' $points/syncs.c '|| l->job == JOB_RECORDS || h->count' '|| h->count'
 plant 'a flush leaves the held writes' $points/syncs.c $'apply(l, &l->waiting);\n    if (l->round' 'if (l->round'
 plant 'a full buffer is applied without a sync' $points/syncs.c 'first == 0 ? 0 :' 'true ? 0 :'
-plant 'a point is confirmed before the image is synced' $points/syncs.c 'if (l->round.reaches_image &&' 'confirm_points(l); if (l->round.reaches_image &&'
+plant 'a point is confirmed before the image is synced' $points/log.c '.epoch = epoch,' '.epoch = epoch, .is_confirmed = true,'
 plant "a new file's name is not synced" $points/log.c 'l->has_unsynced_names = true;' ''
 plant 'a dropped point may come back' $points/log.c $'newest. */\n    if (l->error == 0)' $'newest. */\n    if (false)'
 plant 'a record that does not fit is left out' $points/log.c $'writer.file);\n    if (rc < 0)' $'writer.file);\n    if (false)'

@@ -75,7 +75,7 @@ for network in encrypted unencrypted; do
 done
 expect_match_within 30 '^published ' ask 2
 # shellcheck disable=SC2016 # the container's shell expands it
-expect_exit 0 shoal 1 container exec "$CLIENT" sh -c 'echo own >/tmp/index.html; httpd -h /tmp -p "$(busybox hostname -i | busybox cut -d " " -f 1):81"'
+expect_exit 0 shoal 1 container exec "$CLIENT" sh -c 'mkdir /own; echo own >/own/index.html; httpd -h /own -p "$(busybox hostname -i | busybox cut -d " " -f 1):81"'
 expect_match_within 30 '^own$' ask 1 8081
 expect_exit 0 shoal 1 address create front 10.99.0.50
 expect_match_within 30 '^published ' ask 50

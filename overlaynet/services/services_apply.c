@@ -257,7 +257,10 @@ static int apply_inside(const struct services_apply_sandbox *a, struct errmsg *w
     if (rc == 0 && (a->has_text || (a->is_check && !a->clears_text))) {
         rc = make_marked_routes(a);
         if (rc < 0)
-            (void)errmsg_set(why, rc, "routes back to gateways: %s", err_text(rc));
+            (void)errmsg_set(why, rc,
+                             "cannot set up the routes by which the container answers connections "
+                             "to its published ports: %s",
+                             err_text(rc));
     }
     if (rc == 0)
         rc = end_flows(a, why);

@@ -72,7 +72,8 @@ static int load_container(struct opening *o, const char *id)
     container_find_paths(c, id);
     rc = access(spec.text, F_OK) < 0 ? -ENOENT : record_load(dir.text, &c->record, &c->next, &f);
     if (rc == 0 && strcmp(c->record.spec.id, id) != 0)
-        rc = errmsg_set(&f, ERR_CORRUPT, "%s: the record of another container", spec.text);
+        rc = errmsg_set(&f, ERR_CORRUPT, "the file %s describes a container with another ID",
+                        spec.text);
     if (rc < 0 && rc != -ENOENT) { /* its files may hold data */
         log_error("runtime", "container %s: %s; ignoring it, its files stay in %s", id, f.text,
                   dir.text);

@@ -37,8 +37,8 @@ bool notice_is_sent_by(const struct notice *n, const struct id *self, bool leads
                : leads;
 }
 
-/* The findings are those of `shoal doctor`. The operations are those that the role read may see, as is
- * all of the history. */
+/* Collects the findings that `shoal doctor` reports, and the list of operations. That list has only
+ * what a user with the role `read` may see, because such a user may see the whole history. */
 int observer_collect(const struct observer *o, struct health_view view, struct observation *seen,
                      struct cluster_health *health)
 {

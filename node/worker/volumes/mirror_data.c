@@ -54,7 +54,8 @@ static bool is_unused(const struct copy *c)
 
 struct transfer {
     struct copy *copy;
-    int (*run)(struct copy *c, const char *inner); /* with the volume's directory in the image */
+    /* Copies the files while the image is mounted. `inner` is the volume's directory in that mount. */
+    int (*run)(struct copy *c, const char *inner);
     int result;
 };
 

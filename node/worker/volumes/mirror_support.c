@@ -89,7 +89,8 @@ void mirror_support_await(struct mirror_support *s)
 
     while (poll_test(s) && access(passed_file(s).text, F_OK) < 0) {
         if (clock_mono() >= deadline) {
-            record_failure(s, &(struct errmsg){ "its test of a tiny one has not ended yet" });
+            record_failure(
+                s, &(struct errmsg){ "its trial mount of a small test volume has not ended yet" });
             return;
         }
         uv_sleep(POLL_MS);

@@ -28,9 +28,11 @@ static void on_created(void *job, int err, const char *message, const struct vol
     struct background_job *bg = job;
 
     if (err == 0 && v->options->count > 0)
-        background_job_return(bg, errmsg_set(&bg->errmsg, ERR_CONFLICT,
-                                             "it has a volume %s with mount options; remove that",
-                                             v->name));
+        background_job_return(
+            bg,
+            errmsg_set(&bg->errmsg, ERR_CONFLICT,
+                       "the node already has a volume %s with mount options; remove that volume",
+                       v->name));
     else
         background_job_on_done(bg, err, message);
 }

@@ -649,7 +649,10 @@ static void take_status(struct plan *p, struct volume *v, const struct copy_repo
     view->cannot_mount = s->cannot_mount;
     view->has_checksums = s->protocol >= 2;
     mirror_view_follow_generation(view, s);
-    /* A former holder may have learnt from its peer what the generations on record do not show. */
+    /* A copy has gone back if its disk was reset to an older state. The call above detects that
+     * from the copy's change counter (its generation), but the managers store that counter only now
+     * and then. So the mirror's own report counts too: while that copy was the holder, its peer
+     * may have told it that it has gone back. */
     view->went_back = view->went_back || (!holds && s->went_back);
     view->is_behind = s->is_behind;
     /* A mirror that was downgraded has no generation, and is compared in full without a warning. */
@@ -692,7 +695,8 @@ bool mirror_reported(struct plan *p, const struct volume *seen, const struct cop
     if (r->command.action == COPY_INSTALL)
         end_extracting(p, v, error);
     else if (r->command.mirror->precopies && str_is_empty(error))
-        v->mirror->is_precopying = volume_is_restored(v); /* which replaces the files first */
+        /* Precopying is over, but the conversion must wait while a restore replaces the files. */
+        v->mirror->is_precopying = volume_is_restored(v);
     else if (r->mirror != NULL && mirror_copy_is_made(copy))
         take_status(p, v, r, error);
     else if (r->mirror != NULL && str_is_empty(error) && (holds || !mirror_is_in_doubt(v->mirror)))

@@ -148,7 +148,8 @@ void mirror_abandon(struct plan *p, struct volume *v, struct id node)
     m->remaining = 0;
 }
 
-/* Assigns a new, empty mirror to `node`, and keeps or discards the present mirror. */
+/* Assigns a new, empty mirror to `node`. The present mirror's copy stays on its node as a fallback
+ * (`former`), except in the four cases listed below, in which that copy is deleted. */
 void mirror_replace(struct plan *p, struct volume *v, struct id node)
 {
     struct volume_mirror *m = v->mirror;

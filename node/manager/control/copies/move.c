@@ -133,8 +133,10 @@ static int check_own_copy(const struct volume *v, struct errmsg *why)
     return 0;
 }
 
-/* Checks that `v`, another volume of the same task, can fail over to node `n` too. The advice
- * includes scaling to 0, because a task would otherwise start while the unbound volume is empty. */
+/* Checks that `v`, another volume of the same task, can fail over to node `n` too. If the standby
+ * copy of `v` is on another node, the error tells the user to unbind `v` and fail it over alone. It
+ * tells the user to scale the service to 0 first, because a task that started while `v` has no
+ * holder would get a new, empty volume. */
 static int check_partner(const struct volume *v, const struct node *n, struct errmsg *why)
 {
     if (v->standby == NULL || v->standby->taken_at == 0)
@@ -428,7 +430,8 @@ static int check_other_users(const struct plan *p, const struct volume *v, struc
                 strcmp(c->mounts.items[i].source, v->name) == 0)
                 return errmsg_set(
                     why, ERR_CONFLICT,
-                    "service %s uses volume %s without a claim; stop its task on %s first",
+                    "service %s also mounts volume %s, but its task would not move with the "
+                    "volume, and its later writes would be lost; stop that task on node %s first",
                     t->service_name, v->name, v->node_name);
     }
     return 0;

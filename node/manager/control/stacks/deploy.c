@@ -245,7 +245,9 @@ static int fail(struct run *r, struct stack_step *s, const char *text)
     r->wanted = stack_content_of(r->a->store, &r->st, r->st.good);
     if (rc == 0)
         rc = deploy_prepare(r->a, &r->st, &r->wanted->services, AIM_RESTORE);
-    /* This deploy has created no service, so any additional service is a user's, and must stay. */
+    /* Undoing normally removes the stack's services that the last good revision does not have. A
+     * deploy that follows an image tag creates no service, so a user has created any such service,
+     * and it must stay. */
     if (follows_tag(r))
         str_list_clear(&d->removals);
     return rc;

@@ -175,7 +175,9 @@ static void take_due_points(struct replica *r, wall_ns now)
         p->due_at = next_full_interval(r, now);
         p->written_at = now - 1;
     }
-    /* The origin must stay the newest point, even if a repair writes to the image. */
+    /* A rewind first takes a point of the present state, its origin, to which it returns if it
+     * fails. No further point may be taken, even if the repair of a damaged sector writes to the
+     * image, because rewind_copy() rewinds only while the origin is the newest point. */
     if (p->command.step == REWIND_MARKING && p->has_taken_origin)
         return;
     p->has_taken_origin = p->command.step == REWIND_MARKING;

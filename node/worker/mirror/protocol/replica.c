@@ -199,8 +199,10 @@ bool replica_is_holder(const struct replica *r)
     return is_own(r, &r->cfg.state.set.holder);
 }
 
-/* A mirror does not mark what it receives, because the holder has. If that holder comes back on a disk
- * from a moment ago, the dirty bits here are the only record of the last writes. */
+/* Marks each recently written (dirty) extent as one in which the two images may differ. A mirror
+ * normally sets no marks for the writes that it receives, because the holder marks them on its own
+ * disk. But the holder may come back with its disk reset to a slightly older snapshot, which lacks
+ * those marks. This replica's dirty bits are then the only record of the last writes. */
 bool replica_mark_dirty(struct replica *r)
 {
     for (size_t i = 0; i < bitmap_used(r); i++)

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Points in time: pgbench on a mirrored volume with and without them, the cost of an idle volume, the pause of a rewind over
 # 100 MB, and PostgreSQL's return to the minute before a dropped table, after the loss of its holder.
-# DURATION (seconds) and ROUNDS are for pgbench, and SIZES for the rewinds.
+# DURATION (seconds) and ROUNDS are for pgbench, and SIZES for the rewinds. ONLY_FIGURES leaves out the last part.
 set -eu
 cd "$(dirname "$0")"
 . ../../e2e/lib_cluster.sh
@@ -59,8 +59,10 @@ for size in "${sizes[@]}"; do
     before=$(in_task "v$size" busybox md5sum /data/file)
     expect_exit 0 in_task "v$size" busybox dd if=/dev/urandom of=/data/file bs=1M count=100 conv=notrunc,fsync
     : >"$WORK/alive$size"
+    expect_within 30 test -s "$WORK/alive$size"
     expect_exit 0 shoal 1 volume rewind --yes --to "$point" "v$size"
     expect_match_within 60 "$before" in_task "v$size" busybox md5sum /data/file
+    expect_within 30 awk -v n="$(wc -l <"$WORK/alive$size")" 'END { exit NR <= n }' "$WORK/alive$size"
     awk -v size="$size" 'NR > 1 && $1 - last > gap { gap = $1 - last } { last = $1 }
         END { printf "going back over 100 MB in a volume of %s: the task is away for %.1f s\n", size, gap }' "$WORK/alive$size"
     expect_exit 0 shoal 1 service rm "v$size"
@@ -77,6 +79,7 @@ for _ in $(seq "${ROUNDS:-7}"); do echo "$(tps plain) $(tps db)"; done |
         printf "pgbench with points: %.2f of the same mirror without (%.2f to %.2f), which has %d a second\n", ratio[m], ratio[1], ratio[NR], plain[m] }'
 say "its points take $(($(points_kb db) / 1000)) MB; peak memory $(awk '/VmHWM/ { print $2 }' "$(proc_of db)/status") kB"
 say "an idle volume meanwhile: $(($(points_kb "$idle") - kb)) kB more, and $(($(awk '/^write_bytes/ { print $2 }' "$(proc_of "$idle")/io") - ${written#* })) bytes written"
+[ -z "${ONLY_FIGURES:-}" ] || exit 0
 expect_exit 0 shoal 1 service rm plain
 
 check() { # TITLE

@@ -353,7 +353,8 @@ privileges() { # the user asked for more protection: it works or is refused
 login_asks_the_registry() { expect_error "Couldn't connect" docker login -u a -p b localhost:9; }
 dropped_members() { # taken without effect before
     expect_exit 0 docker network create -d overlay --subnet 10.77.0.0/16 --aux-address a=10.77.0.9 shared
-    expect_has shared '.IPAM.Config[0].AuxiliaryAddresses.a == "10.77.0.9"'
+    expect_exit 0 docker network inspect shared
+    expect_json '.[0].IPAM.Config[0].AuxiliaryAddresses.a == "10.77.0.9"'
     expect_exit 0 docker network rm shared
 }
 large_configs() { # encoded as the client reads: those that are removed meanwhile are missing

@@ -16,6 +16,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <sodium.h>
+
 #include "base/err.h"
 #include "base/sys/file.h"
 #include "chaos/lab/lab_impl.h"
@@ -65,10 +67,21 @@ static void search(void *ctx, const char *group)
 
 pid_t container_process(const struct lab *lab, size_t node, const char *container)
 {
+    uint8_t hash[crypto_hash_sha256_BYTES];
+    char hashed[2 * sizeof(hash) + 1];
     struct wanted w = { .found = 0 };
 
+    if (container[0] == '\0')
+        return 0;
+    /* A control group has an ID of 64 digits in its name, which for a task is the hash of its ID. */
+    (void)crypto_hash_sha256(hash, (const uint8_t *)container, strlen(container)); /* always 0 */
+    (void)sodium_bin2hex(hashed, sizeof(hashed), hash, sizeof(hash));
+    (void)snprintf(w.below, sizeof(w.below), "h%zu/docker-%s", node + 1,
+                   strlen(container) == strlen(hashed) ? container : hashed);
+    lab_each_group(lab->dir.group, search, &w);
+    /* Versions up to 0.13 name the group after the ID itself. */
     (void)snprintf(w.below, sizeof(w.below), "h%zu/%s", node + 1, container);
-    if (container[0] != '\0')
+    if (w.found == 0)
         lab_each_group(lab->dir.group, search, &w);
     return w.found;
 }

@@ -206,7 +206,7 @@ static const struct route routes[] = {
     { "POST", "volumes/*/backups", ROUTE_MANAGER, handle_volume_backups, ACCESS_ADMIN },
     { "POST", "volumes/*/restore", ROUTE_MANAGER, handle_volume_restore, ACCESS_ADMIN },
     { "POST", "volumes/*/restore-as", ROUTE_MANAGER, handle_volume_restore_as, ACCESS_ADMIN },
-    { "GET", "cluster/volumes/*/points", ROUTE_MANAGER, handle_volume_points, ACCESS_READ },
+    { "GET", "cluster/volumes/*/points", ROUTE_MANAGER, handle_volume_points, ACCESS_ADMIN },
     { "GET", "cluster/volumes/*/points/file", ROUTE_MANAGER, handle_volume_point_file,
       ACCESS_ADMIN },
     { "POST", "cluster/volumes/*/points/copy", ROUTE_MANAGER, handle_volume_point_copy,

@@ -72,7 +72,7 @@ story() {
     expect_exit 0 namespace cgroup --cgroupns private
     [ "$OUT" != "$(readlink /proc/self/ns/cgroup)" ] || fail "the cgroup namespace is not private"
     expect_exit 0 once --cgroupns host --cgroup-parent /docker/buildx web:1 cat /proc/self/cgroup
-    expect_match ":/$GROUP/h1/_parents/docker/buildx/[0-9a-f]{64}"
+    expect_match ":/$GROUP/h1/_parents/docker/buildx/docker-[0-9a-f]{64}"
     expect_error 'CgroupParent.*must be' once --cgroup-parent a/../.. web:1 echo
     expect_prints host once --ipc host web:1 cat /dev/shm/note
     expect_exit 0 once --pid host web:1 sh -c 'sleep 4321 & exit 0'

@@ -90,7 +90,9 @@ expect_exit 0 docker network create linking
 for network in linking bridge; do
     serve store --network $network
     serve cache --network $network
-    serve user --network $network --link store:alias --link cache
+    joins=(--network "$network")
+    [ $network != bridge ] || joins=() # older clients refuse a link together with that name
+    serve user "${joins[@]}" --link store:alias --link cache
     expect_exit 0 docker kill cache
     expect_exit 0 docker rm -f store
     serve store --network $network

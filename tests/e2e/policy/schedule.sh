@@ -40,7 +40,7 @@ warns 'shoal.allow has no effect here' config create --label shoal.allow=web typ
 jq -n '{image: "web:1", deploy: {replicas: 0, labels: [range(32) | "shoal.x\(.)=1"]}} as $s |
     {services: {a: $s, b: $s, c: $s, d: $s, e: $s}}' >"$WORK/many.yaml"
 expect_exit 0 shoal 1 stack deploy -c "$WORK/many.yaml" many
-[ "$(grep -c 'has no effect' <<<"$ERR")" = 128 ] || unexpected "did not warn 128 times"
+[ "$(grep -c 'has no effect.*also for many_b and 2 more' <<<"$ERR")" = 32 ] || unexpected "did not warn 32 times of 4 services"
 expect_exit 0 shoal 1 service rm typo typos_job nets_a many_{a..e}
 
 for zone in Mars/Olympus Europe ../zoneinfo/UTC; do

@@ -36,7 +36,7 @@ create confined --network closed
 create ring --network back --replicas 2 --hostname 'ring-{{.Task.Slot}}' --health-interval 300ms --health-retries 10000 \
     --health-cmd 'getent ahostsv4 ring-1 && getent ahostsv4 2.ring && test $(getent ahostsv4 tasks.ring | grep -c STREAM) = 2'
 
-resolves alone.1 ahostsv4 127.0.0.1
+resolves alone.1 ahostsv4 "$(has alone '172\.')"
 resolves published.1 ahostsv4 "$(has published '10\.')"
 resolves named.1 ahostsv4 "$(has named '10\.70\.')"
 resolves named.1.side ahostsv4 "$(has named '10\.70\.')"

@@ -62,7 +62,7 @@ expect_exit 1 shoal 1 exec db.1 sh -c '[ -e /data/rows ]'
 expect_success '^data +h2 +copy' volumes
 expect_success '^data +h1 +[a-z]+ +unknown$' volumes # empty, which looks like not measured
 expect_success '"0\.0 MB"' shoal 1 volume ls --cluster --format json
-expect_match_within 30 'volume data is on h1, and h2 has another' shoal 1 doctor
+expect_match_within 30 'volume data is on h1 \(.*\), and h2 has another' shoal 1 doctor
 expect_exit 0 api 1 GET /overview
 expect_json '.Volumes | map(.Node) == ["h1", "h2"]'
 grep -q 'volume data: its data on h2 is abandoned' "$WORK/1/log" || fail "it is not logged"

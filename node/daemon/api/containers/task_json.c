@@ -60,7 +60,8 @@ json_t *task_json(const struct store *store, const struct task *t)
         (void)json_object_del(json_object_get(b.root, "Status"), "ContainerStatus"); /* if any */
     b.has_failed = set_job_slot(b.root, t) < 0;
     json_put_text(&b, "DesiredState", enum_text(&task_state_names, (int)task_shown_desire(t)));
-    json_put(&b, "Labels", json_object()); /* as in Swarm, they are in the spec */
+    if (t->labels.count == 0)
+        json_put(&b, "Labels", json_object()); /* Docker always sends the member */
     if (t->attachments.count > 0)
         json_put(&b, "NetworksAttachments", attachments_json(store, t));
     return json_built(&b);

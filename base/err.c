@@ -54,6 +54,13 @@
     X(ETIMEDOUT)      \
     X(EXDEV)
 
+/* libuv has numbers of its own for the errors of getaddrinfo(), which strerror() does not know. */
+#define LOOKUP_FIRST   (-3000)
+#define LOOKUP_AGAIN   (-3001)
+#define LOOKUP_NO_DATA (-3007)
+#define LOOKUP_NO_NAME (-3008)
+#define LOOKUP_LAST    (-3014)
+
 const char *err_text(int err)
 {
     switch (err) {
@@ -62,9 +69,16 @@ const char *err_text(int err)
         return text;
         ERR_LIST(ERR_CASE)
 #undef ERR_CASE
+    case LOOKUP_AGAIN:
+        return "no name server answers";
+    case LOOKUP_NO_DATA:
+    case LOOKUP_NO_NAME:
+        return "no such host";
     default:
         break;
     }
+    if (err <= LOOKUP_FIRST && err >= LOOKUP_LAST)
+        return "the host name cannot be resolved";
     if (err >= 0)
         return "success";
     if (err > -4096)

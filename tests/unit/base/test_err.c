@@ -2,6 +2,7 @@
 #include "base/err.h"
 
 #include <errno.h>
+#include <uv.h>
 
 #include "tests/support/unit.h"
 
@@ -34,10 +35,20 @@ TEST(test_system_and_unknown_codes_have_a_text)
     assert_string_equal(err_text(0), "success");
 }
 
+TEST(test_a_failed_lookup_of_a_name_has_a_text)
+{
+    assert_string_equal(err_text(UV_EAI_AGAIN), "no name server answers");
+    assert_string_equal(err_text(UV_EAI_NONAME), "no such host");
+    assert_string_equal(err_text(UV_EAI_NODATA), "no such host");
+    assert_string_equal(err_text(UV_EAI_ADDRFAMILY), "the host name cannot be resolved");
+    assert_string_equal(err_text(UV_EAI_PROTOCOL), "the host name cannot be resolved");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_every_code_has_its_own_text),
+        cmocka_unit_test(test_a_failed_lookup_of_a_name_has_a_text),
         cmocka_unit_test(test_system_and_unknown_codes_have_a_text),
     };
 

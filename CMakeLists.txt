@@ -222,7 +222,7 @@ shoal_library(runtime_serve DIR runtime/serve USES base base_sys runtime_spec ru
   LIBS PkgConfig::MHD crypt PURE_FILES logins.c route.c)
 shoal_library(runtime_volume DIR runtime/volume USES base base_sys runtime_spec runtime_host
   PURE_FILES volume_way.c)
-shoal_library(runtime_log DIR runtime/log USES base base_sys runtime_host)
+shoal_library(runtime_log DIR runtime/log USES base base_sys runtime_host PURE_FILES log_lines.c)
 shoal_library(runtime_copy DIR runtime/copy USES base base_sys runtime_spec runtime_host
   LIBS PkgConfig::ARCHIVE)
 shoal_library(runtime_container DIR runtime/container ROOMS bundle stream
@@ -256,7 +256,7 @@ shoal_embed(chaos/lab/fault_preload.c PRELOAD_FILE $<TARGET_FILE:chaos_preload>
 
 shoal_library(node_object DIR node/shared/object ROOMS text PURE USES base)
 shoal_library(node_remote DIR node/shared/remote USES base base_sys
-  LIBS PkgConfig::SSL PkgConfig::CRYPTO PURE_FILES api_url.c credential.c)
+  LIBS PkgConfig::SSL PkgConfig::CRYPTO PURE_FILES api_url.c credential.c log_position.c)
 shoal_library(node_ui DIR node/client/ui USES base node_remote LIBS PkgConfig::MHD)
 file(GLOB page_files CONFIGURE_DEPENDS node/client/ui/page/*)
 shoal_embed(node/client/ui/files.c PAGE_DIR ${CMAKE_SOURCE_DIR}/node/client/ui/page ${page_files})
@@ -425,8 +425,8 @@ shoal_library(node_tools DIR node/tools
   USES base base_sys runtime_copy runtime chaos_scenario chaos_lab node_options node_cli_output node_cli_client
        node_cli_spec node_cli)
 
-shoal_library(node_logs DIR node/worker/logs USES base base_sys node_object runtime
-  LIBS PkgConfig::UV PkgConfig::ARCHIVE PURE_FILES journald.c queue.c syslog.c)
+shoal_library(node_logs DIR node/worker/logs USES base base_sys node_object node_remote runtime
+  LIBS PkgConfig::UV PkgConfig::ARCHIVE PURE_FILES journald.c progress.c queue.c syslog.c)
 shoal_library(node_space DIR node/worker/space USES base base_sys runtime node_peer LIBS PkgConfig::UV
   PURE_FILES space_rules.c)
 shoal_library(node_host DIR node/worker/host USES base base_sys overlaynet_address overlaynet_rules overlaynet_kernel node_object node_space

@@ -6,7 +6,8 @@
 #define RUNTIME_LOG_LINES_H
 
 #include "base/buf.h"
-#include "runtime/runtime.h"
+#include "base/units.h"
+#include "runtime/stream_source.h"
 
 #define LOG_LINE_LEN_MAX 16384
 

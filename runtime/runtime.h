@@ -36,6 +36,7 @@
 #include "base/slice.h"
 #include "base/units.h"
 #include "runtime/spec/container_spec.h"
+#include "runtime/stream_source.h"
 
 struct runtime;
 
@@ -290,8 +291,6 @@ void runtime_container_processes(struct runtime *rt, const char *id, const char 
                                  void *owner);
 
 /* --- Streams: exec and attach ---------------------------------------------------------- */
-
-enum stream_source { STREAM_STDOUT = 1, STREAM_STDERR = 2 }; /* a tty has only STREAM_STDOUT */
 
 struct runtime_stream;
 

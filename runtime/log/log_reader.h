@@ -17,6 +17,7 @@
 #include "base/sys/file.h"
 #include "runtime/log/logfile.h"
 #include "runtime/log_lines.h"
+#include "runtime/runtime.h"
 
 #define LOG_READER_CHUNK (64 * 1024)
 

@@ -18,7 +18,6 @@
 #include "node/worker/logs/origin.h"
 #include "node/worker/logs/positions.h"
 #include "node/worker/logs/sender.h"
-#include "runtime/log_lines.h"
 
 #define TICK_MS     1000
 #define SAVE_TICKS  10
@@ -32,7 +31,8 @@ struct forward {
     struct log_collector collector;
     struct log_origin origin;
     struct log_queue queue;
-    struct log_lines lines;
+    struct log_progress progress;
+    struct log_offset line_resume; /* of the line that is being queued */
     struct log_part parts[STREAM_STDERR + 1];
     bool is_at_end;               /* of the log: what comes ends its line */
     struct json_file_config json; /* with the driver json-file */
@@ -42,7 +42,7 @@ struct forward {
     bool is_sender_closing;
     struct runtime_logs *logs; /* NULL: everything is read */
     bool read_again;           /* it has restarted meanwhile */
-    wall_ns read_until, sent_until;
+    struct log_offset sent;
     uint64_t dropped_told;
     bool is_removed;
     unsigned ticks_left; /* once it is removed */
@@ -56,7 +56,6 @@ struct log_forwarder {
     uv_timer_t tick;
     unsigned ticks;
     struct log_positions saved; /* of the daemon before this one, then as last saved */
-    struct log_positions last;  /* saved once `save` is done */
     bool is_changed, is_saving;
     unsigned
         sweep_ticks; /* until the JSON files of removed containers are deleted; 0 = there are none */
@@ -70,20 +69,26 @@ struct log_forwarder {
 
 /* --- How far: in memory and on disk */
 
+static void update_sent(struct forward *w)
+{
+    const struct log_packet *first = log_queue_first(&w->queue);
+    const struct log_offset now = first != NULL ? first->resume : log_progress_offset(&w->progress);
+
+    if (now.time != w->sent.time || now.count != w->sent.count)
+        w->forwarder->is_changed = true;
+    w->sent = now;
+}
+
 static int gather(const struct log_forwarder *f, struct log_positions *out)
 {
     *out = (struct log_positions){ 0 };
     LIST_EACH (it, &f->forwards) {
         const struct forward *w = CONTAINER_OF(it, struct forward, link);
-        struct log_position *p = w->is_removed ? NULL : LIST_ADD(&out->items);
 
-        if (w->is_removed)
-            continue;
-        if (p == NULL || str_set(&p->container, w->origin.id) < 0) {
+        if (!w->is_removed && log_positions_add(out, w->origin.id, w->sent) < 0) {
             fields_deinit(&log_positions_type, out);
             return -ENOMEM;
         }
-        p->until = w->sent_until;
     }
     return 0;
 }
@@ -122,8 +127,6 @@ static void on_saved(uv_work_t *work, int status)
     struct log_forwarder *f = work->data;
 
     tell_saved(status < 0 ? status : f->save_err);
-    if (f->closing && f->is_changed)
-        tell_saved(log_positions_save(f->state_dir, &f->last));
     f->is_saving = false;
     f->open--;
     free_if_closed(f);
@@ -141,12 +144,27 @@ static void save(struct log_forwarder *f)
     f->open++;
 }
 
+/* Only now that no write is under way is it known how far each log was sent. */
+static void save_at_end(struct log_forwarder *f)
+{
+    LIST_EACH (it, &f->forwards)
+        update_sent(CONTAINER_OF(it, struct forward, link));
+    if (!f->is_changed)
+        return; /* the file may have containers that the runtime has not reported yet */
+    replace_saved(f);
+    tell_saved(log_positions_save(f->state_dir, &f->saved));
+}
+
+static void free_forward(struct forward *w);
+
 static void free_if_closed(struct log_forwarder *f)
 {
     if (!f->closing || f->open > 0)
         return;
+    save_at_end(f);
+    LIST_EACH_SAFE (it, &f->forwards)
+        free_forward(CONTAINER_OF(it, struct forward, link));
     fields_deinit(&log_positions_type, &f->saved);
-    fields_deinit(&log_positions_type, &f->last);
     f->on_closed(f->owner);
     free(f->state_dir);
     free(f);
@@ -164,7 +182,7 @@ static void free_forward(struct forward *w)
     if (w->collector.driver == LOG_JSON_FILE && w->forwarder->sweep_ticks == 0)
         w->forwarder->sweep_ticks = SWEEP_TICKS;
     list_remove(&w->link);
-    log_lines_deinit(&w->lines);
+    log_progress_deinit(&w->progress);
     log_queue_deinit(&w->queue);
     log_origin_deinit(&w->origin);
     str_map_clear(&w->options);
@@ -173,7 +191,7 @@ static void free_forward(struct forward *w)
 
 static void free_if_over(struct forward *w)
 {
-    if ((w->is_removed || w->forwarder->closing) && w->logs == NULL && !is_sending(w))
+    if (w->is_removed && w->logs == NULL && !is_sending(w))
         free_forward(w);
 }
 
@@ -243,10 +261,11 @@ static void add_packet(void *ctx, struct slice packet)
 {
     struct forward *w = ctx;
 
-    log_queue_push(&w->queue, w->read_until, packet);
+    log_queue_push(&w->queue, w->line_resume, packet);
 }
 
-static void on_line(void *owner, enum stream_source source, wall_ns time, struct slice text)
+static void on_line(void *owner, enum stream_source source, wall_ns time, struct slice text,
+                    struct log_offset resume)
 {
     struct forward *w = owner;
     time_t seconds = (time_t)(time / (wall_ns)NS_PER_S);
@@ -261,6 +280,7 @@ static void on_line(void *owner, enum stream_source source, wall_ns time, struct
 
     log_part_advance(&w->parts[source], time, is_whole || w->is_at_end);
     line.part = w->parts[source];
+    w->line_resume = resume;
     if (log_message_send(&w->collector, &w->origin, &line, add_packet, w) < 0)
         w->queue.dropped++;
 }
@@ -280,8 +300,7 @@ static void on_record(void *owner, enum stream_source source, wall_ns time, stru
 {
     struct forward *w = owner;
 
-    w->read_until = MAX(w->read_until, time);
-    log_lines_add(&w->lines, source, time, text, partial);
+    log_progress_add(&w->progress, source, time, text, partial);
     poke(w);
 }
 
@@ -299,13 +318,15 @@ static void on_read(void *owner, int err, const char *message)
     w->logs = NULL;
     f->open--;
     w->is_at_end = true;
-    log_lines_finish(&w->lines);
+    log_progress_finish(&w->progress);
     w->is_at_end = false;
     poke(w);
     info = f->closing ? NULL : runtime_container_inspect(f->runtime, w->origin.id);
     if (err == 0 && info != NULL && info->state == CONTAINER_EXITED)
-        w->read_until =
-            MAX(w->read_until, info->finished); /* the next daemon need not look again */
+        log_progress_pass_exit(&w->progress,
+                               info->finished); /* the next daemon need not look again */
+    if (f->closing)
+        close_sender(w);
     if (w->read_again && !f->closing)
         read_logs(w);
     else
@@ -318,7 +339,7 @@ static void read_logs(struct forward *w)
     struct log_forwarder *f = w->forwarder;
     const struct logs_options all = { .follow = true,
                                       .is_resuming = true,
-                                      .since = w->read_until == 0 ? 0 : w->read_until + 1,
+                                      .since = log_progress_rewind(&w->progress),
                                       .tail = LOGS_TAIL_ALL };
 
     w->read_again = false;
@@ -369,9 +390,9 @@ static int new_forward(struct log_forwarder *f, const struct container_info *inf
                                          .bytes_max = info->spec->log_file_bytes_max,
                                          .count_max = info->spec->log_file_count_max,
                                          .queue = &w->queue };
-    w->read_until = w->sent_until = log_positions_find(&f->saved, info->spec->id);
+    w->sent = log_positions_find(&f->saved, info->spec->id);
     log_queue_init(&w->queue, w->collector.buffer_max, w->collector.lines_max);
-    log_lines_init(&w->lines, on_line, w);
+    log_progress_init(&w->progress, w->sent, on_line, w);
     list_push_back(&f->forwards, &w->link);
     *out = w;
     return 0;
@@ -396,33 +417,17 @@ void log_forwarder_on_container(struct log_forwarder *f, enum container_event_ki
     if (w->logs != NULL)
         w->read_again = true;
     else if (kind == CONTAINER_EVENT_STARTED || info->finished == 0 ||
-             info->finished > w->sent_until)
+             info->finished >= w->sent.time)
         read_logs(w);
 }
 
 /* --- Once a second */
 
-/* The time of the last line before the first that still waits. */
-static wall_ns find_sent_until(const struct forward *w)
-{
-    const struct log_packet *first = log_queue_first(&w->queue);
-    wall_ns until = first == NULL ? w->read_until : first->time - 1;
-
-    for (size_t i = 0; i < ARRAY_LEN(w->lines.open); i++)
-        if (w->lines.open[i].text.len > 0)
-            until = MIN(until, w->lines.open[i].time - 1);
-    return until;
-}
-
 static void look_at(struct forward *w)
 {
     bool is_sent = log_queue_first(&w->queue) == NULL;
-    wall_ns until = find_sent_until(w);
 
-    if (until > w->sent_until) {
-        w->sent_until = until;
-        w->forwarder->is_changed = true;
-    }
+    update_sent(w);
     if (w->queue.dropped > w->dropped_told) {
         log_warn_limited(w->origin.id, "logs",
                          "container %s: lines that its log collector did not take in time: %" PRIu64
@@ -509,26 +514,18 @@ static void on_timer_closed(uv_handle_t *handle)
 
 void log_forwarder_close(struct log_forwarder *f, void (*on_closed)(void *owner), void *owner)
 {
-    LIST_EACH (it, &f->forwards) {
-        look_at(CONTAINER_OF(it, struct forward, link));
-    }
-    /* Unchanged, it may lack containers that the runtime has not reported yet. */
-    f->is_changed = f->is_changed && gather(f, &f->last) == 0;
-    if (f->is_changed && !f->is_saving)
-        tell_saved(log_positions_save(f->state_dir, &f->last));
     f->closing = true;
     f->on_closed = on_closed;
     f->owner = owner;
     LIST_EACH_SAFE (it, &f->forwards) {
         struct forward *w = CONTAINER_OF(it, struct forward, link);
 
-        if (w->logs == NULL && !is_sending(w)) {
-            free_forward(w);
-            continue;
-        }
+        look_at(w);
         if (w->logs != NULL)
             runtime_logs_close(w->logs);
-        close_sender(w);
+        /* A file stays open for the reader's unfinished lines. A collector gets them whole, later. */
+        if (w->logs == NULL || w->file == NULL)
+            close_sender(w);
     }
     uv_close((uv_handle_t *)&f->tick, on_timer_closed);
 }

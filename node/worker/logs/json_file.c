@@ -92,7 +92,7 @@ static void on_written(uv_work_t *work, UNUSED int status)
         log_queue_pop(f->cfg.queue);
     buf_deinit(&f->batch);
     f->is_working = false;
-    if (f->on_closed == NULL) {
+    if (f->on_closed == NULL || log_queue_first(f->cfg.queue) != NULL) {
         json_file_poke(f);
         return;
     }
@@ -108,9 +108,10 @@ static void start(struct json_file *f)
     LIST_EACH (it, &f->cfg.queue->packets) {
         const struct log_packet *p = CONTAINER_OF(it, struct log_packet, link);
 
-        if (f->on_closed != NULL || (f->batch_count > 0 && f->batch.len + p->len > bytes_max) ||
-            buf_append(&f->batch, p->bytes, p->len) < 0)
+        if (f->batch_count > 0 && f->batch.len + p->len > bytes_max)
             break;
+        if (buf_append(&f->batch, p->bytes, p->len) < 0)
+            f->cfg.queue->dropped++;
         f->batch_count++;
     }
     f->is_working = true;
@@ -142,7 +143,7 @@ void json_file_close(struct json_file *f, void (*on_closed)(void *owner), void *
     f->on_closed = on_closed;
     f->owner = owner;
     if (!f->is_working)
-        start(f); /* writes nothing, and calls back from the loop */
+        start(f); /* also with nothing to write, to call back from the loop */
 }
 
 /* --- The files of removed containers */

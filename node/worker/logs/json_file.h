@@ -25,7 +25,7 @@ NODISCARD int json_file_open(const struct json_file_config *config,
                              struct json_file **out); /* -ENOMEM */
 /* Writes what the queue has, on a thread. Packets leave the queue once they are written, or lost by an error. */
 void json_file_poke(struct json_file *f);
-/* `on_closed` comes from the loop, after a write that is under way. */
+/* `on_closed` comes from the loop, once the queue is empty. */
 void json_file_close(struct json_file *f, void (*on_closed)(void *owner), void *owner);
 
 /* Removes the files of the containers that `is_wanted` does not know by their long ID. */

@@ -9,15 +9,32 @@
 #define FILE_NAME    "log-positions"
 #define FILE_LEN_MAX (128 * MIB)
 
-FIELDS_DEFINE(log_position, LOG_POSITION_FIELDS);
+FIELDS_DEFINE(sent_position, SENT_POSITION_FIELDS);
 FIELDS_DEFINE(log_positions, LOG_POSITIONS_FIELDS);
 
-wall_ns log_positions_find(const struct log_positions *p, const char *container)
+struct log_offset log_positions_find(const struct log_positions *p, const char *container)
 {
-    for (size_t i = 0; i < p->items.count; i++)
-        if (strcmp(p->items.items[i].container, container) == 0)
-            return p->items.items[i].until;
-    return 0;
+    for (size_t i = 0; i < p->items.count; i++) {
+        const struct sent_position *item = &p->items.items[i];
+
+        if (strcmp(item->container, container) == 0 && item->until < INT64_MAX)
+            return (struct log_offset){ item->until + 1, item->more };
+    }
+    return (struct log_offset){ 0 };
+}
+
+int log_positions_add(struct log_positions *p, const char *container, struct log_offset sent)
+{
+    struct sent_position *item;
+
+    if (sent.time <= 0)
+        return 0; /* nothing was sent */
+    item = LIST_ADD(&p->items);
+    if (item == NULL)
+        return -ENOMEM;
+    item->until = sent.time - 1;
+    item->more = sent.count;
+    return str_set(&item->container, container);
 }
 
 int log_positions_load(const char *state_dir, struct log_positions *out)

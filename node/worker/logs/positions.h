@@ -6,18 +6,24 @@
 #include <uv.h>
 
 #include "base/fields/fields.h"
+#include "node/worker/logs/progress.h"
 
 /* On disk: docs/formats/runtime.md. */
-#define LOG_POSITION_FIELDS(X, S)                       \
-    X(S, 1, STR, LEN(1, 64), container, NULL, REQUIRED) \
-    X(S, 2, TIME, ANY, until, NULL, REQUIRED) /* the time of the last line that was sent */
-FIELDS_STRUCT(log_position, LOG_POSITION_FIELDS);
+#define SENT_POSITION_FIELDS(X, S)                                                        \
+    X(S, 1, STR, LEN(1, 64), container, NULL, REQUIRED)                                   \
+    X(S, 2, TIME, ANY, until, NULL, REQUIRED) /* all records up to this time were sent */ \
+    X(S, 3, U64, ANY, more, NULL, OPTIONAL)   /* and so many of the next nanosecond */
+FIELDS_STRUCT(sent_position, SENT_POSITION_FIELDS);
 
-#define LOG_POSITIONS_FIELDS(X, S) X(S, 1, LIST, OF(log_position, 1000000), items, NULL, OPTIONAL)
+#define LOG_POSITIONS_FIELDS(X, S) X(S, 1, LIST, OF(sent_position, 1000000), items, NULL, OPTIONAL)
 FIELDS_STRUCT(log_positions, LOG_POSITIONS_FIELDS);
 
-/* 0: nothing was sent, or the file is lost: then lines may be sent twice. */
-wall_ns log_positions_find(const struct log_positions *p, const char *container);
+/* The start of the log, if nothing was sent or the file is lost. Then lines may be sent twice. */
+struct log_offset log_positions_find(const struct log_positions *p, const char *container);
+
+/* -ENOMEM */
+NODISCARD int log_positions_add(struct log_positions *p, const char *container,
+                                struct log_offset sent);
 
 /* Without a file: none.  -ENOMEM, negative errno, ERR_MALFORMED */
 NODISCARD int log_positions_load(const char *state_dir, struct log_positions *out);

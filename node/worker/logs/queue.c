@@ -16,7 +16,7 @@ void log_queue_deinit(struct log_queue *q)
         log_queue_pop(q);
 }
 
-void log_queue_push(struct log_queue *q, wall_ns time, struct slice packet)
+void log_queue_push(struct log_queue *q, struct log_offset resume, struct slice packet)
 {
     struct log_packet *p = NULL;
 
@@ -27,7 +27,7 @@ void log_queue_push(struct log_queue *q, wall_ns time, struct slice packet)
         q->dropped++;
         return;
     }
-    p->time = time;
+    p->resume = resume;
     p->len = packet.len;
     memcpy(p->bytes, packet.ptr, packet.len);
     list_push_back(&q->packets, &p->link);

@@ -7,11 +7,11 @@
 
 #include "base/collections/list.h"
 #include "base/slice.h"
-#include "base/units.h"
+#include "node/worker/logs/progress.h"
 
 struct log_packet {
     struct list link;
-    wall_ns time; /* of its line */
+    struct log_offset resume; /* where a restarted daemon continues if this packet was not sent */
     size_t len;
     uint8_t bytes[];
 };
@@ -26,7 +26,7 @@ struct log_queue {
 void log_queue_init(struct log_queue *q, size_t bytes_max, uint64_t count_max);
 void log_queue_deinit(struct log_queue *q);
 
-void log_queue_push(struct log_queue *q, wall_ns time, struct slice packet);
+void log_queue_push(struct log_queue *q, struct log_offset resume, struct slice packet);
 const struct log_packet *log_queue_first(const struct log_queue *q); /* NULL: empty */
 void log_queue_pop(struct log_queue *q);                             /* the first, if any */
 

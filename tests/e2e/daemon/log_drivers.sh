@@ -97,6 +97,13 @@ expect_ready 1 1
 last=$(shoal 1 service logs --tail 1 json | awk '{ print $NF + 2 }')
 expect_match_within 20 "count $last" cat "$path"
 expect_prints "$(seq "$last")" sh -c "jq -j .log '$path' | sed -n 's/^count //p' | head -n $last"
+# The daemon stops in the middle of a write, and between lines that have the same time.
+expect_exit 0 shoal 1 run -d --name burst --network none --log-driver json-file --log-opt max-size=100m web:1 seq 200000
+daemon_restart 1 TERM
+expect_ready 1 1
+burst=$(inspect burst .LogPath)
+expect_match_within 60 '"log":"200000' tail -n 1 "$burst"
+expect_exit 0 cmp <(seq 200000) <(jq -j .log "$burst")
 expect_exit 0 shoal 1 run -d --name loud --network none --log-driver json-file --log-opt max-size=100k --log-opt max-file=2 web:1 seq 2500
 loud=$(inspect loud .LogPath)
 expect_match_within 20 '"log":"2500' cat "$loud"

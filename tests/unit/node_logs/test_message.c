@@ -133,17 +133,17 @@ TEST(test_a_full_queue_drops_the_newest_and_counts)
     struct log_queue q;
 
     log_queue_init(&q, 10, 0);
-    log_queue_push(&q, 1, slice_of_str("longer than it all"));
-    log_queue_push(&q, 2, slice_of_str("a"));
+    log_queue_push(&q, (struct log_offset){ 1, 0 }, slice_of_str("longer than it all"));
+    log_queue_push(&q, (struct log_offset){ 2, 0 }, slice_of_str("a"));
     assert_int_equal(q.dropped, 1);
-    assert_int_equal(log_queue_first(&q)->time, 1);
+    assert_int_equal(log_queue_first(&q)->resume.time, 1);
     log_queue_pop(&q);
     assert_null(log_queue_first(&q));
-    log_queue_push(&q, 3, slice_of_str("12345"));
-    log_queue_push(&q, 4, slice_of_str("12345"));
-    log_queue_push(&q, 5, slice_of_str("1"));
+    log_queue_push(&q, (struct log_offset){ 3, 0 }, slice_of_str("12345"));
+    log_queue_push(&q, (struct log_offset){ 4, 0 }, slice_of_str("12345"));
+    log_queue_push(&q, (struct log_offset){ 5, 0 }, slice_of_str("1"));
     assert_int_equal(q.dropped, 2);
-    assert_int_equal(log_queue_first(&q)->time, 3);
+    assert_int_equal(log_queue_first(&q)->resume.time, 3);
     log_queue_deinit(&q);
 }
 
@@ -153,9 +153,9 @@ TEST(test_a_queue_may_count_lines)
 
     log_queue_init(&q, 100, 2);
     for (int i = 0; i < 3; i++)
-        log_queue_push(&q, i, slice_of_str("line"));
+        log_queue_push(&q, (struct log_offset){ i, 0 }, slice_of_str("line"));
     log_queue_pop(&q);
-    log_queue_push(&q, 3, slice_of_str("line"));
+    log_queue_push(&q, (struct log_offset){ 3, 0 }, slice_of_str("line"));
     assert_int_equal(q.dropped, 1);
     log_queue_deinit(&q);
 }

@@ -19,6 +19,7 @@
 
 #include "base/err.h"
 #include "node/manager/control/plan/nodes.h"
+#include "node/manager/control/tasks/service.h"
 #include "node/manager/control/volumes/claim.h"
 #include "node/manager/control/volumes/owner.h"
 #include "node/shared/object/text/template.h"
@@ -65,14 +66,14 @@ static bool is_mounted(const struct service *s, const struct wanted_volumes *fir
 struct mount_search {
     struct volume_need_list *all;
     const struct node *node;
-    struct task task; /* borrows from the service whose specs are being read */
+    struct task task;   /* borrows from the service whose specs are being read */
+    uint64_t last_slot; /* of the spec that is being read; 0 if it is global */
 };
 
-/* A name with placeholders counts as this node would expand it for slot 1. If it has the task's ID,
+/* A name with placeholders counts as this node would expand it. If it has the task's ID,
  * it matches no volume, which is right: no later task would use that volume. */
-static int note_mount(void *search, const struct mount *m)
+static int note_name(struct mount_search *q, const struct mount *m)
 {
-    struct mount_search *q = search;
     const struct template_context context = { .task = &q->task,
                                               .node_id = &q->node->id,
                                               .node = &q->node->description };
@@ -88,6 +89,25 @@ static int note_mount(void *search, const struct mount *m)
     return rc == -ENOMEM ? rc : 0; /* the node refuses a task with an invalid name */
 }
 
+static int note_mount(void *search, const struct mount *m)
+{
+    struct mount_search *q = search;
+    const uint64_t first = MIN(q->last_slot, 1u),
+                   last = strstr(m->source, ".Task.Slot") != NULL ? q->last_slot : first;
+    int rc = 0;
+
+    for (q->task.slot = first; rc == 0 && q->task.slot <= last; q->task.slot++)
+        rc = note_name(q, m);
+    return rc;
+}
+
+/* Slot 1 counts even if the service is scaled to 0. */
+static int note_spec(struct mount_search *q, const struct service_spec *spec)
+{
+    q->last_slot = service_is_global(spec) ? 0 : MAX(service_replicas(spec), 1u);
+    return volumes_each_mount(&spec->task, note_mount, q);
+}
+
 /* A volume without a claim is needed too: that of a global service on a drained node, or the local data
  * that a rollback from a share would mount again. The containers of ended tasks may have been pruned. */
 static int note_specs(const struct store *s, const struct node *n, struct volume_need_list *all)
@@ -99,12 +119,11 @@ static int note_specs(const struct store *s, const struct node *n, struct volume
     STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service) {
         q.task = (struct task){ .service_id = service->id,
                                 .service_name = service->spec.name,
-                                .labels = service->spec.labels,
-                                .slot = service_is_global(&service->spec) ? 0 : 1 };
+                                .labels = service->spec.labels };
         if (rc == 0)
-            rc = volumes_each_mount(&service->spec.task, note_mount, &q);
+            rc = note_spec(&q, &service->spec);
         if (rc == 0 && service->previous_spec != NULL)
-            rc = volumes_each_mount(&service->previous_spec->task, note_mount, &q);
+            rc = note_spec(&q, service->previous_spec);
     }
     return rc;
 }

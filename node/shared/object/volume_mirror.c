@@ -49,10 +49,12 @@ void mirror_doubt(struct volume_mirror *m)
     m->phase = MIRROR_ON;
     /* The same holds for a rewind as for a repair. But one that has begun to write must end, and its
      * holder knows whether it already has. */
-    if (m->points.rewind.step == REWIND_WRITING)
+    if (m->points.rewind.step == REWIND_WRITING) {
         m->phase = MIRROR_UNMOUNTING;
-    else
+    } else if (m->points.rewind.step != REWIND_NONE) {
         m->points.rewind.step = REWIND_NONE;
+        m->points.rewind.id = (struct id){ 0 }; /* or it would be reported as done */
+    }
     /* A user has accepted a repair for the data of that time, not for today's. */
     m->fsck_due = 0;
     /* The former mirror is forgotten, so that no command deletes it on outdated evidence. */

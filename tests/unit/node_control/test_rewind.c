@@ -173,6 +173,24 @@ TEST(test_a_mirror_that_has_missed_the_end_cannot_be_forced_into_service)
     assert_non_null(strstr(world_error.text, "has not caught up"));
 }
 
+TEST(test_a_rewind_that_a_recovery_cancels_has_not_succeeded)
+{
+    struct operation op = { 0 };
+    struct volume_mirror doubted;
+    struct volume v;
+
+    begin_with_points();
+    assert_int_equal(ask_rewind(target), 0);
+    v = *claim_of(&t.l.w, "b"); /* borrows */
+    doubted = *v.mirror;
+    v.mirror = &doubted;
+    mirror_doubt(&doubted);
+    assert_int_equal(operation_init(&op, OPERATION_MIRROR, "b", "rewind"), 0);
+    assert_int_equal(operation_of_mirror(&op, &v), 0);
+    assert_int_equal(op.state, OUTCOME_FAILED);
+    fields_deinit(&operation_type, &op);
+}
+
 TEST(test_no_conversion_begins_on_a_mixture)
 {
     begin_writing();
@@ -217,6 +235,7 @@ int main(void)
             test_the_mirror_takes_over_only_with_the_origin_and_repeats_the_writing, end),
         cmocka_unit_test_teardown(
             test_a_mirror_that_has_missed_the_end_cannot_be_forced_into_service, end),
+        cmocka_unit_test_teardown(test_a_rewind_that_a_recovery_cancels_has_not_succeeded, end),
         cmocka_unit_test_teardown(test_no_conversion_begins_on_a_mixture, end),
         cmocka_unit_test_teardown(test_points_that_reach_less_far_than_asked_are_a_finding, end),
         cmocka_unit_test_teardown(test_the_common_time_is_one_that_every_volume_has, end),

@@ -58,6 +58,10 @@ TEST(test_a_fault_of_the_image_is_hopeless_at_once)
           FAILED(t1, h1, "unable to find user a: no matching entries in passwd file"), "yes" },
         { "a volume may get the program", NO_PROGRAM MOUNTS(s1, 0, v1) ".target=/app", "no" },
         { "a volume elsewhere cannot", NO_PROGRAM MOUNTS(s1, 0, v1) ".target=/data", "yes" },
+        { "the path may lead into any volume",
+          FAILED(t1, h1, "executable file not found in $PATH: \"run\"")
+              MOUNTS(s1, 0, v1) ".target=/app",
+          "no" },
         { "a registry may come back", FAILED(t1, h1, "cannot pull web: connection refused"), "no" },
         { "a program that crashes may recover", FAILED(t1, h1, "non-zero exit (1)"), "no" },
     };

@@ -61,7 +61,7 @@ static bool is_fault_of_image(const struct attempts *a, const struct task *t)
     if (path == NULL)
         path = failed_with(a, t, FIXED_TEXT_NOT_EXECUTABLE);
     if (path == NULL && failed_with(a, t, FIXED_TEXT_NOT_IN_PATH) != NULL)
-        path = "/usr/local/bin"; /* where a mounted program is usually found */
+        path = ""; /* the image's PATH may lead into any mount */
     if (path == NULL && failed_with(a, t, FIXED_TEXT_NO_ACCOUNT) != NULL)
         path = "/etc/passwd";
     return path != NULL && !may_be_mounted(t, path);

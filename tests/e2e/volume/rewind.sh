@@ -6,7 +6,7 @@ cd "$(dirname "$0")"
 . ../lib_volume.sh
 
 needs_mirrors
-need restic
+need restic docker
 for i in 1 2 3; do disk "$WORK/$i/state" 1G ext4; done # small, so that the volumes begin small
 DAEMON_OPTIONS+=(--disk-min-free 10m)
 cluster_up 3
@@ -74,6 +74,7 @@ set_table two
 for node in 1 2 3; do expect_prints one shoal "$node" volume extract --at "$before" blog_db /table; done
 expect_exit 0 shoal 1 volume extract --at "$before" -o uploads.tar blog_uploads /
 expect_success photo tar tf uploads.tar
+expect_success 'audit: GET /cluster/volumes/blog_uploads/points/file.* status=200' cat "$WORK/1/log"
 expect_error 'had no file /../image' shoal 1 volume extract --at "$before" blog_db /../image
 expect_exit 0 shoal 1 stack clone --at "$before" blog old
 STACK=old table_is 'one one' || fail "the clone lacks the data of the point"

@@ -20,13 +20,14 @@ struct audit {
     char name[256]; /* from the query */
 };
 
-/* Keys, the cluster's state, or files of a container, among which are its secrets; or its input. */
+/* Keys, the cluster's state, the files of a volume or a container, among which are its secrets; or its input. */
 static bool hands_out_secrets(const struct route *route)
 {
     return strncmp(route->pattern, "swarm/", 6) == 0 ||
            (strcmp(route->method, "GET") == 0 &&
             (strcmp(route->pattern, "containers/*/archive") == 0 ||
              strcmp(route->pattern, "containers/*/attach/ws") == 0 ||
+             strcmp(route->pattern, "cluster/volumes/*/points/file") == 0 ||
              strcmp(route->pattern, "containers/*/export") == 0));
 }
 

@@ -55,6 +55,16 @@ done
 kill -9 $client
 expect_within 30 no_run_is_left
 
+say "-- a command that is stopped does not look like one that never ran"
+laptop_alone service run web sh -c 'echo begun; exec sleep 1d' >stopped 2>&1 &
+client=$!
+expect_match_within 20 begun cat stopped
+expect_exit 0 shoal 1 service rm "$(shoal 1 service ls | grep -oE '[^ ]+-run-[^ ]+')"
+status=0
+wait $client || status=$?
+[ $status -gt 128 ] || fail "a stopped command has the status $status: $(cat stopped)"
+expect_within 30 no_run_is_left
+
 say "-- exec, cp and logs by the service's name"
 expect_prints kept laptop exec web cat /data/file
 expect_exit 0 laptop cp random web:/www/random
@@ -119,12 +129,12 @@ shoal 1 service create -d --name counter --constraint node.hostname==h3 --stop-g
 laptop_alone logs -f counter >followed 2>notes &
 follower=$!
 has_lines() { [ "$(wc -l <followed)" -ge "$1" ]; }
-has_caught_up() { expect_within 90 has_lines $(($(shoal 2 service logs counter | wc -l) + 3)); }
+read_all() { shoal 2 service logs counter >printed; }
+has_caught_up() { expect_within 60 read_all; expect_within 90 has_lines $(($(wc -l <printed) + 3)); }
 expect_within 30 has_lines 3
 daemon_stop 3
 expect_match_within 30 'cannot read the log of task' cat notes
 daemon_start 3
-expect_within 30 shoal 2 service logs counter
 has_caught_up
 daemon_kill 1
 expect_match_within 60 'using the manager' cat notes

@@ -12,6 +12,7 @@
 
 #define WATCH_MS         200
 #define UNPLACED_MAX_MS  10000 /* a task may have to wait a moment for a network or a volume */
+#define EXIT_STOPPED     137   /* as that of a killed container */
 #define EXIT_NOT_STARTED 125   /* as that of `docker run` */
 
 struct one_off {
@@ -111,10 +112,10 @@ static void close_process(void *process)
         backend_of(o)->exec_ops->close(o->process);
 }
 
-static void give_up(struct one_off *o, const char *what, const char *cause)
+static void give_up(struct one_off *o, int exit_code, const char *what, const char *cause)
 {
     o->failure = errmsg_set(&o->why, ERR_UNAVAILABLE, "%s: %s", what, cause);
-    o->exit_code = EXIT_NOT_STARTED;
+    o->exit_code = exit_code;
     close_process(o);
 }
 
@@ -153,10 +154,10 @@ static void on_watch(uv_timer_t *timer)
     const char *cause = job == NULL ? NULL : why_never_starts(o);
 
     if (job == NULL)
-        give_up(o, "the command was stopped",
+        give_up(o, EXIT_STOPPED, "the command was stopped",
                 "its job or its service was removed, or the managers were out of reach");
     else if (cause != NULL)
-        give_up(o, "the command cannot be started", cause);
+        give_up(o, EXIT_NOT_STARTED, "the command cannot be started", cause);
     else if (!o->is_proposing &&
              llabs(clock_wall() - job->job_status->last_execution) >= ONE_OFF_RENEWAL_NS)
         renew(o, job);
@@ -172,7 +173,7 @@ static void on_created(void *owner, int err, const struct errmsg *why)
     if (o->process == NULL)
         remove_job(o);
     else if (err < 0)
-        give_up(o, "the command's job cannot be created",
+        give_up(o, EXIT_NOT_STARTED, "the command's job cannot be created",
                 str_or(why == NULL ? NULL : why->text, err_text(err)));
     else
         (void)uv_timer_start(&o->timer, on_watch, WATCH_MS, WATCH_MS); /* it is not closing */

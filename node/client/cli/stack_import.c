@@ -8,7 +8,9 @@
  *
  * Invariants:
  *   - Docker's volumes and the project's folders are only read.
- *   - No client reaches the stack before all its services are healthy. So going back to the project loses no write.
+ *   - The ingress ports stay closed until all services are healthy, so going back to the project loses no write
+ *     that has come through them. Host ports and the HTTPS proxy open earlier.
+ *   - The project and the stack never run at once if they can write to the same files.
  *   - Once the project has been stopped, no signal ends the command before the project or the stack serves. */
 #include "node/client/cli/stack_import.h"
 
@@ -338,6 +340,8 @@ static bool prepare(struct import *m, time_t *round)
     }
     if (!import_files_flush(copies))
         return false;
+    /* Ctrl-C over SSH sends no signal here. It only closes the output, which this line notices by SIGPIPE. */
+    stack_say(m->name, "its files are copied");
     rc = m->override.len == 0
              ? 0
              : file_replace(m->override_path.text, buf_slice(&m->override), 0644, FILE_SYNCED);
@@ -386,12 +390,40 @@ static int look_for_removal(struct waiter *w)
     return EXIT_OK;
 }
 
+static int look_for_stop(struct waiter *w)
+{
+    const struct removal *r = w->ctx;
+    json_auto_t *running = stack_api_list(&r->import->api, "containers/json", r->import->name);
+
+    if (json_array_size(running) > 0)
+        return clock_mono() - r->began < REMOVAL_WAIT_NS ? WAIT_AGAIN : EXIT_ERROR;
+    return running == NULL ? EXIT_ERROR : EXIT_OK;
+}
+
+/* Returns whether the stack's containers have stopped. They all run on this node. */
+static bool stop_stack(struct import *m)
+{
+    json_auto_t *left = NULL;
+
+    (void)stack_remove(&m->api, m->name); /* it also fails if the deploy has created nothing */
+    left = stack_api_list(&m->api, "services", m->name);
+    return left != NULL && json_array_size(left) == 0 &&
+           wait_without_id(&(struct waiter){
+               .look = look_for_stop, .ctx = &(struct removal){ m, clock_mono() } }) == EXIT_OK;
+}
+
 static void go_back(struct import *m)
 {
     bool runs = true;
 
-    if (m->has_deployed)
-        (void)stack_remove(&m->api, m->name);
+    if (m->has_deployed && !stop_stack(m) && json_is_true(at(m->plan, "SharesFiles"))) {
+        (void)stack_report("%s has not moved, and the project stays stopped, because the stack may "
+                           "still write to its "
+                           "files; run `shoal stack rm %s`, and once its containers are gone, "
+                           "`docker compose up -d`",
+                           m->name, m->name);
+        return;
+    }
     if (m->has_stopped) {
         stack_say(m->name, "starting the project again");
         runs = docker_start(m->docker, at(m->plan, "Order"));

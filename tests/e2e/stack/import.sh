@@ -37,8 +37,9 @@ curl -sf "http://orders:5432/cgi-bin/store?$QUERY_STRING" >/dev/null && echo "$Q
 SH
 cat >cgi-bin/store <<'SH'
 #!/bin/sh
-echo "$QUERY_STRING" | busybox dd of=/db/table conv=notrunc 2>/dev/null
-echo "$QUERY_STRING" >>/db/orders && echo "$QUERY_STRING" >>/index/orders && printf 'Content-Type: text/plain\n\n'
+echo "$QUERY_STRING" >>/db/orders && row=$(busybox sed -n "/^$QUERY_STRING/=" /db/orders) &&
+    echo "$QUERY_STRING" | busybox dd of=/db/table bs=20 seek=$((row - 1)) conv=notrunc 2>/dev/null &&
+    echo "$QUERY_STRING" >>/index/orders && printf 'Content-Type: text/plain\n\n'
 SH
 chmod +x cgi-bin/*
 echo thanks >motd
@@ -63,6 +64,7 @@ services:
     healthcheck: {test: [CMD, sh, -c, "[ ! -e /db/refuse ]"], interval: 1h} # the move must not wait that long
     volumes: ["db:/db:ro"]
     depends_on: [web]
+  slow: {image: "web:1", command: sleep 1d, stop_grace_period: 3s} # it ignores its stop signal
 volumes: {db: {}}
 YAML
 expect_within 90 on_h1 docker version
@@ -97,10 +99,22 @@ expect_error 'has no HTTPS proxy' import --dry-run
 sed -i '/shoal.https.hosts/d' compose.yaml
 expect_success './uploads is not sent to the cluster' shoal 1 stack diff
 
-say "-- a stack that does not become healthy goes back"
+say "-- an import whose reader has gone, as after Ctrl-C over SSH, does not stop the project"
+started_at() { date -d "$(on_h1 docker inspect -f '{{.State.StartedAt}}' orders)" +%s%N; }
+before=$(started_at)
+import 2>"$WORK/interrupted" | sed -n '/copying its files/q'
+expect_success 'shop has not moved' cat "$WORK/interrupted"
+expect_prints "$before" started_at
+expect_within 90 prints_no shop shoal 1 volume ls --cluster
+
+say "-- a stack that does not become healthy goes back, after its containers have stopped"
 touch "$DB/refuse"
 load_start orders order
 expect_error 'shop has not moved; it runs under Docker' import --timeout 10s
+expect_match 'starting the project again'
+slow_died_at() { api 1 GET "/events?since=1&until=$(date +%s.%N)" | jq -es 'map(select(.Action == "die" and (.Actor.Attributes.name | startswith("shop_slow")))) | last.timeNano'; }
+expect_within 30 slow_died_at
+expect_exit 0 jq -en "$(slow_died_at) < $(started_at)"
 expect_within 30 order
 expect_all_orders cat "$DB/orders"
 expect_all_orders ls uploads
@@ -119,7 +133,11 @@ load_stop orders >/dev/null
 expect_all_orders shoal 1 exec shop_db.1 cat /db/orders
 expect_all_orders shoal 1 exec shop_db.1 cat /index/orders
 expect_all_orders shoal 1 exec shop_web.1 busybox ls /uploads
-expect_prints "$(tail -c +100 "$DB/table" | sha256sum)" shoal 1 exec shop_db.1 sh -c 'busybox tail -c +100 /db/table | busybox sha256sum'
+# The table has the orders at its start, 20 bytes each. All that follows them is as in Docker's volume.
+used=$((20 * $(shoal 1 exec shop_db.1 cat /db/orders | wc -l)))
+orders_in_table() { shoal 1 exec shop_db.1 busybox head -c "$used" /db/table | LC_ALL=C grep -aoE '[0-9]{19}$'; }
+expect_all_orders orders_in_table
+expect_prints "$(tail -c +$((used + 100)) "$DB/table" | sha256sum)" shoal 1 exec shop_db.1 sh -c "busybox tail -c +$((used + 100)) /db/table | busybox sha256sum"
 expect_prints "$stopped" sh -c "cat '$DB/orders' '$DB/table' | sha256sum"
 expect_prints '' on_h1 docker ps -q
 expect_prints unless-stopped on_h1 docker inspect -f '{{.HostConfig.RestartPolicy.Name}}' orders

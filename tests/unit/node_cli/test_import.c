@@ -57,7 +57,7 @@ static json_t *look(const char *path)
     return parse("{'IsFile':false}");
 }
 
-static void check(const struct row *row)
+static void check_with_labels(const struct row *row, const char *labels)
 {
     const struct compose_host host = { "/app", unconst(row->file), read_file, read_file,
                                        keep_quiet };
@@ -69,9 +69,10 @@ static void check(const struct row *row)
         path_of(
             "{'Name':'s','Dir':'/app','Files':['/app/compose.yaml'],'Containers':[{'Service':'web',"
             "'Name':'/"
-            "shop','NetworkKeys':['default'],'State':{'Running':true},'Config':{'Env':['A=1']},'"
+            "shop','NetworkKeys':['default'],'State':{'Running':true},'Config':{'Env':['A=1'],'"
+            "Labels':{%s}},'"
             "Mounts':[%s]}]}",
-            row->mounts)
+            labels, row->mounts)
             .text);
     json_auto_t *plan = NULL, *expected = NULL;
     struct errmsg why = { "" };
@@ -87,6 +88,11 @@ static void check(const struct row *row)
     if (plan == NULL ||
         !json_equal(at(plan, row->path) == NULL ? json_null() : at(plan, row->path), expected))
         fail_msg("%s: %s", row->why, plan == NULL ? why.text : json_dumps(plan, 0));
+}
+
+static void check(const struct row *row)
+{
+    check_with_labels(row, "");
 }
 
 TEST(test_data_is_copied_or_its_service_stays)
@@ -115,6 +121,16 @@ TEST(test_data_is_copied_or_its_service_stays)
           "Override.secrets", "{'key_file':{'file':'./key'}}" },
         { "a folder of the host", WEB("volumes: ['/application:/a']"), BIND("/application", "/a"),
           TIED },
+        { "both would write to that folder", WEB("volumes: ['/application:/a']"),
+          BIND("/application", "/a"), "SharesFiles", "true" },
+        { "and to a server's share",
+          "services: {web: {image: web, volumes: ['db:/db']}}\nvolumes: {db: {driver_opts: {type: "
+          "nfs, o: addr=nas, device: ':/db'}}}",
+          VOLUME("s_db", "/db"), "SharesFiles", "true" },
+        { "a folder that is only read is no danger", WEB("volumes: ['/application:/a:ro']"),
+          BIND("/application", "/a"), "SharesFiles", "null" },
+        { "nor is a copy", WEB("volumes: ['./up:/up']"), BIND("/app/up", "/up"), "SharesFiles",
+          "null" },
         { "every host has a time zone", WEB("volumes: ['/etc/localtime:/z:ro']"),
           BIND("/etc/localtime", "/z"), "Override.services.web.deploy", "null" },
         { "the name of the container", WEB(""), "",
@@ -143,6 +159,40 @@ TEST(test_files_that_do_not_describe_what_runs_are_refused)
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++)
         check(&rows[i]);
+}
+
+/* Its empty anonymous volume would be copied instead of the service's. */
+TEST(test_a_running_one_off_container_is_refused)
+{
+    check_with_labels(&(struct row){ "docker compose run", WEB(""), VOLUME("0a1b", "/db"), NULL,
+                                     "shop of `docker compose run`" },
+                      "'com.docker.compose.oneoff':'True'");
+}
+
+TEST(test_images_with_the_same_layers_differ_by_their_settings)
+{
+    static const struct {
+        const char *config;
+        bool is_same;
+    } rows[] = {
+        { "'Env':['A=1'],'Cmd':['web']", true },
+        { "'Env':['A=1'],'Cmd':['web'],'Entrypoint':null,'User':''", true },
+        { "'Env':['A=2'],'Cmd':['web']", false },
+        { "'Env':['A=1'],'Cmd':['worker']", false },
+        { "'Env':['A=1'],'Cmd':['web'],'Entrypoint':['init']", false },
+        { "'Env':['A=1'],'Cmd':['web'],'User':'app'", false },
+        { "'Env':['A=1'],'Cmd':['web'],'WorkingDir':'/app'", false },
+    };
+    json_auto_t *web = parse("{'RootFS':{'Layers':['a']},'Config':{'Env':['A=1'],'Cmd':['web']}}");
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        json_auto_t *other =
+            parse(path_of("{'RootFS':{'Layers':['a']},'Config':{%s}}", rows[i].config).text);
+
+        if (import_is_same_image(web, other) != rows[i].is_same ||
+            import_is_same_image(other, web) != rows[i].is_same)
+            fail_msg("%s", rows[i].config);
+    }
 }
 
 /* --- Copies */
@@ -197,6 +247,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_data_is_copied_or_its_service_stays),
         cmocka_unit_test(test_files_that_do_not_describe_what_runs_are_refused),
+        cmocka_unit_test(test_a_running_one_off_container_is_refused),
+        cmocka_unit_test(test_images_with_the_same_layers_differ_by_their_settings),
         cmocka_unit_test(test_the_last_round_writes_only_the_differences_of_large_files),
     };
 

@@ -31,14 +31,6 @@ static bool load(struct stack_api *api, struct client *docker, const char *id)
     return is_loaded;
 }
 
-static bool is_same(const json_t *ours, const json_t *theirs)
-{
-    return json_equal(at(ours, "RootFS.Layers"), at(theirs, "RootFS.Layers")) &&
-           strncmp(text_at(ours, "Created"), text_at(theirs, "Created"),
-                   sizeof("2000-01-01T00:00:00") - 1) == 0 &&
-           json_array_size(at(ours, "Config.Env")) == json_array_size(at(theirs, "Config.Env"));
-}
-
 /* Returns owned; NULL: the node has no such image. */
 static json_t *inspect(struct stack_api *api, const char *id)
 {
@@ -61,7 +53,7 @@ static json_t *find(struct stack_api *api, const json_t *theirs)
     (void)stack_api_try(api, "GET", "images", NULL, "/json?all=1", NULL, &all);
     EACH_ITEM (image, at(theirs, "Descriptor") == NULL ? NULL : all) {
         ours = inspect(api, text_at(image.value, "Id"));
-        if (is_same(ours, theirs))
+        if (import_is_same_image(ours, theirs))
             return ours;
         json_decref(ours);
     }

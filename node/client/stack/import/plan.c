@@ -100,6 +100,12 @@ static void tie_to_node(const struct planner *p, const char *key, const char *re
     note(p, json_sprintf("%s stays on %s, because %s", name, p->f->node, reason));
 }
 
+static void note_shared(const struct planner *p, const json_t *mount)
+{
+    if (!json_is_true(at(mount, "ReadOnly")))
+        spec_put(p->plan, "SharesFiles", json_true());
+}
+
 static bool has_text(const json_t *array, const json_t *text)
 {
     EACH_ITEM (item, array) {
@@ -233,6 +239,7 @@ static int plan_volume(const struct planner *p, const char *service, const json_
                           text_at(has, "Name"), text_at(has, "Driver"));
     /* Its files are on a server or in a folder of the host, and the stack mounts them from there. */
     if (json_object_size(options) > 0) {
+        note_shared(p, wanted);
         if (strstr(text_at(options, "o"), "bind") != NULL ||
             strncmp(text_at(options, "device"), "/dev/", 5) == 0)
             tie_to_node(p, service, path_of("it mounts %.1000s", text_at(options, "device")).text);
@@ -359,6 +366,7 @@ static int plan_bind(const struct planner *p, const char *service, const json_t 
     json_t *added;
 
     if (found == NULL) {
+        note_shared(p, mount);
         if (!host_access_is_system_path(source))
             tie_to_node(p, service, path_of("it mounts %.1000s", source).text);
         return 0;
@@ -448,6 +456,15 @@ static int read_specs(const struct planner *p)
         const char *key = text_at(c.value, "Service");
         json_t *spec = import_container_spec(p->f->stack, key);
 
+        /* A one-off container is the newest of its service, so its anonymous volumes would be the ones copied. */
+        if (text_is(json_object_get(at(c.value, "Config.Labels"), "com.docker.compose.oneoff"), "",
+                    "True")) {
+            json_decref(spec);
+            return errmsg_set(
+                p->why, ERR_CONFLICT,
+                "the container %s of `docker compose run` is running; wait for its end, or stop it",
+                text_at(c.value, "Name") + 1);
+        }
         if (spec == NULL && docker_is_running(c.value))
             return errmsg_set(p->why, ERR_CONFLICT,
                               "the container %s runs, but the files have no service %s; name its "
@@ -517,6 +534,30 @@ json_t *import_plan_make(const struct import_facts *facts, struct errmsg *why)
             add_to_order(&p, c.value, depths);
     }
     return rc < 0 ? NULL : json_incref(plan);
+}
+
+/* --- Images */
+
+/* Docker leaves out an empty setting, or sends null, [] or "". */
+static bool is_empty(const json_t *setting)
+{
+    return json_array_size(setting) + json_string_length(setting) == 0;
+}
+
+bool import_is_same_image(const json_t *a, const json_t *b)
+{
+    /* The targets of one Dockerfile often differ only in these. */
+    static const char *const parts[] = { "RootFS.Layers",     "Config.Env",  "Config.Cmd",
+                                         "Config.Entrypoint", "Config.User", "Config.WorkingDir" };
+
+    for (size_t i = 0; i < ARRAY_LEN(parts); i++) {
+        const json_t *x = at(a, parts[i]), *y = at(b, parts[i]);
+
+        if (!json_equal(x, y) && !(is_empty(x) && is_empty(y)))
+            return false;
+    }
+    return strncmp(text_at(a, "Created"), text_at(b, "Created"),
+                   sizeof("2000-01-01T00:00:00") - 1) == 0;
 }
 
 /* --- The override as text */

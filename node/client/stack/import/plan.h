@@ -6,6 +6,7 @@
  *     { "Copies": { VOLUME: { "From": PATH, "What": for people, "Name": of the file, if PATH is one, "IsExternal" } },
  *       "Override": a compose file that turns binds and anonymous volumes into those volumes,
  *       "Notes": [ what else the user should know ],
+ *       "SharesFiles": true if the project and the stack can write to the same files, which are not copied,
  *       "Order": the running containers, as docker.h stops them } */
 #ifndef NODE_CLIENT_STACK_IMPORT_PLAN_H
 #define NODE_CLIENT_STACK_IMPORT_PLAN_H
@@ -30,6 +31,10 @@ json_t *import_plan_make(const struct import_facts *facts, struct errmsg *why);
 
 /* Appends the plan's "Override" as YAML.  ERR_TOO_LARGE, -ENOMEM */
 NODISCARD int import_plan_write_override(const json_t *plan, struct buf *out);
+
+/* Compares two inspections of images by their contents, for a Docker whose IDs are not the digests of the images'
+ * configurations. */
+bool import_is_same_image(const json_t *a, const json_t *b);
 
 /* The spec of the container that a service's key stands for, which may be a sidecar's. Returns owned, or NULL. */
 json_t *import_container_spec(const json_t *stack, const char *key);

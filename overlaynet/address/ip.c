@@ -41,6 +41,13 @@ bool ip_equal(const struct ip_addr *a, const struct ip_addr *b)
     return ip_cmp(a, b) == 0;
 }
 
+bool ip_is_loopback(const struct ip_addr *a)
+{
+    static const struct ip_addr six = { .len = IP6_LEN, .bytes[IP6_LEN - 1] = 1 };
+
+    return a->len == IP4_LEN ? a->bytes[0] == 127 : ip_equal(a, &six);
+}
+
 static bool same_bits(const uint8_t *a, const uint8_t *b, unsigned bits)
 {
     unsigned whole = bits / 8, rest = bits % 8;

@@ -40,6 +40,7 @@ static inline bool ip_is_none(const struct ip_addr *a)
 }
 
 bool ip_is_unspecified(const struct ip_addr *a); /* 0.0.0.0, :: or none */
+bool ip_is_loopback(const struct ip_addr *a);    /* 127.0.0.0/8 or ::1 */
 bool ip_equal(const struct ip_addr *a, const struct ip_addr *b);
 int ip_cmp(const struct ip_addr *a, const struct ip_addr *b); /* IPv4 sorts before IPv6 */
 

@@ -119,13 +119,6 @@ void entrance_write_table(const struct entrance *e, struct nft_batch *b)
 
 /* --- Listeners ------------------------------------------------------------------------------- */
 
-static bool is_loopback(const struct ip_addr *a)
-{
-    static const struct ip_addr six = { .len = IP6_LEN, .bytes[IP6_LEN - 1] = 1 };
-
-    return a->len == IP4_LEN ? a->bytes[0] == 127 : ip_equal(a, &six);
-}
-
 static bool is_resolver(const struct ip_addr *a)
 {
     static const struct ip_addr resolver = { .len = IP4_LEN, .bytes = { 127, 0, 0, 11 } };
@@ -149,7 +142,7 @@ enum entrance_verdict entrance_check(const struct entrance *e,
         *port = *port != 0 ? *port : e->ports[i].port;
     }
     for (size_t i = 0; i < found->all.count; i++)
-        if (!is_loopback(&found->all.items[i].addr))
+        if (!ip_is_loopback(&found->all.items[i].addr))
             overlay_port_set_add(&reachable, found->all.items[i].port);
     for (size_t i = 0; i < found->all.count; i++) {
         const struct overlay_listener *l = &found->all.items[i];
@@ -158,7 +151,7 @@ enum entrance_verdict entrance_check(const struct entrance *e,
             continue;
         if (!overlay_port_set_has(&published, l->port)) {
             /* A socket on loopback is the less likely one to be meant for clients. */
-            other = other == NULL || is_loopback(&other->addr) ? l : other;
+            other = other == NULL || ip_is_loopback(&other->addr) ? l : other;
         } else if (overlay_port_set_has(&reachable, l->port)) {
             is_served = true;
         } else {

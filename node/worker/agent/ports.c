@@ -239,13 +239,6 @@ static bool host_has(const struct overlay_listeners *found, const struct ip_addr
     return false;
 }
 
-static bool is_loopback(const struct ip_addr *a)
-{
-    static const struct ip_addr six = { .len = IP6_LEN, .bytes[IP6_LEN - 1] = 1 };
-
-    return a->len == IP4_LEN ? a->bytes[0] == 127 : ip_equal(a, &six);
-}
-
 /* The rules can spare only loopback, and only in ingress mode. Where the program has only clients on this
  * node, closing the port to all others would do more harm than hiding it. */
 static enum port_use use_beside(const struct port_entry *e, const struct overlay_listener *l,
@@ -263,9 +256,9 @@ static enum port_use use_beside(const struct port_entry *e, const struct overlay
                    : PORT_SERVED;
     if (is_on_all)
         return PORT_LEFT;
-    if (is_loopback(&l->addr) && !e->is_host_mode)
+    if (ip_is_loopback(&l->addr) && !e->is_host_mode)
         return PORT_LEFT_ON_LOOPBACK;
-    if (is_loopback(&l->addr)) /* ports in host mode do not answer at ::1 */
+    if (ip_is_loopback(&l->addr)) /* ports in host mode do not answer at ::1 */
         return l->addr.len == IP6_LEN ? PORT_SERVED : PORT_HIDING;
     return e->ifname[0] == '\0' || host_has(found, &l->addr, e->ifname) ? PORT_LEFT : PORT_HIDING;
 }
@@ -304,7 +297,7 @@ static bool check_port(struct port_entry *e, const struct overlay_listeners *fou
     const char *program;
     enum port_use use = judge(e, found, own, &program);
 
-    e->is_elsewhere = use == PORT_LEFT && !ip_is_none(&e->addr) && !is_loopback(&e->addr) &&
+    e->is_elsewhere = use == PORT_LEFT && !ip_is_none(&e->addr) && !ip_is_loopback(&e->addr) &&
                       !host_has(found, &e->addr, NULL);
     if (e->is_judged && (use == e->use || (is_served_beside_program(e) && use != PORT_SERVED))) {
         e->has_stopped = false;

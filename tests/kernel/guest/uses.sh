@@ -66,7 +66,7 @@ for network in encrypted unencrypted; do
     expect_exit 0 create --name "web-$network" --network "$network" --constraint node.hostname==h2 \
         --stop-signal KILL --allow client:80 web:1 sh -c "$(web_server "$network")"
 done
-expect_exit 0 create --name client --network encrypted --network unencrypted -p 8080:80 -p 8081:81 \
+expect_exit 0 create --name client --network encrypted --network unencrypted -p 8080:80 -p 8081:81 -p 8081:81/udp \
     --constraint node.hostname==h1 --stop-signal KILL web:1 sh -c "$(web_server published)"
 CLIENT=$(shoal 1 service ps -q client)
 for network in encrypted unencrypted; do
@@ -76,7 +76,11 @@ done
 expect_match_within 30 '^published ' ask 2
 # shellcheck disable=SC2016 # the container's shell expands it
 expect_exit 0 shoal 1 container exec "$CLIENT" sh -c 'mkdir /own; echo own >/own/index.html; httpd -h /own -p "$(busybox hostname -i | busybox cut -d " " -f 1):81"'
-expect_match_within 30 '^own$' ask 1 8081
+expect_match_within 30 '^own$' ask 1 8081 # the rules for TCP and UDP are loaded together
+nsenter --net="/run/netns/$CLUSTER-client" /build/client --socket "$WORK/1/run/shoal.sock" service forward client 8000:80 >/dev/null &
+forward=$!
+expect_match_within 30 '^published ' ip netns exec "$CLUSTER-client" curl -sf -m 5 http://127.0.0.1:8000/
+kill $forward
 expect_exit 0 shoal 1 address create front 10.99.0.50
 expect_match_within 30 '^published ' ask 50
 ip -n "$CLUSTER-2" route add 10.98.0.0/24 dev eth0

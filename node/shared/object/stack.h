@@ -127,7 +127,7 @@ FIELDS_ENUM(stack_protection, STACK_PROTECTION_LIST);
     X(S, 8, STR, LEN(STACK_REASON_LEN_MAX), reason, "Reason", OPTIONAL)                        \
     X(S, 9, ID, ANY, content, NULL, OPTIONAL) /* what is wanted; once done, what resulted */   \
     X(S, 10, STR, LEN(64), token, NULL, OPTIONAL)                                              \
-    X(S, 12, TIME, ANY, point_at, "PointAt", OPTIONAL) /* of its volumes, before any change */ \
+    X(S, 12, TIME, ANY, point_at, "PointAt", OPTIONAL) /* of its volumes, before any update */ \
     X(S, 11, ENUM, stack_protection, protection, "Protection", OPTIONAL)
 FIELDS_STRUCT(stack_revision, STACK_REVISION_FIELDS);
 

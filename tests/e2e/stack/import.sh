@@ -102,7 +102,7 @@ expect_success './uploads is not sent to the cluster' shoal 1 stack diff
 say "-- an import whose reader has gone, as after Ctrl-C over SSH, does not stop the project"
 started_at() { date -d "$(on_h1 docker inspect -f '{{.State.StartedAt}}' orders)" +%s%N; }
 before=$(started_at)
-import 2>"$WORK/interrupted" | sed -n '/copying its files/q'
+import --timeout 10s 2>"$WORK/interrupted" | sed -n '/copying its files/q'
 expect_success 'shop has not moved' cat "$WORK/interrupted"
 expect_prints "$before" started_at
 expect_within 90 prints_no shop shoal 1 volume ls --cluster

@@ -160,6 +160,14 @@ static inline bool service_is_global(const struct service_spec *spec)
     return spec->mode.global != NULL || spec->mode.global_job != NULL;
 }
 
+/* Returns 1 unless the service is replicated. */
+static inline uint64_t service_replicas(const struct service_spec *spec)
+{
+    const struct replicated *r = spec->mode.replicated;
+
+    return r == NULL || r->replicas == NULL ? 1 : *r->replicas;
+}
+
 /* Whether its tasks are on the ingress network: it publishes a port on every node. */
 static inline bool service_uses_ingress(const struct service_spec *spec)
 {

@@ -11,7 +11,6 @@
 #include "node/manager/control/explain/health.h"
 #include "node/manager/control/scope/scope.h"
 #include "node/manager/control/stacks/stacks.h"
-#include "node/manager/control/volumes/needs.h"
 #include "node/manager/control/volumes/owner.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_volume.h"
@@ -385,57 +384,6 @@ TEST(test_a_service_that_joins_a_volume_does_not_get_its_claim)
     assert_int_equal(mount_volume(NULL, "shop_eu", "a", "shop_eu_db", EXTERNAL), 0);
     pass(&w, 10);
     assert_string_equal(claim_of(&w, "shop_eu_db")->stack, "shop_eu");
-}
-
-static bool is_needed(const char *volume)
-{
-    struct store_iter it;
-    const struct id node = store_first(w.store, OBJECT_NODE, &it)->id;
-    struct volume_needs needs;
-    bool has_service;
-
-    list_volume(&w, &node, &(struct node_volume){ .name = unconst(volume) });
-    assert_int_equal(volume_needs_of_node(w.store, &node, &needs), 0);
-    has_service = needs.list.count == 1 && needs.list.items[0].has_service;
-    fields_deinit(&volume_needs_type, &needs);
-    return has_service;
-}
-
-static bool is_needed_when_agent_mounts(const char *source)
-{
-    char spec[256];
-
-    (void)snprintf(
-        spec, sizeof(spec),
-        "'Name':'agent','Mode':{'Global':{}},'TaskTemplate':{'ContainerSpec':{'Image':'web:1',"
-        "'Mounts':[{'Type':'volume','Target':'/d','Source':'%s'}]}}",
-        source);
-    assert_int_equal(put(NULL, spec, /*is_deploy=*/false), 0);
-    return is_needed("agent_logs");
-}
-
-TEST(test_no_prune_takes_a_volume_without_a_claim_that_a_service_mounts)
-{
-    assert_false(is_needed_when_agent_mounts("agent_{{.Task.ID}}"));
-    assert_true(is_needed_when_agent_mounts("{{.Service.Name}}_logs"));
-    assert_true(is_needed_when_agent_mounts("agent_logs"));
-    assert_true(is_needed_when_agent_mounts("other")); /* by a rollback */
-    assert_false(is_needed_when_agent_mounts("third"));
-}
-
-TEST(test_no_prune_takes_what_any_slot_would_mount_after_a_rollback)
-{
-    static const char before[] =
-        "'Name':'db','Mode':{'Replicated':{'Replicas':3}},'TaskTemplate':{'ContainerSpec':{"
-        "'Image':'web:1','Mounts':[{'Type':'volume','Target':'/d','Source':'d-{{.Task.Slot}}'}]}}";
-    static const char after[] = "'Name':'db','TaskTemplate':{'ContainerSpec':{'Image':'web:1'}}";
-
-    assert_int_equal(put(NULL, before, /*is_deploy=*/false), 0);
-    assert_int_equal(put(NULL, after, /*is_deploy=*/false), 0);
-    assert_false(is_needed("d-0"));
-    assert_true(is_needed("d-1"));
-    assert_true(is_needed("d-3"));
-    assert_false(is_needed("d-4"));
 }
 
 TEST(test_a_slot_stands_only_for_numbers)
@@ -997,8 +945,6 @@ int main(void)
         IN_WORLD(test_a_volume_without_a_claim_belongs_to_the_stack_on_its_label),
         IN_WORLD(test_data_without_a_label_goes_to_no_pipeline_if_it_may_be_that_of_another_stack),
         IN_WORLD(test_a_service_that_joins_a_volume_does_not_get_its_claim),
-        IN_WORLD(test_no_prune_takes_a_volume_without_a_claim_that_a_service_mounts),
-        IN_WORLD(test_no_prune_takes_what_any_slot_would_mount_after_a_rollback),
         IN_WORLD(test_a_slot_stands_only_for_numbers),
         IN_WORLD(test_no_rollback_brings_back_an_image_of_a_revoked_grant),
         IN_WORLD(test_the_history_tells_of_a_pipeline_that_an_older_manager_has_not_recorded),

@@ -15,13 +15,6 @@
 #include "node/manager/control/tasks/periodic.h"
 #include "node/manager/control/tasks/replace.h"
 
-uint64_t service_replicas(const struct service_spec *spec)
-{
-    const struct replicated *r = spec->mode.replicated;
-
-    return r == NULL || r->replicas == NULL ? 1 : *r->replicas;
-}
-
 bool service_uses_host_network(const struct service_spec *spec)
 {
     return network_targets_have(&spec->task.networks, "host");

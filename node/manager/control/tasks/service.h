@@ -71,7 +71,6 @@ struct restart restart_inherit(const struct plan *p, const struct service *s, co
 bool restart_is_interval(const struct service *s);
 
 /* service.c: what a spec asks for. */
-uint64_t service_replicas(const struct service_spec *spec); /* 1 unless it is replicated */
 bool service_uses_host_network(const struct service_spec *spec);
 bool service_suits_node(const struct service *s, const struct node *n); /* of a global one */
 

@@ -19,7 +19,6 @@
 
 #include "base/err.h"
 #include "node/manager/control/plan/nodes.h"
-#include "node/manager/control/tasks/service.h"
 #include "node/manager/control/volumes/claim.h"
 #include "node/manager/control/volumes/owner.h"
 #include "node/shared/object/text/template.h"

@@ -92,4 +92,5 @@ start_registry() { # sets REGISTRY and REGISTRY_PID
     REGISTRY_PID=$!
     within 30 outside curl -sf "http://$REGISTRY/v2/" || fail "the registry does not start: $(cat "$WORK/requests")"
 }
-set_tag() { digest_of "$2" >"$LAYOUT/tags/$1"; } # TAG IMAGE
+# The file is replaced at once, or the registry could answer a check with an empty digest.
+set_tag() { digest_of "$2" >"$LAYOUT/tag.$BASHPID" && mv "$LAYOUT/tag.$BASHPID" "$LAYOUT/tags/$1"; } # TAG IMAGE

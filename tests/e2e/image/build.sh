@@ -179,13 +179,12 @@ expect_within 30 prints_match :5999 host 1 ss -ltn
 echo 'FROM 127.0.0.1:5999/silent' >"$WORK/Dockerfile"
 tar -C "$WORK" -cf "$WORK/silent.tar" Dockerfile
 CLIENTS=()
-for _ in $(seq 32); do
-    curl -s --unix-socket "$WORK/1/run/shoal.sock" --data-binary "@$WORK/silent.tar" http://shoal/build >/dev/null &
+for _ in $(seq 33); do # a further build as a probe could take the place of one of these
+    curl -s --unix-socket "$WORK/1/run/shoal.sock" --data-binary "@$WORK/silent.tar" http://shoal/build >>"$WORK/answers" &
     CLIENTS+=($!)
 done
-is_full() { [[ $(build_text 'FROM base:1' 2>&1) == *'32 builds are in progress'* ]]; }
-expect_within 10 is_full
-kill "${CLIENTS[@]}"
+expect_match_within 30 '32 builds are in progress' cat "$WORK/answers"
+kill "${CLIENTS[@]}" 2>/dev/null || true # the refused client has ended
 expect_within 5 build_text 'FROM base:1'
 
 for signal in TERM KILL; do

@@ -733,6 +733,8 @@ TEST(test_no_grant_ever_reads_changes_or_runs_in_what_another_owns)
 #define TASKS(members)      "'TaskTemplate':{'ContainerSpec':{'Image':'web:1'}" members "}"
 #define REPLICAS(n)         "'Mode':{'Replicated':{'Replicas':" #n "}},"
 #define MEMORY(bytes)       ",'Resources':{'Limits':{'MemoryBytes':" #bytes "}}"
+#define LABELLED(labels, rest) \
+    "'Name':'shop_b','Labels':{'" STACK_LABEL "':'shop'," labels "}," rest
 #define MIRRORED(name, size)                                                                     \
     "'TaskTemplate':{'ContainerSpec':{'Image':'web:1','Mounts':[{'Type':'volume','Target':'/d'," \
     "'Source':'" name "','VolumeOptions':{'Labels':{'" LABEL_VOLUME_MIRROR "':'" size "'}}}]}}"
@@ -814,6 +816,19 @@ TEST(test_a_change_is_refused_if_it_raises_a_sum_above_its_limit)
           "':'1g'},'TaskTemplate':{'ContainerSpec':{'Image':'web:1',"
           "'Mounts':[{'Type':'volume','Target':'/d','Source':'shop_v'}]}}",
           "1024 MiB of volumes" },
+        { "points, which by default take the volume's size again",
+          { .disk = 128 * MIB },
+          LABELLED("'" LABEL_VOLUME_REWIND "':'1h'", MIRRORED("shop_v", "128m")),
+          "256 MiB of volumes" },
+        { "points with a budget",
+          { .disk = 128 * MIB },
+          LABELLED("'" LABEL_VOLUME_REWIND "':'1h','" LABEL_VOLUME_REWIND_SPACE "':'32m'",
+                   MIRRORED("shop_v", "128m")),
+          "160 MiB of volumes" },
+        { "a budget without points",
+          { .disk = 128 * MIB },
+          LABELLED("'" LABEL_VOLUME_REWIND_SPACE "':'32m'", MIRRORED("shop_v", "128m")),
+          NULL },
         { "a mirror for each run of a job",
           { .disk = 128 * MIB },
           SERVICE("b",

@@ -103,6 +103,19 @@ static uint64_t add_size(struct demand *d, const char *name, uint64_t size)
     return more;
 }
 
+/* Returns the most bytes that a copy of the volume takes, with its points. */
+static uint64_t size_with_points(const struct service_spec *spec, const struct wanted_volume *w)
+{
+    const bool has_points = str_map_get(&spec->labels, LABEL_VOLUME_REWIND) != NULL
+                                ? label_number(&spec->labels, LABEL_VOLUME_REWIND) != 0
+                                : w->is_to_survive;
+    const uint64_t budget = (uint64_t)label_number(&spec->labels, LABEL_VOLUME_REWIND_SPACE);
+
+    if (w->mirror_size == 0 || !has_points)
+        return w->mirror_size;
+    return w->mirror_size + (budget != 0 ? budget : w->mirror_size);
+}
+
 /* A job leaves a volume behind in each slot, also if its tasks run one after the other. */
 static void add_mirrors(struct demand *d, const struct service_spec *spec, uint64_t replicas)
 {
@@ -110,7 +123,6 @@ static void add_mirrors(struct demand *d, const struct service_spec *spec, uint6
     const uint64_t slots =
         job != NULL && job->total_completions != NULL ? *job->total_completions : replicas;
     const struct service service = { .spec = *spec }; /* borrows */
-    const uint64_t past = (uint64_t)label_number(&spec->labels, LABEL_VOLUME_REWIND_SPACE);
     uint64_t of_slot = 0;
 
     for (uint64_t slot = 1; slot <= MIN(slots, (uint64_t)SLOTS_READ_MAX); slot++) {
@@ -118,7 +130,8 @@ static void add_mirrors(struct demand *d, const struct service_spec *spec, uint6
 
         of_slot = 0;
         for (size_t i = 0; i < all.count; i++)
-            of_slot = sum(of_slot, add_size(d, all.items[i].name, all.items[i].mirror_size + past));
+            of_slot =
+                sum(of_slot, add_size(d, all.items[i].name, size_with_points(spec, &all.items[i])));
     }
     d->disk = sum(d->disk, product(of_slot, slots - MIN(slots, (uint64_t)SLOTS_READ_MAX)));
 }
@@ -193,7 +206,16 @@ static bool is_of_grant(const struct grant *g, const struct node_volume *v)
     return scope_has_stack(g, str_or_empty(v->stack));
 }
 
-/* A mirrored volume takes its whole size, and a plain one what its nodes have measured. */
+/* A mirrored volume takes its whole size and the budget of its points. A plain one takes what its
+ * nodes have measured. */
+static uint64_t size_of(const struct volume *v)
+{
+    if (v->mirror == NULL)
+        return v->size;
+    return MAX(v->size, v->mirror->size) +
+           points_command_of(&v->mirror->points, v->mirror->size).budget;
+}
+
 static void add_volumes(struct demand *d, const struct grant *g)
 {
     const struct store *s = d->plan.store;
@@ -201,7 +223,7 @@ static void add_volumes(struct demand *d, const struct grant *g)
 
     STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
         if (scope_has_stack(g, str_or_empty(v->stack)))
-            (void)add_size(d, v->name, v->mirror == NULL ? v->size : MAX(v->size, v->mirror->size));
+            (void)add_size(d, v->name, size_of(v));
     STORE_EACH (&it, s, OBJECT_NODE, struct node, n) {
         const struct node_volume_list *all = &n->description.volumes.list;
 

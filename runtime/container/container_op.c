@@ -156,6 +156,7 @@ int runtime_container_set_hosts(struct runtime *rt, const char *id, struct slice
 {
     struct container *c = runtime_find_id(rt, id);
     struct list *head;
+    int rc;
 
     if (c == NULL)
         return ERR_NOT_FOUND;
@@ -164,9 +165,8 @@ int runtime_container_set_hosts(struct runtime *rt, const char *id, struct slice
         return ERR_CONFLICT;
     if (slice_equal(bytes_slice(&c->more_hosts), lines))
         return 0;
-    if (bytes_set(&c->more_hosts, lines) < 0)
-        return -ENOMEM;
-    return c->info.pid == 0 ? 0 : bundle_update_hosts(c);
+    rc = c->info.pid == 0 ? 0 : bundle_update_hosts(c, lines);
+    return rc < 0 ? rc : bytes_set(&c->more_hosts, lines);
 }
 
 static void enqueue_stop(struct container *c, struct op *op, int signal, uint64_t grace_ns)

@@ -16,7 +16,8 @@ NODISCARD int launch_read_exit_code(const struct container *c, uint32_t *out);
 /* bundle.c: everything up to config.json, volumes in use. Undone by launch_clean_up() and
  * bundle_unuse_volumes(). */
 NODISCARD int bundle_prepare(struct container *c, struct errmsg *f);
-NODISCARD int bundle_update_hosts(const struct container *c); /* of one that runs */
+/* Replaces the lines of c->more_hosts by `more` in the file of a container that runs. */
+NODISCARD int bundle_update_hosts(const struct container *c, struct slice more);
 NODISCARD int bundle_make_working_dir(const struct container *c, struct errmsg *f);
 
 struct sources {

@@ -90,6 +90,10 @@ NODISCARD int spec_exec_json(const struct spec_input *in, const struct spec_exec
  * `host_hosts`, if it is not empty, replaces the lines for localhost in the host's network. */
 NODISCARD int spec_hosts_text(const struct container_spec *spec, struct slice host_hosts,
                               struct buf *out);
+/* Appends the lines of a running container's /etc/hosts that its own programs have added: those of
+ * `present` whose names are in no line of `former` or `next`, which are Shoal's lines. */
+NODISCARD int spec_own_hosts_text(struct slice present, struct slice former, struct slice next,
+                                  struct buf *out);
 NODISCARD int spec_hostname_text(const struct container_spec *spec, struct buf *out);
 NODISCARD int spec_resolv_text(const struct container_spec *spec, struct slice host_resolv,
                                struct buf *out);

@@ -42,6 +42,41 @@ int spec_hosts_text(const struct container_spec *spec, struct slice host_hosts, 
     return rc;
 }
 
+/* Returns the line without its address. */
+static struct slice names_of(struct slice line)
+{
+    size_t len = 0;
+
+    while (len < line.len && line.ptr[len] != ' ' && line.ptr[len] != '\t')
+        len++;
+    return slice_of(line.ptr + len, line.len - len);
+}
+
+static bool has_names(struct slice lines, struct slice names)
+{
+    while (lines.len > 0)
+        if (slice_equal(names_of(slice_cut(&lines, '\n')), names))
+            return true;
+    return false;
+}
+
+int spec_own_hosts_text(struct slice present, struct slice former, struct slice next,
+                        struct buf *out)
+{
+    int rc = 0;
+
+    while (rc == 0 && present.len > 0) {
+        const struct slice line = slice_cut(&present, '\n'), names = names_of(line);
+
+        if (names.len == 0 || has_names(next, names) || has_names(former, names))
+            continue;
+        rc = buf_append_slice(out, line);
+        if (rc == 0)
+            rc = buf_append_byte(out, '\n');
+    }
+    return rc;
+}
+
 static bool is_loopback_server(struct slice line)
 {
     static const char *const loopback[] = { "nameserver 127.", "nameserver ::1", "nameserver\t127.",

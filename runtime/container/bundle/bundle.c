@@ -296,7 +296,7 @@ static int write_text(const struct container *c, const char *name, struct buf *t
     return rc < 0 ? errmsg_system(f, rc, "%s", p.text) : 0;
 }
 
-static int hosts_text(const struct container *c, struct buf *out)
+static int hosts_text(const struct container *c, struct slice more, struct buf *out)
 {
     const struct container_spec *spec = &c->record.spec;
     struct buf host;
@@ -308,20 +308,30 @@ static int hosts_text(const struct container *c, struct buf *out)
         buf_clear(&host); /* then it has the usual lines */
     rc = spec_hosts_text(spec, buf_slice(&host), out);
     buf_deinit(&host);
-    return rc < 0 ? rc : buf_append_slice(out, bytes_slice(&c->more_hosts));
+    return rc < 0 ? rc : buf_append_slice(out, more);
 }
 
 /* The file is mounted in the container, so it is overwritten and not replaced. */
-int bundle_update_hosts(const struct container *c)
+int bundle_update_hosts(const struct container *c, struct slice more)
 {
-    struct buf text;
+    const struct path path = etc_path(c, "hosts");
+    struct buf text, present, own;
     int rc;
 
-    buf_init(&text, HOSTS_BYTES_MAX + MIB);
-    rc = hosts_text(c, &text);
+    buf_init(&text, HOSTS_BYTES_MAX + 3 * MIB);
+    buf_init(&present, MIB);
+    buf_init(&own, 2 * MIB);
+    rc = hosts_text(c, more, &text);
+    if (rc == 0 && file_read(AT_FDCWD, path.text, &present) == 0) /* else all of it is replaced */
+        rc = spec_own_hosts_text(buf_slice(&present), bytes_slice(&c->more_hosts), buf_slice(&text),
+                                 &own);
     if (rc == 0)
-        rc = file_write(etc_path(c, "hosts").text, buf_slice(&text), 0644);
+        rc = buf_append_slice(&text, buf_slice(&own));
+    if (rc == 0)
+        rc = file_write(path.text, buf_slice(&text), 0644);
     buf_deinit(&text);
+    buf_deinit(&present);
+    buf_deinit(&own);
     return rc;
 }
 
@@ -355,7 +365,7 @@ static int write_etc(const struct container *c, struct errmsg *f)
 
     buf_init(&text, HOSTS_BYTES_MAX + MIB);
     buf_init(&resolv, RESOLV_BYTES_MAX);
-    rc = write_text(c, "hosts", &text, hosts_text(c, &text), f);
+    rc = write_text(c, "hosts", &text, hosts_text(c, bytes_slice(&c->more_hosts), &text), f);
     if (rc == 0)
         rc = write_text(c, "hostname", &text, spec_hostname_text(spec, &text), f);
     if (rc == 0)

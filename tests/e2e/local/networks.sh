@@ -93,9 +93,11 @@ for network in linking bridge; do
     joins=(--network "$network")
     [ $network != bridge ] || joins=() # older clients refuse a link together with that name
     serve user "${joins[@]}" --link store:alias --link cache
+    expect_exit 0 docker exec user sh -c 'echo 192.0.2.7 printer >>/etc/hosts'
     expect_exit 0 docker kill cache
     expect_exit 0 docker rm -f store
     serve store --network $network
+    expect_prints 1 docker exec user busybox grep -c printer /etc/hosts
     expect_exit 0 reaches user alias store
     expect_exit 0 unknown store alias
     serve next --network $network

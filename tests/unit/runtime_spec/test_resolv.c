@@ -1,4 +1,4 @@
-/* A container's /etc/resolv.conf: from its spec and the host's file. */
+/* A container's /etc/resolv.conf, from its spec and the host's file, and its own lines of /etc/hosts. */
 #include <string.h>
 
 #include "base/fields/fields.h"
@@ -53,9 +53,27 @@ TEST(test_what_a_container_reads)
     }
 }
 
+TEST(test_only_the_lines_that_a_container_has_added_are_its_own)
+{
+    struct buf own;
+
+    buf_init(&own, KIB);
+    assert_int_equal(
+        spec_own_hosts_text(slice_of_str("127.0.0.1\tlocalhost\n10.0.0.2\tdb\n10.0.0.3\tstopped\n\n"
+                                         "10.0.0.4\tdb2\n192.0.2.7 printer"),
+                            slice_of_str("10.0.0.3\tstopped\n"),
+                            slice_of_str("127.0.0.1\tlocalhost\n10.0.0.9\tdb\n"), &own),
+        0);
+    assert_true(slice_equal(buf_slice(&own), slice_of_str("10.0.0.4\tdb2\n192.0.2.7 printer\n")));
+    buf_deinit(&own);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = { cmocka_unit_test(test_what_a_container_reads) };
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_what_a_container_reads),
+        cmocka_unit_test(test_only_the_lines_that_a_container_has_added_are_its_own),
+    };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -81,6 +81,8 @@ nsenter --net="/run/netns/$CLUSTER-client" /build/client --socket "$WORK/1/run/s
 forward=$!
 expect_match_within 30 '^published ' ip netns exec "$CLUSTER-client" curl -sf -m 5 http://127.0.0.1:8000/
 kill $forward
+expect_exit 0 shoal 1 container run -d -p '[::1]:8082:80' --stop-signal KILL web:1 sh -c "$(web_server loopback)"
+expect_match_within 30 '^loopback ' ip netns exec "$CLUSTER-1" curl -sf -m 5 'http://[::1]:8082/'
 expect_exit 0 shoal 1 address create front 10.99.0.50
 expect_match_within 30 '^published ' ask 50
 ip -n "$CLUSTER-2" route add 10.98.0.0/24 dev eth0

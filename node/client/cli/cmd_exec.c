@@ -107,7 +107,12 @@ static int run_attached(struct invocation *in, const char *id, bool detach)
     if (result != EXIT_OK || detach)
         return result;
     end = get_json(in, "/exec/%s/json", id);
-    return end == NULL ? EXIT_ERROR : (int)number_at(end, "ExitCode");
+    if (end != NULL && json_is_integer(at(end, "ExitCode")))
+        return (int)number_at(end, "ExitCode");
+    if (end != NULL)
+        (void)fputs("shoal: the connection has ended before the command, whose result is unknown\n",
+                    stderr);
+    return EXIT_ERROR;
 }
 
 static int run_exec(struct invocation *in)

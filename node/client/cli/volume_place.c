@@ -10,6 +10,7 @@
 #include "node/client/cli/client/bound_volumes.h"
 #include "node/client/cli/client/cli_context.h"
 #include "node/client/cli/output/printable.h"
+#include "node/client/stack/plan/api.h"
 
 const struct option_def volume_remove_options[] = {
     { .name = "node",
@@ -26,8 +27,9 @@ const struct option_def volume_inspect_options[] = {
 
 /* What is known before the first volume is looked at. */
 struct cluster_view {
-    json_t *info; /* of the node that answers */
-    json_t *rows; /* of `volume ls --cluster`; NULL: that node is no manager, or refuses */
+    json_t *info;        /* of the node that answers */
+    json_t *rows;        /* of `volume ls --cluster`; NULL: that node is no manager, or refuses */
+    bool is_unavailable; /* `rows` is NULL for lack of a leader */
 };
 
 struct place {
@@ -46,8 +48,16 @@ static bool ask(struct invocation *in, const char *path, json_t **out)
 /* A manager without a leader cannot list the volumes of others; it need not be asked if it is alone. */
 static bool load_view(struct invocation *in, struct cluster_view *v)
 {
-    return ask(in, "/info", &v->info) &&
-           (number_at(v->info, "Swarm.Nodes") < 2 || ask(in, "/cluster/volumes", &v->rows));
+    char why[256];
+    int status = 0;
+
+    if (!ask(in, "/info", &v->info))
+        return false;
+    if (number_at(v->info, "Swarm.Nodes") >= 2)
+        status =
+            client_try(in->client, "GET", "/cluster/volumes", NULL, &v->rows, why, sizeof(why));
+    v->is_unavailable = status == HTTP_UNAVAILABLE;
+    return status >= 0;
 }
 
 static bool has_data(const json_t *row, const char *volume)
@@ -93,6 +103,14 @@ static bool find_place(struct invocation *in, const struct cluster_view *v, cons
     int count;
 
     *out = (struct place){ .node_id = named, .node_name = named };
+    if (named == NULL && removes && is_by_chance && v->is_unavailable) {
+        printable_printf(
+            stderr,
+            "shoal: the cluster has no leader, so it is unknown which nodes have a volume %s; "
+            "try again later, or choose the node with --host\n",
+            volume);
+        return false;
+    }
     count = named != NULL ? 1 : locate(in, v, volume, out);
     if (count <= 1)
         out->others[0] = '\0';

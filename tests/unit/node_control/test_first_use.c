@@ -96,7 +96,7 @@ TEST(test_data_of_that_name_that_the_task_will_not_get_is_named)
 }
 
 /* Docker has the volume on each node that is asked. */
-static void say_docker(struct plan *p)
+static void say_survey(struct plan *p, bool is_silent)
 {
     struct docker_volume found = { (char[]){ "v1" }, 5000000, STATE_NOW - 120 * (int64_t)NS_PER_S,
                                    false };
@@ -108,7 +108,8 @@ static void say_docker(struct plan *p)
         p->err = survey_plan_docker(p->store, &uses, &survey);
     for (size_t i = 0; i < survey.probes.count && p->err == 0; i++) {
         struct node_probe answered = { .name = survey.probes.items[i].name,
-                                       .docker.list = { &found, 1 } };
+                                       .result = is_silent ? PROBE_NO_ANSWER : PROBE_ANSWERED,
+                                       .docker.list = { &found, is_silent ? 0 : 1 } };
 
         assert_string_equal(survey.probes.items[i].wants_docker->names.items[0], "v1");
         p->err = survey_warn_of_docker(&(struct survey){ { &answered, 1 } }, &uses, STATE_NOW,
@@ -118,6 +119,28 @@ static void say_docker(struct plan *p)
     str_list_clear(&warnings);
     fields_deinit(&survey_type, &survey);
     fields_deinit(&first_uses_type, &uses);
+}
+
+static void say_docker(struct plan *p)
+{
+    say_survey(p, /*is_silent=*/false);
+}
+
+static void say_silence(struct plan *p)
+{
+    say_survey(p, /*is_silent=*/true);
+}
+
+TEST(test_a_node_that_does_not_answer_is_named_for_a_new_volume)
+{
+    static const struct sketch_case cases[] = {
+        { "the volume is new", "",
+          "volume v1 starts empty, and h1 has not answered whether Docker has a volume of that "
+          "name there;" },
+        { "it has data", CLAIMED, "" },
+    };
+
+    check_answers(BASELINE "h2.state=down", cases, say_silence);
 }
 
 TEST(test_data_in_docker_is_named_unless_it_was_copied_in)
@@ -172,6 +195,7 @@ int main(void)
         cmocka_unit_test(test_a_volume_is_new_unless_its_task_will_get_data),
         cmocka_unit_test(test_data_of_that_name_that_the_task_will_not_get_is_named),
         cmocka_unit_test(test_data_in_docker_is_named_unless_it_was_copied_in),
+        cmocka_unit_test(test_a_node_that_does_not_answer_is_named_for_a_new_volume),
         cmocka_unit_test(test_advice_about_a_copy_describes_both_sides_and_what_would_be_lost),
     };
 

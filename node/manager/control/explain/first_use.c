@@ -371,6 +371,24 @@ static int warn_of_docker(const struct first_use *use, const char *node,
     return str_list_append(out, text.text);
 }
 
+/* Silence would read as "Docker has no such data there". */
+static int warn_of_silent_node(const struct node_probe *p, const struct first_uses *uses,
+                               struct str_list *out)
+{
+    struct errmsg text;
+
+    for (size_t i = 0; i < uses->list.count; i++) {
+        if (!first_use_is_new(&uses->list.items[i]))
+            continue;
+        errmsg_set(&text, 0,
+                   "volume %s starts empty, and %s has not answered whether Docker has a volume of "
+                   "that name there",
+                   uses->list.items[i].name, str_or_empty(p->name));
+        return str_list_append(out, text.text);
+    }
+    return 0;
+}
+
 int survey_warn_of_docker(const struct survey *survey, const struct first_uses *uses, wall_ns now,
                           struct str_list *out)
 {
@@ -379,6 +397,9 @@ int survey_warn_of_docker(const struct survey *survey, const struct first_uses *
     for (size_t i = 0; i < survey->probes.count; i++) {
         const struct node_probe *p = &survey->probes.items[i];
 
+        if (p->result == PROBE_NO_ANSWER && out->count < count_max &&
+            warn_of_silent_node(p, uses, out) < 0)
+            return -ENOMEM;
         for (size_t k = 0; k < p->docker.list.count && out->count < count_max; k++) {
             const struct docker_volume *found = &p->docker.list.items[k];
             const struct first_use *use = use_named(uses, str_or_empty(found->name));

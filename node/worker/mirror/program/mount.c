@@ -22,6 +22,7 @@
 #include "node/worker/mirror/image.h"
 #include "node/worker/mirror/program/commands.h"
 #include "node/worker/mirror/program/past.h"
+#include "node/worker/mirror/program/switch.h"
 #include "runtime/host/mount_tree.h"
 
 #define FSCK_LOG_LEN_MAX MIB
@@ -60,6 +61,15 @@ static int open_served_file(const char *dir, struct errmsg *why)
     return rc < 0 ? errmsg_system(why, rc,
                                   "the shoal-mirror process does not serve the volume's image")
                   : rc;
+}
+
+/* As open_served_file(), for those who need a whole file system. */
+static int open_whole_file(const char *dir, struct errmsg *why)
+{
+    const int file = open_served_file(dir, why);
+    const int rc = file < 0 ? file : switch_back_if_interrupted(dir, file, why);
+
+    return rc < 0 ? rc : file;
 }
 
 static int prove_flush(int file, int device, const char *name, struct errmsg *why)
@@ -111,7 +121,7 @@ int mount_copy(const char *dir, const char *target, const char *namespace, bool 
 
     if (rc == 0)
         rc = detach_data(target, namespaces, why);
-    file = rc < 0 ? rc : open_served_file(dir, why);
+    file = rc < 0 ? rc : open_whole_file(dir, why);
     device = file < 0 ? file : ext4_open_device(file, &name, why);
     rc = device < 0 ? device : prove_flush(file, device, name.text, why);
     if (rc == 0)
@@ -137,7 +147,7 @@ int remount_copy(const char *dir, const char *target, bool syncs_writes, struct 
 int check_copy(const char *dir, enum ext4_check how, struct errmsg *why)
 {
     int namespaces[NAMESPACES], rc = begin(dir, "", namespaces, why);
-    const int file = rc < 0 ? rc : open_served_file(dir, why);
+    const int file = rc < 0 ? rc : open_whole_file(dir, why);
     struct path name;
     const int device = file < 0 ? file : ext4_open_device(file, &name, why);
     struct buf output;
@@ -194,7 +204,6 @@ static int check_origin_fits(const char *dir, const struct point *target,
  * So the rewind can be repeated from any state that a crash or a failover leaves. */
 int rewind_copy(const char *dir, const struct rewind_order *order, struct errmsg *why)
 {
-    static struct past past;
     int namespaces[NAMESPACES], file, rc = begin(dir, "", namespaces, why);
     struct point found, newest = { 0 };
 
@@ -209,11 +218,8 @@ int rewind_copy(const char *dir, const struct rewind_order *order, struct errmsg
                         "its holder has no point of the state before the rewind");
     if (rc == 0 && found.number != newest.number) /* a return has no alternative */
         rc = check_origin_fits(dir, &found, order, why);
-    if (rc == 0)
-        rc = past_open(&past, dir, &found, why);
     file = rc < 0 ? rc : open_served_file(dir, why);
-    rc = file < 0 ? file : past_copy(&past, file, why);
-    return rc == 0 && fsync(file) < 0 ? errmsg_system(why, -errno, "cannot flush the rewind") : rc;
+    return file < 0 ? file : switch_to_point(dir, file, &found, order->origin, why);
 }
 
 /* The volume is flushed explicitly, because unmounting flushes nothing while another namespace

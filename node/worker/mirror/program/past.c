@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "base/err.h"
@@ -45,6 +46,10 @@ static int copy_record(struct past *p, int target, const struct point_record *r)
     const uint64_t sectors = p->size / MIRROR_SECTOR_LEN;
     const size_t count = r->sector >= sectors ? 0 : MIN(r->count, sectors - r->sector);
 
+    if (p->first_sector != NULL && r->sector == 0 && count > 0 && !past_has(p, 0)) {
+        memcpy(p->first_sector, r->data == NULL ? zeros : r->data, MIRROR_SECTOR_LEN);
+        past_set(p, 0);
+    }
     for (size_t first = 0, end; first < count; first = end + 1) {
         ssize_t done;
 

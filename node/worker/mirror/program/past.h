@@ -13,9 +13,10 @@ struct past {
     uint8_t *copied;  /* a bit for each sector */
     uint64_t written; /* bytes */
 
-    /* The caller may set these two after past_open(). */
+    /* The caller may set these after past_open(). */
     uint64_t written_max;
-    bool skips_zeros; /* the target reads as zeros where nothing was written */
+    uint8_t *first_sector; /* if not NULL, that sector is copied here instead of to the target */
+    bool skips_zeros;      /* the target reads as zeros where nothing was written */
 };
 
 NODISCARD int past_open(struct past *p, const char *dir, const struct point *from,

@@ -1,0 +1,70 @@
+/* Writes a point over an image, between a marker and the superblock. */
+#include "node/worker/mirror/program/switch.h"
+
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/byte_order.h"
+#include "base/err.h"
+#include "node/shared/object/volume_mirror.h"
+#include "node/worker/mirror/program/past.h"
+
+/* The origin follows in 8 bytes. ext4 has zeros here. */
+static const char magic[16] = "shoal rewinding";
+
+/* The flush before keeps the sector from overtaking earlier writes, and the flush after from being
+ * overtaken by later ones. */
+static int write_first_sector(int file, const uint8_t sector[MIRROR_SECTOR_LEN], struct errmsg *why)
+{
+    ssize_t done = fsync(file);
+
+    if (done == 0)
+        done = pwrite(file, sector, MIRROR_SECTOR_LEN, 0);
+    if (done != MIRROR_SECTOR_LEN)
+        return errmsg_system(why, done < 0 ? -errno : -EIO, "cannot write the rewind");
+    return fsync(file) < 0 ? errmsg_system(why, -errno, "cannot flush the rewind") : 0;
+}
+
+int switch_to_point(const char *dir, int file, const struct point *target, wall_ns origin,
+                    struct errmsg *why)
+{
+    static struct past past;
+    static uint8_t superblock[MIRROR_SECTOR_LEN];
+    uint8_t marker[MIRROR_SECTOR_LEN] = { 0 };
+    int rc = past_open(&past, dir, target, why);
+
+    memcpy(marker, magic, sizeof(magic));
+    (void)be_put(marker + sizeof(magic), (uint64_t)origin, 8);
+    past.first_sector = superblock;
+    if (rc == 0)
+        rc = write_first_sector(file, marker, why);
+    if (rc == 0)
+        rc = past_copy(&past, file, why);
+    /* Writing the marker has recorded the sector, unless the sector was damaged. */
+    if (rc == 0 && !past_has(&past, 0))
+        rc = errmsg_set(why, ERR_CORRUPT,
+                        "the superblock of that point is damaged; choose an earlier time");
+    return rc < 0 ? rc : write_first_sector(file, superblock, why);
+}
+
+int switch_back_if_interrupted(const char *dir, int file, struct errmsg *why)
+{
+    uint8_t marker[MIRROR_SECTOR_LEN];
+    struct point found, newest;
+    wall_ns origin;
+    int rc;
+
+    /* The mount or the check that follows reports a sector that cannot be read. */
+    if (pread(file, marker, sizeof(marker), 0) != (ssize_t)sizeof(marker) ||
+        memcmp(marker, magic, sizeof(magic)) != 0)
+        return 0;
+    origin = (wall_ns)be_get(marker + sizeof(magic), 8);
+    rc = point_files_find(dir, origin, &found, &newest, why);
+    if (rc == ERR_NOT_FOUND)
+        return errmsg_set(
+            why, rc,
+            "a rewind was interrupted, and this copy has no point of the state before "
+            "it; use the other copy, `shoal volume rewind`, or a backup");
+    return rc < 0 ? rc : switch_to_point(dir, file, &found, origin, why);
+}

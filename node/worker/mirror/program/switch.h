@@ -1,0 +1,19 @@
+/* node/worker/mirror/program/switch.h - Gives an image the state of a point, so that nobody can mount
+ * a mixture of the two states. Blocks.
+ *
+ * The first sector has the file system's superblock. It is replaced by a marker before any other sector
+ * changes, and is written last. The marker names the rewind's origin. It reaches the mirror like any
+ * write, so either copy can return to that origin, even if the managers have forgotten the rewind. */
+#ifndef NODE_WORKER_MIRROR_PROGRAM_SWITCH_H
+#define NODE_WORKER_MIRROR_PROGRAM_SWITCH_H
+
+#include "node/worker/mirror/point_files.h"
+
+/* `file` is the served image of the copy in `dir`.  ERR_NOT_FOUND, ERR_CORRUPT: of the points */
+NODISCARD int switch_to_point(const char *dir, int file, const struct point *target, wall_ns origin,
+                              struct errmsg *why);
+
+/* Returns the image to the origin of an interrupted rewind. Does nothing if the image is whole. */
+NODISCARD int switch_back_if_interrupted(const char *dir, int file, struct errmsg *why);
+
+#endif /* NODE_WORKER_MIRROR_PROGRAM_SWITCH_H */

@@ -182,6 +182,27 @@ static bool check_stack_is_new(struct stack_api *api, const char *name)
                          name));
 }
 
+/* A volume without points is not copied, so its clone would get what an earlier clone has left. */
+static bool check_volumes_are_new(struct invocation *in, const struct stack_clone *c)
+{
+    json_auto_t *rows = get_json(in, "/cluster/volumes"), *names = json_object();
+
+    EACH_ITEM (row, rows) {
+        json_auto_t *name = stack_clone_name(c, text_at(row.value, "Name"));
+
+        (void)json_object_set_new(names, text_at(name, ""), json_true());
+    }
+    EACH_ITEM (row, rows) {
+        const char *name = text_at(row.value, "Name");
+
+        if (json_object_get(names, name) != NULL)
+            return stack_report("volume %s exists; remove it with `shoal volume rm`, or choose "
+                                "another name for the clone",
+                                name);
+    }
+    return rows != NULL;
+}
+
 /* A task that is placed before the managers have heard of its volume would start empty on another node. */
 static int look_for_volume(struct waiter *w)
 {
@@ -215,7 +236,7 @@ static bool make_clone(struct invocation *in, const struct stack_clone *c,
                        const struct rewind_plan *plan)
 {
     struct stack_api api = { .client = in->client };
-    json_auto_t *specs = check_stack_is_new(&api, c->to)
+    json_auto_t *specs = check_stack_is_new(&api, c->to) && check_volumes_are_new(in, c)
                              ? read_specs(&api, c->from, plan->request.targets.items[0].time)
                              : NULL;
     json_auto_t *clone = specs == NULL ? NULL : stack_clone(c, specs);

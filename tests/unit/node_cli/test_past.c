@@ -101,6 +101,37 @@ TEST(test_a_clone_mounts_the_copies_of_templated_volumes_and_takes_no_route_of_a
     }
 }
 
+TEST(test_a_clone_cannot_act_on_its_host)
+{
+    static const struct {
+        const char *source;
+        size_t kept;
+    } binds[] = { { "/var/run/docker.sock", 0 },
+                  { "/srv/db/mysqld.socket", 0 },
+                  { "/run", 0 },
+                  { "/", 0 },
+                  { "/dev/sda", 0 },
+                  { "/etc/localtime", 1 },
+                  { "/running", 1 } };
+
+    for (size_t i = 0; i < ARRAY_LEN(binds); i++) {
+        json_auto_t *stack =
+            json_pack("{s:{s:{s:{s:{s:{s:s,s:s},s:[s,s,s],s:[{s:s,s:s}]}}}}}", "services",
+                      "blog_web", "TaskTemplate", "ContainerSpec", "Labels", LABEL_PRIVILEGED,
+                      "true", LABEL_DEVICES, "/dev/sda", "CapabilityAdd", "CAP_SYS_ADMIN",
+                      "CAP_CHOWN", "all", "Mounts", "Type", "bind", "Source", binds[i].source);
+        json_auto_t *clone =
+            stack_clone(&(struct stack_clone){ .from = "blog", .to = "old" }, stack);
+        json_auto_t *harmless = json_pack("[s]", "CAP_CHOWN");
+        const json_t *container = at(stack_get(clone, "services", "old_web"), STACK_CONTAINER);
+
+        assert_int_equal(json_array_size(at(container, "Mounts")), binds[i].kept);
+        assert_true(json_equal(at(container, "CapabilityAdd"), harmless));
+        assert_string_equal(stack_label(container, LABEL_PRIVILEGED), "");
+        assert_string_equal(stack_label(container, LABEL_DEVICES), "");
+    }
+}
+
 /* Revision N has its point at second N. The letters: d is a deploy, f one that was rolled back by
  * itself, and - a deploy without a point. */
 static json_t *status_of(const char *history, int rollback_to)
@@ -152,6 +183,7 @@ int main(void)
         cmocka_unit_test(test_a_clone_shares_nothing_that_it_could_change_or_act_through),
         cmocka_unit_test(
             test_a_clone_mounts_the_copies_of_templated_volumes_and_takes_no_route_of_a_proxy),
+        cmocka_unit_test(test_a_clone_cannot_act_on_its_host),
         cmocka_unit_test(test_a_rollback_takes_the_point_of_the_deploy_that_it_reverts),
     };
 

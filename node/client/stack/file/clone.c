@@ -4,6 +4,7 @@
 #include "node/client/stack/file/clone.h"
 
 #include <string.h>
+#include <strings.h>
 
 json_t *stack_clone_name(const struct stack_clone *c, const char *name)
 {
@@ -17,8 +18,7 @@ json_t *stack_clone_name(const struct stack_clone *c, const char *name)
 static bool is_kept(const struct stack_clone *c, const char *key)
 {
     static const char *const harmless[] = { LABEL_READINESS_PREFIX, LABEL_PRIMARY_CMD,
-                                            LABEL_SIDECARS,         LABEL_PRIVILEGED,
-                                            LABEL_DEVICES,          LABEL_VOLUME_CACHE };
+                                            LABEL_SIDECARS, LABEL_VOLUME_CACHE };
     /* By these labels, a proxy would send requests for the first stack's host names to the clone. */
     static const char *const of_proxies[] = { "traefik.", "caddy" };
 
@@ -64,11 +64,65 @@ static json_t *with_service_name(const char *source, const char *name)
     return json_sprintf("%s%s", text_at(text, ""), source);
 }
 
+static bool is_at_or_below(const char *path, const char *dir)
+{
+    const size_t len = strlen(dir);
+
+    return strncmp(path, dir, len) == 0 && (path[len] == '\0' || path[len] == '/');
+}
+
+/* A read-only mount does not keep a program from using the sockets and devices in it. */
+static bool may_bind_sockets(const json_t *mount)
+{
+    static const char *const dirs[] = { "/run", "/var/run", "/dev", "/tmp" };
+    const char *source = text_at(mount, "Source"), *suffix = strrchr(source, '.');
+    bool may = strcmp(source, "/") == 0 || strcmp(source, "/var") == 0 ||
+               (suffix != NULL && strncmp(suffix, ".sock", strlen(".sock")) == 0);
+
+    for (size_t i = 0; i < ARRAY_LEN(dirs); i++)
+        may = may || is_at_or_below(source, dirs[i]);
+    return may && text_is(mount, "Type", "bind");
+}
+
+/* Removes what lets a container act on its host, and so on the first stack. The labels go in relabel(). */
+static void confine(const char *service, json_t *container)
+{
+    static const char *const capabilities_of_host[] = { "ALL", "SYS_ADMIN", "SYS_MODULE",
+                                                        "SYS_RAWIO", "DAC_READ_SEARCH" };
+    json_t *mounts = spec_at(container, "Mounts"), *added = spec_at(container, "CapabilityAdd");
+    bool is_privileged = stack_get(container, "Labels", LABEL_PRIVILEGED) != NULL ||
+                         stack_get(container, "Labels", LABEL_DEVICES) != NULL;
+
+    for (size_t i = json_array_size(mounts); i-- > 0;) {
+        if (!may_bind_sockets(json_array_get(mounts, i)))
+            continue;
+        (void)stack_report(
+            "warning: the clone of %s does not get %s, through which it could act on the host",
+            service, text_at(json_array_get(mounts, i), "Source"));
+        (void)json_array_remove(mounts, i);
+    }
+    for (size_t i = json_array_size(added); i-- > 0;) {
+        const char *name = text_at(json_array_get(added, i), "");
+        bool is_of_host = false;
+
+        name += strncasecmp(name, "CAP_", strlen("CAP_")) == 0 ? strlen("CAP_") : 0;
+        for (size_t k = 0; k < ARRAY_LEN(capabilities_of_host); k++)
+            is_of_host = is_of_host || strcasecmp(name, capabilities_of_host[k]) == 0;
+        if (is_of_host && json_array_remove(added, i) == 0)
+            is_privileged = true;
+    }
+    if (is_privileged)
+        (void)stack_report(
+            "warning: the clone of %s gets no devices of the host, and no privileges over it",
+            service);
+}
+
 /* Returns whether the container has a volume whose name is the same for all replicas. */
 static bool clone_container(const struct stack_clone *c, const char *service, json_t *container)
 {
     bool shares_volume = false;
 
+    confine(service, container);
     relabel(c, container);
     EACH_ITEM (m, at(container, "Mounts")) {
         const char *source = text_at(m.value, "Source");

@@ -190,10 +190,41 @@ bool rewind_plan_aim(struct invocation *in, struct rewind_plan *plan, wall_ns ti
     return leave_out_younger(in, plan, time) && aim_at_common_time(in, plan, time);
 }
 
+/* Keeps the volumes of the last rewind. Undoing an earlier rewind of another volume would discard all
+ * that was written to that volume since. A volume stays if a later rewind has failed, since its
+ * record then no longer shows whether it took part. */
+static bool leave_out_earlier_rewinds(struct invocation *in, struct rewind_plan *plan)
+{
+    const struct rewind_target_list *targets = &plan->request.targets;
+    wall_ns *ends = calloc(targets->count, sizeof(*ends)), last = 0;
+    bool is_good = true;
+
+    if (ends == NULL)
+        return stack_report("out of memory");
+    for (size_t i = 0; i < targets->count && is_good; i++) {
+        json_auto_t *v =
+            get_json(in, "/cluster/volumes/%s", in_url(in, targets->items[i].volume).text);
+        const json_t *rewind = at(v, "Mirror.Points.Rewind");
+
+        is_good = v != NULL;
+        if (time_parse(slice_of_str(text_at(rewind, "Since")), &ends[i]) < 0)
+            ends[i] = 0;
+        if (at(rewind, "Error") == NULL)
+            last = MAX(last, ends[i]);
+    }
+    for (size_t i = targets->count; i-- > 0 && is_good;)
+        if (ends[i] < last)
+            is_good = leave_out(plan, i, "was not part of the last rewind");
+    free(ends);
+    return is_good;
+}
+
 bool rewind_plan_aim_at_undo(struct invocation *in, struct rewind_plan *plan)
 {
     const struct rewind_target_list *targets = &plan->request.targets;
 
+    if (!leave_out_earlier_rewinds(in, plan))
+        return false;
     for (size_t i = targets->count; i-- > 0;) {
         struct rewind_target *t = &targets->items[i];
 

@@ -83,6 +83,7 @@ expect_json '[.. | .PublishedPort? // empty] == []'
 STACK=old expect_absent default in_db 'busybox ip route'
 expect_error 'stack old exists' shoal 1 stack clone blog old
 expect_exit 0 shoal 1 stack rm old
+expect_error 'volume old_.* exists' shoal 1 stack clone blog old
 table_is 'two two' || fail "looking has changed the stack"
 
 say "-- neither going back nor looking may use up the space that the points need"
@@ -112,6 +113,10 @@ since=$(date +%s)
 expect_exit 0 shoal 1 volume backup --repository "$WORK/repository" --password-secret word --hook 'echo dumped >/db/dump' blog_db
 RESTIC_PASSWORD=hidden-word expect_prints dumped restic -q --no-cache -r repository/blog_db dump latest /data/dump
 expect_absent pause docker_on "$(holder)" events --since "$since" --until "$(date +%s)"
+
+say "-- an undo reverts only the last rewind"
+expect_exit 0 shoal 1 volume rewind --yes --to 0s blog_uploads
+expect_success 'volume blog_db was not part of the last rewind' shoal 1 stack rewind --dry-run --undo blog
 
 say "-- the points survive the loss of the holder, and going back can be undone"
 expect_match_within 60 '^blog survives|fails over' shoal 1 survival blog

@@ -1,4 +1,4 @@
-/* Tells encodings apart, and converts them to UTF-8. */
+/* Tells encodings apart, converts them to UTF-8, and quotes text for a shell. */
 #include "base/text/encoding.h"
 
 #include <stdbool.h>
@@ -100,4 +100,12 @@ int text_decode(struct slice bytes, struct buf *out, enum text_encoding *encodin
             rc = append_character(character_1252(bytes.ptr[i]), out);
     }
     return rc == 0 ? buf_append_byte(out, 0) : rc;
+}
+
+void text_put_shell_word(struct buf *out, const char *text)
+{
+    buf_put_byte(out, '\'');
+    for (const char *c = text; *c != '\0'; c++)
+        buf_put(out, *c == '\'' ? "'\\''" : c, *c == '\'' ? 4 : 1);
+    buf_put_byte(out, '\'');
 }

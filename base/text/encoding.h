@@ -1,5 +1,5 @@
 /* base/text/encoding.h - Takes text as people save it: UTF-8 or UTF-16, with or without a byte-order mark, or in
- * the code page of Western Windows. Pure. */
+ * the code page of Western Windows. Also quotes text for a shell. Pure. */
 #ifndef BASE_TEXT_ENCODING_H
 #define BASE_TEXT_ENCODING_H
 
@@ -10,5 +10,8 @@ enum text_encoding { TEXT_UTF8, TEXT_UTF16, TEXT_WINDOWS_1252 };
 /* Appends `bytes` as UTF-8, and a NUL.  ERR_MALFORMED (UTF-16 that ends or is paired wrongly),
  * ERR_TOO_LARGE, -ENOMEM */
 NODISCARD int text_decode(struct slice bytes, struct buf *out, enum text_encoding *encoding);
+
+/* Appends `text` in single quotes, as one word of a POSIX shell. Fails as buf_put(). */
+void text_put_shell_word(struct buf *out, const char *text);
 
 #endif /* BASE_TEXT_ENCODING_H */

@@ -13,6 +13,7 @@
 #include "base/err.h"
 #include "base/sys/file.h"
 #include "base/sys/process.h"
+#include "base/text/encoding.h"
 #include "base/text/parse.h"
 #include "chaos/lab/lab.h"
 #include "chaos/scenario/plan.h"
@@ -140,17 +141,10 @@ static void put_argument(struct buf *line, const char *option, const char *value
     if (value == NULL)
         return;
     buf_putf(line, " %s", option);
-    if (value[strspn(value, plain)] == '\0') {
+    if (value[strspn(value, plain)] == '\0')
         buf_put_str(line, value);
-        return;
-    }
-    buf_put_byte(line, '\'');
-    for (; *value != '\0'; value++)
-        if (*value == '\'')
-            buf_put_str(line, "'\\''");
-        else
-            buf_put_byte(line, (uint8_t)*value);
-    buf_put_byte(line, '\'');
+    else
+        text_put_shell_word(line, value);
 }
 
 /* "leader-killed" of "chaos/scenarios/managers/leader-killed.txt" */

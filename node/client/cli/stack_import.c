@@ -23,6 +23,7 @@
 #include "base/sys/clock.h"
 #include "base/sys/file.h"
 #include "base/sys/process.h"
+#include "base/text/encoding.h"
 #include "base/time/time_text.h"
 #include "node/client/cli/client/wait.h"
 #include "node/client/cli/output/printable.h"
@@ -504,10 +505,8 @@ static bool move(struct import *m)
 
 static void put_word(struct buf *command, const char *prefix, const char *text)
 {
-    buf_putf(command, " %s'", prefix);
-    for (const char *c = text; *c != '\0'; c++)
-        buf_put(command, *c == '\'' ? "'\\''" : c, *c == '\'' ? 4 : 1);
-    buf_put_byte(command, '\'');
+    buf_putf(command, " %s", prefix);
+    text_put_shell_word(command, text);
 }
 
 /* The files are on the node's machine, so the command runs there. */

@@ -5,20 +5,16 @@
 #include <stdio.h>
 
 #include "base/embed.h"
+#include "base/text/encoding.h"
 #include "node/shared/release/installer.h"
 
 EMBED_TEXT(machine_text, MACHINE_FILE);
 
 static void put_variable(struct buf *out, const char *name, const char *value)
 {
-    buf_putf(out, "%s='", name);
-    for (const char *c = str_or_empty(value); *c != '\0'; c++) {
-        if (*c == '\'')
-            buf_put_str(out, "'\\''");
-        else
-            buf_put_byte(out, (uint8_t)*c);
-    }
-    buf_put_str(out, "'\n");
+    buf_putf(out, "%s=", name);
+    text_put_shell_word(out, str_or_empty(value));
+    buf_put_byte(out, '\n');
 }
 
 void script_write(const char *step, const struct script_variables *v, struct buf *out)

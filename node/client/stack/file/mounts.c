@@ -103,16 +103,6 @@ static void resolve_source(struct stack_reader *r, const struct compose_value *v
     }
 }
 
-/* "/d/" is "/d". */
-static struct slice target_of(const json_t *mount)
-{
-    struct slice target = slice_of_str(text_at(mount, "Target"));
-
-    while (target.len > 1 && target.ptr[target.len - 1] == '/')
-        target.len--;
-    return target;
-}
-
 static void read_mount(struct stack_reader *r, struct compose_value *v, const char *type,
                        json_t *list)
 {
@@ -126,7 +116,7 @@ static void read_mount(struct stack_reader *r, struct compose_value *v, const ch
     if (spec_mount_problem(mount) != NULL)
         READER_REFUSE(r, v, "%s", spec_mount_problem(mount));
     for (size_t i = json_array_size(list); i-- > 0;)
-        if (slice_equal(target_of(json_array_get(list, i)), target_of(mount)))
+        if (slice_equal(stack_mount_target(json_array_get(list, i)), stack_mount_target(mount)))
             (void)json_array_remove(list, i);
     (void)json_array_append_new(list, mount);
 }
@@ -135,7 +125,8 @@ static bool has_file_at(const json_t *spec, const json_t *mount)
 {
     for (size_t i = 0; i < STACK_DATA_KINDS; i++) {
         EACH_ITEM (ref, at(spec, stack_data_kinds[i].references)) {
-            if (slice_equal(target_of(mount), slice_of_str(text_at(ref.value, "File.Name"))))
+            if (slice_equal(stack_mount_target(mount),
+                            slice_of_str(text_at(ref.value, "File.Name"))))
                 return true;
         }
     }

@@ -39,6 +39,15 @@ bool stack_is_job(const json_t *spec)
     return at(spec, "Mode.ReplicatedJob") != NULL || at(spec, "Mode.GlobalJob") != NULL;
 }
 
+struct slice stack_mount_target(const json_t *mount)
+{
+    struct slice target = slice_of_str(text_at(mount, "Target"));
+
+    while (target.len > 1 && target.ptr[target.len - 1] == '/')
+        target.len--;
+    return target;
+}
+
 void stack_drop_autoscaled(json_t *spec)
 {
     if (stack_get(spec, "Labels", LABEL_AUTOSCALE_MAX) != NULL)

@@ -43,6 +43,9 @@ const char *stack_label(const json_t *spec, const char *key);
 
 bool stack_is_job(const json_t *spec);
 
+/* Returns the target of a mount without trailing slashes, borrowed: "/d/" is "/d". */
+struct slice stack_mount_target(const json_t *mount);
+
 /* Removes the number of replicas from the spec of an autoscaled service: the managers choose it. */
 void stack_drop_autoscaled(json_t *spec);
 

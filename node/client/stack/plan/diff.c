@@ -215,16 +215,6 @@ static const char *kind_of_data(const json_t *mount)
     return text_is(mount, "Type", "volume") && *text_at(mount, "Source") != '\0' ? "volume" : NULL;
 }
 
-/* "/d/" is "/d". */
-static struct slice target_of(const json_t *mount)
-{
-    struct slice target = slice_of_str(text_at(mount, "Target"));
-
-    while (target.len > 1 && target.ptr[target.len - 1] == '/')
-        target.len--;
-    return target;
-}
-
 static void compare_mounts(const char *service, const json_t *before, const json_t *after,
                            json_t *warnings)
 {
@@ -233,7 +223,7 @@ static void compare_mounts(const char *service, const json_t *before, const json
             const char *was = kind_of_data(old.value), *is = kind_of_data(m.value);
 
             if (was == NULL || is == NULL || strcmp(was, is) == 0 ||
-                !slice_equal(target_of(old.value), target_of(m.value)))
+                !slice_equal(stack_mount_target(old.value), stack_mount_target(m.value)))
                 continue;
             (void)json_array_append_new(
                 warnings,

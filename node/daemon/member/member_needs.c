@@ -1,16 +1,12 @@
 /* Asks the leader what this node's volumes are to the cluster, and answers that question. */
-#include <stdlib.h>
-
-#include "base/check.h"
 #include "base/err.h"
 #include "node/daemon/member/member_impl.h"
 #include "node/manager/control/volumes/needs.h"
+#include "node/worker/peer/deadline.h"
 
 #define WAIT_MS 10000
 
 struct question {
-    uv_timer_t deadline;
-    struct peer_stream *stream;
     volume_needs_found done;
     void *owner;
 };
@@ -24,45 +20,22 @@ int member_list_volume_needs(void *member, const struct id *node, struct volume_
                : volume_needs_of_node(manager_store(manager), node, out);
 }
 
-static void on_closed(uv_handle_t *handle)
-{
-    free(handle->data);
-}
-
 static void on_answer(void *owner, UNUSED const struct id *node, UNUSED int err, void *answer)
 {
-    struct question *q = owner;
+    const struct question *q = owner;
 
-    uv_close((uv_handle_t *)&q->deadline, on_closed);
     q->done(q->owner, answer);
-}
-
-static void on_deadline(uv_timer_t *timer)
-{
-    const struct question *q = timer->data;
-
-    peer_stream_abort(q->stream, ERR_TIMEOUT);
 }
 
 static bool ask_leader(struct member *m, volume_needs_found done, void *owner)
 {
     const struct id leader = finder_leader(&m->finder);
-    struct question *q =
-        member_links(m) == NULL || id_is_none(&leader) || id_equal(&leader, &m->identity.cert.node)
-            ? NULL
-            : calloc(1, sizeof(*q));
+    const struct question q = { done, owner };
 
-    if (q == NULL || peer_ask(member_links(m), &leader, PEER_VOLUME_NEEDS, NULL, on_answer, q,
-                              &q->stream) != 0) {
-        free(q);
+    if (member_links(m) == NULL || id_is_none(&leader) || id_equal(&leader, &m->identity.cert.node))
         return false;
-    }
-    q->done = done;
-    q->owner = owner;
-    q->deadline.data = q;
-    CHECK(uv_timer_init(m->cfg.loop, &q->deadline) == 0);
-    CHECK(uv_timer_start(&q->deadline, on_deadline, WAIT_MS, 0) == 0);
-    return true;
+    return peer_ask_within(m->cfg.loop, WAIT_MS, member_links(m), &leader, PEER_VOLUME_NEEDS, NULL,
+                           on_answer, &q, sizeof(q)) == 0;
 }
 
 void member_find_volume_needs(void *member, volume_needs_found done, void *owner)

@@ -3,12 +3,11 @@
 
 #include <stdlib.h>
 
-#include "base/check.h"
 #include "base/err.h"
 #include "base/hash.h"
 #include "base/text/cluster_registry.h"
 #include "base/text/reference.h"
-#include "node/worker/peer/requests.h"
+#include "node/worker/peer/deadline.h"
 
 #define HASH_LEN 8
 #define WAIT_MS  10000
@@ -98,50 +97,26 @@ bool image_is_built(const struct image_info *image)
 /* --- Asking and serving */
 
 struct question {
-    uv_timer_t deadline;
-    struct peer_stream *stream;
     service_images_found done;
     void *owner;
 };
 
-static void on_closed(uv_handle_t *handle)
-{
-    free(handle->data);
-}
-
 static void on_answer(void *owner, UNUSED const struct id *node, int err, void *answer)
 {
-    struct question *q = owner;
+    const struct question *q = owner;
 
-    uv_close((uv_handle_t *)&q->deadline, on_closed);
     q->done(q->owner, err, answer);
-}
-
-static void on_deadline(uv_timer_t *timer)
-{
-    const struct question *q = timer->data;
-
-    peer_stream_abort(q->stream, ERR_TIMEOUT);
 }
 
 void service_images_ask(uv_loop_t *loop, struct links *links, const struct id *manager,
                         service_images_found done, void *owner)
 {
-    struct question *q = calloc(1, sizeof(*q));
-    int rc = q == NULL
-                 ? -ENOMEM
-                 : peer_ask(links, manager, PEER_SERVICE_IMAGES, NULL, on_answer, q, &q->stream);
+    const struct question q = { done, owner };
+    int rc = peer_ask_within(loop, WAIT_MS, links, manager, PEER_SERVICE_IMAGES, NULL, on_answer,
+                             &q, sizeof(q));
 
-    if (rc != 0) {
-        free(q);
+    if (rc != 0)
         done(owner, rc, NULL);
-        return;
-    }
-    q->done = done;
-    q->owner = owner;
-    q->deadline.data = q;
-    CHECK(uv_timer_init(loop, &q->deadline) == 0);
-    CHECK(uv_timer_start(&q->deadline, on_deadline, WAIT_MS, 0) == 0);
 }
 
 int service_images_serve(const struct peer_call *call)

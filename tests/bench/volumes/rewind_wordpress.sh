@@ -12,7 +12,6 @@ example=$(realpath ../../../chaos/examples/wordpress) images=${IMAGES:-$WORK/ima
 
 blog() { host client curl -fsSk -m 5 --connect-to ::10.99.0.150: "https://blog.test/gallery.php?$1"; }
 in_db() { shoal "$at" exec blog_db.1 "$1" --socket /tmp/socket -ublog -pblog "${@:2}" </dev/null; }
-holder() { shoal "$at" volume status blog_db | sed -n '1s/.* held on h//p'; }
 
 # Each line of the files `post` and `upload` has a number, and the times of the request and of the answer.
 store() { # KIND NUMBER
@@ -68,7 +67,7 @@ services:
 YAML
 expect_exit 0 shoal 1 stack deploy -c "$example/compose.yml" -c "$WORK/migration.yml" blog
 expect_error "wp_posts' doesn't exist" in_db mariadb blog -e 'select 1 from wp_posts'
-lost=$(holder)
+lost=$(holder_of blog_db "$at")
 host_kill "$lost"
 at=$((lost % 3 + 1))
 expect_within 180 running_off "$at" blog_db 1 "$lost"

@@ -34,7 +34,6 @@ YAML
 in_db() { shoal "$at" exec "${STACK:-blog}_db.1" sh -c "$1"; }
 table_is() { [ "$(in_db 'cat /db/table /uploads/photo 2>/dev/null || true' | xargs)" = "$1" ]; }
 set_table() { expect_within 60 in_db "echo $1 >/db/table; echo $1 >/uploads/photo; busybox sync /db/table /uploads/photo"; }
-holder() { shoal "$at" volume status blog_db | sed -n '1s/.* held on h//p'; }
 point_of_deploy() { api "$at" GET /stacks/blog | jq -er '.Revisions[-1].PointAt'; }
 at=1
 expect_exit 0 shoal 1 image import image.tar web:1
@@ -94,7 +93,7 @@ expect_within 30 budget_is $((32 << 20))
 write_large 33
 expect_error 'takes [0-9]+ MB; raise the label shoal.volume.rewind-space' shoal 1 stack rewind --yes --to "$before" blog
 expect_within 60 table_is 'two two'
-refused=$(date -u +%FT%T.%NZ) disk=$WORK/$(holder)/state
+refused=$(date -u +%FT%T.%NZ) disk=$WORK/$(holder_of blog_db "$at")/state
 write_large 14
 sync -f "$disk"
 fallocate -l $(($(df -m --output=avail "$disk" | tail -n 1) - 19))M "$disk/filler"
@@ -112,7 +111,7 @@ expect_exit 0 shoal 1 secret create word - <<<"hidden-word"
 since=$(date +%s)
 expect_exit 0 shoal 1 volume backup --repository "$WORK/repository" --password-secret word --hook 'echo dumped >/db/dump' blog_db
 RESTIC_PASSWORD=hidden-word expect_prints dumped restic -q --no-cache -r repository/blog_db dump latest /data/dump
-expect_absent pause docker_on "$(holder)" events --since "$since" --until "$(date +%s)"
+expect_absent pause docker_on "$(holder_of blog_db "$at")" events --since "$since" --until "$(date +%s)"
 
 say "-- an undo reverts only the last rewind"
 expect_exit 0 shoal 1 volume rewind --yes --to 0s blog_uploads
@@ -120,7 +119,7 @@ expect_success 'volume blog_db was not part of the last rewind' shoal 1 stack re
 
 say "-- the points survive the loss of the holder, and going back can be undone"
 expect_match_within 60 '^blog survives|fails over' shoal 1 survival blog
-lost=$(holder)
+lost=$(holder_of blog_db "$at")
 host_kill "$lost"
 at=$((lost % 3 + 1))
 expect_within 90 running_off "$at" blog_db 1 "$lost"

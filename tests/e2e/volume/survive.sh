@@ -24,7 +24,6 @@ services:
 volumes: {uploads: {}, db: {}}
 YAML
 }
-holder_of() { shoal "$at" volume status "blog_$1" | sed -n '1s/.* held on h//p'; }
 size_of() { shoal "$at" volume status --format json "blog_$1" | jq -e .Mirror.Set.Size; }
 has_grown() { [ "$(size_of uploads)" -gt "$first_size" ]; }
 all_read() { for slot in 1 2 3; do [ "$(shoal "$at" exec "blog_web.$slot" cat /uploads/photo)" = "$1" ] || return 1; done; }
@@ -61,13 +60,13 @@ expect_within 60 all_read data
 [ "$(size_of uploads)" = $((2 * first_size)) ] || fail "the volume has grown from $first_size to $(size_of uploads) bytes"
 
 say "-- the loss of the holder costs what was foretold, and the next loss would cost more"
-lost=$(holder_of uploads)
+lost=$(holder_of blog_uploads "$at")
 expect_success "h$lost +seconds +volume blog_.* fails over to h" shoal 1 survival
 heir=$(sed -n "s/.* h$lost .* fails over to h//p" <<<"$OUT")
 host_kill "$lost"
 at=$heir
 expect_within 60 running_off "$at" blog_web 3 "$lost"
-expect_prints "$heir" holder_of uploads
+expect_prints "$heir" holder_of blog_uploads "$at"
 expect_within 30 all_read data
 expect_error 'blog depends on a single machine' shoal "$at" survival
 expect_match_within 30 '^warning: stack blog would not survive the loss of' shoal "$at" doctor

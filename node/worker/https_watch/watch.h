@@ -1,7 +1,8 @@
 /* node/worker/https_watch/watch.h - Each node watches which certificates its task of the HTTPS proxy serves.
  *
  * A thread asks it for each of its names: when the task is new, and then once a minute, or every few
- * seconds while one is missing. A node without a ready task starts no thread. */
+ * seconds while one is missing. A node without a ready task starts no thread. The thread enters the
+ * task's network namespace, so it cannot be one of a pool. */
 #ifndef NODE_WORKER_HTTPS_WATCH_WATCH_H
 #define NODE_WORKER_HTTPS_WATCH_WATCH_H
 

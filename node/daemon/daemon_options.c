@@ -41,9 +41,9 @@ static const struct option_def settings[] = {
     { .name = "docker-socket",
       .kind = OPTION_TEXT,
       .placeholder = "PATH",
-      .help =
-          "link to the API's socket for Docker's clients, unless dockerd uses that path; \"none\" "
-          "for no link (default /var/run/docker.sock; none with another run directory)" },
+      .help = "path of a link to the API's socket, for Docker's clients; not created if dockerd "
+              "uses that path; \"none\" for no link (default /var/run/docker.sock; none with "
+              "another run directory)" },
     { .name = "tls-listen",
       .kind = OPTION_TEXT,
       .placeholder = "ADDR:PORT",
@@ -112,10 +112,10 @@ static const struct option_def settings[] = {
       .help = "run privileged services, and services with any device" },
     { .name = "no-cluster-upgrade",
       .kind = OPTION_FLAG,
-      .help = "let no manager install a version here: shoal upgrade skips this node" },
+      .help = "refuse upgrades by the managers: shoal upgrade skips this node" },
     { .name = "no-cluster-reboot",
       .kind = OPTION_FLAG,
-      .help = "let no manager reboot this machine: shoal node reboot skips this node" },
+      .help = "refuse reboots by the managers: shoal node reboot skips this node" },
     { .name = "address-hook",
       .kind = OPTION_TEXT,
       .placeholder = "PATH",

@@ -229,8 +229,10 @@ static void on_delivered(void *owner, const struct delivery_report *report)
     bool is_settled = outbox_sent(&c->outbox, report->result, uv_hrtime());
 
     if (is_settled && report->result.kind != OUTSIDE_DONE)
-        log_warn("history", "a receiver has refused %zu notices twice, so they are set aside: %s",
-                 c->notices.count, report->why);
+        log_warn(
+            "history",
+            "a receiver has refused a message twice, so its %zu notices are not sent again: %s",
+            c->notices.count, report->why);
     for (size_t i = 0; i < c->notices.count && is_settled; i++)
         history_delivered(&c->notifier->history, &c->notices.items[i], c->receiver);
     free(c->notices.items);
@@ -370,7 +372,7 @@ static void add_no_leader(const struct notifier *n, const struct observation *se
     finding_add(out, FINDING_NO_LEADER, &seen->self,
                 "manager %s has no leader, so it accepts no changes and replaces no tasks%s%s",
                 str_or_empty(member_description(n->member)->hostname), missing,
-                missing[0] == '\0' ? "" : ", and what ran only there may be away");
+                missing[0] == '\0' ? "" : ", and services that ran only there may be down");
 }
 
 static void observe(struct notifier *n, struct manager *m)

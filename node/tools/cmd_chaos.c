@@ -332,11 +332,13 @@ static int run_lab(struct invocation *in)
     uint64_t seeds = 1;
 
     if (!parse_uint(args_text(&in->args, "seeds", "1"), 1, UINT32_MAX, &seeds)) {
-        (void)fprintf(stderr, "shoal: --seeds must be a number from 1 on\n");
+        (void)fprintf(stderr, "shoal: --seeds must be a number, 1 or greater\n");
         return EXIT_USAGE;
     }
     if (options.keep && (seeds > 1 || args_flag(&in->args, "shrink"))) {
-        (void)fprintf(stderr, "shoal: --keep keeps one lab: leave out --seeds and --shrink\n");
+        (void)fprintf(
+            stderr,
+            "shoal: --keep cannot be combined with --seeds or --shrink, which run several labs\n");
         return EXIT_USAGE;
     }
     return run_scenario(in, "lab", &options, seeds);
@@ -422,14 +424,15 @@ static const struct option_def sim_options[] = {
 const struct command chaos_commands[] = {
     { .name = "chaos lab",
       .usage = "SCENARIO",
-      .help = "break a cluster of real nodes on this machine, and check what held",
+      .help =
+          "inject faults into a cluster of real nodes on this machine, and check its guarantees",
       .options = lab_options,
       .min_args = 1,
       .max_args = 1,
       .run = run_lab },
     { .name = "chaos run",
       .usage = "SCENARIO",
-      .help = "do to this node's cluster what needs no lab, and revert it",
+      .help = "inject the faults that need no lab into this node's cluster, and revert them",
       .options = attached_options,
       .min_args = 1,
       .max_args = 1,
@@ -442,7 +445,7 @@ const struct command chaos_commands[] = {
       .run = run_compare },
     { .name = "chaos sim",
       .usage = "SCENARIO",
-      .help = "do the same to simulated clusters, one per seed",
+      .help = "inject faults into simulated clusters, one per seed",
       .options = sim_options,
       .min_args = 1,
       .max_args = 1,

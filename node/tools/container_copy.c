@@ -24,7 +24,8 @@ static const struct option_def container_copy_options[] = {
     { .name = "archive",
       .letter = 'a',
       .kind = OPTION_FLAG,
-      .help = "keep the owners of files from a container; give files in it to its user" },
+      .help = "when copying out, keep the files' owners; when copying in, give the files to the "
+              "container's user" },
     { .name = "follow-link",
       .letter = 'L',
       .kind = OPTION_FLAG,

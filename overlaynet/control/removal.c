@@ -115,8 +115,8 @@ int overlay_remove_from_host(const char *state_dir, const char *run_dir, struct 
     }
     if (settings_are_of_other_namespace(run_dir)) {
         log_warn("overlay",
-                 "the networks of %s are in another network namespace and stay; to remove them, "
-                 "run this command there",
+                 "the networks of %s are in another network namespace, and were not removed; run "
+                 "this command in that namespace",
                  run_dir);
         return 0;
     }

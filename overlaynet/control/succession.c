@@ -31,8 +31,10 @@ static int read_epoch(const char *path, uint32_t *out, struct errmsg *why)
     if (rc < 0)
         return rc == -ENOENT ? 0 : errmsg_system(why, rc, "cannot read %s", path);
     if (!take_int(&end, 0, UINT32_MAX - 1, &stored) || *end != '\n')
-        return errmsg_set(why, ERR_CORRUPT,
-                          "%s is damaged; remove it if the clock of this host is right", path);
+        return errmsg_set(
+            why, ERR_CORRUPT,
+            "%s is damaged; check that the clock of this host is right, and then remove the file",
+            path);
     *out = (uint32_t)stored;
     return 0;
 }

@@ -212,8 +212,8 @@ int layer_pack(struct blob_store *store, const char *upper, const atomic_bool *c
         rc = blob_write_commit(store, &p->writer, NULL, out);
     if (rc == ERR_UNSUPPORTED)
         errmsg_set(f, rc,
-                   "/%.300s: overlayfs has stored only a reference to it; load the kernel module "
-                   "overlay with redirect_dir=off metacopy=off",
+                   "/%.300s: overlayfs has stored only a reference to this file; load the kernel "
+                   "module overlay with redirect_dir=off metacopy=off",
                    p->path);
     else if (rc < 0)
         errmsg_system(f, rc, "/%.300s", p->path);

@@ -238,9 +238,10 @@ static int refuse_mount_point(void *arg, const struct walk_entry *e)
         return -errno;
     if ((st.stx_attributes & STATX_ATTR_MOUNT_ROOT) == 0)
         return 0;
-    return errmsg_set(r->f, ERR_INVALID,
-                      "cannot replace %.200s%.200s: it is a mount point; change its source",
-                      archive_entry_pathname(r->entry), e->path);
+    return errmsg_set(
+        r->f, ERR_INVALID,
+        "cannot replace %.200s%.200s: it is a mount point; change the source of the mount instead",
+        archive_entry_pathname(r->entry), e->path);
 }
 
 /* Removes a file where a directory is to be, and a directory where a file is to be. */

@@ -661,8 +661,8 @@ static int use_beside(struct volume_store *store, struct volume *v, const struct
         return errmsg_system(f, -ENOMEM, "volume %s", v->name);
     if (v->meta.options.count == 0 && share->uses == 0)
         log_warn("runtime",
-                 "volume %s: a task gets a share by that name; the local data stays in %s", v->name,
-                 v->mountpoint.text);
+                 "volume %s: a task uses a network share of that name; the local data stays in %s",
+                 v->name, v->mountpoint.text);
     share->calls++;
     rc = use(store, share, image_fd, subpath, f);
     share->calls--;

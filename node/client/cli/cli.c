@@ -235,8 +235,8 @@ int cli_main(int argc, char **argv, const struct cli_program *program)
     groups = (struct command_groups){ 0 };
     if (status != EXIT_OK || !has_lost_output())
         return status;
-    (void)fprintf(stderr, "shoal: the output is incomplete: standard output could not be written; "
-                          "check that the disk has room, or that the pipe is in blocking mode. The "
-                          "command's changes were not undone\n");
+    (void)fprintf(stderr, "shoal: the output is incomplete, because standard output could not be "
+                          "written; the command's changes stay in effect. Check that the disk has "
+                          "room, or that the pipe is in blocking mode\n");
     return EXIT_ERROR;
 }

@@ -31,8 +31,8 @@
 static const struct option_def scope_options[] = {
     SCOPE_OPTION("stack", "STACK", "Stacks", "role deploy: allow deploying this stack"),
     SCOPE_OPTION("image", "NAME", "Images",
-                 "role deploy: allow running this image or building on it; a name without a tag, "
-                 "in which one * matches any text"),
+                 "role deploy: allow running this image, or using it as a base image; a name "
+                 "without a tag, where one * matches any text"),
     SCOPE_OPTION(
         "build", "NAME", "Builds",
         "role deploy: allow building this image, besides the images of the grant's stacks"),
@@ -69,8 +69,8 @@ static const struct option_def scope_options[] = {
       .kind = OPTION_BYTES,
       .placeholder = "SIZE",
       .path = "Limits.DiskBytes",
-      .help = "role deploy: refuse mirrored volumes beyond this size of all volumes, and report "
-              "when the volumes outgrow it" },
+      .help = "role deploy: the most disk space for all volumes together; mirrors beyond it are "
+              "refused, and `doctor` reports an excess" },
     OPTIONS_END,
 };
 
@@ -184,9 +184,9 @@ static int grant_ssh_text(struct invocation *in, const char *text, wall_ns expir
     ssh_fingerprint_format(key.digest, fingerprint);
     (void)printf("restrict,command=\"shoal system dial-stdio --ssh-key %s\" %.*s %s\n", fingerprint,
                  (int)key.words.len, (const char *)key.words.ptr, in->args.positional[0]);
-    (void)fputs(
-        "Add this line to authorized_keys on the nodes. The key must have no other line there.\n",
-        stderr);
+    (void)fputs("Add this line to authorized_keys on the nodes, and remove any other line that has "
+                "this key.\n",
+                stderr);
     return EXIT_OK;
 }
 

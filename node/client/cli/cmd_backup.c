@@ -141,7 +141,7 @@ static void print_volume(const struct volume *v)
     printable_put(v->node_name, stdout);
     if (v->backup.settings == NULL) {
         printable_printf(stdout,
-                         ", has no backup: put its files back, or start without them by `shoal "
+                         ", has no backup: put its files back, or start without them with `shoal "
                          "volume unbind %s`\n",
                          v->name);
         return;
@@ -156,8 +156,8 @@ static void print_missing(const struct store *s)
     struct store_iter it;
 
     if (store_count(s, OBJECT_VOLUME) + store_count(s, OBJECT_SERVICE) > 0)
-        (void)puts(
-            "Not in this backup; services wait for the following unless a node still has them:");
+        (void)puts("The backup does not contain the following, so services wait for them unless a "
+                   "node still has them:");
     STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
         if (v->state != VOLUME_UNBOUND)
             print_volume(v);
@@ -191,9 +191,8 @@ static int upload(struct invocation *in, int fd, const uint8_t key[BACKUP_KEY_LE
 static int restore(struct invocation *in, int fd, const uint8_t key[BACKUP_KEY_LEN],
                    const struct backup *b)
 {
-    (void)puts(
-        "\nThis node replaces that manager and becomes the only one. Later changes are lost:\n"
-        "workers that still run return to the state in the backup.\n");
+    (void)puts("\nThis node replaces that manager and becomes the only manager. Changes since the "
+               "backup are lost:\nworkers that still run return to the state in the backup.\n");
     if (!prompt_confirm(in, "Restore the cluster on this node?") || upload(in, fd, key) != EXIT_OK)
         return EXIT_ERROR;
     (void)puts(

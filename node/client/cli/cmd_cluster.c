@@ -285,8 +285,8 @@ static int post_with_new_key(struct invocation *in, const json_t *swarm, const c
     status = post_spec(in, swarm, query);
     client_set_header(in->client, NULL);
     if (status != EXIT_OK)
-        (void)fputs("shoal: the new key may not be in use; keep it and any previous one until "
-                    "`shoal unlock-key` answers\n",
+        (void)fputs("shoal: it is unknown whether the new key is in use; keep both it and the "
+                    "previous key until `shoal unlock-key` shows the current one\n",
                     stderr);
     return status;
 }

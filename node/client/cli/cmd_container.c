@@ -400,7 +400,7 @@ const struct command container_commands[] = {
       .max_args = ARGS_ANY,
       .run = run_remove },
     { .name = "container prune",
-      .help = "remove stopped containers, also those of ended tasks",
+      .help = "remove stopped containers, including those of ended tasks",
       .options = prune_options,
       .run = run_prune },
     COMMANDS_END,

@@ -42,7 +42,7 @@ static const struct option_def remove_options[] = {
     { .name = "force",
       .letter = 'f',
       .kind = OPTION_FLAG,
-      .help = "also if a stopped container uses the image" },
+      .help = "remove the image even if a stopped container uses it" },
     OPTIONS_END,
 };
 
@@ -229,7 +229,8 @@ const struct command image_commands[] = {
       .run = run_load },
     { .name = "image send",
       .usage = "[IMAGE..]",
-      .help = "send images of this machine to the node, without the layers that it has",
+      .help = "send images from this machine to the node, skipping the layers that the node "
+              "already has",
       .options = image_send_options,
       .max_args = ARGS_ANY,
       .run = run_image_send },

@@ -26,8 +26,8 @@ static const struct option_def add_options[] = {
     { .name = "manager", .kind = OPTION_FLAG, .help = "add managers instead of workers" },
     { .name = "advertise-addr",
       .placeholder = "ADDR",
-      .help = "interface at which other nodes reach each machine, or an address if you add only "
-              "one machine" },
+      .help = "interface through which other nodes reach each machine; may be an address if you "
+              "add only one machine" },
     { .include = package_options },
     OPTIONS_END,
 };

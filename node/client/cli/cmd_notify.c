@@ -21,7 +21,7 @@ static const struct option_def add_options[] = {
 static const struct option_def history_options[] = {
     { .name = "since",
       .placeholder = "TIME",
-      .help = "show only entries after this date or newer than this, such as 12h (default 24h)" },
+      .help = "show only entries since this date or this long ago, such as 12h (default 24h)" },
     { .include = list_options },
     OPTIONS_END,
 };

@@ -320,8 +320,8 @@ const struct command service_commands[] = {
       .run = run_promote },
     { .name = "service refresh",
       .usage = "SERVICE",
-      .help = "check now whether the tag that a service follows has moved; does not wait for the "
-              "result",
+      .help = "check now whether the service's image tag points to a new image; does not wait for "
+              "the result",
       .min_args = 1,
       .max_args = 1,
       .run = run_refresh },

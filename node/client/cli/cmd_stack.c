@@ -54,7 +54,7 @@ static const struct option_def file_options[] = {
     { .name = "build",
       .kind = OPTION_FLAG,
       .help =
-          "build every service that has `build`, also if it is unchanged or its `image` exists" },
+          "build every service that has `build`, even if it is unchanged or its `image` exists" },
     { .name = "no-build",
       .kind = OPTION_FLAG,
       .help = "build nothing; a service that has `build` and `image` runs that image" },
@@ -72,8 +72,8 @@ static const struct option_def pace_options[] = {
     { .name = "timeout",
       .kind = OPTION_DURATION,
       .placeholder = "TIME",
-      .help = "time after which a service without progress has failed; its update delay is added "
-              "(default 10m; 0s = no limit)" },
+      .help = "fail a service that makes no progress for this long, plus its update delay (default "
+              "10m; 0s = no limit)" },
     OPTIONS_END,
 };
 static const struct option_def deploy_options[] = {
@@ -98,8 +98,11 @@ static const struct option_def rollback_options[] = {
     { .name = "dry-run", .kind = OPTION_FLAG, .help = "only show the changes" },
     { .name = "with-data",
       .kind = OPTION_FLAG,
-      .help = "then take the volumes back to just before the first deploy that is reverted" },
-    { .name = "yes", .letter = 'y', .kind = OPTION_FLAG, .help = "do not ask before --with-data" },
+      .help = "also rewind the volumes to just before the earliest deploy that is reverted" },
+    { .name = "yes",
+      .letter = 'y',
+      .kind = OPTION_FLAG,
+      .help = "with --with-data: do not ask for confirmation" },
     { .name = "to",
       .kind = OPTION_TEXT,
       .placeholder = "N",

@@ -113,7 +113,7 @@ static bool print_line(UNUSED void *ctx, const uint8_t *bytes, size_t len)
 static const struct option_def events_options[] = {
     { .name = "since",
       .placeholder = "TIME",
-      .help = "start with past events after this time or newer than this, such as 10m" },
+      .help = "first show past events since this time or this long ago, such as 10m" },
     { .name = "until", .placeholder = "TIME", .help = "stop at this time; 0s is now" },
     OPTIONS_END,
 };

@@ -92,8 +92,8 @@ static int run_usage(struct invocation *in)
 const struct command usage_commands[] = {
     { .name = "usage",
       .usage = "[NAME]",
-      .help =
-          "show who used memory and CPU in a period, or one service, container or node over time",
+      .help = "show the memory and CPU use in a period, or that of one service, container or node "
+              "over time",
       .options = usage_options,
       .max_args = 1,
       .run = run_usage },

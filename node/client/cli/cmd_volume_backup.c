@@ -42,8 +42,8 @@ static const struct option_def backup_options[] = {
     KEEP_OPTION("keep-monthly", "keep the last backup of each of N months"),
     { .name = "trial-schedule",
       .placeholder = "CRON",
-      .help = "times at which the newest backup is restored on another node, and the service "
-              "started on it" },
+      .help = "schedule of trial restores, in which another node restores the newest backup and "
+              "starts the service on it" },
     { .name = "trial-cmd",
       .placeholder = "COMMAND",
       .help = "shell command that must succeed in a trial restore (default: the health check)" },
@@ -70,10 +70,10 @@ static const struct option_def restore_options[] = {
     { .name = "node", .placeholder = "NODE", .help = "node that gets the volume" },
     { .name = "replace",
       .kind = OPTION_FLAG,
-      .help = "restore although the volume has data, which is kept under another name" },
+      .help = "restore even if the volume has data; that data is kept under another name" },
     { .name = "expire-replaced",
       .kind = OPTION_FLAG,
-      .help = "remove the data that --replace has kept after a day (default: it stays)" },
+      .help = "with --replace: remove the replaced data after a day (default: keep it)" },
     { .name = "as",
       .placeholder = "NAME",
       .help = "restore into this new volume, and leave the original and its tasks alone" },
@@ -135,9 +135,9 @@ static bool add_settings(const struct invocation *in, size_t count, json_t *body
         return true;
     if (at(all, "Repository") != NULL && at(all, "PasswordSecret") != NULL)
         return json_object_set(body, "Settings", all) == 0;
-    (void)fputs(
-        "shoal: settings need --repository and --password-secret, and replace all earlier ones\n",
-        stderr);
+    (void)fputs("shoal: the backup settings are replaced as a whole, so give --repository and "
+                "--password-secret too\n",
+                stderr);
     return false;
 }
 
@@ -217,7 +217,7 @@ static int run_backups(struct invocation *in)
         printable_printf(stderr, "shoal: the list of backups of volume %s failed: %s\n", name,
                          text_is(v, "Backup.LastJob", id)
                              ? text_at(v, "Backup.LastJobError")
-                             : "it was cancelled, or another has followed it");
+                             : "it was cancelled, or a later request has overwritten its result");
     if (v == NULL || result != EXIT_OK)
         return EXIT_ERROR;
     if (id[0] == '\0')
@@ -259,7 +259,7 @@ const struct command volume_backup_commands[] = {
       .run = run_backups },
     { .name = "volume restore",
       .usage = "VOLUME [BACKUP]",
-      .help = "bring back the data of a volume from its newest backup, or another",
+      .help = "restore the data of a volume from its newest backup, or from a chosen backup",
       .options = restore_options,
       .min_args = 1,
       .max_args = 2,

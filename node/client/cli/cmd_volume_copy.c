@@ -51,7 +51,7 @@ static const struct option_def failover_options[] = {
     { .name = "yes",
       .letter = 'y',
       .kind = OPTION_FLAG,
-      .help = "accept the loss of what was written after the copy" },
+      .help = "accept the loss of what was written since the copy was last up to date" },
     { .include = detach_options },
     OPTIONS_END,
 };
@@ -59,8 +59,8 @@ static const struct option_def failover_options[] = {
 static const struct option_def adopt_options[] = {
     { .name = "as",
       .placeholder = "NAME",
-      .help =
-          "volume that gets the data (default: the name before .copied-, .diverged- or .moved-)" },
+      .help = "volume that gets the data (default: the part of the name before .copied-, "
+              ".diverged- or .moved-)" },
     { .name = "node",
       .placeholder = "NODE",
       .help = "node that has the data, if several nodes have a volume of that name" },
@@ -138,7 +138,8 @@ static bool has_stored_sync_writes(struct invocation *in)
     json_auto_t *v = get_volume(in);
 
     if (v != NULL && at(v, "Mirror.SyncWrites") == NULL)
-        (void)fputs("shoal: the managers' version cannot make each write wait; upgrade them\n",
+        (void)fputs("shoal: --writes sync is not supported by the managers' version; upgrade the "
+                    "managers\n",
                     stderr);
     return at(v, "Mirror.SyncWrites") != NULL;
 }
@@ -224,7 +225,7 @@ static int run_standby(struct invocation *in)
     int result;
 
     if (is_off != (in->args.count == 1) || (is_off && args_given(&in->args, "every"))) {
-        (void)fputs("shoal: name a node, or use only --off\n", stderr);
+        (void)fputs("shoal: name a node, or use --off without other arguments\n", stderr);
         return EXIT_USAGE;
     }
     if (duration_parse(slice_of_str(every), &interval) < 0) {
@@ -344,7 +345,7 @@ static void print_points(const json_t *points)
                      moment_show(oldest).text, asked,
                      at(points, "Short") != NULL ? " if it has the space" : "");
     else if (number_at(points, "Keep") != 0)
-        (void)printf("it is to keep its past for %s, but has no points now\n", asked);
+        (void)printf("it is set to keep points for %s, but has none now\n", asked);
     if (at(points, "Rewind.Step") != NULL)
         printable_printf(stdout, "it is being rewound to %s: %s\n",
                          text_at(points, "Rewind.Target"), text_at(points, "Rewind.Step"));
@@ -452,7 +453,7 @@ const struct command volume_copy_commands[] = {
       .run = run_move },
     { .name = "volume mirror",
       .usage = "VOLUME [NODE]",
-      .help = "write a volume to a second node too, which takes over by itself",
+      .help = "keep a live copy of a volume on a second node, which takes over automatically",
       .options = mirror_options,
       .min_args = 1,
       .max_args = 2,
@@ -488,15 +489,16 @@ const struct command volume_copy_commands[] = {
       .run = run_failover },
     { .name = "volume adopt",
       .usage = "VOLUME",
-      .help = "make a copy that a node has kept the volume's data, and keep the present data under "
-              "another name",
+      .help = "use a copy that a node has kept as the volume's data; the present data is kept "
+              "under another name",
       .options = adopt_options,
       .min_args = 1,
       .max_args = 1,
       .run = run_adopt },
     { .name = "volume protect",
       .usage = "VOLUME",
-      .help = "let the service's labels set a volume's backups and standby copy again",
+      .help = "undo overrides by commands, so that the service's labels set a volume's backups and "
+              "standby copy again",
       .min_args = 1,
       .max_args = 1,
       .run = run_protect },

@@ -28,9 +28,8 @@ static int check_clock(const struct facts *f, wall_ns began, wall_ns ended, stru
     if (ahead <= CHECK_CLOCK_S && behind <= CHECK_CLOCK_S)
         return 0;
     return errmsg_set(why, ERR_UNSUPPORTED,
-                      "its clock is %" PRId64
-                      " s %s this computer's; set the one that is wrong, for "
-                      "example with `timedatectl set-ntp true`",
+                      "its clock is %" PRId64 " s %s this computer's; correct the clock that is "
+                      "wrong, for example with `timedatectl set-ntp true`",
                       MAX(ahead, behind), ahead > behind ? "ahead of" : "behind");
 }
 
@@ -40,8 +39,8 @@ int checks_of_newcomer(const struct facts *f, wall_ns began, wall_ns ended, cons
     if (f->daemon.state == DAEMON_STUCK)
         return errmsg_set(
             why, ERR_UNSUPPORTED,
-            "it belongs to a cluster, and is locked or has failed; `shoal info` there shows which, "
-            "and `shoal leave --force` takes it out of that cluster");
+            "it belongs to a cluster, but its daemon is locked or has failed; run `shoal info` "
+            "there to see which, or `shoal leave --force` to take it out of that cluster");
     if (f->daemon.state == DAEMON_SILENT && f->has_membership && !checks_is_returning(f))
         return errmsg_set(why, ERR_UNSUPPORTED,
                           "/var/lib/shoal belongs to a cluster, and its daemon does not answer; "

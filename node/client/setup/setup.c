@@ -252,7 +252,8 @@ static void on_no_start(const struct setup *s, struct setup_machine *m,
     if (r->status == SSH_FAILED && s->has_terminal && !m->may_ask)
         m->may_ask = true; /* for an unknown host key, or a passphrase */
     else if (r->status == SSH_FAILED || r->status < 0)
-        FAIL(m, "ssh cannot log in: %s; check that `ssh` reaches it without a question", r->errors);
+        FAIL(m, "ssh cannot log in: %s; check that `ssh` can log in there without a prompt",
+             r->errors);
     else
         FAIL(m,
              "its user cannot become root: %s; log in as root, or as a user with sudo that needs "
@@ -310,8 +311,8 @@ void setup_on_script(struct setup *s, struct setup_machine *m, const struct scri
     if (r->status != 0)
         FAIL(m, "%s", str_or(r->errors, "the connection was lost"));
     else if (!facts_parse(r->output, &m->facts))
-        FAIL(m, "it did not describe itself; it must be a Linux machine whose ssh key allows any "
-                "command");
+        FAIL(m, "it did not report its system; it must be a Linux machine on which your ssh key "
+                "may run any command");
     else if (m->phase == PHASE_UNSEEN)
         on_inspected(s, m, now);
     else if (m->phase == PHASE_TO_INSTALL && m->facts.daemon.state == DAEMON_ALONE)
@@ -449,8 +450,8 @@ static void judge_newcomer(const struct setup *s, struct setup_machine *m, const
                  *namesake = node_named(nodes, m->facts.name);
 
     if (checks_is_returning(&m->facts) && known == NULL && namesake == NULL)
-        FAIL(m, "/var/lib/shoal belongs to a cluster, and this one has no such node; move that "
-                "directory away, which has its volumes");
+        FAIL(m, "/var/lib/shoal belongs to a cluster, but this cluster does not list the machine "
+                "as a node; move that directory away, and keep it if you need the volumes in it");
     if (m->facts.has_membership)
         return;
     if (known == NULL && (namesake != NULL || shares_name(s, m))) {

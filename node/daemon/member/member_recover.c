@@ -168,7 +168,9 @@ static int apply_settings(struct member *m, struct transaction *t, struct errmsg
     rc = admit_cluster_change(&admit, c->version.index, &change);
     if (rc < 0 &&
         rc != -ENOMEM) { /* The version of a lost manager must not prevent the recovery. */
-        log_warn("member", "the settings of Raft and of the heartbeat stay as they were: %s",
+        log_warn("member",
+                 "the recovery keeps the previous Raft and heartbeat settings, because the new "
+                 "ones were refused: %s",
                  why->text);
         why->text[0] = '\0';
         spec.raft = (struct raft_spec){ 0 };

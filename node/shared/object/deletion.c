@@ -85,7 +85,7 @@ static const char *refusal_of_volume(const struct deletion *d)
      * restore. Only its expiry may delete it, not a prune. */
     if (need.is_superseded && d->cause == DELETION_PRUNED &&
         kept_name_of(d->volume).how == KEPT_DIVERGED)
-        return "it is the way back from a restore";
+        return "it is needed to undo a restore";
     /* A prune may delete an ordinary unused volume. A kept volume is always unused, so it is
      * deleted only if it is also superseded. */
     return need.may_be_last || (needs_newer && !need.is_superseded)

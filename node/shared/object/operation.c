@@ -466,10 +466,11 @@ int operation_of_backup(struct operation *op, const struct volume *v)
     if (str_is_empty(op->instance))
         return is_restore ? 0 : describe_last_backup(op, v);
     if (!is_known || !str_is_empty(b->last_job_error))
-        return operation_say(op, is_known ? OUTCOME_FAILED : OUTCOME_UNKNOWN,
-                             "the %s of volume %s failed: %s", kind_text(op), v->name,
-                             is_known ? b->last_job_error
-                                      : "it was cancelled, or another has followed it");
+        return operation_say(
+            op, is_known ? OUTCOME_FAILED : OUTCOME_UNKNOWN, "the %s of volume %s failed: %s",
+            kind_text(op), v->name,
+            is_known ? b->last_job_error
+                     : "it was cancelled, or a later request has overwritten its result");
     if (is_restore)
         return b->restored_from == 0 ? 0 : describe_restore(op, v);
     return b->good_at != 0
@@ -509,9 +510,10 @@ static int conclude_maintenance(struct operation *op, const struct maintenance *
     if (m->state == MAINTENANCE_REFUSED)
         return operation_say(op, OUTCOME_FAILED, "no node was changed: %s", why);
     if (m->state == MAINTENANCE_INCOMPLETE)
-        return operation_say(op, OUTCOME_FAILED,
-                             "the %s is incomplete: %s; run it again when they are able",
-                             kind_text(op), why);
+        return operation_say(
+            op, OUTCOME_FAILED,
+            "the %s is incomplete: %s; run it again when those nodes can take part", kind_text(op),
+            why);
     return operation_say(op, OUTCOME_FAILED, "the %s has stopped: %s", kind_text(op), why);
 }
 
@@ -521,7 +523,7 @@ int operation_of_maintenance(struct operation *op, const struct maintenance *m)
 
     if (!asks_for(op, &m->run))
         return operation_say(op, OUTCOME_UNKNOWN,
-                             "another run has begun since, so this one's outcome is unknown");
+                             "another run has begun since, so the outcome of this run is unknown");
     if ((m->action == MAINTENANCE_UPGRADE) != (op->kind == OPERATION_UPGRADE))
         return 0;
     for (size_t i = 0; i < m->steps.count; i++) {
@@ -564,7 +566,8 @@ static bool has_failed_attempt(const struct volume *v)
 static const char *obstacle_of(const struct volume *v, int64_t idle)
 {
     if (v->move != NULL && v->move->copy.phase == PHASE_WAITING)
-        return "its move would pause the tasks for too long; `shoal volume move` accepts that";
+        return "its move would pause the tasks for too long; to accept the pause, run `shoal "
+               "volume move`";
     if (has_failed_attempt(v))
         return v->last_move.error;
     if (idle < ERROR_COUNTS_AFTER_NS)
@@ -573,9 +576,9 @@ static const char *obstacle_of(const struct volume *v, int64_t idle)
         return "its data is missing; restore or abandon it";
     if (move_has_just_failed(&v->last_move))
         return v->last_move.error;
-    return idle < IDLE_COUNTS_AFTER_NS
-               ? NULL
-               : "the drain does not move it, as with a cache; move or abandon it";
+    return idle < IDLE_COUNTS_AFTER_NS ? NULL
+                                       : "the drain does not move this volume, for example because "
+                                         "it is a cache; move or abandon it";
 }
 
 /* The first obstacle becomes the message, and the others are details. */

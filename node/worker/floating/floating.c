@@ -109,9 +109,9 @@ static bool describe(struct entry *e, const char *obstacle, mono_ns now)
 
     e->told = (struct description){ .obstacle = obstacle, .hook_fails = e->hook.schedule.fails };
     if (now < e->hook.schedule.unfit_until)
-        e->told.obstacle = "its hook fails; its log has the output";
+        e->told.obstacle = "its hook fails; the node's log has the output";
     if (now < e->refused_until)
-        e->told.obstacle = "its kernel refuses the address; its log has the error";
+        e->told.obstacle = "its kernel refuses the address; the node's log has the error";
     if (e->holding.state == HOLDING_HELD && e->told.obstacle == NULL)
         e->told.epoch = e->has_hook ? e->hook.schedule.acquired : e->holding.epoch;
     if (e->holding.state != HOLDING_IDLE && now < e->holding.conflict_until)

@@ -230,10 +230,9 @@ static int save(struct copy *c, const struct restic *r)
     int rc = RESTIC_LOOK(r, "unlock");
 
     if (rc == ERR_NOT_FOUND && c->report.command.backup->must_exist)
-        return errmsg_prefix(
-            &c->job.errmsg, rc,
-            "its earlier backups are not found; mount or reach their disk, or begin "
-            "again after `shoal volume backup --off`");
+        return errmsg_prefix(&c->job.errmsg, rc,
+                             "its earlier backups are not found; make their disk available, or "
+                             "start a new repository after `shoal volume backup --off`");
     if (rc == ERR_NOT_FOUND)
         rc = RESTIC_LOOK(r, "init");
     if (rc == 0) {

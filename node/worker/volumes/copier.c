@@ -238,8 +238,8 @@ static void on_swept(struct background_job *bg, int err)
     struct copy *c = copy_of(bg);
 
     if (err < 0)
-        log_warn("volumes", "the copy in %s stays, as it cannot become a volume: %s", c->dir.text,
-                 str_or(bg->errmsg.text, err_text(err)));
+        log_warn("volumes", "the copy in %s cannot be turned into a volume, and stays there: %s",
+                 c->dir.text, str_or(bg->errmsg.text, err_text(err)));
     c->is_swept = err == 0;
     c->sweep_at = err == 0 ? 0 : uv_hrtime() + RETRY_NS;
     c->report.command.copy_id = (struct id){ "" };

@@ -85,8 +85,8 @@ static const char *present_error(const struct watch *w, struct errmsg *text)
     }
     /* A manager of an older release does not read `is_behind`, but promotes no mirror with an error. */
     if (w->status.is_behind && holds(w))
-        return "its copy may lack the latest writes; bring the former holder back, or accept that "
-               "with `shoal volume mirror VOLUME NODE`";
+        return "this node's copy may lack the latest writes; bring the former holder back, or "
+               "accept the loss with `shoal volume mirror VOLUME NODE`";
     if (w->status.is_behind && w->command->set.is_in_sync)
         return "its copy may lack the latest writes, and has to catch up first";
     return str_or(w->room_error.text, w->error.text);

@@ -427,7 +427,7 @@ int mirror_extract(struct copy *c, bool is_orphan)
         return mirror_discard(c);
     if (rc < 0 || (is_orphan && image.header.state.is_partial))
         return errmsg_set(&c->job.errmsg, ERR_CORRUPT,
-                          "%s/image may be only a part of volume %s; examine it with e2fsck, or "
+                          "%s/image may hold only a part of volume %s; examine it with e2fsck, or "
                           "delete its directory",
                           dir.text, volume);
     rc = mark_all(dir.text);

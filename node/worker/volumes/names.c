@@ -290,7 +290,8 @@ static void on_source(void *source, int err, const char *message, const struct v
     }
     if (v->options->count > 0)
         err = errmsg_set(&s->bg->errmsg, ERR_CONFLICT,
-                         "volume %s has mount options; copy its data to one without", v->name);
+                         "volume %s has mount options; copy its data to a volume that has none",
+                         v->name);
     background_job_return(s->bg, err < 0 ? err : copy_labels(v->labels, &s->meta.labels));
 }
 

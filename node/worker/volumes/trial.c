@@ -309,8 +309,9 @@ static int replace_mounts(struct copy *c, struct container_mount_list *mounts)
     fields_deinit(&set_members_type, &all);
     return rc < 0 || restored > 0
                ? rc
-               : errmsg_set(&c->job.errmsg, ERR_INVALID,
-                            "only a sidecar mounts the volume, and a trial runs none");
+               : errmsg_set(
+                     &c->job.errmsg, ERR_INVALID,
+                     "only a sidecar mounts the volume, and a trial restore runs no sidecars");
 }
 
 static int create_with_image(struct trial *t)

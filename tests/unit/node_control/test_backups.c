@@ -623,7 +623,7 @@ static void test_a_trial_that_never_ends_lets_backups_pass_and_fails(UNUSED void
         answer(&w, COPY_SAVE, "");
         wait_minutes(&w, 2);
     }
-    assert_non_null(strstr(backup(&w)->trial.error, "held up the next backup"));
+    assert_non_null(strstr(backup(&w)->trial.error, "delayed the next backup"));
     world_deinit(&w);
 }
 

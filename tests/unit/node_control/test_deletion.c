@@ -174,7 +174,7 @@ TEST(test_a_node_deletes_a_volume_unasked_only_if_the_cluster_cannot_need_it)
           LAST },
         { "what a restore has replaced expires", OTHER, DIVERGED, DELETION_EXPIRED, 0, "" },
         { "a prune spares it", OTHER, DIVERGED, DELETION_PRUNED, 0,
-          "it is the way back from a restore" },
+          "it is needed to undo a restore" },
         { "other diverged data stays", OTHER, "a.diverged-11111111", DELETION_EXPIRED, 0, LAST },
         { "a prune spares that as a last copy", OTHER, DIVERGED, DELETION_PRUNED, IS_UNRELATED,
           LAST },

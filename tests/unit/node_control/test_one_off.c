@@ -58,7 +58,7 @@ TEST(test_it_runs_where_the_data_is_or_not_at_all)
           "a command of service s1 must run on node h2" },
         { "nor anywhere", "s1.constraints.0=node.hostname==h9",
           "no node fits the placement of service s1" },
-        { "not of a check", "s1.checks=s3", "s1 is a job that Shoal has made" },
+        { "not of a check", "s1.checks=s3", "s1 is a job that checks canaries" },
     };
 
     check_answers("h1 h2 h3" MOUNTS(s1, 0, v1) ".target=/d", cases, say_node);

@@ -407,7 +407,7 @@ TEST(test_each_request_is_refused_for_its_reason)
         { make_plain, { 0 }, ERR_INVALID, "give --size" },
         { make_plain, { .is_off = true }, 0, "" },
         { begin_move, { .size = GIB }, ERR_CONFLICT, "being moved" },
-        { begin_to_make_plain, { .size = GIB }, ERR_CONFLICT, "made plain" },
+        { begin_to_make_plain, { .size = GIB }, ERR_CONFLICT, "converted to an unmirrored volume" },
         { lose_holder_and_mirror, { .size = GIB }, ERR_CONFLICT, "down or stopping" },
         { lose_image, { .size = GIB }, ERR_CONFLICT, "it is missing" },
         { doubt, { .size = GIB }, ERR_CONFLICT, "which copy is newer" },

@@ -289,7 +289,7 @@ TEST(test_backups_and_restores)
           "backup:v failed - 0/0: a restore of volume v, or a listing of its backups, failed: e" },
         { "backup:v:" B, ENDED(",'GoodAt':'" T1 "'"),
           "backup:v:" B " unknown - 0/0: the backup of volume v failed: it was cancelled, or "
-          "another has followed it" },
+          "a later request has overwritten its result" },
         { "restore:v:" A, ENDED(",'RestoredFrom':'" T1 "'"),
           "restore:v:" A " done - 0/0: volume v is restored on h1, as of " T1
           "|any data that it had is kept as volume v.diverged-*"
@@ -325,11 +325,11 @@ TEST(test_upgrades_and_reboots)
           "upgrade:cluster:" A " failed refused 0/0: no node was changed: why" },
         { "upgrade:cluster", RUN("upgrade", "incomplete"),
           "upgrade:cluster:" A " failed incomplete 0/0: the upgrade is incomplete: why; run it "
-          "again when they are able" },
+          "again when those nodes can take part" },
         { "upgrade:cluster", RUN("reboot", "done"), UNKNOWN("upgrade:cluster") },
         { "reboot:cluster:" B, RUN("reboot", "done"),
-          "reboot:cluster:" B " unknown - 0/0: another run has begun since, so this one's outcome "
-          "is unknown" },
+          "reboot:cluster:" B
+          " unknown - 0/0: another run has begun since, so the outcome of this run is unknown" },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
@@ -383,13 +383,16 @@ TEST(test_a_drain_waits_for_volumes_that_can_leave)
         const char *wanted;
     } rows[] = {
         { "", 14, WAITS },
-        { "", 15, STAYS ": the drain does not move it, as with a cache; move or abandon it" },
+        { "", 15,
+          STAYS ": the drain does not move this volume, for example because it is a cache; move or "
+                "abandon it" },
         { MOVE("copying", "") "," MOVED(",'Error':'e'"), 1000, WAITS },
         { MOVED(",'Error':'e'"), 2, WAITS },
         { MOVED(",'Error':'e'"), 3, STAYS ": e" },
         { "'State':'missing'", 3, STAYS ": its data is missing; restore or abandon it" },
         { MOVE("waiting", ""), 0,
-          STAYS ": its move would pause the tasks for too long; `shoal volume move` accepts that" },
+          STAYS ": its move would pause the tasks for too long; to accept the pause, run `shoal "
+                "volume move`" },
     };
     struct node n = { .spec.availability = AVAILABILITY_DRAIN };
 

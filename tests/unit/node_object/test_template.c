@@ -113,7 +113,7 @@ TEST(test_depth_and_size_are_limited)
     for (size_t i = 0; i < 100; i++)
         (void)strcat(text, "{{if .Task.ID}}");
     assert_int_equal(template_check(slice_of_str(text), TEMPLATE_OF_DATA, &err), ERR_INVALID);
-    assert_non_null(strstr(err.text, "too many conditions"));
+    assert_non_null(strstr(err.text, "nested too deeply"));
     (void)snprintf(text, sizeof(text), "{{%0100d}}", 0);
     memset(text + 2, '(', 100);
     assert_int_equal(template_check(slice_of_str(text), TEMPLATE_OF_DATA, &err), ERR_INVALID);

@@ -114,7 +114,7 @@ TEST(test_one_unfit_machine_keeps_all_unchanged)
         { "arch=aarch64\n", "shoal-VERSION-linux-aarch64.tar.gz" },
         { "time=1061\n", "61 s ahead" },
         { "time=939\n", "61 s behind" },
-        { "time=soon\n", "did not describe itself" },
+        { "time=soon\n", "did not report its system" },
         { "free_kib=1048575\n", "1023 MiB free" },
         { "taken=2377/tcp\n", "port 2377/tcp" },
         { "cut_off=yes\n", "manager at m:2377" },
@@ -399,7 +399,7 @@ TEST(test_a_member_that_lacks_the_program_gets_it_and_does_not_join)
     begin_with_look(SETUP_WORKERS, 1);
     inspect(0, "name=stranger\nhas_membership=yes\n");
     look("n", "worker", "down", "");
-    expect_failure(0, "no such node");
+    expect_failure(0, "does not list the machine");
 }
 
 TEST(test_each_machine_gets_its_own_file_and_all_are_fetched_before_a_change)

@@ -88,10 +88,9 @@ static void warn(const char *node, const json_t *names, bool are_claimed)
         printable_printf(stderr, " %s", json_string_value(json_array_get(names, i)));
     (void)fprintf(
         stderr,
-        "\n%sThe data stays on that host, and tasks wait for it, unless a mirror takes "
-        "over. Join the host again and "
-        "use `shoal volume move`, or use `shoal volume failover` or `shoal volume "
-        "restore`.\n",
+        "\n%sThe data stays on that host, and tasks wait for it, unless a mirror takes over. To "
+        "keep the data, join the host again and run `shoal volume move`. To continue from a copy "
+        "or backup, run `shoal volume failover` or `shoal volume restore`.\n",
         are_claimed ? "" : "`shoal volume ls --cluster` on a manager shows which are claimed. ");
 }
 

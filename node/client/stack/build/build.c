@@ -260,8 +260,7 @@ static bool provide(const struct session *s, struct job *j)
         return found == IMAGE_FOUND;
     if (s->b->policy == STACK_BUILD_NEVER)
         return stack_report("--no-build: %s has no `image`, and neither your grant nor an admin "
-                            "has built its present "
-                            "files; deploy without that option",
+                            "has built an image from its present files; deploy without --no-build",
                             j->service);
     s->b->count++;
     if (s->b->is_dry) {

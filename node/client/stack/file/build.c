@@ -98,7 +98,8 @@ static int read_platforms(struct stack_reader *r, const struct compose_value *v,
                           json_t *build)
 {
     if (v->kind != COMPOSE_LIST || v->count > 1)
-        return compose_refuse(r->c, v, "must be a list of one: a node builds for its own platform");
+        return compose_refuse(
+            r->c, v, "must list exactly one platform: a node builds only for its own platform");
     return v->first == NULL ? 0 : read_text(r, v->first, path, build);
 }
 

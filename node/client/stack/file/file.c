@@ -314,7 +314,8 @@ static void read_dependency(struct stack_reader *r, const struct compose_value *
     }
     if (completes && (is_sidecar(other) || strcmp(main_key(service), other->key) == 0))
         READER_REFUSE(r, condition,
-                      "a sidecar runs as long as its main service, so neither completes first");
+                      "a sidecar runs as long as its main service, so neither can wait for the "
+                      "other to complete");
     if (other != service && strcmp(main_key(other), main_key(service)) == 0)
         return; /* within one task: see add_containers() */
     name = reader_scoped(r, main_key(other));

@@ -58,8 +58,8 @@ static const char *choose_project(const json_t *all, const char *name)
         (void)stack_report("Docker runs no Compose project on this machine; start it, or go to its "
                            "machine with `shoal --host URL`");
     else if (name != NULL)
-        (void)stack_report("Docker runs no Compose project %s on this machine, but: %s", name,
-                           names.text);
+        (void)stack_report("Docker runs no Compose project %s on this machine; it runs these: %s",
+                           name, names.text);
     else if (json_object_size(running) > 1)
         (void)stack_report("name one of the Compose projects of this machine: %s", names.text);
     else

@@ -444,10 +444,12 @@ static void keep_replicas_together(const struct planner *p, const char *key, con
     EACH_ITEM (m, at(stack_get(at(p->plan, "Override"), "services", key), "volumes"))
         has_data = has_data || text_is(m.value, "type", "volume");
     if (has_data && at(service, "Mode.Global") != NULL)
-        tie_to_node(p, key, "a global service has no volume that follows it");
+        tie_to_node(p, key, "the volume of a global service cannot move to another node");
     else if (has_data && number_at(service, "Mode.Replicated.Replicas") > 1 && !p->f->survives &&
              strcmp(stack_label(service, LABEL_SURVIVE), "true") != 0)
-        tie_to_node(p, key, "its replicas share files; --survive lets them move together");
+        tie_to_node(
+            p, key,
+            "its replicas share files; with --survive they can move to another node together");
 }
 
 static int read_specs(const struct planner *p)

@@ -51,7 +51,7 @@ static void on_done(void *owner, int err, const char *message)
 
     errmsg_set(&why, err, "volume %.100s: %.800s", r->args[0],
                err == ERR_UNAVAILABLE
-                   ? "its holder does not serve its points now; see `shoal volume status`"
+                   ? "its holder cannot read its points at the moment; see `shoal volume status`"
                    : str_or(message, err_text(err)));
     if (r->stream.on_gone != NULL)
         download_done(r, err, why.text);

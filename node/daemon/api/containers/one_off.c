@@ -155,7 +155,7 @@ static void on_watch(uv_timer_t *timer)
 
     if (job == NULL)
         give_up(o, EXIT_STOPPED, "the command was stopped",
-                "its job or its service was removed, or the managers were out of reach");
+                "its job or its service was removed, or the managers could not be reached");
     else if (cause != NULL)
         give_up(o, EXIT_NOT_STARTED, "the command cannot be started", cause);
     else if (!o->is_proposing &&

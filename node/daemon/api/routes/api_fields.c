@@ -86,7 +86,7 @@ static const struct api_field image_load_query[] = {
 /* --- System and volumes */
 
 static const struct api_field auth_body[] = {
-    HARMLESS("email", "registries do not ask for it"),
+    HARMLESS("email", "registries do not ask for this value"),
     END,
 };
 static const struct api_field events_query[] = {

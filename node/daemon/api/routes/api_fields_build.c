@@ -42,8 +42,9 @@ const struct api_field api_fields_build_prune_query[] = {
     SERVED("keep-storage"),
     SERVED("reserved-space"),
     SERVED("max-used-space"),
-    HARMLESS("min-free-space", "all that the other limits allow is removed, which frees the most"),
-    HARMLESS("all", "no kind of record is spared without it"),
+    HARMLESS("min-free-space",
+             "everything that the other limits allow is removed, which frees the most space"),
+    HARMLESS("all", "every kind of record is pruned, even without this option"),
     SERVED("filters"),
     END,
 };

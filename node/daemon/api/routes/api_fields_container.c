@@ -38,7 +38,8 @@ const struct api_field api_fields_container_inspect_query[] = {
 };
 const struct api_field api_fields_stats_query[] = { SERVED("stream"), SERVED("one-shot"), END };
 const struct api_field api_fields_start_query[] = {
-    HARMLESS("detachKeys", "the keys count for attach, which has its own parameter"),
+    HARMLESS("detachKeys",
+             "detach keys apply only to attach, which has its own parameter for them"),
     REFUSED("checkpoint", "checkpoints are not supported"),
     REFUSED("checkpoint-dir", "checkpoints are not supported"),
     END,
@@ -96,7 +97,8 @@ const struct api_field api_fields_container_update_body[] = {
 
 static const struct api_field host_config_rows[] = {
     INCLUDE("", resource_rows),
-    HARMLESS("DeviceRequests.Capabilities", "a device comes with all that its CDI file lists"),
+    HARMLESS("DeviceRequests.Capabilities",
+             "a device always gets everything that its CDI file lists"),
     REFUSED("DeviceRequests.Options", "is not supported; change the CDI file of the device"),
     HARMLESS("ContainerIDFile", "the client writes this file"),
     REFUSED_UNLESS("VolumeDriver", "local", "volume drivers other than local are not supported"),
@@ -109,9 +111,9 @@ static const struct api_field host_config_rows[] = {
 };
 
 const struct api_field api_fields_container_create_body[] = {
-    HARMLESS("AttachStdin", "clients attach with a request of its own"),
-    HARMLESS("AttachStdout", "clients attach with a request of its own"),
-    HARMLESS("AttachStderr", "clients attach with a request of its own"),
+    HARMLESS("AttachStdin", "clients attach with a separate request"),
+    HARMLESS("AttachStdout", "clients attach with a separate request"),
+    HARMLESS("AttachStderr", "clients attach with a separate request"),
     HARMLESS("ArgsEscaped", "Windows only"),
     HARMLESS("OnBuild", "only builds use it"),
     INCLUDE("HostConfig", host_config_rows),
@@ -121,6 +123,6 @@ const struct api_field api_fields_container_create_body[] = {
 
 const struct api_field api_fields_exec_create_body[] = {
     REFUSED("Privileged", "is not supported; give the container the capability with CapAdd"),
-    HARMLESS("Detach", "the request that starts the command decides"),
+    HARMLESS("Detach", "the request that starts the command sets this"),
     END,
 };

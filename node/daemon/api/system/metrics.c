@@ -263,7 +263,7 @@ static void print_jobs(struct metrics *m, const struct store *s)
         { "shoal_job_last_run_failed",
           "1 if the last finished run of a scheduled job has failed." },
         { "shoal_job_runs_skipped",
-          "Runs that were skipped because the present one has not ended." },
+          "Runs of a scheduled job that were skipped because the previous run had not ended." },
     };
     struct store_iter it;
 

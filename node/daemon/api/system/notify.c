@@ -106,7 +106,8 @@ static void on_tested(void *owner, const struct delivery_report *report)
     static const char *const advice[] = { [OUTSIDE_REFUSED] = "check the receiver's URL",
                                           [OUTSIDE_LATER] =
                                               "check the receiver's URL, or try again later",
-                                          [OUTSIDE_WORKING] = "look whether it has arrived" };
+                                          [OUTSIDE_WORKING] =
+                                              "check whether it has arrived after all" };
     struct request *r = owner;
 
     if (!request_is_over(r) && report->result.kind != OUTSIDE_DONE)

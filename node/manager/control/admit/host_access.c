@@ -62,7 +62,7 @@ static const char *address_problem(const struct port *p, const char *text)
 
     if (ip_parse(slice_of_str(text), &addr) == 0) {
         if (ip_is_unspecified(&addr))
-            return "must be one address; for all addresses, give none";
+            return "must be one address; to use all addresses, leave it out";
         return ip_equal(&addr, &loopback6) ? "ports do not answer at ::1; use 127.0.0.1" : NULL;
     }
     if (!services_is_interface(text) || strcmp(text, "localhost") == 0)

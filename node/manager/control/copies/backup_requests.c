@@ -65,8 +65,8 @@ static int check_trial(const struct plan *p, const struct backup_settings *s, st
         return str_is_empty(s->trial_cmd) && s->trial_timeout == 0
                    ? 0
                    : errmsg_set(why, ERR_INVALID,
-                                "trial restores have a command or a timeout, but no schedule; set "
-                                "their schedule too");
+                                "a command or a timeout is set for trial restores, but no "
+                                "schedule; set their schedule too");
     if (check_protection(p, NULL, why) < 0 || check_schedule(p, s->trial, why) < 0)
         return errmsg_prefix(why, ERR_INVALID, "trials");
     return 0;
@@ -83,12 +83,13 @@ int backup_check_settings(const struct plan *p, const struct backup_settings *s,
     if (repository_parse(s->repository, &kind, &server, why) < 0)
         return ERR_INVALID;
     if ((kind == REPOSITORY_DIRECTORY) != str_is_empty(s->credentials))
+        return errmsg_set(why, ERR_INVALID,
+                          "an SFTP or S3 repository needs --credentials-secret; for a directory, "
+                          "leave that option out");
+    if ((kind == REPOSITORY_SFTP) == str_is_empty(s->host_key))
         return errmsg_set(
             why, ERR_INVALID,
-            "SFTP and S3 need --credentials-secret, and a directory must not have it");
-    if ((kind == REPOSITORY_SFTP) == str_is_empty(s->host_key))
-        return errmsg_set(why, ERR_INVALID,
-                          "SFTP needs --host-key, and other repositories must not have it");
+            "an SFTP repository needs --host-key; for other repositories, leave that option out");
     if (check_schedule(p, s->schedule, why) < 0 || check_trial(p, s, why) < 0)
         return ERR_INVALID;
     return kind == REPOSITORY_S3 ? check_s3_credentials(p, s->credentials, why) : 0;
@@ -249,8 +250,8 @@ static int claim_for_job(struct plan *p, const char *name, struct volume **out, 
         return *out == NULL ? -ENOMEM : 0;
     if (!volume_may_be_claimed(p, name))
         return errmsg_set(why, ERR_CONFLICT,
-                          "it cannot be claimed: a manager is too old, or a node has a volume of "
-                          "that name with mount options");
+                          "the cluster cannot manage this volume: a manager is too old, or a node "
+                          "has a volume of that name with mount options");
     /* volume_create() needs a holder. Any node will do, since the claim is unbound at once. */
     STORE_EACH (&it, p->store, OBJECT_NODE, struct node, n)
         if (*out == NULL)

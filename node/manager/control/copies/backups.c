@@ -575,8 +575,8 @@ static void begin_due(struct plan *p, const struct volume *seen)
         errmsg_set(&why, 0, "it is being moved; see `shoal operation ls`");
     else if (has_other_data(v))
         errmsg_set(&why, 0,
-                   "its data was %s; restore it, or back up the new data with `shoal volume "
-                   "backup %s`",
+                   "its earlier data was %s, so scheduled backups are suspended; restore that "
+                   "data, or back up the new data with `shoal volume backup %s`",
                    v->backup.was_missing ? "missing" : "abandoned", v->name);
     else if (backup_check_source(p, v, &why) == 0)
         rc = backup_begin_saving(p, v, &why);

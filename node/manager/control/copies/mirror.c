@@ -75,7 +75,8 @@ static int check_request(const struct plan *p, const struct volume *v,
     /* Each of these operations replaces or relocates the data that the request would act on. */
     if (v->move != NULL || volume_is_restored(v) || (volume_is_mirrored(v) && v->mirror->size == 0))
         return errmsg_set(why, ERR_CONFLICT,
-                          "it is being moved, restored or made plain; try again afterwards");
+                          "it is being moved, restored or converted to an unmirrored volume; try "
+                          "again afterwards");
     /* Any manager may become the leader, so all managers must understand mirrors, as must the
      * holder. */
     if (check_mirrors(manager_lacking(p->store, CAPABILITY_MIRRORS), why) < 0 ||
@@ -120,7 +121,7 @@ static int check_write_mode(struct plan *p, const struct volume *v, const struct
 
     if (mode != WRITES_UNCHANGED && labelled != WRITES_UNCHANGED && mode != labelled)
         return errmsg_set(why, ERR_CONFLICT,
-                          "a service sets that by the label " LABEL_VOLUME_MIRROR_WRITES
+                          "a service sets the write mode with the label " LABEL_VOLUME_MIRROR_WRITES
                           "; change or remove the label");
     if (mode == WRITES_ASYNC ||
         (mode == WRITES_UNCHANGED && (on == NULL || !v->mirror->syncs_writes)))
@@ -129,7 +130,7 @@ static int check_write_mode(struct plan *p, const struct volume *v, const struct
         if (nodes[i] != NULL && !node_has(&nodes[i]->description, CAPABILITY_ONLINE_MIRRORS))
             return errmsg_set(
                 why, ERR_CONFLICT,
-                "node %s needs version 0.14.0 to make each write wait; upgrade it first",
+                "node %s needs version 0.14.0 for synchronous writes; upgrade it first",
                 node_name(nodes[i]));
     return 0;
 }

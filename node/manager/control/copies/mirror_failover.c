@@ -270,7 +270,7 @@ int mirror_rehearse_failover(struct plan *p, const struct volume *v, struct errm
         return ERR_CONFLICT;
     if (!should_fail_over(p, &g, v))
         return errmsg_set(why, ERR_CONFLICT,
-                          "it, or another volume of its tasks, is not ready to fail over");
+                          "this volume, or another volume of its tasks, is not ready to fail over");
     (void)fail_over(p, &g);
     for (size_t i = 0; (each = group_edit(p, &g, i)) != NULL; i++)
         each->mirror->is_mounted = true;
@@ -504,8 +504,8 @@ static bool holds_old_data(struct plan *p, struct volume *v, const struct mirror
     m->went_back_on = v->node_id;
     errmsg_set(&why, 0,
                "the disk of %.64s has gone back to an earlier state; continue from the mirror with "
-               "`shoal volume failover --yes %.100s`, or from that state with `shoal volume mirror "
-               "%.100s NODE`",
+               "`shoal volume failover --yes %.100s`, or keep the earlier state with `shoal volume "
+               "mirror %.100s NODE`",
                v->node_name, v->name, v->name);
     copy_set_error(p, &m->of_holder.error, why.text);
     return true;
@@ -536,7 +536,8 @@ static void follow_holder(struct plan *p, struct volume *v, const struct mirror_
      * an image any more, the doubt could never end, and the mirror is given up. */
     if (mirror_is_in_doubt(m)) {
         if (s->is_lost && !m->of_mirror.is_in_doubt && m->of_mirror.room == 0)
-            mirror_give_up(p, v, "both copies were deleted after the backup of the cluster");
+            mirror_give_up(p, v,
+                           "both copies were deleted after the cluster's state was backed up");
         return;
     }
     /* A user has removed the volume on the holder, which also gives up its other copies. */

@@ -231,8 +231,8 @@ const struct node *mirror_choose_successor(struct plan *p, const struct volume *
         errmsg_set(why, 0, "no other node has room for it; free some disk space, or add a node");
     else if (needs_both(p, &g))
         errmsg_set(why, 0,
-                   "with --min-copies 2, writes would wait until a new mirror is in sync; `shoal "
-                   "volume mirror %s %s` accepts that",
+                   "with --min-copies 2, writes would wait until a new mirror is in sync; to "
+                   "accept that wait, run `shoal volume mirror %s %s`",
                    v->name, node_name(next));
     else
         return next;

@@ -245,7 +245,8 @@ const struct node *standby_choose_successor(struct plan *p, const struct volume 
                                             struct errmsg *why)
 {
     if (!may_be_replaced(p, v)) {
-        errmsg_set(why, 0, "it may be the last copy of its data; see `shoal volume status %s`",
+        errmsg_set(why, 0,
+                   "this may be the last copy of the volume's data; see `shoal volume status %s`",
                    v->name);
         return NULL;
     }

@@ -89,9 +89,9 @@ static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
         return errmsg_set(why, ERR_CONFLICT, "node %s was drained", node_name(n));
     /* No backup can begin during a trial, and new backups matter more than testing an old one. */
     if (v->backup.next_at != 0 && plan_is_due(p, v->backup.next_at + BACKUP_WAITS_NS))
-        return errmsg_set(
-            why, ERR_CONFLICT,
-            "the trial held up the next backup for an hour; schedule the backups further apart");
+        return errmsg_set(why, ERR_CONFLICT,
+                          "the trial restore delayed the next backup for an hour; schedule the "
+                          "backups further apart");
     return STAY;
 }
 

@@ -615,7 +615,8 @@ static void conclude(struct explainer *e, const struct slots *slots)
     if (out->as_desired)
         explain_text(e, &out->message, "the service has converged");
     else if (wrong == 0)
-        explain_text(e, &out->message, "all tasks have converged, the service has not");
+        explain_text(e, &out->message,
+                     "all tasks have converged, but the service itself has not yet");
     else
         explain_text(e, &out->message, "%" PRIu64 " of %zu tasks %s not converged", wrong,
                      slots_count_live(slots), wrong == 1 ? "has" : "have");

@@ -222,12 +222,14 @@ static void warn_of_one_directory(struct plan *p, const struct service *s,
              w->name, limit_per_node(&s->spec));
     if (!w->is_read_only && (volume_is_mirrored(v) ? runs_apart(p, &s->spec, v)
                                                    : count_directories(p->store, w->name) > 1))
-        warn(p, out, "several nodes have a directory for volume %s, and only %s%s is mirrored. %s",
-             w->name, has_holder ? "that on " : "the largest that a replica uses",
-             has_holder ? v->node_name : "",
-             wanted_leaves_own_copy(w)
-                 ? "The others are kept, but no replica will see their files; copy those over first"
-                 : "A replica stays with the directory that it has, until you merge them");
+        warn(
+            p, out, "several nodes have a directory for volume %s, and only %s%s is mirrored. %s",
+            w->name, has_holder ? "that on " : "the largest that a replica uses",
+            has_holder ? v->node_name : "",
+            wanted_leaves_own_copy(w)
+                ? "The other directories are kept, but no replica will see their files; copy those "
+                  "files over first"
+                : "Each replica keeps using its present directory until you merge the directories");
 }
 
 static void warn_of_volumes(struct plan *p, const struct service *s, size_t nodes,
@@ -284,8 +286,8 @@ static void warn_of_mixup(struct plan *p, const struct service_spec *spec, struc
         p->err = -ENOMEM;
     else if (m.is_in_use)
         warn(p, out,
-             "volume %s is shared with stack %s, which has the same name for it; if that is meant, "
-             "call it `external`",
+             "volume %s is shared with stack %s, which uses the same name; if that is intended, "
+             "declare the volume `external`",
              m.name, m.owner);
 }
 

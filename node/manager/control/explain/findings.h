@@ -57,8 +57,8 @@
       "Notifications or heartbeats are not delivered.", \
       "try `shoal notify test`; `shoal notify ls` counts the messages that wait, and `shoal history` has them all") \
     F(FINDING_MANY_PROBLEMS, "many_problems", SEVERITY_WARNING, \
-      "Only in the history: it counts the problems of one code that are too many to be recorded one by one.", \
-      "mend the cause of those that `shoal doctor` lists; the others are then recorded") \
+      "So many problems have one code that the history records only their number. Only the history shows this finding.", \
+      "fix the problems that `shoal doctor` lists; the remaining ones are then recorded") \
     F(FINDING_MANAGER_UNREACHABLE, "manager_unreachable", SEVERITY_WARNING, \
       "A manager is unreachable.", TO_REACH_NODE "`shoal node demote` and `shoal node rm`") \
     F(FINDING_NO_MAJORITY, "no_spare_manager", SEVERITY_ERROR, "Too few managers are reachable.", \
@@ -72,8 +72,8 @@
       "A manager's log is over 100 entries behind.", \
       "if this lasts, check its disk and its connection to the leader") \
     F(FINDING_GRANTS_LOST, "grants_lost", SEVERITY_WARNING, \
-      "A manager lacks grants that another one has, as after a return to an older version.", \
-      "it refuses those clients; run `shoal node demote {NODE}`, and then `shoal node promote {NODE}`") \
+      "A manager lacks grants that another manager has, for example after a downgrade.", \
+      "that manager refuses the clients of those grants; run `shoal node demote {NODE}`, and then `shoal node promote {NODE}`") \
     F(FINDING_OVER_LIMIT, "grant_limit", SEVERITY_WARNING, \
       "The volumes of a grant's stacks have outgrown its `--max-disk`.", \
       "delete data of those stacks, or make a new grant with a higher limit") \
@@ -100,7 +100,7 @@
     F(FINDING_MODULE_MISSING, "kernel_support", SEVERITY_NOTE, "A node's kernel lacks a module.", \
       "install the package with that kernel's further modules, or another kernel") \
     F(FINDING_CANNOT_MOUNT_MIRRORS, "kernel_support", SEVERITY_NOTE, \
-      "A node has failed its test of mounting a mirrored volume, and gets none.", \
+      "A node has failed its test of mounting a mirrored volume, and is given no mirrored volumes.", \
       "install what it lacks; the node repeats the test each minute") \
     F(FINDING_SHUT_OUT, "no_manager", SEVERITY_ERROR, \
       "A worker reaches a manager, but one refuses the other.", "{set the clocks, or join again}") \
@@ -134,18 +134,18 @@
     F(FINDING_FIREWALL, "firewall", SEVERITY_ERROR, "A node cannot set its firewall rules.", \
       "correct the host's firewall; the daemon keeps retrying") \
     F(FINDING_NOT_ROUTED, "not_routed", SEVERITY_NOTE, \
-      "In the last 10 minutes, a node has dropped packets that others sent through it.", \
+      "In the last 10 minutes, a node has dropped packets that other machines tried to route through it.", \
       "if it is meant to be a router, run `sysctl -w {SETTING}=1` there, and put that setting " \
       "into /etc/sysctl.d") \
     F(FINDING_GOSSIP_BLOCKED, "gossip_blocked", SEVERITY_WARNING, "A node receives no probes.", \
       "allow that UDP port between all nodes, and check that no other program uses it") \
-    F(FINDING_NO_PATH, "traffic_blocked", SEVERITY_ERROR, "Two running nodes have no path.", \
+    F(FINDING_NO_PATH, "traffic_blocked", SEVERITY_ERROR, "The containers of two running nodes cannot reach each other.", \
       "allow UDP to the data port (default 7947) between them; `shoal node paths` shows what was " \
       "tried") \
     F(FINDING_TRAFFIC_BLOCKED, "traffic_blocked", SEVERITY_WARNING, \
       "A node of an earlier version gets no answer from another node.", \
       "allow that UDP port between all nodes") \
-    F(FINDING_TRAFFIC_OVER_TCP, "traffic_over_tcp", SEVERITY_NOTE, "A path works only over TCP.", \
+    F(FINDING_TRAFFIC_OVER_TCP, "traffic_over_tcp", SEVERITY_NOTE, "The containers of two nodes reach each other only over TCP.", \
       "allow UDP to port 2377 or to the data port; `shoal node paths` lists all pairs") \
     F(FINDING_INGRESS_CLOSED, "subnet_overlap", SEVERITY_ERROR, \
       "A node has an address in the ingress network, so its ports are closed.", \
@@ -202,7 +202,7 @@
       "No task runs or is being started, and no change is in progress.", \
       "`shoal service why` has the cause") \
     F(FINDING_NONE_SERVES, "service_not_ready", SEVERITY_ERROR, \
-      "A service that has served has been without a ready task for 5 s, also during a change.", \
+      "A service that was serving has had no ready task for 5 s, even if a change is in progress.", \
       "`shoal service why` has the cause") \
     F(FINDING_KEEPS_FAILING, "keeps_failing", SEVERITY_WARNING, \
       "A service or a standalone container has failed three times within an hour. This ends after 15 to 60 quiet minutes.", \
@@ -221,7 +221,7 @@
       "A service has a primary check, and a node is too old to route by it.", "upgrade that node") \
     F(FINDING_QUARANTINED, "service_set_aside", SEVERITY_ERROR, \
       "A service has crashed a daemon twice.", \
-      "a changed service is tried again; report the crash, with that node's log") \
+      "update the service to have it tried again; report the crash, with that node's log") \
     F(FINDING_TOKEN_NOT_RENEWED, "token_not_renewed", SEVERITY_WARNING, \
       "A node cannot renew the OIDC token of a task.", \
       "fix the cause before the token expires; the node keeps retrying") \
@@ -282,18 +282,18 @@
       "the copy") \
     F(FINDING_OWN_DIRECTORY, "volume_copy", SEVERITY_NOTE, \
       "A task uses a directory on its own node in place of the holder's volume.", \
-      "keep that directory, since a task uses it; for one directory, {REMEDY}") \
+      "keep that directory, since a task uses it; to get a single directory, {REMEDY}") \
     F(FINDING_SINGLE_COPY, "survival", SEVERITY_NOTE, \
       "A volume has only one copy, although other parts of its stack are protected.", TO_MIRROR) \
     F(FINDING_WOULD_NOT_SURVIVE, "survival", SEVERITY_WARNING, \
-      "A stack that is to survive the loss of any machine would not.", \
+      "A stack is set to survive the loss of any machine, but would not survive it.", \
       "{REMEDY}; `shoal survival` shows the cost for each machine") \
     F(FINDING_KEPT_COPY, "volume_copy", SEVERITY_NOTE, \
       "A node keeps a copy that may be the last of a volume's data.", \
       "use that data with `shoal volume adopt {VOLUME}`, or delete it with `shoal volume rm " \
       "{VOLUME}` on {NODE}") \
     F(FINDING_FORMER_DATA, "volume_copy", SEVERITY_NOTE, \
-      "A node keeps former data of a volume that has other data now.", \
+      "A node keeps the former data of a volume whose data has since been replaced.", \
       "compare the two; `shoal volume adopt {VOLUME}` goes back to the former data, which lacks " \
       "what was written since; `shoal volume rm {VOLUME}` on {NODE} deletes it") \
     F(FINDING_EMPTY_COPY, "volume_copy", SEVERITY_NOTE, \
@@ -336,7 +336,7 @@
       "The file system of a mirrored volume had errors, so its tasks were restarted after a repair.", \
       "check the memory of its holder and the application's data; `shoal volume verify {VOLUME}` ends this warning") \
     F(FINDING_POINTS_SHORT, "volume_points", SEVERITY_WARNING, \
-      "A volume cannot go back as far in time as its labels ask, because its oldest points were dropped, or its holder has not had them.", \
+      "A volume cannot go back as far in time as its labels ask, because its oldest points were dropped, or its present holder never had them.", \
       "raise the label " LABEL_VOLUME_REWIND_SPACE ", or free space on its holder; `shoal volume points {VOLUME}` lists what is left") \
     F(FINDING_MIRROR_MENDED, "volume_mirror", SEVERITY_WARNING, \
       "Blocks of one copy were damaged or differed, and were replaced from the other copy.", \
@@ -373,7 +373,7 @@
     F(FINDING_BACKUP_FAILS, "volume_backup", SEVERITY_WARNING, "Backups fail or are overdue.", \
       TO_BACK_UP) \
     F(FINDING_BACKUP_ERROR, "volume_backup", SEVERITY_WARNING, \
-      "Backups fail with a confidential error.", \
+      "Backups fail with an error that only an admin may see.", \
       "`shoal volume status {VOLUME}` shows an admin the whole error; `shoal volume backup " \
       "{VOLUME}` tries again") \
     F(FINDING_RESTORABLE, "volume_backup", SEVERITY_NOTE, "A lost volume has a backup.", \

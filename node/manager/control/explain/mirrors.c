@@ -96,7 +96,7 @@ static void check_points(const struct volume *v, struct cluster_health *out)
     duration_format(points->keep, asked);
     if (points->is_short)
         finding_add_with(out, FINDING_POINTS_SHORT, &v->id, PARTICULARS(v->name),
-                         "volume %s is to keep the past of %s, but %s%s", v->name, asked,
+                         "volume %s is set to keep points for %s, but %s%s", v->name, asked,
                          points->oldest == 0 ? "has no points" : "can go back only to ",
                          points->oldest == 0 ? "" : oldest);
 }

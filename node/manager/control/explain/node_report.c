@@ -256,7 +256,7 @@ static void check_refused(struct checkup *c, const struct node_report *r)
     }
     if (r->refused.count == REPORT_REFUSED_MAX)
         REPORT(c, FINDING_MANY_REFUSED,
-               "it reports only the %d most frequent refusals, and may have more",
+               "it reports only the %d most frequent refusals by network rules, and may have more",
                REPORT_REFUSED_MAX);
 }
 

@@ -274,7 +274,8 @@ static struct verdict lose_mirror(const struct rehearsal *r, const struct volume
                           "the managers would have no quorum, so writes to volume %s would wait "
                           "for its mirror",
                           v->name);
-    return verdict_of(COST_SECONDS, "", "writes to volume %s pause until its mirror is given up",
+    return verdict_of(COST_SECONDS, "",
+                      "writes to volume %s pause until the holder continues without the mirror",
                       v->name);
 }
 

@@ -210,7 +210,8 @@ static void note_other_versions(struct round *r)
         else if (v == NULL && (v = node_step_add(&r->next, n)) == NULL)
             r->err = -ENOMEM;
         if (v != NULL && v->phase != NODE_STEP_SKIPPED)
-            node_step_enter(r, v, NODE_STEP_SKIPPED, "the node has another version");
+            node_step_enter(r, v, NODE_STEP_SKIPPED,
+                            "the node does not run the version of this upgrade");
     }
 }
 

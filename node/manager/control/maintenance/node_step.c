@@ -171,8 +171,8 @@ static void refuse_outage(struct round *r, struct node_step *v, const struct tas
     char why[MAINTENANCE_TEXT_MAX];
 
     (void)snprintf(why, sizeof(why),
-                   "a task of service %s cannot leave, because it has no other node or its volume "
-                   "does not move; with --force the machine reboots anyway",
+                   "a task of service %s cannot leave, because no other node can run it or its "
+                   "volume does not move; with --force the machine reboots anyway",
                    name);
     node_step_give_up(r, v, why);
 }

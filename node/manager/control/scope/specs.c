@@ -122,7 +122,8 @@ static int check_backup_secret(const struct scope_check *sc, const char *name)
     (void)snprintf(of_stack, sizeof(of_stack), "%s_%s", stack_of(sc->service), name);
     if (scope_find(sc, OBJECT_SECRET, name) != NULL && check_name(sc, OBJECT_SECRET, name) < 0)
         return errmsg_prefix(sc->why, ERR_FORBIDDEN,
-                             "if its backups need the secret %s, write that whole name", of_stack);
+                             "if its backups need the secret %s, put that full name into the label",
+                             of_stack);
     return check_name(sc, OBJECT_SECRET, of_stack);
 }
 

@@ -137,9 +137,11 @@ static int begin(struct admit *a, struct stack *st, const struct stack_request *
     if (rc == 0 && stack_is_deploying(st) && !str_is_empty(st->deploy.failure))
         rc = history_end(st, OUTCOME_FAILED, st->deploy.failure, a->wall);
     else if (rc == 0 && stack_is_deploying(st))
-        rc = history_end(st, OUTCOME_REPLACED, "another deploy began before it had ended", a->wall);
+        rc = history_end(st, OUTCOME_REPLACED, "another deploy began before this one had ended",
+                         a->wall);
     if (rc == 0 && stack_last(st) != NULL && stack_last(st)->protection == STACK_PROTECTING)
-        rc = protect_end(st, "another deploy began before its volumes were protected", a->wall);
+        rc = protect_end(st, "another deploy began before the volumes of this one were protected",
+                         a->wall);
     if (!is_partial)
         parts_clear(&st->created);
     for (size_t i = 0; rc == 0 && i < r->created.count; i++)

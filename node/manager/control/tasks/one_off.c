@@ -279,7 +279,8 @@ int one_off_make(const struct store *store, const struct service *s,
     int rc;
 
     if (!id_is_none(&s->checks))
-        return errmsg_set(why, ERR_INVALID, "%s is a job that Shoal has made; name its service",
+        return errmsg_set(why, ERR_INVALID,
+                          "%s is a job that checks canaries; name the service that it checks",
                           s->spec.name);
     plan_init(&p, store, (struct control_time){ 0 }, NULL);
     rc = choose_node(&p, s, model, &n, why);

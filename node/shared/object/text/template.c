@@ -130,7 +130,7 @@ static int run_condition(struct run *t)
     int rc = 0;
 
     if (++t->depth > DEPTH_MAX)
-        return template_refuse(&t->action, "too many conditions inside each other");
+        return template_refuse(&t->action, "{{if}} is nested too deeply");
     while (rc == 0 && why == STOP_ELSE) {
         bool holds = true, has_condition = template_take_word(&t->action, "if");
 

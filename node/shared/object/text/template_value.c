@@ -294,7 +294,7 @@ static int read_quoted(struct template_action *a, char quote, struct value *out)
             while (*e != '\0' && (a->rest.len == 0 || *e != (char)a->rest.ptr[0]))
                 e += 2;
             if (*e == '\0')
-                return template_refuse(a, "unknown escape; there are \\n \\t \\r \\\" \\\\");
+                return template_refuse(a, "unknown escape; must be one of \\n \\t \\r \\\" \\\\");
             byte = (uint8_t)e[1];
             skip(a, 1);
         }

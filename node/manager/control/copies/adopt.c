@@ -109,7 +109,8 @@ static int check_adoption(struct plan *p, const char *name, const struct node *n
 }
 
 /* Cancels the expiry of the data that a restore has replaced, for all volumes of the task. A user
- * who adopts such data to undo the restore probably needs the other volumes' old data too. */
+ * who undoes a restore by adopting one volume's replaced data probably needs the replaced data of
+ * the other volumes too. */
 static void keep_replaced(struct plan *p, const struct volume *v)
 {
     const struct group g = group_by_tasks(p, v);

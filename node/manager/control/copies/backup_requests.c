@@ -47,7 +47,7 @@ static int check_schedule(const struct plan *p, const char *schedule, struct err
     if (cron_zone(schedule).len > 0)
         return errmsg_set(why, ERR_INVALID,
                           "the schedule of a backup is in UTC; remove the time zone");
-    /* Any manager may become the leader, and one that cannot parse the schedule would stop the
+    /* Any manager may become the leader, and a leader that cannot parse the schedule would make no
      * backups. */
     if (cron.is_extended && manager_lacking(p->store, CAPABILITY_SCHEDULE_FORMS) != NULL)
         return errmsg_set(
@@ -130,8 +130,8 @@ static void forget_repository(struct volume *v)
     v->backup = kept;
 }
 
-/* Returns whether the settings differ only in what a running trial does not depend on: the schedule
- * of backups, the hook and the retention. */
+/* Returns whether a running trial is unaffected by a change from settings `a` to `b`. Only the
+ * schedule of backups, the hook and the retention may then differ. */
 static bool is_same_for_trial(const struct backup_settings *a, const struct backup_settings *b)
 {
     struct backup_settings rest = *a; /* borrows */
@@ -161,7 +161,8 @@ void backup_configure(struct plan *p, struct volume *v, const struct backup_sett
     }
     if (!is_same_text(b->settings->schedule, s->schedule))
         b->next_at = backup_next_time(s->schedule, p->now.wall);
-    /* With changed settings for trials, the last result says little, so a trial is due at once. */
+    /* The result of the last trial does not hold for changed trial settings, so a new trial is due
+     * at once. */
     if (!is_same_text(b->settings->trial, s->trial) ||
         !is_same_text(b->settings->trial_cmd, s->trial_cmd) ||
         b->settings->trial_timeout != s->trial_timeout)
@@ -193,7 +194,8 @@ int backup_request_save(struct plan *p, const struct volume *seen, const struct 
     if (backup_check_settings(p, settings_of(v, r), why) < 0)
         return ERR_INVALID;
     trial_cancel(p, v);
-    /* A companion's backup does not count for the retention, so a user's backup replaces it. */
+    /* A running companion job is dropped in favour of the user's backup, because a companion's
+     * backup does not count for the retention. */
     if (v->backup.job != NULL && v->backup.job->command.is_companion && !volume_is_restored(v))
         backup_drop_job(v);
     if (check_idle(v, why) < 0 || backup_check_source(p, v, why) < 0)
@@ -202,8 +204,8 @@ int backup_request_save(struct plan *p, const struct volume *seen, const struct 
         backup_configure(p, v, r->settings);
     if (p->err < 0)
         return p->err;
-    /* By asking for a backup, the user accepts the present data, even if it has replaced missing or
-     * abandoned data. Scheduled backups resume. */
+    /* Scheduled backups are suspended after the volume's data was missing or abandoned. By asking
+     * for a backup, the user accepts the present data, so the schedule resumes. */
     v->backup.unbound_at = v->unbound_at;
     v->backup.was_missing = false;
     return backup_begin_saving(p, v, why);
@@ -252,7 +254,8 @@ static int claim_for_job(struct plan *p, const char *name, struct volume **out, 
         return errmsg_set(why, ERR_CONFLICT,
                           "the cluster cannot manage this volume: a manager is too old, or a node "
                           "has a volume of that name with mount options");
-    /* volume_create() needs a holder. Any node will do, since the claim is unbound at once. */
+    /* volume_create() needs a holder. Any node will do, since volume_unbind() below removes the
+     * holder again. */
     STORE_EACH (&it, p->store, OBJECT_NODE, struct node, n)
         if (*out == NULL)
             *out = volume_create(p, name, n);
@@ -263,9 +266,9 @@ static int claim_for_job(struct plan *p, const char *name, struct volume **out, 
     return 0;
 }
 
-/* Begins the job that the request describes. Replaced data may expire only if the restore runs on
- * the holder. A volume of that name on another node is unrelated data, which the user has not
- * agreed to lose. */
+/* Begins the job that the request describes. A request to let the replaced data expire is honoured
+ * only if the restore runs on the holder. On another node, a volume of the same name is unrelated
+ * data, which the user has not agreed to lose. */
 static int begin(struct plan *p, const struct volume *v, enum backup_step step,
                  const struct node *on, const struct backup_request *r, struct errmsg *why)
 {
@@ -292,8 +295,9 @@ int backup_request_list(struct plan *p, const char *name, const struct node *on,
         return ERR_INVALID;
     if (r->settings != NULL)
         trial_cancel(p, v);
-    /* While another job runs, the stored list serves as the answer. A request with its own settings
-     * may mean another repository, and has to be repeated later. */
+    /* While another job runs, no listing can begin, so the client gets the stored list of backups.
+     * A request with its own settings may name another repository, to which the stored list does
+     * not apply, so such a request is refused. */
     if (v->backup.job != NULL)
         return r->settings == NULL ? 0 : check_idle(v, why);
     on = choose_node(p, v, NULL, on, why);
@@ -305,7 +309,8 @@ static const struct node *node_with_data(const struct plan *p, const struct volu
 {
     struct store_iter it;
 
-    /* A temporary claim has no holder, so a volume of that name on any node counts as data. */
+    /* An ordinary claim has its data on the holder. A temporary claim has no holder, so a volume of
+     * the same name on any node counts as its data. */
     if (v->backup.drop_at == 0)
         return v->state == VOLUME_MISSING ? NULL : plan_get_node(p, &v->node_id);
     STORE_EACH (&it, p->store, OBJECT_NODE, struct node, n)

@@ -44,9 +44,9 @@
  * the result from it. */
 #define RESULT_KEPT_NS (15 * (int64_t)NS_PER_S)
 
-/* The limit on the encoded size of a node's commands, which all travel in one row of its
- * assignment. A frame has 4 MiB. Earlier rows may have taken 1 MiB of it, and the row also carries
- * keys. */
+/* The limit on the encoded size of all commands for one node. The commands travel in one row of the
+ * node's assignment, and that row must fit into a frame of 4 MiB. Earlier rows may have taken 1 MiB
+ * of the frame, and 32 KiB are left for the keys that the row also carries. */
 #define COMMANDS_LEN_MAX (3 * MIB - 32 * KIB)
 
 /* Upper bounds on the encoded size of the parts that are not text: IDs, numbers and tags. */
@@ -159,11 +159,10 @@ static void spare_proven(const struct plan *p, const struct volume *v, struct ba
         s->keep_last = s->keep_daily = s->keep_weekly = s->keep_monthly = 0;
 }
 
-/* Lists the services in whose containers the hook may run. `out` has room for HOOK_SERVICES_MAX.
- *
- * A hook from a label may run only in the services that have that label, because another service
- * may have more privileges than the label's author. For a hook set by a command the list stays
- * empty, which allows any container: only an administrator can give that command. */
+/* Lists the services in whose containers the hook may run. `out` has room for HOOK_SERVICES_MAX. A
+ * hook from a label may run only in the services that have the label, because another service may
+ * have more privileges than the label's author. If a command has set the hook, the list stays
+ * empty, which allows any container: only an administrator can give such a command. */
 static int find_hook_services(const struct plan *p, const struct volume *v, const struct group *g,
                               const char *hook, struct id_list *out, struct errmsg *why)
 {
@@ -198,8 +197,9 @@ int backup_begin(struct plan *p, const struct id *volume, enum backup_step step,
         (!str_is_empty(settings->credentials) &&
          find_secret(p, settings->credentials, &job.command.credentials_id, why) < 0))
         return ERR_NOT_FOUND;
-    /* The node needs no schedule of trials, and needs their other settings only for a trial. Older
-     * nodes do not know these fields, so their reports would not match the command. */
+    /* Trial settings are left out of the command: the schedule always, and the others unless the
+     * job is a trial. An older node would drop these fields, and its report would then not match
+     * the command. */
     settings->trial = NULL;
     if (step != BACKUP_TRYING) {
         settings->trial_cmd = NULL;
@@ -232,8 +232,8 @@ void backup_drop_job(struct volume *v)
     v->backup.job = NULL;
 }
 
-/* The set is part of the node's command. A job that is already running therefore gets a new
- * command, and starts again. */
+/* Makes the jobs of the group one set. The set is part of each job's command, so a job that is
+ * already running gets a new command, and its node starts the job again. */
 void backup_join(struct plan *p, const struct group *g)
 {
     const struct volume_set set = set_for(p, g);
@@ -278,8 +278,9 @@ int backup_begin_saving(struct plan *p, const struct volume *v, struct errmsg *w
     for (size_t i = 0; rc == 0 && (each = group_edit(p, &g, i)) != NULL; i++) {
         struct volume_backup *b = &each->backup;
 
-        /* A trial yields to a backup. A backup in progress joins the set. Any other job blocks the
-         * whole set, because a backup without this volume could not be restored consistently. */
+        /* If this volume has a job already: a trial is cancelled, and a backup joins the set. Any
+         * other job blocks the whole set, because a backup without this volume could not be
+         * restored consistently. */
         trial_cancel(p, each);
         if (b->job != NULL && b->job->step != BACKUP_SAVING)
             return errmsg_set(
@@ -290,9 +291,10 @@ int backup_begin_saving(struct plan *p, const struct volume *v, struct errmsg *w
             continue;
         rc = backup_begin(p, &each->id, BACKUP_SAVING, &each->node_id,
                           &(struct backup_command){ .settings = *b->settings }, why);
-        /* For a volume whose own backup is due, this job counts as that backup. For the others it
-         * is a companion, which does not count for the retention: hourly backups of a log would
-         * otherwise push out the daily backups of the data. */
+        /* The job is the volume's regular backup if the volume is the first of the group, or if its
+         * own backup is due. Otherwise the job is a companion, which does not count for the
+         * retention: hourly backups of a log volume would push out the daily backups of the data
+         * volume. */
         if (i == 0 || (b->next_at != 0 && b->next_at <= p->now.wall))
             b->next_at = next_time(b->settings, p->now.wall);
         else if (b->job != NULL)
@@ -353,8 +355,9 @@ static void end(struct plan *p, struct volume *v, const char *error)
         note_attempt(p, b, error);
     if (b->drop_at != 0)
         b->drop_at = p->now.wall + RESULT_KEPT_NS;
-    /* A restore's error is kept only in `last_job_error`. When another job overwrites that error,
-     * the failed restore must be forgotten, or it would appear to have succeeded. */
+    /* The error of a failed restore is stored only in `last_job_error`, which this job is about to
+     * overwrite. So `last_restore` is cleared too, or the failed restore would appear to have
+     * succeeded. */
     if (b->job->step >= BACKUP_FETCHING)
         b->last_restore = b->job->id;
     else if (id_equal(&b->last_restore, &b->last_job) && !str_is_empty(b->last_job_error))
@@ -424,7 +427,8 @@ static void reported(struct plan *p, struct volume *v, const struct copy_report 
 
 static void finish(struct plan *p, struct volume *v)
 {
-    /* end() frees the job, so only the numbers of this copy are valid afterwards. */
+    /* end() frees the job. After that call the pointers in this copy dangle, and only its numbers
+     * may be read. */
     const struct backup_job job = *v->backup.job;
 
     if (job.step == BACKUP_INSTALLING)
@@ -434,8 +438,9 @@ static void finish(struct plan *p, struct volume *v)
     end(p, v, str_or_empty(job.error));
     if (job.step != BACKUP_SAVING || job.taken_at <= 0)
         return;
-    /* A time in the report means that the backup was saved, even if the retention has then failed.
-     * The early retry is cancelled below, since it would only add more backups. */
+    /* `taken_at` is set, so the backup was saved, even if the removal of old backups has then
+     * failed. After such a failure, end() has scheduled an early retry. The retry is cancelled
+     * below, since it would only add more backups. */
     v->backup.good_at = MIN(job.taken_at, p->now.wall);
     if (!str_is_empty(v->backup.trial.error))
         /* The last trial failed, so try the new backup at once. */
@@ -451,8 +456,8 @@ static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
     const struct backup_job *job = v->backup.job;
     const struct node *n = plan_get_node(p, &job->node_id);
 
-    /* Only a restore in place has further steps. The other jobs end individually, each with its own
-     * result, whereas the error of a restore fails its whole set. */
+    /* A job that is done ends here with its own result, unless it is a restore in place. Such a
+     * restore has further steps, and an error in one of its jobs fails the whole set. */
     if (job->is_done && !volume_is_restored(v))
         return BACKUP_ENDED;
     if (job->is_done && !str_is_empty(job->error))
@@ -470,8 +475,9 @@ static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
     /* These jobs do not touch the volume's data, so a change of its holder does not matter. */
     if (job->step == BACKUP_LISTING || job->step == BACKUP_COPYING)
         return STAY;
-    /* The job was meant for the data and the holder of its epoch. A restore must also not compete
-     * with a move, since both end by changing the holder. */
+    /* The job applies only to the data and the holder that the volume had when the job began, which
+     * is what the epoch identifies. A restore must also not run during a move, since both end by
+     * changing the holder. */
     if (v->epoch != job->epoch || (job->step != BACKUP_SAVING && v->move != NULL))
         return errmsg_set(why, ERR_CONFLICT, "the volume was moved or unbound meanwhile");
     if (job->step == BACKUP_FETCHING && job->is_done)
@@ -492,8 +498,8 @@ static bool has_no_part(const struct backup_job *job)
 }
 
 /* Before the tasks stop, shrinks the set to the volumes that the backup includes, and records their
- * names for the user. enter() drops the other jobs, and with its old size the set would then count
- * as broken. */
+ * names for the user. enter() drops the jobs of the other volumes. If the set kept its old size,
+ * check_set() would then take those jobs for lost, and fail the restore. */
 static int confirm(struct plan *p, const struct group *g, int step, UNUSED struct errmsg *why)
 {
     char names[BACKUP_ERROR_MAX + 1] = "";
@@ -524,7 +530,8 @@ static void enter(struct plan *p, struct volume *v, int step)
     } else {
         v->backup.job->step = (enum backup_step)step;
         v->backup.job->is_done = false;
-        /* With this point, a rewind can undo the restore. */
+        /* Ask the holder for a point (a saved past state of the volume), so that a rewind can undo
+         * the restore. */
         if (step == BACKUP_STOPPING && volume_is_mirrored(v) && v->mirror->points.keep != 0)
             v->mirror->points.mark_at = p->now.wall;
     }
@@ -544,7 +551,8 @@ static void check_entry(struct plan *p, const struct volume *v, int step)
     /* Tasks stop only for a backup that was fetched, and data is replaced only after that stop. */
     PLAN_REQUIRE(p, v->name, IMPLIES(step == BACKUP_STOPPING, has_succeeded));
     PLAN_REQUIRE(p, v->name, IMPLIES(step == BACKUP_INSTALLING, job->step == BACKUP_STOPPING));
-    /* Otherwise tasks would start on a part of the backup's files. */
+    /* Installing may end only with success, or tasks would start on a volume that has only some of
+     * the backup's files. */
     PLAN_REQUIRE(p, v->name,
                  IMPLIES(step == BACKUP_ENDED && job->step == BACKUP_INSTALLING, has_succeeded));
 }

@@ -42,12 +42,12 @@ void copy_enter(struct plan *p, struct volume_copy *c, enum copy_phase phase)
         c->set = (struct volume_set){ 0 };
 }
 
-/* Marks the volume as missing, because the removed node may have replaced only a part of its files.
- *
- * The removed node stays the holder, so the tasks wait. `made_at` is cleared, or the same machine
- * would inherit the claim when it joins again. The mirror's node keeps its copy as a volume of
- * another name, because that copy has all the former data if installing had not begun. Only fields
- * that older managers know are used, so they keep the tasks waiting too. */
+/* Handles the removal of `node` while it was installing a restore or adoption. The node may have
+ * replaced only some of the files, so the volume is marked as missing. The removed node stays the
+ * holder, which makes the tasks wait. `made_at` is cleared, or the same machine would inherit the
+ * claim when it joins again. The mirror's node keeps its copy as a volume of another name, because
+ * that copy has all the former data if installing had not begun. Only fields that older managers
+ * know are changed, so an older leader keeps the tasks waiting too. */
 void copies_note_lost_install(struct plan *p, struct volume *v, const struct id *node)
 {
     if (!volume_is_rewritten(v) || plan_get_node(p, node) != NULL)
@@ -65,9 +65,9 @@ void copies_note_lost_install(struct plan *p, struct volume *v, const struct id 
     volume_keep_leftovers(v);
 }
 
-/* Advances the group by one step. Returns the phase that it has entered, STAY, or an error. Each
- * volume is asked, and the lowest answer counts. So an error wins, and no volume goes ahead of
- * the others. */
+/* Advances the group by one step. Returns the phase that the group has entered, STAY, or an error.
+ * decide() is called for each volume, and the lowest result is taken. Errors are negative, so any
+ * error fails the group, and no volume enters a phase before the others are ready. */
 static int step(struct plan *p, const struct machine *m, const struct group *g)
 {
     struct errmsg why = { "" };
@@ -105,8 +105,9 @@ struct match {
     bool is_found;
 };
 
-/* Compares a present command with the command that a report repeats. An older node drops the fields
- * that it does not know, so those fields are compared only if the report has them. */
+/* Sets `is_found` if `command`, which the node has now, equals the command that the node's report
+ * repeats. An older node drops the fields that it does not know, so each such field is compared
+ * only if the report has the field. */
 static void match_command(void *ctx, const struct id *node, const struct copy_command *command)
 {
     struct match *m = ctx;
@@ -128,7 +129,8 @@ static void match_command(void *ctx, const struct id *node, const struct copy_co
     }
     as_read.discards = command->discards && m->command->discards; /* nodes before 0.6 drop it */
     as_read.epoch = m->command->epoch == 0 ? 0 : command->epoch;  /* nodes before 0.7 drop it */
-    /* Installing cannot be cancelled, so its report must also match after a downgrade of the node. */
+    /* Installing cannot be cancelled, so the report on an install must match even if the node was
+     * downgraded meanwhile. The fields that an older node might drop are therefore not compared. */
     if (command->action == COPY_INSTALL)
         as_read.set = m->command->set;
     if (command->action == COPY_INSTALL && command->backup != NULL && m->command->backup != NULL)
@@ -137,9 +139,9 @@ static void match_command(void *ctx, const struct id *node, const struct copy_co
         m->is_found = true;
 }
 
-/* Removes a leftover whose command the node has carried out. If the node has undone the install of a
- * failed move, its copy is deleted next. But if the source's data is out of reach, that copy may be
- * the last one, and is kept under another name. */
+/* Removes a leftover whose command the node has carried out. If the command was to undo the install
+ * of a failed move, the node is next told to delete its copy. But if the source's data is out of
+ * reach, the copy may be the last one, so the node is told to keep it under another name. */
 static void end_leftover(struct plan *p, const struct volume *seen, size_t index)
 {
     const struct volume_leftover l = seen->leftovers.items[index];
@@ -159,8 +161,9 @@ static void end_leftover(struct plan *p, const struct volume *seen, size_t index
         v->backup.drop_at = p->now.wall; /* the removed volume's claim can go now */
 }
 
-/* Returns whether the copy's present phase waits for this report. An error always counts. The
- * target's command to receive lasts for several phases, but its success ends only preparing. */
+/* Returns whether the copy's present phase waits for this report. A report of an error always
+ * counts. The target keeps its command to receive through several phases, so its report of success
+ * counts only in the phase `preparing`. */
 static bool is_awaited(const struct volume_copy *c, const struct copy_report *r)
 {
     return id_equal(&c->id, &r->command.copy_id) && r->command.action != COPY_KEEP &&
@@ -181,8 +184,8 @@ static const struct machine *machine_awaiting(const struct volume *v, const stru
     return NULL;
 }
 
-/* Records why a node cannot install yet. The volumes of a group are installed together, so each
- * volume without an obstacle of its own shows this obstacle. */
+/* Records why a node cannot install yet. The volumes of a group are installed together, so the
+ * obstacle is also recorded for each volume of the group that has no obstacle of its own. */
 static void note_obstacle(struct plan *p, const struct volume *seen, const struct node *n,
                           const struct copy_report *r)
 {
@@ -242,7 +245,9 @@ void copies_reported(struct plan *p, const struct id *node, const struct copy_re
         const struct volume_leftover *l = &seen->leftovers.items[i];
 
         if (id_equal(&l->copy_id, &r->command.copy_id) && id_equal(&l->node_id, node)) {
-            /* A node before 0.6 may fail to prepare the copy that it is to delete. */
+            /* The command to delete a copy has the action COPY_RECEIVE. A node before 0.6 does not
+             * know the deletion, tries to receive, and may report an error. The leftover ends in
+             * that case too. */
             if (r->has_ended && (str_is_empty(r->error) || l->action == COPY_RECEIVE))
                 end_leftover(p, seen, i);
             return;
@@ -266,9 +271,9 @@ void copies_reported(struct plan *p, const struct id *node, const struct copy_re
 
 /* --- Reconcile passes */
 
-/* Forgets the leftovers of removed nodes, one in each pass; the change causes another pass. Also
- * withdraws a deletion from a node that is away, if the holder's data is out of reach. That node has
- * not deleted its copy yet, and the copy may be the last one. */
+/* Forgets the leftovers of removed nodes. Only one is forgotten in each pass; that change causes
+ * another pass. Also withdraws the command to delete a copy if the copy's node is not ready and the
+ * holder's data is out of reach. The copy still exists then, and may be the last one. */
 static void follow_leftovers(struct plan *p, const struct volume *seen)
 {
     size_t removed = SIZE_MAX;

@@ -73,9 +73,9 @@ static size_t load_of(const struct plan *p, const struct node *n)
 
 /* The reasons against a target, compared in the order of the fields. */
 struct rank {
-    bool has_failed;    /* a retry would run into the same fault */
-    bool lacks_room;    /* for a new mirror, or that would make writes wait */
-    bool awaits_reboot; /* the volume would have to move again */
+    bool has_failed;    /* the last move there failed, and a retry would fail too */
+    bool lacks_room;    /* no space for a new mirror, or writes would wait for one */
+    bool awaits_reboot; /* its reboot is still to come, and would move the volume again */
     bool needs_copy;    /* false on the mirror's node, which has the data already */
     size_t load;
 };
@@ -208,7 +208,8 @@ void drain_volume(struct plan *p, const struct volume *v)
 
 /* --- Mirrors and standby copies */
 
-/* A node that reboots is back sooner than a new copy would be complete. */
+/* Returns whether mirrors and standby copies have to leave node `n`. They stay if the node is
+ * drained only for a reboot, because the node is back before a new copy would be complete. */
 bool drain_moves_copies(const struct store *s, const struct node *n)
 {
     const struct node_step *step;
@@ -220,8 +221,10 @@ bool drain_moves_copies(const struct store *s, const struct node *n)
            (step->phase != NODE_STEP_DRAINING && step->phase != NODE_STEP_REBOOTING);
 }
 
-/* Returns whether the volume has moved away from `n`. The move may have used up its second copy,
- * without leaving a former copy on record. */
+/* Returns whether `n` was the previous holder of the volume. A move can turn the volume's mirror or
+ * standby copy into the holder's copy, and then leaves no record of a former copy. The tasks that
+ * ran on `n` are then the only evidence that the drain of `n` has cost the volume its second
+ * copy. */
 static bool has_left(const struct plan *p, const struct volume *v, const struct node *n)
 {
     struct store_iter it;

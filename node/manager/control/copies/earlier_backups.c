@@ -56,16 +56,18 @@ void earlier_backups_configure(struct plan *p, struct volume *v, const struct ba
     backup_configure(p, v, s);
     v->protection.looked_at = 0;
     str_clear(&v->protection.look_error);
-    /* The reasons to suspend the schedule concerned the old repository. A look decides again. */
+    /* The schedule may have been suspended because the old repository had earlier backups. Lift the
+     * suspension; a look into the new repository decides again. */
     if (changes_repository) {
         v->backup.unbound_at = v->unbound_at;
         v->backup.was_missing = v->protection.awaits_restore = false;
     }
 }
 
-/* Returns whether restic has found no repository. Older versions of restic have no exit status for
- * that, and nodes report only the text. restic also says so of some repositories that it cannot
- * reach. That is harmless, because the backup to such a repository fails too. */
+/* Returns whether the error means that restic has found no repository. The text has to be compared,
+ * because older versions of restic have no exit status for this case, and nodes report only the
+ * text. restic prints the same text for some repositories that it cannot reach. The confusion is
+ * harmless, because a backup to such a repository fails too. */
 static bool says_no_repository(const char *error)
 {
     return strstr(error, "unable to open config file") != NULL ||
@@ -110,7 +112,8 @@ void earlier_backups_look(struct plan *p, struct volume *v)
         take_result(p, v);
     note_owner(p, v, b->settings->repository);
     if (own->awaits_restore) {
-        /* The schedule stays off until a user's restore or backup clears `was_missing`. */
+        /* If the repository had earlier backups, the schedule stays off until a user's restore or
+         * backup clears `was_missing`. */
         own->awaits_restore = b->was_missing;
         b->next_at = b->was_missing ? 0 : backup_next_time(b->settings->schedule, p->now.wall);
     } else if (was_saved_or_restored(b) ||

@@ -137,7 +137,8 @@ int check_protection(const struct plan *p, const struct node *n, struct errmsg *
                      node_name(n));
 }
 
-/* Returns what node `n` lacks for a task of the service, to follow "because of". */
+/* Returns what node `n` lacks for a task of the service, as text that completes "cannot run there,
+ * because of". */
 static const char *unmet_need(const struct service_spec *s, const struct node *n,
                               enum filter filter)
 {
@@ -185,8 +186,8 @@ static const struct task *user_of_copy(struct plan *p, const struct volume *v, c
 {
     struct store_iter it;
 
-    /* An unbound claim serves no service, so every task would match. For a restore, check_restore()
-     * decides whether --replace is needed. */
+    /* This check is skipped for an unbound claim. Such a claim serves no service, so every task would
+     * count as another user. For a restore, check_restore() protects the existing data instead. */
     if (v->state == VOLUME_UNBOUND || node_copy(n, v->name) == NULL)
         return NULL;
     STORE_EACH_OF_NODE (&it, p->store, &n->id, t) {
@@ -220,8 +221,8 @@ int check_target(struct plan *p, const struct group *g, const struct node *n, st
             return errmsg_set(why, ERR_CONFLICT,
                               "service %s has its own volume %s on %s; choose another node",
                               user->service_name, v->name, node_name(n));
-        /* The node still has a command to rename its data of this name, and might apply the command
-         * to the new data. */
+        /* The node has a pending command to rename its old data of this volume. If new data arrived
+         * first, the node might rename the new data instead. */
         if (volume_has_leftover_on(v, &n->id))
             return errmsg_set(why, ERR_CONFLICT,
                               "node %s has not yet put its old copy of volume %s aside; try again",

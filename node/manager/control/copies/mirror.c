@@ -32,7 +32,8 @@
 /* Handles a request to make the volume plain again. */
 static int request_end(struct plan *p, const struct group *g, struct volume *v, struct errmsg *why)
 {
-    /* A label would request the mirror again, after the tasks had been stopped for nothing. */
+    /* Refuse while a service's label asks for the mirror. Otherwise the tasks would be stopped to
+     * remove a mirror that the label then requests again. */
     for (size_t i = 0; i < g->service_count; i++) {
         const struct service *s = store_service(p->store, &g->services[i]);
         const struct wanted_volumes all = volumes_of_slot(p, s, 1);
@@ -47,8 +48,9 @@ static int request_end(struct plan *p, const struct group *g, struct volume *v, 
                     all.items[k].is_sized_by_shoal ? LABEL_SURVIVE : LABEL_VOLUME_MIRROR,
                     all.items[k].is_mirrored_by_service ? "it" : "its volume");
     }
-    /* Without an image, the plain files are still in place and nothing has to be extracted. In
-     * doubt, the holder's image may be the outdated one. With `needs_both` and no mirror in sync,
+    /* If no image exists yet, the plain files are still in place, and the mirror can end at once.
+     * Otherwise the files must be extracted, which is refused in two cases. If the set is in doubt,
+     * the holder's image may be outdated. If writes need both copies and no mirror is in sync,
      * flushes block, so the volume could not be unmounted. */
     if (!volume_is_mirrored(v) || !mirror_copy_is_made(&v->mirror->set.holder)) {
         volume_end_mirror(p, v);
@@ -108,8 +110,8 @@ static bool changes_mirror(const struct mirror_request *r)
            r->writes != WRITES_UNCHANGED;
 }
 
-/* Fails unless the volume's writes can get that mode, and keep it after a failover. `on` is the node that is to get
- * the mirror, or NULL. */
+/* Fails unless the volume can use the write mode `mode`, both now and after a failover. `on` is the
+ * node that is to get the mirror, or NULL. */
 static int check_write_mode(struct plan *p, const struct volume *v, const struct node *on,
                             enum write_mode mode, struct errmsg *why)
 {
@@ -155,7 +157,8 @@ static int request_fsck(const struct plan *p, struct volume *v, const struct mir
         return errmsg_set(
             why, ERR_CONFLICT,
             "its holder and all managers need version 0.14.0 for this; upgrade them first");
-    /* Such flushes would block, so the tasks would stay stopped. */
+    /* The check needs an unmount. If writes need both copies and no mirror is in sync, the
+     * unmount's flush would block, and the tasks would stay stopped. */
     if (m->set.needs_both && !m->set.is_in_sync)
         return errmsg_set(why, ERR_CONFLICT,
                           "its writes wait for a mirror; use --min-copies 1 first");
@@ -188,14 +191,16 @@ static int request_verification(struct volume *v, const struct mirror_request *r
                           "its %s runs a version without checksums; upgrade that node, and move "
                           "the volume if it is the holder",
                           m->of_holder.has_checksums ? "mirror" : "holder");
-    /* A weekly comparison may be in progress, and would not read its finished part again.
-     * `compared_at` identifies the comparison, so changing it makes the holder start over. */
+    /* A weekly comparison may be half done, but the user expects all blocks to be read from now on.
+     * `compared_at` identifies the comparison, so changing the value makes the holder start
+     * over. */
     m->compared_at++;
     m->is_verifying = m->is_comparing = true;
     return 0;
 }
 
-/* Returns whether the holder has old data, and no failover to newer data will follow by itself. */
+/* Returns whether a user has to choose between the two copies: the holder's data is outdated, and
+ * no automatic failover to the mirror's newer data is possible. */
 static bool waits_for_choice(const struct plan *p, const struct volume_mirror *m)
 {
     const struct node *n = plan_get_node(p, &m->set.mirror.node_id);
@@ -206,8 +211,8 @@ static bool waits_for_choice(const struct plan *p, const struct volume_mirror *m
            (!m->set.is_in_sync || n == NULL || node_is_down(n) || m->is_misplaced);
 }
 
-/* A user has chosen the data of a holder that has gone back in time or is behind. The present mirror is newer, and
- * stays on its node. */
+/* Continues with the holder's outdated data, as a user has chosen. A new mirror begins on `node`.
+ * The present mirror has newer data, so its node keeps that data as a separate volume. */
 static void accept_old_holder(struct plan *p, struct volume *v, struct id node)
 {
     struct mirror_view *holder = &v->mirror->of_holder;
@@ -270,7 +275,8 @@ int mirror_request(struct plan *p, const struct volume *seen, const struct node 
 
 /* Ends the mirroring without extracting the files, and records `failure` for the user. Only an
  * unfinished first image is deleted. Finished images may be the last copies, so they stay on their
- * nodes. The requested size is kept, so that a label does not repeat a request that has failed. */
+ * nodes. `size` keeps the requested size: a label requests a mirror only if it asks for more, so
+ * the label does not repeat the failed request. */
 void mirror_give_up(struct plan *p, struct volume *v, const char *failure)
 {
     uint64_t size = v->mirror->size;
@@ -285,10 +291,10 @@ void mirror_give_up(struct plan *p, struct volume *v, const char *failure)
     copy_set_error(p, &v->mirror->failure, failure);
 }
 
-/* Returns whether the images no longer are the volume's data. That is so if the claim has another
- * holder or none, or if a failover, adoption or restore installs plain files on another node or in
- * place of a missing image. Installing into the mounted image does not count, because the mirror
- * receives those writes like any others. */
+/* Returns whether the mirror's images are no longer the volume's data. There are two cases. The
+ * claim has another holder or none. Or a failover, adoption or restore is installing plain files,
+ * either on another node or in place of a missing image. Installing into the mounted image does not
+ * count, because the mirror receives those writes like any others. */
 static bool is_replaced(const struct volume *v)
 {
     const struct id *target = NULL;
@@ -301,16 +307,17 @@ static bool is_replaced(const struct volume *v)
            (target != NULL && (v->state == VOLUME_MISSING || !id_equal(target, &v->node_id)));
 }
 
-/* Returns whether a larger size is requested and the nodes have allocated the space for it. The
- * tasks are not stopped earlier, so a full disk causes no outage. */
+/* Returns whether a larger size is requested and the nodes have allocated the space for it. Tasks
+ * are stopped for the growth only after the allocation, so a full disk causes no outage. */
 static bool can_grow(const struct volume_mirror *m)
 {
     return m->size > m->set.size && m->of_holder.room >= m->size &&
            (m->of_mirror.room >= m->size || !mirror_copy_is_made(&m->set.mirror));
 }
 
-/* Returns whether both nodes can change the size within an epoch. The process of a holder that has no
- * checksums is still that of 0.13.1. */
+/* Returns whether the volume can grow while it stays mounted. Both nodes must support that. A
+ * holder that reports no checksums still runs the mirroring process of 0.13.1, which does not
+ * support it. */
 static bool grows_in_service(const struct plan *p, const struct volume *v)
 {
     const struct node *n = plan_get_node(p, &v->mirror->set.mirror.node_id);
@@ -323,7 +330,8 @@ static void step_growth(const struct plan *p, struct volume *v)
 {
     struct volume_mirror *m = v->mirror;
     const struct node *n = plan_get_node(p, &m->set.mirror.node_id);
-    /* A full volume must not wait for a node that is down. That node allocates the space when it returns. */
+    /* The growth does not wait for a mirror's node that is down, because the volume may be full.
+     * That node allocates the space when it returns. */
     const bool is_mirror_away = !m->set.is_in_sync && (n == NULL || node_is_down(n));
 
     if (grows_in_service(p, v) && m->size > m->set.size && m->of_holder.room >= m->size &&
@@ -331,7 +339,8 @@ static void step_growth(const struct plan *p, struct volume *v)
         mirror_set_grow(&m->set, m->size);
         m->growth = GROWTH_ANNOUNCED;
     }
-    /* A mirror closes the connection at a write beyond the size that it knows. */
+    /* The file system grows only once a connected mirror knows the new size. The mirror would close
+     * the connection at a write beyond the old size. */
     if (m->growth == GROWTH_ANNOUNCED &&
         (!m->of_holder.is_connected || m->of_mirror.size == m->set.size))
         m->growth = GROWTH_RESIZING;
@@ -362,7 +371,8 @@ static void after_unmounting(struct volume_mirror *m)
          * set. */
         mirror_set_begin_epoch(&m->set);
     } else if (can_grow(m)) {
-        /* Only with a node of 0.13.1, which learns of a new size from a new epoch. */
+        /* A node that runs 0.13.1 cannot grow a mounted volume, and learns the new size only from a
+         * new epoch. */
         m->phase = MIRROR_ON;
         m->set.size = m->size;
         mirror_set_begin_epoch(&m->set);
@@ -394,20 +404,20 @@ static void step_phase(struct plan *p, struct volume *v)
         after_unmounting(m);
 }
 
-/* Updates what follows from the two nodes' records rather than from their reports. This includes
- * the addresses at which the holder dials the mirror. */
+/* Updates the fields that depend on the stored node objects of the holder and the mirror, and not
+ * on their reports. These include the addresses at which the holder dials the mirror. */
 static void follow_nodes(struct plan *p, struct volume *v)
 {
     struct volume_mirror *m = v->mirror;
     const struct node *n = plan_get_node(p, &m->set.mirror.node_id);
     struct errmsg why;
 
-    /* A removed node never reports, so the doubt about it would never end. A node that is down
-     * cannot report its own fault, so the error is set here, and stays until the next report. */
+    /* A removed node never reports, so waiting for its confirmation of the set would never end. A
+     * node that is down cannot report its own fault, so the error is set here. */
     if (n == NULL)
         m->of_mirror.is_in_doubt = false;
     else if (node_is_down(n) && check_copies(n, &why) < 0)
-        copy_set_error(p, &m->of_mirror.error, why.text); /* until its next report */
+        copy_set_error(p, &m->of_mirror.error, why.text); /* stays until the node's next report */
     str_list_clear(&m->addresses);
     for (size_t i = 0; n != NULL && i < n->description.link_addrs.count; i++)
         if (str_list_append(&m->addresses, n->description.link_addrs.items[i]) < 0)
@@ -420,8 +430,8 @@ static void follow_nodes(struct plan *p, struct volume *v)
     copy_set_error(p, &m->of_holder.error, why.text);
 }
 
-/* Applies the service's label for the write mode. As with the size, removing the label changes
- * nothing. */
+/* Applies the service's label for the write mode. If the label is removed, the mode stays as it
+ * is. */
 static void follow_write_mode(struct plan *p, struct volume *v)
 {
     const enum write_mode labelled = protection_write_mode(p, v);
@@ -447,8 +457,9 @@ void mirror_reconcile(struct plan *p, const struct id *volume)
         mirror_give_up(p, v, "its data was abandoned or replaced");
         return;
     }
-    /* The holder or a manager has gone back to a version that would not understand these commands. The
-     * conversion continues with a stop, and the file system grows at its next mount. */
+    /* The holder or a manager was downgraded to a version that cannot change a mounted volume. So a
+     * conversion continues with the tasks stopped, a growth is left to the next mount, and a
+     * requested check of the file system is dropped. */
     if ((m->is_precopying || m->growth != GROWTH_NONE || m->fsck_due != 0) &&
         !volume_changes_online(p, v)) {
         m->is_precopying = false;
@@ -465,12 +476,13 @@ void mirror_reconcile(struct plan *p, const struct id *volume)
         return;
     }
     rewind_reconcile(p, v);
-    /* In doubt, a resize or conversion might be applied to an outdated image. Before the first
-     * image is made, there is no such image. */
+    /* While the set is in doubt, the holder's image may be outdated, and must not be resized or
+     * converted. A volume that has no image yet is exempt. */
     if (!mirror_is_in_doubt(m) || !mirror_copy_is_made(&m->set.holder))
         step_phase(p, v);
-    /* The former mirror is deleted only once its successor is in sync. If the holder is lost first,
-     * the former mirror is forgotten without being deleted, and its node keeps it as a volume. */
+    /* The former mirror is deleted only once the new mirror is in sync. If the holder is lost
+     * before then, the former mirror is forgotten without being deleted, so its node keeps the data
+     * as a volume. */
     if (m->set.is_in_sync)
         volume_discard_copy(p, v, m->former.id, m->former.node_id);
     if (m->set.is_in_sync || volume_is_lost(p->store, v))

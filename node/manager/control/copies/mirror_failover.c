@@ -34,16 +34,18 @@
 /* How long a failover waits for a holder that shuts down. shoal-containers.service gives the
  * shutdown the same time. */
 #define SHUTDOWN_NS (300 * (int64_t)NS_PER_S) /* as in shoal-containers.service */
-/* The progress of catching up is stored in about this many steps, since each costs a log entry. */
+/* The progress of catching up is stored only about this many times, since each stored value costs a
+ * log entry. */
 #define PROGRESS_STEPS 16
-/* For the same reason, the used share of the file system is stored in steps of this many
- * percent. */
+/* The used share of the file system is stored in steps of this many percent, since each stored
+ * value costs a log entry. */
 #define USED_PERCENT_STEP 3
 
 /* --- Handing over */
 
-/* Discards what the nodes have reported, which was true only of their former roles. If the copies have
- * exchanged their roles, each keeps its generation. */
+/* Discards what the nodes have reported, because the reports describe their former roles.
+ * `is_exchange` means that the holder and the mirror have swapped roles. Each copy's generation
+ * (its change counter) is then carried over to the copy's new role. */
 static void forget_views(struct volume_mirror *m, bool is_exchange)
 {
     const uint64_t of_former_holder = m->of_holder.generation,
@@ -55,7 +57,8 @@ static void forget_views(struct volume_mirror *m, bool is_exchange)
         m->of_holder.generation = of_former_mirror;
         m->of_mirror.generation = of_former_holder;
     }
-    /* The new holder repeats the step of a rewind, and mounts nothing meanwhile. */
+    /* If a rewind is in progress, the new holder repeats the rewind's present step, and the volume
+     * stays unmounted meanwhile. */
     m->phase = m->points.rewind.step >= REWIND_MARKING ? MIRROR_UNMOUNTING : MIRROR_ON;
     m->points.rewind.is_done = m->points.rewind.mirror_has_origin = false;
     m->is_mounted = m->resigns = m->is_hindered = false;
@@ -63,11 +66,10 @@ static void forget_views(struct volume_mirror *m, bool is_exchange)
     str_clear(&m->missing);
 }
 
-/* Moves the claim to the node that the set now names as the holder.
- *
- * `is_whole` means that the new holder has every acknowledged write. The standby copy is then still
- * a copy of the volume's data, and continues to be refreshed. Otherwise writes were lost, and older
- * copies may be the only ones that have them, so the pending deletions are withdrawn. */
+/* Moves the claim to the node that the set now names as the holder. `is_whole` means that the new
+ * holder has every acknowledged write. In that case the standby copy continues to be refreshed. If
+ * writes were lost, older copies may be the only copies that have those writes, so pending
+ * deletions are withdrawn. */
 static void hand_over(struct plan *p, struct volume *v, bool is_whole)
 {
     const struct id former = v->node_id;
@@ -114,7 +116,8 @@ int mirror_check_swap(const struct volume *v, struct errmsg *why)
                             v->name);
 }
 
-/* Returns whether the holder has shut down, and has flushed all writes to the mirror before. */
+/* Returns whether the holder is shutting down, has unmounted the volume, and has flushed all writes
+ * to the mirror. */
 static bool has_flushed_all(const struct plan *p, const struct volume *v)
 {
     const struct node *holder = plan_get_node(p, &v->node_id);
@@ -178,7 +181,8 @@ static int check_together(const struct plan *p, const struct group *g, const str
 }
 
 /* Returns whether the node has the condition now. A condition stays listed for a while after it is
- * over. If that counted, a recovered node would lose its volume each time the mirror caught up. */
+ * over. If such a past condition counted, a node that has recovered would lose its volume each time
+ * the mirror caught up. */
 static bool still_has(const struct node *n, enum condition_kind kind)
 {
     const struct condition *c = condition_find(&n->status.conditions, kind);
@@ -221,8 +225,9 @@ static bool still_flushes(const struct plan *p, const struct volume *v, const st
            v->mirror->of_mirror.is_connected && p->now.wall < holder->status.since + SHUTDOWN_NS;
 }
 
-/* Decides on an automatic failover of the group of `v`. A wrong suspicion of the holder costs a
- * restart of the tasks but no write, since the promoted copy refuses a holder of an older epoch. */
+/* Decides on an automatic failover of the group of `v`. If the holder is wrongly believed lost, the
+ * tasks restart needlessly, but no acknowledged write is lost: the promoted copy refuses the former
+ * holder, whose epoch is older. */
 static bool should_fail_over(const struct plan *p, const struct group *g, const struct volume *v)
 {
     const struct node *holder = plan_get_node(p, &v->node_id);
@@ -307,9 +312,10 @@ int mirror_force_failover(struct plan *p, const struct volume *v, struct id *out
                 "only a part of the files; bring that node back, or run `shoal node rm %.64s` and "
                 "restore a backup",
                 v->node_name, each->name, v->node_name);
-        /* A mirror that is not whole mixes old and new blocks. A mirror whose own view is in doubt
-         * has not confirmed the set. Doubt about the holder alone is accepted: forcing a failover
-         * is how a user gives up a holder that never reports again. */
+        /* The failover is refused if the mirror is not whole, because its image then mixes old and
+         * new blocks. It is also refused if the mirror's node has not confirmed the set since a
+         * restore of the cluster. A missing confirmation by the holder is accepted: forcing a
+         * failover is how a user gives up a holder that never reports again. */
         if (each->mirror->of_mirror.is_in_doubt || !rewind_allows_failover(each->mirror) ||
             !(each->mirror->of_mirror.is_whole || is_ready(each)))
             return errmsg_set(
@@ -338,8 +344,10 @@ static void note_images(struct plan *p, const struct group *g, struct volume_mir
     }
 }
 
-/* A holder that had gone back in time has served before that was noticed, so each copy has commits that
- * the other lacks. The holder continues with a new mirror, and the old one stays for the user to examine. */
+/* Handles a holder whose disk was reset to an older state, and which has accepted writes before the
+ * reset was noticed. Each copy now has writes that the other lacks. The holder continues with a
+ * new, empty mirror. The previous mirror's node keeps its data as a separate volume, for the user
+ * to examine. */
 static void set_newer_mirror_aside(struct plan *p, struct volume *v)
 {
     v->mirror->went_back_on = v->node_id;
@@ -381,10 +389,13 @@ static void follow_mirror(struct plan *p, struct volume *v, const struct mirror_
         mirror_replace(p, v, m->set.mirror.node_id);
         return;
     }
-    /* The mirror has left for a shutdown, or is on an older disk. Either way it must not be promoted. */
+    /* The mirror may lack writes, because it has stopped replicating for a shutdown or its disk was
+     * reset to an older state. Drop it from the in-sync set, so that it is not promoted. */
     if ((s->is_behind || m->of_mirror.went_back) && !mirror_is_in_doubt(m))
         (void)mirror_set_drop(&m->set);
-    /* The holder has served without the mirror, which now refuses it. */
+    /* The mirror refuses the holder, because the holder's disk may have been reset to an older
+     * state. The holder has served alone meanwhile, so each copy may have writes that the other
+     * lacks. */
     if (s->has_refused_holder && s->set.version == m->set.version && m->is_mounted &&
         !m->set.is_in_sync && mirror_may_be_replaced(p, v)) {
         set_newer_mirror_aside(p, v);
@@ -398,7 +409,9 @@ static void follow_mirror(struct plan *p, struct volume *v, const struct mirror_
     m->is_misplaced = check_mounting_target(p, &g, n, &why) < 0;
     m->is_hindered = false;
     if (!m->is_misplaced && check_together(p, &g, &n->id, &why) == 0) {
-        /* A hindered mirror still takes over: its tasks start as soon as the hindrance is gone. */
+        /* The failover does not wait until the tasks fit on the mirror's node: they start there as
+         * soon as they fit. Until a failover is needed, a lack of room is only recorded, as
+         * `is_hindered`. */
         if (should_fail_over(p, &g, v)) {
             check_automatic_failover(p, &g, &n->id);
             (void)fail_over(p, &g);
@@ -418,9 +431,10 @@ static void follow_damage(struct plan *p, struct volume_mirror *m, const struct 
 {
     char files[MIRROR_LOST_FILES_LEN + 1] = "";
 
-    /* A comparison is identified by the time at which the previous comparison ended. It has read both
-     * copies, so it ends the warning about an older disk. A possible loss of data stays on record until a user
-     * has asked for a comparison, because the user has then seen it. */
+    /* The holder has finished the requested comparison, whose number is the time at which the
+     * previous comparison ended. Both copies have now been read, so the warning about a reset disk
+     * ends. Warnings about possibly lost data end only if a user has requested the comparison,
+     * which shows that the user has seen them. */
     if (m->is_comparing && s->comparison == (uint64_t)m->compared_at) {
         m->compared_at = p->now.wall;
         m->mended = s->mended;
@@ -441,10 +455,12 @@ static void follow_damage(struct plan *p, struct volume_mirror *m, const struct 
     copy_set_error(p, &m->lost_files, files);
 }
 
-/* Records what the holder says of the file system: its growth, its last check, and how full it is. */
+/* Records what the holder reports about the file system: its growth, its last check, and how full
+ * it is. */
 static void follow_file_system(struct volume_mirror *m, const struct mirror_status *s)
 {
-    /* After a check that could not begin, the holder still reports the outcome of an earlier check. */
+    /* refuse_unmount() records a check as failed if it could not begin. The holder does not know of
+     * that check, and still reports an earlier check, which must not overwrite the failure. */
     const bool is_before_refusal = m->fsck.outcome == FSCK_FAILED && !str_is_empty(m->failure) &&
                                    s->fsck.number < m->fsck.number;
 
@@ -454,11 +470,13 @@ static void follow_file_system(struct volume_mirror *m, const struct mirror_stat
     } else if (m->growth == GROWTH_RESIZING && s->cannot_grow_mounted) {
         m->growth = GROWTH_REMOUNTING;
     }
-    /* The holder repeats a check that could not run, and storing each attempt would flood the log. */
+    /* Store a new outcome. A failed check is stored only if a user has requested it: the holder
+     * retries its own checks, and storing each attempt would flood the Raft log. */
     if (s->fsck.outcome != FSCK_NONE && s->fsck.number != m->fsck.number && !is_before_refusal &&
         (s->fsck.outcome != FSCK_FAILED || s->fsck.number == m->fsck_due)) {
         m->fsck = s->fsck;
-        /* The user who has asked for a check sees its outcome, and needs no finding. */
+        /* A repair is flagged for `shoal doctor` only if the holder has begun the check by itself.
+         * A user who has requested a check sees its outcome anyway. */
         if (s->fsck.number == m->fsck_due) {
             m->fsck_due = 0;
             m->was_fs_repaired = false;
@@ -474,16 +492,17 @@ static void follow_file_system(struct volume_mirror *m, const struct mirror_stat
     if (MAX(s->used_percent, m->used_percent) - MIN(s->used_percent, m->used_percent) <
         USED_PERCENT_STEP)
         return;
-    /* The disks may have room again. Each step towards a full volume allows labels one more attempt to grow it.
-     * With a copy of 0.13.1, an attempt might stop the tasks. */
+    /* The volume has become fuller, so let the labels retry a growth that the nodes have refused:
+     * their disks may have room by now. There is no retry if a copy runs 0.13.1 (it has no
+     * checksums), because the attempt might stop the tasks. */
     if (s->used_percent > m->used_percent && m->of_holder.has_checksums &&
         m->of_mirror.has_checksums)
         m->refused_size = 0;
     m->used_percent = s->used_percent;
 }
 
-/* Keeps a holder that has gone back in time from serving, and returns whether that is so. The
- * managers then treat the holder as lost, and fail over if the mirror is in sync. */
+/* Returns whether the holder's disk was reset to an older state, so that the holder must not serve.
+ * The managers then treat the holder as lost, and fail over if the mirror is in sync. */
 static bool holds_old_data(struct plan *p, struct volume *v, const struct mirror_status *s)
 {
     struct volume_mirror *m = v->mirror;
@@ -521,7 +540,9 @@ static void follow_holder(struct plan *p, struct volume *v, const struct mirror_
     /* An unmount is complete only when the block device is detached. Until then the kernel may
      * still write to the image. */
     m->is_mounted = s->is_mounted || (unmounts && s->is_attached);
-    /* If the former holder could not mount the volume either, another failover would only start a loop. */
+    /* The holder resigns, and so asks for a failover, if it cannot mount the volume. It does not
+     * resign if it got the volume because the former holder could not mount it either: the two
+     * nodes would pass the volume back and forth. */
     m->resigns = s->wish == WISH_RESIGN || (s->cannot_mount && !m->follows_failed_mount);
     m->dial_error = s->dial_error;
     /* If the holder's image is lost but the mirror is in sync, the data still exists. */
@@ -548,14 +569,17 @@ static void follow_holder(struct plan *p, struct volume *v, const struct mirror_
     } else if (holds_old_data(p, v, s)) {
         m->resigns = true;
     } else if (!(s->is_behind && m->of_mirror.went_back)) {
-        /* A holder that is behind cannot give the role to an older disk. A user has to choose. */
+        /* Grant the holder's request to change the set. The exception is a holder that is behind
+         * while the mirror's disk was reset to an older state: both copies then lack writes, and a
+         * user has to choose one. */
         (void)mirror_set_grant(&m->set, s);
     }
 }
 
-/* Adopts a set that a node has saved and that the managers have forgotten. If the set names another
- * holder, a failover or move has happened since, and the claim follows. The other node may know a
- * set that is newer still, so both nodes have to report again. */
+/* Adopts a set that a node has saved and that the managers have lost, for example by a restore from
+ * a backup. If that set names another holder, a failover or move has happened meanwhile, so the
+ * claim moves to that holder. The other node may know an even newer set, so both nodes have to
+ * report again. */
 static void take_newer_set(struct plan *p, struct volume *v, const struct mirror_set *s)
 {
     v->mirror->set = *s;
@@ -580,8 +604,8 @@ static void note_made(struct plan *p, struct volume *v, struct mirror_copy *copy
     m->phase = MIRROR_ON;
     /* With `made_at` set, tasks require the volume to exist, so no node creates it empty. */
     v->made_at = MAX(v->made_at, 1);
-    /* As an ancestor, the image's ID lets the plain files that the conversion has set aside expire:
-     * see volume_is_superseded(). */
+    /* The conversion has set the plain files aside. Recording the image's ID as an ancestor lets
+     * those files expire: see volume_is_superseded(). */
     if (v->ancestors.count < VOLUME_ANCESTORS_MAX &&
         str_list_append(&v->ancestors, copy->id.text) < 0)
         p->err = -ENOMEM;
@@ -593,15 +617,17 @@ static void refuse_change(struct plan *p, struct volume_mirror *m, const char *e
 {
     m->refused_size = m->size;
     m->size = m->set.size;
-    /* The nodes now give the space back, so a repeated request must wait for their next reports. */
+    /* The nodes now release the space that they had allocated. Lower the recorded amounts, so that
+     * a repeated request waits until the nodes report the space again. */
     m->of_holder.room = MIN(m->of_holder.room, m->set.size);
     m->of_mirror.room = MIN(m->of_mirror.room, m->set.size);
     m->phase = MIRROR_ON;
     copy_set_error(p, &m->failure, error);
 }
 
-/* A container that the managers do not stop keeps the volume mounted. The check is given up, and the growth waits
- * for the next mount. Otherwise the volume's tasks would stay stopped for as long as that container runs. */
+/* Handles a failed unmount: a container that the managers do not control still uses the volume. A
+ * requested check of the file system fails, and a growth is left to the next mount. Otherwise the
+ * volume's tasks would stay stopped for as long as that container runs. */
 static void refuse_unmount(struct plan *p, struct volume_mirror *m, const char *error)
 {
     if (m->fsck_due == 0 && m->growth != GROWTH_REMOUNTING)
@@ -634,7 +660,8 @@ static void take_status(struct plan *p, struct volume *v, const struct copy_repo
     bool holds = id_equal(&r->command.copy_id, &m->set.holder.id);
     struct mirror_view *view = holds ? &m->of_holder : &m->of_mirror;
 
-    /* Only managers that have lost state can be behind a node, since they issue every version. */
+    /* The managers issue every version of the set. So a node can know a newer version only if the
+     * managers have lost state. */
     if (view->is_in_doubt && s->set.version > m->set.version) {
         take_newer_set(p, v, &s->set);
         return;
@@ -645,18 +672,19 @@ static void take_status(struct plan *p, struct volume *v, const struct copy_repo
         view->is_in_doubt = false;
     view->is_connected = s->is_connected;
     view->is_whole = s->set.version != 0 && !s->is_partial;
-    view->room = MIN(s->room, MAX(m->size, m->set.size)); /* more is about to be given back */
+    view->room = MIN(s->room, MAX(m->size, m->set.size)); /* any excess is about to be released */
     view->size = s->set.size;
     view->cannot_mount = s->cannot_mount;
     view->has_checksums = s->protocol >= 2;
     mirror_view_follow_generation(view, s);
-    /* A copy has gone back if its disk was reset to an older state. The call above detects that
-     * from the copy's change counter (its generation), but the managers store that counter only now
-     * and then. So the mirror's own report counts too: while that copy was the holder, its peer
-     * may have told it that it has gone back. */
+    /* A copy has gone back if its disk was reset to an older state. The call above detects a reset
+     * from the copy's change counter (its generation), but can miss one, because the managers store
+     * the counter only now and then. So the mirror's own report counts too: that copy may have
+     * learned of the reset from its peer, while it was still the holder. */
     view->went_back = view->went_back || (!holds && s->went_back);
     view->is_behind = s->is_behind;
-    /* A mirror that was downgraded has no generation, and is compared in full without a warning. */
+    /* Record the reset for a warning. A mirror that was downgraded reports no generation, and so
+     * only looks reset. It causes no warning, and is compared in full. */
     if (view->went_back && (holds || view->has_checksums))
         m->went_back_on = holds ? m->set.holder.node_id : m->set.mirror.node_id;
     if (s->was_not_flushed)
@@ -668,7 +696,8 @@ static void take_status(struct plan *p, struct volume *v, const struct copy_repo
         refuse_change(p, m, error);
     else if (!str_is_empty(error) && holds && m->phase == MIRROR_UNMOUNTING && s->is_mounted)
         refuse_unmount(p, m, error);
-    /* A report for an earlier command without points says nothing about a rewind. */
+    /* During a rewind, ignore a report whose command has no points: such a report answers a command
+     * from before the rewind. */
     if (holds && (r->command.mirror->points.keep != 0 || !mirror_is_rewound(m)))
         rewind_follow_holder(p, v, s, error);
     if (holds)

@@ -36,7 +36,7 @@
 #include "node/manager/control/volumes/claim.h"
 #include "node/manager/control/volumes/recovery.h"
 
-/* The time limit of a phase, to which ten times the expected pause is added. */
+/* The base of a phase's time limit. is_overdue() adds ten times the expected pause. */
 #define PAUSED_PHASE_NS (600 * (int64_t)NS_PER_S)
 
 /* Begins one move for all volumes of the group, with the target and options of `like`, and returns
@@ -86,7 +86,8 @@ int move_request(struct plan *p, const struct volume *v, const struct node *to, 
     *out_id = (struct id){ "" };
     if (v->move != NULL && !volume_is_adopting(v) && id_equal(&v->move->copy.node_id, &to->id)) {
         /* The volume is already moving to this node, perhaps for a drain that waits for a shorter
-         * pause. An explicit request accepts any pause, and outlasts the drain. */
+         * pause. The user's request takes that move over: any pause is now accepted, and the move
+         * continues even if the drain ends. */
         *out_id = v->move->id;
         for (size_t i = 0; (moving = group_edit(p, &g, i)) != NULL; i++) {
             moving->move->copy.max_pause = 0;
@@ -134,9 +135,9 @@ static int check_own_copy(const struct volume *v, struct errmsg *why)
 }
 
 /* Checks that `v`, another volume of the same task, can fail over to node `n` too. If the standby
- * copy of `v` is on another node, the error tells the user to unbind `v` and fail it over alone. It
- * tells the user to scale the service to 0 first, because a task that started while `v` has no
- * holder would get a new, empty volume. */
+ * copy of `v` is on another node, the error message describes how to fail `v` over alone. Those
+ * steps begin by scaling the service to 0, because a task that started while `v` has no holder
+ * would get a new, empty volume. */
 static int check_partner(const struct volume *v, const struct node *n, struct errmsg *why)
 {
     if (v->standby == NULL || v->standby->taken_at == 0)
@@ -180,9 +181,9 @@ int failover_request(struct plan *p, const struct volume *v, struct id *out_id, 
     if (id_equal(&like.copy.node_id, &v->node_id))
         return errmsg_set(why, ERR_CONFLICT,
                           "its standby node is also its holder; move the volume first");
-    /* A failover loses the writes since the last refresh, so it is refused while the holder can
-     * serve a move. A standby copy of an earlier epoch is exempt: it has other data than the
-     * holder, and a failover is how a user returns to that data. */
+    /* A failover loses the writes since the last refresh, so it is refused while the holder is able
+     * to move the volume instead. The exception is a standby copy of an earlier epoch. Such a copy
+     * has other data than the holder, and a failover is how a user returns to the copy's data. */
     if (holder != NULL && !node_is_down(holder) && !node_disk_fails(holder) &&
         v->state != VOLUME_MISSING && v->standby->copy.epoch == v->epoch)
         return errmsg_set(why, ERR_CONFLICT,
@@ -221,7 +222,8 @@ static void add_ancestor(struct plan *p, struct volume *v, const struct str_list
 
 /* Makes the target the holder, and tells the former holder to rename its data. After an ordinary
  * move the target has all of that data, so the renamed volume may expire (COPY_RETIRE). After a
- * failover or adoption it may have writes that exist nowhere else, and is kept (COPY_DIVERGE). */
+ * failover or adoption, the renamed volume may have writes that exist nowhere else, and is kept
+ * (COPY_DIVERGE). */
 static void hand_over(struct plan *p, struct volume *v)
 {
     const struct id former = v->node_id;
@@ -279,12 +281,11 @@ static void fail(struct plan *p, struct volume *v, const char *error)
     const struct volume_copy *c = &v->move->copy;
     bool may_be_last = v->state == VOLUME_UNBOUND && !v->move->is_failover;
 
-    /* A target that was installing may already have the data under the volume's name, and must undo
-     * that. If a user has abandoned the source's data meanwhile, the target's copy may be the last
-     * one, and is kept under another name.
-     *
-     * After the final sync the target may have a complete copy, which a node never deletes unasked.
-     * The deletion is ordered only if the source still has the same data. */
+    /* Clean up the target. If it was installing, it may already have the data under the volume's
+     * name, and is told to undo the install. But if a user has abandoned the source's data
+     * meanwhile, the target's copy may be the last one, and is kept under another name. If the
+     * target was in the final sync, it may have a complete copy, which a node never deletes by
+     * itself. The target is told to delete that copy only if the source still has the same data. */
     if (volume_is_adopting(v))
         adoption_failed(p, v);
     else if (c->phase == PHASE_INSTALLING && !volume_swaps(v))
@@ -370,8 +371,9 @@ static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
         return adoption_decide(p, v, why);
     if (check_copies(plan_get_node(p, &m->copy.node_id), why) < 0)
         return errmsg_prefix(why, ERR_CONFLICT, "the target");
-    /* The copy is valid only for the data that the move began with. A handover after an unbind
-     * would bring back data that a user has abandoned, which only a failover may do. */
+    /* The target's copy is valid only for the data that the move began with. If a user has unbound
+     * the volume meanwhile, a handover would bring back abandoned data. Only a failover may do
+     * so. */
     if (v->epoch != m->copy.epoch || (needs_source && v->state != VOLUME_BOUND) ||
         (!m->is_failover && v->state == VOLUME_UNBOUND))
         return errmsg_set(why, ERR_CONFLICT, "volume %s was unbound or is missing", v->name);
@@ -379,8 +381,8 @@ static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
         return errmsg_prefix(why, ERR_CONFLICT, "the source");
     if (!str_is_empty(m->copy.error))
         return errmsg_set(why, ERR_CONFLICT, "%s", m->copy.error);
-    /* A move for a drain ends with the drain, unless its tasks are already being stopped. By then
-     * the outage has begun, and cancelling would waste it. */
+    /* A move for a drain is cancelled when the drain ends. Once the tasks are being stopped, the
+     * move continues anyway: the outage has begun, and would have been for nothing. */
     if (m->is_drain && !volume_is_paused(v) && source->spec.availability != AVAILABILITY_DRAIN)
         return errmsg_set(why, ERR_CONFLICT, "the drain of %s was ended", node_name(source));
     /* Another round of copying gives a new estimate of the pause. If a user has lifted the limit,
@@ -394,7 +396,8 @@ static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
         return rc < 0 ? rc : STAY;
     if (m->copy.phase == PHASE_COPYING && !is_pause_too_long(p, v))
         return PHASE_STOPPING;
-    /* The phases are numbered in order, so a copy whose pause is too long enters waiting. */
+    /* Enter the next phase by number. After `copying` the next is `waiting`, which is right here,
+     * because the pause is too long. */
     return (int)m->copy.phase + 1;
 }
 

@@ -36,9 +36,9 @@ struct wish {
     struct backup_settings settings; /* borrows */
     int64_t interval;
     bool has_mirror_label;
-    struct wanted_volume mirror; /* the largest */
+    struct wanted_volume mirror; /* the mount that asks for the largest size */
     bool is_to_survive, has_rewind_label;
-    int64_t rewind, rewind_space; /* the largest of the labels */
+    int64_t rewind, rewind_space; /* the largest values among the services */
     struct errmsg problem;
 };
 
@@ -51,8 +51,9 @@ static const struct wanted_volume *mount_in_slot(struct plan *p, const struct se
 }
 
 /* Returns how service `s` mounts the volume, or NULL if it does not. A volume's name may contain
- * the number of a slot. The tasks cannot tell that number, because a slot that was scaled away has
- * data but no task. So every run of digits in the name is tried as the slot. */
+ * the number of a slot. The number cannot be taken from the service's tasks, because a slot that
+ * was removed by scaling down has data but no task. So every run of digits in the name is tried as
+ * the slot. */
 static const struct wanted_volume *mount_of(struct plan *p, const struct service *s,
                                             const struct volume *v)
 {
@@ -137,7 +138,8 @@ static void add_service(struct plan *p, struct wish *w, const struct service *s,
     w->has_rewind_label = w->has_rewind_label || str_map_get(labels, LABEL_VOLUME_REWIND) != NULL;
     w->rewind = MAX(w->rewind, label_number(labels, LABEL_VOLUME_REWIND));
     w->rewind_space = MAX(w->rewind_space, label_number(labels, LABEL_VOLUME_REWIND_SPACE));
-    /* A size that a user has given ends the automatic growth. */
+    /* The largest size wins. But a size that a user has given always replaces a size that Shoal has
+     * chosen, which also ends the automatic growth. */
     if (mount->mirror_size > w->mirror.mirror_size ||
         (mount->mirror_size != 0 && w->mirror.is_sized_by_shoal))
         w->mirror = *mount;
@@ -169,10 +171,12 @@ static bool must_change(enum protection_origin *origin, const struct asker *a, b
     if (a->is_unclear)
         return false;
     /* There are three cases:
-     *   - No label asks. A protection that came from labels keeps that origin until the caller has
-     *     removed the protection. One that came from a command is left alone.
-     *   - The settings equal the labels. The labels take over, so that their later changes apply.
-     *   - A label is new. Existing settings were made by a command, and must not be overwritten. */
+     * - No label asks. An origin of ORIGIN_LABELS stays until the caller has removed the
+     *   protection. A protection that a command has set is left alone.
+     * - The settings equal the labels. The origin becomes ORIGIN_LABELS, so that later changes of
+     *   the labels apply.
+     * - A label is new. If the volume has other settings already, a command has made them, and they
+     *   must not be overwritten. */
     if (a->service == NULL)
         *origin = *origin == ORIGIN_LABELS && is_set ? ORIGIN_LABELS : ORIGIN_NONE;
     else if (is_same)
@@ -201,8 +205,8 @@ static void follow_backups(struct plan *p, struct volume *v, const struct wish *
         earlier_backups_look(p, v);
 }
 
-/* Returns whether the holder is up and has the data, and no move or restore is changing that. Only
- * then is it safe to delete another copy, or useful to begin one. */
+/* Returns whether the holder is up and has the data, and no move or restore is in progress. Only
+ * then is it safe to delete another copy, or useful to begin a new copy. */
 static bool is_at_rest(const struct plan *p, const struct volume *v)
 {
     return v->state == VOLUME_BOUND && volume_has_source(p, v) && v->move == NULL &&
@@ -210,8 +214,8 @@ static bool is_at_rest(const struct plan *p, const struct volume *v)
 }
 
 /* Returns whether a restore is expected, or the repository is still being searched for earlier
- * backups. No standby copy is begun then: a copy from before a restore is not refreshed until a
- * user agrees, so the restored data would be left without a standby copy. */
+ * backups. No standby copy is begun in either case. A copy made before a restore is not refreshed
+ * until a user agrees, so the restored data would be left without a standby copy. */
 static bool may_get_restored(const struct volume *v)
 {
     return v->protection.awaits_restore ||
@@ -229,8 +233,8 @@ static void follow_standby(struct plan *p, struct volume *v, struct wish *w)
     if (v->standby != NULL && w->standby.service != NULL) {
         v->standby->interval = w->interval;
     } else if (v->standby != NULL && is_at_rest(p, v)) {
-        /* A copy of an earlier epoch has data that the holder lacks. It is not deleted, and becomes
-         * a volume of its node. */
+        /* The label is gone, so delete the copy. But a copy of an earlier epoch has data that the
+         * holder lacks, so its node keeps that copy as a separate volume. */
         if (v->standby->copy.epoch == v->epoch)
             volume_discard_standby(p, v);
         volume_end_standby(v);
@@ -253,8 +257,8 @@ static void follow_mirror_label(struct plan *p, const struct volume *v,
     volume_follow_label(p, &sized, holder);
 }
 
-/* Applies the service's label for a mirror. The scheduler applies it when it places a task, but
- * changing a service's label restarts no task, so this pass has to notice the change. */
+/* Applies the service's label for a mirror. The scheduler applies the label when it places a task.
+ * But a change of a service's label places no new task, so this pass has to notice the change. */
 static void follow_mirror(struct plan *p, struct volume *v, struct wish *w)
 {
     const struct node *holder = plan_get_node(p, &v->node_id);
@@ -279,7 +283,8 @@ static void follow_mirror(struct plan *p, struct volume *v, struct wish *w)
     }
 }
 
-/* Sets how far back the volume's points reach. If no service mounts the volume any more, they stay. */
+/* Sets for how long the volume keeps points, which are the past states that a rewind can return to.
+ * If no service mounts the volume any more, the setting stays as it is. */
 static void follow_points(struct plan *p, struct volume *v, struct wish *w)
 {
     const int64_t keep = w->has_rewind_label ? w->rewind
@@ -291,7 +296,9 @@ static void follow_points(struct plan *p, struct volume *v, struct wish *w)
         errmsg_set(&w->problem, 0,
                    "only a mirrored volume can go back in time; add the label " LABEL_VOLUME_MIRROR
                    ", or remove " LABEL_VOLUME_REWIND);
-    /* A rewind needs its points. An older leader would forget the setting, and the points with it. */
+    /* The setting does not change during a rewind, which needs the points. Nor does it change while
+     * a manager is too old for points: as the leader, that manager would drop the setting, and the
+     * points would be lost. */
     if (points == NULL || !w->is_mounted || mirror_is_rewound(v->mirror) ||
         manager_lacking(p->store, CAPABILITY_POINTS) != NULL)
         return;
@@ -327,8 +334,8 @@ void protection_reconcile(struct plan *p)
         if (asking.services != NULL &&
             (protection_is_asked(&s->spec) || service_is_to_survive(&s->spec)))
             asking.services[asking.service_count++] = s->id;
-    /* An older manager does not know the origins. As the leader, it could not tell settings from
-     * labels and settings from commands apart. */
+    /* An older manager does not know the origins. As the leader, it could not tell whether labels
+     * or a command have made a setting. */
     if (asking.service_count > 0 && manager_lacking(p->store, CAPABILITY_PROTECTION) != NULL)
         return;
     STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, stored) {
@@ -366,9 +373,10 @@ void protection_before_backup(struct plan *p, const struct volume *seen, enum ba
         earlier_backups_drop_look(v);
         if (step != BACKUP_SAVING || v->protection.backups == ORIGIN_NONE)
             continue;
-        /* A backup without new settings means that the user keeps the present data of the whole
-         * task instead of restoring it. New settings, or --off, override the labels, but only for
-         * the volume that the user has named, which is the first of the group. */
+        /* A backup without new settings means that the user keeps the present data instead of
+         * restoring, and this holds for all volumes of the task. New settings, or --off, override
+         * the labels only for the volume that the user has named, which is the first of the
+         * group. */
         if (r->settings == NULL && !r->is_off) {
             if (v->protection.awaits_restore)
                 v->backup.was_missing = false;

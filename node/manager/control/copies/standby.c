@@ -54,9 +54,9 @@ void standby_return_to_former(struct plan *p, struct volume *v)
     copy_set_error(p, &s->copy.error, "");
 }
 
-/* Assigns the standby copy to `node`. A complete copy is kept as the former copy. A copy that is
- * not known to be complete is forgotten, but not deleted: the report of its completion may have
- * been lost, so its node decides whether to keep it. */
+/* Assigns the standby copy to `node`. If the present copy is complete, it is kept as the former
+ * copy. Otherwise it is forgotten, but not deleted: the report of its completion may have been
+ * lost, so its node decides whether to keep it. */
 static void change_node(struct plan *p, struct volume *v, const struct id *node)
 {
     struct volume_standby *s = v->standby;
@@ -87,9 +87,9 @@ static struct group group_by_standby(struct plan *p, const struct volume *v)
     return g;
 }
 
-/* Changes the standby node for a whole set. Each copy keeps its epoch. A new epoch would permit a
- * refresh, and so overwrite a copy of earlier data that no user has given up. Such a copy blocks
- * the refresh of its set instead. */
+/* Changes the standby node for a whole set. Each copy keeps its epoch. If a copy of earlier data
+ * got the claim's epoch, a refresh would overwrite that data, which no user has given up. With its
+ * old epoch, such a copy blocks the refresh of its set instead. */
 static void change_node_of_set(struct plan *p, const struct volume *first, const struct id *node)
 {
     const struct group g = group_by_standby(p, first);
@@ -151,14 +151,15 @@ void standby_follow_holder(struct plan *p, struct volume *v, const struct id *fo
         v->standby->copy.epoch += is_of_this_data;
         return;
     }
-    /* A move has brought newer data to this node, so its standby copy is redundant. In a failover,
-     * the standby copy itself has become the volume. */
+    /* The standby node is now the holder. After a move the node has newer data, so its standby copy
+     * is deleted. After a failover there is nothing to delete, because the standby copy has become
+     * the volume. */
     if (is_of_this_data && (v->move == NULL || !v->move->is_failover))
         volume_discard_copy(p, v, v->standby->copy.id, v->node_id);
     start_over(p, v, former);
     if (id_is_none(former))
-        /* There is no previous holder. An ID that no node has makes standby_replace_lost() choose a
-         * node. */
+        /* There is no previous holder to take the copy. Assign the copy to an ID that no node has,
+         * so that standby_replace_lost() chooses a node. */
         v->standby->copy.node_id = fresh_id(p);
     v->standby->copy.epoch = v->epoch;
 }
@@ -173,7 +174,8 @@ void standby_leave_holder(struct plan *p, struct volume *v, const struct id *for
     v->standby->former = (struct former_standby){ 0 };
     start_over(p, v, former);
     if (id_is_none(former) || id_equal(former, &v->node_id))
-        /* An ID that no node has makes standby_replace_lost() choose a node. */
+        /* Assign the copy to an ID that no node has, so that standby_replace_lost() chooses a
+         * node. */
         v->standby->copy.node_id = fresh_id(p);
     v->standby->copy.epoch = v->epoch;
 }
@@ -195,9 +197,9 @@ void standby_forget_copy(struct plan *p, struct volume *v, const struct id *copy
     v->standby->copy.epoch = epoch;
 }
 
-/* Ranks a candidate for the standby copy; lower is better. A node that has a standby copy of the
- * group ranks first, because a task's volumes can fail over only to a single node. Other nodes rank
- * by the number of standby copies that they have. */
+/* Ranks a candidate for the standby copy; lower is better. A node that already has a standby copy
+ * of another volume of the group ranks first, because a task's volumes must all fail over to the
+ * same node. Other nodes rank by the number of standby copies that they have. */
 static size_t rank_of(const struct plan *p, const struct group *g, const struct node *n)
 {
     struct store_iter it;
@@ -233,7 +235,8 @@ const struct node *standby_choose_node(struct plan *p, const struct volume *v)
     return best;
 }
 
-/* Unless the holder can supply the same data again, the present copy may be the last one, and must
+/* Returns whether the standby copy may be given up for a new copy on another node. The holder must
+ * be able to supply the same data again. Otherwise the present copy may be the last one, and must
  * stay on record. */
 static bool may_be_replaced(const struct plan *p, const struct volume *v)
 {
@@ -283,7 +286,8 @@ static int check_standby(const struct plan *p, const struct volume *v, struct er
     char again[STANDBY_ARGUMENTS_MAX];
 
     standby_arguments(p->store, v, v, again);
-    /* A removed node has no copy, so the advice about using the copy would be wrong. */
+    /* Check for a removed standby node first. The errors below advise using the copy, which is gone
+     * with its node. */
     if (plan_get_node(p, &c->node_id) == NULL)
         return check_copies(NULL, why);
     /* In the next two cases, a refresh would overwrite what may be the last copy of the old
@@ -321,9 +325,9 @@ static int refuse(const struct volume_copy *c, const struct errmsg *why)
                                                                                     : ERR_CONFLICT;
 }
 
-/* Makes the refresh of `v` wait for an operation on `cause`, which may be `v` itself. A short delay
- * is normal. After GIVE_WAY_NS it becomes an error, so that a copy does not grow stale
- * unnoticed. */
+/* Makes the refresh of `v` wait for an operation on the volume `cause`, which may be `v` itself. A
+ * short wait is normal. After GIVE_WAY_NS the wait is reported as an error, so that a copy does not
+ * grow stale unnoticed. */
 static int wait_for(struct plan *p, const struct volume *v, const struct volume *cause,
                     struct errmsg *why)
 {
@@ -368,8 +372,9 @@ static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
 
     if (check_standby(p, v, why) < 0)
         return refuse(c, why);
-    /* A refresh in progress is cancelled if it must yield or if its set is broken. That is not a
-     * fault of the copy, so the error of the last attempt stays as it is. */
+    /* A refresh in progress is cancelled if it must yield to another operation, or if its set has
+     * lost a member. Neither is a fault of the copy, so the error of the last attempt is stored
+     * again unchanged. */
     if (gives_way(v) || check_set(p, v, &c->set, &v->node_id, why) < 0)
         return c->phase == PHASE_IDLE ? wait_for(p, v, v, why)
                                       : errmsg_set(why, ERR_CONFLICT, "%s", str_or_empty(c->error));
@@ -427,9 +432,9 @@ static void end_refresh(struct plan *p, struct volume *v, const struct copy_repo
     copy_enter(p, &s->copy, PHASE_IDLE);
 }
 
-/* Handles the result of a step of a refresh. A success of the standby node means only that it is
- * ready to receive. The holder reports success only when the whole set is complete, so its report,
- * like any error, ends the refresh for all volumes of the set. */
+/* Handles a node's report on a refresh. If the standby node reports success, it is merely ready to
+ * receive. The holder reports success only when the whole set is complete. So the holder's success,
+ * like an error of either node, ends the refresh for all volumes of the set. */
 static void reported(struct plan *p, struct volume *v, const struct copy_report *r,
                      const char *error)
 {
@@ -443,8 +448,8 @@ static void reported(struct plan *p, struct volume *v, const struct copy_report 
         end_refresh(p, v, r, error);
 }
 
-/* Both phases belong to a refresh, which overwrites the copy. A copy of other data than the holder's
- * may be all that is left of that data. */
+/* Entering any phase is a part of a refresh, which overwrites the copy. So the copy must be of the
+ * holder's present data: a copy of earlier data may be all that is left of that data. */
 static void check_entry(struct plan *p, const struct volume *v, UNUSED int phase)
 {
     PLAN_REQUIRE(p, v->name, v->standby->copy.epoch == v->epoch);

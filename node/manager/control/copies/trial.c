@@ -56,8 +56,9 @@ static void interrupt(struct plan *p, struct volume *v, const char *error)
     backup_drop_job(v);
 }
 
-/* Ends a trial that its node has completed. A companion without a time was not included in the
- * backup, so the trial says nothing about that volume, and no result is recorded. */
+/* Ends a trial that its node has completed. If a companion's job has no `taken_at`, the backup did
+ * not include the companion's volume. The trial then says nothing about that volume, so no result
+ * is recorded. */
 static void finish(struct plan *p, struct volume *v, UNUSED int step)
 {
     const struct backup_job *job = v->backup.job;
@@ -115,8 +116,9 @@ struct user {
     struct wanted_volumes volumes;
 };
 
-/* Returns the service as a candidate user, with the slot that mounts `v`: slot 1 if it does, or
- * else the slot of a task that has the claim. */
+/* Returns the service as a candidate for the trial's user, together with a slot that mounts `v`.
+ * Slot 1 is preferred. If slot 1 does not mount `v`, the slot of a task that has the claim is
+ * taken. */
 static struct user user_in(struct plan *p, const struct id *service, const struct volume *v)
 {
     const struct tasks_view tasks = plan_tasks_of_service(p, service);
@@ -132,7 +134,8 @@ static struct user user_in(struct plan *p, const struct id *service, const struc
     return u;
 }
 
-/* The marks of the service that owns a volume's data. Each mark outweighs all lower marks together. */
+/* Signs that a service owns a volume's data, as bits of its rank. Each sign outweighs all lower
+ * signs together. */
 enum {
     RANK_MOUNTS = 1 << 0,
     RANK_WRITES = 1 << 1,
@@ -173,8 +176,8 @@ static struct user choose_user(struct plan *p, const struct volume *v, const str
 }
 
 /* Returns a node on which the service may run, or NULL. The holder is the last choice, since it
- * runs the application, and a backup has to work without it. The node of the last trial is the next
- * to last choice, so that trials alternate between nodes. */
+ * runs the application, and a backup has to work without the holder. The node of the last trial is
+ * the next to last choice, so that trials alternate between nodes. */
 static const struct node *choose_node(struct plan *p, const struct volume *v, struct id service,
                                       struct errmsg *why)
 {

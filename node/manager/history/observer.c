@@ -94,7 +94,7 @@ void observer_step(struct observer *o, const struct observation *seen)
         STORE_EACH (&it, seen->store, OBJECT_NODE, struct node, n)
             incidents_note(&s, n);
         STORE_EACH (&it, seen->store, OBJECT_SERVICE, struct service, service)
-            if (!service_is_one_off(service)) /* its client sees how it ends */
+            if (!service_is_one_off(service)) /* the client that ran the command sees its result */
                 crashes_note_tasks(&s, service);
         for (size_t i = 0; seen->survey != NULL && i < seen->survey->probes.count; i++)
             crashes_note_containers(&s, &seen->survey->probes.items[i]);

@@ -17,7 +17,7 @@
 
 #define QUIET_NS  (7 * NS_PER_S)
 #define GATHER_NS (20 * NS_PER_S)
-#define RETRY_NS  (5 * NS_PER_S) /* times the number of failures */
+#define RETRY_NS  (5 * NS_PER_S) /* multiplied by the number of failures */
 /* The longest wait before a retry. It is also the interval between heartbeats, because the services that
  * watch for heartbeats expect one each minute. */
 #define RETRY_MAX_NS (50 * NS_PER_S)
@@ -38,8 +38,9 @@ size_t outbox_take(struct outbox *o, const struct history *h, uint64_t receiver,
     /* Nothing is pending, or these are the first notices of a new message: gathering starts now. */
     if (count == 0 || o->count == 0)
         *o = (struct outbox){ .first_at = now, .has_set_aside = o->has_set_aside && leads };
-    /* Each further notice extends the wait. A manager that has just become the leader sends at
-     * once: if every leader gathered again, a series of short terms would send nothing. */
+    /* Each further notice extends the wait. But a manager that has just become the leader sends at
+     * once. If every new leader began to gather again, no message would be sent while the leader
+     * keeps changing. */
     if (count > o->count)
         o->due_at = inherits ? now : MIN(now + QUIET_NS, o->first_at + GATHER_NS);
     o->count = count;

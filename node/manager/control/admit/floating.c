@@ -31,9 +31,9 @@ static int parse_address(struct admit *a, const char *text, char out[IP_TEXT_MAX
     return 0;
 }
 
-/* Refuses an address that exceeds the limit or that the cluster already uses. The nodes' own
- * addresses are checked here because a node that is switched off would not answer the holder's
- * probe. */
+/* Refuses an address if the cluster has too many addresses or uses this address already. The nodes'
+ * own addresses are checked here, because the holder's probe of the LAN would not find a node that
+ * is switched off. */
 static int check_free(struct admit *a, const struct cluster *c,
                       const struct floating_address *wanted)
 {
@@ -60,7 +60,7 @@ static int check_free(struct admit *a, const struct cluster *c,
     return 0;
 }
 
-/* Adds a change of the cluster to the transaction: its addresses without `left_out` and with
+/* Adds a change to the transaction that removes `left_out` from the cluster's addresses and adds
  * `added`. Either may be NULL. The temporary list only borrows its items. */
 static int change_list(struct admit *a, const struct cluster *c,
                        const struct floating_address *left_out,

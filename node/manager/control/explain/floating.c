@@ -1,4 +1,5 @@
-/* Reports floating addresses that no node holds, that another machine has too, or that could not move. */
+/* Reports a floating address if no node holds it, if another machine uses it too, or if no other
+ * node could take it over. */
 #include "node/manager/control/policy/floating.h"
 #include "node/manager/control/explain/impl.h"
 #include "overlaynet/address/ip.h"

@@ -132,15 +132,16 @@ void floating_reconcile(struct plan *p, const struct liveness *l)
         bool is_found_free = a->is_new && s != NULL && s->epoch == a->epoch;
         struct cluster *c = next == NULL && !is_found_free ? NULL : plan_edit_cluster(p, &seen->id);
 
-        /* The holder of a new address first probes whether another machine uses the address, and
-         * reports the epoch only afterwards. Later holders must skip the probe: it would delay a
-         * failover, and the former holder might answer it. */
+        /* The first holder of a new address probes whether another machine uses the address, and
+         * reports the epoch only if none does. `is_new` is then cleared, so that later holders skip
+         * the probe. A probe would delay a failover, and the former holder might answer it. */
         if (c != NULL && is_found_free)
             c->floating.items[i].is_new = false;
         if (c != NULL && next != NULL) {
             c->floating.items[i].node_id = next->id;
-            /* A restore from a backup takes the stored epoch back. The log index serves as a lower
-             * bound, so that the epochs used since the backup are not handed out again. */
+            /* Restoring the cluster from a backup resets the stored epoch to an older value. So the
+             * new epoch is at least the index of the Raft log, which keeps the epochs used since
+             * the backup from being handed out again. */
             c->floating.items[i].epoch = MAX(a->epoch + 1, store_applied(p->store));
         }
     }
@@ -154,8 +155,9 @@ bool floating_has_spare(const struct store *s, const struct floating_address *a,
     bool has_reason = false;
     struct store_iter it;
 
-    /* Only the holder runs the hook, so other nodes cannot report that it fails. The cause, such as
-     * an expired API token, probably affects them too, so none counts as a spare. */
+    /* Only the holder runs the hook, so the other nodes cannot know whether the hook would work for
+     * them. If it fails on the holder, the cause, such as an expired API token, probably affects
+     * them too. So no node counts as a spare. */
     if (held != NULL && held->epoch == a->epoch && held->hook_fails) {
         errmsg_set(why, 0, "its hook now fails on node %s, whose log has the output",
                    node_name(holder));
@@ -185,8 +187,9 @@ enum outcome_state floating_outcome(const struct store *s, const struct floating
     const struct floating_status *status = status_of(holder, a);
     const char *obstacle = obstacle_of(holder, a);
 
-    /* A conflict is checked first, because the holder may report both the epoch and a conflict. The
-     * report of a node that is not ready is stale, and proves neither. */
+    /* Look for a conflict first, because the holder may report that it holds the address and also
+     * that another machine uses it. The report of a node that is not ready is stale, and is ignored
+     * in both checks. */
     if (status != NULL && holder->status.state == NODE_READY && !str_is_empty(status->rival)) {
         errmsg_set(out, 0, "another machine, %s, answers for it", status->rival);
         return OUTCOME_FAILED;

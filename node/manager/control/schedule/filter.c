@@ -120,7 +120,8 @@ static bool is_only_drained(const struct node *n)
            !n->description.stopped && !n->description.is_departing;
 }
 
-/* These filters exclude a node only until another task ends, or a user frees some space. */
+/* Returns the first temporary filter that excludes the node, or FILTER_COUNT if there is none.
+ * These filters exclude a node only until another task ends, or a user frees some space. */
 static enum filter passing_refusal(struct plan *p, const struct task *t, const struct candidate *c,
                                    enum moment when)
 {

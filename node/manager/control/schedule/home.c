@@ -59,7 +59,8 @@ static void settle_home(struct schedule *s, struct plan *p, struct home *h)
                     task_images_may_differ(&old->spec, &h->task->spec) &&
                     node_has(&h->candidate->node->description, CAPABILITY_PREPULL);
     h->predecessor_stops = !task_is_live(old) && task_holds_resources(old);
-    /* A predecessor that still runs is counted already, and keeps the place by itself. */
+    /* Reserve the home by counting the new task there. A predecessor that still runs is counted
+     * already, and so reserves the home by itself. */
     h->is_kept = h->candidate != NULL && !(task_is_live(old) && task_holds_resources(old));
     if (h->is_kept)
         h->candidate->service_tasks++;

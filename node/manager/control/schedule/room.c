@@ -7,8 +7,9 @@
  *     MOVES         it does not fit, or has no reason to wait */
 #include "node/manager/control/schedule/impl.h"
 
-/* Returns whether task `other` still occupies resources on the node at the time when `t` starts
- * there in the way `how`. */
+/* Returns whether task `other` will still occupy resources on the node when `t` starts there. `how`
+ * says whether `t` only waits for stopping tasks (WAITS), or also stops its predecessor
+ * (STOPS_FIRST). */
 static bool keeps_room(const struct task *other, const struct task *t, const struct home *h,
                        enum homing how)
 {
@@ -19,9 +20,9 @@ static bool keeps_room(const struct task *other, const struct task *t, const str
         return false;
     if (task_is_live(other))
         return how == WAITS || !id_equal(&other->id, &h->predecessor_id);
-    /* `other` is stopping. If it belongs to another slot of the same service, that slot's
-     * replacement will need the room, though it may not have reserved the room yet. So `t` must not
-     * count on that room merely to keep its own predecessor running. */
+    /* `other` is stopping, so its resources normally count as free. The exception is a task in
+     * another slot of the same service: its replacement will need those resources, but may not have
+     * reserved them yet. `t` must not take them merely to keep its own predecessor running. */
     return how == WAITS && task_target(other) == TASK_SHUTDOWN && other->slot != t->slot &&
            id_equal(&other->service_id, &t->service_id);
 }
@@ -44,7 +45,7 @@ static bool fits_after_stops(struct plan *p, const struct task *t, const struct 
 }
 
 /* Reserves the resources that `t` is waiting for. Otherwise another task could take them, and `t`
- * would have to run away from its volume or not at all. */
+ * would have to run on a node without its volume, or not at all. */
 static void claim_room(struct plan *p, struct candidate *c, const struct candidate *after,
                        const struct task *t)
 {
@@ -68,7 +69,7 @@ enum homing room_at_home(struct plan *p, const struct task *t, const struct home
     c.ignores_drain = h->move_has_failed;
     if (h->has_volume) {
         c.service_tasks -= c.replaced;  /* the old and the new task count as one replica */
-        c.entitlement = TAKES_ANY_ROOM; /* it can run nowhere else with its data */
+        c.entitlement = TAKES_ANY_ROOM; /* no other node has its data */
     }
     *out_refusal = refusal(p, t, &c);
     if (*out_refusal == FILTER_COUNT)

@@ -129,7 +129,9 @@ struct request {
     struct scope_request asks;
 };
 
-/* A service without a spec stays as it is, also if the deploy prunes the others. */
+/* Adds the spec of each service in the content to `asked`. If the content has no spec for a
+ * service, the deploy keeps that service unchanged, even when pruning, so its stored spec is
+ * added. */
 static int note_content(const struct store *s, const struct stack_content *c, struct omap *asked)
 {
     for (size_t i = 0; i < c->services.count; i++) {
@@ -146,7 +148,8 @@ static int note_content(const struct store *s, const struct stack_content *c, st
     return 0;
 }
 
-/* The last content in a transaction is what the client has asked for. */
+/* Collects what the transaction asks for. Of several stack contents, only the last is the client's
+ * request; the earlier contents record the stack's previous state. */
 static int read_request(const struct scope_check *sc, const struct transaction *t,
                         struct request *r)
 {
@@ -177,7 +180,8 @@ static int read_request(const struct scope_check *sc, const struct transaction *
     return rc;
 }
 
-/* Returns as scope_check_limits() does. */
+/* Returns 1 if the transaction is within the grant's limits and raises a limited sum, 0 if it
+ * raises none, or an error. */
 static int check_limits(const struct scope_check *sc, const struct transaction *t)
 {
     struct request r = { .objects =
@@ -210,8 +214,10 @@ int scope_check_changes(const struct store *s, const struct grant *g, const stru
     return MIN(rc, 0);
 }
 
-/* The cluster is written back unchanged, for its version. The grant cannot serve for that, because its
- * version tells it from an earlier grant of the same key. */
+/* Adds a write of the unchanged cluster object to a transaction that raises a limited sum. The
+ * write raises the cluster's version, so of two concurrent transactions only the first applies. The
+ * grant cannot be written instead, because its version must stay fixed: it distinguishes the grant
+ * from an earlier grant of the same key. */
 int scope_guard_limits(const struct store *s, const struct grant *g, struct transaction *t)
 {
     const struct scope_check sc = { .store = s, .grant = g, .why = &(struct errmsg){ "" } };

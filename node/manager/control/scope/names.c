@@ -109,8 +109,8 @@ static const char *fault_of(const struct scope *s, const struct str_list *list, 
         return "have no tag or digest";
     if (list == &s->host_names && strpbrk(name, ":/ABCDEFGHIJKLMNOPQRSTUVWXYZ") != NULL)
         return "be a host name in lower case, without a port";
-    /* A repository is a path, so a name with ".." could match a pattern and still lead
-     * elsewhere. */
+    /* A repository may not be given as a pattern. It is a path, so a name with ".." could match the
+     * pattern and still lead to another directory. */
     if (list == &s->backup_repositories && strchr(name, '*') != NULL)
         return "be a whole repository";
     /* The host's network would give tasks access to the node itself. */
@@ -194,7 +194,9 @@ bool scope_owns_name(const struct scope_check *sc, const char *name)
     return is_plain(name) && owns(sc, claim_to_object, name);
 }
 
-/* A stack that appears later takes no object away: the grant could otherwise not even remove it. */
+/* Returns whether the grant owns the name of an object. An object that exists already keeps
+ * belonging to the grant, even if a stack that appears later has a longer claim to its name.
+ * Otherwise the grant could not even remove its own object. */
 bool scope_owns_object_name(const struct scope_check *sc, unsigned kind, const char *name)
 {
     const struct object *stored = store_find_name(sc->store, kind, name);
@@ -262,7 +264,8 @@ static bool claims_from_outside(const struct scope_check *sc, const char *stack,
            !scope_has_stack(sc->grant, stack);
 }
 
-/* Returns whether a stack outside the grant has a claim to the name, however short that is. */
+/* Returns whether a stack outside the grant has a claim to the name, even a shorter claim than the
+ * grant's. */
 static bool is_claimed_outside(const struct scope_check *sc, const char *name)
 {
     struct store_iter it;
@@ -294,8 +297,9 @@ int scope_check_volume(const struct scope_check *sc, const char *source)
     (void)snprintf(name, sizeof(name), "%.*s", (int)(has_slot ? len : strlen(source)), source);
     if (volume_find_owner(sc->store, source, &sc->grant->scope.stacks, &owner) < 0)
         return -ENOMEM;
-    /* A stack that appears later takes no volume away. With a template, the name could still
-     * come to mean a volume of that stack. */
+    /* The grant keeps a volume that it owns or uses already, even if a stack that appears later has
+     * a longer claim to the name. A name with a template does not get this exception, because it
+     * could later expand to a volume of that other stack. */
     is_own = owner.other == NULL && scope_owns_name(sc, name);
     if (!is_own && owner.other == NULL && is_plain(source)) {
         int rc = owner.is_own ? 1 : volume_is_used_by(sc->store, source, &sc->grant->scope.stacks);
@@ -304,7 +308,9 @@ int scope_check_volume(const struct scope_check *sc, const char *source)
             return rc;
         is_own = rc == 1;
     }
-    /* An `external` mount leaves no label, so the data in shop_eu_db may be that of `shop`. */
+    /* A volume that was mounted as `external` has no label that names its stack. So although the
+     * stack `shop_eu` has the longest claim to shop_eu_db, the data may belong to the stack `shop`.
+     * The grant gets such a volume only if its stacks use the volume already. */
     if (is_own && !owner.is_own && owner.has_unlabelled_copy && is_claimed_outside(sc, name)) {
         int rc = volume_is_used_by(sc->store, source, &sc->grant->scope.stacks);
 
@@ -325,8 +331,9 @@ int scope_check_volume(const struct scope_check *sc, const char *source)
 
 /* --- Collecting the overlapping stacks, and the volumes and images that other services use */
 
-/* Records `stack` if its claims may overlap with those of the grant. Comparing the image names
- * also finds the overlaps of object names, because an image name has '-' in place of '_'. */
+/* Records `stack` if its claims may overlap with those of the grant. Only the claims to image names
+ * are compared. An image name has '-' where an object name has '_', so every overlap of object
+ * names is also an overlap of image names. */
 static int note_stack(struct scope_check *sc, const char *stack)
 {
     if (scope_has_stack(sc->grant, stack) ||
@@ -354,8 +361,8 @@ static int note_service(struct scope_check *sc, const struct service_spec *spec)
     struct sidecar_list sidecars;
     int rc = sidecars_read(&spec->task, &sidecars, &(struct errmsg){ "" });
 
-    /* Other errors mean that the sidecars are invalid. Such sidecars never run, so they use
-     * nothing. */
+    /* Any error other than -ENOMEM means that the sidecars are invalid. Invalid sidecars never run,
+     * so they use no volume or image. */
     if (rc != -ENOMEM)
         rc = note_stack(sc, stack_of(spec));
     if (rc == 0 && spec->task.container != NULL)

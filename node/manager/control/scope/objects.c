@@ -85,9 +85,10 @@ const char *scope_nearest_stack(const struct scope_check *sc, unsigned kind, con
     return scope_has_stack(sc->grant, stack) ? stack : sc->grant->scope.stacks.items[0];
 }
 
-/* This lookup must find the same object as the leader's will, in resolve_targets() and
- * spec_find_data(). Otherwise one object would be checked and another used. The order is: ID, name,
- * prefix of a network's ID, and name of a removed object that is kept for a rollback. */
+/* Finds the object that a reference means. The result must be the object that the leader will find
+ * in resolve_targets() and spec_find_data(), or one object would be checked and another used. The
+ * reference is tried as an ID, as a name, as the prefix of a network's ID, and as the name of a
+ * removed object that is kept for a rollback. */
 const struct object *scope_find(const struct scope_check *sc, unsigned kind, const char *reference)
 {
     const struct object *o = NULL;

@@ -113,8 +113,8 @@ static int check_name(const struct scope_check *sc, unsigned kind, const char *n
 }
 
 /* Checks a secret that a backup label names. The label's value NAME means the secret STACK_NAME if
- * that secret exists, and otherwise the secret NAME. The client can switch between the two by
- * removing its own secret, so the grant must allow both. */
+ * that secret exists, and otherwise the secret NAME. A client could switch from the first to the
+ * second by removing its own secret, so the grant must allow both secrets. */
 static int check_backup_secret(const struct scope_check *sc, const char *name)
 {
     char of_stack[2 * OBJECT_NAME_LEN_MAX];
@@ -137,7 +137,8 @@ static int check_service(struct scope_check *sc, const void *obj)
         return errmsg_set(sc->why, ERR_FORBIDDEN,
                           "that name is not one of the stacks of grant %s; choose another",
                           sc->grant->name);
-    /* The node itself writes backups to the repository, which may be a directory of the node. */
+    /* The grant must list the repository. The node's daemon writes the backups with its own
+     * privileges, and a repository may be any directory of the node. */
     if (!str_is_empty(repository) &&
         !scope_lists(&sc->grant->scope.backup_repositories, repository))
         return scope_refuse_unlisted(sc, "backup-repository", repository);
@@ -313,7 +314,8 @@ static int check_mount(struct scope_check *sc, const void *obj)
         return scope_refuse_always(sc, "the bind mount of", str_or_empty(m->source));
     if (d != NULL && d->options.count > 0)
         return scope_refuse_always(sc, "the volume option", d->options.items[0].key);
-    /* A node reports these labels as the owner of the volume that it makes. */
+    /* A node takes the owner of a new volume from these labels, so they must name a stack of the
+     * grant. */
     for (size_t i = 0; m->volume_options != NULL && i < ARRAY_LEN(owner_labels); i++) {
         const char *stack = str_map_get(&m->volume_options->labels, owner_labels[i]);
 

@@ -105,8 +105,9 @@ static bool has_successor(const struct store *s, const struct stack_content *wan
 }
 
 /* A part that the stack no longer lists is obsolete if the deploy prunes, or if another version has
- * replaced it. The record that a client keeps when it runs a deploy itself is always obsolete,
- * because the stack's history now serves that purpose. */
+ * replaced the part. A config with LABEL_STACK_RECORD is always obsolete. A client that runs a
+ * deploy itself stores the state for a rollback in such a config, and the stack's history now has
+ * that state. */
 static bool is_obsolete(const struct store *s, const struct stack *st,
                         const struct stack_content *wanted, unsigned kind, const struct object *o)
 {

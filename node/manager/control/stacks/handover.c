@@ -76,8 +76,9 @@ const struct service *handover_holder(const struct store *s, const struct stack 
         if (live == NULL || !collide(spec, &live->spec))
             continue;
         next = content_find(wanted, step->name);
-        /* If the holder's new spec conflicts too, the stack file is wrong. Take nothing away, and
-         * let admission refuse the spec. */
+        /* The present holder gives the port or host name up only if its new spec no longer asks for
+         * it. If both new specs ask for it, the stack file is wrong, and admission refuses the
+         * spec. */
         if (next != NULL && next->spec != NULL && !collide(spec, next->spec))
             return live;
     }

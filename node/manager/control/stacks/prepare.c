@@ -69,8 +69,9 @@ static int list_removals(struct admit *a, struct stack *st)
     return rc;
 }
 
-/* Returns whether the previous steps have changed the service. Such a service may be rolling back
- * by itself. It then has the right spec already, but the restore must still wait for its tasks. */
+/* Returns whether the previous deploy has sent the service a spec. Such a service may be rolling
+ * back by itself. It then has the right spec already, but the restore must still wait for its
+ * tasks. */
 static bool was_sent(const struct stack_deploy *before, const char *name)
 {
     const struct stack_step *s = steps_find(&before->steps, name);

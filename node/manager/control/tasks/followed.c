@@ -24,7 +24,7 @@
 #include "node/manager/control/tasks/prepull.h"
 
 #define MINUTE_NS         (60 * (int64_t)NS_PER_S)
-#define BACK_OFF_FIRST_NS (60 * NS_PER_S) /* or the interval, if that is shorter */
+#define BACK_OFF_FIRST_NS (60 * NS_PER_S) /* or the check interval, if that is shorter */
 #define BACK_OFF_MAX_NS   (3600 * NS_PER_S)
 
 bool follow_is_wanted(const struct service_spec *spec)
@@ -72,8 +72,8 @@ int follow_read(const struct service_spec *spec, struct follow_rule *out, struct
     *out = (struct follow_rule){ .interval = label_number(&spec->labels, LABEL_FOLLOW) };
     if (labels_check_values(&spec->labels, LABEL_ON_SERVICE, LABEL_FOLLOW, why) < 0)
         return ERR_INVALID;
-    /* Updating a job runs it. A moved tag must not run a job on its own, but only as a part of its
-     * stack's deploy or at its scheduled times. */
+    /* Updating a job also runs the job. A moved tag must not run a job at an arbitrary time, so a
+     * job may follow its tag only as a part of a stack's deploy, or if it has a schedule. */
     if (service_is_job(spec) && stack_of(spec)[0] == '\0' &&
         str_map_get(&spec->labels, LABEL_SCHEDULE) == NULL)
         return errmsg_set(why, ERR_INVALID,
@@ -124,8 +124,9 @@ static void drop(struct str_list *list, size_t i)
             (list->count - i) * sizeof(*list->items));
 }
 
-/* The digest that the service has now is never rejected. Any other digest is rejected if the latest
- * update tried it, or if it is on the list. */
+/* Returns whether `digest` must not be deployed automatically. The digest that the service has now
+ * is never rejected. Another digest is rejected if it is on the list, or if the latest update has
+ * tried it and no retry is planned. */
 bool follow_rejects(const struct service *s, const char *digest)
 {
     const struct follow_status *f = s->follow;
@@ -165,8 +166,8 @@ int follow_note(const struct service *old, const char *digest, struct service *n
     f->fetch_failures = 0;
     /* The digest is being deployed on purpose, so it gets another chance. */
     drop(&f->rejected, find(&f->rejected, digest));
-    /* `tried` is about to be overwritten. If that digest has failed, keep it on the list, in case
-     * the tag moves back to it. */
+    /* `tried` is about to be overwritten. If the digest in `tried` has failed, add it to the
+     * rejected digests, in case the tag moves back to it. */
     if (old != NULL && !str_is_empty(f->tried) && !was_postponed &&
         (follow_rejects(old, f->tried) || has_paused_at_image(old))) {
         if (f->rejected.count == FOLLOW_REJECTED_MAX)
@@ -182,7 +183,8 @@ mono_ns follow_back_off(mono_ns interval, uint64_t failures)
     return backoff_doubling(MIN(interval, BACK_OFF_FIRST_NS), BACK_OFF_MAX_NS, failures);
 }
 
-/* A download that has not ended is the cause only if no new task has got further. */
+/* Returns whether the update fails only because its image could not be fetched. An unfinished
+ * download counts as the cause only if no new task has started. */
 bool follow_lacks_image(struct plan *p, const struct service *s)
 {
     bool has_error = false, is_fetching = false, has_started = false;

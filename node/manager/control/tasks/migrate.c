@@ -7,8 +7,8 @@
 #include "node/manager/control/tasks/replace.h"
 
 /* Returns whether the slot counts against the limit, because its new task does not serve yet. A
- * task that has no node, has failed before or is overdue does not count: it may never serve, and
- * would block all other moves. */
+ * task does not count if it has no node, has failed before or is overdue. Such a task may never
+ * serve, and would then block all other moves. */
 static bool is_moving(struct plan *p, const struct service *s, const struct slot *slot)
 {
     const struct task *t = plan_get_task(p, &slot->live);
@@ -68,8 +68,8 @@ void migrate_tasks(struct plan *p, const struct service *s, struct slots *slots)
             continue;
         if (!plan_step(p))
             return;
-        /* If a replacement is open, it is the new task whose node no longer suits. Only that task
-         * is replaced, while the old task keeps serving. */
+        /* If the slot has both an old and a new task, the unsuitable node is that of the new task.
+         * Only the new task is replaced, while the old task keeps serving. */
         if (!id_is_none(&slot->older)) {
             replace_retry(p, s, slot, (struct restart){ 0 });
         } else {

@@ -70,8 +70,9 @@ enum replace_cause replace_cause_to_leave(struct plan *p, const struct service *
         return REPLACE_VOLUME;
     if (node_is_drained(n))
         return REPLACE_DRAIN;
-    /* A dirty task is left to the rolling update. Otherwise a change of the constraints would move
-     * the tasks without the update's delay and failure action. */
+    /* A task that the rolling update is going to replace (a dirty task) is left to the update.
+     * Otherwise a change of the constraints would move the tasks without the update's delay and
+     * failure action. */
     if (placement != NULL && !constraints_hold(&placement->constraints, n) &&
         !update_is_dirty(s, t, n))
         return REPLACE_MISFIT;
@@ -174,8 +175,8 @@ static struct task *add_successor(struct plan *p, const struct service *s, struc
     return t;
 }
 
-/* Returns the task to replace. If a replacement is already open, its new task is stopped, and its
- * old task is replaced instead: the old task is the task that is known to work. */
+/* Returns the task to replace. If the slot is in the middle of a replacement, the unproven new task
+ * is stopped, and the old task is returned, because only the old task is known to work. */
 static const struct task *take_old(struct plan *p, struct slot *slot)
 {
     struct id old = slot->live;
@@ -370,9 +371,10 @@ static bool is_by_choice(enum replace_cause cause)
     return cause == REPLACE_UPDATE || cause == REPLACE_REBALANCE;
 }
 
-/* Returns the succession with the cause that applies now. If the old task must leave its node, that
- * overrides an update or a rebalance, and the deadline counts from now. If a node was the cause and
- * no longer requires the move, the cause becomes REPLACE_NO_CAUSE, which undoes the replacement. */
+/* Returns the slot's succession with the cause that applies now. If an update or a rebalance began
+ * the replacement, but the old task must now leave its node, leaving becomes the cause, and the
+ * deadline counts from now. If the node was the cause and no longer requires the move, the cause
+ * becomes REPLACE_NO_CAUSE, which undoes the replacement. */
 static struct succession present_succession(struct plan *p, const struct service *s,
                                             const struct slot *slot)
 {

@@ -52,9 +52,9 @@ bool restart_is_interval(const struct service *s)
     return delay_of(s) >= INTERVAL_MIN;
 }
 
-/* Task `t` is replaced while it still waits for its start. Its replacement inherits the rest of the
- * configured delay, or moving a periodic task would make it run early. The back-off is not
- * inherited, because the task may work on another node. */
+/* Returns the start time for the replacement of task `t`, which is still waiting for its own start.
+ * The replacement inherits the rest of the configured delay, or moving a periodic task would make
+ * it run early. The back-off is not inherited, because the task may work on another node. */
 struct restart restart_inherit(const struct plan *p, const struct service *s, const struct task *t)
 {
     wall_ns at = MIN(t->start_after, update_later(t->created_at, delay_of(s)));
@@ -71,10 +71,11 @@ uint64_t restart_attempts_max(const struct service *s)
     return policy == NULL || policy->max_attempts == NULL ? 0 : *policy->max_attempts;
 }
 
-/* Returns whether the restart count is reset after task `dead`. With a `window`, a task that has
- * run for that long resets the count. If attempts are limited and there is no window, the count is
- * never reset, or the limit might never be reached. If attempts are unlimited, the count only
- * drives the back-off, so a success resets it, and without a window so does a run of RAN_WELL. */
+/* Returns whether the restart count is reset after task `dead`. The rules are:
+ * - If the policy has a `window`, a task that has run for that long resets the count.
+ * - If attempts are limited, nothing else resets the count, or the limit might never be reached.
+ * - If attempts are unlimited, the count only drives the back-off. A task that has succeeded resets
+ *   it. Without a window, a task that has run for RAN_WELL resets it too. */
 static bool starts_over(const struct service *s, const struct task *dead)
 {
     const struct restart_policy *policy = s->spec.task.restart;
@@ -97,8 +98,8 @@ struct restart restart_decide(struct plan *p, const struct service *s, const str
     uint64_t max = restart_attempts_max(s);
     struct restart r = { .count = (starts_over(s, dead) ? 0 : dead->restart_count) + counts };
 
-    /* The task has not ended; its node is gone. It is replaced at once, whatever the policy, unless
-     * it may have begun a job that must not run twice. */
+    /* The task has not ended, so it counts as dead only because its node is lost. It is replaced at
+     * once, whatever the policy, unless it may have begun a job that must not run twice. */
     if (!task_state_is_terminal(dead->status.state)) {
         r.allowed = !jobs_run_once(s, dead);
         r.count = 0;

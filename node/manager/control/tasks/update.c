@@ -161,9 +161,9 @@ static struct origin last_origin(const struct service *s)
                             s->update_status == NULL ? 0 : s->update_status->started_at };
 }
 
-/* Returns the start of the earliest update in the current series of unfinished updates. That update
- * may already have stopped all working tasks, so the state at the start of the latest update would
- * not show how the service ran before. */
+/* Returns the start of the earliest update in the current series of unfinished updates. That
+ * earliest update may already have stopped all working tasks, so only the state before it shows how
+ * the service used to run. */
 static struct origin first_origin(const struct service *s)
 {
     struct origin o = last_origin(s);
@@ -220,10 +220,9 @@ static const struct task *longest_running(struct plan *p, const struct service *
 }
 
 /* Returns how long the old tasks are known to keep running, up to the monitor time; 0 if unknown.
- *
- * A new task that exits with status 0 at once is a failure for a server, but normal for a one-shot
- * task. The spec does not say which kind a service is, and an update may begin while a one-shot
- * task is running. So a new task is expected to run only as long as an old task has run. */
+ * An early exit with status 0 is a failure for a server, but normal for a one-shot task. The spec
+ * does not say which kind a service is, and an old task that is running does not prove a server
+ * either. So a new task is expected to run only as long as an old task has run. */
 static int64_t run_shown(struct plan *p, const struct service *s, struct origin origin)
 {
     struct tasks_view tasks;
@@ -247,8 +246,10 @@ static int64_t run_shown(struct plan *p, const struct service *s, struct origin 
     return MAX(shown, 0);
 }
 
-/* No run time is expected of periodic tasks, which exit by design. None is expected in an automatic
- * rollback either (it leaves no previous spec), because the tasks that it replaces are faulty. */
+/* Returns how long a new task must run before an exit with status 0 is not a failure. The time is 0
+ * for periodic tasks, which exit by design. It is also 0 in an automatic rollback, which leaves no
+ * previous spec: the tasks that such a rollback replaces are faulty, so their run time shows
+ * nothing. */
 int64_t update_run_expected(struct plan *p, const struct service *s)
 {
     const struct origin first = first_origin(s), last = last_origin(s);
@@ -270,7 +271,7 @@ static bool has_failed(const struct task *t, int64_t monitor, int64_t run_expect
     return task_completed_within(t, run_expected);
 }
 
-/* What the tasks of a slot, also those that have ended, say about the update. */
+/* What all tasks of a slot, including those that have ended, show about the update. */
 struct record {
     wall_ns failed_at; /* of the first new task that has failed */
     bool has_failed;
@@ -326,8 +327,9 @@ static struct record *read_records(struct plan *p, const struct service *s,
 }
 
 /* Returns whether a ready task proves that some node meets the new spec's placement, resources and
- * capabilities. Without that proof, a slot may lack a node only because an earlier attempt at this
- * update stopped its task. Continuing would then stop the tasks of the other slots too. */
+ * capabilities. Without that proof, the new spec may fit no node, and a slot may be pending only
+ * because an earlier attempt at this update has stopped its task. If such slots released their
+ * permits, the update would stop the tasks of the other slots too. */
 static bool is_known_to_fit(struct plan *p, const struct service *s)
 {
     const struct task probe = { .spec = s->spec.task,
@@ -401,8 +403,9 @@ static void measure_slot(struct plan *p, const struct service *s, const struct s
         return;
     }
     if (t->spec_version != s->spec_version) {
-        /* The task need not be replaced, but the previous update may have just started it. The slot
-         * is then busy until that replacement is over, or too many tasks could be down at once. */
+        /* This update need not replace the task, but the previous update may have just started it.
+         * The slot then counts as busy until that earlier replacement is over, or too many tasks
+         * could be down at once. */
         const struct task *old = plan_get_task(p, &slot->older);
 
         out->busy += (is_unready(t) && t->status.state >= TASK_ASSIGNED) ||
@@ -452,9 +455,10 @@ struct update_progress update_measure(struct plan *p, const struct service *s,
 
     for (size_t i = 0; records != NULL && i < slots->count; i++)
         measure_slot(p, s, &slots->items[i], &records[i], &out, &stalled);
-    /* A service with more replicas than fit into the cluster always has pending slots. They release
-     * their permits, or such a service could never be updated. If no slot at all finds a node, the
-     * new spec may be the cause, and the slots stay busy until the progress deadline. */
+    /* A service with more replicas than fit into the cluster always has slots without a node. Those
+     * slots release their permits, or the service could never be updated. But if no slot at all
+     * finds a node, the new spec may be the cause, so the slots stay busy until the progress
+     * deadline. */
     if (stalled.unplaced > 0 && stalled.unplaced < out.total)
         out.busy -= MIN(stalled.unplaced,
                         stalled.never_placed + (is_known_to_fit(p, s) ? stalled.displaced : 0));
@@ -566,8 +570,8 @@ void update_fail(struct plan *p, const struct service *s, enum failure_action ac
     const char *obstacle = "";
     char why[PREPULL_TEXT_MAX];
 
-    /* Such a rollback would replace running tasks with tasks that cannot start, so pause
-     * instead. */
+    /* A rollback to a spec whose secret or config is gone would replace running tasks with tasks
+     * that cannot start, so pause instead. */
     if (action == FAILURE_ROLLBACK && !is_rolling_back(s) &&
         uses_deleted_data(p, s->previous_spec)) {
         action = FAILURE_PAUSE;

@@ -11,7 +11,8 @@
 #include "node/manager/control/tasks/service.h"
 #include "node/manager/control/tasks/update.h"
 
-/* A task's spec without defaults and without its placement. Borrows. */
+/* A task's spec without defaults and without its placement. It borrows all texts and lists from
+ * that spec. */
 struct view {
     struct task_spec spec;
     struct task_container container;

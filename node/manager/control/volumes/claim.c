@@ -79,8 +79,9 @@ void volume_hand_over(struct plan *p, struct volume *v, const struct node *n)
     v->state = VOLUME_NEW;
     v->size = 0;
     v->made_at = 0;
-    /* The new holder's data does not descend from what earlier moves and restores have set aside,
-     * so none of that may expire any more. A move puts the ancestors back afterwards. */
+    /* The new holder's data is not derived from the data that earlier moves and restores have set
+     * aside, so the data set aside must no longer expire. A move is the exception, and restores the
+     * list of ancestors after this call. */
     str_list_clear(&v->ancestors);
     v->backup.expiring = (struct id){ "" };
     if (str_set(&v->node_name, node_name(n)) < 0)
@@ -115,12 +116,12 @@ void volume_discard_copy(struct plan *p, struct volume *v, struct id copy_id, st
     for (size_t i = 0; i < v->leftovers.count; i++)
         if (id_equal(&v->leftovers.items[i].copy_id, &copy_id) &&
             id_equal(&v->leftovers.items[i].node_id, &node))
-            /* A node takes only one command for each copy. This copy has one already, for example
-             * from a failed failover, and the result of that command decides what becomes of the
-             * copy. */
+            /* A node takes only one command for each copy. This copy has a command already, for
+             * example from a failed failover, and the result of that command decides what becomes
+             * of the copy. */
             return;
-    /* The action is to receive from no peer, which is harmless on a node that is too old to know
-     * `discards`. */
+    /* The deletion is sent as a command to receive from no peer, with `discards` set. A node that
+     * is too old to know `discards` then does nothing harmful. */
     if (!id_is_none(&copy_id) &&
         (l = volume_add_leftover(p, v, copy_id, node, COPY_RECEIVE)) != NULL)
         l->discards = true;
@@ -206,8 +207,9 @@ bool volume_want_mirror(struct plan *p, struct volume *v, uint64_t size)
     if (size != 0)
         m->size = whole_extents(size);
     str_clear(&m->failure);
-    /* The volume has no image yet, so its conversion begins. Most files are copied while the tasks run. A
-     * small volume without a task is converted at once, which spares the next task a restart. */
+    /* The volume has no image yet, so its conversion begins. Normally most files are copied while
+     * the tasks still run. A small volume that no task uses skips this precopying, so that the next
+     * task starts on the converted volume and needs no restart. */
     if (id_is_none(&m->set.holder.id)) {
         m->set = (struct mirror_set){ .size = m->size,
                                       .holder = { .id = fresh_id(p), .node_id = v->node_id } };
@@ -319,8 +321,8 @@ void volume_follow_label(struct plan *p, const struct wanted_volume *w, const st
             : claim_on(p, w->name, n);
     struct volume *v;
 
-    /* The mirror was given up, and the node still cannot provide it. Requesting it again would keep
-     * the task waiting for ever. */
+    /* An earlier attempt to mirror the volume was given up, and the node still cannot convert the
+     * volume. Requesting the mirror again would keep the task waiting for ever. */
     if (seen != NULL && seen->mirror != NULL && !volume_is_mirrored(seen) &&
         check_converts_to_mirror(n, &(struct errmsg){ "" }) < 0)
         return;
@@ -330,7 +332,8 @@ void volume_follow_label(struct plan *p, const struct wanted_volume *w, const st
         (seen->mirror == NULL || (seen->mirror->size < w->mirror_size &&
                                   seen->mirror->refused_size != whole_extents(w->mirror_size))) &&
         (v = plan_edit_volume(p, &seen->id)) != NULL) {
-        /* Only a mirror that a service's label has begun ends when that label is removed. */
+        /* Record that a service's label has begun this mirror. Only such a mirror ends when the
+         * label is removed. */
         if (w->is_mirrored_by_service && (!volume_is_mirrored(v) || v->mirror->size == 0))
             v->protection.mirror = ORIGIN_LABELS;
         /* A failure is recorded in p->err. */
@@ -348,8 +351,8 @@ static bool lists_service(const struct volume *v, const char *service_name)
 
 bool volume_serves(const struct volume *v, const char *service_name)
 {
-    /* An empty list of services, or a list that has reached its limit, may omit this service.
-     * The answer is then yes. */
+    /* If the claim's list of services is empty or has reached its limit, the list may omit this
+     * service. The service then counts as served. */
     return v->state != VOLUME_UNBOUND &&
            (v->services.count == 0 || v->services.count == VOLUME_SERVICES_MAX ||
             lists_service(v, service_name));

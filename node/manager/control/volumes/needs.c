@@ -39,9 +39,9 @@ bool volume_is_superseded(const struct store *s, const struct node_volume *kept)
         node_copy(holder, v->name) == NULL || v->move != NULL || volume_is_restored(v))
         return false;
     /* The name ends with the first characters of the ID of the move or restore that has set the
-     * data aside. Diverged data has writes that exist nowhere else, and is superseded only if the
-     * user has asked for that restore's replaced data to expire. Moved data is superseded if the
-     * holder's data descends from it. */
+     * data aside. Diverged data has writes that exist nowhere else, so it is superseded only if the
+     * user has asked that restore to let the replaced data expire. Moved data is superseded if the
+     * move is among the claim's ancestors. */
     id = strrchr(kept->name, '-') + 1;
     if (name.how == KEPT_DIVERGED)
         return strncmp(v->backup.expiring.text, id, strlen(id)) == 0;
@@ -66,11 +66,12 @@ struct mount_search {
     struct volume_need_list *all;
     const struct node *node;
     struct task task;   /* borrows from the service whose specs are being read */
-    uint64_t last_slot; /* of the spec that is being read; 0 if it is global */
+    uint64_t last_slot; /* the highest slot of that spec; 0 for a global service */
 };
 
-/* A name with placeholders counts as this node would expand it. If it has the task's ID,
- * it matches no volume, which is right: no later task would use that volume. */
+/* Marks the volume that the mount names as needed. Placeholders in the name are expanded as the
+ * node would expand them. A name with the task's ID then matches no volume, which is right: no
+ * later task would use such a volume. */
 static int note_name(struct mount_search *q, const struct mount *m)
 {
     const struct template_context context = { .task = &q->task,
@@ -107,8 +108,10 @@ static int note_spec(struct mount_search *q, const struct service_spec *spec)
     return volumes_each_mount(&spec->task, note_mount, q);
 }
 
-/* A volume without a claim is needed too: that of a global service on a drained node, or the local data
- * that a rollback from a share would mount again. The containers of ended tasks may have been pruned. */
+/* Marks the volumes that the present or previous spec of any service names, with or without a
+ * claim. Examples without a claim are the volume of a global service on a drained node, and local
+ * data that a rollback from a network share would mount again. The node cannot infer these needs
+ * from its containers, because the containers of ended tasks may have been pruned. */
 static int note_specs(const struct store *s, const struct node *n, struct volume_need_list *all)
 {
     struct mount_search q = { .all = all, .node = n };
@@ -169,8 +172,9 @@ static int collect(const struct store *s, const struct node *n, struct volume_ne
         bool holds = id_equal(&v->node_id, &n->id),
              is_busy = v->move != NULL || v->backup.job != NULL;
 
-        /* A volume whose claim names another holder, or none, may be the last copy of other data.
-         * During a move or a backup job, any node may have data that the operation depends on. */
+        /* If the claim names another holder or none, the node's volume of that name has other data,
+         * and may be the last copy of that data. During a move or a backup job, any node may have
+         * data that the operation depends on. */
         if (rc == 0 && (holds || is_busy || !n->description.volumes.is_complete ||
                         node_copy(n, v->name) != NULL || volume_has_leftover_on(v, &n->id)))
             rc = add(all, (struct volume_need){ .name = v->name,

@@ -81,8 +81,8 @@ static const char *refusal_of_volume(const struct deletion *d)
     /* Removing the volume would also end its mirror, standby copy or backups. */
     if (need.has_mirror || need.has_standby || need.has_backups)
         return "it is protected";
-    /* Data that a restore has replaced is promised for a day, so that the user can undo the
-     * restore. Only its expiry may delete it, not a prune. */
+    /* Data that a restore has replaced is kept for a day, so that the user can undo the restore.
+     * Only its expiry may delete it, not a prune. */
     if (need.is_superseded && d->cause == DELETION_PRUNED &&
         kept_name_of(d->volume).how == KEPT_DIVERGED)
         return "it is needed to undo a restore";

@@ -47,15 +47,17 @@ void mirror_doubt(struct volume_mirror *m)
      * stay below a size that the images have reached. */
     m->size = MAX(m->size, m->set.size);
     m->phase = MIRROR_ON;
-    /* The same holds for a rewind as for a repair. But one that has begun to write must end, and its
-     * holder knows whether it already has. */
+    /* A pending rewind is cancelled too, because the user requested it for the data as it was
+     * before the managers' state was lost. But a rewind that has begun to write must finish, and
+     * only the holder knows whether it has finished. */
     if (m->points.rewind.step == REWIND_WRITING) {
         m->phase = MIRROR_UNMOUNTING;
     } else if (m->points.rewind.step != REWIND_NONE) {
         m->points.rewind.step = REWIND_NONE;
-        m->points.rewind.id = (struct id){ 0 }; /* or it would be reported as done */
+        m->points.rewind.id = (struct id){ 0 }; /* or the rewind would be reported as done */
     }
-    /* A user has accepted a repair for the data of that time, not for today's. */
+    /* A requested repair of the file system is cancelled. The user has accepted its risk for the
+     * data as it was at that time, and the data may have changed since. */
     m->fsck_due = 0;
     /* The former mirror is forgotten, so that no command deletes it on outdated evidence. */
     m->former = (struct mirror_copy){ 0 };
@@ -117,12 +119,14 @@ bool mirror_losses_are_none(const struct mirror_losses *l)
 
 void mirror_view_follow_generation(struct mirror_view *view, const struct mirror_status *s)
 {
-    /* A copy that serves, or that its holder has found complete, is current whatever it reports. It
-     * may report a lower number, because it reports only now and then while it is busy. */
+    /* A copy is current if it serves as the holder, or if it is connected to the holder and has all
+     * data. A lower generation than the stored one then does not mean a reset disk: a busy copy
+     * updates the generation that it reports only now and then. */
     const bool is_current = s->is_serving || (s->is_connected && !s->is_partial && !s->is_behind);
     static const uint8_t no_key[MIRROR_KEY_LEN];
 
-    /* Without a key, the status is the daemon's, which could not ask the copy. */
+    /* A status without a key comes from the node's daemon, which could not reach the copy's
+     * process. Such a status has no generation. */
     if (memcmp(s->key, no_key, sizeof(no_key)) == 0)
         return;
     if (is_current || s->generation >= view->generation) {
@@ -160,9 +164,11 @@ bool mirror_set_grant(struct mirror_set *s, const struct mirror_status *holder)
     if (holder->set.version != s->version || holder->wish == WISH_NONE)
         return false;
     if (holder->wish == WISH_RESIGN) {
-        /* The managers answer a resignation with a failover, which needs a mirror in the set. A
-         * holder that is behind was promoted after it had left, and has never served since. So the
-         * former holder has every write, and joins the set to take the volume back. */
+        /* The managers answer a resignation with a failover, which needs a mirror in the set. One
+         * case needs a change here: the holder is behind, because it was promoted after it had
+         * stopped replicating, and has never served since. The former holder, which is now the
+         * mirror, then has every write, and is added to the set so that it can take the volume
+         * back. */
         if (!holder->is_behind || s->is_in_sync)
             return false;
         s->is_in_sync = true;

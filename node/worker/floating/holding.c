@@ -23,8 +23,8 @@
 /* After this long with a leader, the node's assignment counts as current. */
 #define CURRENT_NS      NS_PER_S
 #define PROBING_NS      NS_PER_S          /* how long a new address is probed before it is taken */
-#define DEFEND_NS       (500 * NS_PER_MS) /* least time before an announcement answers a claim */
-#define DEFEND_AGAIN_NS (10 * NS_PER_S)   /* between two such answers: RFC 5227, 2.4 */
+#define DEFEND_NS       (500 * NS_PER_MS) /* from an announcement to the next defence */
+#define DEFEND_AGAIN_NS (10 * NS_PER_S)   /* between two defences: RFC 5227, 2.4 */
 #define BURST_NS        (2 * NS_PER_S)    /* three announcements, a second apart: RFC 4861 7.2.6 */
 /* For this long after a move, the former holder's lease may still be alive. */
 #define OVERLAP_NS  (HOLDING_LEASE_S * NS_PER_S)
@@ -60,9 +60,10 @@ static mono_ns announce_interval(mono_ns age)
 
 static void change_state(struct address_holding *h, const struct holding_input *in, mono_ns now)
 {
-    /* An epoch that changes while the node has a leader is a fresh decision, and can be followed at
-     * once. Any other assignment may date from before a reboot or a partition, so the leader gets
-     * CURRENT_NS to correct it. h->epoch is 0 only in the first step after the daemon's start. */
+    /* An epoch that changes while the node has a leader is a fresh decision of the managers, and
+     * can be followed at once. Any other assignment may date from before a reboot or a partition,
+     * so the node waits CURRENT_NS for the leader to correct the assignment. h->epoch is 0 only in
+     * the first step after the daemon's start. */
     bool is_reassigned = in->has_leader && h->epoch != 0 && in->epoch != h->epoch;
     bool is_current = is_reassigned || (in->has_leader && now - h->in_contact_since >= CURRENT_NS);
 
@@ -134,9 +135,10 @@ struct holding_output holding_step(struct address_holding *h, const struct holdi
     out.renews = h->state == HOLDING_HELD && is_due(&h->renew_at, now, NS_PER_S);
     out.probes = h->state != HOLDING_IDLE && in->has_leader &&
                  is_due(&h->probe_at, now, age < PROBING_NS ? PROBING_NS / 4 : PROBE_NS);
-    /* Defend the address: a claim may have redirected the neighbours' caches, so announce early.
-     * DEFEND_AGAIN_NS keeps two machines that both defend from flooding the LAN. It does not apply
-     * just after a move, when claims of the former holder are expected and end by themselves. */
+    /* Defend the address: another machine's claim may have redirected the neighbours' caches, so
+     * announce early. DEFEND_AGAIN_NS keeps two machines that both defend from flooding the LAN.
+     * That limit does not apply just after a move, when claims by the former holder are expected
+     * and end by themselves. */
     if (in->was_claimed) {
         h->announce_at = MIN(h->announce_at,
                              MAX(h->announced_at + DEFEND_NS, age < OVERLAP_NS ? 0 : h->defend_at));

@@ -125,8 +125,9 @@ bool may_campaign(const struct raft *r)
            !is_repairing(r) && !is_installing(r) && is_voter(r);
 }
 
-/* The timer also runs on a member that may not campaign, for ask_for_refusal(). It does not run
- * during the recall after a start (recall.c), whose requests serve the same purpose. */
+/* Returns whether the election timer runs. It also runs on a member that may not campaign, where it
+ * triggers ask_for_refusal(). It does not run during the recall after a start (recall.c), because
+ * the recall's requests also reveal a removal. */
 bool has_election_timer(const struct raft *r)
 {
     const struct raft_conf *c = current_conf(r);
@@ -218,7 +219,8 @@ static void become_candidate(struct raft *r)
 static void become_pre_candidate(struct raft *r)
 {
     fail_reads(r);
-    /* Forget the leader. Nodes that kept it could refuse each other's pre-votes. */
+    /* Forget the leader. A node that knows a leader refuses pre-votes, so pre-candidates that kept
+     * their leader could refuse each other for ever. */
     change_role(r, RAFT_PRE_CANDIDATE, 0);
     r->ballot_count = 0;
     r->transfer_election = false;
@@ -251,9 +253,9 @@ void campaign(struct raft *r)
 }
 
 /* Returns whether this node believes that a leader is working. A follower believes so for the
- * shortest election timeout after the leader's last message; a leader, until check-quorum makes it
- * step down. Time is measured by `received_until`, not by `now`, so that a node that is slow to
- * read its messages does not blame the leader. */
+ * shortest election timeout after the leader's last message. A leader believes so until
+ * check-quorum makes it step down. Time is measured by `received_until`, not by `now`, so that a
+ * node that is slow to read its messages does not blame the leader. */
 static bool leader_is_live(const struct raft *r)
 {
     return r->role == RAFT_LEADER ||
@@ -289,7 +291,8 @@ static enum raft_denial judge_term(const struct raft *r, const struct raft_messa
      * node's. */
     if (m->term < r->term || (m->vote.pre && m->term == r->term))
         return RAFT_DENIED_TERM;
-    /* This node may have voted in that term and lost the record, so a vote could be its second. */
+    /* This node may have voted in the candidate's term and lost the record of that vote, so it
+     * could vote twice. */
     if (m->term <= r->recall.floor)
         return RAFT_DENIED_FORGOTTEN;
     /* A candidate that merely cannot reach the leader must not depose it. A transfer is exempt,

@@ -29,7 +29,7 @@ void log_init(struct raft_log *l)
 
 static void free_data(const struct raft_entry *e)
 {
-    free((void *)(uintptr_t)e->data.ptr); /* owned here; const for every borrower */
+    free((void *)(uintptr_t)e->data.ptr); /* the log owns it; const is for borrowers */
 }
 
 static void free_entries(struct raft_log *l, size_t from, size_t count)
@@ -231,8 +231,9 @@ void log_note_write(struct raft_log *l, raft_write seq)
 {
     struct log_write w = { .seq = seq, .last = log_last(l).index };
 
-    /* If the ring is full, replace its newest record. Writes become durable in order, so the report
-     * of this write also covers the replaced write; `stable` merely advances later. */
+    /* If the ring is full, replace its newest record. Writes become durable in order, so the disk's
+     * report of the new write also covers the write whose record is replaced. `stable` merely
+     * advances later. */
     if (l->write_count == RAFT_PENDING_WRITES_MAX)
         l->write_count--;
     l->writes[(l->write_start + l->write_count) % RAFT_PENDING_WRITES_MAX] = w;

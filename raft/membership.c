@@ -214,8 +214,8 @@ void run_membership(struct raft *r)
 {
     const struct raft_conf *c = current_conf(r);
 
-    /* A step reserves memory for only one configuration. If that is used up, a later step
-     * continues. */
+    /* Memory for only one configuration is reserved in each step. If this step has used the
+     * reserve, a later step continues. */
     if (r->role != RAFT_LEADER || !is_settled(r) || r->spare_next > 0 || r->conf_bytes == NULL)
         return;
     if (c->joint) {

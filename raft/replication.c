@@ -129,8 +129,9 @@ void broadcast_heartbeat(struct raft *r)
         send_heartbeat(r, p, /*quiet=*/false);
         if (p->flow == RAFT_SNAPSHOT)
             offer_snapshot(r, p);
-        /* Note whether an append is unanswered. If the member answers this heartbeat but not the
-         * earlier append, the append was lost, and handle_heartbeat_res() sends another. */
+        /* Record whether an append is still unanswered. If the member answers this heartbeat but
+         * not the earlier append, the append was lost, and handle_heartbeat_res() sends another
+         * append. */
         p->stalled = p->flow == RAFT_PROBE ? p->paused : p->match + 1 < p->next;
     }
     r->heartbeat_at = mono_after(r->now, r->cfg.heartbeat_ns);
@@ -257,7 +258,7 @@ void handle_append(struct raft *r, const struct raft_message *m)
 
     note_leader(r, m->from);
     if (is_installing(r))
-        return; /* the log is about to be replaced; the leader sends again */
+        return; /* a snapshot is about to replace the log; the leader retries */
     /* The append has only entries that are committed here. Committed entries equal the leader's, so
      * acknowledge all of them. */
     if (a->prev.index < r->commit_index && matched <= r->commit_index) {
@@ -365,7 +366,7 @@ void handle_append_res(struct raft *r, const struct raft_message *m)
     }
     if (a->match > log_last(&r->log).index)
         return;                        /* invalid, or about a log that was replaced */
-    (void)progress_acked(p, a->match); /* an old ack still ends the probe that it answers */
+    (void)progress_acked(p, a->match); /* even an outdated ack ends the probing, below */
     if (p->flow == RAFT_PROBE || (p->flow == RAFT_SNAPSHOT && p->match >= r->log.base.last.index)) {
         progress_probe(p, p->match + 1);
         p->flow = RAFT_REPLICATE;
@@ -384,7 +385,7 @@ void handle_heartbeat_res(struct raft *r, const struct raft_message *m)
     p->contact_at = r->now;
     p->unfit = m->heartbeat_res.unfit;
     note_round(p, m->heartbeat_res.read_round);
-    note_catch_up(r, p); /* in an idle cluster nothing else ends a round */
+    note_catch_up(r, p); /* an idle cluster has no appends that would end a round */
     progress_answered(p, &r->cfg);
     if ((p->flow == RAFT_PROBE && !p->paused) || (p->flow == RAFT_REPLICATE && p->stalled))
         send_append(r, p); /* may be empty: the answer shows which messages were lost */
@@ -441,8 +442,9 @@ void handle_applied(struct raft *r, raft_index applied, raft_index durable)
         r->durable_index = durable;
 }
 
-/* Returns `configured`, or less if the state is small. A follower that lacks more entries than a
- * snapshot costs is better served by the snapshot, so a longer log would only take memory. */
+/* Returns the number of entries `configured`, but at most the cost of a snapshot, counted in
+ * entries, divided by `divisor`. If the state is small, a follower that is far behind is served
+ * faster by a snapshot, so a longer log would only take memory. */
 static uint64_t bound_by_state(const struct raft *r, uint64_t configured, uint64_t divisor)
 {
     return r->snapshot_cost == 0 ? configured : MIN(configured, r->snapshot_cost / divisor);
@@ -489,7 +491,9 @@ void compact_log(struct raft *r)
 
     if (r->base_bytes == NULL || point <= base)
         return;
-    /* Each compaction writes a record, so it waits for a quarter of a snapshot's cost. */
+    /* Each compaction writes a record to disk, so wait until enough has accumulated:
+     * `compact_count` entries, or a quarter of a snapshot's cost if that is less, or
+     * `compact_bytes`. */
     if (point - base < bound_by_state(r, r->cfg.compact_count, 4) &&
         r->log.bytes < r->cfg.compact_bytes)
         return;

@@ -77,7 +77,8 @@ static int read_source(struct step_run *s, size_t index, struct step_source *out
     return hash_source(s, index, &out->contents);
 }
 
-/* *out_portable is the key without the parent, if an inline cache needs it. */
+/* Computes the step's cache key. If an inline cache needs it, *out_portable is set to the same key
+ * computed without the parent. */
 static int compute_key(struct step_run *s, struct digest *out, struct digest *out_portable)
 {
     const struct build_options *o = &s->b->options;
@@ -149,7 +150,8 @@ int step_take(struct step_run *s, struct stack *stack, bool is_uncached)
     }
     if (rc == 0)
         rc = builder_take(s->b, request, &s->result, s->f);
-    /* builder_take() returns 1 for a new, empty entry. This function returns 1 for a cache hit. */
+    /* A result of 1 from builder_take() means a new, empty entry, which the step must fill. A
+     * result of 1 from this function means the opposite: a cache hit. */
     if (rc >= 0)
         rc = rc == 1 ? carry_out(s) : 1;
     free(s->sources);

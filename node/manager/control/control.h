@@ -41,6 +41,7 @@ struct control_config {
     mono_ns unreachable_grace_ns;           /* from gossip's "unreachable" to DOWN; 0 = at once */
     mono_ns stopped_grace_ns; /* the same, of a node whose daemon was stopped: it may be upgraded */
     mono_ns unknown_grace_ns; /* a new leader waits this long for nodes to report */
+    uint64_t partial_from_replicas; /* reconcile/partial.h; 0: its default */
 };
 
 enum control_hearing {

@@ -405,7 +405,7 @@ static void run(size_t nodes, size_t tasks, enum shape shape)
     replicas = shape == ONE_SERVICE ? tasks : MIN(tasks, (size_t)REPLICAS_MAX);
     service_count = tasks / replicas;
     CHECK(nodes <= WORLD_NODES_MAX && service_count <= SERVICES_MAX);
-    world_init(&w, nodes);
+    world_init_with(&w, nodes, 0);
     open_ends();
     open_dispatcher();
     label_nodes();

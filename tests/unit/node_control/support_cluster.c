@@ -72,7 +72,13 @@ static struct node make_node(struct world *w, size_t i)
 
 void world_init(struct world *w, size_t nodes)
 {
+    world_init_with(w, nodes, 1); /* the scenarios have full passes */
+}
+
+void world_init_with(struct world *w, size_t nodes, uint64_t partial_from_replicas)
+{
     struct control_config cfg = { .seed = 7,
+                                  .partial_from_replicas = partial_from_replicas,
                                   .unknown_grace_ns = 10 * NS_PER_S,
                                   .stopped_grace_ns = 30 * NS_PER_S };
     struct cluster cluster = { .subnet_size = 24 };

@@ -96,7 +96,7 @@ void task_shut(struct plan *p, const struct id *task_id, enum task_state desired
 /* Every reachable node routes by the task as it is stored. */
 static bool is_routed(struct plan *p, const struct task *t)
 {
-    const struct task *stored = store_task(p->store, &t->id);
+    const struct task *stored = plan_stored_task(p, t);
 
     return stored != NULL && stored->leaving == t->leaving &&
            stored->status.state == t->status.state && stored->status.healthy == t->status.healthy &&
@@ -116,7 +116,7 @@ static void end_routing(struct plan *p, const struct id *task_id)
 
 void tasks_leave(struct plan *p, const struct id *service_id)
 {
-    struct tasks_view tasks = plan_tasks_of_service(p, service_id);
+    struct tasks_view tasks = plan_tasks_in_focus(p, service_id);
 
     for (size_t i = 0; i < tasks.count; i++) {
         const struct task *t = tasks.items[i];
@@ -135,7 +135,7 @@ void tasks_leave(struct plan *p, const struct id *service_id)
 
 bool task_is_known(struct plan *p, const struct task *t)
 {
-    const struct task *stored = store_task(p->store, &t->id);
+    const struct task *stored = plan_stored_task(p, t);
     wall_ns latest;
 
     if (is_routed(p, t))

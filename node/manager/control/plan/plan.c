@@ -149,6 +149,11 @@ const struct object *plan_current(const struct plan *p, unsigned kind, const str
     return look_up(p, kind, &stored->id, stored);
 }
 
+const struct task *plan_stored_task(const struct plan *p, const struct task *t)
+{
+    return find(p, OBJECT_TASK, &t->id) == NULL ? t : store_task(p->store, &t->id);
+}
+
 const struct object *plan_find_name(const struct plan *p, unsigned kind, const char *name)
 {
     const struct object *stored = store_find_name(p->store, kind, name);
@@ -388,6 +393,39 @@ struct tasks_view plan_tasks_of_service(struct plan *p, const struct id *service
         if (p->listed_now[i] != NULL)
             list.items[list.count++] = p->listed_now[i];
     list.count = add_created(p, OBJECT_TASK, of_service, service, list.items, list.count);
+    return (struct tasks_view){ (const struct task **)(void *)list.items, list.count };
+}
+
+void plan_set_focus(struct plan *p, const struct focus *focus)
+{
+    p->focus = focus;
+    if (focus != NULL &&
+        (p->cache == NULL || p->cache->used + 2 * focus->task_count >= p->cache->len / 2))
+        cache_reserve(p, 2 * focus->task_count + CACHE_LEN_MIN);
+}
+
+const struct focus *plan_focus_on(const struct plan *p, const struct id *service)
+{
+    return p->focus != NULL && id_equal(&p->focus->service, service) ? p->focus : NULL;
+}
+
+struct tasks_view plan_tasks_in_focus(struct plan *p, const struct id *service)
+{
+    const struct focus *f = plan_focus_on(p, service);
+    struct objects_view list = { 0 };
+
+    if (f == NULL)
+        return plan_tasks_of_service(p, service);
+    list.items =
+        list_memory(p, f->task_count + (f->is_read_only ? 0 : p->changed[OBJECT_TASK].count));
+    if (list.items == NULL)
+        return (struct tasks_view){ 0 };
+    for (size_t i = 0; i < f->task_count; i++)
+        if ((list.items[list.count] = plan_current(p, OBJECT_TASK, task_object(f->tasks[i]))) !=
+            NULL)
+            list.count++;
+    if (!f->is_read_only)
+        list.count = add_created(p, OBJECT_TASK, of_service, service, list.items, list.count);
     return (struct tasks_view){ (const struct task **)(void *)list.items, list.count };
 }
 

@@ -26,6 +26,16 @@ struct confirmations {
     bool (*is_linked)(void *ctx, const struct id *node); /* NULL: all are */
 };
 
+/* The slots of one service to which a partial pass is limited: reconcile/partial.h. It borrows everything. */
+struct focus {
+    struct id service;
+    const struct task *const *tasks; /* the stored tasks of those slots */
+    size_t task_count;
+    bool is_read_only; /* the plan has created no task of the service, and creates none meanwhile */
+    const struct omap *tasks_on_nodes; /* node id -> size_t, the running tasks of the other slots */
+    const struct other_slots *others;  /* tasks/slot_facts.h */
+};
+
 struct plan {
     const struct store *store;
     struct control_time now;
@@ -34,6 +44,7 @@ struct plan {
     struct id listed_service;                 /* the last whose tasks were asked for .. */
     struct tasks_view listed_tasks;           /* .. those that the store has of it .. */
     const struct object **listed_now;         /* .. and each as the plan has it; NULL: removed */
+    const struct focus *focus;                /* NULL: the pass is a full one */
     struct arena arena;                       /* lists that live as long as the pass */
     struct omap changed[OBJECT_KIND_MAX + 1]; /* id -> struct plan_entry * */
     bool alters_stored[OBJECT_KIND_MAX + 1];  /* false: `changed` has only new objects */
@@ -55,7 +66,9 @@ void plan_deinit(struct plan *p);
 const struct object *plan_get(const struct plan *p, unsigned kind, const struct id *id);
 /* The same for an object of the store, without looking it up again. */
 const struct object *plan_current(const struct plan *p, unsigned kind, const struct object *stored);
-/* The same by its name. */
+/* The reverse: the store's version of a task that the plan has now. NULL: the plan has created it. */
+const struct task *plan_stored_task(const struct plan *p, const struct task *t);
+/* As plan_get(), by the object's name. */
 const struct object *plan_find_name(const struct plan *p, unsigned kind, const char *name);
 
 /* A copy to change; the same one for the rest of the pass. NULL: no such object, or -ENOMEM. */
@@ -91,6 +104,14 @@ struct objects_view {
 };
 struct objects_view plan_all(struct plan *p, unsigned kind);
 struct tasks_view plan_tasks_of_service(struct plan *p, const struct id *service);
+
+/* Borrows `focus` until the next call; NULL ends it. */
+void plan_set_focus(struct plan *p, const struct focus *focus);
+/* Returns the focus if it is on that service, and otherwise NULL. */
+const struct focus *plan_focus_on(const struct plan *p, const struct id *service);
+/* As plan_tasks_of_service(), but without the slots outside the focus. That is enough for a rule that
+ * concerns each slot by itself. */
+struct tasks_view plan_tasks_in_focus(struct plan *p, const struct id *service);
 
 /* Whether the current service may begin, start, stop or remove one more task in this pass. A caller that
  * is allowed to must change something, or the service would never be finished. After one refusal all

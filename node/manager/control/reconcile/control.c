@@ -23,6 +23,7 @@
 #include "node/manager/control/policy/floating.h"
 #include "node/manager/control/policy/policies.h"
 #include "node/manager/control/policy/removed.h"
+#include "node/manager/control/reconcile/partial.h"
 #include "node/manager/control/reconcile/report_bounds.h"
 #include "node/manager/control/reconcile/times.h"
 #include "node/manager/control/reconcile/work_queue.h"
@@ -36,7 +37,7 @@
 #include "node/shared/store/survey.h"
 
 #define REPORTS_MAX       65536 /* waiting for a pass */
-#define PASS_REPORTED_MAX 512   /* objects that reports change in one pass */
+#define PASS_REPORTED_MAX 256   /* objects that reports change in one pass */
 #define TASKS_PER_STEP    32    /* a look at so many costs as much as a step */
 
 struct queued_report {
@@ -63,6 +64,7 @@ struct control {
     struct stacks stacks;
     bool stacks_went_last; /* they take turns with the plans */
     struct work_queue services;
+    struct slot_caches slots;
     bool is_queue_complete; /* it knows all services */
     struct omap awaiting;   /* ids of services that wait for nodes to confirm their routing */
     uint64_t routed;
@@ -86,6 +88,8 @@ int control_new(const struct control_config *cfg, struct control **out)
     if (c == NULL)
         return rc;
     c->cfg = *cfg;
+    if (cfg->partial_from_replicas == 0)
+        c->cfg.partial_from_replicas = PARTIAL_FROM_REPLICAS;
     gossip_keys_init(&c->gossip_keys, cfg->key_seed);
     sodium_memzero(c->cfg.key_seed, sizeof(c->cfg.key_seed));
     prng_init(&c->rng, cfg->seed);
@@ -139,6 +143,7 @@ void control_free(struct control *c)
     drop_reporters(c);
     omap_deinit(&c->reporters);
     work_queue_clear(&c->services);
+    slot_caches_clear(&c->slots);
     omap_deinit(&c->awaiting);
     policies_clear(&c->policies);
     allocator_free(c->allocator);
@@ -176,6 +181,7 @@ void control_stop(struct control *c)
     c->started = false;
     policies_clear(&c->policies);
     work_queue_clear(&c->services);
+    slot_caches_clear(&c->slots);
     drop_reports(c);
 }
 
@@ -186,6 +192,7 @@ void control_reset(struct control *c)
     c->stacks.due = 0;
     c->latest = INT64_MAX;
     allocator_reset(c->allocator);
+    slot_caches_clear(&c->slots);
 }
 
 /* --- What has changed */
@@ -237,6 +244,7 @@ static void mark_change(struct control *c, const struct store_change *change)
     if (change->after != NULL)
         c->latest = MAX(c->latest, change->after->updated_at);
     stacks_changed(&c->stacks, change);
+    slot_caches_changed(&c->slots, change);
     switch (change->kind) {
     case OBJECT_SERVICE:
         mark_dirty(c, &any->id);
@@ -515,11 +523,51 @@ static void complete_queue(struct control *c, const struct store *s)
         mark_dirty(c, id);
 }
 
-/* Each pass over a service looks at all its tasks. Where that takes longer than the steps, small passes would
+/* A full pass over a service looks at all its tasks. Where that takes longer than the steps, small passes would
  * be no shorter, only more. The most that is allowed still fits one log entry. */
 static size_t steps_for(size_t tasks)
 {
     return MIN(MAX(tasks / TASKS_PER_STEP, PLAN_STEPS_MAX), CHANGES_MAX / 3);
+}
+
+static bool has_unplaced_task(struct plan *p, const struct id *service)
+{
+    const struct tasks_view tasks = plan_tasks_in_focus(p, service);
+
+    for (size_t i = 0; i < tasks.count; i++)
+        if (tasks.items[i]->status.state <= TASK_PENDING)
+            return true;
+    return false;
+}
+
+/* Returns whether a task of the service waits for a node or an address. */
+static bool run_reconcilers(struct control *c, struct plan *p, struct schedule **schedule,
+                            const struct id *service)
+{
+    struct partial_pass partial = { .leaves_steps = false };
+    const enum pass_kind kind =
+        partial_prepare(&c->slots, p, service, c->cfg.partial_from_replicas, &partial);
+    bool is_blocked;
+
+    if (kind == PASS_POSTPONED) {
+        p->effort = PLAN_EFFORT_MAX;
+        p->is_unfinished = true;
+        return false;
+    }
+    removed_restore(p, plan_get_service(p, service));
+    if (kind == PASS_PARTIAL) {
+        p->steps = PARTIAL_STEPS_MAX;
+        plan_set_focus(p, &partial.focus);
+    } else {
+        p->steps = steps_for(plan_tasks_of_service(p, service).count);
+        volumes_follow_tasks(p, service);
+    }
+    service_reconcile(p, c->allocator, schedule, service);
+    policies_reconcile(&c->policies, p, service);
+    is_blocked = has_unplaced_task(p, service);
+    plan_set_focus(p, NULL);
+    p->is_unfinished = p->is_unfinished || partial.leaves_steps;
+    return is_blocked;
 }
 
 static void reconcile_one(struct control *c, struct plan *p, struct schedule **schedule,
@@ -528,25 +576,16 @@ static void reconcile_one(struct control *c, struct plan *p, struct schedule **s
     const struct service *s = plan_get_service(p, service);
     struct work_queue_wait wait = { .is_blocked = false };
     mono_ns others = p->deadline;
-    struct tasks_view tasks;
 
     p->deadline = MONO_NEVER;
     p->effort++;
-    p->steps = steps_for(plan_tasks_of_service(p, service).count);
     p->is_unfinished = false;
-    if (s == NULL || work_begin(WORK_CONTROL, service, s->spec_version)) {
-        removed_restore(p, s);
-        volumes_follow_tasks(p, service);
-        service_reconcile(p, c->allocator, schedule, service);
-        policies_reconcile(&c->policies, p, service);
-    }
+    if (s == NULL || work_begin(WORK_CONTROL, service, s->spec_version))
+        wait.is_blocked = run_reconcilers(c, p, schedule, service);
     work_end();
     wait.deadline = p->is_unfinished ? p->now.mono : p->deadline;
     p->deadline = others;
-    tasks = plan_tasks_of_service(p, service);
-    for (size_t i = 0; i < tasks.count; i++)
-        wait.is_blocked = wait.is_blocked || tasks.items[i]->status.state <= TASK_PENDING;
-    if (tasks.count == 0 && plan_get_service(p, service) == NULL)
+    if (plan_get_service(p, service) == NULL && plan_tasks_of_service(p, service).count == 0)
         work_queue_forget(&c->services, service);
     else
         work_queue_wait(&c->services, service, wait);
@@ -559,6 +598,7 @@ static void reconcile_services(struct control *c, struct plan *p)
 
     if (!c->is_queue_complete)
         complete_queue(c, p->store);
+    slot_caches_follow_nodes(&c->slots, p);
     if (c->all_dirty)
         work_queue_add_all(&c->services);
     work_queue_add_expired(&c->services, p->now.mono);

@@ -179,9 +179,35 @@ const struct task *candidate_first_task(struct plan *p, const struct candidate *
 static bool stops_in_this_pass(const struct plan *p, const struct task *t)
 {
     const struct task *stored =
-        task_holds_resources(t) && !task_is_live(t) ? store_task(p->store, &t->id) : NULL;
+        task_holds_resources(t) && !task_is_live(t) ? plan_stored_task(p, t) : NULL;
 
     return stored != NULL && task_is_live(stored);
+}
+
+bool schedule_needs_task(const struct plan *p, const struct task *t)
+{
+    return t->status.state <= TASK_PENDING || count_failure(p, t) > 0 || stops_in_this_pass(p, t);
+}
+
+void schedule_forget_service(struct schedule *s)
+{
+    s->service = (struct id){ "" };
+}
+
+/* Both the candidates and the focus have the nodes in the order of their ids. */
+static void count_outside_focus(struct schedule *s, const struct focus *focus)
+{
+    struct candidate *c = s->candidates, *end = c + s->candidate_count;
+
+    for (const struct omap_node *n = omap_first(focus->tasks_on_nodes); n != NULL;
+         n = omap_next(n)) {
+        const struct id node = omap_key_id(n);
+
+        while (c < end && id_cmp(&c->node->id, &node) < 0)
+            c++;
+        if (c < end && id_equal(&c->node->id, &node))
+            c->service_tasks += *(const size_t *)omap_value(n);
+    }
 }
 
 /* Counts the service's tasks on each node. The counts are kept until a task of another service
@@ -199,7 +225,9 @@ static void count_service(struct schedule *s, struct plan *p, const struct id *s
         s->candidates[i].service_tasks = 0;
         s->candidates[i].has_failed = false;
     }
-    tasks = plan_tasks_of_service(p, service);
+    if (plan_focus_on(p, service) != NULL)
+        count_outside_focus(s, p->focus);
+    tasks = plan_tasks_in_focus(p, service);
     s->seats = arena_alloc(&p->arena, tasks.count + 1, sizeof(*s->seats));
     s->homes = arena_alloc(&p->arena, tasks.count + 1, sizeof(*s->homes));
     s->seat_count = s->home_count = 0;
@@ -357,7 +385,7 @@ static void group_nodes(struct schedule *s, struct plan *p, const struct placeme
  * spec are ignored, because that spec may have been the cause, as with a wrong image. */
 static void count_spec_failures(struct schedule *s, struct plan *p, const struct task_spec *spec)
 {
-    struct tasks_view tasks = plan_tasks_of_service(p, &s->service);
+    struct tasks_view tasks = plan_tasks_in_focus(p, &s->service);
 
     for (size_t i = 0; i < tasks.count; i++) {
         const struct task *t = tasks.items[i];

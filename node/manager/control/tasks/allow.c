@@ -183,9 +183,15 @@ static void reconcile_task(struct plan *p, const struct wanted *w, const struct 
         task_shut(p, &id, TASK_SHUTDOWN);
 }
 
+bool allow_concerns_task(const struct store *store, const struct task *t)
+{
+    return allow_concerns(&t->labels) ||
+           allow_uses_network(&t->spec, allow_isolated_network(store));
+}
+
 void allow_reconcile(struct plan *p, const struct service *s)
 {
-    struct tasks_view tasks = plan_tasks_of_service(p, &s->id);
+    struct tasks_view tasks = plan_tasks_in_focus(p, &s->id);
     struct wanted w;
 
     if (find_wanted(p, s, &w))
@@ -230,7 +236,7 @@ static bool has_confirmed(struct plan *p, const struct service *s, const struct 
 
 bool allow_is_in_force(struct plan *p, const struct service *s)
 {
-    struct tasks_view tasks = plan_tasks_of_service(p, &s->id);
+    struct tasks_view tasks = plan_tasks_in_focus(p, &s->id);
 
     for (size_t i = 0; i < tasks.count; i++)
         if (task_is_live(tasks.items[i]) && !task_is_dead(p, tasks.items[i]) &&
@@ -254,7 +260,7 @@ static bool is_unconfirmed(struct plan *p, const struct task *t)
 
 void allow_name_unconfirmed(struct plan *p, const struct service *s, char *out, size_t cap)
 {
-    struct tasks_view tasks = plan_tasks_of_service(p, &s->id);
+    struct tasks_view tasks = plan_tasks_in_focus(p, &s->id);
     const struct node *named[NAMED_NODES_MAX];
     char names[NAMED_NODES_MAX * (NAMED_LEN_MAX + 2)];
     size_t count = 0, len = 0;

@@ -27,4 +27,7 @@ bool allow_is_in_force(struct plan *p, const struct service *s);
 /* The wait for that ends after some time. Says which nodes have not confirmed by then; "": none. */
 void allow_name_unconfirmed(struct plan *p, const struct service *s, char *out, size_t cap);
 
+/* Whether the task has or had rules, or is on the network of the HTTPS proxy. */
+bool allow_concerns_task(const struct store *store, const struct task *t);
+
 #endif /* NODE_MANAGER_CONTROL_TASKS_ALLOW_H */

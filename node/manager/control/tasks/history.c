@@ -9,7 +9,7 @@ static bool is_reapable(struct plan *p, const struct task *t)
     return t->status.state < TASK_ASSIGNED || task_is_dead(p, t);
 }
 
-static size_t history_limit(const struct plan *p)
+size_t history_limit(const struct plan *p)
 {
     const struct cluster *c = store_the_cluster(p->store);
 
@@ -21,7 +21,7 @@ static size_t history_limit(const struct plan *p)
 
 static void remove_asked(struct plan *p, const struct id *service_id)
 {
-    struct tasks_view tasks = plan_tasks_of_service(p, service_id);
+    struct tasks_view tasks = plan_tasks_in_focus(p, service_id);
 
     for (size_t i = 0; i < tasks.count; i++) {
         const struct task *t = tasks.items[i];
@@ -51,17 +51,10 @@ static const struct task *last_with_data(struct plan *p, const struct task *cons
     return is_awaited && last != NULL && volumes_of_task(p, last).count > 0 ? last : NULL;
 }
 
-static bool is_updating(const struct service *s)
-{
-    return s != NULL && s->update_status != NULL &&
-           (s->update_status->state == UPDATE_UPDATING ||
-            s->update_status->state == UPDATE_ROLLBACK_STARTED);
-}
-
 /* An update compares its tasks with those that they replace. `s` may be NULL. */
 static bool is_history(struct plan *p, const struct service *s, const struct task *t)
 {
-    return !task_is_live(t) && !(is_updating(s) && update_began_with(p, s, t));
+    return !task_is_live(t) && !(update_is_running(s) && update_began_with(p, s, t));
 }
 
 /* Of one slot. */
@@ -93,9 +86,9 @@ void history_trim(struct plan *p, const struct id *service_id)
     remove_asked(p, service_id);
     if (limit == SIZE_MAX)
         return;
-    if (is_updating(s))
+    if (update_is_running(s))
         limit = MAX(limit, 1u); /* it shows that the slot has failed */
-    tasks = tasks_by_slot(p, service_id);
+    tasks = tasks_sort_by_slot(p, plan_tasks_in_focus(p, service_id));
     for (size_t i = 0, end; i < tasks.count; i = end) {
         end = slot_end(&tasks, i);
         trim_slot(p, s, tasks.items + i, end - i, limit);

@@ -42,7 +42,7 @@ static enum replace_cause cause_of(struct plan *p, const struct service *s, cons
     return replace_cause_to_begin(p, s, t);
 }
 
-static bool has_to_move(struct plan *p, const struct service *s, const struct slots *slots)
+bool migrate_is_due(struct plan *p, const struct service *s, const struct slots *slots)
 {
     for (size_t i = 0; i < slots->count; i++)
         if (cause_of(p, s, &slots->items[i]) != REPLACE_NO_CAUSE)
@@ -54,7 +54,7 @@ void migrate_tasks(struct plan *p, const struct service *s, struct slots *slots)
 {
     size_t room;
 
-    if (!has_to_move(p, s, slots))
+    if (!migrate_is_due(p, s, slots))
         return;
     room = room_to_move(p, s, slots);
     for (size_t i = 0; i < slots->count && p->err == 0; i++) {

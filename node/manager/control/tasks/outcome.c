@@ -14,6 +14,7 @@
 #include "node/manager/control/tasks/prepull.h"
 #include "node/manager/control/tasks/replace.h"
 #include "node/manager/control/tasks/revisions.h"
+#include "node/manager/control/tasks/slot_facts.h"
 #include "node/shared/object/work.h"
 
 /* This many failures of one slot in a row are a crash loop. They take 15 s with the default
@@ -164,7 +165,8 @@ static bool skips_monitor(struct plan *p, const struct service *s, struct tasks_
     if (now->cause == REVISION_CREATE)
         return check_stands_for_monitor(&s->spec);
     return only_scaled_since_done(s) &&
-           (check_stands_for_monitor(&s->spec) || has_proven_task(p, s, tasks));
+           (check_stands_for_monitor(&s->spec) || other_slots_of(p)->outcome.has_proven_task ||
+            has_proven_task(p, s, tasks));
 }
 
 /* Counts a ready task of a service that is not a job. True if it needs no further monitoring. */
@@ -261,18 +263,12 @@ static uint64_t count_wanted(struct plan *p, const struct service *s)
     return count;
 }
 
-static struct census take_census(struct plan *p, const struct service *s)
+static void count_slots(struct plan *p, struct census *c, struct tasks_view tasks)
 {
-    const struct revision *now = revision_present(s);
-    struct census c = { .s = s, .since = now != NULL ? now->made_at : s->updated_at };
-    struct tasks_view tasks = tasks_by_slot(p, &s->id);
-    struct slots slots = slots_of_sorted(p, s, tasks);
+    const struct service *s = c->s;
+    const struct slots slots = slots_of_sorted(p, s, tasks);
     size_t next = 0;
 
-    c.run_expected = update_run_expected(p, s);
-    c.wanted = count_wanted(p, s);
-    c.skips_monitor = skips_monitor(p, s, tasks);
-    c.progressed_at = MAX(c.since, s->update_status == NULL ? 0 : s->update_status->progressed_at);
     for (size_t i = 0, end; i < tasks.count && next < slots.count; i = end) {
         const struct slot *slot = &slots.items[next];
         const struct task *first = tasks.items[i];
@@ -284,8 +280,54 @@ static struct census take_census(struct plan *p, const struct service *s)
         next++;
         if (!id_is_none(&slot->live) &&
             (!service_is_global(&s->spec) || is_wanted_on(s, plan_get_node(p, &slot->node_id))))
-            count_slot(p, &c, slot, (struct tasks_view){ tasks.items + i, end - i });
+            count_slot(p, c, slot, (struct tasks_view){ tasks.items + i, end - i });
     }
+}
+
+struct outcome_counts outcome_count(struct plan *p, const struct service *s)
+{
+    const struct tasks_view tasks = tasks_sort_by_slot(p, plan_tasks_in_focus(p, &s->id));
+    struct census monitored = { .s = s }, unmonitored = { .s = s, .skips_monitor = true };
+
+    count_slots(p, &monitored, tasks);
+    count_slots(p, &unmonitored, tasks);
+    return (struct outcome_counts){ .done = monitored.done,
+                                    .working = monitored.working,
+                                    .settled = monitored.settled,
+                                    .settled_unmonitored = unmonitored.settled,
+                                    .has_proven_task = has_proven_task(p, s, tasks),
+                                    .progressed_at = monitored.progressed_at };
+}
+
+void outcome_counts_add(struct outcome_counts *sum, const struct outcome_counts *more)
+{
+    sum->done += more->done;
+    sum->working += more->working;
+    sum->settled += more->settled;
+    sum->settled_unmonitored += more->settled_unmonitored;
+    sum->has_proven_task = sum->has_proven_task || more->has_proven_task;
+    sum->progressed_at = MAX(sum->progressed_at, more->progressed_at);
+}
+
+/* In a partial pass, the census lacks the examples of failures in the other slots. */
+static struct census take_census(struct plan *p, const struct service *s)
+{
+    const struct revision *now = revision_present(s);
+    const struct other_slots *others = other_slots_of(p);
+    const struct tasks_view tasks = tasks_sort_by_slot(p, plan_tasks_in_focus(p, &s->id));
+    struct census c = { .s = s,
+                        .since = now != NULL ? now->made_at : s->updated_at,
+                        .live = others->live,
+                        .done = others->outcome.done,
+                        .working = others->outcome.working };
+
+    c.run_expected = tasks_have_completed(tasks) ? update_run_expected(p, s) : 0;
+    c.wanted = count_wanted(p, s);
+    c.skips_monitor = skips_monitor(p, s, tasks);
+    c.settled = c.skips_monitor ? others->outcome.settled_unmonitored : others->outcome.settled;
+    c.progressed_at = MAX(c.since, s->update_status == NULL ? 0 : s->update_status->progressed_at);
+    c.progressed_at = MAX(c.progressed_at, others->outcome.progressed_at);
+    count_slots(p, &c, tasks);
     return c;
 }
 
@@ -509,16 +551,26 @@ int outcome_read(const struct store *store, wall_ns now, const struct service *s
     return rc;
 }
 
+bool outcome_is_open(const struct service *s)
+{
+    const struct revision *now = revision_present(s);
+    const enum update_state state =
+        s->update_status == NULL ? UPDATE_NONE : s->update_status->state;
+
+    return now != NULL && now->outcome != OUTCOME_DONE &&
+           (state == UPDATE_NONE || state == UPDATE_COMPLETED ||
+            state == UPDATE_ROLLBACK_COMPLETED || s->skips_run || periodic_is_wanted(&s->spec));
+}
+
 void outcome_record(struct plan *p, const struct id *service_id)
 {
     const struct service *s = plan_get_service(p, service_id);
-    const struct revision *now = revision_present(s);
     char warning[OUTCOME_REASON_LEN_MAX + 1];
     enum outcome_state state;
     struct service *edited;
     struct revision *last;
 
-    if (now == NULL || now->outcome == OUTCOME_DONE)
+    if (!outcome_is_open(s))
         return;
     state = service_outcome(p, s).state;
     if (p->err != 0 || (state != OUTCOME_DONE && state != OUTCOME_ROLLED_BACK))

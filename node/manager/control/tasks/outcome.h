@@ -32,6 +32,19 @@ NODISCARD int outcome_read(const struct store *store, wall_ns now, const struct 
 
 /* The leader's part: stores "done". */
 void outcome_record(struct plan *p, const struct id *service_id);
+/* Whether the tasks could show now that the last change is done. */
+bool outcome_is_open(const struct service *s);
+
+/* What slots add to the question whether a change is done. */
+struct outcome_counts {
+    size_t done, working;
+    size_t settled, settled_unmonitored; /* with the monitor time, and if that is skipped */
+    bool has_proven_task;
+    wall_ns progressed_at;
+};
+struct outcome_counts outcome_count(struct plan *p,
+                                    const struct service *s); /* of the plan's focus */
+void outcome_counts_add(struct outcome_counts *sum, const struct outcome_counts *more);
 
 /* `cause`, and the error of the last task of the present spec that has failed. */
 void outcome_blame(struct plan *p, const struct service *s, const char *cause,

@@ -171,6 +171,32 @@ bool prepull_holds(struct plan *p, const struct service *s, const struct prepull
     return a->awaited != NULL && prepull_lacking(p, s, a, slot) != NULL;
 }
 
+enum prepull_role prepull_role_of(struct plan *p, const struct service *s, const struct slot *slot,
+                                  struct id *out_node)
+{
+    const struct task *kept = task_to_keep(p, s, slot);
+    const struct task *both[] = { plan_get_task(p, &slot->live), plan_get_task(p, &slot->older) };
+    enum prepull_role role = PREPULL_NONE;
+
+    for (size_t i = 0; i < ARRAY_LEN(both); i++) {
+        const struct task *t = both[i];
+
+        if (t == NULL || (t != kept && t->prepull == NULL))
+            continue;
+        *out_node = t->node_id;
+        if (role != PREPULL_NONE || answer_of(s, t) == FETCH_FAILED ||
+            (!has_command(s, t) && (t->prepull != NULL || answer_of(s, t) != FETCHING)))
+            return PREPULL_IRREGULAR;
+        if (t != kept)
+            role = PREPULL_IDLE;
+        else if (t->prepull == NULL)
+            role = PREPULL_WANTS;
+        else
+            role = answer_of(s, t) == FETCHED ? PREPULL_FETCHED : PREPULL_FETCHES;
+    }
+    return role;
+}
+
 /* --- Commands */
 
 static int list_images(const struct task_spec *spec, struct str_list *out)

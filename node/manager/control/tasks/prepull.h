@@ -52,6 +52,20 @@ const struct task *prepull_lacking(struct plan *p, const struct service *s, cons
 bool prepull_holds(struct plan *p, const struct service *s, const struct prepull *a,
                    const struct slot *slot);
 
+/* What one slot has to do with pre-pulls. From PREPULL_IDLE on, one of its tasks has a command. */
+enum prepull_role {
+    PREPULL_NONE,
+    PREPULL_WANTS,     /* its task serves until its node has the images */
+    PREPULL_IRREGULAR, /* a fetch has failed, or a command is outdated */
+    PREPULL_IDLE,      /* it needs the images no more */
+    PREPULL_FETCHES,
+    PREPULL_FETCHED,
+};
+
+/* Sets *out_node unless the role is PREPULL_NONE. */
+enum prepull_role prepull_role_of(struct plan *p, const struct service *s, const struct slot *slot,
+                                  struct id *out_node);
+
 /* Of a fetcher: the error of the last attempt, or "". */
 const char *prepull_error(const struct service *s, const struct task *t);
 /* Whether its node was asked for the images of the present spec, and does not have them. */

@@ -264,7 +264,7 @@ wall_ns replace_deadline(const struct service *s, wall_ns since)
  * time. */
 wall_ns replace_proven_at(const struct plan *p, const struct service *s, const struct task *t)
 {
-    const struct task *stored = store_task(p->store, &t->id);
+    const struct task *stored = plan_stored_task(p, t);
 
     if (stored == NULL || !task_is_ready(stored) || !task_is_ready(t) ||
         node_is_unconfirmed(plan_get_node(p, &t->node_id)))
@@ -327,7 +327,7 @@ static enum replace_outcome outcome_of_rebalance(struct plan *p, const struct se
 static enum replace_outcome outcome_of_shutdown(const struct plan *p, const struct task *t,
                                                 wall_ns deadline)
 {
-    const struct task *stored = store_task(p->store, &t->id);
+    const struct task *stored = plan_stored_task(p, t);
 
     if (task_is_ready(t))
         return REPLACE_DONE;

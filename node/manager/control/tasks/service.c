@@ -14,6 +14,7 @@
 #include "node/manager/control/tasks/outcome.h"
 #include "node/manager/control/tasks/periodic.h"
 #include "node/manager/control/tasks/replace.h"
+#include "node/manager/control/tasks/slot_facts.h"
 
 bool service_uses_host_network(const struct service_spec *spec)
 {
@@ -129,9 +130,12 @@ size_t slots_count_live(const struct slots *slots)
 void service_open_slots(struct plan *p, const struct service *s, const struct slots *slots,
                         uint64_t last, uint64_t count)
 {
+    const struct other_slots *others = other_slots_of(p);
     size_t i = 0;
 
     for (uint64_t slot = 1; slot <= last && count > 0 && p->err == 0; slot++) {
+        if (slot < others->fact_count && others->facts[slot].has_live)
+            continue;
         while (i < slots->count && slots->items[i].number < slot)
             i++;
         if (i < slots->count && slots->items[i].number == slot &&
@@ -148,7 +152,7 @@ void service_open_slots(struct plan *p, const struct service *s, const struct sl
 static void reconcile_replicated(struct plan *p, const struct service *s, struct slots *slots)
 {
     uint64_t wanted = service_replicas(&s->spec);
-    size_t live = slots_count_live(slots), surplus = 0;
+    size_t live = slots_count_live(slots) + other_slots_of(p)->live, surplus = 0;
 
     while (live - surplus > wanted && plan_step(p))
         surplus++;
@@ -264,15 +268,16 @@ static void start_slot(struct plan *p, const struct service *s, const struct tas
 
 static void start_prepared(struct plan *p, const struct service *s)
 {
-    struct tasks_view tasks = plan_tasks_of_service(p, &s->id);
+    struct tasks_view tasks = plan_tasks_in_focus(p, &s->id);
     bool has_held = false, must_be_known;
 
     for (size_t i = 0; i < tasks.count; i++)
         has_held = has_held || tasks.items[i]->desired_state == TASK_READY;
     if (!has_held)
         return;
-    must_be_known = allow_delays_start(p->store, s);
-    tasks = tasks_by_slot(p, &s->id);
+    must_be_known =
+        p->focus != NULL ? p->focus->others->delays_start : allow_delays_start(p->store, s);
+    tasks = tasks_sort_by_slot(p, tasks);
     for (size_t i = 0, end; i < tasks.count; i = end) {
         end = slot_end(&tasks, i);
         start_slot(p, s, tasks.items + i, end - i, must_be_known);
@@ -283,7 +288,7 @@ static void start_prepared(struct plan *p, const struct service *s)
 
 static void block_tasks(struct plan *p, const struct id *service_id, const char *why)
 {
-    struct tasks_view tasks = plan_tasks_of_service(p, service_id);
+    struct tasks_view tasks = plan_tasks_in_focus(p, service_id);
 
     for (size_t i = 0; i < tasks.count; i++) {
         struct task *t;
@@ -307,7 +312,7 @@ static bool waits_as_before(const struct plan *p, const struct id *task_id)
 static void place_tasks(struct plan *p, struct allocator *a, struct schedule **s,
                         const struct id *service_id)
 {
-    struct tasks_view tasks = plan_tasks_of_service(p, service_id);
+    struct tasks_view tasks = plan_tasks_in_focus(p, service_id);
 
     for (size_t i = 0; i < tasks.count && p->err == 0; i++) {
         const struct task *t = tasks.items[i];
@@ -330,7 +335,7 @@ static void place_tasks(struct plan *p, struct allocator *a, struct schedule **s
 static void refresh_ports(struct plan *p, const struct id *service_id)
 {
     const struct service *s = plan_get_service(p, service_id);
-    struct tasks_view tasks = plan_tasks_of_service(p, service_id);
+    struct tasks_view tasks = plan_tasks_in_focus(p, service_id);
 
     for (size_t i = 0; i < tasks.count; i++) {
         struct task *t;
@@ -351,7 +356,7 @@ static void refresh_ports(struct plan *p, const struct id *service_id)
 
 static void remove_all(struct plan *p, const struct id *service_id)
 {
-    struct tasks_view tasks = plan_tasks_of_service(p, service_id);
+    struct tasks_view tasks = plan_tasks_in_focus(p, service_id);
 
     for (size_t i = 0; i < tasks.count; i++)
         if (task_target(tasks.items[i]) < TASK_REMOVE && plan_step(p))
@@ -378,7 +383,7 @@ static struct slots reconcile_tasks(struct plan *p, const struct service *s)
     if (s->canary != NULL)
         canary_finish(p, s);
     jobs_retire(p, s);
-    slots = slots_of(p, s);
+    slots = slots_in_focus(p, s);
     if (s->skips_run)
         return slots;
     replace_advance(p, s, &slots);
@@ -397,7 +402,7 @@ static void check_invariants(struct plan *p, const struct id *service_id)
 
     if (!DCHECK_IS_ON || p->err != 0 || p->changed[OBJECT_TASK].count == 0)
         return;
-    tasks = tasks_by_slot(p, service_id);
+    tasks = tasks_sort_by_slot(p, plan_tasks_in_focus(p, service_id));
     for (size_t i = 0; i < tasks.count;) {
         size_t live = 0, created = 0;
 
@@ -407,6 +412,27 @@ static void check_invariants(struct plan *p, const struct id *service_id)
         }
         CHECK(IMPLIES(created > 0, live <= 2));
     }
+}
+
+void service_advance_slots(struct plan *p, const struct service *s, struct slots *slots)
+{
+    replace_advance(p, s, slots);
+    service_restart_dead(p, s, slots);
+    tasks_leave(p, &s->id);
+    start_prepared(p, s);
+    history_trim(p, &s->id);
+}
+
+/* Ends a partial pass. The slots outside its focus learn of a new state of the update only in the next pass. */
+static void end_focus(struct plan *p, struct schedule *schedule, const struct service *s)
+{
+    const struct service *before = store_service(p->store, &s->id);
+
+    if (schedule != NULL)
+        schedule_forget_service(schedule);
+    if (s->spec_version != before->spec_version ||
+        update_is_running(s) != update_is_running(before))
+        p->is_unfinished = true;
 }
 
 void service_reconcile(struct plan *p, struct allocator *a, struct schedule **schedule,
@@ -424,6 +450,9 @@ void service_reconcile(struct plan *p, struct allocator *a, struct schedule **sc
         return;
     }
     allocated = allocate_service(a, p, service_id, &why);
+    /* New ports may make any task dirty. */
+    if (s != plan_get_service(p, service_id))
+        plan_set_focus(p, NULL);
     s = plan_get_service(p, service_id);
     if (canary_is_active(s))
         canary_reconcile(p, s);
@@ -441,6 +470,8 @@ void service_reconcile(struct plan *p, struct allocator *a, struct schedule **sc
     replace_make_room(p, s, *schedule, &slots);
     replace_advance(p, s, &slots); /* new tasks have their nodes now */
     check_invariants(p, service_id);
+    if (p->focus != NULL)
+        end_focus(p, *schedule, s);
     if (p->is_unfinished)
         return;
     if (!service_is_one_off(s)) /* it is removed at its end, and a write would race with that */

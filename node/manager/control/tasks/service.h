@@ -39,13 +39,18 @@ struct slots {
 /* service.c: reconciles one service, which may be gone. Returns nothing: the plan has it all. */
 void service_reconcile(struct plan *p, struct allocator *a, struct schedule **s,
                        const struct id *service_id);
+/* service.c: the decisions about each slot in the focus that need neither another slot nor the scheduler. */
+void service_advance_slots(struct plan *p, const struct service *s, struct slots *slots);
 size_t slots_count_live(const struct slots *slots);
 
 /* slots.c: a service's tasks, ordered by slot and age; the end of the slot that starts at
  * `begin`. */
 struct tasks_view tasks_by_slot(struct plan *p, const struct id *service_id);
+struct tasks_view tasks_sort_by_slot(struct plan *p, struct tasks_view tasks);
 size_t slot_end(const struct tasks_view *tasks, size_t begin);
+bool tasks_have_completed(struct tasks_view tasks); /* any of them */
 struct slots slots_of(struct plan *p, const struct service *s);
+struct slots slots_in_focus(struct plan *p, const struct service *s);
 /* The same for a caller that has the result of tasks_by_slot(). */
 struct slots slots_of_sorted(struct plan *p, const struct service *s, struct tasks_view tasks);
 /* Sets what follows from the slot's live task. */
@@ -55,6 +60,12 @@ void slot_look_at_live(struct plan *p, const struct service *s, struct slot *slo
 static inline int64_t task_run_time(const struct task *t)
 {
     return t->running_since == 0 ? 0 : MAX(t->status.timestamp - t->running_since, 0);
+}
+
+/* Whether the task is not ready, but may still become ready. `t` may be NULL. */
+static inline bool task_is_unready(const struct task *t)
+{
+    return t != NULL && !task_state_is_terminal(t->status.state) && !task_is_ready(t);
 }
 
 /* restart.c: whether and when a slot gets a new task after `dead` has stopped. */
@@ -81,9 +92,11 @@ void service_open_slots(struct plan *p, const struct service *s, const struct sl
 /* history.c: removes tasks with the desired state REMOVE that have stopped, and the oldest stopped
  * tasks of each slot beyond the limit. */
 void history_trim(struct plan *p, const struct id *service_id);
+size_t history_limit(const struct plan *p);
 
 /* migrate.c: replaces tasks whose node does not suit them any more. */
 void migrate_tasks(struct plan *p, const struct service *s, struct slots *slots);
+bool migrate_is_due(struct plan *p, const struct service *s, const struct slots *slots);
 
 /* scale_down.c: removes the tasks of `surplus` slots. */
 void scale_down(struct plan *p, const struct service *s, struct slots *slots, size_t surplus);
@@ -134,6 +147,24 @@ struct update_progress {
 };
 struct update_progress update_measure(struct plan *p, const struct service *s,
                                       const struct slots *slots);
+
+/* The slots that may release their permit although their new task is not ready. Slots without a node
+ * are counted rather than identified, because one slot may take the node that another slot has left. */
+struct update_stalled {
+    size_t unplaced;     /* no node suits the new task */
+    size_t never_placed; /* the slot had no node when the update began, and none before */
+    size_t displaced;    /* it had no node when the update began, but had one earlier */
+    size_t overdue;      /* the new task has a node, and is not ready by the progress deadline */
+};
+
+/* update.c: what slots add to the progress, before any permit is released. */
+struct update_counts {
+    struct update_progress progress;
+    struct update_stalled stalled;
+};
+struct update_counts update_count(struct plan *p, const struct service *s,
+                                  const struct slots *slots);
+void update_counts_add(struct update_counts *sum, const struct update_counts *more);
 
 /* service.c: restarts tasks that have stopped, by the restart policy. */
 void service_restart_dead(struct plan *p, const struct service *s, struct slots *slots);

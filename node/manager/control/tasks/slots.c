@@ -50,13 +50,16 @@ static bool sort_by_counting(struct plan *p, struct tasks_view *tasks)
     return fits;
 }
 
-struct tasks_view tasks_by_slot(struct plan *p, const struct id *service_id)
+struct tasks_view tasks_sort_by_slot(struct plan *p, struct tasks_view tasks)
 {
-    struct tasks_view tasks = plan_tasks_of_service(p, service_id);
-
     if (tasks.count > 1 && !sort_by_counting(p, &tasks))
         qsort(tasks.items, tasks.count, sizeof(tasks.items[0]), compare_tasks);
     return tasks;
+}
+
+struct tasks_view tasks_by_slot(struct plan *p, const struct id *service_id)
+{
+    return tasks_sort_by_slot(p, plan_tasks_of_service(p, service_id));
 }
 
 size_t slot_end(const struct tasks_view *tasks, size_t begin)
@@ -66,6 +69,14 @@ size_t slot_end(const struct tasks_view *tasks, size_t begin)
     while (end < tasks->count && compare_slot(tasks->items[begin], tasks->items[end]) == 0)
         end++;
     return end;
+}
+
+bool tasks_have_completed(struct tasks_view tasks)
+{
+    for (size_t i = 0; i < tasks.count; i++)
+        if (tasks.items[i]->status.state == TASK_COMPLETE)
+            return true;
+    return false;
 }
 
 /* --- Slots */
@@ -135,4 +146,9 @@ struct slots slots_of_sorted(struct plan *p, const struct service *s, struct tas
 struct slots slots_of(struct plan *p, const struct service *s)
 {
     return slots_of_sorted(p, s, tasks_by_slot(p, &s->id));
+}
+
+struct slots slots_in_focus(struct plan *p, const struct service *s)
+{
+    return slots_of_sorted(p, s, tasks_sort_by_slot(p, plan_tasks_in_focus(p, &s->id)));
 }

@@ -40,6 +40,7 @@
 #include "node/manager/control/tasks/replace.h"
 #include "node/manager/control/tasks/replica_count.h"
 #include "node/manager/control/tasks/revisions.h"
+#include "node/manager/control/tasks/slot_facts.h"
 
 #define MONITOR_DEFAULT  (INT64_C(5) * 1000000000)
 #define DEADLINE_DEFAULT (INT64_C(600) * 1000000000)
@@ -54,6 +55,11 @@ static const struct update_config unattended = { .parallelism = 1,
 static enum update_state state_of(const struct service *s)
 {
     return s->update_status == NULL ? UPDATE_NONE : s->update_status->state;
+}
+
+bool update_is_running(const struct service *s)
+{
+    return s != NULL && (state_of(s) == UPDATE_UPDATING || state_of(s) == UPDATE_ROLLBACK_STARTED);
 }
 
 static bool is_rolling_back(const struct service *s)
@@ -141,12 +147,6 @@ static bool is_dirty(struct plan *p, const struct service *s, const struct slot 
            update_is_dirty(s, t, plan_get_node(p, &t->node_id));
 }
 
-/* Returns whether the task is not ready, but may still become ready. `t` may be NULL. */
-static bool is_unready(const struct task *t)
-{
-    return t != NULL && !task_state_is_terminal(t->status.state) && !task_is_ready(t);
-}
-
 /* --- Progress */
 
 /* The start of an update: the revision of the service that it introduced, and its time. */
@@ -190,7 +190,7 @@ static bool was_there_at(struct plan *p, struct origin o, const struct task *t)
         return !task_is_dead(p, t);
     /* The task has ended; find out whether it ended after the origin. Use the time at which the
      * store was updated, because the status has a time from the node's clock, which may be off. */
-    stored = store_task(p->store, &t->id);
+    stored = plan_stored_task(p, t);
     return stored != NULL &&
            (!task_state_is_terminal(stored->status.state) || stored->updated_at >= o.at);
 }
@@ -295,9 +295,9 @@ static struct record *read_records(struct plan *p, const struct service *s,
                                    const struct slots *slots)
 {
     struct record *all = arena_alloc(&p->arena, slots->count + 1, sizeof(*all));
-    struct tasks_view tasks = plan_tasks_of_service(p, &s->id);
+    struct tasks_view tasks = plan_tasks_in_focus(p, &s->id);
     wall_ns started = s->update_status == NULL ? 0 : s->update_status->started_at;
-    int64_t run_expected = update_run_expected(p, s);
+    int64_t run_expected = tasks_have_completed(tasks) ? update_run_expected(p, s) : 0;
 
     if (all == NULL) {
         p->err = -ENOMEM;
@@ -353,24 +353,14 @@ static bool is_known_to_fit(struct plan *p, const struct service *s)
     return false;
 }
 
-/* Counts the slots that may release their permit although their new task is not ready. Slots without
- * a node are counted rather than identified, because one slot may take the node that another slot
- * has left. */
-struct stalled {
-    size_t unplaced;     /* no node suits the new task */
-    size_t never_placed; /* the slot had no node when the update began, and none before */
-    size_t displaced;    /* it had no node when the update began, but had one earlier */
-    size_t overdue;      /* the new task has a node, and is not ready by the progress deadline */
-};
-
 static void note_stalled(struct plan *p, const struct service *s, const struct task *t,
-                         struct stalled *out)
+                         struct update_stalled *out)
 {
     wall_ns since = t->succession.since != 0 ? t->succession.since : t->created_at;
 
     if (t->status.state == TASK_PENDING)
         out->unplaced += !str_is_empty(t->status.err) && !schedule_is_waiting(t);
-    else if (t->status.state >= TASK_ASSIGNED && is_unready(t) && update_deadline(s) != 0)
+    else if (t->status.state >= TASK_ASSIGNED && task_is_unready(t) && update_deadline(s) != 0)
         out->overdue += plan_is_due(p, update_later(since, update_deadline(s)));
 }
 
@@ -389,7 +379,7 @@ static void note_delay(struct plan *p, const struct service *s, wall_ns from,
 /* Adds one slot to the counts in `out` and `stalled`. */
 static void measure_slot(struct plan *p, const struct service *s, const struct slot *slot,
                          const struct record *r, struct update_progress *out,
-                         struct stalled *stalled)
+                         struct update_stalled *stalled)
 {
     const struct task *t = plan_get_task(p, &slot->live);
     const struct update_config *c = config_of(s);
@@ -408,7 +398,7 @@ static void measure_slot(struct plan *p, const struct service *s, const struct s
          * could be down at once. */
         const struct task *old = plan_get_task(p, &slot->older);
 
-        out->busy += (is_unready(t) && t->status.state >= TASK_ASSIGNED) ||
+        out->busy += (task_is_unready(t) && t->status.state >= TASK_ASSIGNED) ||
                      (old != NULL && update_is_dirty(s, old, plan_get_node(p, &old->node_id)));
         return;
     }
@@ -424,7 +414,7 @@ static void measure_slot(struct plan *p, const struct service *s, const struct s
     if (r->has_succeeded && restart_is_interval(s) && id_is_none(&slot->older))
         return;
     /* The new task is still starting, or the old task is still being replaced. */
-    if (is_unready(t) || !id_is_none(&slot->older)) {
+    if (task_is_unready(t) || !id_is_none(&slot->older)) {
         out->busy++;
         out->settles_at = MAX(out->settles_at, replace_state(p, s, slot).proven_at);
         if (!r->has_failed)
@@ -446,15 +436,39 @@ static bool is_within_ratio(const struct service *s, size_t failed, size_t total
            (double)failed <= config_of(s)->max_failure_ratio * (double)MAX(total, 1u);
 }
 
+struct update_counts update_count(struct plan *p, const struct service *s,
+                                  const struct slots *slots)
+{
+    const struct record *records = read_records(p, s, slots);
+    struct update_counts sum = other_slots_of(p)->update;
+
+    for (size_t i = 0; records != NULL && i < slots->count; i++)
+        measure_slot(p, s, &slots->items[i], &records[i], &sum.progress, &sum.stalled);
+    return sum;
+}
+
+void update_counts_add(struct update_counts *sum, const struct update_counts *more)
+{
+    sum->progress.dirty += more->progress.dirty;
+    sum->progress.busy += more->progress.busy;
+    sum->progress.unrouted += more->progress.unrouted;
+    sum->progress.failed += more->progress.failed;
+    sum->progress.total += more->progress.total;
+    sum->progress.settles_at = MAX(sum->progress.settles_at, more->progress.settles_at);
+    sum->progress.resumes_at = MAX(sum->progress.resumes_at, more->progress.resumes_at);
+    sum->stalled.unplaced += more->stalled.unplaced;
+    sum->stalled.never_placed += more->stalled.never_placed;
+    sum->stalled.displaced += more->stalled.displaced;
+    sum->stalled.overdue += more->stalled.overdue;
+}
+
 struct update_progress update_measure(struct plan *p, const struct service *s,
                                       const struct slots *slots)
 {
-    const struct record *records = read_records(p, s, slots);
-    struct update_progress out = { 0 };
-    struct stalled stalled = { 0 };
+    const struct update_counts counts = update_count(p, s, slots);
+    const struct update_stalled stalled = counts.stalled;
+    struct update_progress out = counts.progress;
 
-    for (size_t i = 0; records != NULL && i < slots->count; i++)
-        measure_slot(p, s, &slots->items[i], &records[i], &out, &stalled);
     /* A service with more replicas than fit into the cluster always has slots without a node. Those
      * slots release their permits, or the service could never be updated. But if no slot at all
      * finds a node, the new spec may be the cause, so the slots stay busy until the progress
@@ -609,7 +623,7 @@ static enum rank rank_of(struct plan *p, const struct slot *slot)
 {
     const struct task *t = plan_get_task(p, &slot->live);
 
-    if (is_unready(t))
+    if (task_is_unready(t))
         return RANK_UNREADY;
     return task_is_primary(p, t) ? RANK_PRIMARY : RANK_READY;
 }
@@ -632,7 +646,10 @@ static bool update_some(struct plan *p, const struct service *s, struct slots *s
                 !is_dirty(p, s, slot))
                 continue;
             /* A slot that waits for its images takes a permit too, so later slots do not overtake
-             * it. */
+             * it. That slot may be outside the focus. */
+            if (p->focus != NULL && rank == RANK_READY &&
+                busy + p->focus->others->facts[slot->number].held_before >= limit)
+                break;
             busy++;
             if (prepull_holds(p, s, prepull, slot) || !plan_step(p))
                 continue;
@@ -652,7 +669,7 @@ static void note_progress(struct plan *p, const struct id *id, wall_ns at)
 
 bool update_awaits_nodes(struct plan *p, const struct service *s)
 {
-    const struct tasks_view tasks = plan_tasks_of_service(p, &s->id);
+    const struct tasks_view tasks = plan_tasks_in_focus(p, &s->id);
 
     for (size_t i = 0; i < tasks.count; i++) {
         const struct node *n = plan_get_node(p, &tasks.items[i]->node_id);
@@ -692,9 +709,9 @@ static void complete(struct plan *p, const struct service *s, const struct updat
         update_set_status(p, &id, UPDATE_COMPLETED, "update completed");
 }
 
-static size_t parallelism_of(const struct update_config *c)
+size_t update_parallelism(const struct service *s)
 {
-    return c->parallelism == 0 ? SIZE_MAX : (size_t)c->parallelism;
+    return config_of(s)->parallelism == 0 ? SIZE_MAX : (size_t)config_of(s)->parallelism;
 }
 
 /* Fails an update whose progress deadline has passed, unless the pre-pull that it waits for has
@@ -723,7 +740,8 @@ static void advance(struct plan *p, const struct id *id, struct slots *slots,
 {
     const struct service *s = plan_get_service(p, id);
     const struct update_config *c = config_of(s);
-    size_t without_images = prepull_reject(p, s, slots, prepull), parallelism = parallelism_of(c);
+    size_t without_images = prepull_reject(p, s, slots, prepull),
+           parallelism = update_parallelism(s);
     struct update_progress now = update_measure(p, s, slots);
     char cause[160];
 
@@ -754,7 +772,7 @@ static bool has_dirty(struct plan *p, const struct service *s, const struct slot
     for (size_t i = 0; i < slots->count; i++)
         if (is_dirty(p, s, &slots->items[i]))
             return true;
-    return false;
+    return other_slots_of(p)->dirty > 0;
 }
 
 /* After an update has completed, replaces the old tasks on nodes that were unavailable during the
@@ -762,14 +780,13 @@ static bool has_dirty(struct plan *p, const struct service *s, const struct slot
 static void catch_up(struct plan *p, const struct service *s, struct slots *slots,
                      const struct prepull *prepull)
 {
-    const struct update_config *c = config_of(s);
     struct update_progress now;
 
     if (!has_dirty(p, s, slots))
         return;
     now = update_measure(p, s, slots);
-    if (now.busy < parallelism_of(c))
-        (void)update_some(p, s, slots, prepull, now.busy, parallelism_of(c));
+    if (now.busy < update_parallelism(s))
+        (void)update_some(p, s, slots, prepull, now.busy, update_parallelism(s));
 }
 
 static void step(struct plan *p, const struct id *service_id, struct slots *slots)
@@ -789,6 +806,11 @@ static void step(struct plan *p, const struct id *service_id, struct slots *slot
         if (!has_dirty(p, s, slots))
             return;
         update_set_status(p, service_id, UPDATE_UPDATING, "update in progress");
+        /* The slots outside the focus have not been measured for this update yet. */
+        if (p->focus != NULL) {
+            p->is_unfinished = true;
+            return;
+        }
         break;
     case UPDATE_UPDATING:
     case UPDATE_ROLLBACK_STARTED:
@@ -806,7 +828,7 @@ struct summary {
 
 static struct summary summarize(const struct service *s, const struct slots *slots)
 {
-    struct summary sum = { state_of(s), s->spec_version, 0, parallelism_of(config_of(s)) };
+    struct summary sum = { state_of(s), s->spec_version, 0, update_parallelism(s) };
 
     for (size_t i = 0; DCHECK_IS_ON && i < slots->count; i++)
         sum.tasks += slots->items[i].count;

@@ -29,6 +29,8 @@ struct plan;
 /* True while the row of a task may be from before a blackout. The wait counts as progress. */
 bool update_awaits_nodes(struct plan *p, const struct service *s);
 bool update_starts_first(const struct service *s);
+bool update_is_running(const struct service *s); /* or a rollback; `s` may be NULL */
+size_t update_parallelism(const struct service *s);
 /* The same for any settings, which may be NULL, and ports. */
 bool update_config_starts_first(const struct update_config *config, const struct port_list *ports);
 bool update_ignores_failures(const struct service *s);

@@ -474,7 +474,7 @@ shoal_library(sim_cluster DIR chaos/sim/cluster
   USES base base_sys raft gossip overlaynet runtime runtime_volume chaos_scenario node_object node_store node_identity
        node_driver node_link node_manager node_agent node_host node_peer node_member node_volumes
        node_control_plan node_control_tasks node_control_dispatch node_control_stacks node_control_volumes node_backup sim
-       node_control_explain
+       node_control_explain node_control_allocate
        node_task_tokens node_floating overlaynet_wire overlaynet_kernel node_mirror_protocol node node_notify node_history)
 file(WRITE ${CMAKE_BINARY_DIR}/include-table.txt "${SHOAL_INCLUDE_TABLE}")
 
@@ -530,7 +530,8 @@ target_compile_definitions(sim_cluster PRIVATE _GNU_SOURCE)
 target_link_libraries(sim_cluster PRIVATE shoal_node shoal_node_mirror_protocol shoal_chaos_scenario)
 foreach(function wal_config_defaults setsockopt rows_assign nftw host_address_broadcast link_send
     host_networks_read host_address_has_ip6 link_drop gossip_step uname sysconf send fd_close getifaddrs
-    enroll_on_request identity_save identity_save_membership) # each has a __wrap_ in chaos/sim/cluster
+    enroll_on_request identity_save identity_save_membership
+    control_new service_reconcile) # each has a __wrap_ in chaos/sim/cluster
   target_link_options(sim_cluster PRIVATE -Wl,--wrap=${function})
 endforeach()
 if(NOT SHOAL_SANITIZE)

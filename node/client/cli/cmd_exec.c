@@ -148,7 +148,7 @@ static int run_one_off(struct invocation *in)
 const struct command exec_commands[] = {
     { .name = "exec",
       .usage = "SERVICE[.SLOT]|TASK|CONTAINER COMMAND [ARG..]",
-      .help = "run a command in a running task of any node, or in a container of this one",
+      .help = "run a command in a running task on any node, or in a container on this node",
       .options = exec_options,
       .min_args = 2,
       .max_args = ARGS_ANY,

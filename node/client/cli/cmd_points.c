@@ -47,7 +47,8 @@ static const struct option_def clone_options[] = {
     { .include = at_options },
     { .name = "egress",
       .kind = OPTION_FLAG,
-      .help = "let the new stack reach servers outside it, and so send mail" },
+      .help =
+          "let the new stack connect to outside servers; it can then send real mail, for example" },
     { .name = "schedules",
       .kind = OPTION_FLAG,
       .help = "run the scheduled jobs in the new stack too" },

@@ -57,7 +57,8 @@ static int check_at_rest(const struct volume *v, struct errmsg *why)
 
     if (v->move != NULL || volume_is_restored(v) || m->size == 0)
         return errmsg_set(why, ERR_CONFLICT,
-                          "it is being moved, restored or made plain; try again afterwards");
+                          "it is being moved, restored or converted to an unmirrored volume; try "
+                          "again afterwards");
     if (mirror_is_in_doubt(m))
         return errmsg_set(why, ERR_CONFLICT, MIRROR_IN_DOUBT);
     /* Such flushes would block, so the tasks would stay stopped. */

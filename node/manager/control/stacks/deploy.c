@@ -52,8 +52,8 @@
 
 /* How long a step waits for a port to become free. Then its spec is sent, and may be refused. */
 #define HANDOVER_NS (30 * (int64_t)NS_PER_S)
-/* A point lies this far ahead when it is asked for, so that each holder hears of it in time. The deploy
- * waits as long again after it, since a holder's clock may be behind. */
+/* A deploy asks for a point this far in the future, so that each holder hears of the request in time.
+ * After that time the deploy waits as long again, because a holder's clock may be behind. */
 #define POINT_LEAD_NS (750 * (int64_t)NS_PER_MS)
 
 struct run {
@@ -73,8 +73,9 @@ static bool follows_tag(const struct run *r)
     return strcmp(str_or_empty(stack_last(&r->st)->author), FOLLOW_AUTHOR) == 0;
 }
 
-/* Returns whether the deploy sees to the copies of volumes. A restore is an emergency, and following
- * a tag must not stop tasks for a conversion that no user expects. */
+/* Returns whether the deploy sets up the mirrors and other copies of its volumes. A restore does not,
+ * because it is urgent. An update that follows a tag does not, because converting a volume stops its
+ * tasks, and no user expects that then. */
 static bool protects(struct run *r)
 {
     return !restores(r) && !follows_tag(r);
@@ -144,8 +145,8 @@ static int end_done(struct run *r)
     if (rc == 0)
         rc = content_store(r->a, &live, &last->content);
     /* A rollback to the good revision itself only repairs a failed deploy, and a deploy without
-     * changes only protects volumes. Both keep `previous`, so that a further rollback still reaches
-     * the revision before. */
+     * changes only protects volumes. In both cases `previous` stays as it is, so that a later
+     * rollback still returns to the revision before the good one. */
     if (last->cause == STACK_ROLLBACK ? last->source != r->st.good || r->st.good == 0
                                       : !has_changed_nothing(r, &live))
         r->st.previous = r->st.good;
@@ -194,8 +195,9 @@ static bool may_undo(const struct stack_deploy *d, const struct stack_step *fail
             (failed->is_changed && failed->revision == 0));
 }
 
-/* If `failed` follows its tag and has only lacked the image, then no service of the stack rejects that
- * image. Its own update may have found that out already. */
+/* If the service `failed` follows a tag and has failed only because a node could not fetch the new
+ * image, the image is not at fault. All services of the stack then try it again later, instead of
+ * rejecting it. The update of `failed` may have postponed the image already. */
 static int postpone_image(struct run *r, const struct service *failed)
 {
     struct store_iter it;

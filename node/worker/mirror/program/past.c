@@ -14,12 +14,12 @@ static int explain(int err, struct errmsg *why)
 {
     if (err == -ENOENT)
         return errmsg_set(why, ERR_NOT_FOUND,
-                          "the point was dropped or thinned while it was read; try again, or give "
-                          "the points more space");
+                          "the point was removed while it was being read; try again, or give the "
+                          "points more space");
     if (err == ERR_CORRUPT)
         return errmsg_set(why, err,
-                          "a file of the points is damaged; choose a later time, or use the other "
-                          "copy's points after `shoal volume move`");
+                          "a file of the points is damaged; choose a later time, or run `shoal "
+                          "volume move` to use the mirror's points");
     return errmsg_system(why, err, "cannot read the points");
 }
 

@@ -93,7 +93,8 @@ static bool may_go_alone(const struct replica *r)
     /* A user who has demanded two copies still wants the machine to be able to shut down. */
     if (r->cfg.state.set.needs_both && !r->is_departing)
         return false;
-    /* The mirror must not be promoted without the flush. A mirror that has left refuses to be. */
+    /* A mirror that lacks this flush must never be promoted. That is certain if the mirror has left,
+     * because it then refuses a promotion, or if the managers cannot count it as in sync. */
     return r->has_mirror_left || !holder_may_count_mirror(r);
 }
 

@@ -193,7 +193,8 @@ void mirror_step(struct replica *r)
 
     if (s->stage == STAGE_GREETED)
         send_marks(r);
-    /* A holder of an older release would not understand, so the mirror works on until it is ended. */
+    /* A holder of an older release does not know the message that the mirror leaves. With such a
+     * holder, the mirror keeps working until its process is ended. */
     if (r->is_departing && s->protocol >= 2 && s->stage != STAGE_LEFT)
         leave(r);
     if (r->is_syncing || s->stage == STAGE_LEFT)

@@ -164,7 +164,8 @@ void replica_begin_sync(struct replica *r)
 
 void replica_synced(struct replica *r, int err)
 {
-    /* The log has syncs of its own, and one of the replica's may take it two. */
+    /* The undo log starts syncs of its own, and may need two syncs for one that the replica has asked
+     * for. It returns 0 until the replica's sync is complete. */
     if (r->cfg.points != NULL && r->disk_error == 0 &&
         (err = point_log_synced(r->cfg.points, err)) == 0)
         return;
@@ -288,8 +289,8 @@ struct mirror_status replica_status(const struct replica *r)
                                .losses = r->losses,
                                .points = points_status(r) };
 
-    /* The managers decide on restarts and promotions by the exact generation. While it changes all
-     * the time, they get it less often. */
+    /* The managers decide on restarts and promotions by the exact generation. While the copy is in
+     * use, the generation changes all the time, so a value that lags behind is reported. */
     s.generation =
         r->is_serving || is_connected(r) ? r->generations.reported : r->cfg.state.generation;
     memcpy(s.key, r->cfg.key, sizeof(s.key));
@@ -342,7 +343,8 @@ void replica_greet(struct replica *r, unsigned protocol, const uint8_t salt[REPL
 {
     begin_session(r, protocol, salt);
     memset(r->to_compare, 0, bitmap_used(r));
-    /* No set has the inquiry's epoch, so the peer answers with a refusal. */
+    /* A copy that does not serve yet only wants to learn its peer's state. It sends an epoch that no
+     * set has, and the peer's refusal carries that state. */
     memcpy(be_put(out_hello, r->is_serving ? r->cfg.state.set.epoch : UINT64_MAX, 8), salt,
            REPLICA_SALT_LEN);
 }

@@ -596,14 +596,12 @@ TEST(test_requests_that_cannot_work_are_refused_or_end)
     world_deinit(&w);
 }
 
-TEST(test_a_stack_of_200_services_makes_small_entries)
+/* Returns an owned request for the services s_0, s_1 and so on. */
+static struct stack_request plain_services(int count)
 {
-    static struct world w;
     struct stack_request request = { 0 };
-    struct transaction t = { 0 };
 
-    world_init_current(&w, 2);
-    for (int i = 0; i < 200; i++) {
+    for (int i = 0; i < count; i++) {
         struct stack_service *s = LIST_ADD(&request.services);
         char name[16];
 
@@ -614,6 +612,64 @@ TEST(test_a_stack_of_200_services_makes_small_entries)
                     str_set(&s->spec->task.container->image, "web:1") == 0 &&
                     str_map_set(&s->spec->labels, STACK_LABEL, "s") == 0);
     }
+    return request;
+}
+
+TEST(test_a_large_stack_sends_its_specs_in_few_entries)
+{
+    static struct world w;
+    struct stack_request request = plain_services(320);
+    size_t entries = 0;
+
+    world_init_current(&w, 2);
+    assert_int_equal(ask(&w, &request), 0);
+    fields_deinit(&stack_request_type, &request);
+    for (size_t count = 0; count < 320; count = store_count(w.store, OBJECT_SERVICE)) {
+        step(&w, NULL, 0);
+        entries += store_count(w.store, OBJECT_SERVICE) > count;
+        assert_true(stack_is_deploying(the_stack(&w)) && entries <= 32);
+    }
+    assert_int_equal(finish(&w), OUTCOME_DONE);
+    world_deinit(&w);
+}
+
+/* Admission refuses s_2 in each case. The specs before it could have shared its entry. */
+TEST(test_specs_that_are_sent_together_are_admitted_as_if_one_by_one)
+{
+    static struct world w;
+
+    for (int has_same_port = 0; has_same_port < 2; has_same_port++) {
+        struct stack_request request = plain_services(128);
+
+        for (int i = 1; i <= 2 && has_same_port; i++) {
+            struct endpoint_spec *e = calloc(1, sizeof(*e));
+
+            *LIST_ADD(&e->ports) = (struct port){ .target_port = 80, .published_port = 8080 };
+            request.services.items[i].spec->endpoint = e;
+        }
+        if (!has_same_port)
+            assert_int_equal(
+                str_set(&LIST_ADD(&request.services.items[2].spec->task.networks)->target,
+                        "nowhere"),
+                0);
+        request.settings.keeps_failure = true;
+        world_init_current(&w, 2);
+        assert_int_equal(ask(&w, &request), 0);
+        fields_deinit(&stack_request_type, &request);
+        assert_int_equal(finish(&w), OUTCOME_FAILED);
+        assert_non_null(strstr(last(&w)->reason, "s_2: "));
+        assert_int_equal(store_count(w.store, OBJECT_SERVICE), 2);
+        world_deinit(&w);
+    }
+}
+
+TEST(test_a_stack_of_200_services_makes_small_entries)
+{
+    static struct world w;
+    struct stack_request request = plain_services(200);
+    struct transaction t = { 0 };
+
+    world_init_current(&w, 2);
     assert_int_equal(ask(&w, &request), 0);
     fields_deinit(&stack_request_type, &request);
     assert_int_equal(finish(&w), OUTCOME_DONE);
@@ -788,6 +844,8 @@ int main(void)
         cmocka_unit_test(test_an_update_that_has_ended_adds_no_delay),
         cmocka_unit_test(test_canaries_hold_the_deploy_until_they_are_promoted_or_reverted),
         cmocka_unit_test(test_requests_that_cannot_work_are_refused_or_end),
+        cmocka_unit_test(test_a_large_stack_sends_its_specs_in_few_entries),
+        cmocka_unit_test(test_specs_that_are_sent_together_are_admitted_as_if_one_by_one),
         cmocka_unit_test(test_a_stack_of_200_services_makes_small_entries),
         cmocka_unit_test(test_the_encoding_of_a_stack_stays),
         cmocka_unit_test(test_a_deploy_that_is_replaced_while_it_is_undone_keeps_its_cause),

@@ -20,7 +20,7 @@
  * Each call performs the first of these actions that applies:
  *
  *     remove services   first, because a renamed service needs the ports of the old service
- *     send one spec     only one, because admission does not see the rest of the transaction
+ *     send specs        one, or in a large stack several that cannot conflict with each other
  *     hand over         take a port or host name from one service, because another needs it
  *     watch             read the outcomes of the services whose specs were sent
  *     end               record the outcome of the revision
@@ -55,6 +55,10 @@
 /* A deploy asks for a point this far in the future, so that each holder hears of the request in time.
  * After that time the deploy waits as long again, because a holder's clock may be behind. */
 #define POINT_LEAD_NS (750 * (int64_t)NS_PER_MS)
+/* Each entry of the log holds the whole stack. With one spec in each, a deploy would cost the square
+ * of its size. So an entry may send one more spec for every so many steps. */
+#define STEPS_PER_SPEC 32
+#define SPECS_LEN_MAX  (256 * KIB) /* an entry with so many bytes of services takes no further one */
 
 struct run {
     struct admit *a;
@@ -402,17 +406,29 @@ static bool has_image_to_replace(const struct run *r, const char *name)
 }
 
 /* Starts a step: sends its spec if the spec has changed, and decides whether to wait for the
- * service. A scheduled job is never awaited, because its next run may be hours away. */
+ * service. A scheduled job is never awaited, because its next run may be hours away.
+ *
+ * A spec that is refused after others were sent stays blocked, and is tried first in the next
+ * entry: its failure would discard the others. Returns 1 after any refusal. */
 static int start(struct run *r, struct stack_step *s, const struct service_spec *spec)
 {
     const struct service *live = service_named(r->a->store, s->name);
     bool is_awaited = s->is_changed || s->is_checked || !restores(r);
+    struct change_list *changes = &r->a->out->changes;
+    const size_t sent = changes->count;
     int rc = s->is_changed ? put_service(r, live, spec) : 0;
 
     s->skips_run = r->a->skips_run;
     r->a->skips_run = false;
-    if (rc < 0)
-        return fail_refused(r, s, rc);
+    if (rc < 0 && rc != -ENOMEM && sent > 0) {
+        while (changes->count > sent)
+            fields_deinit(&change_type, &changes->items[--changes->count]);
+        return 1;
+    }
+    if (rc < 0) {
+        rc = fail_refused(r, s, rc);
+        return rc < 0 ? rc : 1;
+    }
     if (s->is_changed) {
         s->revision = live == NULL ? 1 : live->spec_version + 1;
         r->st.sequence++;
@@ -451,9 +467,44 @@ static int await_point(struct run *r, struct stack_step *s)
     return 1;
 }
 
-/* Starts the steps whose dependencies are ready, up to the first step that changes a service. If no
- * spec can be sent and a step needs another service's port or host name, takes it from that
- * service. Returns 1 if it has changed a service or failed a step, and otherwise 0 or an error. */
+static bool has_own_label(const struct str_map *labels)
+{
+    for (size_t i = 0; i < labels->count; i++)
+        if (strncmp(labels->items[i].key, LABEL_PREFIX, strlen(LABEL_PREFIX)) == 0)
+            return true;
+    return false;
+}
+
+/* Returns whether an admitted spec may matter to the admission of another service: by a port, a
+ * volume, or a label of Shoal, which may hold a host name or the volumes of a sidecar. */
+static bool concerns_others(const struct service_spec *spec)
+{
+    return (spec->endpoint != NULL && spec->endpoint->ports.count > 0) ||
+           spec->task.container->mounts.count > 0 || has_own_label(&spec->labels) ||
+           has_own_label(&spec->task.container->labels);
+}
+
+static size_t specs_per_entry(const struct stack *st)
+{
+    return 1 + st->deploy.steps.count / STEPS_PER_SPEC;
+}
+
+/* Returns whether another spec may follow `last` in this entry. Admission does not see the rest of
+ * the transaction, so it could give the next service what `last` has just taken. */
+static bool has_room_after(const struct run *r, const struct service_spec *last)
+{
+    const struct change_list *changes = &r->a->out->changes;
+    size_t len = 0;
+
+    for (size_t i = 0; i < changes->count; i++)
+        len += changes->items[i].object.len;
+    return changes->count < specs_per_entry(&r->st) && len < SPECS_LEN_MAX && !follows_tag(r) &&
+           !concerns_others(last);
+}
+
+/* Starts the steps whose dependencies are ready, until the entry takes no further spec. If no spec
+ * can be sent and a step needs another service's port or host name, takes it from that service.
+ * Returns 1 if it has changed a service or failed a step, and otherwise 0 or an error. */
 static int start_next(struct run *r)
 {
     const struct stack_step_list *steps = &r->st.deploy.steps;
@@ -482,9 +533,12 @@ static int start_next(struct run *r)
             rc = await_point(r, s);
             if (rc == 0)
                 rc = start(r, s, spec);
-            return rc < 0 ? rc : 1;
+            if (rc != 0 || !has_room_after(r, spec))
+                return rc < 0 ? rc : 1;
         }
     }
+    if (r->a->out->changes.count > 0)
+        return 1;
     if (holder == NULL)
         return 0;
     r->st.sequence++;
@@ -694,7 +748,7 @@ static void check_invariants(const struct stack *before, const struct stack *aft
     if (!DCHECK_IS_ON)
         return;
     CHECK(IMPLIES(count_changes(t, OBJECT_SERVICE) > 0, count_changes(t, OBJECT_STACK) == 1));
-    CHECK(count_sent_specs(after) <= count_sent_specs(before) + 1);
+    CHECK(count_sent_specs(after) <= count_sent_specs(before) + specs_per_entry(before));
     /* Exactly the revisions that succeed become the good revision. */
     CHECK(after->good == (last->state == OUTCOME_DONE ? last->number : before->good));
     /* Undoing never turns back into a deploy. */

@@ -181,7 +181,7 @@ static int check_port_conflicts(struct admit *a, const struct endpoint_spec *e,
 
 static int check_endpoint(struct admit *a, const struct endpoint_spec *e, const struct id *self)
 {
-    if (e == NULL)
+    if (e == NULL || e->ports.count == 0)
         return 0;
     if (e->ports.count > SERVICE_PORTS_MAX)
         return refuse(

@@ -65,6 +65,9 @@ const struct service *handover_holder(const struct store *s, const struct stack 
                                       const struct stack_content *wanted,
                                       const struct service_spec *spec)
 {
+    if ((spec->endpoint == NULL || spec->endpoint->ports.count == 0) &&
+        str_map_get(&spec->labels, LABEL_HTTPS_HOSTS) == NULL)
+        return NULL;
     for (size_t i = 0; i < st->deploy.steps.count; i++) {
         const struct stack_step *step = &st->deploy.steps.items[i];
         const struct service *live =

@@ -609,6 +609,15 @@ int link_send(struct links *l, const struct id *to, enum link_channel channel, s
     return rc < 0 ? rc : link_mux_send(&p->mux, channel, message);
 }
 
+int link_send_rope(struct links *l, const struct id *to, enum link_channel channel,
+                   struct rope *message)
+{
+    struct peer *p = NULL;
+    int rc = find_sendable(l, to, &p);
+
+    return rc < 0 ? rc : link_mux_send_rope(&p->mux, channel, message);
+}
+
 size_t link_queued(const struct links *l, const struct id *to, enum link_channel channel)
 {
     const struct peer *p = peer_find(l, to);

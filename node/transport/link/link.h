@@ -44,6 +44,7 @@
 
 #include "base/attr.h"
 #include "base/id.h"
+#include "base/rope.h"
 #include "base/slice.h"
 #include "base/units.h"
 #include "node/shared/identity/cert.h"
@@ -243,6 +244,9 @@ void links_handle(struct links *l, enum link_channel channel, const struct link_
  *   -ENOMEM */
 NODISCARD int link_send(struct links *l, const struct id *to, enum link_channel channel,
                         struct slice message);
+/* The same without a copy: takes the message and leaves it empty, unless it fails. */
+NODISCARD int link_send_rope(struct links *l, const struct id *to, enum link_channel channel,
+                             struct rope *message);
 
 /* Bytes of the messages that wait for that node on that channel. */
 size_t link_queued(const struct links *l, const struct id *to, enum link_channel channel);

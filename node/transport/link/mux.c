@@ -91,16 +91,32 @@ void link_mux_revoke(struct link_mux *m, enum link_channel channel, int reason)
 
 /* --- Sending --- */
 
+static int check_room(const struct link_queue *messages, size_t len)
+{
+    if (len > LINK_MESSAGE_LEN_MAX)
+        return ERR_TOO_LARGE;
+    return link_queue_cost(messages) + LINK_QUEUE_PIECE_COST + len > QUEUE_LEN_MAX ? ERR_FULL : 0;
+}
+
 int link_mux_send(struct link_mux *m, enum link_channel channel, struct slice message)
 {
-    struct link_mux_channel *c = &m->channels[channel];
-    int rc;
+    struct link_queue *messages = &m->channels[channel].messages;
+    int rc = check_room(messages, message.len);
 
-    if (message.len > LINK_MESSAGE_LEN_MAX)
-        return ERR_TOO_LARGE;
-    if (link_queue_cost(&c->messages) + LINK_QUEUE_PIECE_COST + message.len > QUEUE_LEN_MAX)
-        return ERR_FULL;
-    rc = link_queue_push(&c->messages, message);
+    if (rc == 0)
+        rc = link_queue_push(messages, message);
+    if (rc == 0)
+        m->events.on_sendable(m->events.ctx);
+    return rc;
+}
+
+int link_mux_send_rope(struct link_mux *m, enum link_channel channel, struct rope *message)
+{
+    struct link_queue *messages = &m->channels[channel].messages;
+    int rc = check_room(messages, message->len);
+
+    if (rc == 0)
+        rc = link_queue_take(messages, message);
     if (rc == 0)
         m->events.on_sendable(m->events.ctx);
     return rc;

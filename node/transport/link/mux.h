@@ -73,8 +73,10 @@ void link_mux_deinit(struct link_mux *m); /* nothing may be open: link_mux_abort
 
 void link_mux_attach(struct link_mux *m, bool is_dialler);
 
-/* As link_send() and link_stream_open(), without ERR_UNAVAILABLE. */
+/* As link_send(), link_send_rope() and link_stream_open(), without ERR_UNAVAILABLE. */
 NODISCARD int link_mux_send(struct link_mux *m, enum link_channel channel, struct slice message);
+NODISCARD int link_mux_send_rope(struct link_mux *m, enum link_channel channel,
+                                 struct rope *message);
 NODISCARD int link_mux_open(struct link_mux *m, enum link_channel channel, struct slice header,
                             const struct link_stream_callbacks *callbacks, void *ctx,
                             struct link_stream **out);

@@ -14,6 +14,7 @@
 struct piece {
     struct list link;
     size_t read, len, cap; /* read <= len <= cap */
+    struct rope *rope;     /* owned; if there is one, it has the bytes */
     uint8_t bytes[];
 };
 
@@ -41,6 +42,9 @@ static void drop_front(struct link_queue *q)
     list_remove(&p->link);
     q->len -= p->len - p->read;
     q->piece_count--;
+    if (p->rope != NULL)
+        rope_deinit(p->rope);
+    free(p->rope);
     free(p);
 }
 
@@ -57,6 +61,7 @@ static int push_piece(struct link_queue *q, struct slice bytes, size_t cap)
     if (p == NULL)
         return -ENOMEM;
     p->read = 0;
+    p->rope = NULL;
     p->len = bytes.len;
     p->cap = cap;
     if (bytes.len > 0)
@@ -70,6 +75,25 @@ static int push_piece(struct link_queue *q, struct slice bytes, size_t cap)
 int link_queue_push(struct link_queue *q, struct slice bytes)
 {
     return push_piece(q, bytes, bytes.len);
+}
+
+int link_queue_take(struct link_queue *q, struct rope *r)
+{
+    struct piece *p = malloc(sizeof(*p));
+    struct rope *taken = malloc(sizeof(*taken));
+
+    if (p == NULL || taken == NULL) {
+        free(p);
+        free(taken);
+        return -ENOMEM;
+    }
+    *taken = *r;
+    *r = (struct rope){ 0 };
+    *p = (struct piece){ .len = taken->len, .cap = taken->len, .rope = taken };
+    list_push_back(&q->pieces, &p->link);
+    q->len += p->len;
+    q->piece_count++;
+    return 0;
 }
 
 int link_queue_append(struct link_queue *q, struct slice bytes)
@@ -106,7 +130,9 @@ size_t link_queue_read_front(struct link_queue *q, uint8_t *out, size_t cap)
     struct piece *p = front(q);
     size_t len = MIN(cap, p->len - p->read);
 
-    if (len > 0)
+    if (p->rope != NULL)
+        rope_read(p->rope, p->read, out, len);
+    else if (len > 0)
         memcpy(out, p->bytes + p->read, len);
     p->read += len;
     q->len -= len;

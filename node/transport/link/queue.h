@@ -9,6 +9,7 @@
 
 #include "base/attr.h"
 #include "base/collections/list.h"
+#include "base/rope.h"
 #include "base/slice.h"
 
 struct link_queue {
@@ -22,6 +23,9 @@ void link_queue_clear(struct link_queue *q); /* frees everything; still usable *
 
 /* Copies `bytes` as one piece, which link_queue_append() leaves alone.  -ENOMEM */
 NODISCARD int link_queue_push(struct link_queue *q, struct slice bytes);
+
+/* The same, but takes the rope and leaves it empty, unless it fails.  -ENOMEM */
+NODISCARD int link_queue_take(struct link_queue *q, struct rope *r);
 
 /* Copies `bytes` behind the others, where pieces do not matter: small ones share memory.  -ENOMEM
  */

@@ -8,6 +8,7 @@
 #include "node/transport/link/address.h"
 #include "node/transport/link/attempts.h"
 #include "node/transport/link/frame.h"
+#include "node/transport/link/queue.h"
 #include "tests/support/unit.h"
 
 TEST(test_a_frame_s_bytes)
@@ -126,6 +127,36 @@ TEST(test_the_oldest_host_makes_room)
     assert_false(attempts_may_try(&a, host, 2 * NS_PER_S));
 }
 
+TEST(test_queues_read_a_shared_chunk_in_any_portions)
+{
+    for (size_t portion = 1; portion <= 12; portion++) {
+        struct chunk *shared = chunk_new(6);
+        struct link_queue queues[2];
+
+        memcpy(shared->bytes, "shared", shared->len);
+        for (size_t i = 0; i < ARRAY_LEN(queues); i++) {
+            struct rope message = { 0 };
+
+            link_queue_init(&queues[i]);
+            assert_int_equal(rope_append(&message, slice_of_str(i == 0 ? "a:" : "b:")), 0);
+            assert_int_equal(rope_share(&message, shared), 0);
+            assert_int_equal(rope_append(&message, slice_of_str("...")), 0);
+            assert_int_equal(link_queue_take(&queues[i], &message), 0);
+            assert_int_equal(message.len, 0);
+        }
+        for (size_t i = 0; i < ARRAY_LEN(queues); i++) {
+            uint8_t text[32] = { 0 };
+
+            assert_int_equal(shared->owners, 3 - i);
+            for (size_t len = 0; queues[i].len > 0;)
+                len += link_queue_read_front(&queues[i], text + len, portion);
+            assert_string_equal((char *)text, i == 0 ? "a:shared..." : "b:shared...");
+        }
+        assert_int_equal(shared->owners, 1);
+        chunk_release(shared);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -134,6 +165,7 @@ int main(void)
         cmocka_unit_test(test_addresses),
         cmocka_unit_test(test_a_host_that_failed_too_often_waits),
         cmocka_unit_test(test_the_oldest_host_makes_room),
+        cmocka_unit_test(test_queues_read_a_shared_chunk_in_any_portions),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

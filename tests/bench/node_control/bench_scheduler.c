@@ -8,6 +8,7 @@
 #include <time.h>
 
 #include "base/check.h"
+#include "node/manager/control/dispatch/needs.h"
 #include "node/manager/control/dispatch/rows.h"
 #include "tests/unit/node_control/support_cluster.h"
 #include "tests/unit/node_control/support_dispatch.h"
@@ -214,10 +215,14 @@ static void write_hello(size_t i)
                            .confirms = true,
                            .holding = &holding };
     struct omap networks, unreachable;
+    struct needs needs;
 
     omap_init(&networks);
     omap_init(&unreachable);
-    CHECK(dispatcher_networks(w.store, &w.nodes[i], &networks) == 0);
+    needs_init(&needs);
+    CHECK(needs_count(&needs, w.store, &w.nodes[i]) == 0);
+    CHECK(needs_networks(&needs, w.store, &w.nodes[i], &networks) == 0);
+    needs_deinit(&needs);
     if (id_equal(&w.nodes[i], &witness.node))
         rows_hold(&witness.rows, &witness.node, witness.rows.session + 1, &holding);
     else if (holding.version != 0)

@@ -91,6 +91,31 @@ static void create_with_secret(void)
     assert_int_equal(world_apply(&w, admit_service_create(world_admit(&w), &spec, &id)), 0);
 }
 
+/* Its tasks share the secret with those of other services, and need a config and a login. */
+static void create_with_needs(const char *name)
+{
+    char text[32], key[] = "key", image[] = "vault:1";
+    struct secret_spec data = { .name = key, .data = { (uint8_t *)key, 3 } };
+    struct id secret = store_find_name(w.store, OBJECT_SECRET, key)->id, config, id;
+    struct secret_ref secret_ref = { .secret_name = key, .secret_id = secret.text };
+    struct config_ref config_ref = { .config_name = key, .config_id = config.text };
+    struct task_container container = { .image = image,
+                                        .secrets = { &secret_ref, 1 },
+                                        .configs = { &config_ref, 1 } };
+    struct network_target target = { .target = back.text };
+    struct service_spec spec = { .name = text,
+                                 .task = { .container = &container, .networks = { &target, 1 } },
+                                 .image_login = data.data,
+                                 .mode.replicated = &(struct replicated){ &(uint64_t){ 3 } } };
+
+    (void)snprintf(text, sizeof(text), "%s", name);
+    if (store_find_name(w.store, OBJECT_CONFIG, key) == NULL)
+        assert_int_equal(
+            world_apply(&w, admit_data_create(world_admit(&w), OBJECT_CONFIG, &data, &config)), 0);
+    config = store_find_name(w.store, OBJECT_CONFIG, key)->id;
+    assert_int_equal(world_apply(&w, admit_service_create(world_admit(&w), &spec, &id)), 0);
+}
+
 static void forget_counts(void)
 {
     for (size_t i = 0; i < NODES; i++)
@@ -361,6 +386,26 @@ TEST(test_a_node_that_missed_forgotten_removals_gets_everything)
         assert_int_equal(holders[i].completes, i < 2);
 }
 
+/* Only tasks change here. Most other changes make the dispatcher derive all rows, which would hide a miscount. */
+TEST(test_nodes_gain_and_lose_what_their_tasks_need)
+{
+    struct store_iter it;
+
+    create_with_needs("one");
+    create_with_needs("two");
+    prng_init(&rng, 1);
+    for (int round = 0; round < 60; round++) {
+        STORE_EACH (&it, w.store, OBJECT_TASK, struct task, t)
+            if (t->status.state >= TASK_ASSIGNED && prng_chance(&rng, 0.5))
+                world_report(&w, t, prng_chance(&rng, 0.6) ? TASK_FAILED : TASK_RUNNING, 0);
+        world_advance(&w, 3 * SECOND);
+        (void)world_settle(&w);
+        room = round % 2 == 0 ? DISPATCHER_QUEUE_LEN_MAX : 300;
+        serve();
+        assert_string_equal(str_or_empty(first_difference()), "");
+    }
+}
+
 TEST(test_nodes_get_their_rows_wherever_memory_runs_out)
 {
     bool has_failed = true;
@@ -432,7 +477,7 @@ static void change_service(void)
         world_change(&w, prng_chance(&rng, 0.5) ? &web : &db, prng_range(&rng, 0, 6), "web:1",
                      NULL);
     else if (extra == NULL)
-        (void)create_on("extra", 2, back);
+        create_with_needs("extra");
     else
         assert_int_equal(world_apply(&w, admit_service_remove(world_admit(&w), &extra->id)), 0);
 }
@@ -575,6 +620,7 @@ int main(void)
         IN_CLUSTER(test_a_lost_frame_is_noticed_although_the_version_is_the_same),
         IN_CLUSTER(test_a_node_that_reads_nothing_is_sent_nothing_more),
         IN_CLUSTER(test_a_node_that_missed_forgotten_removals_gets_everything),
+        IN_CLUSTER(test_nodes_gain_and_lose_what_their_tasks_need),
         IN_CLUSTER(test_nodes_get_their_rows_wherever_memory_runs_out),
         cmocka_unit_test(test_after_anything_nodes_hold_what_a_complete_assignment_has),
     };

@@ -177,12 +177,19 @@ uint64_t dispatcher_routed(const struct dispatcher *d, const struct store *s)
 
 /* --- What has changed for a node's own rows */
 
-static void note_task(struct dispatcher *d, const struct task *t)
+static struct feed *feed_of_task(const struct dispatcher *d, const struct task *t)
 {
-    struct feed *f = t == NULL ? NULL : omap_get(&d->feeds, id_slice(&t->node_id));
+    return t == NULL ? NULL : omap_get(&d->feeds, id_slice(&t->node_id));
+}
 
-    if (f != NULL)
-        feed_task_changed(f, &t->id);
+static void note_task(struct dispatcher *d, const struct task *before, const struct task *after)
+{
+    struct feed *from = feed_of_task(d, before), *to = feed_of_task(d, after);
+
+    if (from != NULL && from != to)
+        feed_task_changed(from, before, NULL);
+    if (to != NULL)
+        feed_task_changed(to, from == to ? before : NULL, after);
 }
 
 static void note_node(struct dispatcher *d, const struct id *node)
@@ -217,8 +224,7 @@ static void note_change(struct dispatcher *d, const struct store_change *c)
 {
     switch (c->kind) {
     case OBJECT_TASK:
-        note_task(d, object_task(c->before));
-        note_task(d, object_task(c->after));
+        note_task(d, object_task(c->before), object_task(c->after));
         break;
     case OBJECT_NODE:
         note_node(d, &(c->after != NULL ? c->after : c->before)->id);

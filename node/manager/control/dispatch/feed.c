@@ -1,7 +1,8 @@
 /* node/manager/control/dispatch/feed.c - Works out which rows of its assignment one node lacks, and writes
  * them as frames.
  *
- * The node's own rows are derived again and compared by hash with those that were sent. If the
+ * The node's own rows are derived again and compared by hash with those that were sent. If only tasks
+ * have changed, only their rows are derived, and those that needs.h finds gained or lost. If the
  * node's HELLO lists the rows that it holds, that list replaces the memory of what was sent; see
  * docs/formats/dispatch.md.
  *
@@ -37,7 +38,6 @@ struct scan {
 };
 
 static const struct id peers_topic;
-static const char network_prefix[] = "network/";
 
 void feed_init(struct feed *f, const struct id *node)
 {
@@ -46,6 +46,7 @@ void feed_init(struct feed *f, const struct id *node)
     omap_init(&f->networks);
     omap_init(&f->positions);
     omap_init(&f->changed_tasks);
+    needs_init(&f->needs);
 }
 
 void feed_forget(struct feed *f)
@@ -54,6 +55,7 @@ void feed_forget(struct feed *f)
     omap_free_records(&f->positions);
     omap_deinit(&f->networks);
     omap_deinit(&f->changed_tasks);
+    needs_deinit(&f->needs);
     f->version = f->parts = 0;
     f->is_resuming = f->needs_sum = f->changes_routing = false;
     feed_changed(f);
@@ -98,13 +100,18 @@ void feed_hello(struct feed *f, const struct hello *h)
 void feed_changed(struct feed *f)
 {
     f->needs_all = f->needs_topics = true;
+    f->is_counted = false;
 }
 
-void feed_task_changed(struct feed *f, const struct id *task)
+void feed_task_changed(struct feed *f, const struct task *before, const struct task *after)
 {
-    f->needs_topics = true;
-    if (!f->needs_all && (!f->connected || omap_set(&f->changed_tasks, id_slice(task), f) < 0))
-        f->needs_all = true;
+    const struct id *id = after != NULL ? &after->id : &before->id;
+
+    if (!f->connected || !f->is_counted || needs_follow(&f->needs, before, after) < 0 ||
+        omap_set(&f->changed_tasks, id_slice(id), f) < 0)
+        feed_changed(f);
+    else if (needs_other_networks(&f->needs))
+        f->needs_topics = true;
 }
 
 bool feed_is_due(const struct feed *f, const struct shared_rows *shared)
@@ -123,7 +130,7 @@ static bool holds_topic(const struct feed *f, const struct id *topic)
 {
     char key[DISPATCHER_KEY_MAX];
 
-    (void)snprintf(key, sizeof(key), "%s%s", network_prefix, topic->text);
+    (void)snprintf(key, sizeof(key), DISPATCHER_NETWORK_PREFIX "%s", topic->text);
     return id_is_none(topic) || omap_get(&f->sent, slice_of_str(key)) != NULL;
 }
 
@@ -138,7 +145,6 @@ static int join(struct feed *f, const struct shared_rows *shared, struct id topi
         return -ENOMEM;
     *at = f->is_resuming && holds_topic(f, &topic) ? shared_position_at(shared, &topic, f->version)
                                                    : shared_start(shared);
-    f->needs_all = true;
     return 0;
 }
 
@@ -146,10 +152,12 @@ static int join(struct feed *f, const struct shared_rows *shared, struct id topi
  * joined and left those networks. */
 static int update_topics(struct feed *f, const struct feed_pass *pass)
 {
-    int rc;
+    int rc = f->is_counted ? 0 : needs_count(&f->needs, pass->store, &f->node);
 
+    f->is_counted = true;
     omap_deinit(&f->networks);
-    rc = dispatcher_networks(pass->store, &f->node, &f->networks);
+    if (rc == 0)
+        rc = needs_networks(&f->needs, pass->store, &f->node, &f->networks);
     if (rc == 0)
         rc = join(f, pass->shared, peers_topic);
     for (const struct omap_node *n = omap_first(&f->networks); n != NULL && rc == 0;
@@ -159,7 +167,6 @@ static int update_topics(struct feed *f, const struct feed_pass *pass)
         struct shared_position *at = omap_value(n);
         bool is_leaving = omap_key(n).len > 0 && omap_get(&f->networks, omap_key(n)) == NULL;
 
-        f->needs_all = f->needs_all || is_leaving != at->is_leaving;
         shared_set_leaving(at, is_leaving);
     }
     return rc;
@@ -169,7 +176,7 @@ static int update_topics(struct feed *f, const struct feed_pass *pass)
  * that network's row keys, so the assignment starts over. */
 static bool holds_other_network(const struct feed *f)
 {
-    struct slice prefix = slice_of_str(network_prefix);
+    struct slice prefix = slice_of_str(DISPATCHER_NETWORK_PREFIX);
 
     for (const struct omap_node *n = omap_lower_bound(&f->sent, prefix);
          n != NULL && omap_has_prefix(n, prefix); n = omap_next(n)) {
@@ -288,11 +295,15 @@ static void send_own(struct scan *p)
 {
     struct feed *f = p->feed;
 
-    if (f->needs_all)
+    if (f->needs_all) {
         dispatcher_rows(&p->rows);
-    else if (f->changed_tasks.count > 0)
-        dispatcher_changed_rows(&p->rows, &f->changed_tasks);
+    } else {
+        if (needs_other_networks(&f->needs)) /* an earlier pass may have sent them, in its scan */
+            dispatcher_network_rows(&p->rows);
+        dispatcher_changed_rows(&p->rows, &f->changed_tasks, &f->needs.changed);
+    }
     f->needs_all = false;
+    omap_deinit(&f->needs.changed);
     omap_deinit(&f->changed_tasks);
 }
 
@@ -371,9 +382,6 @@ int feed_serve(struct feed *f, struct feed_pass *pass, size_t room)
         return rc;
     f->scan++;
     if (f->needs_topics)
-        pass->rows +=
-            f->sent.count / 4; /* its tasks are visited, also those that stay as they are */
-    if (f->needs_topics && f->needs_all)
         dispatcher_network_rows(&p.rows);
     f->needs_topics = false;
     if (send_shared(&p)) {

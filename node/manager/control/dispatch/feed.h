@@ -7,6 +7,7 @@
 #ifndef NODE_MANAGER_CONTROL_DISPATCH_FEED_H
 #define NODE_MANAGER_CONTROL_DISPATCH_FEED_H
 
+#include "node/manager/control/dispatch/needs.h"
 #include "node/manager/control/dispatch/shared.h"
 
 struct feed {
@@ -27,6 +28,8 @@ struct feed {
     bool is_repeated;      /* ... and more than once: the number does not tell what it has */
 
     struct omap changed_tasks; /* ids of its own, since then */
+    struct needs needs;        /* of its tasks, ... */
+    bool is_counted;           /* ... if no change of them was missed */
     bool needs_all;            /* any own row may differ from what was sent */
     bool needs_topics;         /* it may have joined or left a network */
 
@@ -55,7 +58,8 @@ void feed_hello(struct feed *f, const struct hello *h);
 void feed_forget(struct feed *f); /* it gets a complete assignment next */
 
 void feed_changed(struct feed *f); /* any of its own rows may have */
-void feed_task_changed(struct feed *f, const struct id *task);
+/* NULL: the task was not, or is no longer, on this node. */
+void feed_task_changed(struct feed *f, const struct task *before, const struct task *after);
 bool feed_is_due(const struct feed *f, const struct shared_rows *shared);
 
 /* Writes frames with about `room` bytes of shared rows at most; it stays due if there are more.

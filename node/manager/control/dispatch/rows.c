@@ -331,7 +331,7 @@ static void offer_network(const struct derivation *d, const struct network *n)
 {
     char key[DISPATCHER_KEY_MAX];
 
-    (void)snprintf(key, sizeof(key), "network/%s", n->id.text);
+    (void)snprintf(key, sizeof(key), DISPATCHER_NETWORK_PREFIX "%s", n->id.text);
     offer(d, &(struct assigned){ .key = key, .network = network_borrowed(n) });
 }
 
@@ -600,23 +600,37 @@ static bool concerns_node(const struct task *t)
     return t->status.state >= TASK_ASSIGNED;
 }
 
-int dispatcher_networks(const struct store *s, const struct id *node, struct omap *networks)
+static struct slice key_of(char out[DISPATCHER_KEY_MAX], const char *prefix, const char *id)
 {
-    const struct node *self = store_node(s, node);
-    struct store_iter it;
-    int rc = 0;
+    size_t len = strlen(prefix), id_len = MIN(strlen(id), DISPATCHER_KEY_MAX - 1 - len);
 
-    for (size_t i = 0; self != NULL && i < self->claims.count && rc == 0; i++)
-        if (str_is_empty(self->claims.items[i].refusal))
-            rc = omap_set(networks, id_slice(&self->claims.items[i].network_id), networks);
-    STORE_EACH (&it, s, OBJECT_NETWORK, struct network, n)
-        if (n->spec.ingress && rc == 0) /* every node takes part in ingress */
-            rc = omap_set(networks, id_slice(&n->id), networks);
-    STORE_EACH_OF_NODE (&it, s, node, t)
-        for (size_t i = 0; i < t->attachments.count && rc == 0; i++)
-            if (concerns_node(t) && !task_state_is_terminal(t->status.state))
-                rc = omap_set(networks, id_slice(&t->attachments.items[i].network_id), networks);
-    return rc;
+    memcpy(out, prefix, len + 1);
+    memcpy(out + len, id, id_len);
+    out[len + id_len] = '\0';
+    return slice_of(out, len + id_len);
+}
+
+/* It has to name all that offer_task_rows() may offer as a reference. */
+void dispatcher_each_need(const struct task *t, void (*on_key)(void *ctx, struct slice key),
+                          void *ctx)
+{
+    const struct task_container *c = t->spec.container;
+    char key[DISPATCHER_KEY_MAX];
+
+    if (!concerns_node(t))
+        return;
+    for (size_t i = 0; !task_state_is_terminal(t->status.state) && i < t->attachments.count; i++)
+        on_key(ctx,
+               key_of(key, DISPATCHER_NETWORK_PREFIX, t->attachments.items[i].network_id.text));
+    if (work_begin(WORK_DISPATCH, &t->service_id, t->spec_version)) {
+        if (needs_secrets(t)) /* the login for its image */
+            on_key(ctx, key_of(key, "secret/", t->service_id.text));
+        for (size_t i = 0; c != NULL && needs_secrets(t) && i < c->secrets.count; i++)
+            on_key(ctx, key_of(key, "secret/", c->secrets.items[i].secret_id));
+        for (size_t i = 0; c != NULL && i < c->configs.count; i++)
+            on_key(ctx, key_of(key, "config/", c->configs.items[i].config_id));
+    }
+    work_end();
 }
 
 /* Without its spec the node can keep it running and stop it, but not start it. */
@@ -629,28 +643,23 @@ static void offer_quarantined(const struct derivation *d, const struct task *t)
         offer_task(d, &bare);
 }
 
-/* What all tasks of the node refer to, and those of them that are in `which`; NULL: all. */
-static void offer_tasks(const struct derivation *d, const struct omap *which)
+enum references { WITHOUT_REFERENCES, WITH_REFERENCES };
+
+static void offer_task_rows(const struct derivation *d, const struct task *t, enum references which)
 {
-    struct store_iter it;
-
-    STORE_EACH_OF_NODE (&it, d->store, d->node, t) {
-        bool is_due = which == NULL || omap_get(which, id_slice(&t->id)) != NULL;
-
-        if (!concerns_node(t))
-            continue;
-        if (is_due)
-            offer_endpoints(d, t);
-        if (work_begin(WORK_DISPATCH, &t->service_id, t->spec_version)) {
+    if (!concerns_node(t))
+        return;
+    offer_endpoints(d, t);
+    if (work_begin(WORK_DISPATCH, &t->service_id, t->spec_version)) {
+        if (which == WITH_REFERENCES) {
             offer_references(d, t);
             offer_image_login(d, t);
-            if (is_due)
-                offer_task(d, t);
-        } else if (is_due) {
-            offer_quarantined(d, t);
         }
-        work_end();
+        offer_task(d, t);
+    } else {
+        offer_quarantined(d, t);
     }
+    work_end();
 }
 
 void dispatcher_network_rows(const struct derivation *d)
@@ -667,6 +676,7 @@ void dispatcher_network_rows(const struct derivation *d)
 void dispatcher_rows(const struct derivation *d)
 {
     const struct node *n = store_node(d->store, d->node);
+    struct store_iter it;
 
     offer_cluster(d);
     dispatcher_network_rows(d);
@@ -674,28 +684,36 @@ void dispatcher_rows(const struct derivation *d)
         offer_gateways(d, n);
         offer_claims(d, n);
     }
-    offer_tasks(d, NULL);
+    STORE_EACH_OF_NODE (&it, d->store, d->node, t)
+        offer_task_rows(d, t, WITH_REFERENCES);
     d->on_complete(d->ctx, "");
 }
 
-static void complete_each(const struct derivation *d, const char *kind, const struct omap *ids)
+static void complete_each(const struct derivation *d, const char *prefix, const struct omap *keys)
 {
-    char prefix[DISPATCHER_KEY_MAX];
+    char text[DISPATCHER_KEY_MAX];
 
-    for (const struct omap_node *e = omap_first(ids); e != NULL; e = omap_next(e)) {
-        struct id id = omap_key_id(e);
+    for (const struct omap_node *e = omap_first(keys); e != NULL; e = omap_next(e)) {
+        struct slice key = omap_key(e);
 
-        (void)snprintf(prefix, sizeof(prefix), "%s/%s", kind, id.text);
-        d->on_complete(d->ctx, prefix);
+        (void)snprintf(text, sizeof(text), "%s%.*s", prefix, (int)key.len, (const char *)key.ptr);
+        d->on_complete(d->ctx, text);
     }
 }
 
-void dispatcher_changed_rows(const struct derivation *d, const struct omap *tasks)
+void dispatcher_changed_rows(const struct derivation *d, const struct omap *tasks,
+                             const struct omap *needs)
 {
-    offer_tasks(d, tasks);
-    offer_backup_secrets(d);
-    d->on_complete(d->ctx, "config/");
-    d->on_complete(d->ctx, "secret/");
-    complete_each(d, "port", tasks);
-    complete_each(d, "task", tasks);
+    if (needs->count > 0) /* a backup may need a secret that the last task has given up */
+        offer_backup_secrets(d);
+    for (const struct omap_node *e = omap_first(tasks); e != NULL; e = omap_next(e)) {
+        struct id id = omap_key_id(e);
+        const struct task *t = store_task(d->store, &id);
+
+        if (t != NULL && id_equal(&t->node_id, d->node))
+            offer_task_rows(d, t, needs->count > 0 ? WITH_REFERENCES : WITHOUT_REFERENCES);
+    }
+    complete_each(d, "", needs);
+    complete_each(d, "port/", tasks);
+    complete_each(d, "task/", tasks);
 }

@@ -11,7 +11,8 @@
 #include "node/shared/object/dispatch.h"
 #include "node/shared/store/store.h"
 
-#define DISPATCHER_KEY_MAX 96 /* of a row's key, with its end */
+#define DISPATCHER_KEY_MAX        96 /* of a row's key, with its end */
+#define DISPATCHER_NETWORK_PREFIX "network/"
 
 /* All is borrowed. */
 struct derivation {
@@ -19,7 +20,7 @@ struct derivation {
     const struct omap *unreachable; /* by gossip: their endpoints are ready only for themselves */
     const struct id *node;          /* that gets them; none for shared rows */
     const struct id *leader;        /* for shared rows */
-    const struct omap *networks;    /* for own rows: from dispatcher_networks() */
+    const struct omap *networks;    /* for own rows: from needs_networks() */
     void *ctx;
     /* Borrows `row`, whose key is set, for the call. A row may come more than once. NULL: a row
      * could not be derived for lack of memory. */
@@ -28,9 +29,9 @@ struct derivation {
     void (*on_complete)(void *ctx, const char *prefix);
 };
 
-/* Adds the ids of the networks that `node` is on.  -ENOMEM */
-NODISCARD int dispatcher_networks(const struct store *s, const struct id *node,
-                                  struct omap *networks);
+/* Names the rows of the networks, secrets and configs that the node gets for this task, if they exist. */
+void dispatcher_each_need(const struct task *t, void (*on_key)(void *ctx, struct slice key),
+                          void *ctx);
 
 /* Whether a change of a service changes rows. NULL: it did not or does not exist. */
 bool dispatcher_service_differs(const struct service *before, const struct service *after);
@@ -47,8 +48,10 @@ void dispatcher_shared_rows_of_service(const struct derivation *d, const struct 
 void dispatcher_rows(const struct derivation *d);
 void dispatcher_network_rows(const struct derivation *d); /* only "network/" */
 
-/* Those that changes of these tasks of the node concern. Nothing else may have changed, including the
- * node's networks. */
-void dispatcher_changed_rows(const struct derivation *d, const struct omap *tasks);
+/* Those that changes of these tasks of the node concern. `needs` has the keys that have gained their
+ * first or lost their last task (needs.h). If it has a network, call dispatcher_network_rows() before.
+ * Nothing else may have changed. */
+void dispatcher_changed_rows(const struct derivation *d, const struct omap *tasks,
+                             const struct omap *needs);
 
 #endif /* NODE_MANAGER_CONTROL_DISPATCH_ROWS_H */

@@ -94,10 +94,14 @@ static void request_all(struct dispatcher *d, const struct store *s, const struc
 
         CHECK(dispatcher_pass(d, s, &frames) == 0);
         for (size_t i = 0; i < frames.count; i++) {
+            const struct rope *encoded = &frames.items[i].frame;
+            uint8_t *bytes = malloc(encoded->len);
             struct dispatch frame;
 
-            CHECK(fields_decode(&dispatch_type, buf_slice(&frames.items[i].frame), &frame, NULL) ==
-                  0);
+            CHECK(bytes != NULL);
+            rope_read(encoded, 0, bytes, encoded->len);
+            CHECK(fields_decode(&dispatch_type, slice_of(bytes, encoded->len), &frame, NULL) == 0);
+            free(bytes);
             CHECK(__real_rows_assign(out, frame.assign, accept_row, NULL) == 0);
             fields_deinit(&dispatch_type, &frame);
         }

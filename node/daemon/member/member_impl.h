@@ -267,7 +267,7 @@ void lock_release(struct member *m);
 NODISCARD int traffic_open_links(struct member *m);
 void traffic_send(void *ctx, const struct dispatch *frame);
 void traffic_dispatch_to(void *ctx, const struct id *node, const struct dispatch *frame);
-void traffic_dispatch_encoded(void *ctx, const struct id *node, struct slice frame);
+void traffic_dispatch_encoded(void *ctx, const struct id *node, struct rope *frame);
 void traffic_on_peer(void *ctx, const struct peer *peer, bool gone);
 void traffic_on_leader(void *ctx, const struct id *leader);
 void traffic_describe(struct member *m); /* m->description has changed */

@@ -97,10 +97,10 @@ void traffic_dispatch_to(void *ctx, const struct id *node, const struct dispatch
         link_drop(m->links, node, ERR_FULL);
 }
 
-void traffic_dispatch_encoded(void *ctx, const struct id *node, struct slice frame)
+void traffic_dispatch_encoded(void *ctx, const struct id *node, struct rope *frame)
 {
     struct member *m = ctx;
-    int rc = link_send(m->links, node, LINK_DISPATCH, frame);
+    int rc = link_send_rope(m->links, node, LINK_DISPATCH, frame);
 
     if (rc == 0)
         return;

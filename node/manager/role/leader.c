@@ -187,7 +187,7 @@ static void run_dispatcher(struct manager *m, mono_ns *deadline)
     }
     for (size_t i = 0; i < out.count; i++) {
         asked += out.items[i].confirm;
-        m->cfg.send_encoded(m->cfg.ctx, &out.items[i].node, buf_slice(&out.items[i].frame));
+        m->cfg.send_encoded(m->cfg.ctx, &out.items[i].node, &out.items[i].frame);
     }
     if (out.refusal.text[0] != '\0')
         log_error_limited("refusal", "dispatch", "cannot send nodes the row %s", out.refusal.text);

@@ -44,7 +44,7 @@ struct manager_config {
     void (*on_reset)(void *ctx); /* the store was replaced by a snapshot */
     void (*on_leader)(void *ctx, const struct id *leader); /* NULL: none is known */
     void (*send_dispatch)(void *ctx, const struct id *node, const struct dispatch *frame);
-    void (*send_encoded)(void *ctx, const struct id *node, struct slice frame); /* the same */
+    void (*send_encoded)(void *ctx, const struct id *node, struct rope *frame); /* may take it */
     void (*on_removed)(void *ctx);                          /* this node was demoted */
     void (*on_failed)(void *ctx, int err, const char *why); /* the disk: stop the program */
 };

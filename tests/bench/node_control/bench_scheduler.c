@@ -29,7 +29,10 @@ static clock_t started, deciding, longest_pass, longest_dispatch;
 
 /* The leader's link to a node, and what the node knows. */
 static struct agent_end {
-    struct bytes_list queue;
+    struct {
+        struct rope *items;
+        size_t count;
+    } queue;
     size_t queued;
     uint64_t version;
     bool owes_confirmation;
@@ -72,12 +75,13 @@ static void open_dispatcher(void)
     dispatcher_set_queues(w.dispatcher, queued, NULL);
 }
 
-static void send_frame(const struct dispatcher_message *m)
+/* The queue takes the frame, as that of a link does. */
+static void send_frame(struct dispatcher_message *m)
 {
     struct agent_end *end = omap_get(&end_by_node, id_slice(&m->node));
-    struct bytes *copy = LIST_ADD(&end->queue);
+    struct rope *taken = LIST_ADD(&end->queue);
 
-    CHECK(copy != NULL && bytes_set(copy, buf_slice(&m->frame)) == 0);
+    CHECK(taken != NULL);
     end->queued += m->frame.len;
     sent += m->frame.len;
     end->version = MAX(end->version, m->version);
@@ -88,13 +92,15 @@ static void send_frame(const struct dispatcher_message *m)
         holder_take(&witness, w.dispatcher, m);
         witnessing += clock() - begin;
     }
+    *taken = m->frame;
+    m->frame = (struct rope){ 0 };
 }
 
 static void empty_queues(void)
 {
     for (size_t i = 0; i < w.node_count; i++) {
         while (ends[i].queue.count > 0)
-            bytes_clear(&ends[i].queue.items[--ends[i].queue.count]);
+            rope_deinit(&ends[i].queue.items[--ends[i].queue.count]);
         free(ends[i].queue.items);
         ends[i].queue.items = NULL;
         ends[i].queued = 0;

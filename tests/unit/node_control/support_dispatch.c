@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "base/err.h"
 #include "tests/support/unit.h"
@@ -11,9 +12,13 @@ struct assign decoded(const struct dispatcher_message *m)
     struct dispatch frame;
     struct errmsg why;
     struct assign a;
+    uint8_t *bytes = malloc(m->frame.len);
 
-    if (fields_decode(&dispatch_type, buf_slice(&m->frame), &frame, &why) < 0)
+    assert_non_null(bytes);
+    rope_read(&m->frame, 0, bytes, m->frame.len);
+    if (fields_decode(&dispatch_type, slice_of(bytes, m->frame.len), &frame, &why) < 0)
         fail_msg("a frame does not decode: %s", why.text);
+    free(bytes);
     assert_int_equal(frame.kind, DISPATCH_ASSIGN);
     a = *frame.assign;
     *frame.assign = (struct assign){ 0 };

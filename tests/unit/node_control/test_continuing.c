@@ -151,7 +151,7 @@ static int open_cluster(UNUSED void **state)
 static void cut(size_t node)
 {
     while (wires[node].count > 0)
-        buf_deinit(&wires[node].items[--wires[node].count].frame);
+        rope_deinit(&wires[node].items[--wires[node].count].frame);
     wires[node].is_down = true;
     dispatcher_gone(w.dispatcher, &w.nodes[node]);
 }
@@ -503,7 +503,7 @@ static void deliver(size_t node, size_t count)
 
     for (size_t i = 0; i < count; i++) {
         holder_take(&holders[node], w.dispatcher, &wire->items[i]);
-        buf_deinit(&wire->items[i].frame);
+        rope_deinit(&wire->items[i].frame);
     }
     wire->count -= count;
     memmove(wire->items, wire->items + count, wire->count * sizeof(*wire->items));

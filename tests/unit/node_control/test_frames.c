@@ -1,12 +1,14 @@
 /* Frames are written piece by piece, and must still be what the field table of `struct dispatch` says. */
 #include <stdio.h>
+#include <string.h>
 
 #include "node/manager/control/dispatch/frames.h"
 #include "tests/support/unit.h"
+#include "tests/unit/node_control/support_dispatch.h"
 
 static const struct id node = { "0123456789abcdefghijklmno" };
 
-/* Every other row is encoded beforehand, as shared rows are. */
+/* Two of three rows are encoded beforehand, as shared rows are, and one of those is in a chunk. */
 static void write_frames(const struct assign *all, struct dispatcher_output *out)
 {
     struct buf open, row;
@@ -19,10 +21,17 @@ static void write_frames(const struct assign *all, struct dispatcher_output *out
     for (size_t i = 0; i < all->rows.count; i++) {
         buf_clear(&row);
         assert_int_equal(frames_encode_row(&all->rows.items[i], &row, &out->refusal), 0);
-        if (i % 2 == 0)
+        if (i % 3 == 0) {
+            struct chunk *shared = chunk_new(row.len);
+
+            memcpy(shared->bytes, row.ptr, row.len);
+            frames_add_chunk(&f, shared, 1);
+            chunk_release(shared);
+        } else if (i % 3 == 1) {
             frames_add_encoded(&f, buf_slice(&row));
-        else
+        } else {
             assert_true(frames_add(&f, &all->rows.items[i]));
+        }
     }
     assert_int_equal(frames_end(&f), 0);
     buf_deinit(&row);
@@ -31,12 +40,10 @@ static void write_frames(const struct assign *all, struct dispatcher_output *out
 
 static void assert_frame_is(const struct dispatcher_message *m, struct assign expected)
 {
-    const struct dispatch whole = { .kind = DISPATCH_ASSIGN, .assign = &expected };
-    struct dispatch read;
+    struct assign read = decoded(m);
 
-    assert_int_equal(fields_decode(&dispatch_type, buf_slice(&m->frame), &read, NULL), 0);
-    assert_true(fields_equal(&dispatch_type, &read, &whole));
-    fields_deinit(&dispatch_type, &read);
+    assert_true(fields_equal(&assign_type, &read, &expected));
+    fields_deinit(&assign_type, &read);
 }
 
 static struct assigned_list some_rows(size_t count)

@@ -1,10 +1,12 @@
 /* Passes stay short in large clusters, and nothing is left undone for it. */
 #include <stdio.h>
 
+#include "node/manager/control/dispatch/feed.h"
 #include "node/manager/control/dispatch/pace.h"
 #include "node/manager/control/plan/plan.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_cluster.h"
+#include "tests/unit/node_control/support_dispatch.h"
 
 static struct world w;
 
@@ -211,6 +213,98 @@ TEST(test_nodes_that_connect_at_once_are_served_in_several_passes)
     world_deinit(&w);
 }
 
+TEST(test_the_change_of_one_task_derives_one_row)
+{
+    struct dispatcher_output out = { 0 };
+    struct shared_rows shared;
+    struct feed_pass pass = { .shared = &shared, .out = &out };
+    size_t budget = SIZE_MAX;
+    const struct task *t;
+    struct id service;
+    struct feed f;
+
+    world_init(&w, 1);
+    service = world_create(&w, "web", 100, (struct task_spec){ 0 }, NULL);
+    world_agents(&w);
+    shared_init(&shared);
+    assert_int_equal(shared_update(&shared, w.store, &budget), 0);
+    pass.store = w.store;
+    buf_init(&pass.frame, FRAME_LEN_MAX);
+    feed_init(&f, &w.nodes[0]);
+    feed_hello(&f, &(struct hello){ 0 });
+    assert_int_equal(feed_serve(&f, &pass, SIZE_MAX), 0);
+    assert_true(pass.rows > 100);
+    pass.rows = 0;
+    t = world_task(&w, &service, 1);
+    feed_task_changed(&f, t, t);
+    assert_int_equal(feed_serve(&f, &pass, SIZE_MAX), 0);
+    assert_int_equal(pass.rows, 1);
+    feed_deinit(&f);
+    shared_free_excerpts(&pass.excerpts);
+    buf_deinit(&pass.frame);
+    dispatcher_output_deinit(&out);
+    shared_deinit(&shared);
+    world_deinit(&w);
+}
+
+TEST(test_frames_for_many_nodes_share_their_rows)
+{
+    struct dispatcher_output out;
+    size_t sent = 0, held = 0;
+
+    world_init(&w, 400);
+    assert_int_equal(dispatcher_new(&w.dispatcher), 0);
+    for (size_t i = 0; i < w.node_count; i++)
+        assert_int_equal(dispatcher_hello(w.dispatcher, &w.nodes[i], &(struct hello){ 0 }), 0);
+    assert_int_equal(dispatcher_pass(w.dispatcher, w.store, &out), 0);
+    for (size_t i = 0; i < out.count; i++) {
+        const struct rope *frame = &out.items[i].frame;
+
+        sent += frame->len;
+        for (size_t k = 0; k < frame->count; k++)
+            held += frame->chunks[k]->len / frame->chunks[k]->owners;
+    }
+    assert_in_range(held, 1, sent / 4);
+    dispatcher_output_deinit(&out);
+    dispatcher_free(w.dispatcher);
+    world_deinit(&w);
+}
+
+/* A node that connects now is not told of a removal. Those that had the row read the same slots in the same pass. */
+TEST(test_nodes_that_know_different_things_share_only_what_suits_each)
+{
+    for (size_t first_new = 0; first_new < 2; first_new++) {
+        struct holder holders[10];
+        struct dispatcher *fresh;
+
+        world_init(&w, 100);
+        assert_int_equal(dispatcher_new(&w.dispatcher), 0);
+        assert_int_equal(dispatcher_new(&fresh), 0);
+        for (size_t i = 0; i < ARRAY_LEN(holders); i++)
+            holder_init(&holders[i], &w.nodes[i]);
+        for (size_t i = 1 - first_new; i < ARRAY_LEN(holders); i += 2)
+            holder_hello(&holders[i], w.dispatcher);
+        holders_serve(holders, ARRAY_LEN(holders), w.dispatcher, w.store);
+        for (size_t i = 20; i < 99; i++) {
+            dispatcher_reachable(w.dispatcher, &w.nodes[i], CONTROL_UNREACHABLE);
+            dispatcher_reachable(fresh, &w.nodes[i], CONTROL_UNREACHABLE);
+        }
+        assert_int_equal(dispatcher_follow(w.dispatcher, w.store), 0);
+        assert_int_equal(
+            world_apply(&w, admit_node_remove(world_admit(&w), &w.nodes[99], ADMIT_FORCE)), 0);
+        for (size_t i = first_new; i < ARRAY_LEN(holders); i += 2)
+            holder_hello(&holders[i], w.dispatcher);
+        holders_serve(holders, ARRAY_LEN(holders), w.dispatcher, w.store);
+        for (size_t i = 0; i < ARRAY_LEN(holders); i++) {
+            assert_string_equal(str_or_empty(holder_differs(&holders[i], fresh, w.store)), "");
+            holder_deinit(&holders[i]);
+        }
+        dispatcher_free(fresh);
+        dispatcher_free(w.dispatcher);
+        world_deinit(&w);
+    }
+}
+
 TEST(test_the_dispatcher_goes_at_the_pace_of_most_nodes)
 {
     struct dispatcher_pace pace = { 0 };
@@ -311,6 +405,9 @@ int main(void)
         cmocka_unit_test(test_a_new_leader_gives_no_address_before_it_knows_those_of_all_tasks),
         cmocka_unit_test(test_a_waiting_task_gets_what_a_task_of_another_service_frees),
         cmocka_unit_test(test_nodes_that_connect_at_once_are_served_in_several_passes),
+        cmocka_unit_test(test_the_change_of_one_task_derives_one_row),
+        cmocka_unit_test(test_frames_for_many_nodes_share_their_rows),
+        cmocka_unit_test(test_nodes_that_know_different_things_share_only_what_suits_each),
         cmocka_unit_test(test_the_dispatcher_goes_at_the_pace_of_most_nodes),
         cmocka_unit_test(test_only_joins_wait_longer_after_a_join),
         cmocka_unit_test(test_joins_in_a_row_cost_one_frame_each_and_one_for_every_other_node),

@@ -52,7 +52,7 @@ static void send_dispatch(void *ctx, const struct id *node, const struct dispatc
     s->acks += frame->kind == DISPATCH_ACK;
 }
 
-static void send_encoded(UNUSED void *ctx, UNUSED const struct id *node, UNUSED struct slice frame)
+static void send_encoded(UNUSED void *ctx, UNUSED const struct id *node, UNUSED struct rope *frame)
 {
 }
 

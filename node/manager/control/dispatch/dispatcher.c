@@ -428,7 +428,9 @@ static int run_pass(struct dispatcher *d, const struct store *s,
     d->shared.refusal.text[0] = '\0';
     pass.rows = (PASS_ROWS_MAX - budget) / 2; /* feeds get their share of every pass */
     buf_init(&pass.frame, FRAME_LEN_MAX);
+    omap_init(&pass.excerpts);
     rc = serve(d, &pass);
+    shared_free_excerpts(&pass.excerpts);
     d->has_newcomers = false;
     buf_deinit(&pass.frame);
     if (rc < 0) { /* nothing is sent now: next time everything is */
@@ -476,7 +478,7 @@ int dispatcher_welcome(struct dispatcher *d, const struct store *s, struct dispa
 void dispatcher_output_deinit(struct dispatcher_output *out)
 {
     for (size_t i = 0; i < out->count; i++)
-        buf_deinit(&out->items[i].frame);
+        rope_deinit(&out->items[i].frame);
     free(out->items);
     *out = (struct dispatcher_output){ 0 };
 }

@@ -10,6 +10,7 @@
 #ifndef NODE_MANAGER_CONTROL_DISPATCH_DISPATCHER_H
 #define NODE_MANAGER_CONTROL_DISPATCH_DISPATCHER_H
 
+#include "base/rope.h"
 #include "node/manager/control/control.h"
 
 #define DISPATCHER_QUEUE_LEN_MAX (2 * MIB) /* a node with so much queued is sent no more */
@@ -18,14 +19,14 @@ struct dispatcher;
 
 struct dispatcher_message {
     struct id node;
-    uint64_t version; /* that the node has after it; 0: more frames follow */
-    bool confirm;     /* it asks the node to */
-    struct buf frame; /* an encoded ASSIGN; owned by the output */
+    uint64_t version;  /* that the node has after it; 0: more frames follow */
+    bool confirm;      /* it asks the node to */
+    struct rope frame; /* an encoded ASSIGN; owned by the output */
 };
 
 struct dispatcher_output {
     struct dispatcher_message *items;
-    size_t count;
+    size_t count, cap;
     bool has_joins;        /* they tell of a new worker */
     struct errmsg refusal; /* a row that is left out because it cannot be encoded; "": none */
 };

@@ -226,7 +226,7 @@ static bool send_shared(struct scan *p)
         struct id topic = topic_at(n);
 
         n = omap_next(n);
-        is_done = shared_read(p->pass->shared, &topic, at, &p->frames);
+        is_done = shared_read(p->pass->shared, &topic, at, &p->pass->excerpts, &p->frames);
         if (is_done && at->is_leaving)
             free(omap_remove(&f->positions, id_slice(&topic)));
     }
@@ -332,7 +332,7 @@ static int end_version(struct scan *p)
 
     f->serial = p->pass->shared->serial;
     f->derived = head->version;
-    if (p->frames.open->len == 0 && head->part == 0 && !f->needs_sum)
+    if (!frames_are_begun(&p->frames) && head->part == 0 && !f->needs_sum)
         return p->frames.err; /* nothing differs */
     head->sum = f->needs_sum ? &sum : NULL;
     head->confirm = f->changes_routing && f->confirms;

@@ -47,8 +47,9 @@ struct feed_pass {
     const struct store *store;
     const struct shared_rows *shared; /* current */
     struct dispatcher_output *out;
-    struct buf frame;   /* for frames.h; growing one for each frame would cost more than its rows */
-    size_t rows, bytes; /* feeds add what they have derived and written */
+    struct buf frame; /* for frames.h; growing one for each frame would cost more than its rows */
+    struct omap excerpts; /* for shared_read() */
+    size_t rows, bytes;   /* feeds add what they have derived and written */
 };
 
 void feed_init(struct feed *f, const struct id *node);

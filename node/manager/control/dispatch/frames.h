@@ -1,7 +1,7 @@
 /* node/manager/control/dispatch/frames.h - Writes the ASSIGN frames that carry one node's assignment, from
  * rows that may be encoded already. Pure.
  *
- *     frames_add(), frames_add_encoded() ..   then frames_end(), also after an error */
+ *     frames_add(), frames_add_encoded(), frames_add_chunk() ..   then frames_end(), also after an error */
 #ifndef NODE_MANAGER_CONTROL_DISPATCH_FRAMES_H
 #define NODE_MANAGER_CONTROL_DISPATCH_FRAMES_H
 
@@ -13,10 +13,11 @@ struct frames {
     const struct id *node;
     struct dispatcher_output *out;
     struct assign head; /* without rows; `part` counts the frames that are written */
-    struct buf *open;   /* borrowed, empty, up to FRAME_LEN_MAX: the frame being written */
+    struct buf *open;   /* borrowed, empty, up to FRAME_LEN_MAX: the end of the present frame */
     size_t room;        /* bytes of rows after which they are full */
 
-    size_t len; /* of all rows so far */
+    struct rope frame; /* the present frame, up to what is in `open` */
+    size_t len;        /* of all rows so far */
     size_t open_rows;
     int err; /* -ENOMEM: rows are missing */
 };
@@ -28,10 +29,17 @@ NODISCARD int frames_encode_row(const struct assigned *row, struct buf *out,
 /* False: it is left out; see `err` and the output's `refusal`. */
 bool frames_add(struct frames *f, const struct assigned *row);
 void frames_add_encoded(struct frames *f, struct slice row);
+/* Shares a chunk of `count` encoded rows, at most ASSIGNED_MAX, instead of copying it. */
+void frames_add_chunk(struct frames *f, struct chunk *rows, size_t count);
 
 static inline bool frames_are_full(const struct frames *f)
 {
     return f->len >= f->room;
+}
+
+static inline bool frames_are_begun(const struct frames *f)
+{
+    return f->frame.len + f->open->len > 0;
 }
 
 /* Writes the last frame, also without rows, with the head as it is now.  -ENOMEM */

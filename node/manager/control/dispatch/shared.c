@@ -15,6 +15,9 @@
 #include "base/collections/omap_records.h"
 #include "node/manager/control/dispatch/rows.h"
 
+#define EXCERPT_SLOTS   32 /* an excerpt ends before each slot with a multiple as its index */
+#define EXCERPT_LEN_MAX (16 * KIB) /* or earlier, once it has so many bytes */
+
 struct shared_row {
     struct list link;            /* in its source's list, or in `gone` */
     const struct omap_node *key; /* in by_key */
@@ -39,6 +42,16 @@ struct topic {
     struct change_slot *slots; /* serials and entries ascend */
     size_t count, cap, holes;
     uint64_t sum; /* of its rows' hashes */
+};
+
+/* The rows of consecutive slots of a topic, as readers at the first of them get them. Excerpts end at
+ * fixed slots, so that readers who began at different positions soon read the same ones. */
+struct excerpt {
+    struct chunk *rows;
+    size_t count;                    /* of rows */
+    size_t end;                      /* the slot after it */
+    uint64_t serial;                 /* of its last slot */
+    uint64_t sources[EXCERPT_SLOTS]; /* source_tag() of each row */
 };
 
 struct update {
@@ -476,12 +489,18 @@ bool shared_is_lost(const struct shared_rows *s, const struct shared_position *a
     return MAX(at->serial, at->floor) < s->horizon;
 }
 
+/* False: the slot is a hole, or tells of the removal of a row that the reader has never had. */
+static bool is_news(const struct shared_row *r, const struct shared_position *at)
+{
+    return r != NULL && (!r->is_gone || r->serial > at->floor);
+}
+
 static void send_row(const struct shared_row *r, const struct shared_position *at,
                      struct frames *out)
 {
     char key[DISPATCHER_KEY_MAX];
 
-    if (id_equal(&r->source, out->node) || (r->is_gone && r->serial <= at->floor))
+    if (!is_news(r, at) || id_equal(&r->source, out->node))
         return;
     if (r->is_gone || !at->is_leaving) {
         frames_add_encoded(out, slice_of(r->encoded, r->len));
@@ -491,21 +510,108 @@ static void send_row(const struct shared_row *r, const struct shared_position *a
     (void)frames_add(out, &(struct assigned){ .key = key, .gone = true }); /* the key is valid */
 }
 
+/* Ids with different tags differ. */
+static uint64_t source_tag(const struct id *id)
+{
+    uint64_t tag;
+
+    memcpy(&tag, id->text, sizeof(tag));
+    return tag;
+}
+
+static size_t end_of_excerpt(const struct topic *t, size_t first)
+{
+    return MIN((first / EXCERPT_SLOTS + 1) * EXCERPT_SLOTS, t->count);
+}
+
+/* Leaves `e->rows` NULL if memory runs out. */
+static void fill_excerpt(struct excerpt *e, const struct topic *t, size_t first,
+                         const struct shared_position *at)
+{
+    const struct shared_row *rows[EXCERPT_SLOTS];
+    size_t count = 0, len = 0;
+
+    for (e->end = first; e->end < end_of_excerpt(t, first) && len < EXCERPT_LEN_MAX; e->end++) {
+        const struct shared_row *r = t->slots[e->end].row;
+
+        e->serial = t->slots[e->end].serial;
+        if (is_news(r, at)) {
+            rows[count++] = r;
+            len += r->len;
+        }
+    }
+    e->count = count;
+    e->rows = chunk_new(len);
+    for (size_t i = 0, offset = 0; e->rows != NULL && i < count; offset += rows[i++]->len) {
+        memcpy(e->rows->bytes + offset, rows[i]->encoded, rows[i]->len);
+        e->sources[i] = source_tag(&rows[i]->source);
+    }
+}
+
+/* Returns the excerpt that begins at slot `first`. NULL: out of memory. */
+static const struct excerpt *open_excerpt(struct omap *excerpts, const struct topic *t,
+                                          size_t first, const struct shared_position *at)
+{
+    const uint64_t from = t->slots[first].serial,
+                   to = t->slots[end_of_excerpt(t, first) - 1].serial;
+    /* No two slots have the same serial. All floors before the excerpt select the same rows, and so
+     * do all floors after it. */
+    const uint64_t key[] = { from, MIN(MAX(at->floor, from - 1), to) };
+    struct excerpt *e = omap_open_record(excerpts, slice_of(key, sizeof(key)), sizeof(*e));
+
+    if (e != NULL && e->end == 0)
+        fill_excerpt(e, t, first, at);
+    return e == NULL || e->rows == NULL ? NULL : e;
+}
+
+/* An excerpt must fit into the frames, and have no row about their node. */
+static bool suits(const struct excerpt *e, const struct frames *out)
+{
+    const uint64_t own = source_tag(out->node);
+
+    for (size_t i = 0; i < e->count; i++)
+        if (e->sources[i] == own)
+            return false;
+    return e->rows->len <= out->room;
+}
+
 bool shared_read(const struct shared_rows *s, const struct id *topic, struct shared_position *at,
-                 struct frames *out)
+                 struct omap *excerpts, struct frames *out)
 {
     const struct topic *t = omap_get(&s->topics, id_slice(topic));
+    size_t copies_until = 0; /* the slots before this one are sent row by row */
 
-    for (size_t i = t == NULL ? 0 : slot_after(t, at->serial, 0); t != NULL && i < t->count; i++) {
-        if (t->slots[i].row == NULL)
-            continue;
+    for (size_t i = t == NULL ? 0 : slot_after(t, at->serial, 0); t != NULL && i < t->count;) {
+        const struct excerpt *e;
+
         if (frames_are_full(out))
             return false;
-        send_row(t->slots[i].row, at, out);
-        at->serial = t->slots[i].serial;
+        if (i < copies_until) {
+            send_row(t->slots[i].row, at, out);
+            at->serial = t->slots[i++].serial;
+            continue;
+        }
+        e = at->is_leaving ? NULL : open_excerpt(excerpts, t, i, at);
+        if (e == NULL && !at->is_leaving)
+            out->err = -ENOMEM;
+        if (e == NULL || !suits(e, out)) {
+            copies_until = end_of_excerpt(t, i);
+            continue;
+        }
+        if (e->count > 0)
+            frames_add_chunk(out, e->rows, e->count);
+        at->serial = e->serial;
+        i = e->end;
     }
     at->serial = s->serial;
     return true;
+}
+
+void shared_free_excerpts(struct omap *excerpts)
+{
+    for (const struct omap_node *n = omap_first(excerpts); n != NULL; n = omap_next(n))
+        chunk_release(((struct excerpt *)omap_value(n))->rows);
+    omap_free_records(excerpts);
 }
 
 uint64_t shared_sum(const struct shared_rows *s, const struct id *topic, const struct id *node)

@@ -5,6 +5,9 @@
  * order of their last change, removed ones as `gone`. So what a node has of a topic is a position in
  * it. Rows about the node itself are left out for it: it gets its own view of them (rows.h).
  *
+ * Many nodes read the same rows. Within a pass they share chunks of them, down to the queues of their
+ * links, so a row is not copied for each node.
+ *
  * Every manager keeps these rows, and notes the log entry of each change. A new leader finds a
  * node's position by the version that the node holds. */
 #ifndef NODE_MANAGER_CONTROL_DISPATCH_SHARED_H
@@ -76,9 +79,12 @@ void shared_set_leaving(struct shared_position *at, bool is_leaving);
 /* The reader lacks a removal that is forgotten: only a complete assignment helps. */
 bool shared_is_lost(const struct shared_rows *s, const struct shared_position *at);
 
-/* Adds what the frames' node lacks, and advances `at`. False: they were full before the end. */
+/* Adds what the frames' node lacks, and advances `at`. False: they were full before the end.
+ * `excerpts`, at first an empty map, keeps chunks for the next readers. The caller frees it with
+ * shared_free_excerpts() before the next update. */
 bool shared_read(const struct shared_rows *s, const struct id *topic, struct shared_position *at,
-                 struct frames *out);
+                 struct omap *excerpts, struct frames *out);
+void shared_free_excerpts(struct omap *excerpts);
 
 /* Of assigned_hash() of the rows that `node` has of a topic when it has read to the end. */
 uint64_t shared_sum(const struct shared_rows *s, const struct id *topic, const struct id *node);

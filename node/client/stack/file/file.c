@@ -382,7 +382,19 @@ static void add_containers(struct stack_reader *r, struct compose_value *service
         add_sidecar(r, service, starts_first, spec);
 }
 
-static void read_service(struct stack_reader *r, struct compose_value *service)
+/* Returns owned: an object whose keys are those of the services that have sidecars. */
+static json_t *with_sidecars(const struct compose_value *services)
+{
+    json_t *keys = json_object();
+
+    COMPOSE_EACH (service, services) {
+        if (is_sidecar(service))
+            (void)json_object_set_new(keys, main_key(service), json_true());
+    }
+    return keys;
+}
+
+static void read_service(struct stack_reader *r, struct compose_value *service, const json_t *mains)
 {
     json_t *spec = json_pack("{s:o}", "Name", reader_scoped(r, service->key));
 
@@ -395,9 +407,11 @@ static void read_service(struct stack_reader *r, struct compose_value *service)
     set_label(spec, STACK_IMAGE_LABEL, text_at(spec, STACK_CONTAINER ".Image"));
     (void)json_object_set_new(spec_at(r->stack, "After"), text_at(spec, "Name"), json_object());
     add_containers(r, service, /*starts_first=*/true, spec);
-    COMPOSE_EACH (other, compose_get(r->project->root, "services")) {
-        if (!other->is_used && strcmp(main_key(other), service->key) == 0)
-            add_containers(r, other, /*starts_first=*/false, spec);
+    if (json_object_get(mains, service->key) != NULL) {
+        COMPOSE_EACH (other, compose_get(r->project->root, "services")) {
+            if (!other->is_used && strcmp(main_key(other), service->key) == 0)
+                add_containers(r, other, /*starts_first=*/false, spec);
+        }
     }
     reader_normalize(r, service, &service_spec_type, spec);
     (void)json_object_set_new(spec_at(r->stack, "services"), text_at(spec, "Name"), spec);
@@ -409,6 +423,7 @@ static json_t *translate(struct compose *c, const struct compose_project *projec
         .c = c, .project = project, .stack = stack_new(project->name), .defined = json_object()
     };
     const struct compose_value *services = reader_take(&r, project->root, "services", COMPOSE_MAP);
+    json_auto_t *mains = with_sidecars(services);
 
     (void)reader_any(&r, project->root, "version"); /* obsolete: all versions are read alike */
     stack_file_own_settings(&r);
@@ -417,7 +432,7 @@ static json_t *translate(struct compose *c, const struct compose_project *projec
         if (is_sidecar(service))
             check_sidecar(&r, service);
         else
-            read_service(&r, service);
+            read_service(&r, service, mains);
     }
     if (!r.has_failed)
         check_cycles(&r, dependencies_as_written(services), 0);

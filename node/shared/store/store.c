@@ -22,6 +22,7 @@
 #include "base/err.h"
 #include "base/slice.h"
 #include "base/unconst.h"
+#include "node/shared/object/allow.h"
 #include "node/shared/store/survey.h"
 
 #define SNAPSHOT_FORMAT 1
@@ -32,6 +33,7 @@ struct store {
     struct omap names[OBJECT_KIND_MAX + 1];  /* name -> object, of kinds that have names */
     struct omap by_service;                  /* service id, task id -> task */
     struct omap by_node;                     /* node id, task id -> task */
+    struct omap with_rules;                  /* id -> service that has network rules */
     struct omap unassigned;                  /* service id, task id -> task */
     struct omap loads;                       /* node id -> struct node_load *, owned */
     uint64_t applied;
@@ -52,6 +54,11 @@ static struct slice pair_key(struct pair_key *key, const struct id *owner, const
     return slice_of(key->text, sizeof(key->text));
 }
 
+static bool has_rules(unsigned kind, const struct object *o)
+{
+    return kind == OBJECT_SERVICE && allow_mode_of(&object_service(o)->spec.labels) != ALLOW_OFF;
+}
+
 static void unindex(struct store *s, unsigned kind, const struct object *object)
 {
     const char *name = object_name(kind, object);
@@ -61,6 +68,8 @@ static void unindex(struct store *s, unsigned kind, const struct object *object)
     (void)map_remove(&s->by_id[kind], id_slice(&object->id));
     if (name != NULL && omap_get(&s->names[kind], slice_of_str(name)) == object)
         (void)omap_remove(&s->names[kind], slice_of_str(name));
+    if (has_rules(kind, object))
+        (void)omap_remove(&s->with_rules, id_slice(&object->id));
     if (kind == OBJECT_TASK) {
         const struct task *task = object_task(object);
 
@@ -81,6 +90,8 @@ static int index_object(struct store *s, unsigned kind, struct object *object)
         rc = map_set(&s->by_id[kind], id_slice(&object->id), object);
     if (rc == 0 && name != NULL)
         rc = omap_set(&s->names[kind], slice_of_str(name), object);
+    if (rc == 0 && has_rules(kind, object))
+        rc = omap_set(&s->with_rules, id_slice(&object->id), object);
     if (rc == 0 && kind == OBJECT_TASK) {
         const struct task *task = object_task(object);
 
@@ -100,6 +111,8 @@ static bool has_same_keys(unsigned kind, const struct object *a, const struct ob
     const char *a_name = object_name(kind, a), *b_name = object_name(kind, b);
 
     if (a_name == NULL || b_name == NULL ? a_name != b_name : strcmp(a_name, b_name) != 0)
+        return false;
+    if (has_rules(kind, a) != has_rules(kind, b))
         return false;
     return kind != OBJECT_TASK ||
            (id_equal(&object_task(a)->service_id, &object_task(b)->service_id) &&
@@ -199,6 +212,7 @@ int store_new(struct store **out)
     }
     omap_init(&s->by_service);
     omap_init(&s->by_node);
+    omap_init(&s->with_rules);
     omap_init(&s->unassigned);
     omap_init(&s->loads);
     *out = s;
@@ -228,6 +242,7 @@ static void clear(struct store *s)
     }
     omap_deinit(&s->by_service);
     omap_deinit(&s->by_node);
+    omap_deinit(&s->with_rules);
     omap_deinit(&s->unassigned);
     omap_free_records(&s->loads);
 }
@@ -516,6 +531,11 @@ struct node_load store_load_of(const struct store *s, const struct id *node)
 const struct object *store_first_unassigned(const struct store *s, struct store_iter *it)
 {
     return begin_at(omap_first(&s->unassigned), it);
+}
+
+const struct object *store_first_with_rules(const struct store *s, struct store_iter *it)
+{
+    return begin_at(omap_first(&s->with_rules), it);
 }
 
 const struct object *store_first_task_from(const struct store *s, const struct id *id,

@@ -29,6 +29,8 @@ void node_load_subtract(struct node_load *load, const struct task *t);
 
 /* Tasks that are not assigned yet, in the order of their services' ids and then their own. */
 const struct object *store_first_unassigned(const struct store *s, struct store_iter *it);
+/* Services that have network rules (allow.h), in the order of their ids. */
+const struct object *store_first_with_rules(const struct store *s, struct store_iter *it);
 /* Tasks with this id or a greater one; all, if it is none. */
 const struct object *store_first_task_from(const struct store *s, const struct id *id,
                                            struct store_iter *it);

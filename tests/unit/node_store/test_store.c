@@ -389,6 +389,37 @@ TEST(test_a_snapshot_that_does_not_fit_says_so)
     store_free(s);
 }
 
+TEST(test_services_with_rules_are_listed_for_as_long_as_they_have_them)
+{
+    static const struct {
+        enum change_op op;
+        bool has_rules, is_listed;
+    } steps[] = { { CHANGE_CREATE, false, false }, { CHANGE_UPDATE, true, true },
+                  { CHANGE_UPDATE, true, true },   { CHANGE_UPDATE, false, false },
+                  { CHANGE_UPDATE, true, true },   { CHANGE_REMOVE, true, false } };
+    struct str_map_item rules = { (char[]){ LABEL_ALLOW }, (char[]){ "web" } };
+    struct store *s = make_store();
+
+    for (size_t i = 0; i < ARRAY_LEN(steps); i++) {
+        const struct service service = { .id = make_id(30),
+                                         .spec = { .name = (char[]){ "db" },
+                                                   .labels = { &rules, steps[i].has_rules } } };
+        struct transaction t = { .at = 1 };
+        struct store_iter it;
+
+        assert_int_equal((steps[i].op == CHANGE_CREATE ? transaction_create
+                          : steps[i].op == CHANGE_UPDATE
+                              ? transaction_update
+                              : transaction_remove)(&t, OBJECT_SERVICE, service_object(&service)),
+                         0);
+        assert_int_equal(apply(s, &t), 0);
+        fields_deinit(&transaction_type, &t);
+        assert_ptr_equal(store_first_with_rules(s, &it),
+                         steps[i].is_listed ? store_get(s, OBJECT_SERVICE, &service.id) : NULL);
+    }
+    store_free(s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -403,6 +434,7 @@ int main(void)
         cmocka_unit_test(test_a_cut_snapshot_is_refused_or_restored_never_half),
         cmocka_unit_test(test_restore_without_memory_leaves_the_store_as_it_was),
         cmocka_unit_test(test_a_snapshot_that_does_not_fit_says_so),
+        cmocka_unit_test(test_services_with_rules_are_listed_for_as_long_as_they_have_them),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

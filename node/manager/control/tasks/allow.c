@@ -13,6 +13,7 @@
 #include "node/shared/https/proxy.h"
 #include "node/shared/object/allow.h"
 #include "node/shared/object/capability.h"
+#include "node/shared/store/survey.h"
 
 /* So many names of that length fit the reason of an outcome. */
 #define NAMED_NODES_MAX 4
@@ -217,9 +218,9 @@ bool allow_delays_start(const struct store *store, const struct service *s)
 
     if (s->spec.task.networks.count == 0)
         return false;
-    STORE_EACH (&it, store, OBJECT_SERVICE, struct service, other)
-        if (allow_mode_of(&other->spec.labels) != ALLOW_OFF &&
-            allow_share_network(&s->spec.task, &other->spec.task))
+    for (const struct object *o = store_first_with_rules(store, &it); o != NULL;
+         o = store_next(&it))
+        if (allow_share_network(&s->spec.task, &object_service(o)->spec.task))
             return true;
     return allow_uses_network(&s->spec.task, allow_isolated_network(store));
 }

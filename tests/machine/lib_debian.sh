@@ -4,10 +4,12 @@
 #
 #   debian_up                 makes the package of this build, and what the machines share
 #   debian_start NAME ADDRESS boots a machine; it boots again after `systemctl reboot`
+#   debian_unplug NAME        it is gone at once, but its page cache is not; debian_plug NAME ADDRESS boots it again
 #   on NAME COMMAND           a line of bash, as root in /root of that machine
 #   root_of NAME              its files
 #
 # DEBIAN_EXTRAS lists more packages for their source, with commas. DEBIAN_HOSTNAME replaces NAME as the host name.
+# DEBIAN_MIRRORS, if exported, gives them the devices for mirrored volumes.
 #
 # A machine has Debian's minimum, systemd, an sshd and apt's default settings. It reaches only the switch, so its
 # package source is a folder, with what apt on this machine has downloaded for a machine like it. The release is
@@ -143,11 +145,21 @@ debian_power() { # NAME ADDRESS
     done
 }
 
-debian_start() { # NAME ADDRESS: the packages of Shoal are in /srv/shoal
-    debian_furnish "$1"
+debian_plug() { # NAME ADDRESS
     debian_power "$@" </dev/null >>"$WORK/$1/log" 2>&1 &
     expect_booted "$1"
+}
+
+debian_start() { # NAME ADDRESS: the packages of Shoal are in /srv/shoal
+    debian_furnish "$1"
+    debian_plug "$@"
     kernel_state "$1" >"$WORK/$1/bare"
+}
+
+debian_unplug() { # NAME
+    ip -n "$CLUSTER-sw" link set "p$1" down
+    kill -KILL "$(cat "$WORK/$1/init.pid")"
+    expect_within 90 test ! -e "/run/netns/$CLUSTER-$1"
 }
 
 expect_bare() { # NAME: it has nothing that the package needs or recommends

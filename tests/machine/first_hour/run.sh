@@ -8,22 +8,12 @@ cd "$(dirname "$0")"
 . ../../e2e/lib_cluster.sh
 . ../../e2e/lib_tutorial.sh
 . ../lib_debian.sh
+. ../lib_laptop.sh
 
-need socat gcc openssl docker-registry skopeo ssh-keygen
-HUB=registry-1.docker.io HUB_ADDRESS=10.99.0.100 TOKEN='SHTKN-[0-9]+-[0-9a-z]{10}'
-RELEASES=https://$HUB:8443 LAPTOP=$WORK/laptop
-export DEBIAN_EXTRAS=ufw DEBIAN_HOSTNAME=debian
-[ -x "${SHOAL_CLIENT:-}" ] || fail "SHOAL_CLIENT must name the static client"
+need gcc docker-registry skopeo
+TOKEN='SHTKN-[0-9]+-[0-9a-z]{10}'
+export DEBIAN_EXTRAS=ufw DEBIAN_HOSTNAME=debian DEBIAN_MIRRORS=1
 
-# As the laptop's ordinary user, in the tutorial's folder. What it prints is also kept.
-laptop() { # COMMAND: plain words, since there is no shell
-    # shellcheck disable=SC2086
-    host laptop env -i PATH=/usr/bin HOME=/home/me \
-        unshare -m --propagation private --mount-proc -R "$LAPTOP" -w /home/me/guestbook -S 61000 -G 61000 /usr/bin/$1 </dev/null 2>&1 |
-        tee -a "$WORK/printed"
-    return "${PIPESTATUS[0]}"
-}
-types() { step "$1" && expect_exit 0 laptop "$1"; }
 on_each() { local i; for i in 1 2 3; do on h$i "$1" || return; done; }
 words_of_each() { on_each "$1" | xargs; }
 logins() { on_each 'journalctl -u ssh' | grep -c 'Accepted publickey'; }
@@ -40,8 +30,6 @@ make_later_packages() { # this build under a later version, and one whose daemon
 
 serve_images() {
     local image
-    quietly openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=hub \
-        -addext "subjectAltName=DNS:$HUB" -keyout "$WORK/hub.key" -out "$WORK/hub.crt"
     cat >"$WORK/hub.yml" <<CONFIG
 version: 0.1
 storage: {filesystem: {rootdirectory: $WORK/hub}}
@@ -56,53 +44,10 @@ CONFIG
     done
 }
 
-serve_releases() { # a folder for each version
-    local version
-    for version in "$VERSION" "$NEWER" "$BROKEN"; do
-        mkdir -p "$WORK/www/$version"
-        ln "$WORK/packages/$(package_file "$version~$SYSTEM")" "$WORK/www/$version"
-        (cd "$WORK/www/$version" && sha256sum shoal* >SHA256SUMS)
-    done
-    host client busybox httpd -f -p 127.0.0.1:8000 -h "$WORK/www" &
-    host client socat "OPENSSL-LISTEN:8443,fork,verify=0,cert=$WORK/hub.crt,key=$WORK/hub.key" TCP:127.0.0.1:8000 2>"$WORK/www.log" &
-    expect_within 60 host client curl -fk --noproxy '*' "https://$HUB_ADDRESS:8443/$VERSION/SHA256SUMS"
-}
-
-host_names() {
-    local i
-    for i in 1 2 3; do echo "$(address $i) h$i"; done
-    echo "$HUB_ADDRESS $HUB"
-}
-
-provide() { # NAME ADDRESS: a machine, as its provider hands it over
-    local root
-    debian_start "$1" "$2"
-    root=$(root_of "$1")
-    host_names >>"$root/etc/hosts"
-    install -D -m 600 "$WORK/key.pub" "$root/root/.ssh/authorized_keys"
-    install -D -m 644 "$WORK/hub.crt" "$root/usr/local/share/ca-certificates/hub.crt"
-    expect_exit 0 on "$1" 'systemctl is-active ssh'
-    expect_bare "$1"
+provide_with_ufw() { # NAME ADDRESS
+    provide "$@"
     expect_exit 0 on "$1" 'apt-get update && apt-get install -y --no-install-recommends ufw && ufw allow ssh && ufw --force enable'
     kernel_state "$1" >"$WORK/$1/bare"
-}
-
-furnish_laptop() {
-    local home=$LAPTOP/home/me file
-    wire laptop 10.99.0.50
-    mkdir -p "$home" "$LAPTOP"/{dev,etc,proc,usr/share/shoal}
-    mkdir -m 1777 "$LAPTOP/tmp"
-    cp -a /dev/{null,urandom} "$LAPTOP/dev"
-    for file in /usr/bin/ssh $(ldd /usr/bin/ssh | grep -o '/[^ ]*'); do install -D "$file" "$LAPTOP$file"; done
-    install "$SHOAL_CLIENT" "$LAPTOP/usr/bin/shoal"
-    echo "$RELEASES/$VERSION" >"$LAPTOP/usr/share/shoal/releases"
-    install -D -m 644 "$WORK/hub.crt" "$LAPTOP/etc/ssl/certs/ca-certificates.crt"
-    echo 'me:*:61000:61000::/home/me:/bin/sh' >"$LAPTOP/etc/passwd"
-    host_names >"$LAPTOP/etc/hosts"
-    cp -r "$TUTORIAL/guestbook" "$home"
-    install -D -m 600 "$WORK/key" "$home/.ssh/id_ed25519"
-    echo "h1,h2,h3,10.99.0.* $(cat "$DEBIAN/root/etc/ssh/ssh_host_ed25519_key.pub")" >"$home/.ssh/known_hosts"
-    chown -R 61000 "$home"
 }
 
 # A library that every program loads notes its arguments: looking at the list of processes would miss short ones.
@@ -131,7 +76,6 @@ nodes() { laptop 'shoal node ls --format json' | jq -r '.STATUS + "/" + .AVAILAB
 names() { on_each 'shoal info' | jq -r .Name | xargs; }
 are_managers() { [ "$(nodes)" = "$(echo ready/active/{leader,reachable,reachable})" ]; }
 expect_managers() { within 120 are_managers || fail "$(laptop 'shoal node ls')"; }
-page() { host client curl -fsS -m 60 --noproxy '*' "${@:2}" "http://$(address "$1"):8080/"; } # MACHINE [OPTION..]
 shows_entry() { [ "$(page "$1")" = $'Guestbook\nHello' ]; }
 installed() { words_of_each 'dpkg-query -W -f "\${Version}\n" shoal | sed "s/~.*//"'; }
 daemons() { on_each 'systemctl show -P MainPID shoal'; }
@@ -187,11 +131,11 @@ undo() {
 step "a laptop with Shoal, a registry, and three machines without Shoal"
 debian_up
 make_later_packages
+make_keys
 serve_images
-serve_releases
-ssh-keygen -q -t ed25519 -N '' -f "$WORK/key"
-for i in 1 2 3; do provide h$i "$(address $i)"; done
-furnish_laptop
+serve_releases "$VERSION" "$NEWER" "$BROKEN"
+for i in 1 2 3; do provide_with_ufw h$i "$(address $i)"; done
+furnish_laptop "$TUTORIAL/guestbook"
 note_arguments
 
 types 'shoal init ssh://root@h1'

@@ -63,6 +63,10 @@ host_kill "$holder"
 
 say "-- the mirror takes over with the state from before the rewind"
 daemon_start 1
+# Without a pin, the origin would now be too old to keep.
+expect_within 30 shoal 1 service update -d --volume-rewind 1s blog_db
+keep_is() { api 1 GET /cluster/volumes/blog_db | holds ".Mirror.Points.Keep == $1"; }
+expect_within 30 keep_is 1000000000
 expect_within 30 shoal 1 service scale -d blog_db=1
 expect_within 120 running_off 1 blog_db 1 "$holder"
 expect_prints present in_db 'cat /db/table'

@@ -2,16 +2,12 @@
 #include "node/worker/mirror/program/switch.h"
 
 #include <errno.h>
-#include <string.h>
 #include <unistd.h>
 
-#include "base/byte_order.h"
 #include "base/err.h"
 #include "node/shared/object/volume_mirror.h"
+#include "node/worker/mirror/points/marker.h"
 #include "node/worker/mirror/program/past.h"
-
-/* The origin follows in 8 bytes. ext4 has zeros here. */
-static const char magic[16] = "shoal rewinding";
 
 /* The flush before keeps the sector from overtaking earlier writes, and the flush after from being
  * overtaken by later ones. */
@@ -34,8 +30,7 @@ int switch_to_point(const char *dir, int file, const struct point *target, wall_
     uint8_t marker[MIRROR_SECTOR_LEN] = { 0 };
     int rc = past_open(&past, dir, target, why);
 
-    memcpy(marker, magic, sizeof(magic));
-    (void)be_put(marker + sizeof(magic), (uint64_t)origin, 8);
+    rewind_marker_write(marker, origin);
     past.first_sector = superblock;
     if (rc == 0)
         rc = write_first_sector(file, marker, why);
@@ -57,14 +52,12 @@ int switch_back_if_interrupted(const char *dir, int file, struct errmsg *why)
 
     /* The mount or the check that follows reports a sector that cannot be read. */
     if (pread(file, marker, sizeof(marker), 0) != (ssize_t)sizeof(marker) ||
-        memcmp(marker, magic, sizeof(magic)) != 0)
+        (origin = rewind_marker_origin(slice_of(marker, sizeof(marker)))) == 0)
         return 0;
-    origin = (wall_ns)be_get(marker + sizeof(magic), 8);
     rc = point_files_find(dir, origin, &found, &newest, why);
     if (rc == ERR_NOT_FOUND)
-        return errmsg_set(
-            why, rc,
-            "a rewind was interrupted, and this copy has no point of the state before "
-            "it; use the other copy, `shoal volume rewind`, or a backup");
+        return errmsg_set(why, rc,
+                          "a rewind was interrupted, and this copy has no point of the state "
+                          "before it; use the other copy, or restore a backup");
     return rc < 0 ? rc : switch_to_point(dir, file, &found, origin, why);
 }

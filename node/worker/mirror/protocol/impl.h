@@ -127,7 +127,8 @@ struct repair {
 struct points {
     struct points_command command;
     wall_ns due_at, mark_at, written_at; /* the holder's */
-    bool has_taken_origin;
+    bool has_taken_origin, has_policy;
+    wall_ns marker_origin; /* points/marker.h; 0: the image is whole */
     struct write_stream {
         uint64_t end, len;
     } streams[8];   /* the longest runs of sequential writes since the last point */

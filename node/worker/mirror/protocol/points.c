@@ -10,10 +10,12 @@
  *
  * Invariants:
  *   - The mirror takes a point only where its image equals the holder's, so not while it catches up.
- *   - During a rewind no point is taken, because the image is then a mixture of two states. */
+ *   - During a rewind no point is taken, because the image is then a mixture of two states.
+ *   - While the image has the marker of a rewind, its origin is kept, whatever the managers know. */
 #include <string.h>
 
 #include "base/byte_order.h"
+#include "node/worker/mirror/points/marker.h"
 #include "node/worker/mirror/protocol/impl.h"
 
 #define THINNING_PAUSE_NS (10 * NS_PER_MS)
@@ -104,6 +106,48 @@ bool points_receive(struct replica *r, const struct message *m)
 
 /* --- Taking points */
 
+static void set_policy(struct replica *r)
+{
+    const struct points *p = &r->points;
+    struct point_policy policy = { .keep = p->command.keep,
+                                   .budget = p->command.budget,
+                                   .pin = p->command.target,
+                                   .is_rewinding = p->command.step == REWIND_WRITING };
+
+    if (p->marker_origin != 0) {
+        policy.keep = MAX(policy.keep, 1); /* 0 would drop all points */
+        policy.pin = policy.pin == 0 ? p->marker_origin : MIN(policy.pin, p->marker_origin);
+        policy.is_rewinding = true;
+    }
+    point_log_set_policy(r->cfg.points, &policy);
+}
+
+/* The log drops no point before its first policy, so the marker is read in time. */
+static void read_marker(struct replica *r)
+{
+    struct points *p = &r->points;
+
+    if (p->has_policy)
+        return;
+    p->has_policy = true;
+    if (r->disk_error == 0 && r->cfg.state.set.size > 0 &&
+        point_log_points(r->cfg.points)->count > 0 &&
+        checksums_read(r, 0, p->block, r->cfg.sector_len) == 0)
+        p->marker_origin = rewind_marker_origin(slice_of(p->block, r->cfg.sector_len));
+}
+
+/* Follows a write to the first sector. */
+static void follow_marker(struct replica *r, struct slice data)
+{
+    const wall_ns origin = rewind_marker_origin(data);
+
+    if (origin == r->points.marker_origin)
+        return;
+    r->points.marker_origin = origin;
+    if (r->points.has_policy)
+        set_policy(r);
+}
+
 void points_command(struct replica *r, const struct points_command *command)
 {
     struct points *p = &r->points;
@@ -116,11 +160,8 @@ void points_command(struct replica *r, const struct points_command *command)
     if (p->command.step >= REWIND_MARKING && command->step < REWIND_MARKING)
         p->due_at = 0;
     p->command = *command;
-    point_log_set_policy(r->cfg.points,
-                         &(struct point_policy){ .keep = command->keep,
-                                                 .budget = command->budget,
-                                                 .pin = command->target,
-                                                 .is_rewinding = command->step == REWIND_WRITING });
+    read_marker(r);
+    set_policy(r);
 }
 
 /* A request that is long past is one that this process, or an earlier holder, has already served. */
@@ -168,7 +209,8 @@ static void take_due_points(struct replica *r, wall_ns now)
     struct points *p = &r->points;
     const bool is_mark_due = p->mark_at != 0 && now >= p->mark_at;
 
-    if (p->command.keep == 0 || p->command.step == REWIND_WRITING)
+    if (p->command.keep == 0 || p->command.step == REWIND_WRITING ||
+        (p->marker_origin != 0 && p->command.step != REWIND_MARKING))
         return;
     /* The clock was set back. Without this, no point would be taken until it has caught up. */
     if (p->due_at > next_full_interval(r, now)) {
@@ -291,6 +333,8 @@ bool points_save(struct replica *r, uint64_t offset, struct slice data)
     const uint64_t end = offset + data.len;
     uint64_t ahead;
 
+    if (r->cfg.points != NULL && offset == 0)
+        follow_marker(r, data);
     if (r->cfg.points == NULL || point_log_points(r->cfg.points)->count == 0)
         return true;
     /* On the holder, points_note_write() has done this with the time. */

@@ -1,0 +1,20 @@
+#include "node/worker/mirror/points/marker.h"
+
+#include <string.h>
+
+#include "base/byte_order.h"
+
+static const char magic[16] = "shoal rewinding"; /* ext4 has zeros there */
+
+void rewind_marker_write(uint8_t out[REWIND_MARKER_LEN], wall_ns origin)
+{
+    memcpy(out, magic, sizeof(magic));
+    (void)be_put(out + sizeof(magic), (uint64_t)origin, 8);
+}
+
+wall_ns rewind_marker_origin(struct slice sector)
+{
+    if (sector.len < REWIND_MARKER_LEN || memcmp(sector.ptr, magic, sizeof(magic)) != 0)
+        return 0;
+    return (wall_ns)(be_get(sector.ptr + sizeof(magic), 8) & INT64_MAX);
+}

@@ -1,0 +1,16 @@
+/* node/worker/mirror/points/marker.h - Writes and recognises the marker that an image has in its first sector
+ * while a rewind changes it: docs/formats/mirrors.md. Pure. */
+#ifndef NODE_WORKER_MIRROR_POINTS_MARKER_H
+#define NODE_WORKER_MIRROR_POINTS_MARKER_H
+
+#include "base/slice.h"
+#include "base/units.h"
+
+#define REWIND_MARKER_LEN 24
+
+void rewind_marker_write(uint8_t out[REWIND_MARKER_LEN], wall_ns origin);
+
+/* Returns the time of the point to return to, or 0 if the sector has no marker. */
+wall_ns rewind_marker_origin(struct slice sector);
+
+#endif /* NODE_WORKER_MIRROR_POINTS_MARKER_H */

@@ -144,6 +144,8 @@ expect_prints unless-stopped on_h1 docker inspect -f '{{.HostConfig.RestartPolic
 
 say "-- the unchanged files describe the stack, and it survives its first machine"
 expect_success 'no changes' shoal 2 stack diff
+expect_exit 0 api 2 GET /stacks/shop
+expect_json '(.RollbackTo // 0) == 0'
 expect_match_within 60 '^shop survives' shoal 1 survival
 service_stop 1 dockerd
 host_kill 1

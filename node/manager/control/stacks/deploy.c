@@ -132,6 +132,17 @@ static bool has_changed_nothing(const struct run *r, const struct stack_content 
     return content_hash(live) == content_hash(stack_content_of(r->a->store, &r->st, r->st.good));
 }
 
+/* `stack import` first deploys the services tied to one node and with their ports closed. No rollback may
+ * return to that. */
+static bool is_step_of_import(const struct stack_content *c)
+{
+    for (size_t i = 0; i < c->services.count; i++)
+        if (c->services.items[i].spec != NULL &&
+            label_is_true(&c->services.items[i].spec->labels, LABEL_PORTS_CLOSED))
+            return true;
+    return false;
+}
+
 /* Ends a successful deploy, and makes its revision the good revision. The requested content is
  * replaced with the specs as they are in the store, so that a rollback also restores what admission
  * has filled in, and the services that this deploy did not change. */
@@ -153,7 +164,8 @@ static int end_done(struct run *r)
      * rollback still returns to the revision before the good one. */
     if (last->cause == STACK_ROLLBACK ? last->source != r->st.good || r->st.good == 0
                                       : !has_changed_nothing(r, &live))
-        r->st.previous = r->st.good;
+        r->st.previous =
+            is_step_of_import(stack_content_of(r->a->store, &r->st, r->st.good)) ? 0 : r->st.good;
     fields_deinit(&stack_content_type, &live);
     r->st.good = last->number;
     if (rc == ERR_TOO_LARGE)

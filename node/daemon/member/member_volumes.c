@@ -194,6 +194,9 @@ void volumes_commanded(struct member *m, const struct copy_command_list *command
 {
     if (m->volumes.put_away.count > 0)
         volumes_changed(m);
+    else if (commands->count >
+             0) /* a former holder gives up its volume without telling the runtime */
+        m->volumes.is_outdated = true;
     if (m->volumes.is_open)
         note_put_away(m, commands);
 }

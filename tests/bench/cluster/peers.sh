@@ -5,7 +5,7 @@
 #
 #   PEER     a folder with Docker's programs (lib_peer.sh); by default Debian's
 #   IMAGE    the archive that `image` loads; by default one of about 500 MB is made, and kept in the cache
-#   ROUNDS   how often each part runs (1); the table has the medians
+#   ROUNDS   how often each part runs (3); the table has the medians and ranges
 #   SYSTEMS  one or two of swarm, shoal, aged (Shoal, with a first host as age.py leaves it) and former
 #   AGAINST  the commit that is `former`
 #   NODES    how many `join` (120)
@@ -21,7 +21,7 @@ need jq docker iptables
 . ./lib_dockerd.sh
 
 PARTS="replicas image run logs writes lost memory"
-SYSTEMS=${SYSTEMS:-swarm shoal} ROUNDS=${ROUNDS:-1} NODES=${NODES:-120}
+SYSTEMS=${SYSTEMS:-swarm shoal} ROUNDS=${ROUNDS:-3} NODES=${NODES:-120}
 SMALL=shoal.alt/small:1 # no registry has this domain, so Shoal asks none, as Swarm is told not to
 STEP_SECONDS_MAX=300
 LINES_COUNT=1000000

@@ -1,4 +1,4 @@
-# Lines of ROW, SYSTEM, VALUE and UNIT, between tabs, to a Markdown table of the medians. The ratio says how
+# Lines of ROW, SYSTEM, VALUE and UNIT, between tabs, to a Markdown table of the medians and ranges. The ratio says how
 # many times better Shoal is. A figure without a unit is a rate: more is better.
 BEGIN { FS = "\t"; other = "swarm" }
 
@@ -19,10 +19,15 @@ function median(row, name,    n) {
 
 function rounded(value) { return sprintf(value >= 100 ? "%.0f" : value >= 10 ? "%.1f" : "%.2f", value) }
 
+function range(row, name,    n) {
+    n = count[row, name]
+    return n == 1 ? "" : " (" rounded(sorted[row, name, 1]) " to " rounded(sorted[row, name, n]) ")"
+}
+
 function cell(row, name) {
     if (!count[row, name])
         return ""
-    return rounded(median(row, name)) (unit[row] == "" ? "" : " " unit[row])
+    return rounded(median(row, name)) (unit[row] == "" ? "" : " " unit[row]) range(row, name)
 }
 
 function ratio(row,    theirs, shoal) {

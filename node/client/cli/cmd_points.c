@@ -187,11 +187,15 @@ static bool check_stack_is_new(struct stack_api *api, const char *name)
 static bool check_volumes_are_new(struct invocation *in, const struct stack_clone *c)
 {
     json_auto_t *rows = get_json(in, "/cluster/volumes"), *names = json_object();
+    const struct path prefix = path_of("%.300s_", c->from);
 
     EACH_ITEM (row, rows) {
         json_auto_t *name = stack_clone_name(c, text_at(row.value, "Name"));
 
-        (void)json_object_set_new(names, text_at(name, ""), json_true());
+        EACH_ITEM (user, at(row.value, "Services")) {
+            if (strncmp(text_at(user.value, ""), prefix.text, strlen(prefix.text)) == 0)
+                (void)json_object_set_new(names, text_at(name, ""), json_true());
+        }
     }
     EACH_ITEM (row, rows) {
         const char *name = text_at(row.value, "Name");

@@ -437,6 +437,39 @@ static bool has_rollback_failed(struct stack_api *api, const char *name,
            text_is(last, "Cause", "rollback") && text_is(last, "State", "failed");
 }
 
+static bool asks_for_points(const json_t *spec)
+{
+    const char *keep = stack_label(spec, LABEL_VOLUME_REWIND);
+    int64_t length;
+
+    if (keep[0] == '\0')
+        return strcmp(stack_label(spec, LABEL_SURVIVE), "true") == 0;
+    return duration_parse(slice_of_str(keep), &length) == 0 && length > 0;
+}
+
+/* The points of a volume end when its service no longer asks for them, and the rewind comes only afterwards. */
+static bool check_points_stay(struct stack_api *api, const char *name, const json_t *status,
+                              json_int_t revision)
+{
+    json_auto_t *former = NULL, *present = NULL;
+
+    if (revision == 0 && text_is(stack_status_last(status), "State", "rolled_back"))
+        return true; /* only the data has yet to go back */
+    former = read_target(api, name, status, &revision);
+    present = former == NULL ? NULL : stack_api_fetch(api, name);
+    EACH_FIELD (s, at(present, "services")) {
+        const json_t *then = stack_get(former, "services", s.key);
+
+        if (then != NULL && asks_for_points(s.value) && !asks_for_points(then))
+            return stack_report(
+                "in revision %lld, service %s keeps no points, so the rollback would delete them "
+                "before the data has gone back; run `shoal stack rewind %s --to TIME`, and deploy "
+                "the older file with `survive: true`",
+                (long long)revision, s.key, name);
+    }
+    return present != NULL;
+}
+
 /* The specs go back first, because the newer tasks would migrate the older data again. The older
  * services may well fail on the newer data. So a failed rollback is completed after the rewind. */
 static int roll_back_with_data(struct invocation *in, json_int_t asked, struct rewind_plan *plan)
@@ -451,7 +484,8 @@ static int roll_back_with_data(struct invocation *in, json_int_t asked, struct r
     int result;
 
     if (status == NULL || !rewind_plan_add_stack(in, plan, name) ||
-        !rollback_aim_find(status, asked, &aim) || !rewind_plan_aim(in, plan, aim.time))
+        !check_points_stay(&api, name, status, asked) || !rollback_aim_find(status, asked, &aim) ||
+        !rewind_plan_aim(in, plan, aim.time))
         return EXIT_ERROR;
     specs.revision = aim.revision;
     if (!aim.has_specs && (result = roll_back_specs(in, &specs)) != EXIT_OK)

@@ -191,12 +191,11 @@ bool rewind_plan_aim(struct invocation *in, struct rewind_plan *plan, wall_ns ti
 }
 
 /* Keeps the volumes of the last rewind. Undoing an earlier rewind of another volume would discard all
- * that was written to that volume since. A volume stays if a later rewind has failed, since its
- * record then no longer shows whether it took part. */
+ * that was written to that volume since. A rewind that has failed has replaced the record of the one before. */
 static bool leave_out_earlier_rewinds(struct invocation *in, struct rewind_plan *plan)
 {
     const struct rewind_target_list *targets = &plan->request.targets;
-    wall_ns *ends = calloc(targets->count, sizeof(*ends)), last = 0;
+    wall_ns *ends = calloc(targets->count, sizeof(*ends)), last = 0, last_failed = 0;
     bool is_good = true;
 
     if (ends == NULL)
@@ -211,7 +210,14 @@ static bool leave_out_earlier_rewinds(struct invocation *in, struct rewind_plan 
             ends[i] = 0;
         if (at(rewind, "Error") == NULL)
             last = MAX(last, ends[i]);
+        else if (at(v, "Mirror.Points.UndoTo") != NULL)
+            last_failed = MAX(last_failed, ends[i]);
     }
+    if (is_good && targets->count > 1 && last_failed > last)
+        is_good =
+            stack_report("the last rewind has failed and changed nothing, so it is unknown which "
+                         "volumes the one "
+                         "before has changed; use `shoal volume rewind --undo` for each of them");
     for (size_t i = targets->count; i-- > 0 && is_good;)
         if (ends[i] < last)
             is_good = leave_out(plan, i, "was not part of the last rewind");

@@ -40,6 +40,8 @@ expect_exit 0 shoal 1 image import image.tar web:1
 
 say "-- a deploy takes a point, and its rollback can take the data along, though the older version fails on the newer data"
 write_file 1 '[ ! -e /db/migrated ] || exit 1'
+printf 'services: {db: {deploy: {labels: {shoal.volume.rewind: 0s}}}}\n' >without-points.yaml
+expect_exit 0 shoal 1 stack deploy -c compose.yaml -c without-points.yaml blog
 expect_exit 0 shoal 1 stack deploy blog
 expect_match_within 30 'it can go back to about .*, and keeps its past for 24h' shoal 1 volume status blog_db
 set_table one
@@ -48,6 +50,7 @@ expect_exit 0 shoal 1 stack deploy blog
 before=$(point_of_deploy)
 expect_within 30 table_is one
 expect_success 'before a deploy' shoal 1 volume points blog_db
+expect_error 'service blog_db keeps no points' shoal 1 stack rollback --with-data --yes --to 1 blog
 expect_error 'confirm with --yes' shoal 1 stack rollback --with-data blog </dev/null
 expect_match 'VERSION=1'
 expect_success 'volume blog_uploads gets the data of' shoal 1 stack rollback --with-data --yes blog
@@ -114,6 +117,7 @@ RESTIC_PASSWORD=hidden-word expect_prints dumped restic -q --no-cache -r reposit
 expect_absent pause docker_on "$(holder_of blog_db "$at")" events --since "$since" --until "$(date +%s)"
 
 say "-- an undo reverts only the last rewind"
+expect_error 'the last rewind has failed' shoal 1 stack rewind --dry-run --undo blog
 expect_exit 0 shoal 1 volume rewind --yes --to 0s blog_uploads
 expect_success 'volume blog_db was not part of the last rewind' shoal 1 stack rewind --dry-run --undo blog
 

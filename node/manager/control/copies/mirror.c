@@ -346,9 +346,9 @@ static void step_growth(const struct plan *p, struct volume *v)
         m->growth = GROWTH_RESIZING;
 }
 
-/* Returns whether the volume has to be unmounted: to be made plain, to grow, for a check or a rewind, or because its holder
- * shuts down and the mirror needs the last writes. A move or a restore goes first, since each stops
- * the tasks itself and depends on the state of the mount. */
+/* Returns whether the volume has to be unmounted: for a rewind, to lose its mirror, to grow, for a check,
+ * or because its holder shuts down and the mirror needs the last writes. All but a rewind wait for a move
+ * or a restore, since those stop the tasks themselves and depend on the state of the mount. */
 static bool must_unmount(const struct volume *v, const struct node *holder)
 {
     const struct volume_mirror *m = v->mirror;
@@ -412,8 +412,9 @@ static void follow_nodes(struct plan *p, struct volume *v)
     const struct node *n = plan_get_node(p, &m->set.mirror.node_id);
     struct errmsg why;
 
-    /* A removed node never reports, so waiting for its confirmation of the set would never end. A
-     * node that is down cannot report its own fault, so the error is set here. */
+    /* After a restore or a recovery of the cluster, the managers wait for both nodes to confirm which
+     * copies are in sync. A removed node never reports, so they stop waiting for it. A node that is
+     * down cannot report its own fault, so the error is set here. */
     if (n == NULL)
         m->of_mirror.is_in_doubt = false;
     else if (node_is_down(n) && check_copies(n, &why) < 0)

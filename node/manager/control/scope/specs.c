@@ -256,7 +256,7 @@ static int check_task(struct scope_check *sc, const void *obj)
     for (size_t i = 0; rc == 0 && i < sidecars.count; i++)
         rc = scope_check_spec(sc, &sidecar_type, &sidecars.items[i]);
     sidecars_clear(&sidecars);
-    /* The service joins the proxy's network, where other stacks can resolve its host name. */
+    /* The service joins the proxy's network, where other stacks can resolve the `hostname` of its containers. */
     if (rc == 0 && str_map_get(&sc->service->labels, LABEL_HTTPS_HOSTS) != NULL)
         rc = check_dns_name(sc, hostname_of(sc->service));
     return rc < 0 ? rc : check_log(sc, t->log_driver);

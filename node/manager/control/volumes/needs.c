@@ -172,9 +172,9 @@ static int collect(const struct store *s, const struct node *n, struct volume_ne
         bool holds = id_equal(&v->node_id, &n->id),
              is_busy = v->move != NULL || v->backup.job != NULL;
 
-        /* If the claim names another holder or none, the node's volume of that name has other data,
-         * and may be the last copy of that data. During a move or a backup job, any node may have
-         * data that the operation depends on. */
+        /* `may_be_last` forbids a prune in two cases. If this node is not the holder, its volume of
+         * that name has other data, perhaps the only copy. And a move or a backup job may depend on
+         * the data of any node. */
         if (rc == 0 && (holds || is_busy || !n->description.volumes.is_complete ||
                         node_copy(n, v->name) != NULL || volume_has_leftover_on(v, &n->id)))
             rc = add(all, (struct volume_need){ .name = v->name,

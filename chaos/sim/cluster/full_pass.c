@@ -68,14 +68,20 @@ static void compare(const struct plan *partial, const struct plan *full, const s
 {
     const struct service *s = plan_get_service(full, service),
                          *own = plan_get_service(partial, service);
+    const struct service *stored = store_service(full->store, service);
     const struct daemon *d = running_daemon();
     struct id task;
 
     /* A partial pass that ends an update leaves the rest to the next pass. */
     if (partial->is_unfinished) {
-        if (!full->is_unfinished && update_is_running(store_service(full->store, service)) &&
+        if (!full->is_unfinished && update_is_running(stored) &&
             !fields_equal(&update_status_type, s->update_status, own->update_status))
             world_fail(d->world, "a partial pass ends the update of %s otherwise than a full one",
+                       s->spec.name);
+        if (!full->is_unfinished && s->spec_version == stored->spec_version &&
+            update_is_running(s) == update_is_running(stored) &&
+            update_is_running(own) == update_is_running(stored))
+            world_fail(d->world, "a partial pass over %s is unfinished, and a full one is not",
                        s->spec.name);
         return;
     }
@@ -87,7 +93,9 @@ static void compare(const struct plan *partial, const struct plan *full, const s
     if (!id_is_none(&task))
         world_fail(d->world, "a partial pass leaves task %s of %s otherwise than a full one",
                    task.text, s->spec.name);
-    if (partial->deadline > full->deadline)
+    if (partial->deadline > full->deadline ||
+        (full->awaiting != NULL && full->awaiting->count > 0 &&
+         omap_get(partial->awaiting, id_slice(service)) == NULL))
         world_fail(d->world, "a partial pass over %s wakes later than a full one", s->spec.name);
 }
 
@@ -97,6 +105,7 @@ void __wrap_service_reconcile(struct plan *p, struct allocator *a, struct schedu
     struct allocator *own_allocator = NULL;
     struct schedule *own_schedule = NULL;
     struct prng rng = *p->rng;
+    struct omap awaiting = { 0 };
     struct plan full;
     /* A new schedule would not know the tasks that the plan has placed for earlier services. */
     bool can_compare =
@@ -105,7 +114,7 @@ void __wrap_service_reconcile(struct plan *p, struct allocator *a, struct schedu
     plan_init(&full, p->store, p->now, &rng);
     if (can_compare) {
         full.routed = p->routed;
-        full.awaiting = p->awaiting == NULL ? NULL : &(struct omap){ 0 };
+        full.awaiting = p->awaiting == NULL ? NULL : &awaiting;
         full.confirmations = p->confirmations;
         full.steps = p->steps;
         for (unsigned kind = 1; kind <= OBJECT_KIND_MAX; kind++)
@@ -115,12 +124,11 @@ void __wrap_service_reconcile(struct plan *p, struct allocator *a, struct schedu
         while (!allocator_begin(own_allocator, &full) && full.err == 0)
             continue;
         __real_service_reconcile(&full, own_allocator, &own_schedule, service);
-        if (full.awaiting != NULL)
-            omap_deinit(full.awaiting);
     }
     __real_service_reconcile(p, a, schedule, service);
     if (can_compare && p->focus != NULL && p->err == 0 && full.err == 0)
         compare(p, &full, service);
     plan_deinit(&full);
+    omap_deinit(&awaiting);
     allocator_free(own_allocator);
 }

@@ -95,11 +95,11 @@ static int apply_transaction(struct manager *m, raft_index index, struct slice d
     fields_deinit(&transaction_type, &t);
     if (rc < 0)
         return rc;
+    if (m->leading) /* first, because it borrows objects that the store has replaced */
+        control_changed(m->control, &changes);
     rc = store_batch_add(m->gathering, &changes, index);
     if (rc < 0)
         return -ENOMEM;
-    if (m->leading)
-        control_changed(m->control, &changes);
     dispatcher_changed(m->dispatcher, &changes);
     m->cfg.on_changed(m->cfg.ctx, &changes);
     return 0;

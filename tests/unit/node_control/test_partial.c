@@ -1,5 +1,6 @@
 /* A large service goes through the same changes with partial passes and with full ones. The cluster's simulator
  * compares single passes; this covers what needs many slots: postponed passes, and a focus that is too small. */
+#include "base/err.h"
 #include "node/manager/control/reconcile/partial.h"
 #include "node/manager/control/tasks/revisions.h"
 #include "tests/support/unit.h"
@@ -135,6 +136,22 @@ TEST(test_the_tasks_of_a_lost_node_and_new_slots_are_spread)
     assert_int_equal(let_agents_work(0).outcome, OUTCOME_DONE);
 }
 
+/* Otherwise requests that overtake each plan could keep a large service from ever getting a step. */
+TEST(test_a_refused_plan_is_made_again_by_the_next_pass)
+{
+    struct world *w = &partial.w;
+
+    control_heard(w->control, &w->nodes[1], CONTROL_LEFT, w->now);
+    for (int i = 0; i < 3; i++) {
+        struct control_output out;
+
+        assert_int_equal(control_pass(w->control, w->store, w->now, &out), 0);
+        assert_true(out.plan.changes.count > REPLICAS / NODES);
+        fields_deinit(&transaction_type, &out.plan);
+        control_planned(w->control, ERR_STALE);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -143,6 +160,8 @@ int main(void)
                                         set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_the_tasks_of_a_lost_node_and_new_slots_are_spread,
                                         set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_refused_plan_is_made_again_by_the_next_pass, set_up,
+                                        tear_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -148,6 +148,11 @@ bool task_is_known(struct plan *p, const struct task *t)
     return false;
 }
 
+wall_ns task_awaits_routing_until(const struct task *t)
+{
+    return MAX(t->updated_at + ROUTING_WAIT_NS, t->leave_by);
+}
+
 bool task_serves(struct plan *p, const struct task *t)
 {
     return task_is_ready(t) && (t->attachments.count == 0 || task_is_known(p, t));

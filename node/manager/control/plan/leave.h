@@ -24,4 +24,7 @@ bool task_is_known(struct plan *p, const struct task *t);
 /* Ready, and every reachable node routes to it. */
 bool task_serves(struct plan *p, const struct task *t);
 
+/* After that time, no decision about the stored task depends on what the nodes have confirmed. */
+wall_ns task_awaits_routing_until(const struct task *t);
+
 #endif /* NODE_MANAGER_CONTROL_PLAN_LEAVE_H */

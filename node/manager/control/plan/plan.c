@@ -417,14 +417,14 @@ struct tasks_view plan_tasks_in_focus(struct plan *p, const struct id *service)
     if (f == NULL)
         return plan_tasks_of_service(p, service);
     list.items =
-        list_memory(p, f->task_count + (f->is_read_only ? 0 : p->changed[OBJECT_TASK].count));
+        list_memory(p, f->task_count + (f->omits_created ? 0 : p->changed[OBJECT_TASK].count));
     if (list.items == NULL)
         return (struct tasks_view){ 0 };
     for (size_t i = 0; i < f->task_count; i++)
         if ((list.items[list.count] = plan_current(p, OBJECT_TASK, task_object(f->tasks[i]))) !=
             NULL)
             list.count++;
-    if (!f->is_read_only)
+    if (!f->omits_created)
         list.count = add_created(p, OBJECT_TASK, of_service, service, list.items, list.count);
     return (struct tasks_view){ (const struct task **)(void *)list.items, list.count };
 }

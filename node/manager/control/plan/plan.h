@@ -31,7 +31,7 @@ struct focus {
     struct id service;
     const struct task *const *tasks; /* the stored tasks of those slots */
     size_t task_count;
-    bool is_read_only; /* the plan has created no task of the service, and creates none meanwhile */
+    bool omits_created;                /* lists leave out the tasks that the plan has created */
     const struct omap *tasks_on_nodes; /* node id -> size_t, the running tasks of the other slots */
     const struct other_slots *others;  /* tasks/slot_facts.h */
 };

@@ -185,13 +185,18 @@ void control_stop(struct control *c)
     drop_reports(c);
 }
 
-void control_reset(struct control *c)
+static void look_at_everything(struct control *c)
 {
     c->all_dirty = c->nodes_dirty = c->networks_dirty = true;
     c->is_queue_complete = false;
     c->stacks.due = 0;
     c->latest = INT64_MAX;
     allocator_reset(c->allocator);
+}
+
+void control_reset(struct control *c)
+{
+    look_at_everything(c);
     slot_caches_clear(&c->slots);
 }
 
@@ -523,7 +528,7 @@ static void complete_queue(struct control *c, const struct store *s)
         mark_dirty(c, id);
 }
 
-/* A full pass over a service looks at all its tasks. Where that takes longer than the steps, small passes would
+/* A full pass over a service looks at all its tasks. Where that takes longer than the steps, passes with fewer steps would
  * be no shorter, only more. The most that is allowed still fits one log entry. */
 static size_t steps_for(size_t tasks)
 {
@@ -680,7 +685,7 @@ static void continue_later(struct control *c)
     }
     list_splice_back(&c->planned_reports, &c->reports);
     list_splice_back(&c->reports, &c->planned_reports);
-    control_reset(c);
+    look_at_everything(c);
 }
 
 static int plan_pass(struct control *c, const struct store *s, struct control_time now,
@@ -718,6 +723,7 @@ static int plan_pass(struct control *c, const struct store *s, struct control_ti
     plan_deinit(&plan);
     if (rc < 0) {
         fields_deinit(&transaction_type, &out->plan);
+        slot_caches_clear(&c->slots); /* without memory, facts may be wrong */
         continue_later(c);
         return rc;
     }

@@ -62,8 +62,8 @@ static bool has_superseded_command(const struct slot_facts *f, size_t number)
 }
 
 struct totals {
-    size_t live, dirty, steps;
-    size_t busy; /* of the slots outside the focus, without those that may release their permit */
+    size_t live, dirty, steps, early_steps;
+    size_t busy; /* the least number of busy slots that the update will count */
     bool needs_full_pass;
 };
 
@@ -79,15 +79,18 @@ static struct totals choose_needy(struct slot_cache *c)
         sum.dirty += f->is_dirty;
         sum.needs_full_pass =
             sum.needs_full_pass || f->need == SLOT_NEEDS_FULL_PASS || has_superseded_command(f, i);
-        c->slots[i].is_in_focus = f->need == SLOT_NEEDS_EACH_PASS ||
-                                  (f->need == SLOT_NEEDS_STEP && ++sum.steps <= CANDIDATES_MAX);
+        c->slots[i].is_in_focus =
+            f->need == SLOT_NEEDS_EACH_PASS ||
+            (f->need == SLOT_NEEDS_EARLY_STEP && ++sum.early_steps <= CANDIDATES_MAX) ||
+            (f->need == SLOT_NEEDS_STEP && ++sum.steps <= CANDIDATES_MAX);
         if (!c->slots[i].is_in_focus)
             sum.busy += f->update.progress.busy - f->update.stalled.overdue;
     }
     return sum;
 }
 
-/* Scaling down compares all slots, and so do an update at its deadline and one that catches up. */
+/* Scaling down compares all slots. So does an update at its deadline, and a completed update that has
+ * dirty slots left (catch_up() in update.c). */
 static bool needs_full_pass(const struct plan *p, const struct service *s, const struct totals *sum)
 {
     const struct update_status *u = s->update_status;
@@ -164,6 +167,7 @@ static void add_other(struct plan *p, const struct slot_facts *f, struct other_s
         f->runs_on[k]->tasks++;
     if (f->wake_at != 0)
         plan_wake_at(p, f->wake_at);
+    sum->awaits_routing |= f->routed_index > p->routed && p->now.wall < f->routed_until;
 }
 
 static int compare_ids(const void *a, const void *b)
@@ -215,9 +219,11 @@ static enum pass_kind choose(struct slot_cache *c, struct plan *p, const struct 
         .others = { .delays_start = c->basis.delays_start,
                     .facts = c->facts,
                     .fact_count = c->count },
-        .leaves_steps = sum.steps > CANDIDATES_MAX,
+        .leaves_steps = MAX(sum.steps, sum.early_steps) > CANDIDATES_MAX,
     };
     describe(c, p, out);
+    if (out->others.awaits_routing)
+        plan_await_routing(p, &s->id);
     return PASS_PARTIAL;
 }
 

@@ -13,7 +13,7 @@
 #include "node/manager/control/reconcile/slot_cache.h"
 
 #define PARTIAL_FROM_REPLICAS 256 /* below that, a full pass is as quick */
-#define PARTIAL_STEPS_MAX     128 /* a pass costs little more than its steps, so it can be short */
+#define PARTIAL_STEPS_MAX     128 /* tasks that one partial pass creates, starts, stops or removes */
 
 enum pass_kind {
     PASS_FULL,
@@ -27,8 +27,8 @@ struct partial_pass {
     bool leaves_steps; /* to a next pass, because more slots need one than fit into the focus */
 };
 
-/* Fills `out` for PASS_PARTIAL, which lasts until the next change of the store, and requests a pass for when
- * a slot outside the focus needs one. */
+/* For PASS_PARTIAL it fills `out`, which borrows from the cache and the plan. It then also requests a pass
+ * for when a slot outside the focus needs one. */
 enum pass_kind partial_prepare(struct slot_caches *all, struct plan *p, const struct id *service,
                                uint64_t from_replicas, struct partial_pass *out);
 

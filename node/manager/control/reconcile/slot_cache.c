@@ -127,7 +127,7 @@ void slot_caches_changed(struct slot_caches *all, const struct store_change *cha
 }
 
 static void follow_nodes(struct slot_caches *all, const struct store *store,
-                         const struct omap *nodes)
+                         const struct omap *nodes, bool is_planned)
 {
     struct store_iter it;
 
@@ -137,8 +137,10 @@ static void follow_nodes(struct slot_caches *all, const struct store *store,
         STORE_EACH_OF_NODE (&it, store, &node, t) {
             struct slot_cache *c = omap_get(&all->of_service, id_slice(&t->service_id));
 
-            if (c != NULL)
-                c->slots[t->slot].is_fresh = false;
+            if (c == NULL)
+                continue;
+            c->slots[t->slot].is_fresh = false;
+            c->slots[t->slot].is_planned |= is_planned;
         }
     }
 }
@@ -146,8 +148,8 @@ static void follow_nodes(struct slot_caches *all, const struct store *store,
 void slot_caches_follow_nodes(struct slot_caches *all, const struct plan *p)
 {
     if (all->of_service.count > 0) {
-        follow_nodes(all, p->store, &all->changed_nodes);
-        follow_nodes(all, p->store, &p->changed[OBJECT_NODE]);
+        follow_nodes(all, p->store, &all->changed_nodes, /*is_planned=*/false);
+        follow_nodes(all, p->store, &p->changed[OBJECT_NODE], /*is_planned=*/true);
     }
     omap_deinit(&all->changed_nodes);
 }
@@ -166,6 +168,7 @@ static bool follow_plan(struct slot_cache *c, const struct plan *p, const struct
         if (t->version.index == 0)
             return false;
         c->slots[t->slot].is_fresh = false;
+        c->slots[t->slot].is_planned = true;
     }
     return true;
 }
@@ -219,19 +222,21 @@ static void refresh_slot(struct slot_cache *c, struct plan *p, const struct serv
     const struct focus focus = { .service = s->id,
                                  .tasks = slot->tasks,
                                  .task_count = slot->task_count,
-                                 .is_read_only = true,
+                                 .omits_created = true,
                                  .others = &none };
 
     plan_set_focus(p, &focus);
     c->facts[number] = slot_facts_of(p, s, &c->tallies);
     plan_set_focus(p, NULL);
-    slot->is_fresh = true;
+    slot->is_fresh = !slot->is_planned;
+    slot->is_planned = false;
 }
 
 enum slot_freshness slot_cache_refresh(struct slot_cache *c, struct plan *p,
                                        const struct service *s)
 {
-    /* The changes between the two indexes have become confirmed, or unconfirmed again. */
+    /* If the nodes have confirmed another log index than before, the later changes may have become
+     * confirmed, or unconfirmed again. */
     const uint64_t unchanged_until =
         c->basis.routed == p->routed ? UINT64_MAX : MIN(c->basis.routed, p->routed);
     size_t stale = 0;
@@ -243,7 +248,8 @@ enum slot_freshness slot_cache_refresh(struct slot_cache *c, struct plan *p,
     for (size_t i = 0; i < c->count; i++) {
         const struct slot_facts *f = &c->facts[i];
 
-        if (f->routed_index > unchanged_until || (f->wake_at != 0 && f->wake_at <= p->now.wall))
+        if ((f->routed_index > unchanged_until && p->now.wall < f->routed_until) ||
+            (f->wake_at != 0 && f->wake_at <= p->now.wall))
             c->slots[i].is_fresh = false;
         if (!c->slots[i].is_fresh && ++stale <= SLOTS_REFRESHED_MAX)
             refresh_slot(c, p, s, i);

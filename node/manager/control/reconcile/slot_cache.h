@@ -4,7 +4,7 @@
  * Invariants:
  *   - A cache has all stored tasks of its service, each in its slot.
  *   - Facts that are not stale equal what slot_facts_of() would return now.
- *   - Facts may rest on changes of a plan, so all caches are dropped if a plan is not applied whole.
+ *   - Facts that were computed from the changes of a plan stay stale, because that plan may not be applied.
  *   - A cache that runs out of memory is dropped. That costs only time. */
 #ifndef NODE_MANAGER_CONTROL_RECONCILE_SLOT_CACHE_H
 #define NODE_MANAGER_CONTROL_RECONCILE_SLOT_CACHE_H
@@ -15,6 +15,7 @@ struct cached_slot {
     const struct task **tasks; /* borrowed from the store */
     size_t task_count;
     bool is_fresh;    /* its facts are not stale */
+    bool is_planned;  /* the present plan has changed one of its tasks or nodes */
     bool is_in_focus; /* of the present pass */
 };
 
@@ -30,7 +31,8 @@ struct slot_basis {
 
 struct slot_cache {
     struct slot_basis basis;
-    struct cached_slot *slots; /* these two by the slots' numbers, which begin at 1 */
+    /* Both arrays are indexed by the number of the slot, so their first entries are unused. */
+    struct cached_slot *slots;
     struct slot_facts *facts;
     size_t count;
     struct omap tallies; /* node id -> struct node_tally */
@@ -61,7 +63,7 @@ enum slot_freshness {
 enum slot_freshness slot_cache_refresh(struct slot_cache *c, struct plan *p,
                                        const struct service *s);
 
-#define SLOTS_REFRESHED_MAX \
-    700 /* in one pass; the reports of two passes and the steps of one change fewer */
+/* The most slots that one pass refreshes. It exceeds what the reports of two passes and the steps of one pass can make stale. */
+#define SLOTS_REFRESHED_MAX 700
 
 #endif /* NODE_MANAGER_CONTROL_RECONCILE_SLOT_CACHE_H */

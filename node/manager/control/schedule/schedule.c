@@ -184,8 +184,10 @@ static bool stops_in_this_pass(const struct plan *p, const struct task *t)
     return stored != NULL && task_is_live(stored);
 }
 
-bool schedule_needs_task(const struct plan *p, const struct task *t)
+bool schedule_needs_task(struct plan *p, const struct task *t)
 {
+    if (count_failure(p, t) > 0)
+        plan_wake_at(p, t->status.timestamp + RECENT_FAILURE_NS);
     return t->status.state <= TASK_PENDING || count_failure(p, t) > 0 || stops_in_this_pass(p, t);
 }
 

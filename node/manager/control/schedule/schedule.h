@@ -87,9 +87,10 @@ const char *spread_value(const struct placement_preference *preference, const st
 /* Whether the image runs there, as far as `p` names platforms. */
 bool node_has_platform(const struct node *n, const struct placement *p);
 
-/* Whether a partial pass has to show the task to the scheduler. Of the others, it needs only the number on each node. */
-bool schedule_needs_task(const struct plan *p, const struct task *t);
-/* After a partial pass, since the schedule knows only the slots of that focus. */
+/* Whether a partial pass has to show the task to the scheduler, which otherwise needs only the number of tasks
+ * on each node. Requests a pass for when time alone changes the answer. */
+bool schedule_needs_task(struct plan *p, const struct task *t);
+/* Drops the counts of the last service. After a partial pass they cover only the slots of its focus. */
 void schedule_forget_service(struct schedule *s);
 
 #endif /* NODE_MANAGER_CONTROL_SCHEDULE_SCHEDULE_H */

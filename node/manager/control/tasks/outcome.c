@@ -350,6 +350,8 @@ static const char *what_is_awaited(struct plan *p, const struct census *c,
                        outcome_error_of(c->waiting).text);
         return text;
     }
+    if (p->focus != NULL) /* a partial pass only asks whether the change is done */
+        return "";
     slots = slots_of(p, c->s);
     prepull = prepull_read(p, c->s, &slots);
     if (prepull.awaited == NULL)

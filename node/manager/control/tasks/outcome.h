@@ -38,7 +38,8 @@ bool outcome_is_open(const struct service *s);
 /* What slots add to the question whether a change is done. */
 struct outcome_counts {
     size_t done, working;
-    size_t settled, settled_unmonitored; /* with the monitor time, and if that is skipped */
+    size_t settled;             /* slots whose task has run for the monitor time */
+    size_t settled_unmonitored; /* slots that count as settled if the monitor time is skipped */
     bool has_proven_task;
     wall_ns progressed_at;
 };

@@ -266,7 +266,7 @@ static void start_slot(struct plan *p, const struct service *s, const struct tas
     }
 }
 
-static void start_prepared(struct plan *p, const struct service *s)
+void service_start_prepared(struct plan *p, const struct service *s)
 {
     struct tasks_view tasks = plan_tasks_in_focus(p, &s->id);
     bool has_held = false, must_be_known;
@@ -414,15 +414,6 @@ static void check_invariants(struct plan *p, const struct id *service_id)
     }
 }
 
-void service_advance_slots(struct plan *p, const struct service *s, struct slots *slots)
-{
-    replace_advance(p, s, slots);
-    service_restart_dead(p, s, slots);
-    tasks_leave(p, &s->id);
-    start_prepared(p, s);
-    history_trim(p, &s->id);
-}
-
 /* Ends a partial pass. The slots outside its focus learn of a new state of the update only in the next pass. */
 static void end_focus(struct plan *p, struct schedule *schedule, const struct service *s)
 {
@@ -461,7 +452,7 @@ void service_reconcile(struct plan *p, struct allocator *a, struct schedule **sc
     s = plan_get_service(p, service_id);
     allow_reconcile(p, s);
     tasks_leave(p, service_id);
-    start_prepared(p, s);
+    service_start_prepared(p, s);
     refresh_ports(p, service_id);
     if (allocated)
         place_tasks(p, a, schedule, service_id);

@@ -39,8 +39,8 @@ struct slots {
 /* service.c: reconciles one service, which may be gone. Returns nothing: the plan has it all. */
 void service_reconcile(struct plan *p, struct allocator *a, struct schedule **s,
                        const struct id *service_id);
-/* service.c: the decisions about each slot in the focus that need neither another slot nor the scheduler. */
-void service_advance_slots(struct plan *p, const struct service *s, struct slots *slots);
+/* service.c: starts the prepared tasks whose predecessors have stopped, and whose time has come. */
+void service_start_prepared(struct plan *p, const struct service *s);
 size_t slots_count_live(const struct slots *slots);
 
 /* slots.c: a service's tasks, ordered by slot and age; the end of the slot that starts at

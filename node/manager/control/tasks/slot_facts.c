@@ -48,8 +48,10 @@ static void add_tasks(struct plan *p, const struct service *s, struct omap *tall
         const enum slot_need need = need_of_task(p, s, t);
 
         f->need = MAX(f->need, need);
-        if (t->attachments.count > 0)
+        if (t->attachments.count > 0) {
             f->routed_index = MAX(f->routed_index, t->version.index);
+            f->routed_until = MAX(f->routed_until, task_awaits_routing_until(t));
+        }
         if (!task_is_live(t) || task_state_is_terminal(t->status.state) || id_is_none(&t->node_id))
             continue;
         if (running == ARRAY_LEN(f->runs_on))
@@ -59,8 +61,9 @@ static void add_tasks(struct plan *p, const struct service *s, struct omap *tall
     }
 }
 
-/* A replacement that may return to its old task, or whose new task is outdated, changes during the pass
- * which tasks are dirty and which pre-pull. The other causes share a limit of moves. */
+/* Returns whether the slot's open replacement can only go on or succeed. If it could return to its old task,
+ * or if its new task were outdated, the pass itself would change which slots are dirty. Replacements with
+ * another cause than an update or a lost node share a limit with the other slots. */
 static bool is_plain_replacement(struct plan *p, const struct service *s, const struct slot *slot,
                                  bool is_dirty)
 {
@@ -89,6 +92,19 @@ static void add_live_task(struct plan *p, const struct service *s, const struct 
         f->need = SLOT_NEEDS_FULL_PASS;
 }
 
+/* The plan has no steps left, so a reconciler that wants one marks it as unfinished. */
+static enum slot_need need_of_steps(struct plan *p, const struct service *s, struct slots *one)
+{
+    replace_advance(p, s, one);
+    service_restart_dead(p, s, one);
+    if (p->is_unfinished)
+        return SLOT_NEEDS_EARLY_STEP;
+    tasks_leave(p, &s->id);
+    service_start_prepared(p, s);
+    history_trim(p, &s->id);
+    return p->is_unfinished ? SLOT_NEEDS_STEP : SLOT_NEEDS_NOTHING;
+}
+
 struct slot_facts slot_facts_of(struct plan *p, const struct service *s, struct omap *tallies)
 {
     const mono_ns deadline = p->deadline;
@@ -106,9 +122,7 @@ struct slot_facts slot_facts_of(struct plan *p, const struct service *s, struct 
     if (f.need != SLOT_NEEDS_FULL_PASS && outcome_is_open(s))
         f.outcome = outcome_count(p, s);
     if (f.need == SLOT_NEEDS_NOTHING)
-        service_advance_slots(p, s, &one);
-    if (p->is_unfinished)
-        f.need = MAX(f.need, SLOT_NEEDS_STEP);
+        f.need = need_of_steps(p, s, &one);
     if (p->deadline != MONO_NEVER)
         f.wake_at = update_later(p->now.wall, (int64_t)(p->deadline - p->now.mono));
     p->deadline = deadline;

@@ -9,8 +9,9 @@
 /* In rising order. */
 enum slot_need {
     SLOT_NEEDS_NOTHING,
-    SLOT_NEEDS_STEP,      /* a reconciler would change one of its tasks */
-    SLOT_NEEDS_EACH_PASS, /* the scheduler has to see one of its tasks */
+    SLOT_NEEDS_STEP,       /* a reconciler would start, stop or remove one of its tasks */
+    SLOT_NEEDS_EARLY_STEP, /* a restart or the end of a replacement, which go before an update */
+    SLOT_NEEDS_EACH_PASS,  /* the scheduler has to see one of its tasks */
     SLOT_NEEDS_FULL_PASS, /* a decision about it depends on other slots in a way that no sum shows */
 };
 
@@ -27,11 +28,13 @@ struct slot_facts {
     enum prepull_role prepull;
     bool has_live, is_dirty, is_unready;
     wall_ns wake_at;       /* 0: never */
-    uint64_t routed_index; /* of the last change that nodes have to confirm */
+    uint64_t routed_index; /* the log index of the last change that the nodes have to confirm */
+    wall_ns routed_until;  /* after this time, nothing waits for that confirmation */
     struct node_tally *runs_on[2], *pulls_on;
     struct update_counts update;   /* only while an update or a rollback runs */
     struct outcome_counts outcome; /* only while outcome_is_open() */
-    size_t held_before; /* set for a pass: the lower slots outside its focus that wait for images */
+    /* Each pass sets this to the number of lower slots that are outside its focus and wait for images. */
+    size_t held_before;
 };
 
 /* What the slots outside the focus add up to. */
@@ -39,6 +42,7 @@ struct other_slots {
     size_t live, dirty;
     struct update_counts update;
     struct outcome_counts outcome;
+    bool awaits_routing;
     bool delays_start;              /* allow_delays_start() */
     const struct slot_facts *facts; /* of all slots, by their numbers */
     size_t fact_count;

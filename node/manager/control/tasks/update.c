@@ -474,8 +474,10 @@ struct update_progress update_measure(struct plan *p, const struct service *s,
      * finds a node, the new spec may be the cause, so the slots stay busy until the progress
      * deadline. */
     if (stalled.unplaced > 0 && stalled.unplaced < out.total)
-        out.busy -= MIN(stalled.unplaced,
-                        stalled.never_placed + (is_known_to_fit(p, s) ? stalled.displaced : 0));
+        out.busy -=
+            MIN(stalled.unplaced,
+                stalled.never_placed +
+                    (stalled.displaced > 0 && is_known_to_fit(p, s) ? stalled.displaced : 0));
     /* Overdue tasks count as failed, and release their permits, if the failure ratio tolerates them.
      * Otherwise they stay busy, and the progress deadline fails the update. */
     if (is_within_ratio(s, out.failed + stalled.overdue, out.total)) {

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# The floor of starting replicas: the same containers with conmon and crun alone. Source it after lib_cluster.sh.
+# The floor of starting replicas: the same containers and interfaces with conmon and crun alone. Source it after lib_cluster.sh.
 
 # floor_start COUNT..: so many on each host, at once. They are copies of a container that runs there, and
 # see a copy of its monitor's mounts.
@@ -10,7 +10,7 @@ floor_start() {
         bundles=("$WORK/$i"/run/runtime/containers/*)
         lower=
         for layer in "$WORK/$i"/state/runtime/layers/*/root; do lower=$layer${lower:+:$lower}; done
-        nsenter -t "$(<"${bundles[0]}/conmon.pid")" -m -n unshare -m "$SHOAL_BUILD/bench_runtime_floor" \
+        nsenter -t "$(<"${bundles[0]}/conmon.pid")" -m -n unshare -m -n "$SHOAL_BUILD/bench_node_local_floor" \
             "${bundles[0]}/config.json" "$lower" "$WORK/$i/floor" "$WORK/$i/run/floor" "/$GROUP/floor$i" "$count" </dev/null &
         pids+=($!)
     done

@@ -1,8 +1,9 @@
 /* What no engine can avoid: starts copies of a container with conmon and crun alone, in the fastest
- * way that Shoal knows. Each has an overlay as its root and an empty network namespace. It leaves them
- * running. tests/bench/cluster/lib_floor.sh runs it.
+ * way that Shoal knows. Each has an overlay as its root and two interfaces on a bridge, as a task with one
+ * network has. It needs a network namespace of its own, and leaves the containers running.
+ * tests/bench/cluster/lib_floor.sh runs it.
  *
- *     bench_runtime_floor CONFIG LOWER_DIRS DISK_DIR RUN_DIR CGROUP COUNT */
+ *     bench_node_local_floor CONFIG LOWER_DIRS DISK_DIR RUN_DIR CGROUP COUNT */
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -14,6 +15,8 @@
 #include <jansson.h>
 
 #include "base/text/parse.h"
+#include "overlaynet/kernel/netlink.h"
+#include "overlaynet/kernel/netns.h"
 #include "runtime/host/oci.h"
 
 #define THREADS 8
@@ -22,12 +25,13 @@ static const char *lower_dirs, *disk_dir, *run_dir, *cgroup;
 static char *model; /* the rest of config.json, from within its member "linux" */
 static struct oci oci;
 static atomic_int left;
+static uint32_t bridge;
 
 static void need(int rc, const char *what)
 {
     if (rc >= 0)
         return;
-    (void)fprintf(stderr, "bench_runtime_floor: failed: %s\n", what);
+    (void)fprintf(stderr, "bench_node_local_floor: failed: %s\n", what);
     _exit(1);
 }
 
@@ -56,6 +60,49 @@ static void write_config(const char *id, const char *bundle, const char *root)
     need(fclose(file), path.text);
 }
 
+static void add_interfaces(pid_t pid, int number)
+{
+    const int netns = netns_open_existing(path_of("/proc/%d/ns/net", (int)pid).text);
+    struct netlink *outside, *inside;
+    int home;
+
+    need(netns, "the container's network namespace");
+    need(netlink_open(&outside), "netlink");
+    need(netns_enter(netns, &home), "the container's network namespace");
+    need(netlink_open(&inside), "netlink");
+    netns_leave(home);
+    need(
+        netlink_set_link(inside, netlink_index(inside, "lo"), &(struct netlink_link){ .up = true }),
+        "lo");
+    for (uint8_t i = 0; i < 2; i++) {
+        const struct path port = path_of("p%d.%d", number, i), name = path_of("eth%d", i);
+        const struct ip_addr addr = { .len = IP4_LEN, .bytes = { 10, i, 0, (uint8_t)number } };
+        uint32_t index;
+
+        need(netlink_add_veth(
+                 outside, &(struct netlink_link){ .name = port.text, .master = bridge, .up = true },
+                 &(struct netlink_link){ .name = name.text }, netns),
+             port.text);
+        index = netlink_index(inside, name.text);
+        need(netlink_set_link(inside, index, &(struct netlink_link){ .up = true }), name.text);
+        need(netlink_set_addr(inside, index, &addr, 16), name.text);
+    }
+    netlink_close(inside);
+    netlink_close(outside);
+    fd_close(netns);
+}
+
+static void add_bridge(void)
+{
+    struct netlink *nl;
+
+    need(netlink_open(&nl), "netlink");
+    need(netlink_add_bridge(nl, &(struct netlink_link){ .name = "floor", .up = true }),
+         "the bridge");
+    bridge = netlink_index(nl, "floor");
+    netlink_close(nl);
+}
+
 static void start_one(int number)
 {
     static const struct conmon_cgroup stays = { .parent = "" };
@@ -75,6 +122,7 @@ static void start_one(int number)
     mount_root(id.text, root.text);
     write_config(id.text, bundle.text, root.text);
     need(oci_create(&oci, &args, &created, &f), f.text);
+    add_interfaces(created.pid, number);
     need(oci_start(&oci, id.text, &f), f.text);
 }
 
@@ -114,6 +162,7 @@ int main(int argc, char **argv)
 
     need(argc == 7 ? 0 : -1, "arguments: CONFIG LOWER_DIRS DISK_DIR RUN_DIR CGROUP COUNT");
     read_model(argv[1]);
+    add_bridge();
     lower_dirs = argv[2];
     disk_dir = argv[3];
     run_dir = argv[4];

@@ -197,6 +197,8 @@ bool member_announce_stop(struct member *m, void (*done)(void *ctx), void *ctx)
 {
     if (m->state != MEMBER_ACTIVE || !m->serving || m->finder.state == FINDER_IDLE)
         return false;
+    if (m->manager != NULL && !m->closing_manager)
+        manager_retire(m->manager);
     m->description.stopped = true;
     m->on_announced = done;
     m->announced_ctx = ctx;

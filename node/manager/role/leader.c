@@ -108,6 +108,12 @@ void manager_hand_over(struct manager *m)
         raft_driver_transfer(m->raft, 0);
 }
 
+void manager_retire(struct manager *m)
+{
+    if (!m->closing)
+        raft_driver_retire(m->raft);
+}
+
 /* --- One reconcile pass */
 
 static void acknowledge(struct manager *m, const struct id *node, uint64_t sequence)

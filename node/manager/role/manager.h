@@ -80,6 +80,8 @@ void manager_admit(struct manager *m, struct admit *a, struct transaction *out, 
 
 bool manager_is_leader(const struct manager *m);
 void manager_hand_over(struct manager *m); /* a leader asks the best other manager to lead */
+/* The daemon is about to stop. If all managers are, a leader would hand over to it in vain. */
+void manager_retire(struct manager *m);
 const struct id *manager_leader(const struct manager *m); /* NULL: none is known */
 size_t manager_voter_count(const struct manager *m);      /* of raft; 0 while they change */
 /* Of a manager's node: by Raft on the leader, by this node's link elsewhere. */

@@ -69,6 +69,14 @@ void raft_driver_transfer(struct raft_driver *d, raft_node_id to)
     raft_driver_wake(d);
 }
 
+void raft_driver_retire(struct raft_driver *d)
+{
+    if (!d->was_leader)
+        IGNORE(raft_pump_step(
+            d, &(struct raft_event){ .type = RAFT_STOP })); /* repeated at the stop */
+    raft_driver_wake(d);
+}
+
 void raft_driver_durable(struct raft_driver *d, raft_index index)
 {
     d->machine_durable = MAX(d->machine_durable, index);

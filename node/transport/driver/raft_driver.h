@@ -105,6 +105,8 @@ void raft_driver_read(struct raft_driver *d, raft_driver_done done, void *owner)
 void raft_driver_change(struct raft_driver *d, const struct raft_conf_op *ops, size_t count,
                         raft_driver_done done, void *owner);
 void raft_driver_transfer(struct raft_driver *d, raft_node_id to); /* 0 = the best one */
+/* The host will stop soon, so a member that does not lead accepts no leadership any more. */
+void raft_driver_retire(struct raft_driver *d);
 
 /* The machine's copy on disk has everything up to `index`: the log may go that far. */
 void raft_driver_durable(struct raft_driver *d, raft_index index);

@@ -11,6 +11,7 @@
 
 #include "gossip/dissemination.h"
 #include "gossip/exchange.h"
+#include "gossip/patience.h"
 #include "gossip/view.h"
 
 #define BITS_MAX          8
@@ -143,7 +144,8 @@ static void start_comparing(struct gossip *g, struct member *from, const struct 
     r->peer = from->ref;
     r->digest_before = g->digest;
     r->deadline = mono_after(g->now, COMPARE_TIME);
-    r->next = mono_after(g->now, r->backoff + prng_below(&g->prng, r->backoff / 2 + 1));
+    r->next = mono_after(g->now, MAX(r->backoff, patience_pace(g, BACKOFF_MIN)) +
+                                     prng_below(&g->prng, r->backoff / 2 + 1));
     g->stats.syncs++;
     if (r->fruitless % FRUITLESS_STREAM == FRUITLESS_STREAM - 1)
         exchange_open(g, from, NULL, addr);
@@ -282,7 +284,9 @@ bool digest_on_summary(struct gossip *g, const struct member *from, const struct
     }
     if (count == 0)
         return true;
-    if (count > (1u << bits) / STREAM_SHARE && g->record_count > DIRECT_MAX) {
+    /* Under overload all views differ all the time, and each stream would cost a handshake. */
+    if (count > (1u << bits) / STREAM_SHARE && g->record_count > DIRECT_MAX &&
+        !gossip_is_starved(g)) {
         exchange_open(g, from, NULL, addr);
         return true;
     }

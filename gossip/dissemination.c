@@ -3,6 +3,7 @@
 #include "gossip/dissemination.h"
 
 #include "base/check.h"
+#include "gossip/patience.h"
 
 #define RETRANSMIT_FACTOR 4
 #define FIRST_ROUND_MAX   (10 * NS_PER_MS) /* collects the items of one event */
@@ -21,6 +22,11 @@ void queue_init(struct queue *q)
     q->next = MONO_NEVER;
 }
 
+static mono_ns round_interval(const struct gossip *g)
+{
+    return patience_pace(g, g->cfg.gossip_interval);
+}
+
 static void enqueue(struct gossip *g, struct queued *item, enum queued_kind kind,
                     enum priority priority)
 {
@@ -31,7 +37,9 @@ static void enqueue(struct gossip *g, struct queued *item, enum queued_kind kind
     list_push_back(&g->queue.by_transmits[priority][0], &item->link);
     g->queue.count++;
     if (g->queue.next == MONO_NEVER)
-        g->queue.next = mono_after(g->now, prng_below(&g->prng, FIRST_ROUND_MAX));
+        g->queue.next =
+            mono_after(g->now, gossip_is_starved(g) ? round_interval(g)
+                                                    : prng_below(&g->prng, FIRST_ROUND_MAX));
 }
 
 void queue_record(struct gossip *g, struct member *m, enum priority priority, bool with_meta)
@@ -217,7 +225,7 @@ void dissemination_run(struct gossip *g)
         return; /* a joining member's record wakes the queue */
     send_round(g);
     if (g->queue.count > 0)
-        g->queue.next = mono_after(g->now, g->cfg.gossip_interval);
+        g->queue.next = mono_after(g->now, round_interval(g));
 }
 
 mono_ns dissemination_deadline(const struct gossip *g)

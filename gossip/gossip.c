@@ -20,6 +20,7 @@
 #include "gossip/dissemination.h"
 #include "gossip/exchange.h"
 #include "gossip/packet.h"
+#include "gossip/patience.h"
 #include "gossip/probe.h"
 #include "gossip/pull.h"
 #include "gossip/state.h"
@@ -346,6 +347,7 @@ static void advance_clock(struct gossip *g, mono_ns real)
     if (g->asked != MONO_NEVER && now > mono_after(g->asked, STALL_MIN)) {
         mono_ns awake = MAX(g->now, g->asked > STALL_GRACE ? g->asked - STALL_GRACE : 0);
 
+        patience_on_stall(g, now - awake);
         g->stalled += now - awake;
         now = awake;
         g->stats.stalls++;

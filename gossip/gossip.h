@@ -270,6 +270,14 @@ NODISCARD int gossip_step(struct gossip *g, const struct gossip_event *event, mo
 struct gossip_incarnation gossip_self_incarnation(const struct gossip *g);
 void gossip_stats_get(const struct gossip *g, struct gossip_stats *out);
 
+/* How much longer than usual a living member may need to answer, because the group seems overloaded:
+ * lately many accusations were wrong, many members have started, or this node did not get to run.
+ * Usually 0, at most 8 s. Failures of members never raise it. */
+mono_ns gossip_strain(const struct gossip *g);
+
+/* Whether this node has lately been called much too late, again and again or once for long. */
+bool gossip_is_starved(const struct gossip *g);
+
 /* One member, this node included.  ERR_NOT_FOUND */
 NODISCARD int gossip_member_get(const struct gossip *g, const struct id *id,
                                 struct gossip_member_info *out);

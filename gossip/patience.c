@@ -6,18 +6,52 @@
 #define COST_MAX        (2 * NS_PER_S)
 #define BURST_FREE      (6 * NS_PER_S)
 #define PATIENCE_MAX    (8 * NS_PER_S) /* a failure takes about twice as long to detect */
+#define STALL_WEIGHT    16 /* a stall counts before it is as long as the host's shortest timeout */
+
+static void fill(const struct gossip *g, mono_ns *empty_at, mono_ns cost)
+{
+    *empty_at = MIN(mono_after(MAX(*empty_at, g->now), cost),
+                    mono_after(g->now, BURST_FREE + PATIENCE_MAX));
+}
+
+static mono_ns excess(const struct gossip *g, mono_ns empty_at)
+{
+    mono_ns free_until = mono_after(g->now, BURST_FREE);
+
+    return empty_at > free_until ? empty_at - free_until : 0;
+}
 
 void patience_on_refutation(struct gossip *g)
 {
-    mono_ns cost = MIN(group_size(g) * COST_PER_MEMBER, COST_MAX);
+    fill(g, &g->calm_at, MIN(group_size(g) * COST_PER_MEMBER, COST_MAX));
+}
 
-    g->calm_at = MIN(mono_after(MAX(g->calm_at, g->now), cost),
-                     mono_after(g->now, BURST_FREE + PATIENCE_MAX));
+void patience_on_record(struct gossip *g)
+{
+    fill(g, &g->settled_at, MIN(group_size(g) * COST_PER_MEMBER, COST_MAX));
+}
+
+void patience_on_stall(struct gossip *g, mono_ns length)
+{
+    fill(g, &g->rested_at, STALL_WEIGHT * length);
 }
 
 mono_ns patience_get(const struct gossip *g)
 {
-    mono_ns free_until = mono_after(g->now, BURST_FREE);
+    return excess(g, g->calm_at);
+}
 
-    return g->calm_at > free_until ? g->calm_at - free_until : 0;
+mono_ns patience_pace(const struct gossip *g, mono_ns interval)
+{
+    return interval * (1 + excess(g, g->rested_at) / NS_PER_S);
+}
+
+bool gossip_is_starved(const struct gossip *g)
+{
+    return excess(g, g->rested_at) > 0;
+}
+
+mono_ns gossip_strain(const struct gossip *g)
+{
+    return excess(g, MAX(g->calm_at, MAX(g->settled_at, g->rested_at)));
 }

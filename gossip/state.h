@@ -170,8 +170,9 @@ struct gossip {
     struct candidates candidates;
     struct reconcile reconcile;
     struct exchanges exchanges;
-    unsigned health; /* local health: 0 is well; [Lifeguard] IV-A */
-    mono_ns calm_at; /* when the refutations seen so far are forgotten: patience.h */
+    unsigned health;               /* local health: 0 is well; [Lifeguard] IV-A */
+    mono_ns calm_at;               /* when the refutations seen so far are forgotten: patience.h */
+    mono_ns settled_at, rested_at; /* the same for new records, and for stalls of this node */
 
     mono_ns now;     /* running time */
     mono_ns stalled; /* real time minus running time */

@@ -110,6 +110,7 @@ static void replace_record(struct gossip *g, struct member *m, struct blob *reco
         suspicion_drop(g, m);
     if (before == GOSSIP_SUSPECT)
         patience_on_refutation(g);
+    patience_on_record(g);
     if (m->record != NULL) {
         struct record old = record_of(m->record);
 

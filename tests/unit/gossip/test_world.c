@@ -485,6 +485,74 @@ TEST(test_failures_of_many_do_not_delay_the_next_detection)
     world_free(w);
 }
 
+static mono_ns strain_of(struct world *w, unsigned i)
+{
+    return gossip_strain(world_gossip(w, i));
+}
+
+TEST(test_restarts_of_many_are_a_strain_for_a_while_and_failures_are_none)
+{
+    struct world *w = support_group(100, 5);
+
+    run_for(w, 20 * NS_PER_S);
+    for (unsigned i = 70; i < 100; i++)
+        world_crash(w, i);
+    for (unsigned i = 0; i < 20; i++) {
+        run_for(w, NS_PER_S);
+        assert_int_equal(strain_of(w, 0), 0);
+    }
+    assert_true(world_converge(w, 20 * NS_PER_S) != MONO_NEVER);
+    for (unsigned i = 70; i < 100; i++)
+        world_restart(w, i);
+    run_for(w, 2 * NS_PER_S);
+    assert_true(strain_of(w, 0) > 0);
+    run_for(w, 20 * NS_PER_S);
+    assert_int_equal(strain_of(w, 0), 0);
+    world_free(w);
+}
+
+TEST(test_a_node_that_did_not_run_is_strained_for_a_while)
+{
+    struct world *w = support_group(3, 5);
+
+    assert_int_equal(strain_of(w, 0), 0);
+    world_stall(w, 0, NS_PER_S);
+    run_for(w, 2 * NS_PER_S);
+    assert_true(strain_of(w, 0) > 0 && gossip_is_starved(world_gossip(w, 0)));
+    assert_int_equal(strain_of(w, 1), 0);
+    run_for(w, 10 * NS_PER_S);
+    assert_int_equal(strain_of(w, 0), 0);
+    world_free(w);
+}
+
+/* What node 0 sends while there is much news. */
+static uint64_t packets_after_stall(mono_ns stall)
+{
+    struct world *w = support_group(100, 5);
+    uint64_t count;
+
+    run_for(w, 20 * NS_PER_S);
+    world_stall(w, 0, stall);
+    run_for(w, stall);
+    count = stats_of(w, 0).packets_out;
+    for (unsigned i = 0; i < 300; i++) {
+        world_set_meta(w, 1 + i % 99, slice_of(&i, sizeof(i)));
+        run_for(w, 10 * NS_PER_MS);
+    }
+    count = stats_of(w, 0).packets_out - count;
+    assert_true(world_converge(w, 20 * NS_PER_S) != MONO_NEVER);
+    world_free(w);
+    return count;
+}
+
+TEST(test_a_starved_node_gossips_less)
+{
+    uint64_t rested = packets_after_stall(0), starved = packets_after_stall(1500 * NS_PER_MS);
+
+    print_message("  %u and %u packets\n", (unsigned)rested, (unsigned)starved);
+    assert_true(starved < rested * 2 / 3);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -508,6 +576,9 @@ int main(void)
         cmocka_unit_test(test_packet_loss_delays_detection_but_causes_no_wrong_decision),
         cmocka_unit_test(test_wrong_accusations_slow_down_further_ones_for_a_while),
         cmocka_unit_test(test_failures_of_many_do_not_delay_the_next_detection),
+        cmocka_unit_test(test_restarts_of_many_are_a_strain_for_a_while_and_failures_are_none),
+        cmocka_unit_test(test_a_node_that_did_not_run_is_strained_for_a_while),
+        cmocka_unit_test(test_a_starved_node_gossips_less),
         cmocka_unit_test(test_two_nodes_with_one_address_do_not_disturb_others),
         cmocka_unit_test(test_an_address_may_be_used_again),
         cmocka_unit_test(test_metadata_survives_unreachability),

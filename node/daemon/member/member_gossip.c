@@ -71,12 +71,15 @@ void member_set_contacts(struct member *m)
     gossip_driver_contacts(m->gossip, contacts, count);
 }
 
+/* Where processor time is short, most suspects are only slow. Detours to them would pass nearly all
+ * gossip of the cluster through the leader. */
 static bool needs_detour(const struct member *m, const struct gossip_notice *notice)
 {
     if (notice->kind == GOSSIP_NOTICE_JOINED)
         return notice->status != GOSSIP_ALIVE || m->members.rows.count <= EAGER_DETOURS_MAX;
-    return notice->kind == GOSSIP_NOTICE_SUSPECT || notice->kind == GOSSIP_NOTICE_UNREACHABLE ||
-           notice->kind == GOSSIP_NOTICE_ADDR;
+    if (notice->kind == GOSSIP_NOTICE_SUSPECT)
+        return m->gossip == NULL || !gossip_is_starved(gossip_driver_core(m->gossip));
+    return notice->kind == GOSSIP_NOTICE_UNREACHABLE || notice->kind == GOSSIP_NOTICE_ADDR;
 }
 
 static void on_notice(void *ctx, const struct gossip_notice *notice)
@@ -129,6 +132,13 @@ static void on_notice(void *ctx, const struct gossip_notice *notice)
     case GOSSIP_NOTICE_DONE:
         break;
     }
+}
+
+static void on_strain(void *ctx, mono_ns strain)
+{
+    const struct member *m = ctx;
+
+    links_set_strain(m->links, strain);
 }
 
 /* A new epoch must be on disk before it is used. */
@@ -221,6 +231,7 @@ void member_open_gossip(struct member *m, const struct cluster_record *record)
         .ctx = m,
         .on_notice = on_notice,
         .also_send = detour_send,
+        .on_strain = on_strain,
     };
     struct gossip_key keys[GOSSIP_KEYS_MAX];
     char both_families[HOST_ADDRESS_LEN];

@@ -29,17 +29,20 @@ static void set_timer(struct member *m)
                          0); /* fails only for a closing handle */
 }
 
-/* Without an answer for a while, managers may have moved. */
+/* Without an answer for a while, managers may have moved. Every neighbour answers a search, so an
+ * overloaded cluster gets more time first. */
 static void note_lost(struct member *m)
 {
     mono_ns now = uv_hrtime();
+    mono_ns strain = m->gossip == NULL ? 0 : gossip_strain(gossip_driver_core(m->gossip));
     bool was_searching = m->is_searching;
 
     if (m->finder.state == FINDER_SERVED)
         m->lost_since = 0;
     else if (m->lost_since == 0)
         m->lost_since = now;
-    m->is_searching = m->lost_since != 0 && now - m->lost_since >= SEARCH_AFTER_NS;
+    m->is_searching =
+        m->lost_since != 0 && (was_searching || now - m->lost_since >= SEARCH_AFTER_NS + strain);
     if (m->is_searching != was_searching)
         member_set_contacts(m);
 }
@@ -52,7 +55,7 @@ void traffic_turn(struct member *m)
         return;
     if (m->links != NULL && m->finder.state == FINDER_ASKING &&
         link_get_info(m->links, &m->finder.target, &link) == 0)
-        finder_measured(&m->finder, link.rtt);
+        finder_measured(&m->finder, link.delay);
     if (m->serving && finder_turn(&m->finder, uv_hrtime()))
         agent_driver_connected(m->agent);
     else if (m->serving && m->finder.state == FINDER_IDLE)

@@ -67,7 +67,7 @@ mono_ns route_round_trip(void *ctx, raft_node_id to)
     const struct id *node = m->raft == NULL || m->closing ? NULL : route_to(m, to);
     struct link_info link;
 
-    return node != NULL && link_get_info(m->cfg.links, node, &link) == 0 ? link.rtt : 0;
+    return node != NULL && link_get_info(m->cfg.links, node, &link) == 0 ? link.delay : 0;
 }
 
 static void learn_route(struct manager *m, raft_node_id raft_id, const struct id *node)

@@ -40,6 +40,7 @@ struct gossip_driver {
     void *ctx;
     void (*on_notice)(void *ctx, const struct gossip_notice *notice);
     bool (*also_send)(void *ctx, const struct gossip_addr *to, struct slice packet);
+    void (*on_strain)(void *ctx, mono_ns strain);
     uint64_t tags[TAGS_KEPT];
     struct gossip *core;
     struct gossip_addr bound;
@@ -198,8 +199,11 @@ static void pump(struct gossip_driver *d)
             break; /* more is due: after the sockets have been read again */
     }
     d->pumping = false;
-    if (!d->closing)
-        arm_timer(d);
+    if (d->closing)
+        return;
+    if (d->on_strain != NULL)
+        d->on_strain(d->ctx, gossip_strain(d->core));
+    arm_timer(d);
 }
 
 /* --- loop callbacks */
@@ -371,6 +375,7 @@ int gossip_driver_open(const struct gossip_driver_config *cfg, struct gossip_dri
     d->ctx = cfg->ctx;
     d->on_notice = cfg->on_notice;
     d->also_send = cfg->also_send;
+    d->on_strain = cfg->on_strain;
     d->deadline = MONO_NEVER;
     d->silent_since = uv_hrtime();
     list_init(&d->inbox);

@@ -46,6 +46,8 @@ struct gossip_driver_config {
     void (*on_notice)(void *ctx, const struct gossip_notice *notice); /* borrows; may be NULL */
     /* Sees each packet after it was sent. True: it has also sent it another way. May be NULL. */
     bool (*also_send)(void *ctx, const struct gossip_addr *to, struct slice packet);
+    /* Passes on gossip_strain() in each turn of the loop. May be NULL. */
+    void (*on_strain)(void *ctx, mono_ns strain);
 };
 
 /*   ERR_INVALID, -EADDRINUSE, .., -ENOMEM */

@@ -22,9 +22,10 @@
 #include "base/time/round_trip.h"
 #include "node/transport/driver/raft_priv.h"
 
-#define HOUSEKEEPING_MS UINT64_C(1000)
-#define HAND_OVER_NS    NS_PER_S
-#define SLOW_FLUSH_NS   NS_PER_S
+#define HOUSEKEEPING_MS  UINT64_C(1000)
+#define HAND_OVER_NS     NS_PER_S
+#define SLOW_FLUSH_NS    NS_PER_S
+#define SLOW_FLUSH_TRIPS 16
 
 /* --- Inputs. */
 
@@ -234,13 +235,17 @@ static void on_timer(uv_timer_t *timer)
 }
 
 /* A leader whose disk hangs still sends heartbeats and commits with its followers' disks, but
- * cannot apply anything: another node should lead. */
+ * cannot apply anything: another node should lead. But where answers are slow too, the thread that
+ * flushes may only lack processor time, and a successor's would as well. Time in which the loop could not
+ * have seen the end of the flush does not count. */
 static void leave_slow_disk(struct raft_driver *d)
 {
     mono_ns now = uv_hrtime();
 
     if (!d->was_leader || !raft_disk_is_busy(d->disk, QUEUE_LOG) ||
-        now - d->flush_began < SLOW_FLUSH_NS || d->state != DRIVER_RUNNING)
+        d->fed_until <
+            d->flush_began + round_trip_wait(SLOW_FLUSH_NS, SLOW_FLUSH_TRIPS, d->round_trip) ||
+        d->state != DRIVER_RUNNING)
         return;
     log_warn("raft", "a flush of the log has taken %llu ms so far: handing leadership over",
              (unsigned long long)((now - d->flush_began) / NS_PER_MS));

@@ -312,22 +312,6 @@ static void step_requests(struct raft_driver *d)
 }
 
 /* Heartbeats and elections. */
-static void step_time(struct raft_driver *d)
-{
-    struct raft_event event = { .type = RAFT_TIMEOUT };
-    mono_ns now = uv_hrtime();
-
-    if (now < d->deadline)
-        return;
-    if (d->was_leader && now - d->deadline >= LATE_NS)
-        log_warn_limited(
-            "raft", "raft",
-            "heartbeats are %llu ms late: the daemon was busy or got no processor time",
-            (unsigned long long)((now - d->deadline) / NS_PER_MS));
-    if (raft_pump_step(d, &event) < 0 && d->failed == 0)
-        log_warn_limited("raft", "raft", "out of memory while handling a timer; trying again");
-}
-
 /* The last measurement holds while a link is down. */
 static void step_distances(struct raft_driver *d)
 {
@@ -344,6 +328,26 @@ static void step_distances(struct raft_driver *d)
     }
     raft_status(d->raft, &status);
     d->round_trip = status.round_trip;
+}
+
+static void step_time(struct raft_driver *d)
+{
+    struct raft_event event = { .type = RAFT_TIMEOUT };
+    mono_ns now = uv_hrtime();
+
+    if (now < d->deadline)
+        return;
+    if (d->was_leader && now - d->deadline >= LATE_NS)
+        log_warn_limited(
+            "raft", "raft",
+            "heartbeats are %llu ms late: the daemon was busy or got no processor time",
+            (unsigned long long)((now - d->deadline) / NS_PER_MS));
+    /* If this process has just been held up, the others may have been too. The host then reports longer
+     * round trips, and the core must know them before it gives up on a member. */
+    if (d->cfg.round_trip != NULL)
+        step_distances(d);
+    if (raft_pump_step(d, &event) < 0 && d->failed == 0)
+        log_warn_limited("raft", "raft", "out of memory while handling a timer; trying again");
 }
 
 static void step_signals(struct raft_driver *d)

@@ -364,15 +364,27 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *b)
 
 /* --- Time --- */
 
+mono_ns conn_delay(const struct conn *c)
+{
+    return MAX(round_trip_get(&c->round_trip), c->shared->strain / PONG_TRIPS);
+}
+
 static mono_ns dead_after(const struct conn *c)
 {
-    return PING_AFTER_NS +
-           round_trip_wait(PONG_WAIT_NS, PONG_TRIPS, round_trip_get(&c->round_trip));
+    return PING_AFTER_NS + round_trip_wait(PONG_WAIT_NS, PONG_TRIPS, conn_delay(c));
+}
+
+/* The peer's kernel answers a connection, but each message of a handshake needs its daemon. */
+static mono_ns ends_at(const struct conn *c)
+{
+    bool is_handshake = c->state > CONN_CONNECTING && c->state < CONN_OPEN;
+
+    return mono_after(c->deadline, is_handshake ? c->shared->strain : 0);
 }
 
 static mono_ns next_wake(const struct conn *c)
 {
-    mono_ns silence, wake = c->deadline;
+    mono_ns silence, wake = ends_at(c);
 
     if (c->state == CONN_OPEN) {
         silence = uv_hrtime() - c->last_received;
@@ -388,7 +400,7 @@ static int tick(struct conn *c, mono_ns now)
     mono_ns silence = now > c->last_received ? now - c->last_received : 0;
     mono_ns measure_every = round_trip_is_confirmed(&c->round_trip) ? RTT_EVERY_NS : PING_AFTER_NS;
 
-    if (now >= c->deadline)
+    if (now >= ends_at(c))
         return ERR_TIMEOUT;
     if (c->state != CONN_OPEN)
         return 0;

@@ -63,6 +63,7 @@ struct conn_shared {
     uint64_t rekey_len; /* bytes sent under one key */
     uint64_t *rekey_count;
     size_t conn_count; /* not released yet */
+    mono_ns strain;    /* see links_set_strain() */
 };
 
 enum conn_state {
@@ -145,6 +146,8 @@ void conn_close(struct conn *c);
 void conn_end(struct conn *c, int code);
 
 void conn_set_deadline(struct conn *c, mono_ns deadline);
+
+mono_ns conn_delay(const struct conn *c); /* see link_info.delay */
 
 /* What the peer proved in the handshake, so that signatures can be bound to this connection. */
 struct slice conn_handshake_hash(const struct conn *c);

@@ -562,6 +562,7 @@ static struct link_info info_of(const struct peer *p)
 
     return (struct link_info){ .peer = p->about,
                                .rtt = c == NULL ? 0 : round_trip_get(&c->round_trip),
+                               .delay = c == NULL ? 0 : conn_delay(c),
                                .since = p->since,
                                .is_relayed = c != NULL && c->tunnel != NULL,
                                .bytes_in = c == NULL ? 0 : c->bytes_in,
@@ -585,6 +586,11 @@ int link_get_info(const struct links *l, const struct id *node, struct link_info
         return ERR_UNAVAILABLE;
     *out = info_of(p);
     return 0;
+}
+
+void links_set_strain(struct links *l, mono_ns strain)
+{
+    l->shared.strain = strain;
 }
 
 /* --- Sending --- */

@@ -207,8 +207,9 @@ const struct link_refusal *links_refusals(const struct links *l); /* all slots; 
 
 struct link_info {
     struct link_peer peer;
-    mono_ns rtt;     /* base/time/round_trip.h; 0 = not measured yet */
-    mono_ns since;   /* up since, on uv_hrtime()'s clock */
+    mono_ns rtt;   /* base/time/round_trip.h; 0 = not measured yet */
+    mono_ns delay; /* what timeouts should take for the round trip: more than `rtt` under strain */
+    mono_ns since; /* up since, on uv_hrtime()'s clock */
     bool is_relayed; /* it passes through a manager */
     uint64_t bytes_in, bytes_out;
     size_t queued;  /* bytes waiting to be sent */
@@ -217,6 +218,10 @@ struct link_info {
 
 /*   ERR_UNAVAILABLE (no link) */
 NODISCARD int link_get_info(const struct links *l, const struct id *node, struct link_info *out);
+
+/* The cluster is overloaded, so handshakes and pings may take so much longer. A link that is given up
+ * only has to be made again, which adds to the load. */
+void links_set_strain(struct links *l, mono_ns strain);
 
 /* --- Channels --- */
 

@@ -6,6 +6,7 @@
 
 #include "base/attr.h"
 #include "base/err.h"
+#include "node/transport/link/limits.h"
 #include "support_cluster.h"
 #include "tests/support/unit.h"
 
@@ -267,11 +268,30 @@ TEST(test_a_peer_that_reads_nothing_costs_bounded_memory)
     stop(&f);
 }
 
+/* b does not run for longer than a handshake may usually take, and then longer than a link may be silent. */
+TEST(test_under_strain_a_slow_peer_keeps_its_handshake_and_its_link)
+{
+    struct fixture f;
+
+    start(&f, true);
+    links_set_strain(f.a.links, 60 * NS_PER_S);
+    node_knows(&f.a, &f.b, LINK_WANTED);
+    for (uint64_t end = uv_hrtime() + HANDSHAKE_NS + HELD_UP_NS; uv_hrtime() < end;)
+        loop_turn(&f.cluster.loop);
+    link_up(&f);
+    assert_int_equal(links_counters(f.b.links)->accepted, 1);
+    for (uint64_t end = uv_hrtime() + PING_AFTER_NS + PONG_WAIT_NS + HELD_UP_NS; uv_hrtime() < end;)
+        loop_turn(&f.cluster.loop);
+    assert_int_equal(f.a.down_count, 0);
+    stop(&f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_silent_peer_is_dead_within_three_and_a_half_seconds),
         cmocka_unit_test(test_an_idle_link_stays_up),
+        cmocka_unit_test(test_under_strain_a_slow_peer_keeps_its_handshake_and_its_link),
         cmocka_unit_test(test_a_node_that_was_stopped_does_not_blame_its_peers),
         cmocka_unit_test(test_bulk_does_not_delay_small_messages),
         cmocka_unit_test(test_a_slow_reader_holds_up_its_stream_and_nothing_else),

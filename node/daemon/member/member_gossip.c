@@ -139,6 +139,9 @@ static void on_strain(void *ctx, mono_ns strain)
     const struct member *m = ctx;
 
     links_set_strain(m->links, strain);
+    if (m->manager != NULL && !m->closing_manager && m->gossip != NULL &&
+        gossip_is_starved(gossip_driver_core(m->gossip)))
+        manager_starved(m->manager);
 }
 
 /* A new epoch must be on disk before it is used. */

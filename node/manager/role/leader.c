@@ -288,6 +288,11 @@ void manager_heard(struct manager *m, const struct id *node, enum control_hearin
     manager_wake(m);
 }
 
+void manager_starved(struct manager *m)
+{
+    control_starved(m->control, manager_now());
+}
+
 static int take_report(struct manager *m, const struct id *from, const struct report *report)
 {
     int rc;

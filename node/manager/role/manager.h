@@ -95,6 +95,7 @@ void manager_served_by(struct manager *m, const struct id *leader);
 
 /* --- Events from the daemon. Only the leader acts on them. */
 void manager_heard(struct manager *m, const struct id *node, enum control_hearing what);
+void manager_starved(struct manager *m); /* this process lacks processor time */
 /* ERR_MALFORMED: drop the link */
 NODISCARD int manager_dispatch_frame(struct manager *m, const struct id *from,
                                      const struct dispatch *frame);

@@ -296,12 +296,105 @@ TEST(test_no_demotion_removal_or_leave_costs_the_reachable_majority)
     }
 }
 
+static void hear(struct world *w, size_t first, size_t count, enum control_hearing what)
+{
+    for (size_t i = first; i < first + count; i++)
+        control_heard(w->control, &w->nodes[i], what, w->now);
+    (void)world_settle(w);
+}
+
+static size_t down_after(struct world *w, int64_t time)
+{
+    size_t count = 0;
+
+    world_advance(w, time);
+    (void)world_settle(w);
+    for (size_t i = 0; i < w->node_count; i++)
+        count += store_node(w->store, &w->nodes[i])->status.state == NODE_DOWN;
+    return count;
+}
+
+TEST(test_the_loss_of_a_smaller_part_of_the_cluster_is_not_delayed)
+{
+    struct world w;
+
+    world_init(&w, 30);
+    hear(&w, 1, 15, CONTROL_UNREACHABLE);
+    assert_int_equal(down_after(&w, 0), 15);
+    world_deinit(&w);
+}
+
+TEST(test_when_most_nodes_are_missing_the_leader_waits_while_they_come_back)
+{
+    struct world w;
+
+    world_init(&w, 30);
+    hear(&w, 1, 20, CONTROL_UNREACHABLE);
+    for (size_t i = 1; i <= 18; i += 6) {
+        assert_int_equal(down_after(&w, 29 * SECOND), 0);
+        hear(&w, i, 6, CONTROL_ALIVE);
+    }
+    assert_int_equal(down_after(&w, 29 * SECOND), 0);
+    assert_int_equal(down_after(&w, 2 * SECOND), 2);
+    world_deinit(&w);
+}
+
+TEST(test_a_new_leader_waits_while_the_nodes_that_it_misses_come_back)
+{
+    struct world w;
+
+    world_init(&w, 30);
+    control_start(w.control, w.store, w.now);
+    hear(&w, 1, 19, CONTROL_ALIVE);
+    assert_int_equal(down_after(&w, 9 * SECOND), 0);
+    hear(&w, 20, 1, CONTROL_ALIVE);
+    assert_int_equal(down_after(&w, 29 * SECOND), 0);
+    assert_int_equal(down_after(&w, 2 * SECOND), 9);
+    world_deinit(&w);
+}
+
+TEST(test_a_node_that_comes_and_goes_does_not_shield_lost_ones_for_ever)
+{
+    struct world w;
+
+    world_init(&w, 30);
+    hear(&w, 1, 20, CONTROL_UNREACHABLE);
+    for (unsigned i = 0; i < 15; i++) {
+        hear(&w, 29, 1, CONTROL_UNREACHABLE);
+        hear(&w, 29, 1, CONTROL_ALIVE);
+        assert_int_equal(down_after(&w, 20 * SECOND), i < 14 ? 0 : 20);
+    }
+    world_deinit(&w);
+}
+
+TEST(test_a_starved_leader_waits_for_a_daemon_that_restarts_but_not_for_a_lost_node)
+{
+    struct world w;
+
+    world_init(&w, 3);
+    report_stopped(&w, 1, true);
+    control_starved(w.control, w.now);
+    hear(&w, 1, 2, CONTROL_UNREACHABLE);
+    for (unsigned i = 0; i < 20; i++) {
+        control_starved(w.control, w.now);
+        assert_int_equal(down_after(&w, 5 * SECOND), 1);
+    }
+    assert_int_equal(down_after(&w, 6 * SECOND), 2);
+    world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_only_a_change_of_the_spec_outdates_a_version),
         cmocka_unit_test(test_an_old_node_object_needs_its_exact_version),
         cmocka_unit_test(test_a_daemon_that_is_stopped_for_a_moment_keeps_its_tasks),
+        cmocka_unit_test(test_the_loss_of_a_smaller_part_of_the_cluster_is_not_delayed),
+        cmocka_unit_test(test_when_most_nodes_are_missing_the_leader_waits_while_they_come_back),
+        cmocka_unit_test(test_a_new_leader_waits_while_the_nodes_that_it_misses_come_back),
+        cmocka_unit_test(test_a_node_that_comes_and_goes_does_not_shield_lost_ones_for_ever),
+        cmocka_unit_test(
+            test_a_starved_leader_waits_for_a_daemon_that_restarts_but_not_for_a_lost_node),
         cmocka_unit_test(test_a_node_with_a_full_disk_keeps_its_tasks_and_gets_no_more),
         cmocka_unit_test(test_a_manager_that_lost_its_log_becomes_another_member_of_raft),
         cmocka_unit_test(test_the_only_running_manager_is_not_demoted),

@@ -5,7 +5,13 @@
  *   unreachable    the state stays, and becomes DOWN after a grace time
  *   nothing yet    READY stays, unconfirmed, and becomes DOWN a grace time after this leader began
  *
- * Only a report makes a node READY, and a change of leader alone makes no node DOWN before its grace time. */
+ * Only a report makes a node READY, and a change of leader alone makes no node DOWN before its grace time.
+ *
+ * When most nodes are missing at once, they usually restart or are overloaded, and their containers still
+ * run. Replacing the tasks would add to the load of those that are left. So then no grace time ends while
+ * nodes keep coming back. Nodes that have failed do not come back, so the loss of a smaller part of the
+ * cluster is not delayed. A leader that lacks processor time also waits for daemons that are starting,
+ * which probably lack it too. */
 #include "node/manager/control/plan/nodes.h"
 #include "base/collections/omap_records.h"
 #include "node/shared/object/allow.h"
@@ -15,6 +21,13 @@
 
 #define FIRST_CONTACT_NS (600 * NS_PER_S) /* a join gives up after a tenth of it */
 
+#define CROWD_MIN     8               /* so many missing nodes are no coincidence */
+#define CROWD_WAIT_NS (30 * NS_PER_S) /* for the next of them to come back */
+#define CROWD_WAIT_MAX \
+    (300 * NS_PER_S) /* or one node that comes and goes would shield all others */
+#define STARVED_WAIT_NS \
+    (10 * NS_PER_S) /* for a daemon to start once there is processor time again */
+
 struct heard {
     enum control_hearing what;
     mono_ns since;
@@ -23,7 +36,10 @@ struct heard {
 struct liveness {
     mono_ns unreachable_grace, stopped_grace, unknown_grace, started;
     uint64_t doubted_index;
-    struct omap by_node; /* id -> struct heard *, owned */
+    size_t present;        /* nodes that were not missing in the last pass; 0: there was none */
+    mono_ns crowd_until;   /* no grace time ends before that */
+    mono_ns starved_until; /* the same, of nodes whose daemon is probably starting */
+    struct omap by_node;   /* id -> struct heard *, owned */
 };
 
 int liveness_new(const struct control_config *cfg, struct liveness **out)
@@ -53,11 +69,18 @@ void liveness_start(struct liveness *l, mono_ns now)
     omap_free_records(&l->by_node);
     l->started = now;
     l->doubted_index = 0;
+    l->present = 0;
+    l->crowd_until = 0;
 }
 
 void liveness_doubt_until(struct liveness *l, uint64_t index)
 {
     l->doubted_index = index;
+}
+
+void liveness_starved(struct liveness *l, mono_ns now)
+{
+    l->starved_until = mono_after(now, STARVED_WAIT_NS);
 }
 
 void liveness_add(struct liveness *l, const struct id *node, enum control_hearing what, mono_ns now)
@@ -93,6 +116,49 @@ static mono_ns chosen_grace(const struct plan *p)
            HEARTBEATS_UNTIL_DOWN;
 }
 
+static bool is_linked(const struct plan *p, const struct node *n)
+{
+    const struct confirmations *links = &p->confirmations;
+
+    return links->is_linked == NULL || links->is_linked(links->ctx, &n->id);
+}
+
+/* Links show a loss sooner than gossip does, but a new leader does not have them yet. */
+static bool is_present(const struct liveness *l, const struct plan *p, const struct node *n)
+{
+    return liveness_is_alive(l, &n->id) &&
+           (p->now.mono - l->started < l->unknown_grace || is_linked(p, n));
+}
+
+static void watch_crowd(struct liveness *l, const struct plan *p, struct objects_view nodes)
+{
+    size_t present = 0, missing = 0;
+    bool have_gone, have_returned;
+
+    for (size_t i = 0; i < nodes.count; i++) {
+        const struct node *n = object_node(nodes.items[i]);
+
+        if (is_present(l, p, n))
+            present++;
+        else if (n->status.state == NODE_READY)
+            missing++;
+    }
+    have_gone = l->present == 0 || present < l->present;
+    have_returned = l->present != 0 && present > l->present;
+    if ((have_gone && missing >= CROWD_MIN && missing > present) ||
+        (have_returned && (missing >= CROWD_MIN || p->now.mono < l->crowd_until)))
+        l->crowd_until = mono_after(p->now.mono, CROWD_WAIT_NS);
+    l->present = present;
+}
+
+static mono_ns grace_end(const struct liveness *l, mono_ns since, mono_ns grace, bool is_starting)
+{
+    mono_ns usual = mono_after(since, grace);
+    mono_ns until = MAX(l->crowd_until, is_starting ? l->starved_until : 0);
+
+    return MIN(MAX(usual, until), mono_after(usual, CROWD_WAIT_MAX));
+}
+
 /* The state that follows from the node's liveness; `*at`: when it may change by itself. */
 static enum node_state state_of(const struct liveness *l, const struct plan *p,
                                 const struct node *n, mono_ns *at)
@@ -105,7 +171,7 @@ static enum node_state state_of(const struct liveness *l, const struct plan *p,
     if (heard == NULL) {
         if (n->status.state != NODE_READY)
             return n->status.state;
-        *at = mono_after(l->started, MAX(grace, l->unknown_grace));
+        *at = grace_end(l, l->started, MAX(grace, l->unknown_grace), /*is_starting=*/true);
         return now >= *at ? NODE_DOWN : NODE_READY;
     }
     switch (heard->what) {
@@ -114,7 +180,7 @@ static enum node_state state_of(const struct liveness *l, const struct plan *p,
     case CONTROL_LEFT:
         return NODE_DOWN;
     case CONTROL_UNREACHABLE:
-        *at = mono_after(heard->since, MAX(grace, l->unreachable_grace));
+        *at = grace_end(l, heard->since, MAX(grace, l->unreachable_grace), n->description.stopped);
         return now >= *at ? NODE_DOWN : n->status.state;
     }
     return n->status.state;
@@ -154,13 +220,10 @@ static void set_state(struct plan *p, const struct id *id, enum node_state state
  * itself. Gossip does not end the doubt: it carries nothing about tasks. */
 static bool is_in_doubt(const struct liveness *l, const struct plan *p, const struct node *n)
 {
-    const struct confirmations *links = &p->confirmations;
-    bool is_linked = links->is_linked == NULL || links->is_linked(links->ctx, &n->id);
-
     if (node_is_unconfirmed(n))
-        return !liveness_is_alive(l, &n->id) || !is_linked;
+        return !liveness_is_alive(l, &n->id) || !is_linked(p, n);
     return omap_get(&l->by_node, id_slice(&n->id)) == NULL ||
-           (!is_linked && n->version.index <= l->doubted_index &&
+           (!is_linked(p, n) && n->version.index <= l->doubted_index &&
             p->now.mono - l->started < l->unknown_grace);
 }
 
@@ -288,6 +351,7 @@ bool nodes_reconcile(struct liveness *l, struct plan *p)
     struct objects_view nodes = plan_all(p, OBJECT_NODE);
     bool changed = false, has_removed = false;
 
+    watch_crowd(l, p, nodes);
     for (size_t i = 0; i < nodes.count; i++) {
         const struct node *n = object_node(nodes.items[i]);
         mono_ns at;

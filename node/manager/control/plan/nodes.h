@@ -14,7 +14,8 @@ void liveness_free(struct liveness *l);
 /* A new leader knows the liveness of no node: READY nodes stay READY for the grace time. */
 void liveness_start(struct liveness *l, mono_ns now);
 void liveness_doubt_until(struct liveness *l,
-                          uint64_t index); /* nodes that were last written by then */
+                          uint64_t index);              /* nodes that were last written by then */
+void liveness_starved(struct liveness *l, mono_ns now); /* see control_starved() */
 void liveness_add(struct liveness *l, const struct id *node, enum control_hearing what,
                   mono_ns now);
 void liveness_forget(struct liveness *l, const struct id *node); /* it was removed */

@@ -307,6 +307,11 @@ void control_heard(struct control *c, const struct id *node, enum control_hearin
     c->nodes_dirty = true;
 }
 
+void control_starved(struct control *c, struct control_time now)
+{
+    liveness_starved(c->liveness, now.mono);
+}
+
 bool control_routed(struct control *c, uint64_t index)
 {
     bool is_due = index > c->routed && c->awaiting.count > 0;

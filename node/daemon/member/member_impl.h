@@ -74,6 +74,7 @@ struct problems {
     uint64_t disk_room;
     mono_ns next_lag_check; /* MONO_NEVER: one is in progress */
     mono_ns duplicate_until;
+    struct host_reading *reading; /* of the host's networks, in progress; NULL: none */
     mono_ns next_host_check, next_hand_over, next_clock_check, next_module_check;
     char faults[CONDITION_KINDS][EVIDENCE_LEN_MAX + 1];
     char mirror_failure[EVIDENCE_LEN_MAX + 1];
@@ -227,6 +228,7 @@ void volumes_close(struct member *m);
 /* member_problems.c */
 bool problems_describe(struct member *m); /* updates m->description; true: it has changed */
 void problems_tick(struct member *m);
+void problems_close(struct member *m);
 
 /* member_tokens.c: the handler of PEER_TASK_TOKENS */
 NODISCARD int member_serve_tokens(const struct peer_call *call);

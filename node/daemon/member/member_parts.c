@@ -705,6 +705,7 @@ void member_close_parts(struct member *m)
     (void)uv_timer_stop(&m->renew_timer);
     (void)uv_timer_stop(&m->settle_timer);
     volumes_close(m);
+    problems_close(m);
     departure_end(m, ERR_CLOSED);
     close_next(m);
 }

@@ -128,25 +128,69 @@ bool problems_describe(struct member *m)
     return has_changed;
 }
 
-/* True: they have changed. */
-static bool follow_host_networks(struct member *m)
-{
-    struct str_list now = { 0 }, *was = &m->description.host_networks;
-    bool is_same;
+/* Listing the interfaces waits for the kernel's one lock on all networks. While many containers start
+ * that takes seconds, in which a leader would lose its place, so a thread does it. */
+struct host_reading {
+    uv_work_t work;
+    struct member *member; /* NULL: it has closed meanwhile */
+    struct str_list networks;
+    int err;
+};
 
-    if (uv_hrtime() < m->problems.next_host_check)
-        return false;
+static void read_host_networks(uv_work_t *work)
+{
+    struct host_reading *r = CONTAINER_OF(work, struct host_reading, work);
+
+    r->err = host_networks_read(&r->networks);
+}
+
+static void take_host_networks(struct member *m, struct str_list *now)
+{
+    struct str_list was = m->description.host_networks;
+    bool is_same = now->count == was.count;
+
+    for (size_t i = 0; is_same && i < now->count; i++)
+        is_same = strcmp(now->items[i], was.items[i]) == 0;
+    if (is_same)
+        return;
+    m->description.host_networks = *now;
+    *now = was;
+    traffic_describe(m);
+}
+
+static void on_host_networks(uv_work_t *work, UNUSED int status)
+{
+    struct host_reading *r = CONTAINER_OF(work, struct host_reading, work);
+
+    if (r->member != NULL)
+        r->member->problems.reading = NULL;
+    if (r->member != NULL && r->err == 0)
+        take_host_networks(r->member, &r->networks);
+    str_list_clear(&r->networks);
+    free(r);
+}
+
+static void follow_host_networks(struct member *m)
+{
+    struct host_reading *r;
+
+    if (uv_hrtime() < m->problems.next_host_check || m->problems.reading != NULL || m->is_closing)
+        return;
     m->problems.next_host_check = uv_hrtime() + HOST_CHECK_NS;
-    if (host_networks_read(&now) < 0) {
-        str_list_clear(&now);
-        return false;
-    }
-    is_same = now.count == was->count;
-    for (size_t i = 0; is_same && i < now.count; i++)
-        is_same = strcmp(now.items[i], was->items[i]) == 0;
-    str_list_clear(was);
-    *was = now;
-    return !is_same;
+    r = calloc(1, sizeof(*r));
+    if (r == NULL)
+        return;
+    r->member = m;
+    m->problems.reading = r;
+    (void)uv_queue_work(m->cfg.loop, &r->work, read_host_networks,
+                        on_host_networks); /* has work to do: cannot fail */
+}
+
+void problems_close(struct member *m)
+{
+    if (m->problems.reading != NULL)
+        m->problems.reading->member = NULL;
+    m->problems.reading = NULL;
 }
 
 /* True: the leader needs the time, which each description has. A slewed correction changes the monotonic
@@ -180,14 +224,15 @@ static void hand_over_if_disk_fails(struct member *m)
 
 void problems_tick(struct member *m)
 {
-    bool has_moved = follow_host_networks(m), owes_time = follow_clock(m);
+    bool owes_time = follow_clock(m);
     struct overlay_status overlay = { 0 };
 
+    follow_host_networks(m);
     if (m->overlay != NULL)
         overlay_status(m->overlay, &overlay);
     member_set_fault(m, CONDITION_NETWORK, overlay.host_error);
     hand_over_if_disk_fails(m);
     check_lag(m);
-    if (problems_describe(m) || has_moved || owes_time)
+    if (problems_describe(m) || owes_time)
         traffic_describe(m);
 }

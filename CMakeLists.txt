@@ -531,7 +531,7 @@ target_compile_definitions(sim_cluster PRIVATE _GNU_SOURCE)
 target_link_libraries(sim_cluster PRIVATE shoal_node shoal_node_mirror_protocol shoal_chaos_scenario)
 foreach(function wal_config_defaults setsockopt rows_assign nftw host_address_broadcast link_send
     host_networks_read host_address_has_ip6 link_drop gossip_step uname sysconf send fd_close getifaddrs
-    enroll_on_request identity_save identity_save_membership
+    enroll_on_request identity_save identity_save_membership crypto_sign_verify_detached crypto_scalarmult
     control_new service_reconcile) # each has a __wrap_ in chaos/sim/cluster
   target_link_options(sim_cluster PRIVATE -Wl,--wrap=${function})
 endforeach()

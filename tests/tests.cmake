@@ -159,6 +159,9 @@ shoal_add_test(scenario/sim/cluster_recovery 300 ${sim} --once --seed 1 --count 
 shoal_add_test(scenario/sim/cluster_addresses 300 ${sim} --once --seed 1 --count ${count} --set addresses=2)
 shoal_add_test(scenario/sim/cluster_mirrors 300 ${sim} --once --seed 1 --count ${count} --set mirrors=1)
 shoal_add_test(scenario/sim/cluster_receivers 300 ${sim} --once --seed 1 --count ${count} --set receivers=1)
+# The four seeds restart nobody, the workers, and all daemons in two ways.
+shoal_add_test(scenario/sim/cluster_overload 300 ${sim} --once --seed 1 --count 4 --set overload=1000
+  --set computers=20 --set duration_ms=60000)
 # A node whose disk fails at its start has no gossip, and becomes the leader.
 shoal_add_test(scenario/sim/cluster_late_gossip 300 ${sim} --once --seed 1000416 --set mix=1 --set volumes=1
   --set services=0 --set computers=3 --set duration_ms=12000 --set think_ms=700)

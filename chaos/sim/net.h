@@ -12,7 +12,7 @@
 #include "base/slice.h"
 #include "chaos/sim/clock.h"
 
-enum { SIM_NET_MAX = 16 };
+enum { SIM_NET_MAX = 512 };
 
 /* Bytes that arrived; borrowed for the call. */
 typedef void sim_net_deliver(void *ctx, unsigned from, unsigned to, struct slice bytes);

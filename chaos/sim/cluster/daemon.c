@@ -185,6 +185,20 @@ static void on_boot(void *ctx, UNUSED uint64_t arg)
     loop_after(&d->loop, 0, on_notifier_tick, d, 0);
 }
 
+/* Where processor time counts, a start needs some milliseconds of it. They are spent one by one,
+ * because the processor may become faster meanwhile. */
+static void on_loading(void *ctx, uint64_t ms)
+{
+    struct daemon *d = ctx;
+
+    if (ms == 0) {
+        on_boot(d, 0);
+        return;
+    }
+    loop_spend(NS_PER_MS);
+    loop_after(&d->loop, 0, on_loading, d, ms - 1);
+}
+
 void daemon_start(struct computer *c)
 {
     struct daemon *d;
@@ -200,14 +214,17 @@ void daemon_start(struct computer *c)
     c->daemon = d;
     c->lives++;
     buf_init(&d->journal, GIB);
+    buf_init(&d->unread, MIB);
     d->prng = prng_fork_u64(&c->prng, c->lives);
     loop_init(&d->loop, &c->world->clock, prng_fork(&d->prng, "loop"));
+    d->loop.slowdown = c->world->slowdown;
     d->runtime = runtime_begin(d);
     d->overlay = overlay_begin(d);
     d->services = services_begin(d);
     sim_trace_line(&c->world->trace, c->world->clock.now, "%u: daemon starts, life %u", c->index,
                    c->lives);
-    loop_after(&d->loop, prng_range(&d->prng, 5, 200) * NS_PER_MS, on_boot, d, 0);
+    loop_after(&d->loop, prng_range(&d->prng, 5, 200) * NS_PER_MS, on_loading, d,
+               d->loop.slowdown == 0 ? 0 : prng_range(&d->prng, 10, 100));
 }
 
 /* --- The end */
@@ -407,6 +424,7 @@ void daemons_free(struct world *w)
 
         w->daemons = d->next;
         buf_deinit(&d->journal);
+        buf_deinit(&d->unread);
         free(d);
     }
 }

@@ -20,10 +20,12 @@ enum { PROCESSORS = 4 };
 
 void priority_raise(void)
 {
+    running_daemon()->loop.has_priority = true;
 }
 
 void priority_restore(void)
 {
+    running_daemon()->loop.has_priority = false;
 }
 
 void memory_drop_start_pages(void)

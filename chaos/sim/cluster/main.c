@@ -48,7 +48,7 @@ static bool read_scenario(const char *path)
         return false;
     }
     unsupported = scenario_unsupported(&scenario);
-    if (unsupported != NULL || scenario.managers + scenario.workers > COMPUTERS_MAX) {
+    if (unsupported != NULL || scenario.managers + scenario.workers > 16) {
         (void)fprintf(stderr, "sim_cluster: %s: %s: only a lab can do this\n", path,
                       unsupported != NULL ? unsupported : "more than 16 nodes");
         return false;

@@ -24,7 +24,7 @@
 
 #define STATE_DIR "/simulated"
 
-enum { COMPUTERS_MAX = 16, SERVICES_MAX = 8, VOLUMES_MAX = 8 };
+enum { COMPUTERS_MAX = SIM_NET_MAX, SERVICES_MAX = 8, VOLUMES_MAX = 8 };
 
 struct world;
 struct daemon;
@@ -114,6 +114,7 @@ struct daemon {
     struct member *member;     /* NULL before its start and after its end */
     uv_stream_t *listener;     /* NULL: none */
     uv_udp_t *udp;             /* the same */
+    struct buf unread;         /* the packets that wait in it: see udp.c */
     struct notifier *notifier; /* the same */
     struct runtime *runtime;
     void (*on_volumes)(void *owner); /* of the runtime; may be NULL */
@@ -156,7 +157,9 @@ struct world {
         mono_ns since; /* it has had enough replicas, and no accident */
     } served[SERVICES_MAX];
     struct sim_data data[VOLUMES_MAX];
-    bool awaits_answer; /* to the request of a drill */
+    uint64_t slowdown;      /* of every daemon's loop: see uv.h */
+    uint64_t elections_max; /* that an overload may bring the total to */
+    bool awaits_answer;     /* to the request of a drill */
     struct {
         const struct computer *holder; /* the last that was the only one; may be NULL */
         const struct computer *former; /* the holder at the beginning of the present drill */
@@ -200,8 +203,8 @@ const struct store *leading_store(struct world *w); /* of that daemon; NULL: non
 
 /* --- tcp.c, udp.c */
 int address_of(const struct computer *c, uint16_t port, struct sockaddr *out, int *len);
-/* Computer N has 10.0.0.N, and its gateway, if it has one, 10.0.1.N. */
-enum { GATEWAY_BIT = 0x100 };
+/* Computer N has 10.0.0.0 plus N, and its gateway, if it has one, 10.1.0.0 plus N. */
+enum { GATEWAY_BIT = 0x10000 };
 bool passes_gateway(const struct computer *c, const struct computer *peer); /* that of `c` */
 bool computer_reaches(const struct computer *from, const struct computer *to);
 struct computer *computer_at(struct world *w, const struct sockaddr *address);
@@ -268,6 +271,10 @@ mono_ns drill_begin_fault(struct computer *c, const char *what); /* returns a ti
 void drill_switch_off(struct computer *c);
 void drill_cut_off(struct computer *c);
 void drill_heal(struct world *w); /* also waits until the cluster has settled */
+
+/* --- overload.c: all processors are slow for a while */
+void overload_narrow(struct cluster_options *o);
+void overload_drill(struct world *w);
 
 /* --- lan.c, addresses.c: a floating address */
 bool lan_gets_answer(const struct computer *client, const struct computer *c); /* for the address */

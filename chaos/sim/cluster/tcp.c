@@ -10,6 +10,8 @@
 #include "chaos/sim/cluster/sim.h"
 
 #define RETRANSMIT_NS (200 * NS_PER_MS)
+#define WRITE_COST_NS (20 * NS_PER_US)
+#define BYTE_COST_NS  20 /* to encode and encrypt it, and the same for the reverse */
 
 /* Lives until the world ends. */
 struct sim_socket {
@@ -59,6 +61,7 @@ static void receive(struct sim_socket *s, struct slice bytes)
         return;
     sim_trace_number(&s->here->world->trace, (uint64_t)s->here->index << 32 | bytes.len);
     before = loop_enter(&s->here->daemon->loop);
+    loop_spend(bytes.len * BYTE_COST_NS);
     do {
         size_t len;
 
@@ -83,6 +86,8 @@ static void on_arrival(void *ctx, UNUSED uint64_t arg)
         sim_clock_after(&w->clock, RETRANSMIT_NS, on_arrival, s, 0);
         return;
     }
+    if (s->peer->handle != NULL && loop_defers(&s->there->daemon->loop, on_arrival, s, 0))
+        return;
     s->is_sending = false;
     if (s->out.len > 0)
         receive(s->peer, buf_slice(&s->out));
@@ -104,6 +109,7 @@ int uv_try_write(uv_stream_t *handle, const uv_buf_t bufs[], unsigned nbufs)
     struct sim_socket *s = socket_of(handle);
 
     CHECK(nbufs == 1);
+    loop_spend(WRITE_COST_NS + bufs[0].len * BYTE_COST_NS);
     if (s->handle != NULL) { /* a dead process sends nothing */
         CHECK(buf_append(&s->out, bufs[0].base, bufs[0].len) == 0);
         send_soon(s);
@@ -245,7 +251,7 @@ struct computer *computer_at(struct world *w, const struct sockaddr *address)
 {
     const struct sockaddr_in *in = (const void *)address;
 
-    return &w->computers[(ntohl(in->sin_addr.s_addr) & 0xff) - 1];
+    return &w->computers[(ntohl(in->sin_addr.s_addr) & (GATEWAY_BIT - 1)) - 1];
 }
 
 int address_of(const struct computer *c, uint16_t port, struct sockaddr *out, int *len)

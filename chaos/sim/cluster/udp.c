@@ -6,6 +6,10 @@
 #include "base/unconst.h"
 #include "chaos/sim/cluster/sim.h"
 
+#define PACKET_COST_NS    (40 * NS_PER_US) /* to send it, and the same to receive it */
+#define SOCKET_BUFFER_LEN (100 * KIB)      /* about what fits into Linux's default */
+#define READS_MAX         32               /* in one turn, as in libuv */
+
 struct header { /* before the bytes of a packet */
     struct sockaddr_in from, to;
 };
@@ -70,6 +74,7 @@ int uv_udp_try_send(uv_udp_t *handle, const uv_buf_t bufs[], unsigned nbufs,
     const struct daemon *d = daemon_of_loop(handle->loop);
 
     CHECK(nbufs == 1);
+    loop_spend(PACKET_COST_NS);
     if (!d->loop.dead)
         send_packet(d->computer, addr, &bufs[0]);
     return (int)bufs[0].len;
@@ -83,21 +88,53 @@ static bool gets_in(struct world *w, unsigned from, unsigned to, const struct so
             sim_nat_in(&w->nats[to], ntohs(address->sin_port), from, w->clock.now) == GOSSIP_PORT);
 }
 
+static void receive(struct daemon *d, struct slice packet)
+{
+    struct header h;
+    uv_buf_t buf = { .base = unconst(packet.ptr + sizeof(h)), .len = packet.len - sizeof(h) };
+    struct sim_loop *before = loop_enter(&d->loop);
+
+    memcpy(&h, packet.ptr, sizeof(h));
+    loop_spend(PACKET_COST_NS);
+    d->udp->recv_cb(d->udp, (ssize_t)buf.len, &buf, (struct sockaddr *)&h.from, 0);
+    loop_leave(before);
+    loop_poke(&d->loop);
+}
+
+/* Each packet in `unread` follows its length. */
+static void on_readable(void *daemon, UNUSED uint64_t arg)
+{
+    struct daemon *d = daemon;
+    size_t used = 0, len;
+
+    if (d->udp == NULL || loop_defers(&d->loop, on_readable, d, 0))
+        return;
+    for (unsigned i = 0; i < READS_MAX && used < d->unread.len; i++) {
+        memcpy(&len, d->unread.ptr + used, sizeof(len));
+        receive(d, slice_of(d->unread.ptr + used + sizeof(len), len));
+        used += sizeof(len) + len;
+    }
+    buf_consume(&d->unread, used);
+    if (d->unread.len > 0)
+        sim_clock_after(&d->world->clock, 0, on_readable, d, 0);
+}
+
 void udp_deliver(void *ctx, unsigned from, unsigned to, struct slice bytes)
 {
     struct world *w = ctx;
     struct daemon *d = w->over ? NULL : w->computers[to].daemon;
     struct header h;
-    uv_buf_t buf = { .base = unconst(bytes.ptr + sizeof(h)), .len = bytes.len - sizeof(h) };
-    struct sim_loop *before;
+    bool was_empty;
 
-    if (d == NULL || d->udp == NULL || d->loop.paused_until > w->clock.now)
+    if (d == NULL || d->udp == NULL || d->loop.paused_until > w->clock.now ||
+        d->unread.len > SOCKET_BUFFER_LEN)
         return; /* a socket buffer that overflows loses packets as networks do */
     memcpy(&h, bytes.ptr, sizeof(h));
     if (!gets_in(w, from, to, &h.to))
         return;
-    before = loop_enter(&d->loop);
-    d->udp->recv_cb(d->udp, (ssize_t)buf.len, &buf, (struct sockaddr *)&h.from, 0);
-    loop_leave(before);
-    loop_poke(&d->loop);
+    was_empty = d->unread.len == 0;
+    CHECK(buf_append(&d->unread, &bytes.len, sizeof(bytes.len)) == 0 &&
+          buf_append_slice(&d->unread, bytes) == 0);
+    if (was_empty)
+        on_readable(d, 0);
 }

@@ -12,6 +12,10 @@
 
 enum { CALLS_MAX = 32 }; /* handles of one loop */
 
+#define EVENT_COST_NS   (20 * NS_PER_US)
+#define TIME_SLICE_NS   (3 * NS_PER_MS) /* for which each other process keeps the processor */
+#define PRIORITY_WEIGHT 9               /* as in node/worker/host/priority.c */
+
 /* What libuv would keep in the private fields of a handle. */
 struct sim_handle {
     struct list link;
@@ -35,6 +39,7 @@ struct sim_work {
 
 /* A call on a loop that may have to wait. */
 struct later {
+    struct list link; /* while it is among the loop's inputs */
     struct sim_loop *loop;
     sim_action *action;
     void *ctx;
@@ -64,6 +69,8 @@ void loop_init(struct sim_loop *l, struct sim_clock *clock, struct prng prng)
     };
     list_init(&l->handles);
     list_init(&l->works);
+    list_init(&l->inputs);
+    list_init(&l->polled);
 }
 
 static mono_ns now_of(const struct sim_loop *l)
@@ -81,6 +88,66 @@ static struct sim_handle *state_of(const uv_handle_t *h)
     return h->u.reserved[0];
 }
 
+/* --- Processor time */
+
+static uint64_t competitors(const struct sim_loop *l)
+{
+    return l->slowdown <= 1 ? 0 : (l->slowdown - 1) / (l->has_priority ? PRIORITY_WEIGHT : 1);
+}
+
+static mono_ns processor_wait(struct sim_loop *l)
+{
+    return competitors(l) == 0 ? 0 : prng_below(&l->prng, competitors(l) * TIME_SLICE_NS);
+}
+
+static void spend(struct sim_loop *l, mono_ns time)
+{
+    if (l->slowdown != 0)
+        l->busy_until = MAX(l->busy_until, l->clock->now) + time * (1 + competitors(l));
+}
+
+void loop_spend(mono_ns time)
+{
+    if (running != NULL)
+        spend(running, time);
+}
+
+static struct later *later_new(struct sim_loop *l, sim_action *action, void *ctx, uint64_t arg)
+{
+    struct later *call = malloc(sizeof(*call));
+
+    CHECK(call != NULL);
+    *call = (struct later){ .loop = l, .action = action, .ctx = ctx, .arg = arg };
+    return call;
+}
+
+bool loop_defers(struct sim_loop *l, sim_action *action, void *ctx, uint64_t arg)
+{
+    if (l->slowdown == 0 || l->dead || l->is_handling)
+        return false;
+    list_push_back(&l->inputs, &later_new(l, action, ctx, arg)->link);
+    loop_poke(l);
+    return true;
+}
+
+/* Returns false if this turn has handled all of its inputs. */
+static bool handle_input(struct sim_loop *l)
+{
+    struct later *call;
+
+    if (!l->has_polled)
+        list_splice_back(&l->polled, &l->inputs);
+    l->has_polled = !list_is_empty(&l->polled);
+    if (!l->has_polled)
+        return false;
+    call = CONTAINER_OF(list_pop_front(&l->polled), struct later, link);
+    l->is_handling = true;
+    call->action(call->ctx, call->arg);
+    l->is_handling = false;
+    free(call);
+    return true;
+}
+
 /* --- Calls that come by the clock */
 
 static void on_later(void *ctx, UNUSED uint64_t arg)
@@ -96,6 +163,8 @@ static void on_later(void *ctx, UNUSED uint64_t arg)
         sim_clock_at(l->clock, l->paused_until, on_later, call, 0);
         return;
     }
+    if (loop_defers(l, on_later, call, 0))
+        return;
     before = loop_enter(l);
     call->action(call->ctx, call->arg);
     loop_leave(before);
@@ -105,11 +174,7 @@ static void on_later(void *ctx, UNUSED uint64_t arg)
 
 void loop_after(struct sim_loop *l, mono_ns delay, sim_action *action, void *ctx, uint64_t arg)
 {
-    struct later *call = malloc(sizeof(*call));
-
-    CHECK(call != NULL);
-    *call = (struct later){ l, action, ctx, arg };
-    sim_clock_after(l->clock, delay, on_later, call, 0);
+    sim_clock_after(l->clock, delay, on_later, later_new(l, action, ctx, arg), 0);
 }
 
 /* --- Turns */
@@ -231,15 +296,20 @@ static void on_turn(void *ctx, UNUSED uint64_t arg)
 
     if (l->dead)
         return;
-    if (l->paused_until > l->clock->now) {
-        sim_clock_at(l->clock, l->paused_until, on_turn, l, 0);
+    if (MAX(l->paused_until, l->busy_until) > l->clock->now) {
+        sim_clock_at(l->clock, MAX(l->paused_until, l->busy_until), on_turn, l, 0);
+        return;
+    }
+    spend(l, EVENT_COST_NS);
+    if (handle_input(l)) {
+        sim_clock_at(l->clock, l->busy_until, on_turn, l, 0);
         return;
     }
     l->turn_scheduled = false;
     run_turn(l);
     if (l->dead)
         return; /* the turn found a reason to end the process */
-    if (is_idle_active(l))
+    if (is_idle_active(l) || !list_is_empty(&l->inputs))
         loop_poke(l);
     sleep_until(l, next_timer(l));
 }
@@ -257,6 +327,8 @@ void loop_poke(struct sim_loop *l)
     if (l->turn_scheduled || l->dead)
         return;
     l->turn_scheduled = true;
+    if (l->busy_until < l->clock->now) /* it has slept */
+        l->busy_until = l->clock->now + processor_wait(l);
     sim_clock_after(l->clock, prng_range(&l->prng, 2, 40) * NS_PER_US, on_turn, l, 0);
 }
 
@@ -264,7 +336,16 @@ void loop_poke(struct sim_loop *l)
 
 void loop_kill(struct sim_loop *l)
 {
+    struct list *link;
+
     l->dead = true;
+    list_splice_back(&l->polled, &l->inputs);
+    while ((link = list_pop_front(&l->polled)) != NULL) {
+        struct later *call = CONTAINER_OF(link, struct later, link);
+
+        sim_clock_after(l->clock, 0, call->action, call->ctx, call->arg);
+        free(call);
+    }
 }
 
 void loop_finish_works(struct sim_loop *l)
@@ -450,6 +531,8 @@ static void on_work_done(void *ctx, UNUSED uint64_t arg)
         sim_clock_at(l->clock, l->paused_until, on_work_done, w, 0);
         return;
     }
+    if (loop_defers(l, on_work_done, w, 0))
+        return;
     list_remove(&w->link);
     before = loop_enter(l);
     w->work(w->req);
@@ -467,7 +550,7 @@ void loop_work(struct sim_loop *l, mono_ns takes, uv_work_t *req, uv_work_cb wor
     CHECK(w != NULL);
     *w = (struct sim_work){ .loop = l, .req = req, .work = work, .after = after };
     list_push_back(&l->works, &w->link);
-    sim_clock_after(l->clock, takes, on_work_done, w, 0);
+    sim_clock_after(l->clock, takes + processor_wait(l), on_work_done, w, 0);
 }
 
 int uv_queue_work(uv_loop_t *loop, uv_work_t *req, uv_work_cb work, uv_after_work_cb after)

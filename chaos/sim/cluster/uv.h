@@ -6,6 +6,11 @@
  * handles, then closing ones, as libuv orders them, a moment after the event, so that what comes
  * close together is one batch. Work for the thread pool takes a random time.
  *
+ * A loop with a `slowdown` has a budget of processor time. Each event and each byte costs some, and
+ * the loop does nothing else until that time, multiplied by the slowdown, has passed. Events wait
+ * meanwhile, as in sockets. A turn handles those that waited at its beginning and then the timers,
+ * which are late by then. A loop that has slept also waits for the processor first.
+ *
  * Functions without a loop argument (clocks) ask which loop's code is running: everything that
  * calls into a daemon does so between loop_enter() and loop_leave(). */
 #ifndef SIM_CLUSTER_UV_H
@@ -30,6 +35,13 @@ struct sim_loop {
     wall_ns wall_offset;
     bool dead; /* killed: only loop_run_dead() runs it */
     mono_ns work_mean;
+
+    uint64_t slowdown; /* so many processes share its processor; 0: computing takes no time */
+    bool has_priority;
+    mono_ns busy_until;
+    struct list inputs; /* struct later: events that wait for the loop */
+    struct list polled; /* those of them that the present turn handles */
+    bool has_polled, is_handling;
 };
 
 void loop_init(struct sim_loop *l, struct sim_clock *clock, struct prng prng);
@@ -40,6 +52,13 @@ void loop_leave(struct sim_loop *before);
 
 /* Something happened on it. */
 void loop_poke(struct sim_loop *l);
+
+/* The code that runs has used so much processor time. */
+void loop_spend(mono_ns time);
+
+/* An event for the loop begins with this. True: the event must wait, and action(ctx, arg) is called
+ * again when the loop gets to it, or has died. */
+bool loop_defers(struct sim_loop *l, sim_action *action, void *ctx, uint64_t arg);
 
 /* Calls action(ctx, arg) on the loop after `delay`, when it does not stand still; not at all when
  * the loop died meanwhile. */

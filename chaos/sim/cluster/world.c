@@ -60,7 +60,7 @@ void cluster_options_draw(struct cluster_options *o, uint64_t seed)
     p = prng_fork(&root, "computers");
     o->disk_error = sim_maybe(&p, 0.15, 1, 5);
     if (prng_chance(&p, 0.02)) { /* seldom: they take long */
-        o->computers = prng_chance(&p, 0.5) ? 9 : COMPUTERS_MAX;
+        o->computers = prng_chance(&p, 0.5) ? 9 : 16;
         o->managers = 5;
     }
     o->key_period_s = prng_chance(&p, 0.15) ? 2 : 3600; /* short: faults meet every step */
@@ -77,6 +77,7 @@ void cluster_options_draw(struct cluster_options *o, uint64_t seed)
     o->volumes = sim_maybe(&p, 0.5, 1, 2);
     p = prng_fork(&root, "mix");
     o->mix = sim_maybe(&p, 0.3, 1, 1);
+    o->restarts = seed % 4;
 }
 
 #define COLUMN(name, text) { #name, offsetof(struct cluster_options, name) },
@@ -178,7 +179,8 @@ static void computer_init(struct world *w, unsigned index)
     c->index = index;
     c->prng = prng_fork_u64(&w->lives, index);
     (void)snprintf(c->hostname, sizeof(c->hostname), "h%u", index);
-    (void)snprintf(c->address, sizeof(c->address), "10.0.0.%u:2377", index + 1);
+    (void)snprintf(c->address, sizeof(c->address), "10.0.%u.%u:2377", (index + 1) / 256,
+                   (index + 1) % 256);
     c->options = (struct daemon_options){ .state_dir = STATE_DIR,
                                           .hostname = c->hostname,
                                           .advertise = c->address,
@@ -208,6 +210,7 @@ static struct world *world_new(const struct cluster_options *o)
     mirrors_narrow(&w->options);
     receiver_narrow(&w->options);
     recovery_narrow(&w->options);
+    overload_narrow(&w->options);
     o = &w->options;
     prng_init(&root, o->seed);
     w->adversary = prng_fork(&root, "adversary");
@@ -392,15 +395,10 @@ static void demand_liveness(struct world *w)
     world_await(w, check_unsettled, 30 * NS_PER_S, "after resting"); /* and it stays so */
 }
 
-void cluster_world_run(const struct cluster_options *o, struct cluster_result *out)
+static void run_faults(struct world *w)
 {
-    struct world *w;
+    const struct cluster_options *o = &w->options;
 
-    CHECK(randombytes_set_implementation(&simulated_random) == 0);
-    CHECK(sodium_init() >= 0);
-    w = world_new(o);
-    o = &w->options;
-    give_birth(w);
     receiver_begin(w);
     addresses_begin(w);
     mirrors_begin(w);
@@ -420,6 +418,20 @@ void cluster_world_run(const struct cluster_options *o, struct cluster_result *o
     receiver_drill(w);
     addresses_drill(w);
     mirrors_drill(w);
+}
+
+void cluster_world_run(const struct cluster_options *o, struct cluster_result *out)
+{
+    struct world *w;
+
+    CHECK(randombytes_set_implementation(&simulated_random) == 0);
+    CHECK(sodium_init() >= 0);
+    w = world_new(o);
+    give_birth(w);
+    if (o->overload != 0)
+        overload_drill(w);
+    else
+        run_faults(w);
     w->result.hash = w->trace.hash;
     w->result.events = w->clock.ran;
     w->result.simulated = w->clock.now;

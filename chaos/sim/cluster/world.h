@@ -1,6 +1,6 @@
 /* chaos/sim/cluster/world.h - Simulates whole clusters in one thread, from one seed.
  *
- * Three to sixteen computers run the real node/daemon/member, with its manager, agent, links and gossip.
+ * Three to 512 computers run the real node/daemon/member, with its manager, agent, links and gossip.
  * What is simulated is what they stand on: clock and event loop, disks, sockets, the container
  * runtime and the overlay network. Users create, scale, update and remove services, drain nodes, and
  * make computers join, leave and shut down; an adversary cuts, kills, cuts power, pauses and ends
@@ -23,7 +23,7 @@
 
 /* Columns; faults are weights, 0 = never. X(name, meaning) */
 #define CLUSTER_OPTIONS(X)                                                       \
-    X(computers, "computers, 3 to 16")                                           \
+    X(computers, "computers: seeds draw 3 to 16, and 512 may be set")            \
     X(managers, "of them managers: 1, 3 or 5")                                   \
     X(services, "services that users work on")                                   \
     X(duration_ms, "length of the safety phase")                                 \
@@ -58,6 +58,8 @@
     X(addresses, "a floating address: 1 on the cluster's network, 2 on another") \
     X(mirrors, "1: the only user has a mirrored volume, and restores it")        \
     X(receivers, "1: the managers send notifications to a receiver")             \
+    X(overload, "processors are so many times slower for duration_ms")           \
+    X(restarts, "then: 1 the workers restart, 2 all do, 3 all are killed")       \
     X(bad_images, "chance of 1000 that an update brings a bad image")
 
 /* What shows that seeds have tried each kind of change. X(constant, text) */

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # ./dev bench scale [NODES]..: clusters of real daemons in network namespaces of this machine, three of
 # them managers; the workers all join at once. One table for each size (40 100 200; at most 250).
-# IDLE_S sets the seconds of the idle row; 0 leaves it out.
+# IDLE_S sets the seconds of the idle row; 0 leaves it out. CALM_RESTART=0 leaves out the workers' restart.
 set -eu
 cd "$(dirname "$0")"
 if [ $# != 1 ]; then
@@ -38,7 +38,7 @@ idle() {
         '{ printf "  an idle host sends %.2f packets/s, %.0f bytes/s\n", ($3 - $1) / n, ($4 - $2) / n }'
 }
 
-restart_worker() { # HOST
+restart_daemon() { # HOST
     local pid
     pid=$(<"$WORK/$1/pid")
     kill "$pid"
@@ -46,16 +46,19 @@ restart_worker() { # HOST
     daemon_run "$1"
 }
 
-all_have_restarted() { [ "$(cat "$WORK"/*/log | grep -c 'daemon.* ready: ')" = $((2 * HOSTS - 3)) ] || { sleep 0.5 && false; }; }
+starts() { cat "$WORK"/*/log | grep -c 'daemon.* ready: '; }
+elections() { cat "$WORK"/[123]/log | grep -c 'became leader'; }
+task_ids() { api 1 GET /tasks 2>/dev/null | jq -r '.[].ID' | sort; }
+have_started() { [ "$(starts)" = "$1" ] || { sleep 0.5 && false; }; } # COUNT
 
 # Each daemon starts as soon as its predecessor has ended, as under systemd.
-restart_workers() {
-    local i
-    for i in $(seq 4 "$HOSTS"); do
-        restart_worker "$i" </dev/null >/dev/null 2>&1 &
+restart_from() { # HOST: it and all later ones
+    local i expected=$(($(starts) + HOSTS - $1 + 1))
+    for i in $(seq "$1" "$HOSTS"); do
+        restart_daemon "$i" </dev/null >/dev/null 2>&1 &
         disown
     done
-    within 240 all_have_restarted || fail "not all daemons have started again"
+    within 240 have_started "$expected" || fail "not all daemons have started again"
     within 180 counts_all /nodes '"State":"ready"' || fail "not all nodes are ready again"
 }
 
@@ -63,10 +66,33 @@ restart_workers() {
 measure_restart() {
     local start
     start=$(milliseconds)
-    restart_workers
+    restart_from 4
     printf '  %-16s %6d ms\n' "workers restart" $(($(milliseconds) - start))
     measure "next service" scale_deploy_on_wide again
-    say "  tasks that were replaced: $(($(api 1 GET /tasks 2>/dev/null | jq length) - 2 * HOSTS))"
+    say "  tasks that were replaced: $(($(task_ids | wc -l) - 2 * HOSTS))"
+}
+
+# The managers restart too. The cluster has recovered when every node has carried out a new order,
+# because the state "ready" may be from before the restart. Only tasks that could run elsewhere are ever replaced.
+measure_overload() {
+    local start elected loops=()
+    expect_exit 0 shoal 1 service create -d --name movable --replicas $((HOSTS / 4)) small:1 busybox sleep 1d
+    expect_within 180 running 1 movable $((HOSTS / 4))
+    elected=$(elections)
+    task_ids >"$WORK/tasks"
+    for _ in 1 2; do
+        while :; do :; done &
+        loops+=($!)
+    done
+    start=$(milliseconds)
+    restart_from 1
+    say "  all restart beside two busy loops"
+    printf '    %-14s %6d ms\n' "all are ready" $(($(milliseconds) - start))
+    scale_deploy_on_wide afterwards
+    printf '    %-14s %6d ms\n' "a service runs" $(($(milliseconds) - start))
+    kill "${loops[@]}"
+    say "    elections: $(($(elections) - elected));" \
+        "tasks that were replaced: $(($(task_ids | comm -13 "$WORK/tasks" - | wc -l) - HOSTS))"
 }
 
 say "$1 nodes"
@@ -74,5 +100,6 @@ scale_up "$1"
 measure "join" scale_join
 measure "global service" scale_deploy
 [ "$IDLE_S" = 0 ] || idle
-measure_restart
-say "  leaders elected: $(cat "$WORK"/[123]/log | grep -c 'became leader')"
+[ "${CALM_RESTART:-1}" = 0 ] || measure_restart
+say "  leaders elected: $(elections)"
+measure_overload

@@ -129,6 +129,7 @@ struct points {
     wall_ns due_at, mark_at, written_at; /* the holder's */
     bool has_taken_origin, has_policy;
     wall_ns marker_origin; /* points/marker.h; 0: the image is whole */
+    enum { MARKER_STAYS, MARKER_OVERWRITTEN, MARKER_SYNCING } marker;
     struct write_stream {
         uint64_t end, len;
     } streams[8];   /* the longest runs of sequential writes since the last point */
@@ -239,6 +240,8 @@ bool generation_save(struct replica *r, struct replica_state next);
 void points_command(struct replica *r, const struct points_command *command);
 void points_begin(struct replica *r);
 void points_step(struct replica *r);
+void points_sync_begins(struct replica *r);
+void points_sync_has_ended(struct replica *r);
 bool points_note_write(struct replica *r);
 bool points_save(struct replica *r, uint64_t offset, struct slice data);
 void points_send_current(struct replica *r);

@@ -136,16 +136,36 @@ static void read_marker(struct replica *r)
         p->marker_origin = rewind_marker_origin(slice_of(p->block, r->cfg.sector_len));
 }
 
-/* Follows a write to the first sector. */
+static void set_marker_origin(struct replica *r, wall_ns origin)
+{
+    r->points.marker_origin = origin;
+    r->points.marker = MARKER_STAYS;
+    if (r->points.has_policy)
+        set_policy(r);
+}
+
+/* Follows a write to the first sector. A marker that is overwritten counts until a later sync has ended,
+ * because a loss of power could bring it back. */
 static void follow_marker(struct replica *r, struct slice data)
 {
     const wall_ns origin = rewind_marker_origin(data);
 
-    if (origin == r->points.marker_origin)
-        return;
-    r->points.marker_origin = origin;
-    if (r->points.has_policy)
-        set_policy(r);
+    if (origin != 0)
+        set_marker_origin(r, origin);
+    else if (r->points.marker_origin != 0 && r->points.marker == MARKER_STAYS)
+        r->points.marker = MARKER_OVERWRITTEN;
+}
+
+void points_sync_begins(struct replica *r)
+{
+    if (r->points.marker == MARKER_OVERWRITTEN)
+        r->points.marker = MARKER_SYNCING;
+}
+
+void points_sync_has_ended(struct replica *r)
+{
+    if (r->points.marker == MARKER_SYNCING)
+        set_marker_origin(r, 0);
 }
 
 void points_command(struct replica *r, const struct points_command *command)

@@ -156,6 +156,7 @@ void replica_begin_sync(struct replica *r)
     r->is_syncing = true;
     if (with_checksums)
         r->checksums.sweep = SWEEP_SYNCING;
+    points_sync_begins(r);
     if (r->cfg.points != NULL)
         point_log_begin_sync(r->cfg.points, with_checksums);
     else
@@ -173,6 +174,7 @@ void replica_synced(struct replica *r, int err)
     if (!replica_check(r, err))
         return;
     r->synced = r->syncing;
+    points_sync_has_ended(r);
     r->generations.has_changed = true;
     if (r->checksums.sweep == SWEEP_SYNCING)
         r->checksums.sweep = SWEEP_SYNCED;

@@ -90,23 +90,6 @@ static void replace_task(struct slot_cache *c, const struct task *before, const 
     slot->is_fresh = false;
 }
 
-struct slot_cache *slot_cache_open(struct slot_caches *all, struct plan *p,
-                                   const struct id *service)
-{
-    struct slot_cache *c = omap_get(&all->of_service, id_slice(service));
-    struct store_iter it;
-
-    if (c != NULL || (c = omap_add_record(&all->of_service, id_slice(service), sizeof(*c))) == NULL)
-        return c;
-    STORE_EACH_OF_SERVICE (&it, p->store, service, t) {
-        if (add_task(c, t) < 0) {
-            slot_cache_drop(all, service);
-            return NULL;
-        }
-    }
-    return c;
-}
-
 /* --- What makes facts stale */
 
 void slot_caches_changed(struct slot_caches *all, const struct store_change *change)
@@ -152,6 +135,24 @@ void slot_caches_follow_nodes(struct slot_caches *all, const struct plan *p)
         follow_nodes(all, p->store, &p->changed[OBJECT_NODE], /*is_planned=*/true);
     }
     omap_deinit(&all->changed_nodes);
+}
+
+struct slot_cache *slot_cache_open(struct slot_caches *all, struct plan *p,
+                                   const struct id *service)
+{
+    struct slot_cache *c = omap_get(&all->of_service, id_slice(service));
+    struct store_iter it;
+
+    if (c != NULL || (c = omap_add_record(&all->of_service, id_slice(service), sizeof(*c))) == NULL)
+        return c;
+    STORE_EACH_OF_SERVICE (&it, p->store, service, t) {
+        if (add_task(c, t) < 0) {
+            slot_cache_drop(all, service);
+            return NULL;
+        }
+    }
+    follow_nodes(all, p->store, &p->changed[OBJECT_NODE], /*is_planned=*/true);
+    return c;
 }
 
 /* False: the plan has created a task of the service. */

@@ -420,8 +420,8 @@ static bool has_image_to_replace(const struct run *r, const char *name)
 /* Starts a step: sends its spec if the spec has changed, and decides whether to wait for the
  * service. A scheduled job is never awaited, because its next run may be hours away.
  *
- * A spec that is refused after others were sent stays blocked, and is tried first in the next
- * entry: its failure would discard the others. Returns 1 after any refusal. */
+ * A spec that is refused after others were sent stays blocked until a later entry, because failing the
+ * step would discard those others too. Returns 1 after any refusal. */
 static int start(struct run *r, struct stack_step *s, const struct service_spec *spec)
 {
     const struct service *live = service_named(r->a->store, s->name);
@@ -482,7 +482,8 @@ static int await_point(struct run *r, struct stack_step *s)
 static bool has_own_label(const struct str_map *labels)
 {
     for (size_t i = 0; i < labels->count; i++)
-        if (strncmp(labels->items[i].key, LABEL_PREFIX, strlen(LABEL_PREFIX)) == 0)
+        if (strncmp(labels->items[i].key, LABEL_PREFIX, strlen(LABEL_PREFIX)) == 0 &&
+            strcmp(labels->items[i].key, LABEL_SURVIVE) != 0) /* it acts only on volumes */
             return true;
     return false;
 }

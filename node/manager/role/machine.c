@@ -95,7 +95,8 @@ static int apply_transaction(struct manager *m, raft_index index, struct slice d
     fields_deinit(&transaction_type, &t);
     if (rc < 0)
         return rc;
-    if (m->leading) /* first, because it borrows objects that the store has replaced */
+    /* This comes before anything can fail, since the slot caches point to tasks that are now replaced. */
+    if (m->leading)
         control_changed(m->control, &changes);
     rc = store_batch_add(m->gathering, &changes, index);
     if (rc < 0)

@@ -206,7 +206,7 @@ int store_new(struct store **out)
         return -ENOMEM;
     for (unsigned kind = 0; kind <= OBJECT_KIND_MAX; kind++) {
         omap_init(&s->tables[kind]);
-        /* Ids are random, so they cannot be chosen to collide, and the seed need not be secret. */
+        /* Managers draw the ids, except those of nodes, which need a join token. So the seed need not be secret. */
         map_init(&s->by_id[kind], &(struct hash_seed){ 0 }, INT32_MAX);
         omap_init(&s->names[kind]);
     }

@@ -298,7 +298,8 @@ static void send_own(struct scan *p)
     if (f->needs_all) {
         dispatcher_rows(&p->rows);
     } else {
-        if (needs_other_networks(&f->needs)) /* an earlier pass may have sent them, in its scan */
+        /* The networks are offered again, or this scan would withdraw them. */
+        if (needs_other_networks(&f->needs))
             dispatcher_network_rows(&p->rows);
         dispatcher_changed_rows(&p->rows, &f->changed_tasks, &f->needs.changed);
     }

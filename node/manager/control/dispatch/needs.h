@@ -9,7 +9,7 @@
 
 struct needs {
     struct omap counts; /* key of a row -> size_t *, owned; never 0 */
-    /* Keys whose count has left or reached 0 since the owner has emptied this set. So all tasks that
+    /* Keys whose count has left or reached 0 since the feed last cleared this set. So all tasks that
      * need such a row have changed since then. */
     struct omap changed;
 };

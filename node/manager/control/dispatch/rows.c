@@ -610,7 +610,7 @@ static struct slice key_of(char out[DISPATCHER_KEY_MAX], const char *prefix, con
     return slice_of(out, len + id_len);
 }
 
-/* It has to name all that offer_task_rows() may offer as a reference. */
+/* This function must name every row that offer_task_rows() may offer as a reference. */
 void dispatcher_each_need(const struct task *t, void (*on_key)(void *ctx, struct slice key),
                           void *ctx)
 {

@@ -48,7 +48,7 @@ void dispatcher_shared_rows_of_service(const struct derivation *d, const struct 
 void dispatcher_rows(const struct derivation *d);
 void dispatcher_network_rows(const struct derivation *d); /* only "network/" */
 
-/* Those that changes of these tasks of the node concern. `needs` has the keys that have gained their
+/* Offers the rows that a change of these tasks of the node may affect. `needs` has the keys that have gained their
  * first or lost their last task (needs.h). If it has a network, call dispatcher_network_rows() before.
  * Nothing else may have changed. */
 void dispatcher_changed_rows(const struct derivation *d, const struct omap *tasks,

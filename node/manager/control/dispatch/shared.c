@@ -15,7 +15,7 @@
 #include "base/collections/omap_records.h"
 #include "node/manager/control/dispatch/rows.h"
 
-#define EXCERPT_SLOTS   32 /* an excerpt ends before each slot with a multiple as its index */
+#define EXCERPT_SLOTS   32 /* an excerpt ends before each slot whose index is a multiple of this */
 #define EXCERPT_LEN_MAX (16 * KIB) /* or earlier, once it has so many bytes */
 
 struct shared_row {
@@ -510,7 +510,7 @@ static void send_row(const struct shared_row *r, const struct shared_position *a
     (void)frames_add(out, &(struct assigned){ .key = key, .gone = true }); /* the key is valid */
 }
 
-/* Ids with different tags differ. */
+/* A cheap filter: equal ids have equal tags, and a false match only costs a copy. */
 static uint64_t source_tag(const struct id *id)
 {
     uint64_t tag;
@@ -564,7 +564,7 @@ static const struct excerpt *open_excerpt(struct omap *excerpts, const struct to
     return e == NULL || e->rows == NULL ? NULL : e;
 }
 
-/* An excerpt must fit into the frames, and have no row about their node. */
+/* An excerpt must be no longer than the frames may become, and have no row about their node. */
 static bool suits(const struct excerpt *e, const struct frames *out)
 {
     const uint64_t own = source_tag(out->node);

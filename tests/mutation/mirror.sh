@@ -47,7 +47,8 @@ plant 'no wait for a mirror that was offered' $protocol/holder.c \
 plant 'a mark is not saved' $protocol/replica.c 'return is_saved ||' 'return is_saved || which == BITMAP_MARKS ||'
 plant "the holder's marks are ignored" $protocol/holder.c 'r->to_compare[i] |= marks[i];' ';'
 plant 'a new mirror gets only the marked extents' $protocol/replica.c 'if (mirror_copy_is_made(' 'if (0 && ('
-plant 'a failed sync counts' $protocol/replica.c $'if (!replica_check(r, err))\n        return;' ''
+plant 'a failed sync counts' $protocol/replica.c $'replica_synced(struct replica *r, int err)\n{' \
+    'replica_synced(struct replica *r, int err) { err = 0;'
 
 plant 'a holder on an old disk serves' $protocol/generation.c 'heard_by_peer <= next.shared_generation' 'true'
 plant 'a mirror on an old disk gets only the marked extents' $protocol/generation.c 'if (shared >= g->heard)' 'if (true)'

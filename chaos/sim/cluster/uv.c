@@ -133,14 +133,16 @@ bool loop_defers(struct sim_loop *l, sim_action *action, void *ctx, uint64_t arg
 /* Returns false if this turn has handled all of its inputs. */
 static bool handle_input(struct sim_loop *l)
 {
+    struct list *first;
     struct later *call;
 
     if (!l->has_polled)
         list_splice_back(&l->polled, &l->inputs);
-    l->has_polled = !list_is_empty(&l->polled);
-    if (!l->has_polled)
+    first = list_pop_front(&l->polled);
+    l->has_polled = first != NULL;
+    if (first == NULL)
         return false;
-    call = CONTAINER_OF(list_pop_front(&l->polled), struct later, link);
+    call = CONTAINER_OF(first, struct later, link);
     l->is_handling = true;
     call->action(call->ctx, call->arg);
     l->is_handling = false;

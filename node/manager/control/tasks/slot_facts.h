@@ -17,10 +17,11 @@ enum slot_need {
 
 /* What the slots of one service add up to on one node. */
 struct node_tally {
-    size_t tasks; /* of the slots outside the focus; the first member, as struct focus requires */
+    size_t tasks;     /* of the slots outside the focus */
     uint64_t fetcher; /* the number of the slot that pre-pulls there; 0: none */
     size_t commands;  /* to pre-pull */
 };
+_Static_assert(offsetof(struct node_tally, tasks) == 0, "the scheduler reads a tally as a size_t");
 
 /* They hold until one of the slot's tasks or nodes changes, or the service does, or `wake_at` comes. */
 struct slot_facts {

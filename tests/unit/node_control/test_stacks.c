@@ -621,6 +621,10 @@ TEST(test_a_large_stack_sends_its_specs_in_few_entries)
     struct stack_request request = plain_services(320);
     size_t entries = 0;
 
+    /* Unlike the other labels of Shoal, this one does not end an entry. */
+    for (size_t i = 0; i < request.services.count; i += 2)
+        assert_int_equal(
+            str_map_set(&request.services.items[i].spec->labels, LABEL_SURVIVE, "true"), 0);
     world_init_current(&w, 2);
     assert_int_equal(ask(&w, &request), 0);
     fields_deinit(&stack_request_type, &request);

@@ -22,6 +22,7 @@
 #include "node/manager/control/copies/impl.h"
 #include "node/manager/control/volumes/mirror_size.h"
 #include "node/shared/object/mirror_writes.h"
+#include "node/shared/object/points_wish.h"
 
 /* --- What the labels ask for */
 
@@ -37,8 +38,7 @@ struct wish {
     int64_t interval;
     bool has_mirror_label;
     struct wanted_volume mirror; /* the mount that asks for the largest size */
-    bool is_to_survive, has_rewind_label;
-    int64_t rewind, rewind_space; /* the largest values among the services */
+    struct points_wish points;
     struct errmsg problem;
 };
 
@@ -134,10 +134,7 @@ static void add_service(struct plan *p, struct wish *w, const struct service *s,
     }
     if (str_map_get(labels, LABEL_VOLUME_MIRROR) != NULL || service_is_to_survive(&s->spec))
         w->has_mirror_label = true;
-    w->is_to_survive = w->is_to_survive || service_is_to_survive(&s->spec);
-    w->has_rewind_label = w->has_rewind_label || str_map_get(labels, LABEL_VOLUME_REWIND) != NULL;
-    w->rewind = MAX(w->rewind, label_number(labels, LABEL_VOLUME_REWIND));
-    w->rewind_space = MAX(w->rewind_space, label_number(labels, LABEL_VOLUME_REWIND_SPACE));
+    w->points = points_wish_merge(w->points, points_wish_of(labels));
     /* The largest size wins. But a size that a user has given always replaces a size that Shoal has
      * chosen, which also ends the automatic growth. */
     if (mount->mirror_size > w->mirror.mirror_size ||
@@ -287,12 +284,10 @@ static void follow_mirror(struct plan *p, struct volume *v, struct wish *w)
  * If no service mounts the volume any more, the setting stays as it is. */
 static void follow_points(struct plan *p, struct volume *v, struct wish *w)
 {
-    const int64_t keep = w->has_rewind_label ? w->rewind
-                         : w->is_to_survive  ? POINTS_OF_SURVIVOR_NS
-                                             : 0;
+    const int64_t keep = points_wish_keep(w->points);
     struct volume_points *points = volume_is_mirrored(v) ? &v->mirror->points : NULL;
 
-    if (points == NULL && w->rewind != 0 && w->mirror.mirror_size == 0)
+    if (points == NULL && w->points.rewind != 0 && w->mirror.mirror_size == 0)
         errmsg_set(&w->problem, 0,
                    "only a mirrored volume can go back in time; add the label " LABEL_VOLUME_MIRROR
                    ", or remove " LABEL_VOLUME_REWIND);
@@ -305,7 +300,7 @@ static void follow_points(struct plan *p, struct volume *v, struct wish *w)
     if (keep > points->keep)
         points->kept_since = MAX(points->kept_since, p->now.wall - points->keep);
     points->keep = keep;
-    points->budget = keep == 0 ? 0 : (uint64_t)w->rewind_space;
+    points->budget = keep == 0 ? 0 : w->points.space;
 }
 
 /* Returns whether labels affect the volume now, or have left a state that may need clearing. A

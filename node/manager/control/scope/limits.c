@@ -11,6 +11,7 @@
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/scope/impl.h"
 #include "node/manager/control/volumes/wanted.h"
+#include "node/shared/object/points_wish.h"
 #include "node/shared/object/sidecar.h"
 #include "node/shared/object/volume_mirror.h"
 
@@ -106,14 +107,10 @@ static uint64_t add_size(struct demand *d, const char *name, uint64_t size)
 /* Returns the most bytes that a copy of the volume takes, with its points. */
 static uint64_t size_with_points(const struct service_spec *spec, const struct wanted_volume *w)
 {
-    const bool has_points = str_map_get(&spec->labels, LABEL_VOLUME_REWIND) != NULL
-                                ? label_number(&spec->labels, LABEL_VOLUME_REWIND) != 0
-                                : w->is_to_survive;
-    const uint64_t budget = (uint64_t)label_number(&spec->labels, LABEL_VOLUME_REWIND_SPACE);
+    struct points_wish wish = points_wish_of(&spec->labels);
 
-    if (w->mirror_size == 0 || !has_points)
-        return w->mirror_size;
-    return w->mirror_size + (budget != 0 ? budget : w->mirror_size);
+    wish.is_to_survive = w->is_to_survive; /* which is false for a cache */
+    return w->mirror_size == 0 ? 0 : w->mirror_size + points_wish_space(wish, w->mirror_size);
 }
 
 /* A job leaves a volume behind in each slot, also if its tasks run one after the other. */

@@ -1,0 +1,29 @@
+/* node/shared/object/points_wish.h - Says which points the labels of services ask of a volume that they mount.
+ * Pure.
+ *
+ * The managers set a volume's points by this rule and count its disk space by it. The client predicts by
+ * it what a rollback would do to the points. Only a mirrored volume gets the points that are asked for. */
+#ifndef NODE_SHARED_OBJECT_POINTS_WISH_H
+#define NODE_SHARED_OBJECT_POINTS_WISH_H
+
+#include "base/fields/fields.h"
+
+/* It starts as zeros, which ask for no points. */
+struct points_wish {
+    bool is_to_survive, has_rewind_label;
+    int64_t rewind; /* the value of that label, in nanoseconds */
+    uint64_t space; /* bytes; 0: as much as the volume's size */
+};
+
+struct points_wish points_wish_of(const struct str_map *service_labels);
+
+/* Returns the wish for a volume that two services mount. The larger value of each label wins. */
+struct points_wish points_wish_merge(struct points_wish a, struct points_wish b);
+
+/* Returns for how many nanoseconds points are kept; 0: the volume keeps none. */
+int64_t points_wish_keep(struct points_wish w);
+
+/* Returns how many bytes the points of one copy may take. */
+uint64_t points_wish_space(struct points_wish w, uint64_t volume_size);
+
+#endif /* NODE_SHARED_OBJECT_POINTS_WISH_H */

@@ -421,7 +421,7 @@ shoal_library(node_cli DIR node/client/cli
   USES base base_sys node_ui node_https node_backup
        node_object node_options node_cli_output node_cli_client node_cli_spec node_stack_file node_stack_plan
        node_stack_build node_stack_import node_stack_compose node_setup node_remote
-       node_release LIBS PkgConfig::ARCHIVE)
+       node_release LIBS PkgConfig::ARCHIVE PURE_FILES rewind_rules.c)
 shoal_library(node_tools DIR node/tools
   USES base base_sys runtime_copy runtime chaos_scenario chaos_lab node_options node_cli_output node_cli_client
        node_cli_spec node_cli)

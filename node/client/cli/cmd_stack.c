@@ -12,6 +12,7 @@
 #include "node/client/cli/output/printable.h"
 #include "node/client/cli/prompt.h"
 #include "node/client/cli/rewind.h"
+#include "node/client/cli/rollback_guard.h"
 #include "node/client/cli/service_listing.h"
 #include "node/client/cli/spec/text_file.h"
 #include "node/client/cli/stack_import.h"
@@ -437,37 +438,30 @@ static bool has_rollback_failed(struct stack_api *api, const char *name,
            text_is(last, "Cause", "rollback") && text_is(last, "State", "failed");
 }
 
-static bool asks_for_points(const json_t *spec)
+/* The points of a volume end when its services no longer ask for them, and the rewind comes only afterwards. */
+static bool check_points_stay(struct invocation *in, const json_t *status, json_int_t revision,
+                              const struct rewind_plan *plan)
 {
-    const char *keep = stack_label(spec, LABEL_VOLUME_REWIND);
-    int64_t length;
+    struct stack_api api = { .client = in->client };
+    json_auto_t *older = read_target(&api, in->args.positional[0], status, &revision);
 
-    if (keep[0] == '\0')
-        return strcmp(stack_label(spec, LABEL_SURVIVE), "true") == 0;
-    return duration_parse(slice_of_str(keep), &length) == 0 && length > 0;
+    return older != NULL && rollback_check_points(in, plan, older);
 }
 
-/* The points of a volume end when its service no longer asks for them, and the rewind comes only afterwards. */
-static bool check_points_stay(struct stack_api *api, const char *name, const json_t *status,
-                              json_int_t revision)
+/* Chooses the revision, the volumes and their time. The points are checked even if the deploy has taken
+ * none, because the advice for that case would delete them too. */
+static bool aim_rollback(struct invocation *in, const json_t *status, json_int_t asked,
+                         struct rollback_aim *aim, struct rewind_plan *plan)
 {
-    json_auto_t *former = NULL, *present = NULL;
+    const bool has_point = rollback_aim_find(status, asked, aim);
 
-    if (revision == 0 && text_is(stack_status_last(status), "State", "rolled_back"))
-        return true; /* only the data has yet to go back */
-    former = read_target(api, name, status, &revision);
-    present = former == NULL ? NULL : stack_api_fetch(api, name);
-    EACH_FIELD (s, at(present, "services")) {
-        const json_t *then = stack_get(former, "services", s.key);
-
-        if (then != NULL && asks_for_points(s.value) && !asks_for_points(then))
-            return stack_report(
-                "in revision %lld, service %s keeps no points, so the rollback would delete them "
-                "before the data has gone back; run `shoal stack rewind %s --to TIME`, and deploy "
-                "the older file with `survive: true`",
-                (long long)revision, s.key, name);
-    }
-    return present != NULL;
+    if (!rewind_plan_add_stack(in, plan, in->args.positional[0]) ||
+        (has_point && !rewind_plan_aim(in, plan, aim->time)) ||
+        (!aim->has_specs && !check_points_stay(in, status, aim->revision, plan)))
+        return false;
+    return has_point ||
+           stack_report("the deploy to revert has taken no point; use `shoal stack rollback` and "
+                        "`shoal stack rewind --to TIME`");
 }
 
 /* The specs go back first, because the newer tasks would migrate the older data again. The older
@@ -483,9 +477,7 @@ static int roll_back_with_data(struct invocation *in, json_int_t asked, struct r
     bool is_complete;
     int result;
 
-    if (status == NULL || !rewind_plan_add_stack(in, plan, name) ||
-        !check_points_stay(&api, name, status, asked) || !rollback_aim_find(status, asked, &aim) ||
-        !rewind_plan_aim(in, plan, aim.time))
+    if (status == NULL || !aim_rollback(in, status, asked, &aim, plan))
         return EXIT_ERROR;
     specs.revision = aim.revision;
     if (!aim.has_specs && (result = roll_back_specs(in, &specs)) != EXIT_OK)

@@ -261,9 +261,7 @@ bool rollback_aim_find(const json_t *status, json_int_t asked, struct rollback_a
     }
     if (out->has_specs || deploy == NULL)
         deploy = number_at(last, "Revision") > out->revision ? last : NULL;
-    return time_parse(slice_of_str(text_at(deploy, "PointAt")), &out->time) == 0 ||
-           stack_report("the deploy to revert has taken no point; use `shoal stack rollback` and "
-                        "`shoal stack rewind --to TIME`");
+    return time_parse(slice_of_str(text_at(deploy, "PointAt")), &out->time) == 0;
 }
 
 /* --- Going back */

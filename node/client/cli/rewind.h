@@ -33,7 +33,8 @@ struct rollback_aim {
         has_specs; /* the last deploy has reverted its services by itself, and has left only its data */
     wall_ns time;
 };
-/* `status` is the stack's, and `asked` is the revision of --to, or 0. */
+/* `status` is the stack's, and `asked` is the revision of --to, or 0. Returns whether the deploy to revert
+ * has taken a point, and prints nothing. */
 bool rollback_aim_find(const json_t *status, json_int_t asked, struct rollback_aim *out);
 
 /* The caller owns *out, also after an error. */

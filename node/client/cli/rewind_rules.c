@@ -1,0 +1,51 @@
+/* Decides whether the points of a volume outlast a rollback. */
+#include "node/client/cli/rewind_rules.h"
+
+/* Returns what is lost while only specs `a` and `b` exist. */
+static enum points_loss loss_with(struct volume_use a, struct volume_use b,
+                                  const struct points_need *need)
+{
+    const struct points_wish wish = points_wish_merge(a.points, b.points);
+
+    /* The managers leave a volume as it is while no service mounts it. */
+    if (!a.is_mounted && !b.is_mounted)
+        return LOSS_OF_NOTHING;
+    if (points_wish_keep(wish) == 0)
+        return LOSS_OF_POINTS;
+    if (need->needs_mirror_label && !a.asks_for_mirror && !b.asks_for_mirror)
+        return LOSS_OF_MIRROR;
+    if (points_wish_keep(wish) < need->keep)
+        return LOSS_OF_TIME;
+    return points_wish_space(wish, need->volume_size) < need->space ? LOSS_OF_SPACE
+                                                                    : LOSS_OF_NOTHING;
+}
+
+/* Returns what `use`, a spec of service `own`, loses. Another service can prevent that loss only if
+ * both its specs do, because either service may change first. */
+static enum points_loss loss_by(const struct service_change *services, size_t count, size_t own,
+                                struct volume_use use, const struct points_need *need)
+{
+    for (size_t i = 0; i < count; i++)
+        if (i != own && loss_with(use, services[i].before, need) == LOSS_OF_NOTHING &&
+            loss_with(use, services[i].after, need) == LOSS_OF_NOTHING)
+            return LOSS_OF_NOTHING;
+    return loss_with(use, (struct volume_use){ 0 }, need);
+}
+
+enum points_loss points_loss_of(const struct service_change *services, size_t count,
+                                const struct points_need *need, const char **out_service)
+{
+    /* The specs of the revision come first, because a user looks for the cause there. */
+    for (int is_after = 1; is_after >= 0; is_after--) {
+        for (size_t i = 0; i < count; i++) {
+            const struct volume_use use = is_after ? services[i].after : services[i].before;
+            const enum points_loss loss = loss_by(services, count, i, use, need);
+
+            if (loss != LOSS_OF_NOTHING) {
+                *out_service = services[i].name;
+                return loss;
+            }
+        }
+    }
+    return LOSS_OF_NOTHING;
+}

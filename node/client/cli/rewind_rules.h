@@ -1,0 +1,42 @@
+/* node/client/cli/rewind_rules.h - Decides whether the points of a volume outlast a rollback. Pure.
+ *
+ * `stack rollback --with-data` reverts the services first and rewinds afterwards. Meanwhile the managers
+ * set each volume's points by the labels of the services that mount it (copies/protection.c). The
+ * services change one at a time, so the points must outlast every mixture of older and newer specs. */
+#ifndef NODE_CLIENT_CLI_REWIND_RULES_H
+#define NODE_CLIENT_CLI_REWIND_RULES_H
+
+#include "node/shared/object/points_wish.h"
+
+/* What one spec of a service asks of the volume. */
+struct volume_use {
+    bool is_mounted, asks_for_mirror;
+    struct points_wish points;
+};
+
+struct service_change {
+    const char *name; /* borrowed */
+    struct volume_use before, after;
+};
+
+/* What the rewind needs of the volume. */
+struct points_need {
+    int64_t keep;   /* nanoseconds; more than 0 */
+    uint64_t space; /* bytes */
+    uint64_t volume_size;
+    bool needs_mirror_label; /* a label has begun the mirror, which therefore ends without one */
+};
+
+enum points_loss {
+    LOSS_OF_NOTHING,
+    LOSS_OF_POINTS, /* the volume would keep none */
+    LOSS_OF_MIRROR,
+    LOSS_OF_TIME,
+    LOSS_OF_SPACE,
+};
+
+/* After a loss, *out_service is the name of the service whose spec causes it. */
+enum points_loss points_loss_of(const struct service_change *services, size_t count,
+                                const struct points_need *need, const char **out_service);
+
+#endif /* NODE_CLIENT_CLI_REWIND_RULES_H */

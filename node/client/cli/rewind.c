@@ -9,6 +9,7 @@
 #include "base/time/time_text.h"
 #include "node/client/cli/client/operation_wait.h"
 #include "node/client/cli/output/printable.h"
+#include "node/client/cli/rewind_rules.h"
 #include "node/client/cli/spec/moment.h"
 #include "node/client/stack/plan/api.h"
 #include "node/client/stack/plan/deploy.h"
@@ -190,38 +191,36 @@ bool rewind_plan_aim(struct invocation *in, struct rewind_plan *plan, wall_ns ti
     return leave_out_younger(in, plan, time) && aim_at_common_time(in, plan, time);
 }
 
-/* Keeps the volumes of the last rewind. Undoing an earlier rewind of another volume would discard all
- * that was written to that volume since. A rewind that has failed has replaced the record of the one before. */
+static bool fetch_last_rewind(struct invocation *in, const char *volume, struct last_rewind *out)
+{
+    json_auto_t *v = get_json(in, "/cluster/volumes/%s", in_url(in, volume).text);
+    const json_t *rewind = at(v, "Mirror.Points.Rewind");
+
+    if (time_parse(slice_of_str(text_at(rewind, "Since")), &out->ended_at) < 0)
+        out->ended_at = 0;
+    out->has_failed = at(rewind, "Error") != NULL;
+    out->can_be_undone = at(v, "Mirror.Points.UndoTo") != NULL;
+    return v != NULL;
+}
+
 static bool leave_out_earlier_rewinds(struct invocation *in, struct rewind_plan *plan)
 {
     const struct rewind_target_list *targets = &plan->request.targets;
-    wall_ns *ends = calloc(targets->count, sizeof(*ends)), last = 0, last_failed = 0;
+    struct last_rewind *all = calloc(targets->count, sizeof(*all));
     bool is_good = true;
 
-    if (ends == NULL)
+    if (all == NULL)
         return stack_report("out of memory");
-    for (size_t i = 0; i < targets->count && is_good; i++) {
-        json_auto_t *v =
-            get_json(in, "/cluster/volumes/%s", in_url(in, targets->items[i].volume).text);
-        const json_t *rewind = at(v, "Mirror.Points.Rewind");
-
-        is_good = v != NULL;
-        if (time_parse(slice_of_str(text_at(rewind, "Since")), &ends[i]) < 0)
-            ends[i] = 0;
-        if (at(rewind, "Error") == NULL)
-            last = MAX(last, ends[i]);
-        else if (at(v, "Mirror.Points.UndoTo") != NULL)
-            last_failed = MAX(last_failed, ends[i]);
-    }
-    if (is_good && targets->count > 1 && last_failed > last)
-        is_good =
-            stack_report("the last rewind has failed and changed nothing, so it is unknown which "
-                         "volumes the one "
-                         "before has changed; use `shoal volume rewind --undo` for each of them");
+    for (size_t i = 0; i < targets->count && is_good; i++)
+        is_good = fetch_last_rewind(in, targets->items[i].volume, &all[i]);
+    if (is_good && !undo_choose_volumes(all, targets->count))
+        is_good = stack_report("the last rewind has failed and changed nothing, so it is unknown "
+                               "which volumes the one before has changed; use `shoal volume rewind "
+                               "--undo` for each of them");
     for (size_t i = targets->count; i-- > 0 && is_good;)
-        if (ends[i] < last)
+        if (all[i].is_earlier)
             is_good = leave_out(plan, i, "was not part of the last rewind");
-    free(ends);
+    free(all);
     return is_good;
 }
 

@@ -1,5 +1,27 @@
-/* Decides whether the points of a volume outlast a rollback. */
+/* Decides which volumes an undo changes, and whether the points of a volume outlast a rollback. */
 #include "node/client/cli/rewind_rules.h"
+
+/* --- Undoing a rewind */
+
+bool undo_choose_volumes(struct last_rewind *volumes, size_t count)
+{
+    wall_ns last_good = 0, last_failed = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        if (!volumes[i].has_failed)
+            last_good = MAX(last_good, volumes[i].ended_at);
+        else if (volumes[i].can_be_undone)
+            last_failed = MAX(last_failed, volumes[i].ended_at);
+    }
+    /* Undoing an earlier rewind of another volume would discard all that was written to that volume since. */
+    for (size_t i = 0; i < count; i++)
+        volumes[i].is_earlier = volumes[i].ended_at < last_good;
+    /* A rewind that has failed has replaced the record of the rewind before it. A single volume needs
+     * no record, because there is nothing to choose. */
+    return count <= 1 || last_failed <= last_good;
+}
+
+/* --- Rollbacks */
 
 /* Returns what is lost while only specs `a` and `b` exist. */
 static enum points_loss loss_with(struct volume_use a, struct volume_use b,

@@ -1,12 +1,29 @@
-/* node/client/cli/rewind_rules.h - Decides whether the points of a volume outlast a rollback. Pure.
- *
- * `stack rollback --with-data` reverts the services first and rewinds afterwards. Meanwhile the managers
- * set each volume's points by the labels of the services that mount it (copies/protection.c). The
- * services change one at a time, so the points must outlast every mixture of older and newer specs. */
+/* node/client/cli/rewind_rules.h - Decides which volumes an undo changes, and whether the points of a volume
+ * outlast a rollback. Pure. */
 #ifndef NODE_CLIENT_CLI_REWIND_RULES_H
 #define NODE_CLIENT_CLI_REWIND_RULES_H
 
 #include "node/shared/object/points_wish.h"
+
+/* --- Undoing a rewind */
+
+/* What a volume's claim records of its last rewind. */
+struct last_rewind {
+    wall_ns ended_at; /* equal for all volumes of one rewind; 0: there has been none */
+    bool has_failed;
+    bool can_be_undone; /* this rewind or an earlier one has succeeded */
+    bool is_earlier;    /* the result: another volume has been rewound since */
+};
+
+/* Sets `is_earlier` of each volume. Returns false if it is unknown which volumes the last successful
+ * rewind has changed. */
+bool undo_choose_volumes(struct last_rewind *volumes, size_t count);
+
+/* --- Rollbacks
+ *
+ * `stack rollback --with-data` reverts the services first and rewinds afterwards. Meanwhile the managers
+ * set each volume's points by the labels of the services that mount it (copies/protection.c). The
+ * services change one at a time, so the points must outlast every mixture of older and newer specs. */
 
 /* What one spec of a service asks of the volume. */
 struct volume_use {

@@ -1,9 +1,10 @@
-/* Times as people give them, the point of a rollback, and the clone of a stack. */
+/* Times as people give them, the point of a rollback, the volumes of an undo, and the clone of a stack. */
 #include <stdlib.h>
 #include <time.h>
 
 #include "base/time/time_text.h"
 #include "node/client/cli/rewind.h"
+#include "node/client/cli/rewind_rules.h"
 #include "node/client/cli/spec/moment.h"
 #include "node/client/stack/file/clone.h"
 #include "tests/support/unit.h"
@@ -176,6 +177,43 @@ TEST(test_a_rollback_takes_the_point_of_the_deploy_that_it_reverts)
     }
 }
 
+#define GOOD(time)                              \
+    {                                           \
+        .ended_at = time, .can_be_undone = true \
+    }
+#define FAILED(time)                                                \
+    {                                                               \
+        .ended_at = time, .has_failed = true, .can_be_undone = true \
+    }
+
+TEST(test_an_undo_changes_only_the_volumes_of_the_last_rewind)
+{
+    static const struct {
+        const char *why;
+        size_t count;
+        struct last_rewind volumes[2];
+        const char *chosen; /* y or n for each volume; NULL: the undo is refused */
+    } rows[] = {
+        { "rewound together", 2, { GOOD(5), GOOD(5) }, "yy" },
+        { "rewound one after the other", 2, { GOOD(7), GOOD(5) }, "yn" },
+        { "one was never rewound", 2, { { 0 }, GOOD(5) }, "ny" },
+        { "a failure hides a rewind that may be the last", 2, { FAILED(7), GOOD(5) }, NULL },
+        { "a failure hides the records of both", 2, { FAILED(7), FAILED(7) }, NULL },
+        { "a failure before the last rewind", 2, { FAILED(3), GOOD(5) }, "ny" },
+        { "a failure that hides nothing", 2, { { 7, .has_failed = true }, GOOD(5) }, "yy" },
+        { "a single volume", 1, { FAILED(7) }, "y" },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        struct last_rewind volumes[] = { rows[i].volumes[0], rows[i].volumes[1] };
+
+        print_message("  %s\n", rows[i].why);
+        assert_int_equal(undo_choose_volumes(volumes, rows[i].count), rows[i].chosen != NULL);
+        for (size_t k = 0; rows[i].chosen != NULL && k < rows[i].count; k++)
+            assert_int_equal(volumes[k].is_earlier, rows[i].chosen[k] == 'n');
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -185,6 +223,7 @@ int main(void)
             test_a_clone_mounts_the_copies_of_templated_volumes_and_takes_no_route_of_a_proxy),
         cmocka_unit_test(test_a_clone_cannot_act_on_its_host),
         cmocka_unit_test(test_a_rollback_takes_the_point_of_the_deploy_that_it_reverts),
+        cmocka_unit_test(test_an_undo_changes_only_the_volumes_of_the_last_rewind),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

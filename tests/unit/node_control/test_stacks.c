@@ -615,6 +615,35 @@ static struct stack_request plain_services(int count)
     return request;
 }
 
+/* Deploys two services; a step of an import has the label that closes the ports on the second. */
+static void deploy_plain(struct world *w, const char *image, bool is_step_of_import)
+{
+    struct stack_request request = plain_services(2);
+    struct service_spec *second = request.services.items[1].spec;
+
+    assert_int_equal(str_set(&second->task.container->image, image), 0);
+    if (is_step_of_import)
+        assert_int_equal(str_map_set(&second->labels, LABEL_PORTS_CLOSED, "true"), 0);
+    request.sequence = the_stack(w) == NULL ? 0 : the_stack(w)->sequence;
+    assert_int_equal(ask(w, &request), 0);
+    fields_deinit(&stack_request_type, &request);
+    assert_int_equal(finish(w), OUTCOME_DONE);
+}
+
+TEST(test_no_rollback_returns_to_the_first_step_of_an_import)
+{
+    static struct world w;
+
+    world_init_current(&w, 2);
+    deploy_plain(&w, "web:1", /*is_step_of_import=*/true);
+    deploy_plain(&w, "web:1", /*is_step_of_import=*/false);
+    assert_int_equal(the_stack(&w)->good, 2);
+    assert_int_equal(stack_rollback_target(the_stack(&w), false), 0);
+    deploy_plain(&w, "web:2", /*is_step_of_import=*/false);
+    assert_int_equal(stack_rollback_target(the_stack(&w), false), 2);
+    world_deinit(&w);
+}
+
 TEST(test_a_large_stack_sends_its_specs_in_few_entries)
 {
     static struct world w;
@@ -848,6 +877,7 @@ int main(void)
         cmocka_unit_test(test_an_update_that_has_ended_adds_no_delay),
         cmocka_unit_test(test_canaries_hold_the_deploy_until_they_are_promoted_or_reverted),
         cmocka_unit_test(test_requests_that_cannot_work_are_refused_or_end),
+        cmocka_unit_test(test_no_rollback_returns_to_the_first_step_of_an_import),
         cmocka_unit_test(test_a_large_stack_sends_its_specs_in_few_entries),
         cmocka_unit_test(test_specs_that_are_sent_together_are_admitted_as_if_one_by_one),
         cmocka_unit_test(test_a_stack_of_200_services_makes_small_entries),

@@ -10,7 +10,8 @@
 #include "node/client/cli/client/bound_volumes.h"
 #include "node/client/cli/client/cli_context.h"
 #include "node/client/cli/output/printable.h"
-#include "node/client/stack/plan/api.h"
+
+#define HTTP_SERVER_ERROR 500 /* and each higher status */
 
 const struct option_def volume_remove_options[] = {
     { .name = "node",
@@ -27,9 +28,10 @@ const struct option_def volume_inspect_options[] = {
 
 /* What is known before the first volume is looked at. */
 struct cluster_view {
-    json_t *info;        /* of the node that answers */
-    json_t *rows;        /* of `volume ls --cluster`; NULL: that node is no manager, or refuses */
-    bool is_unavailable; /* `rows` is NULL for lack of a leader */
+    json_t *info; /* of the node that answers */
+    json_t *rows; /* of `volume ls --cluster`; NULL: that node is no manager, refuses or fails */
+    bool has_list_failed; /* for example without a leader, or while the daemon stops */
+    char why[256];        /* the node's reason for that failure */
 };
 
 struct place {
@@ -48,15 +50,14 @@ static bool ask(struct invocation *in, const char *path, json_t **out)
 /* A manager without a leader cannot list the volumes of others; it need not be asked if it is alone. */
 static bool load_view(struct invocation *in, struct cluster_view *v)
 {
-    char why[256];
     int status = 0;
 
     if (!ask(in, "/info", &v->info))
         return false;
     if (number_at(v->info, "Swarm.Nodes") >= 2)
-        status =
-            client_try(in->client, "GET", "/cluster/volumes", NULL, &v->rows, why, sizeof(why));
-    v->is_unavailable = status == HTTP_UNAVAILABLE;
+        status = client_try(in->client, "GET", "/cluster/volumes", NULL, &v->rows, v->why,
+                            sizeof(v->why));
+    v->has_list_failed = status >= HTTP_SERVER_ERROR;
     return status >= 0;
 }
 
@@ -103,12 +104,12 @@ static bool find_place(struct invocation *in, const struct cluster_view *v, cons
     int count;
 
     *out = (struct place){ .node_id = named, .node_name = named };
-    if (named == NULL && removes && is_by_chance && v->is_unavailable) {
+    if (named == NULL && removes && is_by_chance && v->has_list_failed) {
         printable_printf(
             stderr,
-            "shoal: the cluster has no leader, so it is unknown which nodes have a volume %s; "
-            "try again later, or choose the node with --host\n",
-            volume);
+            "shoal: it is unknown which nodes have a volume %s (%s); try again later, or choose "
+            "the node with --host\n",
+            volume, v->why);
         return false;
     }
     count = named != NULL ? 1 : locate(in, v, volume, out);

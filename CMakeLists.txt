@@ -188,6 +188,7 @@ shoal_library(base DIR base ROOMS collections fields text time PURE
   LIBS PkgConfig::MSGPACK PkgConfig::JANSSON PkgConfig::SODIUM m)
 set_source_files_properties(base/version.c PROPERTIES COMPILE_DEFINITIONS VERSION="${PROJECT_VERSION}")
 shoal_library(base_sys DIR base/sys USES base LIBS PkgConfig::UV)
+shoal_library(base_threads DIR base/threads USES base LIBS PkgConfig::UV Threads::Threads)
 shoal_library(base_web DIR base/web USES base base_sys LIBS PkgConfig::CURL)
 shoal_library(raft DIR raft PURE USES base)
 shoal_library(gossip DIR gossip PURE USES base)
@@ -227,7 +228,7 @@ shoal_library(runtime_log DIR runtime/log USES base base_sys runtime_host PURE_F
 shoal_library(runtime_copy DIR runtime/copy USES base base_sys runtime_spec runtime_host
   LIBS PkgConfig::ARCHIVE)
 shoal_library(runtime_container DIR runtime/container ROOMS bundle stream
-  USES base base_sys runtime_spec runtime_host runtime_image runtime_volume runtime_log runtime_copy
+  USES base base_sys base_threads runtime_spec runtime_host runtime_image runtime_volume runtime_log runtime_copy
   LIBS PkgConfig::UV PkgConfig::CURL)
 shoal_library(runtime_build DIR runtime/build
   USES base base_sys runtime_spec runtime_host runtime_image runtime_copy runtime_container runtime_dockerfile
@@ -340,7 +341,7 @@ shoal_library(node_local DIR node/worker/local
 
 shoal_library(node_package_cache DIR node/daemon/maintenance/package_cache USES base base_sys runtime_host node_object node_release)
 
-shoal_library(node_notify DIR node/daemon/notify USES base base_sys base_web node_object node_history node_volumes
+shoal_library(node_notify DIR node/daemon/notify USES base base_sys base_threads base_web node_object node_history node_volumes
   PURE_FILES answer.c)
 
 shoal_library(node_api_json DIR node/daemon/api/json USES base runtime LIBS PkgConfig::UV)
@@ -443,7 +444,7 @@ shoal_library(node_mirror DIR node/worker/mirror USES base base_sys node_object 
 shoal_library(node_mirror_program DIR node/worker/mirror/program
   USES base base_sys runtime_host node_link node_object node_mirror_points node_mirror_protocol node_mirror LIBS PkgConfig::FUSE Threads::Threads)
 shoal_library(node_volumes DIR node/worker/volumes
-  USES base base_sys runtime_host runtime_volume runtime node_object node_space node_peer node_mirror
+  USES base base_sys base_threads runtime_host runtime_volume runtime node_object node_space node_peer node_mirror
        node_mirror_protocol runtime_copy runtime_spec node_translate node_agent
   LIBS PkgConfig::UV PkgConfig::SECCOMP PURE_FILES restic_output.c)
 shoal_library(node_task_api DIR node/worker/task_api
@@ -460,7 +461,7 @@ shoal_library(node_maintenance DIR node/daemon/maintenance
        node_manager node_member LIBS PkgConfig::UV)
 shoal_embed(node/daemon/maintenance/machine.c GUARD_FILE ${CMAKE_SOURCE_DIR}/node/daemon/maintenance/guard.sh)
 shoal_library(node DIR node/daemon
-  USES base base_sys overlaynet_address overlaynet runtime runtime_host node_object node_control_allocate
+  USES base base_sys base_threads overlaynet_address overlaynet runtime runtime_host node_object node_control_allocate
        node_control_admit node_control_follow node_backup node_manager node_agent node_local node_api node_options
        node_logs node_https_watch node_space node_host node_peer node_member node_volumes node_maintenance
        node_task_api node_report node_control_explain node_control_operations node_control_plan node_history node_notify
@@ -472,7 +473,7 @@ shoal_library(sim_raft DIR chaos/sim/raft USES base raft chaos_scenario sim)
 shoal_library(sim_gossip DIR chaos/sim/gossip USES base gossip)
 shoal_library(sim_mirror DIR chaos/sim/mirror USES base node_mirror_points node_mirror_protocol sim)
 shoal_library(sim_cluster DIR chaos/sim/cluster
-  USES base base_sys raft gossip overlaynet runtime runtime_volume chaos_scenario node_object node_store node_identity
+  USES base base_sys base_threads raft gossip overlaynet runtime runtime_volume chaos_scenario node_object node_store node_identity
        node_driver node_link node_manager node_agent node_host node_peer node_member node_volumes
        node_control_plan node_control_tasks node_control_dispatch node_control_stacks node_control_volumes node_backup sim
        node_control_explain node_control_allocate

@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "base/sys/clock.h"
 #include "base/sys/state_file.h"
+#include "base/threads/background_job.h"
 #include "node/daemon/node_poll.h"
 #include "node/daemon/notify/delivery.h"
 #include "node/manager/control/operations/operations.h"
@@ -21,7 +22,6 @@
 #include "node/manager/history/outbox.h"
 #include "node/manager/role/manager.h"
 #include "node/worker/peer/requests.h"
-#include "node/worker/volumes/background_job.h"
 
 #define FILE_NAME     "history"
 #define FILE_LEN_MAX  (8 * MIB)

@@ -12,11 +12,11 @@
 #include "base/log.h"
 #include "base/sys/clock.h"
 #include "base/sys/state_file.h"
+#include "base/threads/background_job.h"
 #include "node/manager/role/manager.h"
 #include "node/shared/object/capability.h"
 #include "node/shared/report/readings.h"
 #include "node/worker/peer/requests.h"
-#include "node/worker/volumes/background_job.h"
 
 #define FILE_NAME        "timeline"
 #define FILE_LEN_MAX     (16 * MIB)

@@ -52,7 +52,7 @@ BEGIN {
     wings["daemon"] = "shared transport manager worker raft gossip runtime overlaynet"
 }
 { pure[$1] = $4; dir[$1] = $2; lib_of[$2] = $1; uses[$1] = $3 }
-$4 == "*" && $3 ~ /(^|,)base_(sys|web)(,|$)/ { print "CMakeLists.txt: " $1 " USES base_sys or base_web, but is pure" }
+$4 == "*" && $3 ~ /(^|,)base_(sys|threads|web)(,|$)/ { print "CMakeLists.txt: " $1 " USES base_sys, base_threads or base_web, but is pure" }
 END {
     for (lib in uses) {
         top = lib
@@ -60,7 +60,7 @@ END {
         if (top !~ /^(base|raft|gossip|overlaynet|runtime)$/) continue
         n = split(uses[lib], list, ",")
         for (i = 1; i <= n; i++)
-            if (lib == "base" || (list[i] !~ /^base(_sys|_web)?$/ && index(list[i], top "_") != 1))
+            if (lib == "base" || (list[i] !~ /^base(_sys|_threads|_web)?$/ && index(list[i], top "_") != 1))
                 print "CMakeLists.txt: " lib " USES " list[i] ": the architecture allows " top " only base and subfolders of " top
     }
     for (lib in uses) {

@@ -8,11 +8,11 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/threads/background_job.h"
 #include "chaos/sim/cluster/sim.h"
 #include "node/daemon/notify/delivery.h"
 #include "node/manager/history/history.h"
 #include "node/worker/peer/requests.h"
-#include "node/worker/volumes/background_job.h"
 
 #define FAILURE_CHANCE 0.1
 

@@ -11,9 +11,9 @@
 
 #include "base/err.h"
 #include "base/sys/clock.h"
+#include "base/threads/background_job.h"
 #include "base/web/web_call.h"
 #include "node/shared/object/text/receiver_url.h"
-#include "node/worker/volumes/background_job.h"
 
 #define ANSWER_NS \
     (20 * NS_PER_S) /* for a web server's answer, and for connecting to a mail server */

@@ -4,7 +4,7 @@
 #ifndef NODE_WORKER_VOLUMES_DATA_DIR_H
 #define NODE_WORKER_VOLUMES_DATA_DIR_H
 
-#include "node/worker/volumes/background_job.h"
+#include "base/threads/background_job.h"
 
 bool data_dir_is_empty(const char *dir); /* or absent */
 

@@ -6,7 +6,7 @@
 #ifndef NODE_WORKER_VOLUMES_FREEZE_H
 #define NODE_WORKER_VOLUMES_FREEZE_H
 
-#include "node/worker/volumes/background_job.h"
+#include "base/threads/background_job.h"
 #include "runtime/runtime.h"
 
 struct freeze_request {

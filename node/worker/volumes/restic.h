@@ -6,9 +6,9 @@
 #define NODE_WORKER_VOLUMES_RESTIC_H
 
 #include "base/sys/file.h"
+#include "base/threads/background_job.h"
 #include "node/shared/object/volume_backup.h"
 #include "node/worker/space/space_rules.h"
-#include "node/worker/volumes/background_job.h"
 #include "node/worker/volumes/history.h"
 
 #define RESTIC_ARGS_MAX 1000

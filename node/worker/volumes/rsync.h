@@ -6,8 +6,8 @@
 #ifndef NODE_WORKER_VOLUMES_RSYNC_H
 #define NODE_WORKER_VOLUMES_RSYNC_H
 
+#include "base/threads/background_job.h"
 #include "node/worker/space/space_rules.h"
-#include "node/worker/volumes/background_job.h"
 
 NODISCARD int rsync_check(struct errmsg *f); /* that it is installed */
 

@@ -14,9 +14,9 @@
 
 #include "base/errmsg.h"
 #include "base/sys/file.h"
+#include "base/threads/background_job.h"
 #include "node/worker/peer/requests.h"
 #include "node/worker/space/space_rules.h"
-#include "node/worker/volumes/background_job.h"
 
 /* Makes data/.  -ENOSPC: `room` more bytes would leave less than `min_free`, which may be NULL */
 NODISCARD int staging_prepare(const char *dir, uint64_t room, const struct disk_limit *min_free,

@@ -1,5 +1,5 @@
 /* Runs long work that blocks on a thread of its own. */
-#include "node/worker/volumes/background_job.h"
+#include "base/threads/background_job.h"
 
 #include "base/check.h"
 

@@ -1,12 +1,12 @@
-/* runtime/host/work.h - Runs work that blocks on threads of the runtime, and returns its results to
+/* base/threads/work.h - Runs work that blocks on threads of the runtime, and returns its results to
  * the loop.
  *
  * A pull can stall for minutes and an OCI command for seconds; neither may hold the few threads
  * of libuv's pool, which others need to flush logs. Quick work waits only for this host, and shares a
  * fixed number of threads. Slow work may wait for a client, a registry or a file server: each piece has a
  * thread at once, so that none waits for another, up to WORK_SLOW_THREADS_MAX; more are queued. */
-#ifndef RUNTIME_HOST_WORK_H
-#define RUNTIME_HOST_WORK_H
+#ifndef BASE_THREADS_WORK_H
+#define BASE_THREADS_WORK_H
 
 #include <stdint.h>
 
@@ -42,4 +42,4 @@ void work_release(struct work_pools *pools);
 /* Finishes all submitted work, then frees the pools and calls on_closed. */
 void work_pools_close(struct work_pools *pools, void (*on_closed)(void *owner), void *owner);
 
-#endif /* RUNTIME_HOST_WORK_H */
+#endif /* BASE_THREADS_WORK_H */

@@ -1,9 +1,9 @@
-/* node/worker/volumes/background_job.h - Runs long work that blocks on a thread of its own.
+/* base/threads/background_job.h - Runs long work that blocks on a thread of its own.
  *
  * The thread ends with the background job, so it may enter namespaces. It reaches the loop through
  * background_job_call(). */
-#ifndef NODE_WORKER_VOLUMES_BACKGROUND_JOB_H
-#define NODE_WORKER_VOLUMES_BACKGROUND_JOB_H
+#ifndef BASE_THREADS_BACKGROUND_JOB_H
+#define BASE_THREADS_BACKGROUND_JOB_H
 
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -39,4 +39,4 @@ void background_job_return(struct background_job *bg, int result);
 /* background_job_return() as a runtime_done; the message of an error goes to `errmsg`. */
 void background_job_on_done(void *job, int err, const char *message);
 
-#endif /* NODE_WORKER_VOLUMES_BACKGROUND_JOB_H */
+#endif /* BASE_THREADS_BACKGROUND_JOB_H */

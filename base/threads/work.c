@@ -5,7 +5,7 @@
  *
  * The slow pool starts a thread whenever none is idle, up to its ceiling. One that finds enough others
  * idle ends, and the loop joins it. */
-#include "runtime/host/work.h"
+#include "base/threads/work.h"
 
 #include <stdbool.h>
 #include <stdlib.h>

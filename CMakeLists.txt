@@ -205,10 +205,10 @@ shoal_library(overlaynet_kernel DIR overlaynet/kernel
   USES base base_sys overlaynet_address overlaynet_wire overlaynet_rules overlaynet_datapath
   LIBS PkgConfig::MNL PkgConfig::BPF Threads::Threads)
 shoal_library(overlaynet_control DIR overlaynet/control
-  USES base base_sys overlaynet_address overlaynet_wire overlaynet_path overlaynet_rules overlaynet_datapath
+  USES base base_sys base_threads overlaynet_address overlaynet_wire overlaynet_path overlaynet_rules overlaynet_datapath
        overlaynet_kernel LIBS PkgConfig::UV)
 shoal_library(overlaynet_services DIR overlaynet/services
-  USES base base_sys overlaynet_address overlaynet_names overlaynet_rules overlaynet_kernel overlaynet_control
+  USES base base_sys base_threads overlaynet_address overlaynet_names overlaynet_rules overlaynet_kernel overlaynet_control
   LIBS PkgConfig::UV PkgConfig::CARES)
 shoal_library(overlaynet DIR overlaynet
   USES base overlaynet_address overlaynet_wire overlaynet_path overlaynet_names overlaynet_rules overlaynet_datapath
@@ -341,7 +341,7 @@ shoal_library(node_local DIR node/worker/local
 
 shoal_library(node_package_cache DIR node/daemon/maintenance/package_cache USES base base_sys runtime_host node_object node_release)
 
-shoal_library(node_notify DIR node/daemon/notify USES base base_sys base_threads base_web node_object node_history node_volumes
+shoal_library(node_notify DIR node/daemon/notify USES base base_sys base_threads base_web node_object node_history
   PURE_FILES answer.c)
 
 shoal_library(node_api_json DIR node/daemon/api/json USES base runtime LIBS PkgConfig::UV)

@@ -20,7 +20,7 @@ elseif(CMAKE_CROSSCOMPILING)
   set(wanted "(unit|scenario)/.*")
 elseif(SHOAL_SANITIZE MATCHES "thread") # code that starts threads or hands work to them
   string(JOIN "|" wanted
-    "unit/(node|node_manager|overlaynet|overlaynet_datapath)/.*"
+    "unit/(base_threads|node|node_manager|overlaynet|overlaynet_datapath)/.*"
     "unit/runtime/(attach|container|crash|event|exec|exiting|files|image|logs|mounts|opening|outlive|volume)"
     "unit/[a-z_]*/(raft_driver|agent_driver|docker_containers)" "unit/runtime_image/intake"
     "e2e/(recover/backup_files|container/files|exec/streams|image/(build|build_version_2|peers|serve)|local/networks)"

@@ -1,7 +1,8 @@
 /* One mutex guards the queues of all pools and the list of finished work. A thread that finishes
  * a piece wakes the async handle; the loop then takes everything that is finished at once.
  * `pending` counts work that was submitted and not yet reported, and holds: closing waits until it
- * is zero, then joins the threads.
+ * is zero, then joins the threads. Cancelling joins them first, and reports what is left when the
+ * async handle has closed.
  *
  * The slow pool starts a thread whenever none is idle, up to its ceiling. One that finds enough others
  * idle ends, and the loop joins it. */
@@ -33,25 +34,26 @@ struct work_pools {
     uv_mutex_t mutex; /* guards the pools, the lists and stopping */
     struct pool each[POOL_COUNT];
     struct list finished, threads, ended;
-    bool stopping;
-    void (*enter)(void *arg);
-    void *arg;
+    bool stopping; /* the threads take no more work */
+    struct work_config cfg;
 
     uv_async_t async; /* loop only, from here on */
     uint64_t pending;
+    bool is_drained; /* closing has found nothing pending, so nothing may be submitted */
     void (*on_closed)(void *owner);
     void *owner;
 };
 
 static struct work *take(struct work_pools *pools, struct pool *pool)
 {
-    struct list *link;
+    struct list *link = NULL;
 
     uv_mutex_lock(&pools->mutex);
-    while ((link = list_pop_front(&pool->queue)) == NULL && !pools->stopping)
+    while (!pools->stopping && (link = list_pop_front(&pool->queue)) == NULL)
         uv_cond_wait(&pool->ready, &pools->mutex);
     pool->queued -= link != NULL;
     pool->idle--;
+    pool->count -= link == NULL;
     uv_mutex_unlock(&pools->mutex);
     return link == NULL ? NULL : CONTAINER_OF(link, struct work, link);
 }
@@ -60,11 +62,13 @@ static struct work *take(struct work_pools *pools, struct pool *pool)
 static bool hand_back(struct thread *t, struct work *w)
 {
     struct work_pools *pools = t->pools;
-    bool is_needed;
+    bool is_needed, may_wait;
 
     uv_mutex_lock(&pools->mutex);
     list_push_back(&pools->finished, &w->link);
-    is_needed = t->pool->idle < t->pool->size + t->pool->queued;
+    may_wait = w->is_patient && t->pool->queued > t->pool->idle && !pools->stopping;
+    /* While the loop joins the threads, none may leave their list. */
+    is_needed = pools->stopping || t->pool->idle < t->pool->size + t->pool->queued;
     if (is_needed) {
         t->pool->idle++;
     } else {
@@ -73,7 +77,8 @@ static bool hand_back(struct thread *t, struct work *w)
         list_push_back(&pools->ended, &t->link);
     }
     uv_mutex_unlock(&pools->mutex);
-    (void)uv_async_send(&pools->async); /* it is closed after the threads are joined */
+    if (!may_wait)
+        (void)uv_async_send(&pools->async); /* it is closed after the threads are joined */
     return is_needed;
 }
 
@@ -83,8 +88,8 @@ static void thread_main(void *arg)
     struct work_pools *pools = t->pools;
     struct work *w;
 
-    if (pools->enter != NULL)
-        pools->enter(pools->arg);
+    if (pools->cfg.enter != NULL)
+        pools->cfg.enter(pools->cfg.arg);
     while ((w = take(pools, t->pool)) != NULL) {
         w->run(w);
         if (!hand_back(t, w))
@@ -125,10 +130,28 @@ static void join_all(struct list *threads)
     }
 }
 
+/* No thread may use the list. */
+static void report_all(struct work_pools *pools, struct list *works, bool is_cancelled)
+{
+    struct list *link;
+
+    while ((link = list_pop_front(works)) != NULL) {
+        struct work *w = CONTAINER_OF(link, struct work, link);
+
+        CHECK(pools->pending > 0);
+        w->is_cancelled = is_cancelled;
+        w->done(w); /* may submit more, also when closing */
+        pools->pending--;
+    }
+}
+
 static void on_async_closed(uv_handle_t *handle)
 {
     struct work_pools *pools = CONTAINER_OF(handle, struct work_pools, async);
 
+    report_all(pools, &pools->finished, /*is_cancelled=*/false);
+    report_all(pools, &pools->each[POOL_SLOW].queue, /*is_cancelled=*/true);
+    report_all(pools, &pools->each[POOL_QUICK].queue, /*is_cancelled=*/true);
     for (int i = 0; i < POOL_COUNT; i++)
         uv_cond_destroy(&pools->each[i].ready);
     uv_mutex_destroy(&pools->mutex);
@@ -137,7 +160,7 @@ static void on_async_closed(uv_handle_t *handle)
     free(pools);
 }
 
-static void stop_threads(struct work_pools *pools)
+void work_pools_pause(struct work_pools *pools)
 {
     uv_mutex_lock(&pools->mutex);
     pools->stopping = true;
@@ -145,13 +168,21 @@ static void stop_threads(struct work_pools *pools)
         uv_cond_broadcast(&pools->each[i].ready);
     uv_mutex_unlock(&pools->mutex);
     join_all(&pools->threads);
+    join_all(&pools->ended);
+}
+
+void work_pools_cancel(struct work_pools *pools, void (*on_closed)(void *owner), void *owner)
+{
+    pools->on_closed = on_closed;
+    pools->owner = owner;
+    work_pools_pause(pools);
     uv_close((uv_handle_t *)&pools->async, on_async_closed);
 }
 
 static void on_finished(uv_async_t *async)
 {
     struct work_pools *pools = CONTAINER_OF(async, struct work_pools, async);
-    struct list finished, ended, *link;
+    struct list finished, ended;
 
     list_init(&finished);
     list_init(&ended);
@@ -160,41 +191,34 @@ static void on_finished(uv_async_t *async)
     list_splice_back(&ended, &pools->ended);
     uv_mutex_unlock(&pools->mutex);
     join_all(&ended);
-    while ((link = list_pop_front(&finished)) != NULL) {
-        struct work *w = CONTAINER_OF(link, struct work, link);
-
-        CHECK(pools->pending > 0);
-        w->done(w); /* may submit more, also when closing */
-        pools->pending--;
+    report_all(pools, &finished, /*is_cancelled=*/false);
+    if (pools->on_closed != NULL && pools->pending == 0 && !uv_is_closing((uv_handle_t *)async)) {
+        pools->is_drained = true;
+        work_pools_cancel(pools, pools->on_closed, pools->owner);
     }
-    if (pools->on_closed != NULL && pools->pending == 0 && !pools->stopping)
-        stop_threads(pools);
 }
 
-static int start_threads(struct work_pools *pools, const uint32_t threads[POOL_COUNT])
+int work_pools_resume(struct work_pools *pools)
 {
     int rc = 0;
 
     uv_mutex_lock(&pools->mutex);
-    for (int pool = 0; pool < POOL_COUNT; pool++) {
-        pools->each[pool].size = threads[pool];
-        for (uint32_t i = 0; i < threads[pool] && rc == 0; i++)
-            rc = add_thread(pools, &pools->each[pool]);
-    }
+    pools->stopping = false;
+    for (struct pool *pool = pools->each; pool < pools->each + POOL_COUNT; pool++)
+        while (pool->count < pool->size && rc == 0)
+            rc = add_thread(pools, pool);
     uv_mutex_unlock(&pools->mutex);
     return rc;
 }
 
-int work_pools_new(uv_loop_t *loop, const uint32_t threads[POOL_COUNT], void (*enter)(void *arg),
-                   void *arg, struct work_pools **out)
+int work_pools_new(uv_loop_t *loop, const struct work_config *cfg, struct work_pools **out)
 {
     struct work_pools *pools = calloc(1, sizeof(*pools));
     int rc;
 
     if (pools == NULL)
         return UV_ENOMEM;
-    pools->enter = enter;
-    pools->arg = arg;
+    pools->cfg = *cfg;
     list_init(&pools->finished);
     list_init(&pools->threads);
     list_init(&pools->ended);
@@ -205,12 +229,13 @@ int work_pools_new(uv_loop_t *loop, const uint32_t threads[POOL_COUNT], void (*e
     }
     CHECK(uv_mutex_init(&pools->mutex) == 0);
     for (int i = 0; i < POOL_COUNT; i++) {
+        pools->each[i].size = cfg->threads[i];
         list_init(&pools->each[i].queue);
         CHECK(uv_cond_init(&pools->each[i].ready) == 0);
     }
-    rc = start_threads(pools, threads);
+    rc = work_pools_resume(pools);
     if (rc < 0) {
-        stop_threads(pools);
+        work_pools_cancel(pools, NULL, NULL);
         return rc;
     }
     *out = pools;
@@ -223,7 +248,8 @@ void work_submit(struct work_pools *pools, enum work_pool kind, struct work *w)
     bool needs_thread, is_full;
     int rc = 0;
 
-    CHECK(!pools->stopping);
+    CHECK(!pools->is_drained);
+    CHECK(kind == POOL_QUICK || !pools->stopping);
     pools->pending++;
     uv_mutex_lock(&pools->mutex);
     list_init(&w->link);
@@ -235,12 +261,11 @@ void work_submit(struct work_pools *pools, enum work_pool kind, struct work *w)
     uv_cond_signal(&pool->ready);
     uv_mutex_unlock(&pools->mutex);
     if (needs_thread && is_full)
-        log_warn_limited(
-            "slow threads", "runtime",
-            "%d operations on images, volumes and files are running; more wait for their turn",
-            WORK_SLOW_THREADS_MAX);
+        log_warn_limited("slow threads", pools->cfg.area,
+                         "%d %s are running; more wait for their turn", WORK_SLOW_THREADS_MAX,
+                         pools->cfg.slow_work);
     if (rc < 0)
-        log_warn_limited("threads", "runtime",
+        log_warn_limited("threads", pools->cfg.area,
                          "cannot start a thread: %s; work waits for another one", err_text(rc));
 }
 

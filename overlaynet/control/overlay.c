@@ -285,7 +285,7 @@ static int open_handles(struct overlay *o, struct errmsg *why)
     (void)uv_timer_start(&o->reconcile_timer, on_reconcile, OVERLAY_RECONCILE_MS,
                          OVERLAY_RECONCILE_MS);
     o->open_handles = 4;
-    rc = worker_new(o->loop, &o->worker);
+    rc = work_pools_new(o->loop, &(struct work_config){ .threads[POOL_QUICK] = 1 }, &o->worker);
     if (rc == 0)
         rc = run_threads(o);
     if (rc == 0)
@@ -386,12 +386,12 @@ void overlay_leave(struct overlay *o)
 void overlay_pause(struct overlay *o)
 {
     pause_threads(o);
-    worker_pause(o->worker);
+    work_pools_pause(o->worker);
 }
 
 int overlay_resume(struct overlay *o)
 {
-    int rc = worker_resume(o->worker);
+    int rc = work_pools_resume(o->worker);
 
     return rc < 0 ? rc : run_threads(o);
 }
@@ -447,7 +447,7 @@ void overlay_close(struct overlay *o, void (*done)(void *ctx), void *ctx)
     (void)uv_timer_stop(&o->reconcile_timer);
     (void)uv_timer_stop(&o->host_timer);
     if (o->worker != NULL)
-        worker_close(o->worker, on_worker_closed, o);
+        work_pools_cancel(o->worker, on_worker_closed, o);
     else
         on_worker_closed(o);
 }

@@ -26,7 +26,7 @@ void overlay_host_check(struct overlay *o)
     if (op == NULL)
         return; /* the next reconciliation tries again */
     o->is_host_checked = true;
-    worker_submit(o->worker, &op->work);
+    work_submit(o->worker, POOL_QUICK, &op->work);
 }
 
 static void on_host_timer(uv_timer_t *timer)

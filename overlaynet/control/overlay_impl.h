@@ -8,12 +8,12 @@
 #include "base/collections/heap.h"
 #include "base/collections/list.h"
 #include "base/collections/map.h"
+#include "base/threads/work.h"
 #include "overlaynet/datapath/datapath.h"
 #include "overlaynet/datapath/fabric.h"
 #include "overlaynet/datapath/underlay.h"
 #include "overlaynet/kernel/host_watch.h"
 #include "overlaynet/kernel/plumb.h"
-#include "overlaynet/kernel/worker.h"
 #include "overlaynet/wire/pmtu.h"
 
 #define OVERLAY_RECONCILE_MS         30000
@@ -88,7 +88,9 @@ struct overlay {
     bool is_host_checked;          /* .. by a job that is in progress */
     bool is_host_dirty;            /* .. and has changed since it began */
     struct errmsg host_errmsg;     /* of the last check; "" = none */
-    struct worker *worker;
+    /* One thread, because it moves between network namespaces, and what it does for a network must come
+     * before what it does for a sandbox of that network. */
+    struct work_pools *worker;
     struct plumb *plumb; /* worker thread */
     struct fabric fabric;
     int family;

@@ -46,7 +46,7 @@ void overlay_net_submit(struct overlay *o, struct net *n, enum op_kind kind)
         op->network.gateway = gateway_of(&n->spec, op->network.mtu);
     if (kind == OP_NETWORK_UP)
         n->state = NET_RISING;
-    worker_submit(o->worker, &op->work);
+    work_submit(o->worker, POOL_QUICK, &op->work);
 }
 
 /* A snapshot of the endpoints of other nodes whose address is known. */
@@ -103,7 +103,7 @@ void overlay_sync_vxlan(struct net *n, bool refresh)
     op->remote_count = list_remotes(n, op->remotes, n->by_id.count);
     qsort(op->remotes, op->remote_count, sizeof(*op->remotes), compare_remotes);
     n->is_syncing = true;
-    worker_submit(o->worker, &op->work);
+    work_submit(o->worker, POOL_QUICK, &op->work);
 }
 
 void overlay_vxlan_sync_done(struct overlay *o, struct op *op)

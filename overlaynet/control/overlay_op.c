@@ -53,10 +53,11 @@ void overlay_count_drift(struct overlay *o, const struct id *subject, unsigned c
     overlay_emit(o, OVERLAY_DRIFT, subject, 0, changes, "kernel state was repaired");
 }
 
-static void on_op_done(struct work *work, bool is_cancelled)
+static void on_op_done(struct work *work)
 {
     struct op *op = CONTAINER_OF(work, struct op, work);
     struct overlay *o = op->overlay;
+    const bool is_cancelled = work->is_cancelled;
 
     if (is_cancelled && op->rc == 0)
         op->rc = ERR_CLOSED;
@@ -122,7 +123,7 @@ void overlay_settle(struct overlay *o)
     it = (struct map_iter){ 0 };
     while (map_next(&o->sandboxes, &it))
         op->keep[op->keep_count++] = ((struct sandbox *)it.value)->spec.id;
-    worker_submit(o->worker, &op->work);
+    work_submit(o->worker, POOL_QUICK, &op->work);
 }
 
 void overlay_reconcile(struct overlay *o)

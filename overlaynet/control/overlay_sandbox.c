@@ -203,7 +203,7 @@ bool overlay_sandbox_submit(struct overlay *o, struct sandbox *s, enum op_kind k
     op->done = done;
     op->ctx = ctx;
     s->pending++;
-    worker_submit(o->worker, &op->work);
+    work_submit(o->worker, POOL_QUICK, &op->work);
     return true;
 }
 
@@ -220,7 +220,7 @@ static void complete_later(struct overlay *o, int rc, const char *why, overlay_d
     op->done = done;
     op->ctx = ctx;
     (void)errmsg_set(&op->why, rc, "%s", why);
-    worker_submit(o->worker, &op->work);
+    work_submit(o->worker, POOL_QUICK, &op->work);
 }
 
 static void free_sandbox(struct sandbox *s)

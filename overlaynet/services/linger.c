@@ -11,7 +11,7 @@
 void overlay_services_pause(struct overlay_services *s)
 {
     overlay_pause(s->cfg.overlay);
-    worker_pause(s->worker);
+    work_pools_pause(s->worker);
     /* A wake-up that is still on its way would be lost in the child, and with it all later ones. */
     (void)uv_run(s->cfg.loop, UV_RUN_NOWAIT);
 }
@@ -38,7 +38,7 @@ static int resume(struct overlay_services *s)
     int rc = uv_loop_fork(s->cfg.loop);
 
     if (rc == 0)
-        rc = worker_resume(s->worker);
+        rc = work_pools_resume(s->worker);
     return rc < 0 ? rc : overlay_resume(s->cfg.overlay);
 }
 

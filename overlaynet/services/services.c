@@ -130,7 +130,7 @@ static void close_netlink(struct work *work)
     target->netlink = NULL;
 }
 
-static void on_netlink_closed(struct work *work, UNUSED bool is_cancelled)
+static void on_netlink_closed(struct work *work)
 {
     free_target(CONTAINER_OF(work, struct rule_target, closing));
 }
@@ -146,7 +146,7 @@ static void drop_target_if_done(struct rule_target *target)
     }
     target->closing.run = close_netlink;
     target->closing.done = on_netlink_closed;
-    worker_submit(target->services->worker, &target->closing);
+    work_submit(target->services->worker, POOL_QUICK, &target->closing);
 }
 
 static void set_names(struct rule_target *target)
@@ -238,14 +238,14 @@ static void keep_applied(struct overlay_services *s, struct rules_op *op)
     op->port_targets = NULL;
 }
 
-static void on_op_done(struct work *work, bool is_cancelled)
+static void on_op_done(struct work *work)
 {
     struct rules_op *op = CONTAINER_OF(work, struct rules_op, work);
     struct rule_target *target = op->target;
     struct overlay_services *s = target->services;
     uint64_t lacked = target->loading;
 
-    if (is_cancelled && op->rc == 0)
+    if (work->is_cancelled && op->rc == 0)
         op->rc = ERR_CLOSED;
     if (op->rc == 0 && op->apply.opens_sockets)
         op->rc = take_seat(target, op);
@@ -311,7 +311,7 @@ static struct rules_op *new_op(struct rule_target *target, overlay_done done, vo
 static void submit(struct rules_op *op)
 {
     op->target->pending++;
-    worker_submit(op->target->services->worker, &op->work);
+    work_submit(op->target->services->worker, POOL_QUICK, &op->work);
 }
 
 /* --- Flush ----------------------------------------------------------------------------------- */
@@ -446,7 +446,7 @@ int overlay_services_open(const struct overlay_services_config *cfg, struct over
     s->cfg = *cfg;
     s->host.services = s;
     randombytes_buf(&s->seed, sizeof(s->seed));
-    rc = worker_new(cfg->loop, &s->worker);
+    rc = work_pools_new(cfg->loop, &(struct work_config){ .threads[POOL_QUICK] = 1 }, &s->worker);
     if (rc < 0) {
         errmsg_system(why, rc, "cannot start the thread for names and ports");
         free(s);
@@ -508,7 +508,7 @@ void overlay_services_close(struct overlay_services *s, void (*done)(void *ctx),
     s->closed = done;
     s->closed_ctx = ctx;
     s->open_parts = s->resolver == NULL ? 5 : 6;
-    worker_close(s->worker, on_part_closed, s);
+    work_pools_cancel(s->worker, on_part_closed, s);
     host_watch_close(s->watch, on_part_closed, s);
     uv_close((uv_handle_t *)&s->flush, on_timer_closed);
     uv_close((uv_handle_t *)&s->check, on_timer_closed);

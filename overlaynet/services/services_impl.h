@@ -11,9 +11,9 @@
 
 #include "base/buf.h"
 #include "base/collections/map.h"
+#include "base/threads/work.h"
 #include "overlaynet/kernel/host_watch.h"
 #include "overlaynet/kernel/plumb.h"
-#include "overlaynet/kernel/worker.h"
 #include "overlaynet/names/services_table.h"
 #include "overlaynet/rules/entrance.h"
 #include "overlaynet/rules/ingress.h"
@@ -68,7 +68,7 @@ struct departed_task {
 struct overlay_services {
     struct overlay_services_config cfg;
     struct hash_seed seed;
-    struct worker *worker;
+    struct work_pools *worker; /* one thread, so that rules are loaded in order */
     struct resolver *resolver;
     struct services_table table;
     struct map targets; /* struct rule_target, by id */

@@ -158,14 +158,14 @@ static void add_hit(struct overlay_services *s, const struct hit *hit)
     add_refusal(s, &r);
 }
 
-static void on_read(struct work *work, bool is_cancelled)
+static void on_read(struct work *work)
 {
     struct reading *r = CONTAINER_OF(work, struct reading, work);
     struct overlay_services *s = r->services;
 
     s->is_reading = false;
     s->refusal_count = 0;
-    for (size_t i = 0; i < r->hit_count && !is_cancelled; i++)
+    for (size_t i = 0; i < r->hit_count && !work->is_cancelled; i++)
         add_hit(s, &r->hits[i]);
     free(r->hits);
     free(r);
@@ -201,7 +201,7 @@ static void on_due(uv_timer_t *timer)
     r->work.run = run_reading;
     r->work.done = on_read;
     s->is_reading = true;
-    worker_submit(s->worker, &r->work);
+    work_submit(s->worker, POOL_QUICK, &r->work);
 }
 
 void services_watch_refusals(struct overlay_services *s)

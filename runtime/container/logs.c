@@ -306,7 +306,6 @@ void log_rotate_all(struct runtime *rt)
         return;
     }
     rt->is_rotating = true;
-    r->work.run = run_rotation;
-    r->work.done = on_rotated;
+    r->work = (struct work){ .run = run_rotation, .done = on_rotated };
     work_submit(rt->pools, POOL_QUICK, &r->work);
 }

@@ -258,14 +258,16 @@ static void on_host_open(uv_work_t *request, int status)
 {
     struct opening *o = CONTAINER_OF(request, struct opening, request);
     struct runtime *rt = o->rt;
-    const uint32_t threads[POOL_COUNT] = {
-        rt->config.threads != 0 ? rt->config.threads : DEFAULT_THREADS,
-        rt->config.threads != 0 ? rt->config.threads : DEFAULT_THREADS,
-    };
+    const uint32_t threads = rt->config.threads != 0 ? rt->config.threads : DEFAULT_THREADS;
+    const struct work_config pools = { .threads = { threads, threads },
+                                       .enter = enter_thread,
+                                       .arg = rt,
+                                       .area = "runtime",
+                                       .slow_work = "operations on images, volumes and files" };
     int rc = status < 0 ? status : o->err;
 
     if (rc == 0 && !atomic_load(&rt->closing)) {
-        rc = work_pools_new(rt->loop, threads, enter_thread, rt, &rt->pools);
+        rc = work_pools_new(rt->loop, &pools, &rt->pools);
         if (rc < 0)
             errmsg_system(&o->errmsg, rc, "threads");
     }

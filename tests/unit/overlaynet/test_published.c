@@ -312,11 +312,11 @@ static void take_away(const struct id *sandbox, const char *remove, const char *
 {
     bool is_gone;
 
-    worker_pause(sandboxes.overlay->worker);
-    worker_pause(sandboxes.services->worker);
+    work_pools_pause(sandboxes.overlay->worker);
+    work_pools_pause(sandboxes.services->worker);
     is_gone = succeeds(sandbox, remove) && !succeeds(sandbox, is_there);
-    assert_int_equal(worker_resume(sandboxes.overlay->worker), 0);
-    assert_int_equal(worker_resume(sandboxes.services->worker), 0);
+    assert_int_equal(work_pools_resume(sandboxes.overlay->worker), 0);
+    assert_int_equal(work_pools_resume(sandboxes.services->worker), 0);
     assert_true(is_gone);
 }
 

@@ -1,6 +1,11 @@
 /* AVL tree: the heights of a node's two subtrees differ by at most one, so depth stays below
  * 1.45 log2(count). After an insertion or removal rebalance() walks from the changed place to
- * the root, mending heights and rotating where they differ by two. */
+ * the root, mending heights and rotating where they differ by two.
+ *
+ * A search in a large tree waits for memory at most of its levels. So each node points to the next
+ * one, and a large map also has a hash table of shortcuts to its nodes. That table is only a cache:
+ * a key whose bucket is full is searched in the tree. Keys that collide therefore do no harm, and
+ * the hash needs no secret seed. */
 #include "base/collections/omap.h"
 
 #include <errno.h>
@@ -10,15 +15,31 @@
 
 #include "base/check.h"
 
+#define SHORTCUTS_FROM  32 /* keys */
+#define BUCKETS_MIN     16
+#define BUCKET_LEN      5 /* fills a cache line */
+#define BUCKET_LOAD_MAX 3 /* keys on average; about one key in twenty then finds its bucket full */
+
 enum side { LEFT, RIGHT };
 
 struct omap_node {
     struct omap_node *parent;
     struct omap_node *child[2];
+    struct omap_node *next; /* in the order of keys */
     void *value;
     int height; /* of the subtree; a leaf has 1 */
-    size_t key_len;
+    uint32_t key_len;
     uint8_t key[];
+};
+
+struct bucket {
+    uint32_t hashes[BUCKET_LEN];
+    struct omap_node *nodes[BUCKET_LEN]; /* NULL: the place is free */
+};
+
+struct omap_shortcuts {
+    size_t count; /* of buckets; a power of two */
+    struct bucket buckets[];
 };
 
 void omap_init(struct omap *m)
@@ -26,21 +47,20 @@ void omap_init(struct omap *m)
     *m = (struct omap){ 0 };
 }
 
+static struct omap_node *outermost(struct omap_node *n, enum side side)
+{
+    while (n != NULL && n->child[side] != NULL)
+        n = n->child[side];
+    return n;
+}
+
 void omap_deinit(struct omap *m)
 {
-    struct omap_node *n = m->root;
-
-    while (n != NULL) { /* down to a leaf, free it, back to its parent */
-        struct omap_node *next = n->child[LEFT] != NULL ? n->child[LEFT] : n->child[RIGHT];
-
-        if (next == NULL) {
-            next = n->parent;
-            if (next != NULL)
-                next->child[next->child[RIGHT] == n] = NULL;
-            free(n);
-        }
-        n = next;
+    for (struct omap_node *n = outermost(m->root, LEFT), *next; n != NULL; n = next) {
+        next = n->next;
+        free(n);
     }
+    free(m->shortcuts);
     omap_init(m);
 }
 
@@ -83,6 +103,106 @@ bool omap_has_prefix(const struct omap_node *n, struct slice prefix)
 {
     return n->key_len >= prefix.len && compare(slice_of(n->key, prefix.len), prefix) == 0;
 }
+
+/* --- Shortcuts */
+
+static uint64_t mix(uint64_t hash, uint64_t word)
+{
+    hash = (hash ^ word) * UINT64_C(0x9e3779b97f4a7c15);
+    return hash ^ hash >> 32;
+}
+
+static uint32_t hash_of(struct slice key)
+{
+    uint64_t hash = key.len, rest = 0;
+    size_t i = 0;
+
+    for (; i + 8 <= key.len; i += 8)
+        hash = mix(hash, word_at(key.ptr + i));
+    for (; i < key.len; i++)
+        rest = rest << 8 | key.ptr[i];
+    return (uint32_t)mix(hash, rest);
+}
+
+static struct bucket *bucket_of(struct omap_shortcuts *s, uint32_t hash)
+{
+    return &s->buckets[hash & (s->count - 1)];
+}
+
+/* Returns the place that points to the node of `key`, or NULL if the key has no shortcut. */
+static struct omap_node **find_shortcut(const struct omap *m, struct slice key)
+{
+    struct bucket *b;
+    uint32_t hash;
+
+    if (m->shortcuts == NULL)
+        return NULL;
+    hash = hash_of(key);
+    b = bucket_of(m->shortcuts, hash);
+    for (size_t i = 0; i < BUCKET_LEN; i++)
+        if (b->hashes[i] == hash && b->nodes[i] != NULL && compare(key, omap_key(b->nodes[i])) == 0)
+            return &b->nodes[i];
+    return NULL;
+}
+
+/* Does nothing if the bucket is full. */
+static void add_shortcut(struct omap_shortcuts *s, uint32_t hash, struct omap_node *n)
+{
+    struct bucket *b = bucket_of(s, hash);
+
+    for (size_t i = 0; i < BUCKET_LEN; i++)
+        if (b->nodes[i] == NULL) {
+            b->hashes[i] = hash;
+            b->nodes[i] = n;
+            return;
+        }
+}
+
+/* Moves the shortcuts to a table of `count` buckets. It reads no node of a map that has a table,
+ * because that would stall the caller for long. Without memory the old table stays. */
+static void resize_shortcuts(struct omap *m, size_t count)
+{
+    struct omap_shortcuts *old = m->shortcuts;
+    struct omap_shortcuts *s = calloc(1, sizeof(*s) + count * sizeof(s->buckets[0]));
+
+    if (s == NULL)
+        return;
+    s->count = count;
+    m->shortcuts = s;
+    if (old == NULL) {
+        for (struct omap_node *n = outermost(m->root, LEFT); n != NULL; n = n->next)
+            add_shortcut(s, hash_of(omap_key(n)), n);
+        return;
+    }
+    for (const struct bucket *b = old->buckets; b < old->buckets + old->count; b++)
+        for (size_t i = 0; i < BUCKET_LEN; i++)
+            if (b->nodes[i] != NULL)
+                add_shortcut(s, b->hashes[i], b->nodes[i]);
+    free(old);
+}
+
+/* Keeps the table in proportion to the keys. The thresholds for growing and shrinking are far
+ * apart, so that adding and removing one key in turn does not resize it each time. */
+static void fit_shortcuts(struct omap *m)
+{
+    const size_t buckets = m->shortcuts == NULL ? 0 : m->shortcuts->count;
+
+    if (m->count < SHORTCUTS_FROM / 2) {
+        free(m->shortcuts);
+        m->shortcuts = NULL;
+    } else if (m->count >= SHORTCUTS_FROM && m->count > buckets * BUCKET_LOAD_MAX) {
+        resize_shortcuts(m, MAX(2 * buckets, (size_t)BUCKETS_MIN));
+    } else if (m->count < buckets / 2) {
+        resize_shortcuts(m, buckets / 2);
+    }
+}
+
+bool omap_has_shortcut(const struct omap *m, struct slice key)
+{
+    return find_shortcut(m, key) != NULL;
+}
+
+/* --- The tree */
 
 static int height(const struct omap_node *n)
 {
@@ -129,14 +249,27 @@ static void rebalance(struct omap *m, struct omap_node *n)
     for (; n != NULL; n = n->parent) {
         int lean = height(n->child[RIGHT]) - height(n->child[LEFT]);
         enum side heavy = lean > 0 ? RIGHT : LEFT;
+        const int before = n->height;
 
         mend_height(n);
-        if (lean >= -1 && lean <= 1)
-            continue;
-        if (height(n->child[heavy]->child[!heavy]) > height(n->child[heavy]->child[heavy]))
-            (void)lift(m, n->child[heavy], !heavy); /* only its place changes */
-        n = lift(m, n, heavy);
+        if (lean < -1 || lean > 1) {
+            if (height(n->child[heavy]->child[!heavy]) > height(n->child[heavy]->child[heavy]))
+                (void)lift(m, n->child[heavy], !heavy); /* only its place changes */
+            n = lift(m, n, heavy);
+        }
+        if (n->height == before) /* then nothing changes for the ancestors */
+            return;
     }
+}
+
+/* Returns the node before `n` by the shape of the tree, or NULL if `n` is the first. */
+static struct omap_node *previous(struct omap_node *n)
+{
+    if (n->child[LEFT] != NULL)
+        return outermost(n->child[LEFT], RIGHT);
+    while (n->parent != NULL && n->parent->child[LEFT] == n)
+        n = n->parent;
+    return n->parent;
 }
 
 /* The node of a key, or NULL and where it belongs: *out_parent and *out_side. */
@@ -159,38 +292,58 @@ static struct omap_node *find(const struct omap *m, struct slice key, struct oma
     return NULL;
 }
 
-int omap_set(struct omap *m, struct slice key, void *value)
+/* Adds a leaf for `key` where find() has said that it belongs. Returns NULL without memory. */
+static struct omap_node *hang(struct omap *m, struct slice key, struct omap_node *parent,
+                              enum side side)
 {
-    struct omap_node *parent;
-    enum side side;
-    struct omap_node *n = find(m, key, &parent, &side);
+    struct omap_node *n = key.len > INT32_MAX ? NULL : malloc(sizeof(*n) + key.len), *before;
 
-    CHECK(value != NULL);
-    if (n != NULL) {
-        n->value = value;
-        return 0;
-    }
-    n = key.len > SIZE_MAX - sizeof(*n) ? NULL : malloc(sizeof(*n) + key.len);
     if (n == NULL)
-        return -ENOMEM;
-    *n = (struct omap_node){ .parent = parent, .value = value, .height = 1, .key_len = key.len };
+        return NULL;
+    *n = (struct omap_node){ .parent = parent, .height = 1, .key_len = (uint32_t)key.len };
     if (key.len > 0)
         memcpy(n->key, key.ptr, key.len);
     if (parent == NULL)
         m->root = n;
     else
         parent->child[side] = n;
+    before = previous(n);
+    n->next = before == NULL ? parent : before->next;
+    if (before != NULL)
+        before->next = n;
     m->count++;
     rebalance(m, parent);
+    return n;
+}
+
+int omap_set(struct omap *m, struct slice key, void *value)
+{
+    struct omap_node **shortcut = find_shortcut(m, key), *parent, *n;
+    enum side side;
+
+    CHECK(value != NULL);
+    if (shortcut != NULL) {
+        (*shortcut)->value = value;
+        return 0;
+    }
+    n = find(m, key, &parent, &side);
+    if (n == NULL)
+        n = hang(m, key, parent, side);
+    if (n == NULL)
+        return -ENOMEM;
+    n->value = value;
+    if (m->shortcuts != NULL)
+        add_shortcut(m->shortcuts, hash_of(key), n);
+    fit_shortcuts(m);
     return 0;
 }
 
 const struct omap_node *omap_find(const struct omap *m, struct slice key)
 {
-    struct omap_node *parent;
+    struct omap_node **shortcut = find_shortcut(m, key), *parent;
     enum side side;
 
-    return find(m, key, &parent, &side);
+    return shortcut != NULL ? *shortcut : find(m, key, &parent, &side);
 }
 
 void *omap_get(const struct omap *m, struct slice key)
@@ -214,29 +367,24 @@ size_t omap_depth(const struct omap *m, struct slice key)
     return depth;
 }
 
-static struct omap_node *outermost(struct omap_node *n, enum side side)
-{
-    while (n != NULL && n->child[side] != NULL)
-        n = n->child[side];
-    return n;
-}
-
 /* Removes `n` from the tree. With two children its successor, which has no left child, takes
  * its place: nodes move, contents do not, so other nodes that callers hold stay valid. */
 static void unhang(struct omap *m, struct omap_node *n)
 {
     struct omap_node *changed = n->parent; /* the lowest node whose subtree changed */
-    struct omap_node *heir;
+    struct omap_node *before = previous(n), *heir = n->next;
 
+    if (before != NULL)
+        before->next = n->next;
     if (n->child[LEFT] == NULL || n->child[RIGHT] == NULL) {
         replace_in_parent(m, n, n->child[LEFT] != NULL ? n->child[LEFT] : n->child[RIGHT]);
         rebalance(m, changed);
         return;
     }
-    heir = outermost(n->child[RIGHT], LEFT);
     changed = heir->parent == n ? heir : heir->parent;
     replace_in_parent(m, heir, heir->child[RIGHT]);
     replace_in_parent(m, n, heir);
+    heir->height = n->height; /* rebalance() may stop below it */
     for (int side = LEFT; side <= RIGHT; side++) {
         heir->child[side] = n->child[side];
         if (heir->child[side] != NULL)
@@ -247,17 +395,20 @@ static void unhang(struct omap *m, struct omap_node *n)
 
 void *omap_remove(struct omap *m, struct slice key)
 {
-    struct omap_node *parent;
+    struct omap_node **shortcut = find_shortcut(m, key), *parent;
     enum side side;
-    struct omap_node *n = find(m, key, &parent, &side);
+    struct omap_node *n = shortcut != NULL ? *shortcut : find(m, key, &parent, &side);
     void *value;
 
     if (n == NULL)
         return NULL;
+    if (shortcut != NULL)
+        *shortcut = NULL;
     value = n->value;
     unhang(m, n);
     free(n);
     m->count--;
+    fit_shortcuts(m);
     return value;
 }
 
@@ -284,9 +435,10 @@ const struct omap_node *omap_first(const struct omap *m)
 
 const struct omap_node *omap_next(const struct omap_node *n)
 {
-    if (n->child[RIGHT] != NULL)
-        return outermost(n->child[RIGHT], LEFT);
-    while (n->parent != NULL && n->parent->child[RIGHT] == n)
-        n = n->parent;
-    return n->parent;
+    const struct omap_node *next = n->next;
+
+    /* Memory delivers the next step of a walk while the caller works on this one. */
+    if (next != NULL && next->next != NULL)
+        __builtin_prefetch(next->next);
+    return next;
 }

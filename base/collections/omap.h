@@ -1,6 +1,8 @@
 /* base/collections/omap.h - Implements an ordered map from byte strings to pointers.
  *
- * An AVL tree. The map owns copies of the keys and borrows the values, which are never NULL.
+ * An AVL tree. Most keys of a large map are found in constant time, and no choice of keys makes an
+ * operation slower than logarithmic. The map owns copies of the keys and borrows the values, which
+ * are never NULL.
  * Order is memcmp order, a prefix first. Nodes stay where they are until their key is removed,
  * so a caller may keep one while others are added and removed.
  *
@@ -18,9 +20,11 @@
 #include "base/slice.h"
 
 struct omap_node;
+struct omap_shortcuts;
 
 struct omap {
     struct omap_node *root;
+    struct omap_shortcuts *shortcuts; /* NULL while the map is small */
     size_t count;
 };
 
@@ -44,7 +48,8 @@ const struct omap_node *omap_next(const struct omap_node *n);
 
 struct slice omap_key(const struct omap_node *n);
 void *omap_value(const struct omap_node *n);
-size_t omap_depth(const struct omap *m, struct slice key); /* nodes that a search visits */
+size_t omap_depth(const struct omap *m, struct slice key);      /* in the tree; the root has 1 */
+bool omap_has_shortcut(const struct omap *m, struct slice key); /* it is found without the tree */
 bool omap_has_prefix(const struct omap_node *n, struct slice prefix);
 
 #endif /* BASE_COLLECTIONS_OMAP_H */

@@ -1,9 +1,6 @@
 /* node/shared/store/store.c - Holds the cluster's objects in memory: in tables by id, with indices by
  * name, service and node, and an undo log for one transaction.
  *
- * The tables are trees, for walks in the order of ids. A search in a large tree waits for memory at
- * most of its levels, so single objects are found by a hash map.
- *
  * Changes are applied one by one; if one is refused, the previous ones are undone in reverse order.
  * Objects that a transaction replaced or removed are freed by the next apply, because its changes
  * borrow them. */
@@ -16,7 +13,6 @@
 
 #include "base/byte_order.h"
 #include "base/check.h"
-#include "base/collections/map.h"
 #include "base/collections/omap.h"
 #include "base/collections/omap_records.h"
 #include "base/err.h"
@@ -29,7 +25,6 @@
 
 struct store {
     struct omap tables[OBJECT_KIND_MAX + 1]; /* id -> object */
-    struct map by_id[OBJECT_KIND_MAX + 1];   /* the same, for lookups */
     struct omap names[OBJECT_KIND_MAX + 1];  /* name -> object, of kinds that have names */
     struct omap by_service;                  /* service id, task id -> task */
     struct omap by_node;                     /* node id, task id -> task */
@@ -65,7 +60,6 @@ static void unindex(struct store *s, unsigned kind, const struct object *object)
     struct pair_key key;
 
     (void)omap_remove(&s->tables[kind], id_slice(&object->id)); /* may not be there yet */
-    (void)map_remove(&s->by_id[kind], id_slice(&object->id));
     if (name != NULL && omap_get(&s->names[kind], slice_of_str(name)) == object)
         (void)omap_remove(&s->names[kind], slice_of_str(name));
     if (has_rules(kind, object))
@@ -86,8 +80,6 @@ static int index_object(struct store *s, unsigned kind, struct object *object)
     int rc;
 
     rc = omap_set(&s->tables[kind], id_slice(&object->id), object);
-    if (rc == 0)
-        rc = map_set(&s->by_id[kind], id_slice(&object->id), object);
     if (rc == 0 && name != NULL)
         rc = omap_set(&s->names[kind], slice_of_str(name), object);
     if (rc == 0 && has_rules(kind, object))
@@ -206,8 +198,6 @@ int store_new(struct store **out)
         return -ENOMEM;
     for (unsigned kind = 0; kind <= OBJECT_KIND_MAX; kind++) {
         omap_init(&s->tables[kind]);
-        /* Managers draw the ids, except those of nodes, which need a join token. So the seed need not be secret. */
-        map_init(&s->by_id[kind], &(struct hash_seed){ 0 }, INT32_MAX);
         omap_init(&s->names[kind]);
     }
     omap_init(&s->by_service);
@@ -237,7 +227,6 @@ static void clear(struct store *s)
         for (const struct omap_node *n = omap_first(&s->tables[kind]); n != NULL; n = omap_next(n))
             object_free(kind, omap_value(n));
         omap_deinit(&s->tables[kind]);
-        map_deinit(&s->by_id[kind]);
         omap_deinit(&s->names[kind]);
     }
     omap_deinit(&s->by_service);
@@ -323,7 +312,7 @@ static int apply_change(struct store *s, const struct change *c, uint64_t index,
 
     if (object_kind_type(c->kind) == NULL)
         return ERR_MALFORMED;
-    before = map_get(&s->by_id[c->kind], id_slice(&c->id));
+    before = omap_get(&s->tables[c->kind], id_slice(&c->id));
     rc = check_change(c, index, before, culprit);
     if (rc < 0)
         return rc;
@@ -442,7 +431,7 @@ void store_set_applied(struct store *s, uint64_t index)
 const struct object *store_get(const struct store *s, unsigned kind, const struct id *id)
 {
     CHECK(kind <= OBJECT_KIND_MAX);
-    return map_get(&s->by_id[kind], id_slice(id));
+    return omap_get(&s->tables[kind], id_slice(id));
 }
 
 const struct object *store_find_name(const struct store *s, unsigned kind, const char *name)

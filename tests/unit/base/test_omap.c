@@ -2,6 +2,7 @@
 #include "base/collections/omap.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/collections/omap_records.h"
@@ -261,6 +262,64 @@ TEST(test_a_record_is_added_once_and_zeroed)
     assert_null(omap_first(&m));
 }
 
+static size_t count_shortcuts(const struct omap *m)
+{
+    size_t count = 0;
+
+    for (const struct omap_node *n = omap_first(m); n != NULL; n = omap_next(n))
+        count += omap_has_shortcut(m, omap_key(n));
+    return count;
+}
+
+/* Such keys differ only in their last bytes, as those of one service's tasks do. */
+static struct slice long_key(char key[64], uint32_t i)
+{
+    return slice_of(key, (size_t)snprintf(key, 64, "a prefix of more than one word/%u", i));
+}
+
+TEST(test_most_keys_of_a_large_map_have_a_shortcut_while_it_grows_and_shrinks)
+{
+    enum { COUNT = 20000 };
+    static int values[COUNT];
+    struct omap m;
+    char key[64];
+
+    omap_init(&m);
+    for (uint32_t i = 0; i < COUNT; i++) {
+        assert_int_equal(omap_set(&m, long_key(key, i), &values[i]), 0);
+        if (i % 1000 == 999)
+            assert_true(count_shortcuts(&m) > m.count * 8 / 10);
+    }
+    assert_true(count_shortcuts(&m) < m.count); /* so the others are found in the tree */
+    for (uint32_t i = 0; i < COUNT; i++) {
+        assert_ptr_equal(omap_remove(&m, long_key(key, i)), &values[i]);
+        assert_false(omap_has_shortcut(&m, long_key(key, i)));
+        assert_null(omap_get(&m, long_key(key, i)));
+        if (m.count % 1000 == 100)
+            assert_true(count_shortcuts(&m) > m.count * 7 / 10);
+    }
+    assert_null(m.shortcuts); /* an empty map holds no memory */
+}
+
+TEST(test_a_map_without_memory_for_its_shortcuts_finds_every_key)
+{
+    enum { COUNT = 200 };
+    static int values[COUNT];
+    struct omap m;
+    char key[64];
+
+    omap_init(&m);
+    for (uint32_t i = 0; i < COUNT; i++) {
+        oom_fail_at(2); /* the node is the first allocation */
+        assert_int_equal(omap_set(&m, long_key(key, i), &values[i]), 0);
+    }
+    assert_true(oom_has_failed());
+    assert_int_equal(count_shortcuts(&m), 0);
+    for (uint32_t i = 0; i < COUNT; i++)
+        assert_ptr_equal(omap_get(&m, long_key(key, i)), &values[i]);
+    omap_deinit(&m);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -270,6 +329,8 @@ int main(void)
         cmocka_unit_test(test_nodes_stay_valid_while_others_change),
         cmocka_unit_test(test_out_of_memory_changes_nothing),
         cmocka_unit_test(test_a_record_is_added_once_and_zeroed),
+        cmocka_unit_test(test_most_keys_of_a_large_map_have_a_shortcut_while_it_grows_and_shrinks),
+        cmocka_unit_test(test_a_map_without_memory_for_its_shortcuts_finds_every_key),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -397,6 +397,7 @@ TEST(test_the_slowest_node_says_how_far_routing_is)
     assert_int_equal(dispatcher_routed(d, w.store), 0); /* it may still send requests */
     control_heard(w.control, &w.nodes[0], CONTROL_LEFT, w.now);
     (void)world_settle(&w);
+    dispatcher_reset(d);
     assert_int_equal(dispatcher_routed(d, w.store), second);
     dispatcher_free(d);
     world_deinit(&w);

@@ -1,7 +1,11 @@
 /* node/manager/control/dispatch/dispatcher.c - Sends each connected node the changes of its assignment.
  *
  * A pass brings the rows that nodes share up to date, and then serves the nodes' feeds that are
- * due, in a circle, until it has derived or written enough. */
+ * due, in a circle, until it has derived or written enough.
+ *
+ * A pass visits only the active feeds. Any other feed either has no link, or is idle: it is not due, its
+ * queue is empty, and its node has confirmed all that it was asked to. An idle feed is as current as the
+ * last pass. So call activate() before anything that may end that state. */
 #include "node/manager/control/dispatch/dispatcher.h"
 
 #include <errno.h>
@@ -9,6 +13,7 @@
 
 #include "base/collections/omap_records.h"
 #include "base/err.h"
+#include "base/invariant.h"
 #include "node/manager/control/dispatch/feed.h"
 #include "node/manager/control/dispatch/rows.h"
 
@@ -20,21 +25,23 @@
 #define JOINING_NS     ((wall_ns)(10 * NS_PER_S)) /* for a new node to describe itself */
 
 struct dispatcher {
-    struct omap feeds; /* node id -> struct feed *, owned */
+    struct omap feeds;  /* node id -> struct feed *, owned */
+    struct list active; /* feeds, in the order in which the next pass serves them */
     struct shared_rows shared;
     dispatcher_queued queued;
     void *queues;
-    struct id resume;  /* the first node that the last pass left out */
-    size_t queued_len; /* in all queues after it */
+    size_t queued_len; /* in all queues after the last pass */
     size_t behind;     /* nodes that it left with rows to be sent */
     uint64_t derived;  /* entry that the assignments were derived from last */
     bool dirty;        /* any own row of any node may differ from what was sent */
     bool is_due;       /* some rows may */
     bool awaits_queues;
-    bool has_newcomers; /* perhaps */
-    bool has_leavers;   /* since the last pass, a node was removed or has lost its link */
-    bool has_joins;     /* since the last pass, a node was admitted */
-    bool is_pressing;   /* something else has happened, or that pass has left work */
+    bool knows_readiness;  /* `is_ready` of each feed is current, and so is ... */
+    bool lacks_ready_node; /* ... this: a ready node has no link */
+    bool has_newcomers;    /* perhaps */
+    bool has_leavers;      /* since the last pass, a node was removed or has lost its link */
+    bool has_joins;        /* since the last pass, a node was admitted */
+    bool is_pressing;      /* something else has happened, or that pass has left work */
 };
 
 int dispatcher_new(struct dispatcher **out)
@@ -45,6 +52,7 @@ int dispatcher_new(struct dispatcher **out)
         return -ENOMEM;
     d->dirty = true;
     omap_init(&d->feeds);
+    list_init(&d->active);
     shared_init(&d->shared);
     *out = d;
     return 0;
@@ -70,6 +78,7 @@ void dispatcher_clear(struct dispatcher *d)
     d->shared.has_late_readers = false;
     d->derived = 0;
     d->dirty = true;
+    d->knows_readiness = false;
 }
 
 void dispatcher_free(struct dispatcher *d)
@@ -79,6 +88,25 @@ void dispatcher_free(struct dispatcher *d)
     dispatcher_clear(d);
     shared_deinit(&d->shared);
     free(d);
+}
+
+static bool is_idle(const struct feed *f)
+{
+    return f->connected && !list_is_linked(&f->active);
+}
+
+static void activate(struct dispatcher *d, struct feed *f)
+{
+    if (!is_idle(f))
+        return;
+    f->derived = d->derived;
+    list_push_back(&d->active, &f->active);
+}
+
+static void activate_all(struct dispatcher *d)
+{
+    for (const struct omap_node *n = omap_first(&d->feeds); n != NULL; n = omap_next(n))
+        activate(d, omap_value(n));
 }
 
 int dispatcher_hello(struct dispatcher *d, const struct id *node, const struct hello *h)
@@ -95,7 +123,11 @@ int dispatcher_hello(struct dispatcher *d, const struct id *node, const struct h
         feed_init(f, node);
     }
     was_connected = f->connected;
+    activate(d, f);
     feed_hello(f, h);
+    if (!was_connected)
+        list_push_back(&d->active, &f->active);
+    d->knows_readiness = d->knows_readiness && was_connected;
     d->is_pressing = d->is_pressing || (!was_connected && f->version != 0);
     d->has_newcomers = d->has_newcomers || f->version == 0;
     d->is_due = true;
@@ -107,9 +139,13 @@ void dispatcher_gone(struct dispatcher *d, const struct id *node)
 {
     struct feed *f = omap_get(&d->feeds, id_slice(node));
 
-    if (f != NULL)
+    if (f != NULL) {
+        activate(d, f); /* records how current it is */
+        list_remove(&f->active);
         f->connected = false;
+    }
     d->has_leavers = true;
+    d->knows_readiness = false;
 }
 
 bool dispatcher_is_connected(const struct dispatcher *d, const struct id *node)
@@ -143,34 +179,58 @@ bool dispatcher_confirmed(struct dispatcher *d, const struct id *node, uint64_t 
     return version >= f->asked;
 }
 
-static uint64_t feed_routed(const struct feed *f)
+static bool owes_confirmation(const struct feed *f)
 {
-    return !f->confirms || f->confirmed >= f->asked ? f->derived : f->confirmed;
+    return f->confirms && f->confirmed < f->asked;
+}
+
+static uint64_t feed_routed(const struct dispatcher *d, const struct feed *f)
+{
+    if (is_idle(f))
+        return d->derived;
+    return owes_confirmation(f) ? f->confirmed : f->derived;
 }
 
 uint64_t dispatcher_routed_by(const struct dispatcher *d, const struct id *node)
 {
     const struct feed *f = omap_get(&d->feeds, id_slice(node));
 
-    return f == NULL || !f->connected ? 0 : feed_routed(f);
+    return f == NULL || !f->connected ? 0 : feed_routed(d, f);
 }
 
-uint64_t dispatcher_routed(const struct dispatcher *d, const struct store *s)
+static void find_readiness(struct dispatcher *d, const struct store *s)
 {
-    const struct omap_node *at = omap_first(&d->feeds); /* both are in the order of ids */
-    uint64_t least = d->derived;
     struct store_iter it;
 
+    for (const struct omap_node *n = omap_first(&d->feeds); n != NULL; n = omap_next(n))
+        ((struct feed *)omap_value(n))->is_ready = false;
+    d->lacks_ready_node = false;
+    d->knows_readiness = true;
     STORE_EACH (&it, s, OBJECT_NODE, struct node, n) {
-        const struct feed *f = NULL;
+        struct feed *f = omap_get(&d->feeds, id_slice(&n->id));
 
         if (n->status.state != NODE_READY)
             continue;
-        for (; at != NULL && (f == NULL || id_cmp(&f->node, &n->id) < 0); at = omap_next(at))
-            f = omap_value(at);
-        if (f == NULL || !id_equal(&f->node, &n->id) || !f->connected)
-            return 0;
-        least = MIN(least, feed_routed(f));
+        if (f != NULL && f->connected)
+            f->is_ready = true;
+        else
+            d->lacks_ready_node = true;
+    }
+}
+
+uint64_t dispatcher_routed(struct dispatcher *d, const struct store *s)
+{
+    uint64_t least = d->derived;
+
+    if (!d->knows_readiness)
+        find_readiness(d, s);
+    if (d->lacks_ready_node)
+        return 0;
+    LIST_EACH (link, &d->active) {
+        const struct feed *f = CONTAINER_OF(link, struct feed, active);
+
+        if (f->is_ready)
+            least = MIN(least, feed_routed(d, f));
     }
     return least;
 }
@@ -186,18 +246,24 @@ static void note_task(struct dispatcher *d, const struct task *before, const str
 {
     struct feed *from = feed_of_task(d, before), *to = feed_of_task(d, after);
 
-    if (from != NULL && from != to)
+    if (from != NULL && from != to) {
+        activate(d, from);
         feed_task_changed(from, before, NULL);
-    if (to != NULL)
+    }
+    if (to != NULL) {
+        activate(d, to);
         feed_task_changed(to, from == to ? before : NULL, after);
+    }
 }
 
 static void note_node(struct dispatcher *d, const struct id *node)
 {
     struct feed *f = omap_get(&d->feeds, id_slice(node));
 
-    if (f != NULL)
-        feed_changed(f);
+    if (f == NULL)
+        return;
+    activate(d, f);
+    feed_changed(f);
 }
 
 static void note_command(void *ctx, const struct id *node,
@@ -272,6 +338,8 @@ void dispatcher_changed(struct dispatcher *d, const struct store_changes *change
             d->is_pressing = true;
         else if (changes->items[i].before == NULL)
             d->has_joins = true;
+        if (changes->items[i].kind == OBJECT_NODE)
+            d->knows_readiness = false;
         shared_changed(&d->shared, &changes->items[i]);
         if (!d->dirty)
             note_change(d, &changes->items[i]);
@@ -281,6 +349,7 @@ void dispatcher_changed(struct dispatcher *d, const struct store_changes *change
 void dispatcher_reset(struct dispatcher *d)
 {
     shared_reset(&d->shared);
+    d->knows_readiness = false;
     d->dirty = true;
 }
 
@@ -316,7 +385,10 @@ static int update_shared(struct dispatcher *d, const struct store *s, size_t *bu
     uint64_t before = d->shared.serial;
     int rc = shared_update(&d->shared, s, budget);
 
-    d->is_due = d->is_due || d->shared.serial != before;
+    if (d->shared.serial != before) {
+        d->is_due = true;
+        activate_all(d);
+    }
     return rc < 0 ? rc : !shared_is_current(&d->shared);
 }
 
@@ -332,6 +404,11 @@ static size_t queued_for(const struct dispatcher *d, const struct feed *f)
     return d->queued == NULL || !f->connected ? 0 : d->queued(d->queues, &f->node);
 }
 
+static bool has_budget(const struct feed_pass *pass)
+{
+    return pass->rows < PASS_ROWS_MAX && pass->bytes < PASS_BYTES_MAX;
+}
+
 static int serve_feed(struct dispatcher *d, struct feed *f, struct feed_pass *pass,
                       size_t queue_len)
 {
@@ -342,9 +419,7 @@ static int serve_feed(struct dispatcher *d, struct feed *f, struct feed_pass *pa
         f->derived = store_applied(pass->store);
         return 0;
     }
-    if (pass->rows >= PASS_ROWS_MAX || pass->bytes >= PASS_BYTES_MAX) {
-        if (id_is_none(&d->resume))
-            d->resume = f->node;
+    if (!has_budget(pass)) {
         d->behind++;
         return 0;
     }
@@ -357,39 +432,62 @@ static int serve_feed(struct dispatcher *d, struct feed *f, struct feed_pass *pa
     return rc;
 }
 
-/* Begins where the last pass ran out of time, so that no node waits for ever. */
+static void change_all(struct dispatcher *d)
+{
+    activate_all(d);
+    for (const struct omap_node *n = omap_first(&d->feeds); n != NULL; n = omap_next(n))
+        feed_changed(omap_value(n));
+}
+
+/* Checks that no change has reached a feed without activate(). */
+static void check_idle_feeds(const struct dispatcher *d)
+{
+    if (!DCHECK_IS_ON)
+        return;
+    for (const struct omap_node *n = omap_first(&d->feeds); n != NULL; n = omap_next(n)) {
+        const struct feed *f = omap_value(n);
+
+        CHECK(!is_idle(f) || (!feed_is_due(f, &d->shared) && !owes_confirmation(f)));
+    }
+}
+
+/* The next pass begins where this one has run out of time, so that no node waits for ever. */
 static int serve_feeds(struct dispatcher *d, struct feed_pass *pass)
 {
-    const struct omap_node *n = omap_lower_bound(&d->feeds, id_slice(&d->resume));
     size_t share = d->queued_len >= QUEUES_LEN ? 0 : QUEUES_LEN / (d->behind + 1);
     size_t queue_len = MIN(share, DISPATCHER_QUEUE_LEN_MAX);
+    struct list *first_left_out = NULL;
     int rc = 0;
 
     queue_len = MAX(queue_len, QUEUE_LEN_MIN);
-    d->resume = (struct id){ "" };
     d->behind = d->queued_len = 0;
     d->awaits_queues = false;
-    for (size_t i = 0; i < d->feeds.count && rc == 0; i++, n = omap_next(n)) {
-        struct feed *f;
+    if (d->dirty)
+        change_all(d);
+    check_idle_feeds(d);
+    LIST_EACH_SAFE (link, &d->active) {
+        struct feed *f = CONTAINER_OF(link, struct feed, active);
 
-        if (n == NULL)
-            n = omap_first(&d->feeds);
-        f = omap_value(n);
-        if (d->dirty)
-            feed_changed(f);
         if (f->queued > 0)
             f->queued = queued_for(d, f);
-        if (f->connected)
-            rc = serve_feed(d, f, pass, queue_len);
+        if (first_left_out == NULL && !has_budget(pass) && feed_is_due(f, &d->shared))
+            first_left_out = link;
+        rc = serve_feed(d, f, pass, queue_len);
+        if (rc < 0)
+            return rc;
         d->queued_len += f->queued;
+        if (f->queued == 0 && !feed_is_due(f, &d->shared) && !owes_confirmation(f))
+            list_remove(link);
     }
-    if (rc < 0)
-        return rc;
+    if (first_left_out != NULL) { /* moving the list's head turns the circle */
+        list_remove(&d->active);
+        list_insert_before(first_left_out, &d->active);
+    }
     d->shared.has_late_readers = d->behind > 0;
     pass->out->has_joins = d->has_joins;
     d->dirty = d->has_joins = false;
     d->is_pressing = d->behind > 0;
-    d->is_due = !id_is_none(&d->resume);
+    d->is_due = first_left_out != NULL;
     d->derived = store_applied(pass->store);
     return 0;
 }
@@ -407,9 +505,12 @@ static int serve_newcomers(struct dispatcher *d, struct feed_pass *pass)
 {
     int rc = 0;
 
-    for (const struct omap_node *n = omap_first(&d->feeds); n != NULL && rc == 0; n = omap_next(n))
-        if (d->queued_len + pass->bytes < QUEUES_LEN && is_newcomer(omap_value(n), pass->store))
-            rc = serve_feed(d, omap_value(n), pass, DISPATCHER_QUEUE_LEN_MAX);
+    LIST_EACH (link, &d->active) {
+        struct feed *f = CONTAINER_OF(link, struct feed, active);
+
+        if (rc == 0 && d->queued_len + pass->bytes < QUEUES_LEN && is_newcomer(f, pass->store))
+            rc = serve_feed(d, f, pass, DISPATCHER_QUEUE_LEN_MAX);
+    }
     d->queued_len += pass->bytes;
     return rc;
 }
@@ -434,6 +535,7 @@ static int run_pass(struct dispatcher *d, const struct store *s,
     d->has_newcomers = false;
     buf_deinit(&pass.frame);
     if (rc < 0) { /* nothing is sent now: next time everything is */
+        activate_all(d);
         for (const struct omap_node *n = omap_first(&d->feeds); n != NULL; n = omap_next(n))
             feed_forget(omap_value(n));
         d->dirty = true;

@@ -62,7 +62,7 @@ void dispatcher_reachable(struct dispatcher *d, const struct id *node, enum cont
 bool dispatcher_confirmed(struct dispatcher *d, const struct id *node, uint64_t version);
 /* Every ready node routes by the store as of this entry, or later. Nodes that never confirm do not
  * count. A ready node that is not connected may be arbitrarily far behind: 0. */
-uint64_t dispatcher_routed(const struct dispatcher *d, const struct store *s);
+uint64_t dispatcher_routed(struct dispatcher *d, const struct store *s);
 uint64_t dispatcher_routed_by(const struct dispatcher *d, const struct id *node); /* by that one */
 
 /* Whether a pass has work to do now, and whether it will have when queues have become shorter. */

@@ -42,6 +42,7 @@ static const struct id peers_topic;
 void feed_init(struct feed *f, const struct id *node)
 {
     *f = (struct feed){ .node = *node };
+    list_init(&f->active);
     omap_init(&f->sent);
     omap_init(&f->networks);
     omap_init(&f->positions);
@@ -63,6 +64,7 @@ void feed_forget(struct feed *f)
 
 void feed_deinit(struct feed *f)
 {
+    list_remove(&f->active);
     feed_forget(f);
 }
 

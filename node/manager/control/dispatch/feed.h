@@ -11,9 +11,13 @@
 #include "node/manager/control/dispatch/shared.h"
 
 struct feed {
+    /* The dispatcher maintains these */
+    struct list active; /* in its list of that name, or in none */
+    size_t queued;      /* bytes that wait for the node, at most */
+    bool is_ready;      /* the node's state in the store */
+
     struct id node;
     bool connected;
-    size_t queued;    /* bytes that wait for it, at most; the dispatcher's */
     uint64_t session; /* 0: an agent before 0.4.0, which gets each version in one pass */
 
     struct omap sent;      /* key of an own row -> struct sent_row *, owned */

@@ -23,6 +23,7 @@ enum entitlement { TAKES_FREE_ROOM, TAKES_STANDBY_ROOM, TAKES_ANY_ROOM };
 
 struct candidate {
     const struct node *node;
+    bool is_avoided;       /* because of a condition */
     struct node_load load; /* only while the schedule is made */
     int64_t cpus_left, memory_left;
     struct reserved awaited, standby; /* parts of what is left: failover_room.c */

@@ -74,6 +74,7 @@ static void count_candidate(struct plan *p, struct candidate *c)
     const struct resources *has = &c->node->description.resources;
     struct node_iter it;
 
+    c->is_avoided = node_has_effect(c->node, EFFECT_AVOID);
     c->tasks = c->load.live;
     c->cpus_left = (int64_t)((uint64_t)has->nano_cpus - c->load.nano_cpus);
     c->memory_left = (int64_t)((uint64_t)has->memory_bytes - c->load.memory_bytes);
@@ -401,8 +402,7 @@ static void count_spec_failures(struct schedule *s, struct plan *p, const struct
 
 static bool keeps_failing(const struct candidate *c)
 {
-    return c->spec_failed >= RECENT_FAILURES_MAX || c->lacks_mirrors ||
-           node_has_effect(c->node, EFFECT_AVOID);
+    return c->spec_failed >= RECENT_FAILURES_MAX || c->lacks_mirrors || c->is_avoided;
 }
 
 static void count_held_volume(struct schedule *s, const struct volume *v)

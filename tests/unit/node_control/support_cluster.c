@@ -157,9 +157,10 @@ void world_fetch_all(struct world *w)
 
 size_t world_settle(struct world *w)
 {
+    const size_t turns_max = 100 + store_count(w->store, OBJECT_TASK) / 100;
     size_t plans = 0;
 
-    for (int turn = 0; turn < 100; turn++) {
+    for (size_t turn = 0; turn < turns_max; turn++) {
         struct control_output out;
 
         assert_int_equal(control_pass(w->control, w->store, w->now, &out), 0);

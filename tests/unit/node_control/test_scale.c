@@ -113,6 +113,29 @@ TEST(test_a_large_service_is_made_updated_moved_and_removed_in_small_plans)
     world_deinit(&w);
 }
 
+TEST(test_a_flood_of_reports_takes_turns_with_the_services)
+{
+    struct control_output out;
+    struct store_iter it;
+    struct id web, other;
+
+    world_init(&w, 2);
+    web = world_service(&w, "web", MANY);
+    settle_in_small_plans();
+    STORE_EACH_OF_SERVICE (&it, w.store, &web, t)
+        world_report(&w, t, TASK_RUNNING, 0);
+    other = world_service(&w, "other", 1);
+    for (size_t turn = 1; turn <= 2; turn++) {
+        assert_int_equal(control_pass(w.control, w.store, w.now, &out), 0);
+        world_plan(&w, &out);
+        assert_in_range(world_count(&w, &web, TASK_RUNNING), 1, MANY / 4); /* one plan's worth */
+        assert_int_equal(world_live(&w, &other), turn - 1);
+    }
+    settle_in_small_plans();
+    assert_int_equal(world_count(&w, &web, TASK_RUNNING), MANY);
+    world_deinit(&w);
+}
+
 TEST(test_many_tasks_that_fit_nowhere_all_get_their_reason_and_then_cost_no_passes)
 {
     struct resources one = { .nano_cpus = SECOND };
@@ -400,6 +423,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_services_that_a_pass_has_no_time_for_come_next),
         cmocka_unit_test(test_a_large_service_is_made_updated_moved_and_removed_in_small_plans),
+        cmocka_unit_test(test_a_flood_of_reports_takes_turns_with_the_services),
         cmocka_unit_test(
             test_many_tasks_that_fit_nowhere_all_get_their_reason_and_then_cost_no_passes),
         cmocka_unit_test(test_a_new_leader_gives_no_address_before_it_knows_those_of_all_tasks),

@@ -91,13 +91,9 @@ static bool runs_elsewhere(const struct store *store, const struct task *t)
     return false;
 }
 
-void conditions_saw_task(struct conditions *c, struct plan *p, const struct task *t,
-                         const struct task_status *next)
+static void count_start(struct seen *s, struct plan *p, const struct task *t,
+                        const struct task_status *next)
 {
-    struct seen *s = t->status.state < TASK_RUNNING ? seen_of(c, &t->node_id) : NULL;
-
-    if (s == NULL)
-        return;
     if (next->state == TASK_RUNNING || next->state == TASK_COMPLETE ||
         p->now.mono >= s->failed_at + FAILURE_AGE_NS)
         s->failed_count = 0;
@@ -109,6 +105,19 @@ void conditions_saw_task(struct conditions *c, struct plan *p, const struct task
             return;
     if (s->failed_count < FAILED_SERVICES)
         s->failed[s->failed_count++] = t->service_id;
+}
+
+bool conditions_saw_task(struct conditions *c, struct plan *p, const struct task *t,
+                         const struct task_status *next)
+{
+    struct seen *s = t->status.state < TASK_RUNNING ? seen_of(c, &t->node_id) : NULL;
+    bool had_evidence;
+
+    if (s == NULL)
+        return false;
+    had_evidence = s->failed_count == FAILED_SERVICES;
+    count_start(s, p, t, next);
+    return had_evidence || s->failed_count == FAILED_SERVICES;
 }
 
 /* The clock that most nodes agree on (the majority vote of Boyer and Moore); in a tie, the leader's. */

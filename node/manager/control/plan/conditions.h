@@ -27,8 +27,9 @@ void conditions_saw_clock(struct conditions *c, const struct id *node, wall_ns t
 /* False if most ready nodes have another time than this leader, or have yet to say. */
 bool conditions_trust_own_clock(struct conditions *c, const struct plan *p);
 
-/* The node of `t` reports a later state. Seeing one report twice changes nothing. */
-void conditions_saw_task(struct conditions *c, struct plan *p, const struct task *t,
+/* The node of `t` reports a later state. Seeing one report twice changes nothing.
+ * Returns whether the report may change the node's conditions. */
+bool conditions_saw_task(struct conditions *c, struct plan *p, const struct task *t,
                          const struct task_status *next);
 
 /* Writes the conditions that have changed. */

@@ -13,6 +13,7 @@
 #include "base/collections/list.h"
 #include "base/collections/omap_records.h"
 #include "base/err.h"
+#include "base/invariant.h"
 #include "base/text/endpoint.h"
 #include "node/manager/control/allocate/allocate.h"
 #include "node/manager/control/copies/copies.h"
@@ -46,11 +47,11 @@ struct queued_report {
     struct report report;
 };
 
-/* Report sequences of one node. */
+/* The highest sequence number of one node's reports that the log has. */
 struct reporter {
     struct list untold; /* in the list of that name, or in none */
     struct id node;
-    uint64_t in_plan, in_log;
+    uint64_t in_log;
 };
 
 struct control {
@@ -74,10 +75,13 @@ struct control {
     struct list reports;
     struct list planned_reports; /* part of the current plan */
     size_t report_count;
+    bool reports_went_last; /* they have filled the plan, so services wait for the next one */
     bool all_dirty, nodes_dirty, networks_dirty, volumes_dirty;
     bool started, planning;
-    mono_ns deadline; /* of what belongs to no service */
-    wall_ns latest;   /* of the changes whose times were not corrected; INT64_MAX: not known */
+    mono_ns started_at;
+    mono_ns nodes_due; /* the first pass from then on decides the states and conditions of nodes */
+    mono_ns deadline;  /* of what belongs to no service */
+    wall_ns latest;    /* of the changes whose times were not corrected; INT64_MAX: not known */
 };
 
 int control_new(const struct control_config *cfg, struct control **out)
@@ -158,6 +162,7 @@ void control_start(struct control *c, UNUSED const struct store *s, struct contr
     c->started = true;
     c->planning = false;
     c->routed = 0;
+    c->started_at = now.mono;
     policies_clear(&c->policies);
     stacks_start(&c->stacks, now.mono);
     c->stacks_went_last = true; /* the last leader may not have acted on their last step */
@@ -174,6 +179,7 @@ void control_start(struct control *c, UNUSED const struct store *s, struct contr
 void control_doubt_unlinked(struct control *c, const struct store *s)
 {
     liveness_doubt_until(c->liveness, store_applied(s));
+    c->nodes_due = 0;
 }
 
 void control_stop(struct control *c)
@@ -206,6 +212,12 @@ static void mark_dirty(struct control *c, const struct id *service)
 {
     if (c->started && !id_is_none(service) && work_queue_add(&c->services, service) < 0)
         c->is_queue_complete = false;
+}
+
+static void mark_nodes(struct control *c)
+{
+    c->nodes_dirty = true;
+    c->nodes_due = 0;
 }
 
 /* Its resources, ports and addresses are free for tasks that wait. */
@@ -250,6 +262,8 @@ static void mark_change(struct control *c, const struct store_change *change)
         c->latest = MAX(c->latest, change->after->updated_at);
     stacks_changed(&c->stacks, change);
     slot_caches_changed(&c->slots, change);
+    if (change->kind != OBJECT_TASK) /* a promotion may wait for any other object to go */
+        c->nodes_due = 0;
     switch (change->kind) {
     case OBJECT_SERVICE:
         mark_dirty(c, &any->id);
@@ -304,7 +318,7 @@ void control_heard(struct control *c, const struct id *node, enum control_hearin
                    struct control_time now)
 {
     liveness_add(c->liveness, node, what, now.mono);
-    c->nodes_dirty = true;
+    mark_nodes(c);
 }
 
 void control_starved(struct control *c, struct control_time now)
@@ -342,12 +356,12 @@ void control_set_linked(struct control *c, bool (*is_linked)(void *ctx, const st
 
 void control_link_lost(struct control *c)
 {
-    c->nodes_dirty = true;
+    mark_nodes(c);
 }
 
 /* --- Reports */
 
-static struct reporter *reporter_of(struct control *c, const struct id *node)
+static struct reporter *open_reporter(struct control *c, const struct id *node)
 {
     struct reporter *r = omap_get(&c->reporters, id_slice(node));
 
@@ -381,7 +395,10 @@ int control_reported(struct control *c, const struct id *node, const struct repo
     q->node = *node;
     list_push_back(&c->reports, &q->link);
     c->report_count++;
-    control_heard(c, node, CONTROL_ALIVE, now);
+    c->nodes_dirty = true;
+    /* A node sends its description with each new link. */
+    if (r->description != NULL || !liveness_is_alive(c->liveness, node))
+        control_heard(c, node, CONTROL_ALIVE, now);
     return 0;
 }
 
@@ -389,7 +406,7 @@ void control_saw_clock(struct control *c, const struct id *node, wall_ns time,
                        struct control_time now)
 {
     conditions_saw_clock(&c->conditions, node, time, now.mono);
-    c->nodes_dirty = true;
+    mark_nodes(c);
     if (id_equal(node, &c->cfg.node_id)) { /* if its clock was set, all waits have another length */
         c->all_dirty = true;
         c->stacks.due = 0;
@@ -436,7 +453,8 @@ static void merge_status(struct control *c, struct plan *p, const struct id *nod
     bounded.timestamp = times_of_status(seen, &r->status, p->now.wall);
     if (fields_equal(&task_status_type, &seen->status, &bounded))
         return;
-    conditions_saw_task(&c->conditions, p, seen, &r->status);
+    if (conditions_saw_task(&c->conditions, p, seen, &r->status))
+        mark_nodes(c);
     t = plan_edit_task(p, &r->task_id);
     if (t == NULL || fields_copy(&task_status_type, &bounded, &status) < 0) {
         p->err = -ENOMEM;
@@ -492,16 +510,20 @@ static void set_address(struct plan *p, const struct id *node)
         p->err = -ENOMEM;
 }
 
+static bool is_full_of_reports(const struct plan *p)
+{
+    return p->changed[OBJECT_TASK].count + p->changed[OBJECT_NODE].count >= PASS_REPORTED_MAX;
+}
+
 static void merge_reports(struct control *c, struct plan *p)
 {
     struct list *link;
 
-    while (p->changed[OBJECT_TASK].count + p->changed[OBJECT_NODE].count < PASS_REPORTED_MAX &&
-           (link = list_pop_front(&c->reports)) != NULL) {
+    while (!is_full_of_reports(p) && (link = list_pop_front(&c->reports)) != NULL) {
         struct queued_report *q = CONTAINER_OF(link, struct queued_report, link);
-        struct reporter *r = reporter_of(c, &q->node);
 
         list_push_back(&c->planned_reports, link);
+        (void)open_reporter(c, &q->node); /* without memory, the node repeats its report */
         for (size_t i = 0; i < q->report.tasks.count; i++) {
             const struct task *t = plan_get_task(p, &q->report.tasks.items[i].task_id);
 
@@ -514,8 +536,6 @@ static void merge_reports(struct control *c, struct plan *p)
         if (q->report.description != NULL)
             merge_description(p, &q->node, q->report.description);
         set_address(p, &q->node);
-        if (r != NULL)
-            r->in_plan = MAX(r->in_plan, q->report.sequence);
     }
 }
 
@@ -612,7 +632,7 @@ static void reconcile_services(struct control *c, struct plan *p)
     if (c->all_dirty)
         work_queue_add_all(&c->services);
     work_queue_add_expired(&c->services, p->now.mono);
-    while (p->err == 0 && work_queue_take(&c->services, &service)) {
+    while (p->err == 0 && !c->reports_went_last && work_queue_take(&c->services, &service)) {
         reconcile_one(c, p, &schedule, &service);
         if (!plan_has_time(p))
             break;
@@ -646,17 +666,58 @@ static void remove_unused_networks(struct plan *p)
             plan_remove(p, OBJECT_NETWORK, &n->id);
 }
 
+/* Checks that a look at all nodes would have changed nothing in a pass that has left it out. */
+static void check_nodes_are_settled(struct control *c, const struct plan *pass)
+{
+    struct prng rng = c->rng;
+    struct plan p;
+
+    if (!DCHECK_IS_ON)
+        return;
+    plan_init(&p, pass->store, pass->now, &rng);
+    p.confirmations = pass->confirmations;
+    (void)nodes_reconcile(c->liveness, &p);
+    if (c->nodes_dirty)
+        conditions_reconcile(&c->conditions, c->liveness, &p);
+    CHECK(p.changed[OBJECT_NODE].count == 0);
+    CHECK(p.deadline >= c->deadline);
+    plan_deinit(&p);
+}
+
+/* Looks at all nodes, unless only tasks have changed, as in most passes of a large update. */
+static void reconcile_nodes(struct control *c, struct plan *p)
+{
+    /* From then on the leader expects every node to have a link to it. */
+    const mono_ns links_due = mono_after(c->started_at, c->cfg.unknown_grace_ns);
+
+    if (!c->all_dirty && p->now.mono < c->nodes_due && p->changed[OBJECT_NODE].count == 0) {
+        check_nodes_are_settled(c, p);
+        return;
+    }
+    c->nodes_due = p->now.mono < links_due ? links_due : MONO_NEVER;
+    if (nodes_reconcile(c->liveness, p))
+        c->all_dirty = true;
+    if (c->nodes_dirty || c->all_dirty)
+        conditions_reconcile(&c->conditions, c->liveness, p);
+    if (c->all_dirty) /* this pass finds all deadlines again */
+        c->deadline = MONO_NEVER;
+}
+
 static void decide(struct control *c, struct plan *p)
 {
     if (times_is_ahead(c->latest, p->now.wall) && conditions_trust_own_clock(&c->conditions, p)) {
         times_reconcile(p);
         c->latest = p->now.wall;
     }
-    merge_reports(c, p);
-    if (nodes_reconcile(c->liveness, p))
-        c->all_dirty = true;
+    /* A flood of reports takes turns with the services, so that no pass has the most work of both. */
+    if (c->reports_went_last) {
+        c->reports_went_last = false;
+    } else {
+        merge_reports(c, p);
+        c->reports_went_last = is_full_of_reports(p);
+    }
+    reconcile_nodes(c, p);
     if (c->nodes_dirty || c->all_dirty) {
-        conditions_reconcile(&c->conditions, c->liveness, p);
         gossip_keys_reconcile(&c->gossip_keys, p);
         roots_reconcile(p);
         floating_reconcile(p, c->liveness);
@@ -683,11 +744,6 @@ static mono_ns next_pass(const struct control *c)
  * first in the next one: merging one twice changes nothing. */
 static void continue_later(struct control *c)
 {
-    for (const struct omap_node *n = omap_first(&c->reporters); n != NULL; n = omap_next(n)) {
-        struct reporter *r = omap_value(n);
-
-        r->in_plan = r->in_log;
-    }
     list_splice_back(&c->planned_reports, &c->reports);
     list_splice_back(&c->reports, &c->planned_reports);
     look_at_everything(c);
@@ -721,9 +777,7 @@ static int plan_pass(struct control *c, const struct store *s, struct control_ti
     decide(c, &plan);
     rc = plan_finish(&plan, &out->plan);
     cut = plan.cut;
-    if (!c->all_dirty) /* what was not looked at keeps its deadline */
-        plan.deadline = MIN(plan.deadline, c->deadline);
-    c->deadline = plan.deadline;
+    c->deadline = MIN(c->deadline, plan.deadline); /* what was not looked at keeps its deadline */
     c->all_dirty = c->nodes_dirty = c->networks_dirty = c->volumes_dirty = false;
     plan_deinit(&plan);
     if (rc < 0) {
@@ -779,14 +833,15 @@ void control_planned(struct control *c, int err)
         continue_later(c);
         return;
     }
-    drop_planned(c);
-    for (const struct omap_node *n = omap_first(&c->reporters); n != NULL; n = omap_next(n)) {
-        struct reporter *r = omap_value(n);
+    LIST_EACH (link, &c->planned_reports) {
+        const struct queued_report *q = CONTAINER_OF(link, struct queued_report, link);
+        struct reporter *r = omap_get(&c->reporters, id_slice(&q->node));
 
-        if (r->in_log < r->in_plan) {
-            list_remove(&r->untold);
-            list_push_back(&c->untold, &r->untold);
-        }
-        r->in_log = r->in_plan;
+        if (r == NULL || r->in_log >= q->report.sequence)
+            continue;
+        r->in_log = q->report.sequence;
+        list_remove(&r->untold);
+        list_push_back(&c->untold, &r->untold);
     }
+    drop_planned(c);
 }

@@ -48,9 +48,13 @@ static bool read_scenario(const char *path)
         return false;
     }
     unsupported = scenario_unsupported(&scenario);
-    if (unsupported != NULL || scenario.managers + scenario.workers > 16) {
-        (void)fprintf(stderr, "sim_cluster: %s: %s: only a lab can do this\n", path,
-                      unsupported != NULL ? unsupported : "more than 16 nodes");
+    if (unsupported != NULL) {
+        (void)fprintf(stderr, "sim_cluster: %s: %s: only a lab can do this\n", path, unsupported);
+        return false;
+    }
+    if (scenario.managers + scenario.workers > FAULTY_COMPUTERS_MAX) {
+        (void)fprintf(stderr, "sim_cluster: %s: more than %d nodes: only a lab can do this\n", path,
+                      FAULTY_COMPUTERS_MAX);
         return false;
     }
     has_scenario = true;

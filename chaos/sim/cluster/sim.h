@@ -24,6 +24,7 @@
 
 #define STATE_DIR "/simulated"
 
+enum { FAULTY_COMPUTERS_MAX = 16 }; /* that a seed draws, or a scenario may have */
 enum { COMPUTERS_MAX = SIM_NET_MAX, SERVICES_MAX = 8, VOLUMES_MAX = 8 };
 
 struct world;

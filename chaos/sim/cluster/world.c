@@ -60,7 +60,7 @@ void cluster_options_draw(struct cluster_options *o, uint64_t seed)
     p = prng_fork(&root, "computers");
     o->disk_error = sim_maybe(&p, 0.15, 1, 5);
     if (prng_chance(&p, 0.02)) { /* seldom: they take long */
-        o->computers = prng_chance(&p, 0.5) ? 9 : 16;
+        o->computers = prng_chance(&p, 0.5) ? 9 : FAULTY_COMPUTERS_MAX;
         o->managers = 5;
     }
     o->key_period_s = prng_chance(&p, 0.15) ? 2 : 3600; /* short: faults meet every step */

@@ -129,16 +129,19 @@ static const char *rows_are_off(const struct computer *c, const struct rows *wan
     return why;
 }
 
-const char *assignments_unsettled(const struct world *w, const struct daemon *leader)
+/* Each comparison costs a whole assignment, so it begins with the computer that was behind last time. */
+const char *assignments_unsettled(struct world *w, const struct daemon *leader)
 {
+    unsigned first = w->last_compared;
     const char *off = NULL;
     struct dispatcher *d;
 
     CHECK(dispatcher_new(&d) == 0);
     for (unsigned i = 0; i < w->computer_count && off == NULL; i++) {
-        const struct computer *c = &w->computers[i];
+        const struct computer *c = &w->computers[(first + i) % w->computer_count];
         struct rows wanted;
 
+        w->last_compared = c->index;
         if (c->is_outside)
             continue;
         rows_init(&wanted);

@@ -4,15 +4,18 @@
  * is a large part of its time. Large blocks, and those that libraries allocate, stay the C library's.
  * Builds with sanitizers leave this file out. */
 #include <stdalign.h>
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
+#include <sys/mman.h>
 
 #include "base/check.h"
 #include "base/units.h"
 
 #define UNIT      alignof(max_align_t)
 #define SMALL_MAX (4 * KIB)
+#define POOL_LEN  (8 * GIB) /* of addresses: 500 computers use a good part */
 
 struct block {
     struct block *next; /* in its free list; itself while it is in use */
@@ -20,7 +23,7 @@ struct block {
     alignas(max_align_t) uint8_t bytes[];
 };
 
-static alignas(max_align_t) uint8_t pool[128 * MIB];
+static uint8_t *pool;
 static size_t pool_used;
 static struct block *free_lists[SMALL_MAX / UNIT + 1];
 
@@ -38,11 +41,23 @@ static struct block *block_of(void *p)
 {
     struct block *b;
 
-    if ((uintptr_t)p - (uintptr_t)pool >= sizeof(pool))
+    if ((uintptr_t)p - (uintptr_t)pool >= pool_used)
         return NULL;
     b = (struct block *)p - 1;
     CHECK(b->next == b); /* neither freed twice, nor overwritten from the block before */
     return b;
+}
+
+static bool has_room(size_t len)
+{
+    if (pool == NULL) {
+        pool = mmap(NULL, POOL_LEN, PROT_READ | PROT_WRITE,
+                    /* cppcheck-suppress invalidFunctionArg ; an anonymous mapping has no file */
+                    MAP_PRIVATE | MAP_NORESERVE | MAP_ANONYMOUS, -1, 0);
+        CHECK(pool != MAP_FAILED);
+        (void)madvise(pool, POOL_LEN, MADV_HUGEPAGE); /* small pages are only slower */
+    }
+    return len < POOL_LEN - pool_used;
 }
 
 void *__wrap_malloc(size_t len)
@@ -55,7 +70,7 @@ void *__wrap_malloc(size_t len)
     b = free_lists[units];
     if (b != NULL) {
         free_lists[units] = b->next;
-    } else if (sizeof(*b) + units * UNIT < sizeof(pool) - pool_used) {
+    } else if (has_room(sizeof(*b) + units * UNIT)) {
         b = (void *)(pool + pool_used);
         b->units = units;
         pool_used += sizeof(*b) + units * UNIT;

@@ -160,6 +160,7 @@ struct world {
     struct sim_data data[VOLUMES_MAX];
     uint64_t slowdown;      /* of every daemon's loop: see uv.h */
     uint64_t elections_max; /* that an overload may bring the total to */
+    unsigned last_compared; /* the computer whose assignment was checked last */
     bool awaits_answer;     /* to the request of a drill */
     struct {
         const struct computer *holder; /* the last that was the only one; may be NULL */
@@ -332,7 +333,7 @@ void check_majority(const struct daemon *leader,
 void check_periodically(struct world *w);
 
 /* --- assignment.c: which row a node lacks, or should not have; NULL: none */
-const char *assignments_unsettled(const struct world *w, const struct daemon *leader);
+const char *assignments_unsettled(struct world *w, const struct daemon *leader);
 
 /* --- goal.c: why the cluster is not as its users want it; NULL: it is */
 const char *check_unsettled(struct world *w);

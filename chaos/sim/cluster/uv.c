@@ -19,6 +19,7 @@ enum { CALLS_MAX = 32 }; /* handles of one loop */
 /* What libuv would keep in the private fields of a handle. */
 struct sim_handle {
     struct list link;
+    struct list of_kind; /* in the loop's `timers` or `hooks`; a socket is in neither */
     uv_handle_t *handle;
     bool active, closing;
     uv_prepare_cb on_prepare;
@@ -68,6 +69,8 @@ void loop_init(struct sim_loop *l, struct sim_clock *clock, struct prng prng)
         .clock = clock, .prng = prng, .wake_at = MONO_NEVER, .work_mean = 300 * NS_PER_US
     };
     list_init(&l->handles);
+    list_init(&l->timers);
+    list_init(&l->hooks);
     list_init(&l->works);
     list_init(&l->inputs);
     list_init(&l->polled);
@@ -185,8 +188,8 @@ void loop_after(struct sim_loop *l, mono_ns delay, sim_action *action, void *ctx
 
 static bool is_idle_active(const struct sim_loop *l)
 {
-    LIST_EACH (link, &l->handles) {
-        const struct sim_handle *h = CONTAINER_OF(link, struct sim_handle, link);
+    LIST_EACH (link, &l->hooks) {
+        const struct sim_handle *h = CONTAINER_OF(link, struct sim_handle, of_kind);
 
         if (h->active && h->on_idle != NULL)
             return true;
@@ -198,8 +201,8 @@ static struct sim_handle *due_timer(const struct sim_loop *l, mono_ns now)
 {
     struct sim_handle *first = NULL;
 
-    LIST_EACH (link, &l->handles) {
-        struct sim_handle *h = CONTAINER_OF(link, struct sim_handle, link);
+    LIST_EACH (link, &l->timers) {
+        struct sim_handle *h = CONTAINER_OF(link, struct sim_handle, of_kind);
 
         if (h->active && h->on_timer != NULL && h->due <= now &&
             (first == NULL || h->due < first->due))
@@ -226,8 +229,8 @@ static void run_prepares(struct sim_loop *l)
     struct sim_handle *calls[CALLS_MAX];
     size_t count = 0;
 
-    LIST_EACH (link, &l->handles) {
-        struct sim_handle *h = CONTAINER_OF(link, struct sim_handle, link);
+    LIST_EACH (link, &l->hooks) {
+        struct sim_handle *h = CONTAINER_OF(link, struct sim_handle, of_kind);
 
         CHECK(count < CALLS_MAX);
         if (h->on_prepare != NULL)
@@ -240,6 +243,8 @@ static void run_prepares(struct sim_loop *l)
 
 static void run_closes(struct sim_loop *l)
 {
+    if (l->closing_count == 0)
+        return;
     LIST_EACH_SAFE (link, &l->handles) {
         struct sim_handle *h = CONTAINER_OF(link, struct sim_handle, link);
         uv_handle_t *handle = h->handle;
@@ -248,6 +253,8 @@ static void run_closes(struct sim_loop *l)
         if (!h->closing)
             continue;
         list_remove(link);
+        list_remove(&h->of_kind);
+        l->closing_count--;
         free(h);
         handle->u.reserved[0] = &ended;
         if (on_close != NULL)
@@ -259,8 +266,8 @@ static mono_ns next_timer(const struct sim_loop *l)
 {
     mono_ns at = MONO_NEVER;
 
-    LIST_EACH (link, &l->handles) {
-        const struct sim_handle *h = CONTAINER_OF(link, struct sim_handle, link);
+    LIST_EACH (link, &l->timers) {
+        const struct sim_handle *h = CONTAINER_OF(link, struct sim_handle, of_kind);
 
         if (h->active && h->on_timer != NULL)
             at = MIN(at, h->due);
@@ -416,6 +423,10 @@ static struct sim_handle *add_handle(uv_loop_t *loop, uv_handle_t *h, uv_handle_
     h->type = type;
     h->u.reserved[0] = s;
     list_push_back(&loop_of(loop)->handles, &s->link);
+    list_init(&s->of_kind);
+    if (type != UV_HANDLE)
+        list_push_back(type == UV_TIMER ? &loop_of(loop)->timers : &loop_of(loop)->hooks,
+                       &s->of_kind);
     return s;
 }
 
@@ -514,6 +525,7 @@ void uv_close(uv_handle_t *h, uv_close_cb on_close)
     CHECK(!s->closing);
     s->active = false;
     s->closing = true;
+    loop_of(h->loop)->closing_count++;
     s->on_close = on_close;
     if (s->on_closing != NULL)
         s->on_closing(h);

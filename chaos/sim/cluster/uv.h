@@ -26,8 +26,10 @@ struct sim_loop {
     uv_loop_t uv; /* only its address is used */
     struct sim_clock *clock;
     struct prng prng;
-    struct list handles; /* struct sim_handle, oldest first */
-    struct list works;   /* struct sim_work under way */
+    struct list handles;       /* struct sim_handle, oldest first */
+    struct list timers, hooks; /* of those: timers; prepare and idle handles */
+    size_t closing_count;
+    struct list works; /* struct sim_work under way */
     bool turn_scheduled, is_turning;
     mono_ns wake_at;      /* earliest timer that the clock knows of */
     mono_ns paused_until; /* the process stands still */

@@ -76,7 +76,7 @@ static void set_slowdown(struct world *w, uint64_t slowdown)
     w->slowdown = slowdown;
     for (unsigned i = 0; i < w->computer_count; i++)
         if (w->computers[i].daemon != NULL)
-            w->computers[i].daemon->loop.slowdown = slowdown;
+            loop_set_slowdown(&w->computers[i].daemon->loop, slowdown);
 }
 
 /* As on a host that swaps, or whose virtual machines are all held up. */

@@ -14,7 +14,8 @@ enum { CALLS_MAX = 32 }; /* handles of one loop */
 
 #define EVENT_COST_NS   (20 * NS_PER_US)
 #define TIME_SLICE_NS   (3 * NS_PER_MS) /* for which each other process keeps the processor */
-#define PRIORITY_WEIGHT 9               /* as in node/worker/host/priority.c */
+#define BUSY_LOOK_NS    NS_PER_S
+#define PRIORITY_WEIGHT 9 /* as in node/worker/host/priority.c */
 
 /* What libuv would keep in the private fields of a handle. */
 struct sim_handle {
@@ -107,6 +108,22 @@ static void spend(struct sim_loop *l, mono_ns time)
 {
     if (l->slowdown != 0)
         l->busy_until = MAX(l->busy_until, l->clock->now) + time * (1 + competitors(l));
+}
+
+void loop_set_slowdown(struct sim_loop *l, uint64_t slowdown)
+{
+    mono_ns left = l->busy_until > l->clock->now ? l->busy_until - l->clock->now : 0;
+
+    left /= 1 + competitors(l);
+    l->slowdown = slowdown;
+    if (left > 0)
+        l->busy_until = l->clock->now + left * (1 + competitors(l));
+}
+
+/* A busy loop is looked at now and then, because its processor may become faster. */
+static mono_ns next_look(const struct sim_loop *l)
+{
+    return MAX(l->paused_until, MIN(l->busy_until, l->clock->now + BUSY_LOOK_NS));
 }
 
 void loop_spend(mono_ns time)
@@ -306,12 +323,12 @@ static void on_turn(void *ctx, UNUSED uint64_t arg)
     if (l->dead)
         return;
     if (MAX(l->paused_until, l->busy_until) > l->clock->now) {
-        sim_clock_at(l->clock, MAX(l->paused_until, l->busy_until), on_turn, l, 0);
+        sim_clock_at(l->clock, next_look(l), on_turn, l, 0);
         return;
     }
     spend(l, EVENT_COST_NS);
     if (handle_input(l)) {
-        sim_clock_at(l->clock, l->busy_until, on_turn, l, 0);
+        sim_clock_at(l->clock, next_look(l), on_turn, l, 0);
         return;
     }
     l->turn_scheduled = false;

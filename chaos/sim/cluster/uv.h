@@ -55,6 +55,9 @@ void loop_leave(struct sim_loop *before);
 /* Something happened on it. */
 void loop_poke(struct sim_loop *l);
 
+/* Work that the loop has begun continues at the new speed. */
+void loop_set_slowdown(struct sim_loop *l, uint64_t slowdown);
+
 /* The code that runs has used so much processor time. */
 void loop_spend(mono_ns time);
 

@@ -5,6 +5,10 @@
  * with everything that was queued meanwhile in one write. So no callback ever comes out of a call,
  * and a hundred messages to one node cost one system call.
  *
+ * A leader may have megabytes for its workers at once, and Raft's heartbeats would wait until all of
+ * that is written. So the pump writes only TURN_LEN to workers in one turn of the loop, and so do the
+ * answers to that turn's input. The workers take turns. Links to managers, and pings, never wait.
+ *
  *     link_mux    what goes to one peer, cut into frames     (pure)
  *     link_conn   one connection: handshake, records         (the only socket)
  *     link_peer   which connections there should be
@@ -50,6 +54,11 @@ void links_mark_dirty(struct links *l, struct peer *p)
     if (!list_is_linked(&p->dirty))
         list_push_back(&l->dirty, &p->dirty);
     links_wake(l);
+}
+
+bool links_must_wait(const struct links *l, const struct peer *p)
+{
+    return l->turn_len >= TURN_LEN && p->conn != NULL && p->about.role != ROLE_MANAGER;
 }
 
 /* Frames of this node to itself. A frame that breaks a rule closes all its streams, as it would
@@ -121,7 +130,7 @@ static void pump_peer(struct links *l, struct peer *p)
 static void on_pump(uv_prepare_t *prepare)
 {
     struct links *l = prepare->data;
-    struct list due;
+    struct list due, waiting;
 
     if (l->is_closing) {
         shut_down(l);
@@ -131,8 +140,19 @@ static void on_pump(uv_prepare_t *prepare)
     tunnels_pump(l);
     list_init(&due); /* what becomes dirty meanwhile has its turn after the others' input */
     list_splice_back(&due, &l->dirty);
-    for (struct list *it = list_pop_front(&due); it != NULL; it = list_pop_front(&due))
-        pump_peer(l, CONTAINER_OF(it, struct peer, dirty));
+    list_init(&waiting);
+    l->turn_len = 0;
+    for (struct list *it = list_pop_front(&due); it != NULL; it = list_pop_front(&due)) {
+        struct peer *p = CONTAINER_OF(it, struct peer, dirty);
+
+        if (links_must_wait(l, p) && p->drop_reason == 0 && !p->is_check_due)
+            list_push_back(&waiting, it);
+        else
+            pump_peer(l, p);
+    }
+    l->turn_len = 0;
+    list_splice_back(&waiting, &l->dirty); /* those that have waited are first in the next turn */
+    list_splice_back(&l->dirty, &waiting);
     if (list_is_empty(&l->dirty) && list_is_empty(&l->tunnels_due) && !l->has_answers)
         (void)uv_idle_stop(&l->wakeful); /* always 0 */
 }

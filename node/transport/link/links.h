@@ -84,6 +84,7 @@ struct links {
     struct list dirty; /* struct peer.dirty */
     uv_prepare_t pump; /* the last thing before the loop sleeps */
     uv_idle_t wakeful; /* active while `dirty` is not empty, so that the loop does not sleep */
+    size_t turn_len;   /* written to workers since the pump last began or ended */
     struct heap retries;
     uv_timer_t timer; /* for the first of them */
     struct prng jitter;
@@ -134,7 +135,8 @@ void links_add_handshake(struct links *l, struct conn *c); /* of a connection th
 void links_check_closed(
     struct links *l); /* completes links_close() once all connections are released */
 void links_mark_dirty(struct links *l, struct peer *p);
-void links_wake(struct links *l);      /* the pump has work */
+bool links_must_wait(const struct links *l, const struct peer *p); /* for the next turn, to write */
+void links_wake(struct links *l);                                  /* the pump has work */
 void links_arm_timer(struct links *l); /* after a change in l->retries */
 
 /* --- peer.c: peers, dialling, which link to keep --- */

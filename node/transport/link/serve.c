@@ -269,6 +269,20 @@ static size_t next_cert(struct links *l, uint8_t *out)
     return len;
 }
 
+static size_t next_queued(struct links *l, struct peer *p, uint8_t *out)
+{
+    size_t len;
+
+    if (links_must_wait(l, p)) {
+        links_mark_dirty(l, p);
+        return 0;
+    }
+    len = link_mux_next(&p->mux, out);
+    if (len > 0 && p->about.role != ROLE_MANAGER)
+        l->turn_len += len + FRAME_COST_LEN;
+    return len;
+}
+
 static size_t next_frame(void *ctx, struct conn *c, uint8_t *out)
 {
     struct links *l = ctx;
@@ -281,7 +295,7 @@ static size_t next_frame(void *ctx, struct conn *c, uint8_t *out)
         len = next_cert(l, out);
         p->is_cert_due = len == 0; /* out of memory: next time */
     }
-    return len > 0 ? len : link_mux_next(&p->mux, out);
+    return len > 0 ? len : next_queued(l, p, out);
 }
 
 static int on_tick(void *ctx, struct conn *c, mono_ns now)

@@ -286,6 +286,46 @@ TEST(test_under_strain_a_slow_peer_keeps_its_handshake_and_its_link)
     stop(&f);
 }
 
+static uint64_t bytes_sent(const struct test_node *from, const struct test_node *to)
+{
+    struct link_info info;
+
+    assert_int_equal(link_get_info(from->links, node_id(to), &info), 0);
+    return info.bytes_out;
+}
+
+TEST(test_workers_share_a_part_of_each_turn_and_managers_do_not_wait_for_them)
+{
+    static uint8_t bulk[TURN_LEN];
+    struct test_node workers[8];
+    struct fixture f;
+    uint64_t before, total = 0;
+
+    start(&f, false);
+    link_up(&f);
+    for (struct test_node *w = workers; w < workers + ARRAY_LEN(workers); w++) {
+        node_init(w, &f.cluster, ROLE_WORKER);
+        node_start(w);
+        node_knows(w, &f.a, LINK_WANTED);
+        RUN_UNTIL(&f.cluster.loop, node_has_link(w, &f.a) && node_has_link(&f.a, w));
+    }
+    for (struct test_node *w = workers; w < workers + ARRAY_LEN(workers); w++)
+        assert_int_equal(
+            link_send(f.a.links, node_id(w), LINK_DISPATCH, slice_of(bulk, sizeof(bulk))), 0);
+    before = bytes_sent(&f.a, &f.b);
+    assert_int_equal(link_send(f.a.links, node_id(&f.b), LINK_RAFT, slice_of(bulk, 100)), 0);
+    (void)uv_run(&f.cluster.loop, UV_RUN_NOWAIT);
+    assert_true(bytes_sent(&f.a, &f.b) > before + 100);
+    for (struct test_node *w = workers; w < workers + ARRAY_LEN(workers); w++)
+        total += bytes_sent(&f.a, w);
+    assert_in_range(total, 1, 2 * (TURN_LEN + FRAME_LEN_MAX)); /* by the pump, and after input */
+    for (struct test_node *w = workers; w < workers + ARRAY_LEN(workers); w++) {
+        RUN_UNTIL(&f.cluster.loop, w->message_count == 1);
+        node_stop(w);
+    }
+    stop(&f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -296,6 +336,7 @@ int main(void)
         cmocka_unit_test(test_bulk_does_not_delay_small_messages),
         cmocka_unit_test(test_a_slow_reader_holds_up_its_stream_and_nothing_else),
         cmocka_unit_test(test_a_peer_that_reads_nothing_costs_bounded_memory),
+        cmocka_unit_test(test_workers_share_a_part_of_each_turn_and_managers_do_not_wait_for_them),
     };
 
     return sodium_init() < 0 ? 1 : cmocka_run_group_tests(tests, NULL, NULL);

@@ -65,9 +65,8 @@ mono_ns route_round_trip(void *ctx, raft_node_id to)
 {
     struct manager *m = ctx;
     const struct id *node = m->raft == NULL || m->closing ? NULL : route_to(m, to);
-    struct link_info link;
 
-    return node != NULL && link_get_info(m->cfg.links, node, &link) == 0 ? link.delay : 0;
+    return node == NULL ? 0 : link_delay(m->cfg.links, node);
 }
 
 static void learn_route(struct manager *m, raft_node_id raft_id, const struct id *node)

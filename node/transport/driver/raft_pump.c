@@ -311,8 +311,7 @@ static void step_requests(struct raft_driver *d)
     list_splice_back(&d->requests, &waiting);
 }
 
-/* Heartbeats and elections. */
-/* The last measurement holds while a link is down. */
+/* The last value holds while the host knows none. */
 static void step_distances(struct raft_driver *d)
 {
     struct raft_status status;
@@ -330,6 +329,7 @@ static void step_distances(struct raft_driver *d)
     d->round_trip = status.round_trip;
 }
 
+/* Heartbeats and elections. */
 static void step_time(struct raft_driver *d)
 {
     struct raft_event event = { .type = RAFT_TIMEOUT };

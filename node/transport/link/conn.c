@@ -364,9 +364,14 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *b)
 
 /* --- Time --- */
 
+mono_ns conn_shared_delay(const struct conn_shared *shared, mono_ns rtt)
+{
+    return MAX(rtt, shared->strain / PONG_TRIPS);
+}
+
 mono_ns conn_delay(const struct conn *c)
 {
-    return MAX(round_trip_get(&c->round_trip), c->shared->strain / PONG_TRIPS);
+    return conn_shared_delay(c->shared, round_trip_get(&c->round_trip));
 }
 
 static mono_ns dead_after(const struct conn *c)

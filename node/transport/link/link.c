@@ -608,6 +608,17 @@ int link_get_info(const struct links *l, const struct id *node, struct link_info
     return 0;
 }
 
+mono_ns link_delay(const struct links *l, const struct id *node)
+{
+    const struct peer *p = peer_find(l, node);
+    mono_ns rtt;
+
+    if (p == NULL)
+        return 0;
+    rtt = p->conn == NULL ? 0 : round_trip_get(&p->conn->round_trip);
+    return conn_shared_delay(&l->shared, rtt != 0 ? rtt : MAX(p->last_rtt, 1));
+}
+
 void links_set_strain(struct links *l, mono_ns strain)
 {
     l->shared.strain = strain;

@@ -219,6 +219,10 @@ struct link_info {
 /*   ERR_UNAVAILABLE (no link) */
 NODISCARD int link_get_info(const struct links *l, const struct id *node, struct link_info *out);
 
+/* Returns link_info.delay also while the link is down: from its last round trip and the present strain.
+ * 0: the node is unknown. */
+mono_ns link_delay(const struct links *l, const struct id *node);
+
 /* The cluster is overloaded, so handshakes and pings may take so much longer. A link that is given up
  * only has to be made again, which adds to the load. */
 void links_set_strain(struct links *l, mono_ns strain);

@@ -29,6 +29,7 @@ struct peer {
     struct conn *conn;
     struct conn *dial;
     mono_ns since;
+    mono_ns last_rtt;  /* of its last link that had measured one */
     bool is_cert_due;  /* our certificate has changed: show it */
     bool is_check_due; /* admit() may have another answer */
     mono_ns last_used;

@@ -312,6 +312,8 @@ void peer_down(struct peer *p, int reason)
 {
     struct links *l = p->links;
 
+    if (round_trip_get(&p->conn->round_trip) != 0)
+        p->last_rtt = round_trip_get(&p->conn->round_trip);
     p->conn = NULL;
     p->is_cert_due = false;
     p->drop_reason = 0;

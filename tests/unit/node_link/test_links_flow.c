@@ -286,6 +286,25 @@ TEST(test_under_strain_a_slow_peer_keeps_its_handshake_and_its_link)
     stop(&f);
 }
 
+TEST(test_the_delay_of_a_lost_peer_follows_the_present_strain)
+{
+    struct link_info info = { 0 };
+    struct fixture f;
+
+    start(&f, false);
+    link_up(&f);
+    RUN_UNTIL(&f.cluster.loop,
+              link_get_info(f.a.links, node_id(&f.b), &info) == 0 && info.rtt != 0);
+    links_set_strain(f.a.links, 80 * NS_PER_S);
+    link_drop(f.a.links, node_id(&f.b), ERR_CLOSED);
+    RUN_UNTIL(&f.cluster.loop, f.a.down_count > 0);
+    assert_false(node_has_link(&f.a, &f.b));
+    assert_int_equal(link_delay(f.a.links, node_id(&f.b)), 80 * NS_PER_S / PONG_TRIPS);
+    links_set_strain(f.a.links, 0);
+    assert_in_range(link_delay(f.a.links, node_id(&f.b)), 2, info.rtt);
+    stop(&f);
+}
+
 static uint64_t bytes_sent(const struct test_node *from, const struct test_node *to)
 {
     struct link_info info;
@@ -336,6 +355,7 @@ int main(void)
         cmocka_unit_test(test_bulk_does_not_delay_small_messages),
         cmocka_unit_test(test_a_slow_reader_holds_up_its_stream_and_nothing_else),
         cmocka_unit_test(test_a_peer_that_reads_nothing_costs_bounded_memory),
+        cmocka_unit_test(test_the_delay_of_a_lost_peer_follows_the_present_strain),
         cmocka_unit_test(test_workers_share_a_part_of_each_turn_and_managers_do_not_wait_for_them),
     };
 

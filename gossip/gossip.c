@@ -423,7 +423,7 @@ int gossip_step(struct gossip *g, const struct gossip_event *event, mono_ns now,
     if (g->started)
         advance_clock(g, now);
     else
-        g->now = now;
+        g->now = g->started_at = now;
     if (in_order && !g->left)
         rc = handle(g, event);
     if (g->started && !g->left)

@@ -7,6 +7,9 @@
 #define BURST_FREE      (6 * NS_PER_S)
 #define PATIENCE_MAX    (8 * NS_PER_S) /* a failure takes about twice as long to detect */
 #define STALL_WEIGHT    16 /* a stall counts before it is as long as the host's shortest timeout */
+#define CROWD_MIN       16 /* fewer members that start together overload nobody */
+#define CROWD_SHARE     4  /* they must also be more than this fraction of the group */
+#define CROWD_WAIT      (120 * NS_PER_S) /* after this node's start; then they count as lost */
 
 static void fill(const struct gossip *g, mono_ns *empty_at, mono_ns cost)
 {
@@ -51,7 +54,19 @@ bool gossip_is_starved(const struct gossip *g)
     return excess(g, g->rested_at) > 0;
 }
 
+/* A member that starts in a running group gets all records at once, also those of failed members. So
+ * if many are missing, the whole group is starting, and its load will arrive before any other sign. */
+static bool awaits_crowd(const struct gossip *g)
+{
+    size_t unheard = g->members.count - g->record_count;
+
+    return g->started && g->now + g->stalled < mono_after(g->started_at, CROWD_WAIT) &&
+           unheard >= CROWD_MIN && unheard > g->members.count / CROWD_SHARE;
+}
+
 mono_ns gossip_strain(const struct gossip *g)
 {
+    if (awaits_crowd(g))
+        return PATIENCE_MAX;
     return excess(g, MAX(g->calm_at, MAX(g->settled_at, g->rested_at)));
 }

@@ -174,6 +174,7 @@ struct gossip {
     mono_ns calm_at;               /* when the refutations seen so far are forgotten: patience.h */
     mono_ns settled_at, rested_at; /* the same for new records, and for stalls of this node */
 
+    mono_ns started_at;
     mono_ns now;     /* running time */
     mono_ns stalled; /* real time minus running time */
     mono_ns asked;   /* deadline returned last, running time */

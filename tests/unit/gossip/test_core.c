@@ -540,6 +540,48 @@ TEST(test_a_configuration_that_breaks_a_rule_is_refused)
 #undef REFUSED
 }
 
+/* Node 1 has started, trusts `trusted` others, and has met `met` of them. Returns its strain at `at`. */
+static mono_ns strain_after_start(unsigned trusted, unsigned met, mono_ns at)
+{
+    struct gossip *g = support_node(1);
+    struct forge f;
+    mono_ns strain;
+
+    for (unsigned i = 0; i < trusted; i++)
+        (void)support_trust(g, 2 + i, 0);
+    for (unsigned i = 0; i < met; i++) {
+        support_forge_init(&f, 2 + i);
+        support_meet(g, &f, 2 + i, 0);
+    }
+    for (mono_ns now = 0; now <= at; now += 20 * NS_PER_MS)
+        (void)support_plain(g, GOSSIP_TIMEOUT, now);
+    strain = gossip_strain(g);
+    gossip_free(g);
+    return strain;
+}
+
+TEST(test_a_node_that_starts_before_many_others_expects_strain)
+{
+    const struct {
+        const char *why;
+        unsigned trusted, met, at_s, strain_s;
+    } cases[] = {
+        { "it needs no other sign", 16, 0, 0, 8 },
+        { "the other managers are not enough", 200, 2, 119, 8 },
+        { "after two minutes they count as lost", 200, 2, 120, 0 },
+        { "a small group overloads nobody", 15, 0, 0, 0 },
+        { "more than a quarter is missing", 79, 58, 30, 8 },
+        { "most of the group runs", 79, 59, 30, 0 },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        print_message("  %s\n", cases[i].why);
+        assert_int_equal(
+            strain_after_start(cases[i].trusted, cases[i].met, cases[i].at_s * NS_PER_S),
+            cases[i].strain_s * NS_PER_S);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -564,6 +606,7 @@ int main(void)
         cmocka_unit_test(test_invalid_streams_are_closed),
         cmocka_unit_test(test_inbound_streams_are_bounded),
         cmocka_unit_test(test_a_configuration_that_breaks_a_rule_is_refused),
+        cmocka_unit_test(test_a_node_that_starts_before_many_others_expects_strain),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -383,6 +383,23 @@ TEST(test_a_starved_leader_waits_for_a_daemon_that_restarts_but_not_for_a_lost_n
     world_deinit(&w);
 }
 
+TEST(test_a_node_that_comes_and_goes_does_not_prolong_the_wait_for_a_crowd_that_is_back)
+{
+    struct world w;
+
+    world_init(&w, 30);
+    hear(&w, 1, 20, CONTROL_UNREACHABLE);
+    hear(&w, 1, 20, CONTROL_ALIVE);
+    for (unsigned i = 0; i < 3; i++) {
+        assert_int_equal(down_after(&w, 20 * SECOND), 0);
+        hear(&w, 29, 1, CONTROL_UNREACHABLE);
+        hear(&w, 29, 1, CONTROL_ALIVE);
+    }
+    hear(&w, 1, 1, CONTROL_UNREACHABLE);
+    assert_int_equal(down_after(&w, 0), 1);
+    world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -401,6 +418,8 @@ int main(void)
         cmocka_unit_test(test_the_node_of_a_failed_join_is_removed),
         cmocka_unit_test(test_no_more_managers_than_raft_takes),
         cmocka_unit_test(test_no_demotion_removal_or_leave_costs_the_reachable_majority),
+        cmocka_unit_test(
+            test_a_node_that_comes_and_goes_does_not_prolong_the_wait_for_a_crowd_that_is_back),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

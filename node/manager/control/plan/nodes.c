@@ -37,6 +37,7 @@ struct liveness {
     mono_ns unreachable_grace, stopped_grace, unknown_grace, started;
     uint64_t doubted_index;
     size_t present;        /* nodes that were not missing in the last pass; 0: there was none */
+    size_t fewest_missing; /* since CROWD_MIN or more were missing */
     mono_ns crowd_until;   /* no grace time ends before that */
     mono_ns starved_until; /* the same, of nodes whose daemon is probably starting */
     struct omap by_node;   /* id -> struct heard *, owned */
@@ -133,7 +134,7 @@ static bool is_present(const struct liveness *l, const struct plan *p, const str
 static void watch_crowd(struct liveness *l, const struct plan *p, struct objects_view nodes)
 {
     size_t present = 0, missing = 0;
-    bool have_gone, have_returned;
+    bool have_gone, have_returned, is_straggler;
 
     for (size_t i = 0; i < nodes.count; i++) {
         const struct node *n = object_node(nodes.items[i]);
@@ -145,9 +146,13 @@ static void watch_crowd(struct liveness *l, const struct plan *p, struct objects
     }
     have_gone = l->present == 0 || present < l->present;
     have_returned = l->present != 0 && present > l->present;
+    /* Each of the last few extends the wait only once, or one node that comes and goes would keep it
+     * up for ever, and delay every later loss. */
+    is_straggler = missing < l->fewest_missing && p->now.mono < l->crowd_until;
     if ((have_gone && missing >= CROWD_MIN && missing > present) ||
-        (have_returned && (missing >= CROWD_MIN || p->now.mono < l->crowd_until)))
+        (have_returned && (missing >= CROWD_MIN || is_straggler)))
         l->crowd_until = mono_after(p->now.mono, CROWD_WAIT_NS);
+    l->fewest_missing = missing >= CROWD_MIN ? missing : MIN(missing, l->fewest_missing);
     l->present = present;
 }
 

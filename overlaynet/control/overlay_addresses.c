@@ -5,14 +5,16 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/time/backoff.h"
 #include "overlaynet/control/overlay_impl.h"
 #include "overlaynet/kernel/netlink.h"
 #include "overlaynet/rules/interfaces.h"
 
-#define LOCAL_ADDRS_NS    (2 * NS_PER_S) /* reading them takes long on a host with many containers */
-#define LOCAL_ADDRS_SHARE 20 /* the loop spends at most this fraction of its time on that */
-#define SUGGEST_NS        (10 * NS_PER_S)
-#define ROUTE_MTU_MIN     576
+#define LOCAL_ADDRS_NS     (2 * NS_PER_S) /* reading them takes long on a host with many containers */
+#define LOCAL_ADDRS_SHARE  20 /* the loop spends at most this fraction of its time on that */
+#define LOCAL_ADDRS_MAX_NS (120 * NS_PER_S) /* the process may have been stopped while it read */
+#define SUGGEST_NS         (10 * NS_PER_S)
+#define ROUTE_MTU_MIN      576
 
 uint32_t overlay_route_mtu(const struct ip_endpoint *to)
 {
@@ -75,8 +77,8 @@ static void read_local_addrs(struct overlay *o)
         return;
     /* It may have waited for seconds on the kernel's lock. Peers then search for new paths, and each
      * search would block this loop again. */
-    o->local_addrs_until =
-        mono_after(now, MAX(LOCAL_ADDRS_NS, LOCAL_ADDRS_SHARE * (uv_hrtime() - now)));
+    o->local_addrs_until = mono_after(now, backoff_for_share(LOCAL_ADDRS_NS, LOCAL_ADDRS_MAX_NS,
+                                                             LOCAL_ADDRS_SHARE, uv_hrtime() - now));
     o->local_addr_count = 0;
     for (const struct ifaddrs *i = all; i != NULL; i = i->ifa_next) {
         struct ip_addr a = address_of(i);

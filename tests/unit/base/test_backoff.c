@@ -18,10 +18,21 @@ TEST(test_a_wait_grows_up_to_its_limit_and_never_overflows)
     }
 }
 
+TEST(test_slow_work_is_repeated_less_often_but_not_never)
+{
+    const mono_ns min = 2 * NS_PER_S, max = 120 * NS_PER_S;
+
+    assert_int_equal(backoff_for_share(min, max, 20, 0), min);
+    assert_int_equal(backoff_for_share(min, max, 20, NS_PER_MS), min);
+    assert_int_equal(backoff_for_share(min, max, 20, 3 * NS_PER_S), 60 * NS_PER_S);
+    assert_int_equal(backoff_for_share(min, max, 20, 3600 * NS_PER_S), max);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_wait_grows_up_to_its_limit_and_never_overflows),
+        cmocka_unit_test(test_slow_work_is_repeated_less_often_but_not_never),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

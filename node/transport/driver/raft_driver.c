@@ -234,17 +234,21 @@ static void on_timer(uv_timer_t *timer)
     (void)timer; /* the pump looks at the clock */
 }
 
+/* Where answers are slow too, the thread that flushes may only lack processor time, and a successor's
+ * would as well. Time in which the loop could not have seen the end of the flush does not count. */
+bool raft_driver_flush_is_slow(const struct raft_driver *d)
+{
+    return d->fed_until >=
+           d->flush_began + round_trip_wait(SLOW_FLUSH_NS, SLOW_FLUSH_TRIPS, d->round_trip);
+}
+
 /* A leader whose disk hangs still sends heartbeats and commits with its followers' disks, but
- * cannot apply anything: another node should lead. But where answers are slow too, the thread that
- * flushes may only lack processor time, and a successor's would as well. Time in which the loop could not
- * have seen the end of the flush does not count. */
+ * cannot apply anything: another node should lead. */
 static void leave_slow_disk(struct raft_driver *d)
 {
     mono_ns now = uv_hrtime();
 
-    if (!d->was_leader || !raft_disk_is_busy(d->disk, QUEUE_LOG) ||
-        d->fed_until <
-            d->flush_began + round_trip_wait(SLOW_FLUSH_NS, SLOW_FLUSH_TRIPS, d->round_trip) ||
+    if (!d->was_leader || !raft_disk_is_busy(d->disk, QUEUE_LOG) || !raft_driver_flush_is_slow(d) ||
         d->state != DRIVER_RUNNING)
         return;
     log_warn("raft", "a flush of the log has taken %llu ms so far: handing leadership over",

@@ -441,6 +441,29 @@ TEST(test_every_request_is_answered_with_the_reason_when_its_time_is_over)
     }
 }
 
+TEST(test_a_flush_counts_as_slow_later_under_strain)
+{
+    const struct {
+        const char *why;
+        unsigned seen_ms, round_trip_ms;
+        bool is_slow;
+    } cases[] = {
+        { "only the time until the loop last polled counts", 999, 1, false },
+        { "a second is slow in a calm cluster", 1000, 1, true },
+        { "the greatest strain allows 16 s", 15999, 1000, false },
+        { "a disk that hangs is noticed even then", 16000, 1000, true },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        const struct raft_driver d = { .flush_began = NS_PER_S,
+                                       .fed_until = NS_PER_S + cases[i].seen_ms * NS_PER_MS,
+                                       .round_trip = cases[i].round_trip_ms * NS_PER_MS };
+
+        print_message("  %s\n", cases[i].why);
+        assert_int_equal(raft_driver_flush_is_slow(&d), cases[i].is_slow);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -455,6 +478,7 @@ int main(void)
         cmocka_unit_test(test_a_new_member_stops_while_messages_wait_for_its_first_segment),
         cmocka_unit_test(test_a_busy_follower_reads_what_has_arrived_before_it_campaigns),
         cmocka_unit_test(test_every_request_is_answered_with_the_reason_when_its_time_is_over),
+        cmocka_unit_test(test_a_flush_counts_as_slow_later_under_strain),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -7,8 +7,8 @@
 #include "base/log.h"
 #include "base/sys/clock.h"
 #include "node/daemon/member/member_impl.h"
+#include "node/daemon/member/member_strain.h"
 
-#define EAGER_DETOURS_MAX  16               /* nodes; with more, only a suspicion begins a detour */
 #define DUPLICATE_SHOWN_NS (180 * NS_PER_S) /* gossip repeats its notice before that */
 
 /* A node that is not in the assignment yet has its certificate in its metadata. If only the
@@ -71,22 +71,16 @@ void member_set_contacts(struct member *m)
     gossip_driver_contacts(m->gossip, contacts, count);
 }
 
-/* Where processor time is short, most suspects are only slow. Detours to them would pass nearly all
- * gossip of the cluster through the leader. */
-static bool needs_detour(const struct member *m, const struct gossip_notice *notice)
+static bool is_starved(const struct member *m)
 {
-    if (notice->kind == GOSSIP_NOTICE_JOINED)
-        return notice->status != GOSSIP_ALIVE || m->members.rows.count <= EAGER_DETOURS_MAX;
-    if (notice->kind == GOSSIP_NOTICE_SUSPECT)
-        return m->gossip == NULL || !gossip_is_starved(gossip_driver_core(m->gossip));
-    return notice->kind == GOSSIP_NOTICE_UNREACHABLE || notice->kind == GOSSIP_NOTICE_ADDR;
+    return m->gossip != NULL && gossip_is_starved(gossip_driver_core(m->gossip));
 }
 
 static void on_notice(void *ctx, const struct gossip_notice *notice)
 {
     struct member *m = ctx;
 
-    if (needs_detour(m, notice))
+    if (strain_allows_detour(notice, m->members.rows.count, is_starved(m)))
         detour_begin(m, &notice->id, &notice->addr);
     switch (notice->kind) {
     case GOSSIP_NOTICE_JOINED:
@@ -139,8 +133,7 @@ static void on_strain(void *ctx, mono_ns strain)
     const struct member *m = ctx;
 
     links_set_strain(m->links, strain);
-    if (m->manager != NULL && !m->closing_manager && m->gossip != NULL &&
-        gossip_is_starved(gossip_driver_core(m->gossip)))
+    if (m->manager != NULL && !m->closing_manager && is_starved(m))
         manager_starved(m->manager);
 }
 

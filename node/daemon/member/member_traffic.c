@@ -6,10 +6,10 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "node/daemon/member/member_impl.h"
+#include "node/daemon/member/member_strain.h"
 #include "node/worker/volumes/copier.h"
 
-#define FRAME_LEN_MAX   (4 * MIB)
-#define SEARCH_AFTER_NS (3 * NS_PER_S)
+#define FRAME_LEN_MAX (4 * MIB)
 
 /* --- The agent's side of dispatch */
 
@@ -29,8 +29,7 @@ static void set_timer(struct member *m)
                          0); /* fails only for a closing handle */
 }
 
-/* Without an answer for a while, managers may have moved. Every neighbour answers a search, so an
- * overloaded cluster gets more time first. */
+/* Without an answer for a while, managers may have moved. */
 static void note_lost(struct member *m)
 {
     mono_ns now = uv_hrtime();
@@ -42,7 +41,7 @@ static void note_lost(struct member *m)
     else if (m->lost_since == 0)
         m->lost_since = now;
     m->is_searching =
-        m->lost_since != 0 && (was_searching || now - m->lost_since >= SEARCH_AFTER_NS + strain);
+        m->lost_since != 0 && strain_allows_search(now - m->lost_since, strain, was_searching);
     if (m->is_searching != was_searching)
         member_set_contacts(m);
 }

@@ -48,6 +48,7 @@ restart_daemon() { # HOST
 
 starts() { cat "$WORK"/*/log | grep -c 'daemon.* ready: '; }
 elections() { cat "$WORK"/[123]/log | grep -c 'became leader'; }
+log_lengths() { for i in 1 2 3; do wc -l <"$WORK/$i/log"; done; }
 task_ids() { api 1 GET /tasks 2>/dev/null | jq -r '.[].ID' | sort; }
 have_started() { [ "$(starts)" = "$1" ] || { sleep 0.5 && false; }; } # COUNT
 
@@ -72,13 +73,23 @@ measure_restart() {
     say "  tasks that were replaced: $(($(task_ids | wc -l) - 2 * HOSTS))"
 }
 
+# Merges the managers' logs by time, without the lines about single workers, which would hide the rest.
+show_elections() { # LENGTH..: of each manager's log, before the restart
+    local i
+    for i in 1 2 3; do
+        tail -n "+$((${!i} + 1))" "$WORK/$i/log" | sed "s/ / manager $i: /"
+    done | grep -Ev 'gossip: node |link: (link to|refused)' | LC_ALL=C sort -s -k1,1 |
+        grep -B 20 -A 5 'became leader' | cut -c 1-200 | sed 's/^/      /'
+}
+
 # The managers restart too. The cluster has recovered when every node has carried out a new order,
 # because the state "ready" may be from before the restart. Only tasks that could run elsewhere are ever replaced.
 measure_overload() {
-    local start elected loops=()
+    local start elected lengths loops=()
     expect_exit 0 shoal 1 service create -d --name movable --replicas $((HOSTS / 4)) small:1 busybox sleep 1d
     expect_within 180 running 1 movable $((HOSTS / 4))
     elected=$(elections)
+    mapfile -t lengths < <(log_lengths)
     task_ids >"$WORK/tasks"
     for _ in 1 2; do
         while :; do :; done &
@@ -93,6 +104,7 @@ measure_overload() {
     kill "${loops[@]}"
     say "    elections: $(($(elections) - elected));" \
         "tasks that were replaced: $(($(task_ids | comm -13 "$WORK/tasks" - | wc -l) - HOSTS))"
+    show_elections "${lengths[@]}"
 }
 
 say "$1 nodes"

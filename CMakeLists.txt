@@ -324,7 +324,8 @@ shoal_library(node_history DIR node/manager/history PURE
 shoal_library(node_identity DIR node/shared/identity PURE USES base node_object)
 shoal_library(node_backup DIR node/shared/backup USES base base_sys node_object node_store node_identity
   LIBS PkgConfig::ZSTD PURE_FILES restore.c)
-shoal_library(node_driver DIR node/transport/driver USES base raft gossip LIBS PkgConfig::UV PURE_FILES gossip_detour.c)
+shoal_library(node_driver DIR node/transport/driver USES base raft gossip LIBS PkgConfig::UV
+  PURE_FILES gossip_detour.c raft_lateness.c)
 shoal_library(node_link DIR node/transport/link USES base base_sys node_identity node_driver
   LIBS PkgConfig::UV PkgConfig::CRYPTO
   PURE_FILES attempts.c frame.c hello.c msg.c mux.c queue.c relay_head.c sched.c stream.c)

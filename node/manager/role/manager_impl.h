@@ -9,6 +9,7 @@
 #include "node/manager/role/forward.h"
 #include "node/manager/role/manager.h"
 #include "node/shared/store/store_disk.h"
+#include "node/transport/driver/raft_lateness.h"
 
 /* Why an entry was not applied: its proposer is answered only after the whole batch. */
 struct refusal {
@@ -40,7 +41,8 @@ struct manager {
     struct id served_by;
     mono_ns change_retry_at;
 
-    struct map routes;     /* raft id -> struct id *, learned from messages */
+    struct map routes; /* raft id -> struct id *, learned from messages */
+    struct raft_lateness lateness;
     bool has_known_leader; /* since its start */
     struct id leader;      /* none: unknown */
 

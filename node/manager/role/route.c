@@ -66,7 +66,11 @@ mono_ns route_round_trip(void *ctx, raft_node_id to)
     struct manager *m = ctx;
     const struct id *node = m->raft == NULL || m->closing ? NULL : route_to(m, to);
 
-    return node == NULL ? 0 : link_delay(m->cfg.links, node);
+    if (node == NULL)
+        return 0;
+    return MAX(
+        link_delay(m->cfg.links, node),
+        raft_lateness_delay(&m->lateness, node, store_count(m->store, OBJECT_NODE), uv_hrtime()));
 }
 
 static void learn_route(struct manager *m, raft_node_id raft_id, const struct id *node)
@@ -111,6 +115,8 @@ void route_on_message(void *ctx, const struct link_peer *from, UNUSED enum link_
         return;
     }
     learn_route(m, raft_id, &from->node);
+    if (id_equal(&from->node, &m->leader))
+        raft_lateness_heard(&m->lateness, &from->node, uv_hrtime());
     if (raft_driver_receive(m->raft, raft_id,
                             slice_of(message.ptr + ROUTE_LEN, message.len - ROUTE_LEN)) < 0)
         log_warn_limited(from->node.text, "raft", "malformed message from %s", from->node.text);

@@ -169,6 +169,8 @@ void work_pools_pause(struct work_pools *pools)
     uv_mutex_unlock(&pools->mutex);
     join_all(&pools->threads);
     join_all(&pools->ended);
+    /* Patient work may have left its wake-up to a piece that no thread takes now. */
+    (void)uv_async_send(&pools->async);
 }
 
 void work_pools_cancel(struct work_pools *pools, void (*on_closed)(void *owner), void *owner)

@@ -1,4 +1,5 @@
 /* The order of work on one thread, and what pausing, closing and cancelling do to it. */
+#include <poll.h>
 #include <string.h>
 
 #include "base/threads/work.h"
@@ -81,6 +82,7 @@ TEST(test_cancelling_reports_finished_work_first_and_runs_no_more)
 TEST(test_patient_work_from_a_pause_is_reported_once_the_queue_is_empty)
 {
     work_pools_pause(w.pools);
+    (void)uv_run(&w.loop, UV_RUN_NOWAIT); /* takes the wake-up of the pause */
     for (size_t i = 0; i < ARRAY_LEN(w.pieces); i++) {
         w.pieces[i].work.is_patient = true;
         work_submit(w.pools, POOL_QUICK, &w.pieces[i].work);
@@ -92,6 +94,19 @@ TEST(test_patient_work_from_a_pause_is_reported_once_the_queue_is_empty)
     expect_end("abc", "abc.");
 }
 
+/* A test cannot hold a thread between two pieces of work, where a pause would strand a patient one. */
+TEST(test_a_pause_wakes_the_loop)
+{
+    struct pollfd loop = { .fd = uv_backend_fd(&w.loop), .events = POLLIN };
+
+    (void)uv_run(&w.loop, UV_RUN_NOWAIT);
+    assert_int_equal(poll(&loop, 1, 0), 0);
+    work_pools_pause(w.pools);
+    assert_int_equal(poll(&loop, 1, 0), 1);
+    work_pools_cancel(w.pools, on_closed, NULL);
+    expect_end("", ".");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -99,6 +114,7 @@ int main(void)
         cmocka_unit_test_setup(test_cancelling_reports_finished_work_first_and_runs_no_more, start),
         cmocka_unit_test_setup(test_patient_work_from_a_pause_is_reported_once_the_queue_is_empty,
                                start),
+        cmocka_unit_test_setup(test_a_pause_wakes_the_loop, start),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -440,24 +440,38 @@ static bool has_rollback_failed(struct stack_api *api, const char *name,
 
 /* The points of a volume end when its services no longer ask for them, and the rewind comes only afterwards. */
 static bool check_points_stay(struct invocation *in, const json_t *status, json_int_t revision,
-                              const struct rewind_plan *plan)
+                              const struct rewind_plan *plan, struct rollback_risks *risks)
 {
     struct stack_api api = { .client = in->client };
     json_auto_t *older = read_target(&api, in->args.positional[0], status, &revision);
 
-    return older != NULL && rollback_check_points(in, plan, older);
+    return older != NULL && rollback_check_points(in, plan, older, risks);
+}
+
+/* The prompt may have waited for any time, and its answer covers only the warnings before it. */
+static bool check_points_again(struct invocation *in, const json_t *status, json_int_t revision,
+                               const struct rewind_plan *plan,
+                               const struct rollback_risks *accepted)
+{
+    struct rollback_risks risks = *accepted;
+
+    return check_points_stay(in, status, revision, plan, &risks) &&
+           (args_flag(&in->args, "yes") || memcmp(&risks, accepted, sizeof(risks)) == 0 ||
+            stack_report("that risk is new since the question, so nothing has been changed; run "
+                         "the command again to accept it"));
 }
 
 /* Chooses the revision, the volumes and their time. The points are checked even if the deploy has taken
  * none, because the advice for that case would delete them too. */
 static bool aim_rollback(struct invocation *in, const json_t *status, json_int_t asked,
-                         struct rollback_aim *aim, struct rewind_plan *plan)
+                         struct rollback_aim *aim, struct rewind_plan *plan,
+                         struct rollback_risks *risks)
 {
     const bool has_point = rollback_aim_find(status, asked, aim);
 
     if (!rewind_plan_add_stack(in, plan, in->args.positional[0]) ||
         (has_point && !rewind_plan_aim(in, plan, aim->time)) ||
-        (!aim->has_specs && !check_points_stay(in, status, aim->revision, plan)))
+        (!aim->has_specs && !check_points_stay(in, status, aim->revision, plan, risks)))
         return false;
     return has_point ||
            stack_report("the deploy to revert has taken no point; use `shoal stack rollback` and "
@@ -472,12 +486,13 @@ static int roll_back_with_data(struct invocation *in, json_int_t asked, struct r
     struct stack_api api = { .client = in->client };
     json_auto_t *status = stack_status(&api, name);
     struct rollback specs = { .is_dry = true };
+    struct rollback_risks risks = { 0 };
     struct rollback_aim aim;
     char exact[TIME_TEXT_MAX];
     bool is_complete;
     int result;
 
-    if (status == NULL || !aim_rollback(in, status, asked, &aim, plan))
+    if (status == NULL || !aim_rollback(in, status, asked, &aim, plan, &risks))
         return EXIT_ERROR;
     specs.revision = aim.revision;
     if (!aim.has_specs && (result = roll_back_specs(in, &specs)) != EXIT_OK)
@@ -485,7 +500,8 @@ static int roll_back_with_data(struct invocation *in, json_int_t asked, struct r
     rewind_plan_print(plan);
     if (args_flag(&in->args, "dry-run"))
         return EXIT_OK;
-    if (!prompt_confirm(in, "Go back with the services and their data?"))
+    if (!prompt_confirm(in, "Go back with the services and their data?") ||
+        (!aim.has_specs && !check_points_again(in, status, aim.revision, plan, &risks)))
         return EXIT_ERROR;
     time_format(plan->request.targets.items[0].time, exact);
     printable_printf(

@@ -23,6 +23,42 @@ bool undo_choose_volumes(struct last_rewind *volumes, size_t count)
 
 /* --- Rollbacks */
 
+/* While the services go back, the point grows older and their writes add to the points. */
+#define ROLLBACK_TIME_NS (15 * 60 * (int64_t)NS_PER_S)
+
+static struct points_limits with_margins(int64_t age, uint64_t size)
+{
+    return (struct points_limits){ .keep = MAX(age, 0) + ROLLBACK_TIME_NS,
+                                   .space = size + size / 4 };
+}
+
+struct points_limits points_limits_needed(struct points_limits present, int64_t age, uint64_t size)
+{
+    const struct points_limits safe = with_margins(age, size);
+
+    return (struct points_limits){ .keep = MIN(present.keep, safe.keep),
+                                   .space = MIN(present.space, safe.space) };
+}
+
+unsigned points_risks_of(struct points_limits present, int64_t age, uint64_t size)
+{
+    const struct points_limits safe = with_margins(age, size);
+
+    return (present.keep < safe.keep ? RISK_OF_EXPIRY : 0U) |
+           (present.space < safe.space ? RISK_OF_EVICTION : 0U);
+}
+
+int64_t point_age_of(const struct point_spans *points, wall_ns time)
+{
+    for (size_t i = points->spans.count; i-- > 0;) {
+        const struct point_span *s = &points->spans.items[i];
+
+        if (s->since <= time && (s->until == 0 || time <= s->until))
+            return s->until == 0 ? 0 : MAX(points->now - s->until, 0);
+    }
+    return -1;
+}
+
 /* Returns what is lost while only specs `a` and `b` exist. */
 static enum points_loss loss_with(struct volume_use a, struct volume_use b,
                                   const struct points_need *need)

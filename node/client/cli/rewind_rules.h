@@ -4,6 +4,7 @@
 #define NODE_CLIENT_CLI_REWIND_RULES_H
 
 #include "node/shared/object/points_wish.h"
+#include "node/shared/object/volume_points.h"
 
 /* --- Undoing a rewind */
 
@@ -24,6 +25,24 @@ bool undo_choose_volumes(struct last_rewind *volumes, size_t count);
  * `stack rollback --with-data` reverts the services first and rewinds afterwards. Meanwhile the managers
  * set each volume's points by the labels of the services that mount it (copies/protection.c). The
  * services change one at a time, so the points must outlast every mixture of older and newer specs. */
+
+struct points_limits {
+    int64_t keep;   /* nanoseconds */
+    uint64_t space; /* bytes */
+};
+
+/* Returns the limits that a point of that `age` needs to outlast a rollback, if all points take `size`
+ * bytes. They never exceed the `present` ones, so a rollback that lowers no limit is not refused. */
+struct points_limits points_limits_needed(struct points_limits present, int64_t age, uint64_t size);
+
+enum points_risk { RISK_OF_EXPIRY = 1, RISK_OF_EVICTION = 2 };
+
+/* Returns a bit of enum points_risk for each `present` limit that is too tight for a rollback. */
+unsigned points_risks_of(struct points_limits present, int64_t age, uint64_t size);
+
+/* Returns how many nanoseconds ago the volume left the state that it had at `time`, because a point
+ * expires by that age. Returns -1 if no point covers `time`. */
+int64_t point_age_of(const struct point_spans *points, wall_ns time);
 
 /* What one spec of a service asks of the volume. */
 struct volume_use {

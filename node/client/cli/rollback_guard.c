@@ -6,11 +6,9 @@
 #include <string.h>
 
 #include "base/sys/clock.h"
+#include "node/client/cli/spec/moment.h"
 #include "node/client/stack/file/stack.h"
 #include "node/shared/object/volume.h"
-
-/* The point grows older while the services go back, and must not expire in that time. */
-#define ROLLBACK_TIME_NS (15 * 60 * (int64_t)NS_PER_S)
 
 /* --- What a spec asks of a volume */
 
@@ -113,17 +111,26 @@ static int read_change(const char *name, const json_t *before, const json_t *aft
 
 /* --- One volume */
 
-/* The rollback is not refused for a lack that the volume has already. */
+static struct points_limits limits_of(const json_t *claim)
+{
+    const json_int_t budget = number_at(claim, "Mirror.Points.Budget");
+
+    return (struct points_limits){
+        .keep = number_at(claim, "Mirror.Points.Keep"),
+        .space = (uint64_t)(budget != 0 ? budget : number_at(claim, "Mirror.Size")),
+    };
+}
+
+/* The older labels never have to give more time or space than the volume has now. */
 static struct points_need need_of(const struct guarded_volume *v)
 {
-    const int64_t keep = number_at(v->claim, "Mirror.Points.Keep");
-    const uint64_t size = (uint64_t)number_at(v->claim, "Mirror.Size"),
-                   budget = (uint64_t)number_at(v->claim, "Mirror.Points.Budget");
+    const struct points_limits needed =
+        points_limits_needed(limits_of(v->claim), v->age, v->points_size);
 
     return (struct points_need){
-        .keep = MIN(keep, MAX(v->age, 0) + ROLLBACK_TIME_NS),
-        .space = MIN(v->points_size, budget != 0 ? budget : size),
-        .volume_size = size,
+        .keep = needed.keep,
+        .space = needed.space,
+        .volume_size = (uint64_t)number_at(v->claim, "Mirror.Size"),
         .needs_mirror_label = text_is(v->claim, "Protection.Mirror", "labels"),
     };
 }
@@ -181,8 +188,20 @@ static const json_t *row_of_claim(const json_t *rows, const char *volume)
     return NULL;
 }
 
+static void warn_of(unsigned risks, const char *volume)
+{
+    if ((risks & RISK_OF_EXPIRY) != 0)
+        (void)stack_report("warning: the point of volume %s may expire while the services go "
+                           "back; `shoal stack rewind --to TIME` uses it at once",
+                           volume);
+    if ((risks & RISK_OF_EVICTION) != 0)
+        (void)stack_report("warning: the points of volume %s nearly fill their space, so writes "
+                           "may delete the oldest while the services go back",
+                           volume);
+}
+
 static bool check_volume(struct invocation *in, const struct rewind_target *t, const json_t *rows,
-                         const json_t *services, const json_t *revision)
+                         const json_t *services, const json_t *revision, unsigned *risks)
 {
     static const char *const causes[] = {
         [LOSS_OF_POINTS] = "keeps no points",
@@ -196,6 +215,7 @@ static bool check_volume(struct invocation *in, const struct rewind_target *t, c
                                 .age = clock_wall_exact() - t->time };
     struct point_spans points = { 0 };
     const bool is_read = claim != NULL && points_fetch(in, t->volume, &points);
+    const int64_t age = point_age_of(&points, t->time);
     const char *service = "";
     int loss;
 
@@ -203,9 +223,19 @@ static bool check_volume(struct invocation *in, const struct rewind_target *t, c
     fields_deinit(&point_spans_type, &points);
     if (!is_read)
         return false;
+    if (t->time != 0 && age < 0)
+        return stack_report("volume %s no longer has its point of %s, so nothing has been "
+                            "changed; `shoal volume points` lists the times that it has",
+                            t->volume, moment_show(t->time).text);
     loss = rollback_loss_of(&v, services, revision, &service);
     if (loss < 0)
         return stack_report("out of memory");
+    if (loss == LOSS_OF_NOTHING && t->time != 0) {
+        const unsigned found = points_risks_of(limits_of(claim), age, v.points_size);
+
+        warn_of(found & ~*risks, t->volume);
+        *risks |= found;
+    }
     return loss == LOSS_OF_NOTHING ||
            stack_report("the rollback could delete the points of volume %s before its data has "
                         "gone back, because service %s %s; run `shoal stack rewind %s --to TIME`, "
@@ -214,13 +244,16 @@ static bool check_volume(struct invocation *in, const struct rewind_target *t, c
 }
 
 bool rollback_check_points(struct invocation *in, const struct rewind_plan *plan,
-                           const json_t *revision)
+                           const json_t *revision, struct rollback_risks *risks)
 {
     json_auto_t *services = get_json(in, "/services");
     json_auto_t *rows = services == NULL ? NULL : get_json(in, "/cluster/volumes");
     bool is_good = rows != NULL;
 
+    if (plan->request.targets.count > REWIND_VOLUMES_MAX)
+        return stack_report("at most %d volumes can go back together", REWIND_VOLUMES_MAX);
     for (size_t i = 0; i < plan->request.targets.count && is_good; i++)
-        is_good = check_volume(in, &plan->request.targets.items[i], rows, services, revision);
+        is_good = check_volume(in, &plan->request.targets.items[i], rows, services, revision,
+                               &risks->of_volume[i]);
     return is_good;
 }

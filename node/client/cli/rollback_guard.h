@@ -19,9 +19,16 @@ struct guarded_volume {
 int rollback_loss_of(const struct guarded_volume *v, const json_t *services, const json_t *revision,
                      const char **out_service);
 
-/* Checks each volume of the plan. A volume without a time must keep all its points.
+/* The bits of enum points_risk that the user has been warned of, in the order of a plan's volumes. It
+ * starts as zeros. */
+struct rollback_risks {
+    unsigned of_volume[REWIND_VOLUMES_MAX];
+};
+
+/* Checks each volume of the plan. A volume without a time must keep all its points. Warns of each risk
+ * that `risks` lacks, and adds it there.
  * False: the error has been printed. */
 bool rollback_check_points(struct invocation *in, const struct rewind_plan *plan,
-                           const json_t *revision);
+                           const json_t *revision, struct rollback_risks *risks);
 
 #endif /* NODE_CLIENT_CLI_ROLLBACK_GUARD_H */

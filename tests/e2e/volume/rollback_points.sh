@@ -51,4 +51,30 @@ is_refused c 'service c_db keeps points for too short a time'
 say "-- a revision may lack a service, if the remaining one asks for the points"
 deploy c "$(service db "$mirror, $points" && service added '')"
 expect_success 'the data has gone back' shoal 1 stack rollback --with-data --yes c
+
+# Answers yes once COMMAND has run, and expects a refusal before any service has changed.
+is_refused_after() { # REASON COMMAND..
+    rm -f dialogue
+    # The command asks only on a terminal.
+    { expect_within 30 grep -qs 'Go back with' dialogue && "${@:2}" >&2 && echo y; } |
+        script -qec "$SHOAL --socket $WORK/1/run/shoal.sock stack rollback --with-data d" /dev/null >dialogue &&
+        fail "the rollback has succeeded"
+    expect_success "$1" cat dialogue
+    ! grep 'd_db: updating' dialogue || fail "the services have gone back"
+}
+keep_for() { # TIME PATTERN: until a dry run prints the pattern
+    expect_exit 0 shoal 1 service update --detach --label-add "shoal.volume.rewind=$1" d_db
+    expect_match_within 60 "$2" shoal 1 stack rollback --with-data --dry-run d
+}
+
+say "-- the point comes close to expiring while the command waits for its answer"
+deploy d "$(service db "$mirror, $points")"
+expect_within 60 keeps_points d
+deploy d "$(service db "$mirror, $points, version: newer")"
+expect_exit 0 shoal 1 exec d_db.1 sh -c 'echo newer >/data/file; busybox sync /data/file'
+is_refused_after 'that risk is new' keep_for 10m 'may expire'
+
+say "-- the command warns of that before its question, and the point expires before the answer"
+is_refused_after 'volume d_data no longer has its point' keep_for 1s 'can go back only to|has no points'
+expect_success 'warning: the point of volume d_data may expire' sed '/Go back with/q' dialogue
 say "a rollback keeps the points that it needs"

@@ -118,6 +118,10 @@ TEST(test_the_older_labels_must_keep_the_mirror_and_the_point)
           { S("a", SURVIVE) },
           { S("a", SURVIVE "," SPACE("64M")) },
           LOSES(SPACE, "a") },
+        { "no space for the writes during the rollback",
+          { S("a", SURVIVE) },
+          { S("a", SURVIVE "," SPACE("105M")) },
+          LOSES(SPACE, "a") },
         { "a cache",
           { S("a", SURVIVE) },
           { S("a", SURVIVE, .mount_labels = CACHE) },
@@ -202,12 +206,39 @@ TEST(test_the_points_must_outlast_each_order_of_the_changes)
     check_rows(rows, ARRAY_LEN(rows));
 }
 
+TEST(test_a_limit_that_is_tight_already_is_a_risk_and_needs_no_more)
+{
+    const struct points_limits limits = { .keep = HOUR, .space = 1000 };
+    const struct points_limits needed = points_limits_needed(limits, HOUR, 950);
+
+    assert_int_equal(needed.keep, HOUR);
+    assert_int_equal(needed.space, 1000);
+    assert_int_equal(points_risks_of(limits, HOUR * 3 / 4, 800), 0);
+    assert_int_equal(points_risks_of(limits, HOUR * 3 / 4 + 1, 800), RISK_OF_EXPIRY);
+    assert_int_equal(points_risks_of(limits, 0, 801), RISK_OF_EVICTION);
+    assert_int_equal(points_risks_of(limits, HOUR, 950), RISK_OF_EXPIRY | RISK_OF_EVICTION);
+}
+
+TEST(test_a_point_ages_from_the_end_of_its_span)
+{
+    struct point_span spans[] = { { .since = 10, .until = 20 }, { .since = 30 } };
+    const struct point_spans points = { .spans = { .items = spans, .count = 2 }, .now = 100 };
+
+    assert_int_equal(point_age_of(&points, 9), -1);
+    assert_int_equal(point_age_of(&points, 10), 80);
+    assert_int_equal(point_age_of(&points, 20), 80);
+    assert_int_equal(point_age_of(&points, 21), -1);
+    assert_int_equal(point_age_of(&points, 30), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_older_labels_must_keep_the_mirror_and_the_point),
         cmocka_unit_test(test_only_the_services_that_mount_the_volume_count),
         cmocka_unit_test(test_the_points_must_outlast_each_order_of_the_changes),
+        cmocka_unit_test(test_a_limit_that_is_tight_already_is_a_risk_and_needs_no_more),
+        cmocka_unit_test(test_a_point_ages_from_the_end_of_its_span),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -24,13 +24,13 @@
 #include "node/daemon/maintenance/machine.h"
 #include "node/daemon/member/member.h"
 #include "node/daemon/periodic_tasks.h"
-#include "node/daemon/resident.h"
 #include "node/daemon/shutdown.h"
 #include "node/shared/options/help.h"
 #include "node/worker/host/api_socket.h"
 #include "node/worker/host/crashes.h"
 #include "node/worker/host/log_output.h"
 #include "node/worker/host/loop_check.h"
+#include "node/worker/host/memory.h"
 #include "node/worker/host/sd_notify.h"
 #include "node/worker/host/start_guard.h"
 #include "node/worker/host/state_lock.h"
@@ -627,7 +627,7 @@ int daemon_main(int argc, char **argv, const char *commit)
         return shutdown_main(&d->options);
     if (sd_notify_is_expected() && guard_start(&d->options) < 0)
         return 1;
-    resident_keep_code();
+    memory_lock_code();
     if (lock_state(&d->options, &d->state_lock) < 0 || start(d) < 0)
         return 1;
     run_loop(d);

@@ -1,4 +1,4 @@
-/* node/worker/host/memory.c - Gives memory that the process does not need back to the system.
+/* node/worker/host/memory.c - Locks and unmaps the pages of the program's files, and reads the machine's memory.
  *
  * Segments that are not writable are never changed, relocations included: those are in writable
  * ones, also where they are made read-only afterwards. So the file has the same bytes, and dropping
@@ -10,11 +10,30 @@
 #include <stdint.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "base/sys/file.h"
 #include "base/text/parse.h"
 #include "base/units.h"
+
+/* mlockall() would also lock the heap, which then could not give memory back. */
+static int lock_object(struct dl_phdr_info *info, UNUSED size_t size, UNUSED void *arg)
+{
+    for (unsigned i = 0; i < info->dlpi_phnum; i++) {
+        const ElfW(Phdr) *p = &info->dlpi_phdr[i];
+
+        if (p->p_type == PT_LOAD)
+            /* NOLINTNEXTLINE(performance-no-int-to-ptr): the loader gives addresses as numbers */
+            (void)mlock2((const void *)(info->dlpi_addr + p->p_vaddr), p->p_filesz, MLOCK_ONFAULT);
+    }
+    return 0;
+}
+
+void memory_lock_code(void)
+{
+    (void)dl_iterate_phdr(lock_object, NULL);
+}
 
 static void drop(uintptr_t start, uintptr_t end, uintptr_t page)
 {
@@ -24,14 +43,22 @@ static void drop(uintptr_t start, uintptr_t end, uintptr_t page)
     } at = { .number = (start + page - 1) / page * page };
 
     end = end / page * page;
-    if (at.number < end)
-        (void)madvise(at.pointer, end - at.number, MADV_DONTNEED); /* refused: nothing is lost */
+    if (at.number >= end)
+        return;
+    /* The kernel refuses to drop locked pages. If either call fails, the pages merely stay. The
+     * sanitizers replace munlock() by a function that does nothing. */
+    (void)syscall(SYS_munlock, at.pointer, end - at.number);
+    (void)madvise(at.pointer, end - at.number, MADV_DONTNEED);
 }
 
 static int drop_object(struct dl_phdr_info *info, UNUSED size_t size, void *arg)
 {
     const uintptr_t *page = arg;
 
+    /* The program itself has no name here. Its code for elections and links has run at the start, and
+     * should not have to be read again in an emergency. */
+    if (info->dlpi_name[0] == '\0')
+        return 0;
     for (unsigned i = 0; i < info->dlpi_phnum; i++) {
         const ElfW(Phdr) *p = &info->dlpi_phdr[i];
         uintptr_t start = info->dlpi_addr + p->p_vaddr;
@@ -47,6 +74,7 @@ void memory_drop_start_pages(void)
     uintptr_t page = (uintptr_t)sysconf(_SC_PAGESIZE);
 
     (void)dl_iterate_phdr(drop_object, &page);
+    memory_lock_code();
 }
 
 void memory_trim(void)

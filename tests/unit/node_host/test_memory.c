@@ -1,9 +1,12 @@
 /* What is dropped comes back unchanged. */
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include <sodium.h>
 
+#include "base/sys/file.h"
 #include "node/worker/host/memory.h"
 #include "tests/support/unit.h"
 
@@ -19,14 +22,31 @@ static long file_pages(void)
     return shared;
 }
 
-TEST(test_fewer_pages_are_resident_and_code_runs_on)
+static uint64_t locked_kib(void)
+{
+    char status[4096];
+    const char *line;
+
+    assert_true(file_read_text("/proc/self/status", status, sizeof(status)) >= 0);
+    line = strstr(status, "VmLck:");
+    assert_non_null(line);
+    return strtoull(line + strlen("VmLck:"), NULL, 10);
+}
+
+TEST(test_fewer_pages_are_resident_and_code_runs_on_and_stays_locked)
 {
     uint8_t before[32], after[32];
-    long resident = file_pages();
+    uint64_t locked;
+    long resident;
 
+    memory_lock_code();
+    locked = locked_kib();
+    assert_true(locked > 0);
     (void)crypto_hash_sha256(before, (const uint8_t *)"abc", 3);
+    resident = file_pages();
     memory_drop_start_pages();
-    assert_true(file_pages() < resident);
+    assert_true(file_pages() < resident * 9 / 10);
+    assert_int_equal(locked_kib(), locked);
     (void)crypto_hash_sha256(after, (const uint8_t *)"abc", 3);
     assert_memory_equal(before, after, sizeof(before));
 }
@@ -34,7 +54,7 @@ TEST(test_fewer_pages_are_resident_and_code_runs_on)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_fewer_pages_are_resident_and_code_runs_on),
+        cmocka_unit_test(test_fewer_pages_are_resident_and_code_runs_on_and_stays_locked),
     };
 
     assert_true(sodium_init() >= 0);

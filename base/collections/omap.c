@@ -17,7 +17,7 @@
 
 #define SHORTCUTS_FROM  32 /* keys */
 #define BUCKETS_MIN     16
-#define BUCKET_LEN      5 /* fills a cache line */
+#define BUCKET_LEN      5 /* makes a bucket as long as a cache line */
 #define BUCKET_LOAD_MAX 3 /* keys on average; about one key in twenty then finds its bucket full */
 
 enum side { LEFT, RIGHT };

@@ -74,7 +74,7 @@ void control_heard(struct control *c, const struct id *node, enum control_hearin
 /* This process lacks processor time. No pass is due because of it. */
 void control_starved(struct control *c, struct control_time now);
 
-/* Copies. Statuses are merged into the next plan; `sequence` is acknowledged when that
+/* Copies. Statuses are merged into one of the next plans; `sequence` is acknowledged when that
  * plan is in the log.  ERR_FULL (the node must repeat it later), -ENOMEM */
 NODISCARD int control_reported(struct control *c, const struct id *node, const struct report *r,
                                struct control_time now);

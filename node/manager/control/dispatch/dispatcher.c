@@ -36,8 +36,8 @@ struct dispatcher {
     bool dirty;        /* any own row of any node may differ from what was sent */
     bool is_due;       /* some rows may */
     bool awaits_queues;
-    bool knows_readiness;  /* `is_ready` of each feed is current, and so is ... */
-    bool lacks_ready_node; /* ... this: a ready node has no link */
+    bool knows_readiness;  /* `lacks_ready_node` and each feed's `is_ready` are up to date */
+    bool lacks_ready_node; /* some ready node has no link to the leader */
     bool has_newcomers;    /* perhaps */
     bool has_leavers;      /* since the last pass, a node was removed or has lost its link */
     bool has_joins;        /* since the last pass, a node was admitted */

@@ -1,4 +1,4 @@
-/* Each pass gathers the evidence of every node, and compares the conditions that follow with the stored ones. */
+/* Gathers the evidence of every node, and compares the conditions that follow with the stored ones. */
 #include "node/manager/control/plan/conditions.h"
 
 #include <errno.h>

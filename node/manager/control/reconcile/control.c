@@ -75,7 +75,8 @@ struct control {
     struct list reports;
     struct list planned_reports; /* part of the current plan */
     size_t report_count;
-    bool reports_went_last; /* they have filled the plan, so services wait for the next one */
+    bool
+        reports_went_last; /* reports have filled the plan, so the services wait for the next plan */
     bool all_dirty, nodes_dirty, networks_dirty, volumes_dirty;
     bool started, planning;
     mono_ns started_at;
@@ -262,7 +263,9 @@ static void mark_change(struct control *c, const struct store_change *change)
         c->latest = MAX(c->latest, change->after->updated_at);
     stacks_changed(&c->stacks, change);
     slot_caches_changed(&c->slots, change);
-    if (change->kind != OBJECT_TASK) /* a promotion may wait for any other object to go */
+    /* An old node becomes a manager only when the store has nothing that its version would lose. So
+     * objects of any kind but tasks may affect nodes. */
+    if (change->kind != OBJECT_TASK)
         c->nodes_due = 0;
     switch (change->kind) {
     case OBJECT_SERVICE:
@@ -632,7 +635,9 @@ static void reconcile_services(struct control *c, struct plan *p)
     if (c->all_dirty)
         work_queue_add_all(&c->services);
     work_queue_add_expired(&c->services, p->now.mono);
-    while (p->err == 0 && !c->reports_went_last && work_queue_take(&c->services, &service)) {
+    if (c->reports_went_last) /* applying the reports brings the next pass */
+        return;
+    while (p->err == 0 && work_queue_take(&c->services, &service)) {
         reconcile_one(c, p, &schedule, &service);
         if (!plan_has_time(p))
             break;
@@ -666,7 +671,8 @@ static void remove_unused_networks(struct plan *p)
             plan_remove(p, OBJECT_NETWORK, &n->id);
 }
 
-/* Checks that a look at all nodes would have changed nothing in a pass that has left it out. */
+/* Checks that a look at all nodes would have changed no node in a pass that has left it out. Unlike
+ * other checks, it refreshes the leader's records of liveness and conditions as that look would have. */
 static void check_nodes_are_settled(struct control *c, const struct plan *pass)
 {
     struct prng rng = c->rng;
@@ -679,15 +685,16 @@ static void check_nodes_are_settled(struct control *c, const struct plan *pass)
     (void)nodes_reconcile(c->liveness, &p);
     if (c->nodes_dirty)
         conditions_reconcile(&c->conditions, c->liveness, &p);
-    CHECK(p.changed[OBJECT_NODE].count == 0);
-    CHECK(p.deadline >= c->deadline);
+    /* The wall clock says when a node has failed to join, and may be ahead of the leader's deadline. */
+    CHECK(p.changed[OBJECT_NODE].count == p.changed[OBJECT_REMOVAL].count);
+    CHECK(p.deadline == MONO_NEVER || c->deadline != MONO_NEVER);
     plan_deinit(&p);
 }
 
 /* Looks at all nodes, unless only tasks have changed, as in most passes of a large update. */
 static void reconcile_nodes(struct control *c, struct plan *p)
 {
-    /* From then on the leader expects every node to have a link to it. */
+    /* A new leader gives the nodes until this time to open their links to it. */
     const mono_ns links_due = mono_after(c->started_at, c->cfg.unknown_grace_ns);
 
     if (!c->all_dirty && p->now.mono < c->nodes_due && p->changed[OBJECT_NODE].count == 0) {

@@ -3,9 +3,9 @@
  * the root, mending heights and rotating where they differ by two.
  *
  * A search in a large tree waits for memory at most of its levels. So each node points to the next
- * one, and a large map also has a hash table of shortcuts to its nodes. That table is only a cache:
- * a key whose bucket is full is searched in the tree. Keys that collide therefore do no harm, and
- * the hash needs no secret seed. */
+ * one, and a large map also has a hash table of shortcuts to its nodes. A key whose bucket is full
+ * goes to one of the next few. If those are full too, it gets no shortcut, and the tree is searched
+ * as well. Keys that collide therefore do little harm, and the hash needs no secret seed. */
 #include "base/collections/omap.h"
 
 #include <errno.h>
@@ -17,8 +17,9 @@
 
 #define SHORTCUTS_FROM  32 /* keys */
 #define BUCKETS_MIN     16
-#define BUCKET_LEN      5 /* makes a bucket as long as a cache line */
-#define BUCKET_LOAD_MAX 3 /* keys on average; about one key in twenty then finds its bucket full */
+#define BUCKET_LEN      5  /* makes a bucket as long as a cache line */
+#define BUCKET_LOAD_MAX 3  /* keys on average; about one key in twenty then finds its bucket full */
+#define PROBES_MAX      16 /* buckets that a key may use */
 
 enum side { LEFT, RIGHT };
 
@@ -34,11 +35,13 @@ struct omap_node {
 
 struct bucket {
     uint32_t hashes[BUCKET_LEN];
+    uint32_t passed; /* keys that found this bucket full, and are in a later one */
     struct omap_node *nodes[BUCKET_LEN]; /* NULL: the place is free */
 };
 
 struct omap_shortcuts {
     size_t count; /* of buckets; a power of two */
+    size_t used;  /* keys that have a shortcut */
     struct bucket buckets[];
 };
 
@@ -124,38 +127,59 @@ static uint32_t hash_of(struct slice key)
     return (uint32_t)mix(hash, rest);
 }
 
-static struct bucket *bucket_of(struct omap_shortcuts *s, uint32_t hash)
+/* Returns the bucket in which a key is put after so many full ones. */
+static struct bucket *bucket_of(struct omap_shortcuts *s, uint32_t hash, size_t probe)
 {
-    return &s->buckets[hash & (s->count - 1)];
+    return &s->buckets[(hash + probe) & (s->count - 1)];
 }
 
 /* Returns the place that points to the node of `key`, or NULL if the key has no shortcut. */
 static struct omap_node **find_shortcut(const struct omap *m, struct slice key)
 {
-    struct bucket *b;
-    uint32_t hash;
+    const uint32_t hash = m->shortcuts == NULL ? 0 : hash_of(key);
 
-    if (m->shortcuts == NULL)
-        return NULL;
-    hash = hash_of(key);
-    b = bucket_of(m->shortcuts, hash);
-    for (size_t i = 0; i < BUCKET_LEN; i++)
-        if (b->hashes[i] == hash && b->nodes[i] != NULL && compare(key, omap_key(b->nodes[i])) == 0)
-            return &b->nodes[i];
+    for (size_t probe = 0; m->shortcuts != NULL && probe < PROBES_MAX; probe++) {
+        struct bucket *b = bucket_of(m->shortcuts, hash, probe);
+
+        for (size_t i = 0; i < BUCKET_LEN; i++)
+            if (b->hashes[i] == hash && b->nodes[i] != NULL &&
+                compare(key, omap_key(b->nodes[i])) == 0)
+                return &b->nodes[i];
+        if (b->passed == 0)
+            break;
+    }
     return NULL;
 }
 
-/* Does nothing if the bucket is full. */
+/* Does nothing if all buckets that the key may use are full. */
 static void add_shortcut(struct omap_shortcuts *s, uint32_t hash, struct omap_node *n)
 {
-    struct bucket *b = bucket_of(s, hash);
+    for (size_t probe = 0; probe < PROBES_MAX; probe++) {
+        struct bucket *b = bucket_of(s, hash, probe);
 
-    for (size_t i = 0; i < BUCKET_LEN; i++)
-        if (b->nodes[i] == NULL) {
+        for (size_t i = 0; i < BUCKET_LEN; i++) {
+            if (b->nodes[i] != NULL)
+                continue;
             b->hashes[i] = hash;
             b->nodes[i] = n;
+            s->used++;
+            while (probe-- > 0)
+                bucket_of(s, hash, probe)->passed++;
             return;
         }
+    }
+}
+
+static void remove_shortcut(struct omap_shortcuts *s, struct slice key, struct omap_node **place)
+{
+    const struct bucket *own =
+        &s->buckets[(size_t)((char *)place - (char *)s->buckets) / sizeof(*own)];
+    const uint32_t hash = hash_of(key);
+
+    for (size_t probe = 0; bucket_of(s, hash, probe) != own; probe++)
+        bucket_of(s, hash, probe)->passed--;
+    *place = NULL;
+    s->used--;
 }
 
 /* Moves the shortcuts to a table of `count` buckets. It reads no node of a map that has a table,
@@ -343,7 +367,11 @@ const struct omap_node *omap_find(const struct omap *m, struct slice key)
     struct omap_node **shortcut = find_shortcut(m, key), *parent;
     enum side side;
 
-    return shortcut != NULL ? *shortcut : find(m, key, &parent, &side);
+    if (shortcut != NULL)
+        return *shortcut;
+    if (m->shortcuts != NULL && m->shortcuts->used == m->count) /* all keys have one */
+        return NULL;
+    return find(m, key, &parent, &side);
 }
 
 void *omap_get(const struct omap *m, struct slice key)
@@ -403,7 +431,7 @@ void *omap_remove(struct omap *m, struct slice key)
     if (n == NULL)
         return NULL;
     if (shortcut != NULL)
-        *shortcut = NULL;
+        remove_shortcut(m->shortcuts, key, shortcut);
     value = n->value;
     unhang(m, n);
     free(n);

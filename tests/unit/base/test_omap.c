@@ -277,7 +277,7 @@ static struct slice long_key(char key[64], uint32_t i)
     return slice_of(key, (size_t)snprintf(key, 64, "a prefix of more than one word/%u", i));
 }
 
-TEST(test_most_keys_of_a_large_map_have_a_shortcut_while_it_grows_and_shrinks)
+TEST(test_all_keys_of_a_large_map_have_a_shortcut_while_it_grows_and_shrinks)
 {
     enum { COUNT = 20000 };
     static int values[COUNT];
@@ -288,17 +288,39 @@ TEST(test_most_keys_of_a_large_map_have_a_shortcut_while_it_grows_and_shrinks)
     for (uint32_t i = 0; i < COUNT; i++) {
         assert_int_equal(omap_set(&m, long_key(key, i), &values[i]), 0);
         if (i % 1000 == 999)
-            assert_true(count_shortcuts(&m) > m.count * 8 / 10);
+            assert_int_equal(count_shortcuts(&m), m.count);
     }
-    assert_true(count_shortcuts(&m) < m.count); /* so the others are found in the tree */
     for (uint32_t i = 0; i < COUNT; i++) {
         assert_ptr_equal(omap_remove(&m, long_key(key, i)), &values[i]);
         assert_false(omap_has_shortcut(&m, long_key(key, i)));
         assert_null(omap_get(&m, long_key(key, i)));
         if (m.count % 1000 == 100)
-            assert_true(count_shortcuts(&m) > m.count * 7 / 10);
+            assert_int_equal(count_shortcuts(&m), m.count);
     }
     assert_null(m.shortcuts); /* an empty map holds no memory */
+}
+
+/* A table that cannot grow fills up, as it does around keys that collide. */
+TEST(test_keys_that_find_the_table_full_are_found_in_the_tree)
+{
+    enum { COUNT = 200, WITH_MEMORY = 40 };
+    static int values[COUNT];
+    struct omap m;
+    char key[64];
+
+    omap_init(&m);
+    for (uint32_t i = 0; i < COUNT; i++) {
+        if (i >= WITH_MEMORY)
+            oom_fail_at(2); /* the node is the first allocation */
+        assert_int_equal(omap_set(&m, long_key(key, i), &values[i]), 0);
+    }
+    assert_true(oom_has_failed());
+    assert_in_range(count_shortcuts(&m), WITH_MEMORY + 1, COUNT / 2);
+    for (uint32_t i = 0; i < COUNT; i++) {
+        for (uint32_t k = 0; k < COUNT; k++)
+            assert_ptr_equal(omap_get(&m, long_key(key, k)), k < i ? NULL : &values[k]);
+        assert_ptr_equal(omap_remove(&m, long_key(key, i)), &values[i]);
+    }
 }
 
 TEST(test_a_map_without_memory_for_its_shortcuts_finds_every_key)
@@ -329,7 +351,8 @@ int main(void)
         cmocka_unit_test(test_nodes_stay_valid_while_others_change),
         cmocka_unit_test(test_out_of_memory_changes_nothing),
         cmocka_unit_test(test_a_record_is_added_once_and_zeroed),
-        cmocka_unit_test(test_most_keys_of_a_large_map_have_a_shortcut_while_it_grows_and_shrinks),
+        cmocka_unit_test(test_all_keys_of_a_large_map_have_a_shortcut_while_it_grows_and_shrinks),
+        cmocka_unit_test(test_keys_that_find_the_table_full_are_found_in_the_tree),
         cmocka_unit_test(test_a_map_without_memory_for_its_shortcuts_finds_every_key),
     };
 

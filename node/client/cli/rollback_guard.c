@@ -219,6 +219,7 @@ static bool check_volume(struct invocation *in, const struct rewind_target *t, c
     const char *service = "";
     int loss;
 
+    v.age = MAX(v.age, age); /* this computer's clock may be behind the holder's */
     v.points_size = points.size;
     fields_deinit(&point_spans_type, &points);
     if (!is_read)

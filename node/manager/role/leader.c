@@ -20,6 +20,7 @@ static void lead(struct manager *m)
     m->leading = true;
     m->planning = false;
     m->changing = false;
+    m->lateness = (struct raft_lateness){ 0 }; /* this term is no silence of the former leader */
     dispatcher_set_leader(m->dispatcher, &m->cfg.node_id);
     control_start(m->control, m->store, manager_now());
     if (!m->has_known_leader && store_count(m->store, OBJECT_TASK) > 0)

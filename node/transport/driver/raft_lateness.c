@@ -14,8 +14,11 @@ void raft_lateness_heard(struct raft_lateness *l, const struct id *leader, mono_
     if (!id_equal(&l->leader, leader)) {
         *l = (struct raft_lateness){ .leader = *leader };
     } else if (gap >= GAP_MIN_NS) {
-        l->longest_gap = now < l->until ? MAX(l->longest_gap, gap) : gap;
-        l->until = mono_after(now, MEMORY_NS);
+        if (now >= l->longest.forgotten_at)
+            l->longest = l->latest;
+        l->latest = (struct raft_gap){ .length = gap, .forgotten_at = mono_after(now, MEMORY_NS) };
+        if (gap >= l->longest.length || now >= l->longest.forgotten_at)
+            l->longest = l->latest;
     }
     l->heard_at = now;
 }
@@ -24,7 +27,9 @@ void raft_lateness_heard(struct raft_lateness *l, const struct id *leader, mono_
 mono_ns raft_lateness_delay(const struct raft_lateness *l, const struct id *manager,
                             size_t node_count, mono_ns now)
 {
-    if (node_count < NODES_MIN || now >= l->until || !id_equal(&l->leader, manager))
+    const struct raft_gap *gap = now < l->longest.forgotten_at ? &l->longest : &l->latest;
+
+    if (node_count < NODES_MIN || now >= gap->forgotten_at || !id_equal(&l->leader, manager))
         return 0;
-    return MIN(l->longest_gap, NS_PER_S);
+    return MIN(gap->length, NS_PER_S);
 }

@@ -12,10 +12,16 @@
 #include "base/id.h"
 #include "base/units.h"
 
+/* A time between two messages of the leader. */
+struct raft_gap {
+    mono_ns length;
+    mono_ns forgotten_at;
+};
+
 struct raft_lateness { /* zeroed: no leader was heard */
     struct id leader;
     mono_ns heard_at;
-    mono_ns longest_gap, until; /* between two of its messages; when that is forgotten */
+    struct raft_gap longest, latest; /* the latest counts once the longest is forgotten */
 };
 
 /* A message has come from the node that this one follows. */

@@ -34,10 +34,33 @@ TEST(test_only_a_late_leader_of_a_large_cluster_gets_more_time)
     }
 }
 
+static void hear_until(struct raft_lateness *l, unsigned end_ms)
+{
+    while (l->heard_at < end_ms * NS_PER_MS)
+        raft_lateness_heard(l, &a, l->heard_at + 100 * NS_PER_MS);
+}
+
+TEST(test_shorter_gaps_do_not_keep_a_long_one_in_memory)
+{
+    struct raft_lateness l = { 0 };
+
+    raft_lateness_heard(&l, &a, NS_PER_S);
+    raft_lateness_heard(&l, &a, 2 * NS_PER_S);
+    hear_until(&l, 9000);
+    raft_lateness_heard(&l, &a, 9300 * NS_PER_MS);
+    assert_int_equal(raft_lateness_delay(&l, &a, 500, 11 * NS_PER_S), NS_PER_S);
+    assert_int_equal(raft_lateness_delay(&l, &a, 500, 12 * NS_PER_S), 300 * NS_PER_MS);
+    hear_until(&l, 13000);
+    raft_lateness_heard(&l, &a, 13250 * NS_PER_MS);
+    assert_int_equal(raft_lateness_delay(&l, &a, 500, 14 * NS_PER_S), 300 * NS_PER_MS);
+    assert_int_equal(raft_lateness_delay(&l, &a, 500, 20 * NS_PER_S), 250 * NS_PER_MS);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_only_a_late_leader_of_a_large_cluster_gets_more_time),
+        cmocka_unit_test(test_shorter_gaps_do_not_keep_a_long_one_in_memory),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -148,8 +148,8 @@ void conn_end(struct conn *c, int code);
 void conn_set_deadline(struct conn *c, mono_ns deadline);
 
 mono_ns conn_delay(const struct conn *c); /* see link_info.delay */
-mono_ns conn_shared_delay(const struct conn_shared *shared,
-                          mono_ns rtt); /* the same, without one */
+/* The delay of a connection with that round trip, for a peer that has no connection. */
+mono_ns conn_shared_delay(const struct conn_shared *shared, mono_ns rtt);
 
 /* What the peer proved in the handshake, so that signatures can be bound to this connection. */
 struct slice conn_handshake_hash(const struct conn *c);

@@ -7,7 +7,8 @@
  *
  * A leader may have megabytes for its workers at once, and Raft's heartbeats would wait until all of
  * that is written. So the pump writes only TURN_LEN to workers in one turn of the loop, and so do the
- * answers to that turn's input. The workers take turns. Links to managers, and pings, never wait.
+ * answers to that turn's input. The workers take turns. Links to managers never wait, nor do a link's
+ * own pings. What this node relays between workers does wait, including their pings.
  *
  *     link_mux    what goes to one peer, cut into frames     (pure)
  *     link_conn   one connection: handshake, records         (the only socket)

@@ -85,7 +85,7 @@ struct links {
     struct list dirty; /* struct peer.dirty */
     uv_prepare_t pump; /* the last thing before the loop sleeps */
     uv_idle_t wakeful; /* active while `dirty` is not empty, so that the loop does not sleep */
-    size_t turn_len;   /* written to workers since the pump last began or ended */
+    size_t turn_len;   /* bytes written to workers in this run of the pump, or since the last run */
     struct heap retries;
     uv_timer_t timer; /* for the first of them */
     struct prng jitter;

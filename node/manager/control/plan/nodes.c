@@ -36,8 +36,9 @@ struct heard {
 struct liveness {
     mono_ns unreachable_grace, stopped_grace, unknown_grace, started;
     uint64_t doubted_index;
-    size_t present;        /* nodes that were not missing in the last pass; 0: there was none */
-    size_t fewest_missing; /* since CROWD_MIN or more were missing */
+    size_t present; /* nodes that were not missing in the last pass; 0: there was none */
+    /* The lowest number of missing nodes since the last pass in which at least CROWD_MIN were missing. */
+    size_t fewest_missing;
     mono_ns crowd_until;   /* no grace time ends before that */
     mono_ns starved_until; /* the same, of nodes whose daemon is probably starting */
     struct omap by_node;   /* id -> struct heard *, owned */

@@ -188,12 +188,12 @@ static const json_t *row_of_claim(const json_t *rows, const char *volume)
     return NULL;
 }
 
-static void warn_of(unsigned risks, const char *volume)
+static void warn_of(unsigned risks, const char *stack, const char *volume)
 {
     if ((risks & RISK_OF_EXPIRY) != 0)
         (void)stack_report("warning: the point of volume %s may expire while the services go "
-                           "back; `shoal stack rewind --to TIME` uses it at once",
-                           volume);
+                           "back; `shoal stack rewind %s --to TIME` uses it at once",
+                           volume, stack);
     if ((risks & RISK_OF_EVICTION) != 0)
         (void)stack_report("warning: the points of volume %s nearly fill their space, so writes "
                            "may delete the oldest while the services go back",
@@ -234,7 +234,7 @@ static bool check_volume(struct invocation *in, const struct rewind_target *t, c
     if (loss == LOSS_OF_NOTHING && t->time != 0) {
         const unsigned found = points_risks_of(limits_of(claim), age, v.points_size);
 
-        warn_of(found & ~*risks, t->volume);
+        warn_of(found & ~*risks, text_at(revision, "Name"), t->volume);
         *risks |= found;
     }
     return loss == LOSS_OF_NOTHING ||

@@ -245,6 +245,18 @@ TEST(test_only_failures_lengthen_the_delay_and_nothing_shortens_it)
     world_deinit(&w);
 }
 
+/* At some of these moments an old task fails while its slot waits for the update. */
+TEST(test_an_update_that_ends_a_crash_loop_does_not_wait_for_the_back_off)
+{
+    for (unsigned seconds = 20; seconds < 40; seconds++) {
+        start(1, "'ContainerSpec':{'Image':'bad'}", "'Delay':2000000000");
+        change_run(&w, seconds);
+        update(IMAGE("web:2"), 15);
+        assert_int_equal(change_running(&w, &web, "web:2"), 3);
+        world_deinit(&w);
+    }
+}
+
 TEST(test_a_daily_task_keeps_its_time_on_another_node)
 {
     start(3, DAILY ",'ContainerSpec':{'Image':'brief'}", "'Order':'start-first'");
@@ -376,6 +388,7 @@ int main(void)
         cmocka_unit_test(test_the_delay_of_an_update_follows_the_stop_of_the_old_task),
         cmocka_unit_test(test_a_delay_may_be_longer_than_the_progress_deadline),
         cmocka_unit_test(test_only_failures_lengthen_the_delay_and_nothing_shortens_it),
+        cmocka_unit_test(test_an_update_that_ends_a_crash_loop_does_not_wait_for_the_back_off),
         cmocka_unit_test(test_a_daily_task_keeps_its_time_on_another_node),
         cmocka_unit_test(test_one_run_proves_a_daily_task_but_not_a_restart_loop),
         cmocka_unit_test(test_scaling_or_repeating_does_not_make_servers_that_exit_with_0_done),

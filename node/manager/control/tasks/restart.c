@@ -12,7 +12,8 @@
  *     configured delay applies.
  *   - The back-off never shortens the configured delay.
  *   - An interrupted task uses no attempt and causes no back-off, because its program is not at
- *     fault. */
+ *     fault.
+ *   - The failures of one spec do not delay the first task of another spec. */
 #include "base/time/backoff.h"
 #include "node/manager/control/tasks/service.h"
 
@@ -88,6 +89,12 @@ static bool starts_over(const struct service *s, const struct task *dead)
     return restart_attempts_max(s) == 0 && task_run_time(dead) >= RAN_WELL;
 }
 
+/* Returns whether the task's replacement will have another spec, because the service was updated. */
+static bool is_outdated(const struct service *s, const struct task *t)
+{
+    return t->spec_version != s->spec_version && update_specs_differ(&t->spec, &s->spec.task);
+}
+
 struct restart restart_decide(struct plan *p, const struct service *s, const struct task *dead)
 {
     const struct restart_policy *policy = s->spec.task.restart;
@@ -106,6 +113,9 @@ struct restart restart_decide(struct plan *p, const struct service *s, const str
         return r;
     }
     r.allowed = condition_holds(condition, dead->status.state) && (max == 0 || r.count <= max);
+    /* The update may be the cure for this failure, and would wait for the slot during the back-off. */
+    if (r.allowed && backs_off && !service_is_job(&s->spec) && is_outdated(s, dead))
+        return (struct restart){ .allowed = true };
     /* A task that was stopped from outside has not failed, so its replacement waits only for what
      * is left of the task's own start delay. */
     if (dead->status.state == TASK_SHUTDOWN)

@@ -84,8 +84,9 @@ static int act(struct floating *f, struct entry *e, const struct lan *lan, unsig
     int rc = follow_interface(e, lan);
 
     if (out.releases || (leased_on != 0 && leased_on != index)) {
-        IGNORE(netlink_delete_addr(f->netlink, leased_on, &e->address,
-                                   (uint8_t)(8 * e->address.len))); /* it expires */
+        /* If the deletion fails, the lease still expires by itself. */
+        IGNORE(
+            netlink_delete_addr(f->netlink, leased_on, &e->address, (uint8_t)(8 * e->address.len)));
         f->interfaces_until = 0;
         log_info("floating", "this node has given up %s", e->text);
     }

@@ -15,7 +15,7 @@
 #include "node/worker/host/host_address.h"
 #include "overlaynet/kernel/netlink.h"
 
-#define FRAMES_MAX 256 /* of one call */
+#define FRAMES_MAX 256 /* the most frames that one call of lan_read() reads */
 
 static const struct sockaddr_ll *ethernet_of(const struct ifaddrs *i)
 {

@@ -28,7 +28,7 @@ static bool is_retry_due(struct plan *p, const struct volume *v)
            plan_is_due(p, v->last_move.ended_at + COPY_RETRY_NS);
 }
 
-/* Returns whether the group's move to the holder of `to` has begun. */
+/* Tries to move the group of `v` to the holder of `to`. Returns whether the move has begun. */
 static bool move_group(struct plan *p, const struct volume *v, const struct volume *to)
 {
     const struct id node = to->node_id;
@@ -63,7 +63,8 @@ static void gather_for_task(struct plan *p, const struct task *t)
     }
     if (apart == NULL)
         return;
-    /* A constraint of one group's services may forbid the cheaper direction. */
+    /* Move the smaller volume. If its group cannot move, for example because of a service's
+     * constraint, try the opposite direction. */
     if (apart->size <= first->size)
         (void)(move_group(p, apart, first) || move_group(p, first, apart));
     else
@@ -86,7 +87,8 @@ void gather_holders(struct plan *p)
     }
 }
 
-/* A task with the claim of another node's volume is stopped, as after a move: see handover.h. */
+/* Adds the claim `v` to a task that runs on another node than the holder. The task is then stopped
+ * as after a move, and its successor starts on the holder: see handover.h. */
 static void join(struct plan *p, const struct id *task_id, const struct volume *v)
 {
     struct task *t = plan_edit_task(p, task_id);
@@ -102,7 +104,8 @@ static void join(struct plan *p, const struct id *task_id, const struct volume *
     p->err = -ENOMEM;
 }
 
-/* A task that could not start on the holder keeps running where it is. */
+/* Returns whether a task of the service could start on the holder of `v`. If not, the service's
+ * tasks keep running where they are. */
 static bool suits_holder(struct plan *p, const struct service *s, const struct volume *v)
 {
     struct id volume = v->id, service = s->id;
@@ -147,7 +150,8 @@ bool gather_tasks(struct plan *p)
              w++) {
             const struct volume *v = volume_named(p, w->name);
 
-            /* The conversion stops the holder's tasks after its rounds, so the service is interrupted only once. */
+            /* Wait until precopying is over. The conversion to a mirrored volume then stops the
+             * holder's tasks anyway, so the service is interrupted only once. */
             if (w->is_to_survive && (w->is_of_replicas || w->is_read_only) &&
                 volume_is_mirrored(v) && !v->mirror->is_precopying && gather_tasks_of(p, s, v))
                 has_joined = true;
@@ -156,7 +160,8 @@ bool gather_tasks(struct plan *p)
     return has_joined;
 }
 
-/* The mirror that stays is one that is in sync, and among those the largest. */
+/* Of two volumes whose mirrors must share a node, returns whether the mirror of `v` is the one that
+ * stays. A mirror that is in sync wins, then the larger volume, then the lower ID. */
 static bool stays_rather_than(const struct volume *v, const struct volume *other)
 {
     if (v->mirror->set.is_in_sync != other->mirror->set.is_in_sync)

@@ -354,8 +354,8 @@ static void set_newer_mirror_aside(struct plan *p, struct volume *v)
     mirror_abandon(p, v, v->mirror->set.mirror.node_id);
 }
 
-/* Fails if the managers that are up would lack a quorum without the holder. Nobody could then promote
- * the mirror. */
+/* Fails if the managers that are up would lack a quorum without the holder. After the holder's
+ * loss, there would be no leader to promote the mirror. */
 static int check_quorum(const struct plan *p, const struct volume *v, struct errmsg *why)
 {
     const struct node *holder = plan_get_node(p, &v->node_id);

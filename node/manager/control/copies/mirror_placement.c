@@ -239,8 +239,9 @@ const struct node *mirror_choose_successor(struct plan *p, const struct volume *
     return NULL;
 }
 
-/* A drained node will not recover, so there is nothing to wait for. Only a new holder gets the time to
- * mount the volume first. Returns whether the mirror was replaced. */
+/* Replaces the mirror if its node `present` is drained, and returns whether it did. Unlike an unfit
+ * node, a drained node gets no time to recover. The replacement waits only until the holder has
+ * mounted the volume and another node can take the mirror. */
 static bool leave_drained_node(struct plan *p, const struct volume *v, const struct node *present)
 {
     const struct node *next = drain_moves_copies(p->store, present) && v->mirror->is_mounted
@@ -276,8 +277,10 @@ static void replace_unfit(struct plan *p, const struct volume *v, const struct n
     rank = rank_of(p, &g, next);
     if (m->set.is_in_sync && rank.room == ROOM_LACKING)
         return;
-    /* A node that could not make the image has nothing to recover, so a node with more room follows at
-     * once. Without that condition, nodes that all refuse would be tried in a tight loop. */
+    /* Once the time to recover is over, replace the mirror, unless it works and the next node is
+     * hindered. Before that time, only a node that could not create the image gets here. Replace it
+     * only with a node that has more room, or nodes that all refuse would be tried in a tight
+     * loop. */
     if (is_due ? !(is_working && rank.is_hindered) : rank.room < rank_of(p, &g, present).room)
         mirror_place_group(p, &g, next->id);
 }
@@ -331,8 +334,9 @@ static bool can_swap_with(const struct volume *v, const struct id *to)
            str_is_empty(v->mirror->of_mirror.error) && id_equal(&v->mirror->set.mirror.node_id, to);
 }
 
-/* The holder is up, so this is a move rather than a failover: tasks that still run there stop in order,
- * and keep what they have not synced. A drain moves the volume by itself. */
+/* Moves the group to its mirrors' node if the group's tasks do not fit on the holder. The holder is
+ * up, so this is a move rather than a failover: tasks that still run there stop cleanly, and lose
+ * no unsynced writes. A drained holder is left to drain.c. */
 static void leave_unfit_holder(struct plan *p, const struct volume *v)
 {
     const struct node *holder = plan_get_node(p, &v->node_id);
@@ -341,7 +345,7 @@ static void leave_unfit_holder(struct plan *p, const struct volume *v)
 
     if (!volume_has_source(p, v) || node_is_drained(holder))
         return;
-    /* Each attempt may interrupt the group's other services. */
+    /* Wait after a failed move, because each attempt may interrupt the group's other services. */
     if (!str_is_empty(v->last_move.error) && !plan_is_due(p, v->last_move.ended_at + COPY_RETRY_NS))
         return;
     g = group_by_tasks(p, v);

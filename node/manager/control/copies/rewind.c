@@ -19,9 +19,10 @@
 #include "node/manager/control/copies/mirror.h"
 #include "node/manager/control/plan/invariants.h"
 
-/* For each step before the writing. Tasks may take minutes to stop. */
+/* The time limit of each step before the writing. Tasks may take minutes to stop. */
 #define STEP_NS (600 * (int64_t)NS_PER_S)
-/* The oldest point moves each minute, and is stored only this often, since that costs a log entry. */
+/* The time of the oldest point advances each minute. It is stored only in steps of this size, since
+ * each stored value costs a log entry. */
 #define OLDEST_STEP_NS (10 * POINTS_INTERVAL_NS)
 
 static struct volume_rewind *rewind_of(const struct volume *v)
@@ -61,7 +62,8 @@ static int check_at_rest(const struct volume *v, struct errmsg *why)
                           "again afterwards");
     if (mirror_is_in_doubt(m))
         return errmsg_set(why, ERR_CONFLICT, MIRROR_IN_DOUBT);
-    /* Such flushes would block, so the tasks would stay stopped. */
+    /* A rewind needs an unmount. If writes need both copies and no mirror is in sync, the unmount's
+     * flush would block, and the tasks would stay stopped. */
     if (m->set.needs_both && !m->set.is_in_sync)
         return errmsg_set(why, ERR_CONFLICT,
                           "its writes wait for a mirror; use --min-copies 1 first");
@@ -92,7 +94,7 @@ int rewind_request(struct plan *p, const struct volume *seen, wall_ns target, co
     if (mirror_is_rewound(seen->mirror))
         return errmsg_set(why, ERR_CONFLICT,
                           "it is being rewound already; see `shoal volume status`");
-    /* The current point would cover any future time. */
+    /* Refuse a time in the future, which would otherwise match the current point. */
     if (target <= 0 || target > p->now.wall + POINTS_INTERVAL_NS)
         return errmsg_set(why, ERR_INVALID, "the time must lie in the past");
     if ((v = plan_edit_volume(p, &seen->id)) == NULL)
@@ -162,13 +164,14 @@ void rewind_follow_holder(struct plan *p, struct volume *v, const struct mirror_
         break;
     case REWIND_MARKING:
         r->origin = s->points.current;
-        /* After a failover, the new holder may lack the target. */
+        /* Check the target point again: after a failover, the new holder may lack it. */
         if (r->origin != 0)
             follow_check(p, v, s);
         r->is_done = r->origin != 0;
         break;
     case REWIND_WRITING:
-        /* While the writer's device is attached, the volume counts as mounted, and would get its tasks too early. */
+        /* The writing is done only once its block device is detached. Until then the volume counts
+         * as mounted, so its tasks would start too early. */
         r->is_done = s->points.outcome == REWIND_WRITTEN && !s->is_attached;
         if (s->points.outcome == REWIND_UNREADABLE)
             note_error(p, v,
@@ -233,7 +236,8 @@ static bool has_finished(struct plan *p, const struct volume *v, struct errmsg *
 
 void rewind_reconcile(struct plan *p, struct volume *v)
 {
-    const struct volume_rewind r = *rewind_of(v); /* its error is not used */
+    /* Only the numbers and IDs of this copy are read; enter() may free its `error`. */
+    const struct volume_rewind r = *rewind_of(v);
     struct errmsg why = { "" };
     bool have_all_finished = true;
     struct group g;
@@ -251,7 +255,9 @@ void rewind_reconcile(struct plan *p, struct volume *v)
     for (size_t i = 0; i < g.count; i++)
         have_all_finished =
             has_finished(p, plan_get_volume(p, &g.volumes[i]), &why) && have_all_finished;
-    /* A return has no alternative, so its error is only kept for the user. */
+    /* An error before the writing ends the rewind. An error during the writing begins the return to
+     * the origin. That return cannot be given up, so an error during it is only kept for the
+     * user. */
     if (why.text[0] != '\0' && !r.is_returning)
         enter(p, &g, r.step == REWIND_WRITING ? REWIND_WRITING : REWIND_NONE, why.text);
     else if (have_all_finished)

@@ -6,9 +6,11 @@
 
 #include "base/collections/omap_records.h"
 
-#define LINK_WAIT_NS       (10 * NS_PER_S)
-#define GOOD_NS            (60 * NS_PER_S)
-#define RELAPSES_MAX       5 /* that lengthen it */
+#define LINK_WAIT_NS (10 * NS_PER_S)
+#define GOOD_NS      (60 * NS_PER_S)
+/* Each relapse doubles GOOD_NS, the time without evidence that ends a condition, but at most this
+ * many times. */
+#define RELAPSES_MAX       5
 #define EVACUATE_NS        (300 * NS_PER_S)
 #define FAILURE_AGE_NS     (300 * NS_PER_S)
 #define FAILED_SERVICES    3
@@ -29,11 +31,13 @@ struct course {
 
 struct seen {
     struct course courses[CONDITION_KINDS];
-    mono_ns unlinked_at; /* 0: it has a link, or is not alive */
+    /* Since when the node has been alive without a link; 0: it has a link, or is not alive. */
+    mono_ns unlinked_at;
     bool has_clock;
-    int64_t clock_s; /* its time when this leader's monotonic clock was at 0 */
-    struct id
-        failed[FAILED_SERVICES]; /* that run elsewhere, since the last task that started here */
+    int64_t clock_s; /* the node's wall time when this leader's monotonic clock was at 0 */
+    /* The services whose tasks have failed to start on this node but run elsewhere, since a task
+     * last started here. */
+    struct id failed[FAILED_SERVICES];
     size_t failed_count;
     mono_ns failed_at;
 };
@@ -48,7 +52,8 @@ void conditions_forget(struct conditions *c, const struct id *node)
     free(omap_remove(&c->by_node, id_slice(node)));
 }
 
-/* NULL: no memory. Then there is no news of the node until the next time. */
+/* Returns the record of the node, which is created if needed. Returns NULL if memory runs out; the
+ * caller then skips the node this time. */
 static struct seen *seen_of(struct conditions *c, const struct id *node)
 {
     return omap_open_record(&c->by_node, id_slice(node), sizeof(struct seen));
@@ -79,7 +84,8 @@ void conditions_saw_clock(struct conditions *c, const struct id *node, wall_ns t
     s->clock_s = clock_of(time, now);
 }
 
-/* What fails everywhere says nothing about a node. */
+/* Returns whether a task of the same spec runs on another node. A spec that fails on every node is
+ * no evidence against one node. */
 static bool runs_elsewhere(const struct store *store, const struct task *t)
 {
     struct store_iter it;
@@ -160,13 +166,14 @@ bool conditions_trust_own_clock(struct conditions *c, const struct plan *p)
 struct examination {
     struct plan *p;
     const struct liveness *liveness;
-    int64_t clock_s; /* the common one */
+    int64_t clock_s; /* the clock that most nodes agree on: see common_clock() */
     bool may_move;
     struct errmsg text;
 };
 
-/* A node that gossip has lost too is about to count as down. One whose link a former leader has missed
- * gets no new time. */
+/* Returns whether the node is alive, but has had no link to the leader for LINK_WAIT_NS. A node
+ * that gossip has lost too does not count, because it is about to count as down. If the condition
+ * is already stored, as by a former leader, the wait does not start again. */
 static bool lacks_link(struct examination *e, const struct node *n, struct seen *s)
 {
     const struct condition *stored = condition_find(&n->status.conditions, CONDITION_LINK);
@@ -182,7 +189,8 @@ static bool lacks_link(struct examination *e, const struct node *n, struct seen 
     return (stored != NULL && !stored->is_over) || has_lasted(e->p, s->unlinked_at, LINK_WAIT_NS);
 }
 
-/* Borrows until the next call; NULL: there is none. */
+/* Returns the evidence that the node has this kind of condition, as text for the user, or NULL if
+ * there is none. The text is valid until the next call. */
 static const char *evidence_of(struct examination *e, const struct node *n, struct seen *s,
                                enum condition_kind kind)
 {
@@ -266,7 +274,9 @@ static void examine(struct examination *e, const struct node *n, struct seen *s)
     fields_deinit(&node_status_type, &now);
 }
 
-/* A link that is lost counts at once: nodes that lose theirs together are not noticed together. */
+/* Returns whether at least half of the ready nodes have no serious fault. A lost link counts here
+ * at once, without LINK_WAIT_NS, because links that fail together are noticed at different
+ * times. */
 static bool are_most_sound(struct conditions *c, struct examination *e, struct objects_view nodes)
 {
     size_t ready = 0, sick = 0;

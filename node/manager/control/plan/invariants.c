@@ -47,12 +47,14 @@ static void check_mirror_set(struct plan *p, const struct volume *before,
     /* A set in doubt may be replaced with whatever set a node reports. */
     if (mirror_is_in_doubt(before->mirror) || fields_equal(&mirror_set_type, old, set))
         return;
-    /* The nodes would ignore the change, and the holder could drop a mirror that was promoted. */
+    /* A changed set needs a new version. Otherwise the nodes would ignore the change, and the
+     * holder could drop a mirror that was promoted. */
     PLAN_REQUIRE(p, after->name, set->version != old->version);
     /* Only a new epoch fences the former holder. */
     PLAN_REQUIRE(p, after->name,
                  id_equal(&set->holder.id, &old->holder.id) || set->epoch != old->epoch);
-    /* A faulty node could break these with its reports, so they do not refuse the plan. */
+    /* A faulty node could break the next rules with its reports, so only debug builds check them,
+     * and they do not refuse the plan. */
     DCHECK(set->version > old->version);
     DCHECK(set->epoch >= old->epoch);
     DCHECK(IMPLIES(set->epoch != old->epoch, !set->is_in_sync));
@@ -63,7 +65,8 @@ static void check_volume(struct plan *p, const struct volume *before, const stru
     bool has_new_holder =
         !id_equal(&before->node_id, &after->node_id) && plan_get_node(p, &after->node_id) != NULL;
 
-    /* Otherwise the tasks, copies and jobs of the former data would count as current. */
+    /* The epoch never falls, and rises with a new holder. Otherwise the tasks, copies and jobs of
+     * the former data would count as current. */
     PLAN_REQUIRE(p, after->name, after->epoch >= before->epoch);
     PLAN_REQUIRE(p, after->name, IMPLIES(has_new_holder, after->epoch > before->epoch));
     if (has_same_mirror(before, after))

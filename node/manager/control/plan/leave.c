@@ -93,7 +93,8 @@ void task_shut(struct plan *p, const struct id *task_id, enum task_state desired
     t->leaving = desired;
 }
 
-/* Every reachable node routes by the task as it is stored. */
+/* Returns whether the task's present state is stored, and every reachable node has applied that
+ * state to its routing. */
 static bool is_routed(struct plan *p, const struct task *t)
 {
     const struct task *stored = plan_stored_task(p, t);

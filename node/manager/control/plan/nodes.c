@@ -19,14 +19,19 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#define FIRST_CONTACT_NS (600 * NS_PER_S) /* a join gives up after a tenth of it */
+/* How long an admitted node may stay unheard of before it is removed. A node gives up joining after
+ * a tenth of this time. */
+#define FIRST_CONTACT_NS (600 * NS_PER_S)
 
-#define CROWD_MIN     8               /* so many missing nodes are no coincidence */
-#define CROWD_WAIT_NS (30 * NS_PER_S) /* for the next of them to come back */
-#define CROWD_WAIT_MAX \
-    (300 * NS_PER_S) /* or one node that comes and goes would shield all others */
-#define STARVED_WAIT_NS \
-    (10 * NS_PER_S) /* for a daemon to start once there is processor time again */
+/* From this many missing nodes on, a common cause is assumed. */
+#define CROWD_MIN 8
+/* How long grace times are extended for the next missing node to come back. */
+#define CROWD_WAIT_NS (30 * NS_PER_S)
+/* The longest extension of a grace time. Without a limit, one node that comes and goes would keep
+ * all other missing nodes from counting as down. */
+#define CROWD_WAIT_MAX (300 * NS_PER_S)
+/* How long a daemon gets to start, once the leader has processor time again. */
+#define STARVED_WAIT_NS (10 * NS_PER_S)
 
 struct heard {
     enum control_hearing what;
@@ -36,11 +41,11 @@ struct heard {
 struct liveness {
     mono_ns unreachable_grace, stopped_grace, unknown_grace, started;
     uint64_t doubted_index;
-    size_t present; /* nodes that were not missing in the last pass; 0: there was none */
+    size_t present; /* nodes that were present in the last pass; 0: there was no pass yet */
     /* The lowest number of missing nodes since the last pass in which at least CROWD_MIN were missing. */
     size_t fewest_missing;
-    mono_ns crowd_until;   /* no grace time ends before that */
-    mono_ns starved_until; /* the same, of nodes whose daemon is probably starting */
+    mono_ns crowd_until;   /* no grace time ends before this time */
+    mono_ns starved_until; /* likewise, but only for nodes whose daemon is probably starting */
     struct omap by_node;   /* id -> struct heard *, owned */
 };
 
@@ -92,7 +97,7 @@ void liveness_add(struct liveness *l, const struct id *node, enum control_hearin
     if (heard == NULL) {
         heard = omap_add_record(&l->by_node, id_slice(node), sizeof(*heard));
         if (heard == NULL)
-            return; /* it will be reported again */
+            return; /* out of memory; the node's liveness will be reported again */
     } else if (heard->what == what) {
         return;
     }
@@ -125,7 +130,8 @@ static bool is_linked(const struct plan *p, const struct node *n)
     return links->is_linked == NULL || links->is_linked(links->ctx, &n->id);
 }
 
-/* Links show a loss sooner than gossip does, but a new leader does not have them yet. */
+/* Returns whether the node is alive and has a link to the leader. A link shows a loss sooner than
+ * gossip does. But a new leader has no links yet, so at first gossip alone decides. */
 static bool is_present(const struct liveness *l, const struct plan *p, const struct node *n)
 {
     return liveness_is_alive(l, &n->id) &&
@@ -147,8 +153,9 @@ static void watch_crowd(struct liveness *l, const struct plan *p, struct objects
     }
     have_gone = l->present == 0 || present < l->present;
     have_returned = l->present != 0 && present > l->present;
-    /* Each of the last few extends the wait only once, or one node that comes and goes would keep it
-     * up for ever, and delay every later loss. */
+    /* When fewer than CROWD_MIN nodes are still missing, a node that returns extends a running wait
+     * only if the number of missing nodes reaches a new low. Otherwise one node that comes and goes
+     * would extend the wait for ever, and delay the handling of every later loss. */
     is_straggler = missing < l->fewest_missing && p->now.mono < l->crowd_until;
     if ((have_gone && missing >= CROWD_MIN && missing > present) ||
         (have_returned && (missing >= CROWD_MIN || is_straggler)))
@@ -212,7 +219,8 @@ static void set_state(struct plan *p, const struct id *id, enum node_state state
         return;
     n->status.state = state;
     n->status.since = p->now.wall;
-    /* It may return with another disk, and is ready before it has listed that. */
+    /* The node may return with another disk, and counts as ready before it has listed the volumes
+     * on that disk. */
     if (state == NODE_DOWN)
         n->description.volumes.is_stale = true;
     if (n->manager != NULL)
@@ -222,8 +230,9 @@ static void set_state(struct plan *p, const struct id *id, enum node_state state
         p->err = -ENOMEM;
 }
 
-/* A new leader begins with what gossip knows, so it lacks news of a node only if it has just started
- * itself. Gossip does not end the doubt: it carries nothing about tasks. */
+/* Returns whether the stored state of the node and its tasks may be stale. A new leader begins with
+ * what gossip knows, so it lacks news of a node only if the leader's own daemon has just started.
+ * Gossip carries nothing about tasks, so the doubt ends only when the node also has a link. */
 static bool is_in_doubt(const struct liveness *l, const struct plan *p, const struct node *n)
 {
     if (node_is_unconfirmed(n))
@@ -285,7 +294,8 @@ const struct node *live_node_lacking(const struct store *s, enum capability c)
     return NULL;
 }
 
-/* As the leader it would place tasks with rules on any node. */
+/* Returns whether a service has network rules, and the node's version does not know such rules. As
+ * the leader, the node would place that service's tasks on nodes that cannot enforce the rules. */
 static bool would_ignore_rules(const struct store *store, const struct node *n)
 {
     struct store_iter it;
@@ -298,8 +308,9 @@ static bool would_ignore_rules(const struct store *store, const struct node *n)
     return false;
 }
 
-/* A node whose desired role is manager gets a Raft id; one that is demoted loses it. One that lost its
- * log gets another: the old member may have voted, and must not vote again. */
+/* Gives a Raft ID to a node whose desired role is manager, and takes it from a demoted node. A
+ * manager that has lost its log gets a new ID, because it may have voted under the old ID, and must
+ * not vote twice. */
 static void assign_raft_id(struct plan *p, const struct node *seen)
 {
     bool wanted = seen->spec.role == ROLE_MANAGER;
@@ -310,7 +321,9 @@ static void assign_raft_id(struct plan *p, const struct node *seen)
     if (wanted == has)
         return;
     if (wanted && node_cannot_store(p->store, seen) != NULL)
-        return; /* promoted while the first of those was written */
+        /* The node's version would lose some of the cluster's state. That can happen if the node
+         * was promoted while the first object of such a kind was being written. */
+        return;
     if (wanted && would_ignore_rules(p->store, seen))
         return;
     n = plan_edit_node(p, &seen->id);
@@ -364,7 +377,8 @@ bool nodes_reconcile(struct liveness *l, struct plan *p)
         enum node_state state = state_of(l, p, n, &at);
         struct id id = n->id;
 
-        if (!has_removed && has_failed_to_join(l, p, n)) { /* one a pass: a manager must remain */
+        /* Remove only one node in each pass, so that the last manager is never removed. */
+        if (!has_removed && has_failed_to_join(l, p, n)) {
             plan_remove(p, OBJECT_NODE, &id);
             (void)plan_create_as(p, OBJECT_REMOVAL, &id); /* p->err says if it failed */
             has_removed = true;

@@ -10,11 +10,14 @@
 #include "base/collections/omap_records.h"
 #include "node/manager/control/plan/invariants.h"
 
-#define ARENA_LEN_MAX     (256 * MIB)
-#define CACHE_LEN_MIN     1024
-#define CACHE_FROM        128 /* tasks in one list */
-#define CHANGE_EFFORT     8   /* it is copied, encoded, applied and sent */
-#define LISTED_PER_EFFORT 8   /* objects in a list of all */
+#define ARENA_LEN_MAX (256 * MIB)
+#define CACHE_LEN_MIN 1024
+/* The cache is used once a service has this many tasks. */
+#define CACHE_FROM 128
+/* The effort that one change counts for, since it is copied, encoded, applied and sent. */
+#define CHANGE_EFFORT 8
+/* Listing this many objects with plan_all() counts as one unit of effort. */
+#define LISTED_PER_EFFORT 8
 
 struct plan_entry {
     enum change_op op;
@@ -44,7 +47,7 @@ static uint64_t cache_hash(unsigned kind, const struct id *id)
     return (bits * UINT64_C(0x9e3779b97f4a7c15) & ~(uint64_t)UINT8_MAX) | kind;
 }
 
-/* The place of the object, or else a free one. */
+/* Returns the cache's entry for the object, or else the free entry where it would go. */
 static struct cached *cache_place(struct plan_cache *c, uint64_t hash, const struct id *id)
 {
     for (size_t i = (size_t)(hash >> 40);; i++) {
@@ -73,7 +76,8 @@ static void cache_set(const struct plan *p, unsigned kind, const struct id *id,
     *at = (struct cached){ .object = object, .hash = hash };
 }
 
-/* Begins a new one unless `count` more objects fit. Without memory it is only slower. */
+/* Replaces the cache with an empty one, unless `count` more objects fit. If memory runs out, the
+ * plan works without a cache, and is only slower. */
 static void cache_reserve(struct plan *p, size_t count)
 {
     size_t len = CACHE_LEN_MIN;
@@ -174,7 +178,7 @@ static int compare_with_task(const void *id, const void *task)
     return id_cmp(id, &(*(const struct task *const *)task)->id);
 }
 
-/* From now on lookups and lists have `object`; NULL: none. */
+/* Makes later lookups and lists return `object` for this ID. `object` is NULL after a removal. */
 static void show(struct plan *p, unsigned kind, const struct id *id, const struct object *object)
 {
     const struct tasks_view *listed = &p->listed_tasks;
@@ -187,7 +191,8 @@ static void show(struct plan *p, unsigned kind, const struct id *id, const struc
         p->listed_now[at - listed->items] = object;
 }
 
-/* Takes `object`. NULL and p->err: no memory. */
+/* Records a change, and takes ownership of `object`. Returns NULL and sets p->err if memory runs
+ * out. */
 static struct plan_entry *add(struct plan *p, unsigned kind, const struct id *id, enum change_op op,
                               struct object *object)
 {
@@ -490,7 +495,8 @@ int plan_finish(struct plan *p, struct transaction *out)
                   "each kind has its turn; no plan changes a stack, a maintenance or a grant");
     plan_check_invariants(p);
     rc = p->err;
-    if (rc == 0) /* no task gets its node without its claim */
+    /* Volumes come first, so that no task is assigned to a node without its claim being stored. */
+    if (rc == 0)
         rc = finish_kind(p, OBJECT_VOLUME, FINISH_KNOWN, out, &len);
     if (rc == 0)
         rc = finish_kind(p, OBJECT_VOLUME, FINISH_CREATED, out, &len);

@@ -18,33 +18,37 @@ struct reserved {
     int64_t cpus, memory;
 };
 
-/* Which of the room that a node keeps for failovers a task may take: failover_room.c. */
+/* How much a task may take of the room that a node keeps for failovers: see failover_room.c. */
 enum entitlement { TAKES_FREE_ROOM, TAKES_STANDBY_ROOM, TAKES_ANY_ROOM };
 
 struct candidate {
     const struct node *node;
-    bool is_avoided;       /* because of a condition */
-    struct node_load load; /* only while the schedule is made */
+    /* The node has a condition (a recorded fault), so new tasks prefer any other node. */
+    bool is_avoided;
+    struct node_load load; /* valid only in schedule_new() */
     int64_t cpus_left, memory_left;
-    struct reserved awaited, standby; /* parts of what is left: failover_room.c */
+    /* The parts of the free resources that are kept for failovers: see failover_room.c. */
+    struct reserved awaited, standby;
     struct generic_pool generic;
     const struct arrival *arrivals;
     size_t tasks;         /* of all services, without those that are stopping */
     size_t service_tasks; /* of the service being placed */
-    bool has_failed;      /* a task of that service, recently */
-    size_t spec_failed;   /* weight of those with the current spec */
-    size_t replaced;      /* of service_tasks, those that the task being placed replaces */
-    enum filter
-        misfit;    /* by constraints or platform of the current placement; FILTER_COUNT: it fits */
+    bool has_failed;      /* a task of that service has recently failed here */
+    size_t spec_failed;   /* the weighted count of recent failures here with the current spec */
+    size_t replaced;      /* how many of service_tasks the task being placed replaces */
+    /* The result of filter_misfit() for the current placement; FILTER_COUNT: the node fits. */
+    enum filter misfit;
     bool may_lack; /* the current spec needs a capability, so version and host access count */
     bool
         lacks_mirrors; /* the current spec asks for a mirrored volume, which the node cannot mount */
     unsigned holder_drawbacks; /* as the holder of that volume; 0: none */
-    unsigned held_volumes;     /* mirrored ones; counted only for a service that is to survive */
+    /* The number of mirrored volumes that the node holds. It is counted only for a service with
+     * `survive: true`. */
+    unsigned held_volumes;
     /* For each spread preference: the service's tasks, without replaced ones, on all nodes that have this
      * node's values up to that preference. Those nodes share the counter. */
     size_t **spread;
-    /* These three are set only in a copy that is asked for one task. */
+    /* The next three fields are set only in a copy of the candidate, made to filter one task. */
     bool ignores_drain;
     bool ignores_passing; /* host ports, the limit of replicas, and a full disk */
     enum entitlement entitlement;
@@ -52,18 +56,19 @@ struct candidate {
     struct candidate *next; /* in its block */
 };
 
-/* Some nodes with the same values of all spread preferences. Their order changes only when one of them
- * changes, so placing a task compares the nodes of one block, and the best of each other. */
+/* A block is a set of nodes that have the same values for all spread preferences. The ranking
+ * within a block changes only when one of its nodes changes. So placing a task compares the nodes
+ * of the changed block, and only the best node of every other block. */
 struct block {
     struct candidate *first;
     size_t count;
     bool has_best;                     /* `best` is up to date */
     struct candidate *best;            /* NULL: none suits */
     bool has_refused;                  /* `refused` is as up to date as `best` */
-    uint8_t refused[FILTER_COUNT + 1]; /* its nodes by the filter that excludes them */
+    uint8_t refused[FILTER_COUNT + 1]; /* how many of its nodes each filter excludes */
 };
 
-/* A task in service_tasks. */
+/* The slot and the node of one task that is counted in service_tasks. */
 struct seat {
     uint64_t slot;
     struct candidate *candidate;
@@ -77,9 +82,12 @@ struct home {
     struct candidate *shunned;             /* the task goes there only if no other node suits */
     struct id predecessor_id;
     bool has_volume, predecessor_stops;
-    bool has_images;      /* the node has pre-pulled them: node/manager/control/tasks/prepull.h */
-    bool move_has_failed; /* of its volume: it runs on a drained holder rather than nowhere */
-    bool is_kept; /* it counts in service_tasks, so that other slots do not take its place */
+    /* The node has pre-pulled the task's images: see node/manager/control/tasks/prepull.h. */
+    bool has_images;
+    /* The last move of the task's volume has failed, so the task may run on a drained holder. */
+    bool move_has_failed;
+    /* The task counts in the home's service_tasks, so that other slots do not take its place. */
+    bool is_kept;
 };
 
 struct schedule {
@@ -96,7 +104,7 @@ struct schedule {
     struct block *blocks;
     size_t block_count;
     size_t preferences;
-    const struct candidate *shunned; /* by the task being placed */
+    const struct candidate *shunned; /* the node that the task being placed avoids */
     bool has_served_waiting;
     bool has_standby_room; /* on some candidate */
 };
@@ -106,7 +114,7 @@ static inline const struct resources *reservations(const struct task *t)
     return t->spec.resources == NULL ? NULL : t->spec.resources->reservations;
 }
 
-/* schedule.c: NULL: no such node. */
+/* schedule.c: returns the candidate for the node, or NULL if there is no such node. */
 struct candidate *schedule_candidate(struct schedule *s, const struct id *node);
 void candidate_count_task(struct candidate *c, const struct task *t);
 void candidate_add_arrival(struct plan *p, struct candidate *c, const struct task *t);
@@ -135,41 +143,44 @@ static inline enum filter refusal(struct plan *p, const struct task *t, const st
 /* filter.c: FILTER_CONSTRAINT, FILTER_PLATFORM, or FILTER_COUNT if the placement allows the node. */
 enum filter filter_misfit(const struct placement *placement, const struct node *n);
 
-/* failover_room.c. The first sets `awaited` and `standby` of all candidates. */
+/* failover_room.c: failover_room_keep() sets `awaited` and `standby` of all candidates. */
 void failover_room_keep(struct schedule *s, struct plan *p);
-void failover_room_enter(struct plan *p, struct candidate *c,
-                         const struct task *t); /* when it is placed */
+/* Takes a task that is being placed on `c` out of the candidate's `awaited` room. */
+void failover_room_enter(struct plan *p, struct candidate *c, const struct task *t);
 struct reserved failover_room_left(const struct candidate *c, const struct task *t);
-/* Counts the tasks that wait for a volume on the candidate, and those that come if the node `lost` is lost,
- * apart from those of the group. `lost` may be NULL. */
+/* Adds to `awaited` of `c` the tasks that are about to follow a volume to that node, and the tasks
+ * that would fail over to it if the node `lost` were lost. The tasks of group `g` are left out.
+ * `lost` may be NULL. */
 void failover_room_count_others(struct plan *p, struct candidate *c, const struct group *g,
                                 const struct id *lost);
 
-/* room.c: how `t` gets to h->candidate; MOVES: not at all. *out_refusal is what excludes it now. */
+/* room.c: returns whether and when `t` fits on its home, h->candidate; MOVES means that it does
+ * not. *out_refusal is the filter that excludes the home now. */
 enum homing { MOVES, STAYS, WAITS, STOPS_FIRST };
 enum homing room_at_home(struct plan *p, const struct task *t, const struct home *h,
                          enum filter *out_refusal);
 
-/* What the claims of a task's volumes say. Each may be NULL. One without an id is a copy that the task
- * uses without a claim. */
+/* The volumes that tie a task to a node. Each pointer may be NULL. A volume without an ID stands
+ * for a copy that the task uses without a claim. */
 struct tie {
     const struct volume *volume;  /* the task can only go to its holder */
-    const struct volume *apart;   /* a second one, with another holder */
+    const struct volume *apart;   /* a second such volume, with another holder */
     const struct volume *cache;   /* the task prefers its holder */
     struct wanted_volumes wanted; /* to be claimed on the node that the task gets */
 };
 
-/* tie.c: first claims the copies that nodes have of volumes without a claim. `h` may be NULL. */
+/* tie.c: returns the task's tie. If a volume has no claim but a node has a copy, this may first
+ * create a claim on that node. `h` may be NULL. */
 struct tie tie_of(const struct schedule *s, struct plan *p, const struct task *t,
                   const struct home *h);
 
 /* home.c: fills s->homes from the tasks of s->service. */
 void home_find_all(struct schedule *s, struct plan *p, const struct tasks_view *tasks);
 
-/* home.c: NULL: the task has a node, or belongs to a job. */
+/* home.c: returns the task's home, or NULL if the task has a node or belongs to a job. */
 struct home *home_of(const struct schedule *s, const struct task *t);
 
-/* home.c: accepts NULL. */
+/* home.c: sets whether the task counts in service_tasks of its home. `h` may be NULL. */
 void home_set_kept(const struct schedule *s, struct home *h, bool is_kept);
 
 #endif /* NODE_MANAGER_CONTROL_SCHEDULE_IMPL_H */

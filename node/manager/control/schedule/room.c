@@ -69,7 +69,7 @@ enum homing room_at_home(struct plan *p, const struct task *t, const struct home
     c.ignores_drain = h->move_has_failed;
     if (h->has_volume) {
         c.service_tasks -= c.replaced;  /* the old and the new task count as one replica */
-        c.entitlement = TAKES_ANY_ROOM; /* no other node has its data */
+        c.entitlement = TAKES_ANY_ROOM; /* no other node has the task's data */
     }
     *out_refusal = refusal(p, t, &c);
     if (*out_refusal == FILTER_COUNT)

@@ -122,7 +122,8 @@ static size_t count_failure(const struct plan *p, const struct task *t)
         return 0;
     if (!task_has_failed(&t->status))
         return 0;
-    /* The node lacks the source of a bind too, but that shows only when the task starts. */
+    /* A node that lacks the source of a bind mount counts in full too. That shows only when the
+     * task starts, so the task's state is "failed" rather than "rejected". */
     return t->status.state == TASK_REJECTED ||
                    strstr(str_or_empty(t->status.err), FIXED_TEXT_NO_BIND_SOURCE) != NULL
                ? RECENT_FAILURES_MAX

@@ -172,7 +172,9 @@ static void tie_claimed(const struct question *q, struct tie *tie, const struct 
 
     if (keeps_own && (q->own != NULL || copy == NULL))
         add_copy(q, tie, &q->old->node_id, NEEDS);
-    else if (copy != NULL && !(q->w->is_read_only && q->own != NULL)) /* else it stays anyway */
+    else if (copy != NULL && !(q->w->is_read_only && q->own != NULL))
+        /* Use the separate copy. The condition leaves out a task that only reads and has its own
+         * copy, because such a task stays on its predecessor's node without a tie. */
         add_copy(q, tie, &copy->id, NEEDS);
     else if (!is_apart || (copy == NULL && !has_a_service(q->p, v)))
         follow(q, tie, v);

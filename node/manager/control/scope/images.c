@@ -13,7 +13,8 @@
 #include "node/manager/control/scope/impl.h"
 #include "node/shared/object/sidecar.h"
 
-/* A key that is revoked and granted again has the same ID, but another index. */
+/* Returns the text that identifies the grant as a namer, or "" for an admin (`g` is NULL). It
+ * includes the grant's index, because a key that is revoked and granted again has the same ID. */
 struct tenant scope_tenant(const struct grant *g)
 {
     struct tenant t = { "" };
@@ -30,7 +31,8 @@ static bool is_built(const char *image)
 
 /* --- Whether the cluster has had a grant of the role `deploy` */
 
-/* The history does not tell which role a grant had. */
+/* Returns whether the author of a revision is a grant that no longer exists. Revisions do not
+ * record a grant's role, so any revoked grant may have had the role `deploy`. */
 static bool is_by_revoked_grant(const struct store *s, const char *author)
 {
     const size_t len = strlen(SCOPE_AUTHOR);
@@ -39,7 +41,9 @@ static bool is_by_revoked_grant(const struct store *s, const char *author)
            store_find_name(s, OBJECT_GRANT, author + len) == NULL;
 }
 
-/* A manager before 0.14 does not set `had_pipeline`, and drops it. But it keeps the authors of revisions. */
+/* Returns whether the cluster has, or may have had, a grant of the role `deploy`. A manager before
+ * 0.14 does not set `had_pipeline`, and drops the field, so the grants and the authors of revisions
+ * are searched too. */
 static bool has_had_pipeline(const struct store *s)
 {
     struct store_iter it;
@@ -92,7 +96,8 @@ static int note_images(const struct task_spec *task, struct str_map *images)
     return rc;
 }
 
-/* An image that the service has now is not brought back, so other settings can still be rolled back. */
+/* Adds to `out` the built images that a rollback to `spec` would bring back. An image that the
+ * service already uses is left out, so that it cannot block a rollback of other settings. */
 static int note_restored(const struct store *s, const struct service_spec *spec,
                          struct str_map *out)
 {
@@ -110,7 +115,7 @@ static int note_restored(const struct store *s, const struct service_spec *spec,
     return rc;
 }
 
-/* Returns owned, also after an error. */
+/* Decodes the object of a change. The caller frees *out, also after an error. */
 static int decode(const struct change *c, struct object **out)
 {
     *out = object_new(c->kind);
@@ -119,7 +124,9 @@ static int decode(const struct change *c, struct object **out)
                                         &(struct errmsg){ "" });
 }
 
-/* The revision's specs are a change of the same transaction, unless the request is a repeated one. */
+/* If the stack's last revision is a rollback, adds the images that it brings back to `out`. The
+ * revision's specs are created by the same transaction; a repeated request has no such change, and
+ * adds nothing. */
 static int note_stack(const struct store *s, const struct transaction *t, const struct stack *st,
                       struct str_map *out)
 {
@@ -167,13 +174,15 @@ int scope_find_restored_images(const struct store *s, const struct transaction *
                                          : note_service(s, object_service(o), out);
         object_free(c->kind, o);
     }
-    /* Asking the nodes takes time, which a cluster without pipelines is spared. */
+    /* Asking the nodes for the images' namers takes time, so skip it in a cluster that has never
+     * had a grant of the role `deploy`. */
     if (out->count > 0 && !has_had_pipeline(s))
         str_map_clear(out);
     return rc;
 }
 
-/* An image without a namer passes, or no rollback could return to what an earlier version has built. */
+/* Fails if a revoked grant has named the image. An image without a namer passes, or no rollback
+ * could return to an image that an earlier version of Shoal has built. */
 int scope_check_restored_image(const struct store *s, const char *service, struct named_image image,
                                struct errmsg *why)
 {

@@ -49,7 +49,8 @@ struct task_memory {
     bool lacks_limit;
 };
 
-/* A reservation keeps memory from others too. */
+/* Adds up the memory of a task's containers. The main container counts with its limit or its
+ * reservation, whichever is larger, since a reservation also keeps memory from other tasks. */
 static int memory_of_task(const struct task_spec *task, struct task_memory *out)
 {
     const struct resource_requirements *r = task->resources;
@@ -72,7 +73,9 @@ static int memory_of_task(const struct task_spec *task, struct task_memory *out)
 
 /* --- All services */
 
-#define SLOTS_READ_MAX 256 /* of one service; further slots count like the last of these */
+/* The number of a service's slots whose volumes are read. Each further slot counts as much as the
+ * last slot that was read. */
+#define SLOTS_READ_MAX 256
 
 struct totals {
     struct grant_limits sums;
@@ -89,7 +92,8 @@ struct demand {
     struct totals totals;
 };
 
-/* Returns how many bytes the volume adds to those that were counted for it. */
+/* Raises the size that is counted for the volume `name` to at least `size`. Returns the
+ * increase. */
 static uint64_t add_size(struct demand *d, const char *name, uint64_t size)
 {
     uint64_t *counted = omap_open_record(&d->volumes, slice_of_str(name), sizeof(*counted)), more;
@@ -167,7 +171,8 @@ static void add_spec(struct demand *d, const struct service_spec *spec)
     add_mirrors(d, spec, replicas);
 }
 
-/* The tasks of an earlier spec stay while an update is paused, or while they are slow to stop. */
+/* Counts the service's running tasks, which may need more than its spec asks for. The tasks of an
+ * earlier spec stay while an update is paused, or while they are slow to stop. */
 static void add_tasks(struct demand *d, const struct service *service)
 {
     uint64_t count = 0, memory = 0;
@@ -184,7 +189,8 @@ static void add_tasks(struct demand *d, const struct service *service)
     raise_to(d, service->spec.name, count, memory);
 }
 
-/* The leader applies the specs of a deploy one after the other, without a further check. */
+/* Counts the specs of a deploy in progress, because the leader applies them later, one after the
+ * other, without checking the limits again. */
 static void add_deploy(struct demand *d, const struct stack *st)
 {
     const struct stack_content *c = store_stack_content(d->plan.store, &stack_last(st)->content);
@@ -194,7 +200,8 @@ static void add_deploy(struct demand *d, const struct stack *st)
             add_spec(d, c->services.items[i].spec);
 }
 
-/* A mount need not give its volume the stack's label. */
+/* Returns whether the volume belongs to a stack of the grant. A mount need not give its volume the
+ * stack's label, so a volume without that label is judged by its name. */
 static bool is_of_grant(const struct grant *g, const struct node_volume *v)
 {
     for (size_t i = 0; str_is_empty(v->stack) && i < g->scope.stacks.count; i++)
@@ -310,8 +317,9 @@ static int check_memory_limit(const struct scope_check *sc, const struct service
     return memory.lacks_limit ? refuse_unlimited(sc, spec->name) : 0;
 }
 
-/* A service without a limit may be an admin's work, or older than the grant. While it stays, the stacks
- * count as above the limit. They can still get their limits one service after the other. */
+/* Refuses to raise the sum of memory while a service has no memory limit. Such a service may be an
+ * admin's work, or older than the grant. A change that lowers the number of such services passes,
+ * so that they can get their limits one after the other. */
 static int check_unlimited(const struct scope_check *sc, const struct totals *before,
                            const struct totals *after)
 {

@@ -15,12 +15,13 @@
 #include "node/shared/object/capability.h"
 #include "node/shared/store/survey.h"
 
-/* So many names of that length fit the reason of an outcome. */
+/* The reason of an outcome has room for this many node names of this length. */
 #define NAMED_NODES_MAX 4
 #define NAMED_LEN_MAX   40
 
 #define RULES_TEXT_MAX ((ALLOW_RULES_MAX + HTTPS_HOSTS_MAX + 1) * ALLOW_RULE_TEXT_MAX + 1)
-#define TASK_LABELS    3 /* that are set here */
+/* The number of labels that set_wanted() may put on a task. */
+#define TASK_LABELS 3
 
 const struct id *allow_isolated_network(const struct store *store)
 {
@@ -89,7 +90,8 @@ static void put_implied_rules(const struct plan *p, const struct service *s, str
     put_rule(&r, out);
 }
 
-/* The caller frees out->rules. False: no memory. */
+/* Computes the mode and the rules that the service's tasks are to have. Returns false if memory
+ * runs out. The caller frees out->rules in either case. */
 static bool find_wanted(struct plan *p, const struct service *s, struct wanted *out)
 {
     *out = (struct wanted){ .mode = allow_mode_of(&s->spec.labels),
@@ -128,7 +130,8 @@ static bool has_wanted(const struct wanted *w, const struct task *t)
            has_label(t, LABEL_ALLOW_ONLY, only_of(w, t));
 }
 
-/* The others are a copy of the service's, which may have had as many as fit. */
+/* Makes room in a task's labels for those that set_wanted() adds. The task's labels are a copy of
+ * the service's, which may have the maximum number already; the last labels are then dropped. */
 static void make_room(struct str_map *labels)
 {
     str_map_remove(labels, LABEL_ALLOW);
@@ -138,7 +141,8 @@ static void make_room(struct str_map *labels)
         str_map_remove(labels, labels->items[labels->count - 1].key);
 }
 
-/* The mode stays when the rules go: nodes confirm that change too. */
+/* Writes the mode and the rules into the task's labels. The label of the mode is set even if the
+ * rules are removed, because the nodes have to confirm the removal too. */
 static void set_wanted(struct plan *p, const struct wanted *w, struct task *t)
 {
     make_room(&t->labels);
@@ -157,7 +161,8 @@ void allow_give(struct plan *p, const struct service *s, struct task *t)
     buf_deinit(&w.rules);
 }
 
-/* Admission refuses rules for tasks on such a node; a rollback or a downgrade can bring them together. */
+/* Returns whether the task has rules, but is on a node that is too old to enforce them. Admission
+ * refuses that combination, but a rollback or a downgrade can still produce it. */
 static bool is_unguarded(const struct plan *p, const struct task *t)
 {
     const struct node *n;
@@ -246,7 +251,8 @@ bool allow_is_in_force(struct plan *p, const struct service *s)
     return true;
 }
 
-/* Also the task of a node that is down may still run. */
+/* Returns whether the task's node has not confirmed the task's rules, and the wait for that is
+ * over. A task on a node that is down counts too, because it may still run. */
 static bool is_unconfirmed(struct plan *p, const struct task *t)
 {
     const struct task *stored = store_task(p->store, &t->id);

@@ -160,8 +160,8 @@ static void judge(struct plan *p, const struct service *s)
 
     if (update_awaits_nodes(p, s))
         return;
-    /* With a check, no user is expected to watch the update, so a failure must not leave it
-     * paused. */
+    /* If a command checks the canaries, no user is expected to watch the update, so a failure must
+     * not leave the update paused. */
     if (canary_has_check(&s->spec))
         action = FAILURE_ROLLBACK;
     if (has_failed(p, s))

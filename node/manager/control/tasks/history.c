@@ -31,8 +31,10 @@ static void remove_asked(struct plan *p, const struct id *service_id)
     }
 }
 
-/* Until a successor has run, only the last task that did knows where the slot's data is. If none did, it
- * is the last that was placed by a claim. NULL: none. */
+/* Returns the ended task that shows where the slot's data is, which must stay in the history until
+ * its successor has run. That is the last task that has run or, if none has, the last task that had
+ * a claim. Returns NULL if no successor is waiting to run, or if there is no such task with
+ * volumes. */
 static const struct task *last_with_data(struct plan *p, const struct task *const *tasks,
                                          size_t count)
 {
@@ -51,13 +53,15 @@ static const struct task *last_with_data(struct plan *p, const struct task *cons
     return is_awaited && last != NULL && volumes_of_task(p, last).count > 0 ? last : NULL;
 }
 
-/* An update compares its tasks with those that they replace. `s` may be NULL. */
+/* Returns whether the task counts as history, and so may be removed. The tasks that a running
+ * update began with do not, because the update compares its new tasks with them. `s` may be
+ * NULL. */
 static bool is_history(struct plan *p, const struct service *s, const struct task *t)
 {
     return !task_is_live(t) && !(update_is_running(s) && update_began_with(p, s, t));
 }
 
-/* Of one slot. */
+/* Removes the oldest ended tasks of one slot, so that at most `limit` remain where possible. */
 static void trim_slot(struct plan *p, const struct service *s, const struct task *const *tasks,
                       size_t count, size_t limit)
 {
@@ -87,7 +91,8 @@ void history_trim(struct plan *p, const struct id *service_id)
     if (limit == SIZE_MAX)
         return;
     if (update_is_running(s))
-        limit = MAX(limit, 1u); /* it shows that the slot has failed */
+        /* An update needs a slot's last ended task to see that the slot has failed. */
+        limit = MAX(limit, 1u);
     tasks = tasks_sort_by_slot(p, plan_tasks_in_focus(p, service_id));
     for (size_t i = 0, end; i < tasks.count; i = end) {
         end = slot_end(&tasks, i);

@@ -1,6 +1,7 @@
-/* Jobs are slots too: slot or node, each done once its live task has completed. What differs is
- * that only so many slots are open at a time, and that an iteration ends the tasks of the one
- * before. */
+/* Reconciles the tasks of jobs. A job has slots like any other service, one for each node if the
+ * job is global. A slot is done once its live task has completed. Unlike in other services, only a
+ * limited number of slots work at a time, and a new iteration (run) of the job ends the tasks of
+ * the previous iteration. */
 #include "node/manager/control/tasks/service.h"
 
 static bool is_current(const struct service *s, const struct task *t)
@@ -8,7 +9,8 @@ static bool is_current(const struct service *s, const struct task *t)
     return t->job_iteration != NULL && t->job_iteration->index == service_iteration(s);
 }
 
-/* A node that is cut off may have started it without a report. */
+/* Returns whether the job's task may have started. Being assigned is enough, because a node that is
+ * cut off may have started the task without reporting that. */
 static bool may_have_begun(const struct task *t)
 {
     return t->desired_state == TASK_COMPLETE && t->status.state >= TASK_ASSIGNED;
@@ -21,7 +23,8 @@ bool jobs_run_once(const struct service *s, const struct task *t)
     return may_have_begun(t) && policy != NULL && policy->condition == RESTART_NONE;
 }
 
-/* A node that shuts down ends it anyway: if it may be repeated, that begins at once. */
+/* A node that shuts down would end the task anyway. So a task on such a node is not left to finish
+ * if it may be repeated, and its repetition begins at once. */
 bool jobs_may_finish(struct plan *p, const struct service *s, const struct task *t)
 {
     const struct node *n = plan_get_node(p, &t->node_id);
@@ -42,14 +45,14 @@ void jobs_retire(struct plan *p, const struct service *s)
 
         if (is_current(s, tasks.items[i]))
             continue;
-        /* One that may have begun stays in the history: its log says how far it came. */
+        /* A task that may have begun stays in the history, because its log shows how far it got. */
         task_shut(p, &id,
                   tasks.items[i]->status.state >= TASK_ASSIGNED ? TASK_SHUTDOWN : TASK_REMOVE);
     }
 }
 
-/* Slots whose work is under way. One that is given up is neither that nor done: it holds its slot,
- * but no other back. */
+/* Counts the slots whose work is under way. A slot whose task has failed for good is neither under
+ * way nor done: it gets no new task, but does not keep other slots from starting. */
 static uint64_t count_open(const struct slots *slots)
 {
     uint64_t open = 0;

@@ -38,7 +38,8 @@ const struct task *service_first_task(const struct store *store, const struct id
     return first;
 }
 
-/* A claim that says where the data of the service's first slot is. NULL: it has none. */
+/* Returns the first claim that the service uses among the `wanted` volumes, or NULL. Caches are
+ * skipped. */
 static const struct volume *find_claim(const struct plan *p, const struct service *s,
                                        const struct wanted_volumes *wanted)
 {
@@ -51,7 +52,8 @@ static const struct volume *find_claim(const struct plan *p, const struct servic
     return NULL;
 }
 
-/* Data counts more than being usable: an error is better than a command that runs on empty volumes. */
+/* Rates a node for the command; higher is better. Having the data counts more than being able to
+ * take tasks, because an error is better than a command that runs on empty volumes. */
 static unsigned merit_of(const struct plan *p, const struct node *n,
                          const struct wanted_volumes *wanted)
 {
@@ -89,7 +91,8 @@ static const struct node *best_node(const struct plan *p, const struct service *
     return best;
 }
 
-/* `model` is the task that the job imitates; it has no node if none runs. */
+/* Chooses the node for the command. `model` is the service's task that the command imitates; it has
+ * no node if no task of the service runs. */
 static int choose_node(struct plan *p, const struct service *s, const struct task *model,
                        const struct node **out, struct errmsg *why)
 {
@@ -161,7 +164,9 @@ static int expand(const struct template_context *context, char **text, struct er
     return rc;
 }
 
-/* The job's node would fill in the name and slot of the job, and so mount other volumes than the service's. */
+/* Expands the templates in the environment and the mounts as for the task `model`. If that were
+ * left to the node, it would fill in the job's own name and slot, and so mount other volumes than
+ * the service's. */
 static int expand_as_model(const struct task *model, const struct node *n, struct task_container *c,
                            struct errmsg *why)
 {
@@ -189,13 +194,15 @@ static int set_variable(struct str_list *env, const char *variable)
 {
     const size_t len = strcspn(variable, "=");
 
-    for (size_t i = env->count; i-- > 0;) /* of several with one name, the last counts */
+    /* If several variables have the same name, the last one counts, so search backwards. */
+    for (size_t i = env->count; i-- > 0;)
         if (strcspn(env->items[i], "=") == len && strncmp(env->items[i], variable, len) == 0)
             return str_set(&env->items[i], variable);
     return str_list_append(env, variable);
 }
 
-/* The other labels add sidecars and checks, or make proxies send requests to the container. */
+/* Copies only the labels that give the container privileges, devices or access to the API. Other
+ * labels could add sidecars and checks, or make proxies send requests to the container. */
 static int copy_rights(const struct str_map *from, struct str_map *to)
 {
     static const char *const kept[] = { LABEL_PRIVILEGED, LABEL_DEVICES, LABEL_API_ACCESS };

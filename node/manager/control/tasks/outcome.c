@@ -441,7 +441,8 @@ static void evaluate_update(struct plan *p, const struct census *c, struct chang
         return;
     case UPDATE_UPDATING:
     case UPDATE_ROLLBACK_STARTED:
-        /* Such an update never fails by itself, so the tasks have to show a failure. */
+        /* An update that ignores failures never fails by itself, so look for a failure in its
+         * tasks. */
         if (update_ignores_failures(c->s))
             evaluate_tasks(p, c, v);
         if (v->state != OUTCOME_FAILED)

@@ -8,7 +8,8 @@
 #include "base/err.h"
 
 #define SLEEP_MAX_NS (INT64_C(60) * 1000000000) /* the wall clock may be set meanwhile */
-/* A clock that goes back by less repeats no run; by more, it was wrong before. As in cron(8). */
+/* If the clock goes back by less than this, no run is repeated. After a larger step, the earlier
+ * time counts as wrong, and the next run is planned again. cron(8) does the same. */
 #define CLOCK_STEP_NS (INT64_C(3) * 3600 * 1000000000)
 
 bool periodic_is_wanted(const struct service_spec *spec)
@@ -46,7 +47,8 @@ int periodic_read(const struct service_spec *spec, struct periodic *out, struct 
 
 /* --- The status */
 
-/* An older leader keeps only the list. */
+/* The time of the last success is also taken from the list of runs, because an older leader keeps
+ * only that list, and drops `succeeded_at`. */
 struct periodic_summary periodic_summarize(const struct schedule_status *status)
 {
     struct periodic_summary sum = { .succeeded_at = status->succeeded_at };
@@ -78,7 +80,8 @@ static void finish_run(struct service *s, enum run_state state, wall_ns now)
     s->schedule->succeeded_at = periodic_summarize(s->schedule).succeeded_at;
 }
 
-/* The first run takes the iteration that came with the schedule: Docker's client waits for that one. */
+/* Records a new run, and raises the job's iteration. The first run instead uses the iteration that
+ * the job got with its schedule, because Docker's client waits for that iteration. */
 static int start_run(struct service *s, wall_ns now)
 {
     struct job_run_list *runs = &s->schedule->runs;
@@ -95,7 +98,8 @@ static int start_run(struct service *s, wall_ns now)
 static int plan_next(struct service *s, wall_ns now)
 {
     struct periodic when;
-    struct errmsg why; /* `service why` shows it */
+    /* The error is not needed here; `service why` reports an invalid schedule. */
+    struct errmsg why;
 
     if (s->schedule == NULL)
         s->schedule = calloc(1, sizeof(*s->schedule));
@@ -169,7 +173,8 @@ bool periodic_is_waiting(struct plan *p, const struct service *s)
     return periodic_is_wanted(&s->spec) && (!is_active(s) || count_tasks(p, s).stopping > 0);
 }
 
-/* A run that only waits, for a node or for another attempt, gives way to the next one. */
+/* Starts the run that is due, or skips it if tasks of the previous run still work. A previous run
+ * that only waits, for a node or for another attempt, ends as failed. */
 static int start_or_skip(struct service *s, const struct census *n, wall_ns now)
 {
     int rc = 0;
@@ -191,7 +196,9 @@ void periodic_reconcile(struct plan *p, const struct service *seen)
 
     if (s == NULL || p->err != 0)
         return;
-    if (s->schedule == NULL) /* an older manager has stored it, and may have run it */
+    /* A job without this status was stored by an older manager, which may have run the present
+     * iteration already. */
+    if (s->schedule == NULL)
         s->job_status->iteration.index++;
     if (s->schedule == NULL || s->schedule->planned_at > now + CLOCK_STEP_NS)
         p->err = plan_next(s, now);

@@ -4,8 +4,11 @@
 #include "base/err.h"
 #include "node/manager/control/tasks/service.h"
 
-#define TOLERANCE 1.1 /* so a load near the target does not go up and down */
-#define STEP_MIN  4   /* a step up doubles the replicas at most, or adds so many */
+/* Replicas are added only if the load exceeds the target by this factor, so that their number does
+ * not go up and down while the load is near the target. */
+#define TOLERANCE 1.1
+/* One step up may double the replicas or add this many, whichever is more. */
+#define STEP_MIN 4
 
 bool autoscale_is_wanted(const struct service_spec *spec)
 {
@@ -57,7 +60,8 @@ void autoscale_keep_replicas(const struct service_spec *from, struct service_spe
         *to->mode.replicated->replicas = bounded(&rule, service_replicas(from));
 }
 
-/* In tasks. */
+/* Returns how many tasks the load needs, and sets *out_by to the kind of load that needs the
+ * most. */
 static double need_of(const struct autoscale_rule *rule, const struct autoscale_load *load,
                       enum load_kind *out_by)
 {

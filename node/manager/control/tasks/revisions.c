@@ -27,7 +27,7 @@ void revision_mend_text(char *text)
         text[strlen(text) - 1] = '\0';
 }
 
-/* --- The bounds. The last revision that converged is given up last. */
+/* --- Limits of the history. The last revision that converged is the last to be dropped. */
 
 static const struct revision *last_done(const struct revision_list *all)
 {
@@ -37,7 +37,10 @@ static const struct revision *last_done(const struct revision_list *all)
     return NULL;
 }
 
-/* A timer that rotates a secret must not push the users' changes out. outcome.c relies on the order. */
+/* Drops the oldest automatic revision (a rotation, or a change of routes), so that automatic
+ * changes do not push the users' changes out. If there is none, drops the oldest revision. The
+ * newest revision and the last that converged always stay. is_forgotten() in outcome.c relies on
+ * this order. */
 static void drop_one(struct revision_list *all)
 {
     const struct revision *spared = last_done(all);
@@ -82,7 +85,7 @@ static int keep_spec(const struct service_spec *spec, struct revision *r)
     if (rc == 0)
         rc = bytes_set(&r->spec, buf_slice(&bytes));
     buf_deinit(&bytes);
-    return rc == -ENOMEM ? rc : 0; /* one that is too large is not kept */
+    return rc == -ENOMEM ? rc : 0; /* a spec that is too large is not kept */
 }
 
 static int end_present(struct service *s, const struct change_outcome *v, enum revision_cause next)
@@ -96,7 +99,9 @@ static int end_present(struct service *s, const struct change_outcome *v, enum r
     r->number = s->spec_version;
     if (next == REVISION_REVERT || (next == REVISION_ROLLBACK && is_open))
         r->outcome = OUTCOME_ROLLED_BACK;
-    else if (v->state == OUTCOME_ROLLED_BACK) /* that was the revision before it */
+    else if (v->state == OUTCOME_ROLLED_BACK)
+        /* This revision is itself an automatic rollback. "Rolled back" is the outcome of the
+         * revision that it has undone, and means that this revision has succeeded. */
         r->outcome = OUTCOME_DONE;
     else
         r->outcome = is_open ? OUTCOME_REPLACED : v->state;

@@ -90,7 +90,7 @@ struct task *service_new_task(struct plan *p, const struct service *s, const str
     return t;
 }
 
-/* --- What ended is tried again */
+/* --- Restarting tasks that have ended */
 
 static void restart_slot(struct plan *p, const struct service *s, struct slot *slot)
 {
@@ -98,9 +98,11 @@ static void restart_slot(struct plan *p, const struct service *s, struct slot *s
     struct restart r = restart_decide(p, s, dead);
 
     if (!r.allowed)
-        return; /* it stays as what it ended as; the slot counts as taken */
+        return; /* the ended task stays the slot's task, so the slot is not filled again */
     if (dead->status.state == TASK_REJECTED && !plan_is_due(p, r.at))
-        return; /* the preparation has failed, so it waits for the restart delay too */
+        /* A rejected task failed while it was being prepared. Its successor would be prepared at
+         * once, so the successor is not even created before the restart delay is over. */
+        return;
     if (!plan_step(p))
         return;
     if (task_state_is_terminal(dead->status.state) || !id_is_none(&slot->older))
@@ -210,7 +212,7 @@ static void reconcile_global_node(struct plan *p, const struct service *s, struc
         return;
     }
     if (!node_takes_tasks(n))
-        return; /* what is there stays */
+        return; /* the node keeps the task that it has, but gets no new task */
     if (at != NULL && at->live_is_dead)
         restart_slot(p, s, at);
     else if ((at == NULL || id_is_none(&at->live)) && plan_step(p))
@@ -233,7 +235,7 @@ static void reconcile_global(struct plan *p, const struct service *s, struct slo
 
 /* --- What may start */
 
-/* Another task of the slot has not stopped yet, on a node that can still stop it. */
+/* Returns whether an earlier task of the slot has yet to stop, on a node that can still stop it. */
 static bool predecessor_runs(struct plan *p, const struct service *s,
                              const struct task *const *slot, size_t count)
 {
@@ -465,7 +467,9 @@ void service_reconcile(struct plan *p, struct allocator *a, struct schedule **sc
         end_focus(p, *schedule, s);
     if (p->is_unfinished)
         return;
-    if (!service_is_one_off(s)) /* it is removed at its end, and a write would race with that */
+    /* A one-off command gets no outcome: its job is removed when it ends, and a write of the
+     * outcome would race with that removal. */
+    if (!service_is_one_off(s))
         outcome_record(p, service_id);
     history_trim(p, service_id);
     if (service_is_one_off(s))

@@ -92,7 +92,8 @@ static void add_live_task(struct plan *p, const struct service *s, const struct 
         f->need = SLOT_NEEDS_FULL_PASS;
 }
 
-/* The plan has no steps left, so a reconciler that wants one marks it as unfinished. */
+/* Runs the reconcilers on one slot to find out whether they would act. The plan has no steps left,
+ * so a reconciler that asks for a step changes nothing, and only marks the plan as unfinished. */
 static enum slot_need need_of_steps(struct plan *p, const struct service *s, struct slots *one)
 {
     replace_advance(p, s, one);

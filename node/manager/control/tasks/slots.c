@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-/* --- Tasks by slot: by slot, or of a global service, which has none, by node */
+/* --- Sorting tasks by slot. A global service has no slot numbers, so its tasks sort by node. */
 
 static int compare_slot(const struct task *a, const struct task *b)
 {
@@ -23,7 +23,9 @@ static int compare_tasks(const void *a, const void *b)
     return order != 0 ? order : id_cmp(&x->id, &y->id);
 }
 
-/* Slots are numbered from 1 with few gaps, so counting them sorts without comparing. False: not these. */
+/* Sorts the tasks with a counting sort, which works because slots are numbered from 1 with few
+ * gaps. Returns false, and leaves the tasks unsorted, if a slot number is too high or memory runs
+ * out. */
 static bool sort_by_counting(struct plan *p, struct tasks_view *tasks)
 {
     size_t last = 2 * tasks->count;
@@ -39,7 +41,8 @@ static bool sort_by_counting(struct plan *p, struct tasks_view *tasks)
             ends[tasks->items[i]->slot + 1]++;
     }
     for (size_t slot = 1; slot <= last && fits; slot++)
-        ends[slot] += ends[slot - 1]; /* where it begins, until its tasks are added */
+        /* ends[slot] is the index at which the slot begins, until the next loop advances it. */
+        ends[slot] += ends[slot - 1];
     for (size_t i = 0; i < tasks->count && fits; i++)
         sorted[ends[tasks->items[i]->slot]++] = tasks->items[i];
     for (size_t slot = 0, begin = 0; slot <= last && fits; begin = ends[slot++])
@@ -81,7 +84,8 @@ bool tasks_have_completed(struct tasks_view tasks)
 
 /* --- Slots */
 
-/* The newer of two live tasks is the slot's. Tasks from a manager of 0.1 name no predecessor. */
+/* Returns whether `a` is the newer of a slot's two live tasks. A task normally names its
+ * predecessor. Tasks from a manager of version 0.1 do not, so versions and times decide then. */
 static bool is_newer(const struct task *a, const struct task *b)
 {
     if (id_equal(&a->succession.old_id, &b->id) || id_equal(&b->succession.old_id, &a->id))

@@ -158,7 +158,8 @@ static bool is_forgotten(const struct plan *p, const struct volume *v)
         p->now.wall < MAX(v->unbound_at + UNBOUND_KEPT_NS, v->backup.drop_at))
         return false;
     if (v->standby != NULL || v->move != NULL || v->backup.job != NULL || v->leftovers.count > 0)
-        return false; /* the claim stores the commands for these */
+        /* The claim also stays while it stores commands to nodes. */
+        return false;
     STORE_EACH (&it, p->store, OBJECT_NODE, struct node, n)
         if (node_copy(n, v->name) != NULL)
             return false;
@@ -193,7 +194,9 @@ void volumes_follow_nodes(struct plan *p)
 
 /* --- Tasks */
 
-/* A missing source shows only when the container starts. A sidecar may have run by then. */
+/* Returns whether the task failed before it ran, because the source of a bind mount is missing.
+ * That shows only when the container starts, so a task with sidecars does not count: a sidecar may
+ * have run by then. */
 static bool lacked_bind_source(const struct task *t)
 {
     return t->status.state == TASK_FAILED &&

@@ -22,8 +22,9 @@ static uint64_t room_of(const struct node *n)
     return n == NULL || n->description.disk_room == 0 ? UINT64_MAX : n->description.disk_room;
 }
 
-/* Only powers of two are used. A failed conversion is tried again whenever the size gets larger, and that
- * must not happen at each small change of the free space. */
+/* Returns the size for an empty volume on a disk with `room` free bytes. The size is a power of
+ * two, so small changes of the free space rarely change it. That matters because a failed
+ * conversion is tried again whenever the size gets larger. */
 static uint64_t size_when_empty(uint64_t room)
 {
     uint64_t size = EMPTY_SIZE_MAX;
@@ -33,9 +34,10 @@ static uint64_t size_when_empty(uint64_t room)
     return size;
 }
 
-/* Returns the size for a volume that already has `files` bytes. The size is large enough that
- * the volume is not due to grow at once. If the disk lacks the room for that, the size is a
- * quarter more than the files, since the file system needs space of its own. */
+/* Returns the size for a volume that already has `files` bytes. Ideally the size is so large that
+ * the volume is not due to grow at once, but it is capped at half of the free space, `room`. Even
+ * so, it is at least a quarter more than the files, since the file system needs space of its
+ * own. */
 static uint64_t size_for_files(uint64_t files, uint64_t room)
 {
     const uint64_t ample = files <= DOUBLES_UP_TO / 2 ? files / 2 * 5 : files / 5 * 8;

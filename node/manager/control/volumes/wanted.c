@@ -207,8 +207,10 @@ static struct wanted_volumes collect_mounts(struct plan *p, const struct service
     return all;
 }
 
-/* A one-off command must claim and mirror nothing that its service would not. It follows each claim that exists,
- * because the names of its volumes no longer show whether they belong to one slot. */
+/* Lists the volumes of task `t`. A one-off command gets the settings of the service that it
+ * imitates, so it claims and mirrors nothing that the service would not. The command follows every
+ * existing claim, because its volumes' names are already expanded, and no longer show whether a
+ * volume belongs to one slot. */
 static struct wanted_volumes collect(struct plan *p, const struct service *s, const struct task *t)
 {
     struct wanted_volumes all;

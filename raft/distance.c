@@ -1,16 +1,19 @@
 /* raft/distance.c - Election timeouts that grow with the round trip.
  *
- * Over TCP a lost packet holds up all later messages for some round trips, and a lost repetition for
- * twice as long. So a member waits ten round trips for another. Each pair has its own timeout: one
- * distant member does not slow down the replacement of a leader among near ones.
+ * Over TCP a lost packet holds up all later messages for some round trips, and a lost
+ * retransmission for twice as long. So a member waits ten round trips before it counts another
+ * member as silent. Each pair of members has its own timeout, so one distant member does not slow
+ * down the replacement of a leader among members that are near each other.
  *
- * Without a leader, a member waits for the nearest majority: pre-votes that come late still count. Votes
- * do not, so a candidate waits for the farthest member that granted its pre-vote.
+ * Without a leader, a member's timeout follows the round trip to the nearest majority, because late
+ * pre-votes still count. Late votes do not count, so a candidate waits for the farthest member that
+ * granted its pre-vote.
  *
- * Members need not agree on timeouts, and earlier versions keep the configured one. Elections and reads
- * are safe with any: there are no leases. The shorter timeout of a pair can end a term sooner, and the
- * longer one can refuse votes for longer. counted_match() in replication.c is the one rule that needs a
- * time for its safety, and keeps the configured one. */
+ * Members need not agree on timeouts, and earlier versions always use the configured timeout.
+ * Elections and reads are safe with any timeout, because there are no leases. If two members
+ * disagree, the shorter timeout can end a term sooner, and the longer timeout can make votes be
+ * refused for longer. Only counted_match() in replication.c depends on a time for its safety, and
+ * it uses the configured timeout. */
 #include "base/time/round_trip.h"
 #include "raft/core.h"
 

@@ -20,7 +20,8 @@ void progress_init(struct progress *p, raft_node_id id, raft_index last, mono_ns
     clear_window(p);
     p->id = id;
     p->next = last + 1;
-    p->contact_at = now; /* grace: a new member does not depose the leader at once */
+    /* Count a new member as heard, or check-quorum could depose the leader at once. */
+    p->contact_at = now;
     p->round_target = last;
     p->round_started = now;
     p->caught_up = false;

@@ -17,7 +17,8 @@ static uint64_t reached_in_half(const struct raft_conf *c, const uint64_t *value
         sorted[at] = values[i];
         n++;
     }
-    return n == 0 ? 0 : sorted[n / 2]; /* descending: n / 2 others have at least as much */
+    /* The values are in descending order, so a majority has reached the value at n / 2. */
+    return n == 0 ? 0 : sorted[n / 2];
 }
 
 uint64_t quorum_reached(const struct raft_conf *c, const uint64_t *values)

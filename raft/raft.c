@@ -91,7 +91,7 @@ void raft_free(struct raft *r)
 
 /* --- memory */
 
-/* Room for `count` more frames and as many spare configurations. */
+/* Allocates room for `count` more configuration frames, and `count` spare configurations. */
 static int reserve_confs(struct raft *r, size_t count)
 {
     if (ARRAY_RESERVE(r->confs, r->conf_cap, r->conf_count + count) < 0)
@@ -104,7 +104,7 @@ static int reserve_confs(struct raft *r, size_t count)
         r->spare_confs = grown;
         r->spare_cap = count;
     }
-    for (; r->spare_count < count; r->spare_count++) /* a taken one left a NULL behind */
+    for (; r->spare_count < count; r->spare_count++) /* new slots start empty, as used slots are */
         r->spare_confs[r->spare_count] = NULL;
     for (size_t i = 0; i < count; i++)
         if (r->spare_confs[i] == NULL) {
@@ -146,7 +146,8 @@ static int stage_entries(struct raft *r, const struct raft_entry *entries, size_
     return rc;
 }
 
-/* How many of the proposals to accept: up to and including the one that reaches a limit. */
+/* Decides how many of the proposals to accept. The proposal that reaches a limit is the last to be
+ * accepted. */
 static int admit(const struct raft *r, const struct raft_event *event, size_t *out)
 {
     size_t uncommitted = r->uncommitted_bytes, log = r->log.bytes, n = 0;
@@ -295,7 +296,8 @@ static int handle_message(struct raft *r, const struct raft_message *m)
     if (rc < 0)
         return rc;
     if (is_from_leader(m->type) && r->role == RAFT_LEADER && m->term == r->term)
-        return ERR_MALFORMED; /* we are the leader of this term: [Raft] Fig. 3, election safety */
+        /* This node leads the term, and a term has only one leader: [Raft] Fig. 3. */
+        return ERR_MALFORMED;
     if (!recall_admits(r, m) || !settle_term(r, m))
         return 0;
     switch (m->type) {

@@ -19,7 +19,7 @@ enum kind { BOOL, U64, REFUSAL, HASH, BYTES, ENTRIES };
 struct row {
     enum kind kind;
     size_t offset;
-    size_t max; /* BYTES */
+    size_t max; /* the length limit of a BYTES row */
 };
 
 struct layout {
@@ -125,7 +125,7 @@ const char *raft_denial_text(enum raft_denial denial)
 
 size_t raft_message_encoded_max(const struct raft_message *m)
 {
-    size_t len = ENVELOPE_LEN + 160; /* every body without its bytes */
+    size_t len = ENVELOPE_LEN + 160; /* enough for the fixed fields of any body */
 
     if (m->type == RAFT_APPEND)
         for (size_t i = 0; i < m->append.entry_count; i++)

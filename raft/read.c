@@ -107,8 +107,8 @@ void handle_read_res(struct raft *r, const struct raft_message *m)
     move_phase(r, READ_ASKED, READ_APPLYING, m->read_res.index);
 }
 
-/* The leader changed. Reads that have an index keep it, since it was confirmed; the others fail,
- * which is always safe: a read changes nothing. */
+/* Handles a change of leader. A read whose index is confirmed keeps that index. All other reads
+ * fail, which is always safe, because a read changes nothing. */
 void fail_reads(struct raft *r)
 {
     size_t kept = 0;
@@ -138,8 +138,9 @@ static bool round_is_answered(const struct raft *r)
     return quorum_reached(c, rounds) >= r->read_round;
 }
 
-/* The index of a read is the commit index when its round starts, which is after it arrived. Before
- * an entry of its own term is committed a leader does not know what its predecessors committed. */
+/* A read's index is the commit index at the start of its round, which is after the read arrived.
+ * Reads wait until an entry of the leader's own term is committed, because until then the leader
+ * does not know what its predecessors committed. */
 static void run_rounds(struct raft *r)
 {
     if (has_committed_own_term(r))
@@ -163,8 +164,9 @@ static void run_rounds(struct raft *r)
 
 /* --- follower */
 
-/* An answer takes two or three round trips, and counts only for the newest request: with a fixed
- * time-out a distant follower would never read. */
+/* Returns how long a follower waits for the answer to a read request. An answer takes two or three
+ * round trips, and counts only for the newest request. So with a fixed timeout, a distant follower
+ * would never complete a read. */
 static mono_ns request_timeout(const struct raft *r)
 {
     mono_ns learnt = 2 * MIN(MAX(r->request_took, r->cfg.heartbeat_ns), 16 * r->cfg.heartbeat_ns);
@@ -177,7 +179,7 @@ static void run_requests(struct raft *r)
     if (r->leader == 0)
         return;
     if (r->request_open && r->now - r->request_sent_at >= request_timeout(r))
-        close_request(r); /* lost; the next one has a new id */
+        close_request(r); /* the request is lost; the next request has a new id */
     if (r->request_open || (!has_phase(r, READ_QUEUED) && !has_phase(r, READ_ASKED)))
         return;
     move_phase(r, READ_QUEUED, READ_ASKED, 0);

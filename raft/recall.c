@@ -12,8 +12,9 @@
  * its help is after the longest log reported. From then on it votes only in later terms, only for
  * logs at least that long, and does not campaign until its own log is that long.
  *
- * A leader that was elected before the start still counts what the node acknowledged earlier. It
- * stops that when it is asked, so the node ignores its messages until it has answered.
+ * A leader that was elected before the start still counts what the node acknowledged earlier. The
+ * leader stops counting that when it gets the node's request, so the node ignores the leader's
+ * messages until the leader has answered.
  *
  * docs/decisions/restored-disk.md has the argument and its limits. */
 #include <string.h>
@@ -43,7 +44,8 @@ static void ask(struct raft *r, raft_node_id id)
     m->recall.last = log_last(&r->log);
 }
 
-/* A majority of the voters other than this node, in each half of a joint configuration. */
+/* Returns whether a majority of the voters other than this node has answered, in each half of a
+ * joint configuration. */
 static bool enough_answered(const struct raft *r)
 {
     const struct raft_conf *c = current_conf(r);
@@ -123,7 +125,8 @@ void handle_recall_res(struct raft *r, const struct raft_message *m)
         note_loss(r, m->term, a->acknowledged);
 }
 
-/* The log may be shorter than what this node acknowledged. */
+/* Returns whether the log is shorter than the longest log that the voters reported, and so may lack
+ * entries that this node has acknowledged. */
 bool is_behind_recall(const struct raft *r)
 {
     return raft_entry_id_cmp(log_last(&r->log), r->recall.last) < 0;
@@ -146,7 +149,7 @@ static void end_recall(struct raft *r)
     if (r->now >= r->recall.ends_at)
         r->recall = (struct recall){ 0 };
     else
-        r->recall.floor = r->term; /* the answers have raised it to the highest of theirs */
+        r->recall.floor = r->term; /* the answers have raised the term to their highest */
     r->recall.ask_at = mono_after(r->now, timeout_for(r, 0));
     become_follower(r, r->term, 0);
 }

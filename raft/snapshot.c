@@ -89,7 +89,7 @@ int handle_snapshot_ready(struct raft *r, const struct raft_snapshot *s)
         s->base.last.index > r->applied_index || conf_at(r, s->base.last.index)->member_count == 0)
         return ERR_INVALID;
     release_held(r);
-    if (r->held.held) /* no room in this step to release it */
+    if (r->held.held) /* this step had no room to release the previous snapshot */
         return ERR_FULL;
     len = raft_conf_encode(conf_at(r, s->base.last.index), r->base_bytes);
     conf = slice_of(r->base_bytes, len);
@@ -354,8 +354,8 @@ int handle_installed(struct raft *r, const struct raft_event *event)
     return 0;
 }
 
-/* The leader repeats its offer and its request for a snapshot, so nothing needs to be
- * remembered. */
+/* Handles failed snapshot work. The leader repeats its offer and its request for a snapshot, so the
+ * failed work need not be remembered. */
 void handle_failed(struct raft *r, enum raft_work_type type)
 {
     if (type == RAFT_WORK_CREATE) {

@@ -57,7 +57,7 @@ static int copy_base(const struct raft_base *from, struct raft_base *out, struct
     return 0;
 }
 
-/* Was the snapshot installed, but the log not reset, when the node stopped? */
+/* Returns whether the node stopped after it installed a snapshot, but before it reset the log. */
 static bool log_lags_install(const struct raft_start *s)
 {
     const struct raft_entry_id base = s->base.last, at = s->installed.last;

@@ -1,8 +1,8 @@
 /* Appending and flushing.
  *
- * wal_append() writes records into the gathering stage. The last one stays open for the writes of
- * later steps, so that one flush is one record unless it is large. Taking a flush encrypts that
- * record, hands the stage to the log queue and makes the other stage the gathering one.
+ * wal_append() writes records into the gathering stage. The last record stays open for the writes
+ * of later steps, so that one flush is one record unless it is large. Taking a flush encrypts that
+ * record, hands the stage to the log queue, and lets the other stage gather.
  *
  *      append --> stages[gathering] --take--> in flight --done--> durable_*
  *
@@ -23,9 +23,10 @@
 #include "base/units.h"
 #include "raft/wal_internal.h"
 
-/* Overhead of one record: header, state, padding before and after. */
+/* An idle stage keeps its buffer up to this size. */
 #define STAGE_BYTES_KEPT (256 * KIB)
-#define RECORD_OVERHEAD  (WAL_HEADER_BYTES * 2 + WAL_STATE_BYTES + WAL_ALIGN_BYTES)
+/* Overhead of one record: header, state, padding before and after. */
+#define RECORD_OVERHEAD (WAL_HEADER_BYTES * 2 + WAL_STATE_BYTES + WAL_ALIGN_BYTES)
 
 void wal_config_defaults(struct wal_config *cfg)
 {
@@ -62,7 +63,7 @@ static uint64_t active_left(const struct wal *w)
     return w->segment_count == 0 ? 0 : w->cfg.segment_bytes - w->active_offset;
 }
 
-/* Kept for hard state, truncations and compactions. */
+/* Returns the space that is reserved for hard state, truncations and compactions. */
 static uint64_t reserve_bytes(const struct wal *w)
 {
     return MIN(w->cfg.segment_bytes / 4, MIB) + 2 * (w->conf_len + RECORD_OVERHEAD);
@@ -153,7 +154,8 @@ static void switch_segment(struct wal *w)
     w->spare_count--;
     memmove(w->spares, w->spares + 1, w->spare_count * sizeof(w->spares[0]));
     w->active_offset = 0;
-    w->conf_is_written = false; /* each segment repeats it, so that earlier ones can be removed */
+    /* Each segment repeats the configuration, so that earlier segments can be removed. */
+    w->conf_is_written = false;
 }
 
 static void begin_extent(struct wal *w, uint64_t offset)
@@ -224,7 +226,7 @@ static void close_record(struct wal *w)
 
     if (!o->is_open)
         return;
-    if (raft_entry_id_cmp(w->last, w->acknowledged) >= 0) /* repaired */
+    if (raft_entry_id_cmp(w->last, w->acknowledged) >= 0) /* the lost entries are back */
         w->acknowledged = (struct raft_entry_id){ 0 };
     state.acknowledged = w->acknowledged;
     stage_zeros(s, (WAL_ALIGN_BYTES - len % WAL_ALIGN_BYTES) % WAL_ALIGN_BYTES);
@@ -248,7 +250,8 @@ static void close_record(struct wal *w)
     o->is_open = false;
 }
 
-/* Afterwards a record without entries is open. */
+/* Makes sure that a record with room for `bytes` more is open. The open record is kept if `bytes`
+ * is 0, or if it is below its target size and the bytes fit into its segment. */
 static void ensure_open(struct wal *w, size_t bytes)
 {
     struct wal_stage *s = gathering(w);
@@ -369,7 +372,8 @@ static int sum_demand(const struct wal *w, const struct raft_write_op *ops, size
         }
         out->stage_bytes += 2 * RECORD_OVERHEAD + DISK_SECTOR_BYTES;
     }
-    /* A record for each piece of entries, a configuration for each segment that they reach. */
+    /* Add a record's overhead for each portion of the entries, and a configuration for each segment
+     * that the entries may reach. */
     out->stage_bytes += out->entry_bytes;
     out->stage_bytes +=
         (out->entry_bytes / MIN(WAL_RECORD_TARGET_BYTES, w->cfg.segment_bytes / 2) + 2) *

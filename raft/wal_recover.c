@@ -1,8 +1,8 @@
 /* From records found to the state they describe.
  *
- *   1. link     Each record names its predecessor. One that continues an earlier record cancels
- *               those between them: a restart had cut them. One whose predecessor is missing has a
- *               gap before it.
+ *   1. link     Each record names its predecessor. A record that continues an earlier record
+ *               cancels the records between the two, which a restart had cut off. A record whose
+ *               predecessor is missing has a gap before it.
  *   2. cut      Drops everything from the first gap that no record or manifest proves durable: a
  *               torn tail.
  *   3. replay   Applies the records in order. After a gap in which the log was rewound
@@ -44,7 +44,7 @@ static struct raft_entry_id last_of(const struct wal_header *h)
     return (struct raft_entry_id){ .term = h->last_term, .index = h->last_index };
 }
 
-/* --- 1 and 2. */
+/* --- Steps 1 and 2: link and cut. */
 
 static void link_records(struct wal_replay *r)
 {
@@ -68,7 +68,7 @@ static void link_records(struct wal_replay *r)
 
 static uint64_t witnessed_seq(const struct wal_replay *r)
 {
-    uint64_t manifest = r->scan->manifest.synced_seq; /* 0 without one */
+    uint64_t manifest = r->scan->manifest.synced_seq; /* 0 without a manifest */
 
     return r->live_count == 0 ? manifest : MAX(manifest, wal_live_last(r)->header.synced_seq);
 }
@@ -79,14 +79,14 @@ static void cut_torn_records(struct wal_replay *r)
 
     if (r->live_count > 0 && witnessed == 0 &&
         !wal_is_zero(wal_live_at(r, 0)->header.prev_tag, WAL_TAG_BYTES))
-        r->live_count = 0; /* the very first flush, without its first record */
+        r->live_count = 0; /* the log's first flush was torn, and lost its first record */
     for (size_t i = 1; i < r->live_count; i++) {
         if (wal_live_at(r, i)->after_gap && witnessed <= wal_live_at(r, i - 1)->header.seq)
             r->live_count = i;
     }
 }
 
-/* --- 3. */
+/* --- Step 3: replay. */
 
 static int push_entries(struct wal_replay *r, const struct wal_found *f)
 {
@@ -150,7 +150,7 @@ static int replay_records(struct wal_replay *r)
     return rc;
 }
 
-/* --- 4. */
+/* --- Step 4: the end of the log. */
 
 /* Records the worst case: this node may have acknowledged any entry up to the newest term on its
  * disk. */
@@ -201,7 +201,7 @@ static void end_log(struct wal_replay *r)
     out->hard_state.commit = MIN(out->hard_state.commit, r->last.index);
 }
 
-/* --- 5. */
+/* --- Step 5: the tail. */
 
 /* Accounts for a lost record that may have changed the term and the vote. A known vote is kept.
  * Otherwise the vote becomes WAL_VOTE_UNKNOWN: the node may have voted, so it must not vote

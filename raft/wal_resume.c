@@ -6,8 +6,8 @@
  * again whatever no later record or manifest proves durable, overwrites a torn tail with zeros (so
  * that the next torn write can be recognised), removes files that are no longer needed, and syncs.
  *
- * After a lost tail, the log continues in a new segment. The damaged one stays until a record with
- * the pending repair is durable. */
+ * After a lost tail, the log continues in a new segment. The damaged segment stays until a record
+ * with the pending repair is durable. */
 #include "raft/wal.h"
 
 #include <errno.h>
@@ -90,7 +90,7 @@ static int rewrite(struct wal *w, const struct wal_replay *r, const struct disk_
     return 0;
 }
 
-/* Everything after the last record that is known to be durable, segment by segment. */
+/* Rewrites everything after the last record that is known to be durable, segment by segment. */
 static int rewrite_tail(struct wal *w, const struct wal_replay *r, const struct disk_reader *reader)
 {
     const struct wal_found *last = wal_live_last(r);
@@ -100,7 +100,8 @@ static int rewrite_tail(struct wal *w, const struct wal_replay *r, const struct 
 
     if (last == NULL)
         return 0;
-    /* Without remains, the position after the last record may be beyond the end of a short file. */
+    /* `remains` describes the unreadable bytes after the last record. If there are none, the
+     * position after that record may be beyond the end of a short file. */
     remains_end = wal_place_after(last).offset + r->remains.len;
     witnessed = MAX(last->header.synced_seq, r->scan->manifest.synced_seq);
     while (i > 0 && wal_live_at(r, i - 1)->header.seq > witnessed)
@@ -161,7 +162,7 @@ int wal_resume(struct wal *w, const struct wal_replay *r, const struct disk_read
     w->rewinds = r->rewinds + 1;
     w->acknowledged = found->acknowledged;
     w->seq = seq_max(r);
-    w->active_offset = w->cfg.segment_bytes; /* closed */
+    w->active_offset = w->cfg.segment_bytes; /* no segment has room yet */
     if (last != NULL) {
         memcpy(w->prev_tag, last->header.tag, WAL_TAG_BYTES);
         w->durable_seq = w->opened_seq = last->header.seq;

@@ -147,7 +147,7 @@ static int read_manifest(const struct wal_keys *keys, const struct disk_reader *
     return 0;
 }
 
-/* The parts of a decrypted payload, and whether they match the header. */
+/* Splits a decrypted payload into its parts, and returns whether they match the header. */
 static bool parse_payload(struct slice payload, struct wal_found *f)
 {
     const struct wal_header *h = &f->header;

@@ -1,4 +1,4 @@
-/* head, authenticated by a keyed hash:
+/* Writes and reads snapshot files. A file begins with a head, authenticated by a keyed hash:
  *   0 magic  8 cluster[16]  24 node  32 base index  40 base term  48 size  56 hash[32]
  *   88 nonce prefix[16]  104 conf length  112 conf .., then mac[32]
  * then the bytes in pieces of PIECE_BYTES, each encrypted with prefix and number as nonce and

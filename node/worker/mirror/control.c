@@ -29,7 +29,7 @@ static int open_socket(const char *dir, bool listens)
         return -errno;
     (void)snprintf(name.sun_path, sizeof(name.sun_path), "/proc/self/fd/%d/socket", dir_fd);
     if (listens)
-        (void)unlink(name.sun_path); /* bind() says if it is still there */
+        (void)unlink(name.sun_path); /* bind() fails if the old socket remains */
     rc = fd = socket_open(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK);
     if (fd >= 0 && (listens ? bind(fd, address, sizeof(name)) < 0 || listen(fd, BACKLOG) < 0
                             : connect(fd, address, sizeof(name)) < 0)) {

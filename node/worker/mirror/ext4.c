@@ -75,7 +75,7 @@ static int take_device(int control, int number, int file, const char *name)
                                         .info.lo_flags = LO_FLAGS_AUTOCLEAR | LO_FLAGS_DIRECT_IO };
     int fd, rc;
 
-    (void)ioctl(control, LOOP_CTL_REMOVE, number); /* refused for one that is in use */
+    (void)ioctl(control, LOOP_CTL_REMOVE, number); /* refused for a device that is in use */
     if (ioctl(control, LOOP_CTL_ADD, number) < 0)
         return errno == EEXIST ? -EBUSY : -errno;
     fd = open(name, O_RDWR | O_CLOEXEC);
@@ -116,7 +116,8 @@ static int take_any_device(int file, struct path *out_name, struct errmsg *why)
     for (int i = DEVICE_FIRST; rc == -EBUSY && i < DEVICE_FIRST + DEVICE_COUNT; i++) {
         *out_name = path_of("/dev/loop%d", i);
         rc = take_device(control, i, file, out_name->text);
-        /* Another process may have removed the new device. But in some containers /dev shows none. */
+        /* Another process may have removed the new device, so try the next number. The attempts are
+         * limited, because in some containers no new device ever appears in /dev. */
         if ((rc == -ENOENT || rc == -ENXIO) && ++vanished < VANISHED_MAX)
             rc = -EBUSY;
         if (rc >= 0)
@@ -303,7 +304,8 @@ int ext4_check(const char *name, enum ext4_check how, struct buf *output, struct
     static const char *const options[] = {
         [EXT4_IF_FLAGGED] = "-p", [EXT4_SAFE_REPAIRS] = "-fp", [EXT4_ALL_REPAIRS] = "-fy"
     };
-    /* The bits of its exit code, from e2fsck(8). It also calls a superblock that it cannot use an operational error. */
+    /* The bits of e2fsck's exit code, from e2fsck(8). An unusable superblock also counts as an
+     * operational error. */
     enum { CORRECTED = 1 | 2, UNCORRECTED = 4, OPERATIONAL = 8 };
     int status = 0, rc = process_run((const char *[]){ "e2fsck", options[how], name, NULL }, NULL,
                                      -1, TOOL_MS, output, &status);

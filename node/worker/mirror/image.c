@@ -93,7 +93,7 @@ uint64_t mirror_image_room(const char *dir)
     return stat(path_of("%s/image", dir).text, &st) < 0 ? 0 : (uint64_t)st.st_size;
 }
 
-/* Makes the file at least that long, durably. After a failure it has its former length. */
+/* Durably extends the file to at least `len` bytes. After a failure it has its former length. */
 static int extend(int fd, uint64_t len)
 {
     struct stat st;
@@ -180,7 +180,8 @@ int mirror_image_complete(const char *dir)
 
 /* --- Using */
 
-/* After a failed write, the cache may have data that the disk lacks and will never get. */
+/* Opens and locks a file, and drops its cached pages. After a failed write, the cache may have data
+ * that the disk lacks and will never get. */
 static int open_uncached(const char *dir, const char *name, int flags, int *out)
 {
     *out = open(path_of("%s/%s", dir, name).text, O_RDWR | O_CLOEXEC | flags);

@@ -78,7 +78,8 @@ static int list_files(void *files, int (*each)(void *arg, uint64_t number), void
     return rc;
 }
 
-/* A reader that follows the newest file learns from its header that the file was dropped. */
+/* Reading the header of a removed file fails with -ENOENT, although its descriptor is still open.
+ * That is how a reader that follows the newest file learns that the file was dropped. */
 static int read_file(void *files, uint64_t number, uint64_t offset, uint8_t *out, size_t len)
 {
     struct point_files *f = files;
@@ -114,7 +115,7 @@ static int resize_file(void *files, uint64_t number, uint64_t len)
     return fd < 0 ? fd : ftruncate(fd, (off_t)len) < 0 ? -errno : 0;
 }
 
-/* An open descriptor would keep the file's space. */
+/* Closes the file as well, because an open descriptor would keep its disk space allocated. */
 static int remove_file(void *files, uint64_t number)
 {
     struct point_files *f = files;

@@ -16,8 +16,9 @@
 #define EXIT_WAIT_MS 5000
 #define EXIT_POLL_MS 5
 
-/* Returns the descriptor of the served file. Its mount covers the file with the volume's name, which
- * the server does not need, and is detached at once, or the server would keep it alive. */
+/* Starts the view's server, and returns the descriptor of the FUSE file that it serves. The FUSE
+ * file is mounted over the copy's file `volume`, which the server does not need. The mount is
+ * detached as soon as the file is open, or the server would keep the mount alive. */
 static int open_served_file(struct point_view *v, const char *dir, wall_ns time, uint64_t room,
                             struct errmsg *why)
 {

@@ -50,8 +50,8 @@ static bool flush(const char *target)
     return is_flushed;
 }
 
-/* Mounting and unmounting lock the directory too. So they never overlap with a round, and a process that has
- * found no mount is out of the way before the next mount. */
+/* Each round locks the copy's directory, as mounting and unmounting do. So they never overlap with
+ * a round, and a write-back process that finds no mount exits before the next mount. */
 static void run_rounds(int dir, int file, const char *target)
 {
     while (flock(dir, LOCK_SH) == 0 && dir_is_mount_point(target)) {
@@ -60,7 +60,7 @@ static void run_rounds(int dir, int file, const char *target)
 
         ext4_limit_dirty_data(target);
         if (flush(target))
-            IGNORE(announce(file, began)); /* the daemon then reports a longer lag */
+            IGNORE(announce(file, began)); /* on failure, the daemon reports a longer lag */
         (void)flock(dir, LOCK_UN);
         took = clock_mono() - began;
         /* Even after a long round there is a pause, or a process that waits for the lock might never get it. */

@@ -96,13 +96,15 @@ static void drop_oldest(struct point_log *l)
     log_drop_at(l, 0);
     if (l->all.count == 0)
         l->first_unconfirmed = 0;
-    /* If the file came back after a crash without its successors, it would pass for the newest. */
+    /* Make the removal durable now. If a crash brought the file back without its successors, it
+     * would be taken for the newest. */
     if (l->error == 0)
         log_note_error(l,
                        s->io->sync(s->ctx, (struct point_sync){ .first = 1, .with_names = true }));
 }
 
-/* The current point costs nothing, and so always stays. */
+/* The current point takes no space, and so is never dropped here. Neither is a point that ends at
+ * or after the policy's `pin`. */
 bool log_may_drop_oldest(const struct point_log *l)
 {
     const struct point *oldest = l->all.items;
@@ -118,8 +120,9 @@ void log_drop_all(struct point_log *l)
     l->first_unsynced = 0;
 }
 
-/* Handles a record or header that cannot be kept. Before the first policy, the log cannot know that
- * no rewind is under way. */
+/* Handles a record or header that cannot be kept, by dropping all points. A rewind needs its
+ * points, so during a rewind the log fails instead. It also fails before the first policy, when it
+ * cannot know whether a rewind is under way. */
 void log_give_up(struct point_log *l, int err)
 {
     if (l->all.count > 0 && (!l->has_policy || l->policy.is_rewinding))
@@ -128,7 +131,8 @@ void log_give_up(struct point_log *l, int err)
         log_drop_all(l);
 }
 
-/* Returns whether a write that has failed with `err` is worth repeating. */
+/* Frees disk space after a write has failed with `err` for lack of it. Returns whether the write is
+ * worth repeating. */
 static bool make_room(struct point_log *l, int err)
 {
     if (err != -ENOSPC && err != -EDQUOT)
@@ -164,7 +168,7 @@ static bool must_drop_oldest(const struct point_log *l, wall_ns now)
            (log_used(l) > budget || l->all.items[0].until < now - l->policy.keep);
 }
 
-/* A step drops one point at most, because that waits for the disk. */
+/* A step drops at most one point, because each drop waits for the disk. */
 int point_log_step(struct point_log *l, wall_ns now)
 {
     bool has_work = must_drop_oldest(l, now);
@@ -197,7 +201,7 @@ void log_rewrite_header(struct point_log *l, const struct point *p)
         log_give_up(l, rc);
 }
 
-/* A point that a crash has kept from being confirmed may lack writes, and never counts. */
+/* A point that a crash has left unconfirmed may lack writes, so it never counts as current. */
 const struct point *point_log_current(const struct point_log *l)
 {
     const struct point *p = newest_point(l);
@@ -238,7 +242,8 @@ bool point_log_take(struct point_log *l, wall_ns since, uint64_t epoch)
     note_unsynced(l, p.number);
     writer_reset(l, &l->writer, p.number);
     if (previous != NULL) {
-        /* Only the holder knows for how long the previous point was current, and it has not said. */
+        /* If the holder has not said when the previous point ended, that point is known to be valid
+         * only for its first instant. */
         previous->until = previous->until == 0 ? previous->since : previous->until;
         previous->next = p.number;
         log_rewrite_header(l, previous);

@@ -4,7 +4,8 @@
 
 #include "base/byte_order.h"
 
-static const char magic[16] = "shoal rewinding"; /* ext4 has zeros there */
+/* The marker begins the image, where an ext4 file system has zeros. */
+static const char magic[16] = "shoal rewinding";
 
 void rewind_marker_write(uint8_t out[REWIND_MARKER_LEN], wall_ns origin)
 {

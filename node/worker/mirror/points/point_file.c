@@ -18,7 +18,8 @@
 
 enum { FLAG_MARKED = 1, FLAG_CONFIRMED = 2 };
 
-/* The sum depends on the file and the place, so bytes that a disk has misplaced do not pass. */
+/* The checksum depends on the file's number and the offset, so bytes that a disk has written to the
+ * wrong place fail it. */
 static uint64_t sum_of(const uint8_t *bytes, size_t len, uint64_t number, uint64_t offset)
 {
     return XXH3_64bits_withSeed(bytes + SUM_LEN, len - SUM_LEN, (number << 40) + offset);

@@ -8,8 +8,8 @@
 #include "base/err.h"
 #include "node/worker/mirror/points/impl.h"
 
-/* Checks the records of the newest listed file that may not have been synced. If its successor is
- * needed, that is listed too, and 1 is returned. Returns 0 if the chain ends with this file. */
+/* Checks the possibly unsynced records of the newest listed file. If the chain continues, adds the
+ * next file to the list and returns 1. Returns 0 if the chain ends with this file, or an error. */
 static int follow_chain(struct point_log *l)
 {
     struct point_reader *r = &l->thinning.reader;

@@ -55,7 +55,8 @@ static bool is_filled(const struct point_log *l, size_t share)
     return l->filling.count >= HELD_WRITES_MAX / share || l->filling.len >= l->cfg.held_len / share;
 }
 
-/* There is no memory for another write, so this waits for the disk. */
+/* Syncs the records and applies all held writes, blocking on the disk. It is called when there is
+ * no memory to hold another write. */
 static void apply_all_now(struct point_log *l)
 {
     const struct point_store *s = &l->cfg.store;
@@ -161,8 +162,8 @@ static void end_records_sync(struct point_log *l, int err)
 {
     struct point *p = log_find_number(l, l->round.newest);
 
-    /* After a crash, damage before this length is known to be no torn write. The header need not be
-     * synced for that, since a smaller length is also true. */
+    /* Record the synced length, so that recovery can tell damage before it from a torn write. The
+     * header need not be synced for that, because its older, smaller length is also true. */
     if (err == 0 && p != NULL && p->synced_len < l->round.newest_len) {
         p->synced_len = l->round.newest_len;
         err = point_header_write(&l->cfg.store, p->number, p);

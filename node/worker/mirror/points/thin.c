@@ -9,8 +9,8 @@
 
 #define RECORDS_PER_STEP 16
 
-/* From that age on, one point in each `spacing` stays. Both are in intervals: an hour and ten minutes,
- * and six hours and one hour. */
+/* Among points older than `age`, one point in each `spacing` stays. Both count intervals, normally
+ * minutes: after six hours one point an hour stays, and after one hour one in ten minutes. */
 static const struct tier {
     int64_t age, spacing;
 } tiers[] = { { 360, 60 }, { 60, 10 } };
@@ -20,7 +20,8 @@ static bool must_stay(const struct point *p, int64_t spacing)
     return p->is_confirmed && (p->is_marked || p->until / spacing * spacing >= p->since);
 }
 
-/* Finds the oldest run of points that the tier does not keep. The run lies between the two results. */
+/* Finds the oldest run of points that the tier does not keep. `out_before` and `out_after` get the
+ * indexes of the kept points on either side of the run. */
 static bool find_run(const struct point_log *l, const struct tier *t, wall_ns now,
                      size_t *out_before, size_t *out_after)
 {
@@ -28,7 +29,7 @@ static bool find_run(const struct point_log *l, const struct tier *t, wall_ns no
     const wall_ns old_before = now - t->age * l->cfg.interval;
 
     *out_before = 0;
-    /* The newest points may still be unsynced, and a merged file must lead to one that is not. */
+    /* The newest points may still be unsynced, and a merged file must lead to a synced point. */
     for (size_t i = 1; i + 1 < l->all.count && items[i].since < old_before; i++) {
         if (!must_stay(&items[i], t->spacing * l->cfg.interval))
             continue;
@@ -101,7 +102,7 @@ static int copy_next(struct point_log *l)
     return point_header_write(&l->cfg.store, POINT_DRAFT, &t->draft);
 }
 
-/* A flush may have to wait for the sync of the draft, so little of it is left unsynced. */
+/* The draft is synced in small portions, because a flush may have to wait for that sync. */
 bool thinning_wants_sync(const struct point_log *l)
 {
     const struct thinning *t = &l->thinning;

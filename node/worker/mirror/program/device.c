@@ -76,7 +76,7 @@ static void on_open(fuse_req_t req, UNUSED fuse_ino_t ino, struct fuse_file_info
     (void)fuse_reply_open(req, file);
 }
 
-/* False: the read has to wait. */
+/* Answers the read, or returns false if it has to wait. */
 static bool answer_read(const struct held_read *r)
 {
     int rc = device.is_ending || r->len > sizeof(device.data)
@@ -125,7 +125,7 @@ static void on_write(fuse_req_t req, UNUSED fuse_ino_t ino, const char *data, si
     device.write_count++;
 }
 
-/* Returns whether it has answered any. */
+/* Returns whether any held write was answered. */
 static bool answer_held_writes(void)
 {
     const size_t count_before = device.write_count;

@@ -20,7 +20,7 @@ static int fsck(const char *dir, enum ext4_check how, struct errmsg *why)
                                 : rc;
 }
 
-/* `numbers` has the four members of the order. */
+/* `numbers` has the four members of struct rewind_order, as text. */
 static int rewind_to(const char *dir, char **numbers, struct errmsg *why)
 {
     uint64_t n[4];

@@ -63,7 +63,8 @@ static int open_served_file(const char *dir, struct errmsg *why)
                   : rc;
 }
 
-/* As open_served_file(), for those who need a whole file system. */
+/* Like open_served_file(), but first undoes an interrupted rewind, so that the file holds a
+ * consistent file system. */
 static int open_whole_file(const char *dir, struct errmsg *why)
 {
     const int file = open_served_file(dir, why);
@@ -209,14 +210,15 @@ int rewind_copy(const char *dir, const struct rewind_order *order, struct errmsg
 
     if (rc == 0)
         rc = point_files_find(dir, order->target, &found, &newest, why);
-    /* No point is taken during a rewind. So this one has ended, and the command comes from managers
-     * that were restored from a backup. */
+    /* No point is taken during a rewind. So a point after the origin means that this rewind has
+     * ended, and that the command comes from managers that were restored from a backup. */
     if (newest.since > order->origin)
         return 0;
     if (rc == 0 && newest.since != order->origin)
         rc = errmsg_set(why, ERR_NOT_FOUND,
                         "its holder has no point of the state before the rewind");
-    if (rc == 0 && found.number != newest.number) /* a return has no alternative */
+    /* A return to the origin skips the check, because it must be done even if space is short. */
+    if (rc == 0 && found.number != newest.number)
         rc = check_origin_fits(dir, &found, order, why);
     file = rc < 0 ? rc : open_served_file(dir, why);
     return file < 0 ? file : switch_to_point(dir, file, &found, order->origin, why);

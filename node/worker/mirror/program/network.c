@@ -30,8 +30,9 @@
 #define HANDSHAKE_NS (2 * NS_PER_S)
 #define REDIAL_NS    (20 * NS_PER_MS) /* times the number of attempts, up to a second */
 #define IN_LEN       (256 * KIB)
-#define OUT_LEN \
-    MIB /* half of it takes writes; the rest is for the last one, and for small messages */
+/* Writes are accepted while less than half of the send buffer is used. The other half is for the
+ * last accepted write, and for small messages. */
+#define OUT_LEN MIB
 /* On a slow link, a flush behind megabytes in the socket would take so long that the mirror counts as hung. */
 #define UNSENT_LEN_MAX (int)(128 * KIB)
 #define BATCH_LEN      (128 * KIB)
@@ -112,7 +113,7 @@ void network_write(struct network *n)
     }
 }
 
-/* Adds to *in_out_len. */
+/* Appends received bytes to `bytes`, and adds their number to *in_out_len. */
 static int receive(int fd, uint8_t *bytes, size_t *in_out_len, size_t cap)
 {
     ssize_t got = recv(fd, bytes + *in_out_len, cap - *in_out_len, MSG_DONTWAIT);
@@ -216,12 +217,14 @@ static int read_answer(struct network *n)
         return rc;
     if (answer[0] < 1 || answer[0] > REPLICA_PROTOCOL)
         return ERR_UNSUPPORTED;
-    n->accepted.fd = -1; /* accepting closes all others */
+    /* Take the socket out of `accepted`, or replica_accept() would close it with the old
+     * connection. */
+    n->accepted.fd = -1;
     if (replica_accept(n->replica, answer[0], answer + 1, refusal))
         take_connection(n, &h);
     else if (noise_split(&h.noise, &send, &unused) == 0 &&
              seal(&send, refusal, slice_of(NULL, 0), record) == 0)
-        (void)send_whole(h.fd, record, sizeof(record)); /* else it dials again */
+        (void)send_whole(h.fd, record, sizeof(record)); /* if this fails, the holder dials again */
     end_handshake(&h);
     return 0;
 }

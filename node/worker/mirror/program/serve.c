@@ -33,7 +33,8 @@
 #define CLOSE_NS      (1500 * NS_PER_MS)
 #define CLIENTS_MAX   8
 #define HELD_LEN      (4 * MIB)
-#define SAVED_GROUPS  16384 /* each stands for 256 KiB of the image */
+/* The size of the undo log's cache of saved sectors. Each entry covers 256 KiB of the image. */
+#define SAVED_GROUPS 16384
 
 enum {
     AT_DEVICE = NETWORK_POLLS,
@@ -234,7 +235,7 @@ static void inform(struct client *c)
         return;
     IGNORE(mirror_control_send(
         c->fd, &(struct mirror_packet){ .kind = c->has_asked ? MIRROR_STATUS : MIRROR_CHANGED,
-                                        .status = s })); /* it asks again */
+                                        .status = s })); /* if this fails, the daemon asks again */
     *c = (struct client){ .fd = c->fd, .is_watching = c->has_asked, .told = s };
 }
 
@@ -386,7 +387,8 @@ static int open_replica(const char *dir)
     return rc < 0 ? rc : network_init(&server.network, server.replica, server.image.header.secret);
 }
 
-/* A mirror whose machine shuts down stays until its holder has heard of that, or has fallen silent. */
+/* When a mirror's machine shuts down, this process keeps running until the holder has heard that
+ * the mirror leaves, or has fallen silent. */
 static bool is_leaving(void)
 {
     const struct mirror_status s = replica_status(server.replica);
@@ -394,7 +396,8 @@ static bool is_leaving(void)
     return server.departs && s.is_connected && !s.is_serving && s.is_behind;
 }
 
-/* A disk that hangs must not delay the exit. The next process then computes some checksums again. */
+/* Waits at most CLOSE_NS, because a disk that hangs must not delay the exit. After a timeout, the
+ * next process computes some checksums again. */
 static void close_replica(void)
 {
     const mono_ns deadline = clock_mono() + CLOSE_NS;

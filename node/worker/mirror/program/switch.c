@@ -1,4 +1,5 @@
-/* Writes a point over an image, between a marker and the superblock. */
+/* Writes a point over an image. The first sector gets a rewind marker before all other writes, and
+ * the point's superblock after them. */
 #include "node/worker/mirror/program/switch.h"
 
 #include <errno.h>
@@ -9,8 +10,8 @@
 #include "node/worker/mirror/points/marker.h"
 #include "node/worker/mirror/program/past.h"
 
-/* The flush before keeps the sector from overtaking earlier writes, and the flush after from being
- * overtaken by later ones. */
+/* Writes the first sector between two flushes, so that it reaches the disk after all earlier writes
+ * and before all later writes. */
 static int write_first_sector(int file, const uint8_t sector[MIRROR_SECTOR_LEN], struct errmsg *why)
 {
     ssize_t done = fsync(file);
@@ -36,7 +37,8 @@ int switch_to_point(const char *dir, int file, const struct point *target, wall_
         rc = write_first_sector(file, marker, why);
     if (rc == 0)
         rc = past_copy(&past, file, why);
-    /* Writing the marker has recorded the sector, unless the sector was damaged. */
+    /* Writing the marker has saved the first sector in the undo log, so the point has that sector
+     * unless it was damaged. */
     if (rc == 0 && !past_has(&past, 0))
         rc = errmsg_set(why, ERR_CORRUPT,
                         "the superblock of that point is damaged; choose an earlier time");

@@ -106,7 +106,8 @@ static void on_write(fuse_req_t req, UNUSED fuse_ino_t ino, const char *data, si
     (void)fuse_reply_write(req, len);
 }
 
-/* Returns when the last user of the file is gone. Without `fsync`, the kernel lets each flush succeed. */
+/* Returns when the last user of the file is gone. There is no `fsync` handler, so the kernel lets
+ * each flush succeed. */
 static int serve(struct errmsg *why)
 {
     static const struct fuse_lowlevel_ops ops = {

@@ -233,7 +233,8 @@ uint64_t checksums_read(struct replica *r, uint64_t offset, uint8_t *out, size_t
     return damaged;
 }
 
-/* Reads up to an extent's length with two calls of the disk. False: a sector may be damaged. */
+/* Reads and verifies at most an extent's length with only two disk reads. Returns false if the
+ * range is longer, or if a sector may be damaged. */
 bool checksums_read_intact(struct replica *r, uint64_t offset, uint8_t *out, size_t len)
 {
     const size_t sector_len = r->cfg.sector_len, count = len / sector_len;

@@ -89,7 +89,8 @@ static bool must_repair(struct replica *r, uint64_t damaged)
     return untried != 0;
 }
 
-/* A mirror of an older release would serve a tombstone as data, and may have the good sector. */
+/* Sends only the undamaged sectors of a block. This is for a mirror of an older release, which
+ * would serve a tombstone as data, and which may still have a good copy of the damaged sector. */
 static void send_intact_sectors(struct replica *r, uint64_t offset, uint64_t damaged)
 {
     const size_t len = r->cfg.sector_len;
@@ -156,7 +157,7 @@ static void begin_extent(struct replica *r)
                              .at = c->extent,
                              .data = slice_of(hashes, r->cfg.extent_blocks * BLOCK_HASH_LEN) });
     c->awaited = MESSAGE_DIFFER;
-    /* A routine comparison leaves the disk to the application. */
+    /* A comparison that is not urgent pauses, to leave disk time to the application. */
     if (c->is_full && !r->is_comparison_urgent)
         c->continue_at = r->now + EXTENT_PAUSE_NS;
 }
@@ -187,8 +188,8 @@ bool compare_receive(struct replica *r, const struct message *m)
 
 /* --- Full comparisons */
 
-/* A mirror of an older release cannot supply a sector that is damaged here, and would lose its own good
- * one to a tombstone. So the comparison waits for the upgrade of that node. */
+/* A mirror of an older release cannot supply a sector that is damaged here, and a tombstone would
+ * replace its good copy of that sector. So the comparison waits for the upgrade of that node. */
 static bool is_full_comparison_due(const struct replica *r)
 {
     return holder_has_whole_mirror(r) && r->session.protocol >= 2 && r->comparison_due != 0 &&

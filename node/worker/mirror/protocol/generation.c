@@ -124,8 +124,9 @@ bool generation_check_own(struct replica *r, uint64_t heard_by_peer)
         return true;
     next.went_back = true;
     r->generations.least = heard_by_peer;
-    /* A holder that has served alone has acknowledged writes that the mirror lacks, so a failover
-     * would lose those. It continues, and the managers set the mirror's copy aside. */
+    /* Stop serving only if the mirror may be in sync. A holder that has served alone has
+     * acknowledged writes that the mirror lacks, which a failover would lose. Such a holder
+     * continues, and the managers set the mirror's copy aside. */
     if (holder_may_count_mirror(r))
         replica_stop_serving(r);
     (void)replica_save_state(r, &next);
@@ -151,8 +152,9 @@ bool generation_check_mirror(struct replica *r, uint64_t shared)
     return true;
 }
 
-/* A holder that once had a generation, and now speaks a version without, is on an older disk or was
- * downgraded. It cannot find out which, so the mirror keeps its data out of that holder's reach. */
+/* A holder that once announced a generation, and now speaks a protocol without generations, is on
+ * an older disk or was downgraded. The mirror cannot tell which, so it refuses that holder to
+ * protect its own data. */
 bool generation_accepts_holder(struct replica *r, unsigned protocol)
 {
     r->generations.has_refused_holder = protocol == 1 && r->generations.heard != 0;
@@ -167,7 +169,8 @@ static void inquire(struct replica *r)
 
     if (g->inquiry_ends_at == 0)
         g->inquiry_ends_at = r->now + INQUIRY_NS;
-    /* The peer may be lost for good, and must not keep the volume down. */
+    /* The inquiry has a time limit, because a peer that is lost for good must not keep the volume
+     * down. */
     if (r->now >= g->inquiry_ends_at)
         g->has_inquired = true;
 }

@@ -18,8 +18,9 @@
 
 /* --- The holder's questions */
 
-/* In a full comparison, both replicas should be equal. If a block differs although neither checksum
- * objects, the mirror's block may be the right one, so it is kept before the holder's replaces it. */
+/* In a full comparison, both replicas should be equal. If a block differs although it matches its
+ * checksums on both, the mirror's block may be the right one. So the mirror saves its block before
+ * the holder's block replaces it. */
 static void keep_undecided(struct replica *r, uint64_t extent, uint64_t blocks)
 {
     for (; blocks != 0; blocks &= blocks - 1) {

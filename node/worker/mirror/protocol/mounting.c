@@ -1,9 +1,9 @@
 /* Decides what the daemon does next with the file system of a mirrored copy. */
 #include "node/worker/mirror/protocol/mounting.h"
 
-/* One failure may be that of a process that has just died. */
+/* A single failure is not reported, because the copy's process may just have died. */
 #define FAILURES_MAX 2
-/* Each change of the reported lag costs the managers a log entry. */
+/* A lag stays in the report for this long, because each change costs the managers a log entry. */
 #define LAG_COUNTS_NS (30 * NS_PER_S)
 
 static bool is_fsck_due(const struct mounting *m, const struct mirror_command *command)

@@ -122,7 +122,8 @@ static void set_policy(struct replica *r)
     point_log_set_policy(r->cfg.points, &policy);
 }
 
-/* The log drops no point before its first policy, so the marker is read in time. */
+/* Reads the image's rewind marker once, before the undo log gets its first policy. The log drops no
+ * point until then, so the origin that the marker names cannot be lost. */
 static void read_marker(struct replica *r)
 {
     struct points *p = &r->points;
@@ -184,14 +185,16 @@ void points_command(struct replica *r, const struct points_command *command)
     set_policy(r);
 }
 
-/* A request that is long past is one that this process, or an earlier holder, has already served. */
+/* Requests a marked point at the time `at`. A time that is more than an interval ago is ignored,
+ * because this process or an earlier holder has already served that request. */
 void replica_mark_point(struct replica *r, wall_ns at)
 {
     if (r->cfg.points != NULL && at > wall_now(r) - point_log_interval(r->cfg.points))
         r->points.mark_at = at;
 }
 
-/* A new holder does not know when its image was written last. */
+/* A new holder does not know when its image was last written, so it assumes that this was just
+ * now. */
 void points_begin(struct replica *r)
 {
     if (r->cfg.points == NULL)
@@ -303,8 +306,9 @@ static bool save_in_block(struct replica *r, uint64_t offset, size_t len, const 
     if (unsaved == 0)
         return false;
     damaged = checksums_read(r, offset, r->points.block, len);
-    /* A damaged sector is saved as a tombstone, so that no rewind turns the damage into data. But a
-     * repair writes the content that the sector should have had, and the points need just that. */
+    /* A damaged sector is saved as a tombstone, so that no rewind turns the damage into data. It
+     * gets no record if it is only being saved ahead of a write, or if this write repairs it: a
+     * repair restores the very content that the points need. */
     for (size_t i = 0; i < len / sector_len; i++)
         if ((damaged >> i & 1) != 0 &&
             (next == NULL || checksums_confirm(r, offset + i * sector_len, next + i * sector_len)))
@@ -327,7 +331,8 @@ static bool save_range(struct replica *r, uint64_t offset, uint64_t len, const u
     return has_saved;
 }
 
-/* Returns for how many bytes the writes before this one have run sequentially up to it. */
+/* Tracks streams of sequential writes. Returns the length of the stream that this write continues,
+ * or 0 if it starts a new stream. */
 static uint64_t follow_stream(struct points *p, uint64_t offset, size_t len)
 {
     struct write_stream *shortest = p->streams;
@@ -357,7 +362,8 @@ bool points_save(struct replica *r, uint64_t offset, struct slice data)
         follow_marker(r, data);
     if (r->cfg.points == NULL || point_log_points(r->cfg.points)->count == 0)
         return true;
-    /* On the holder, points_note_write() has done this with the time. */
+    /* End the current point. On the holder, points_note_write() has already ended it, with the
+     * exact time. */
     if (!replica_check(r, point_log_end_current(r->cfg.points, 0)))
         return false;
     ahead = follow_stream(&r->points, offset, data.len);

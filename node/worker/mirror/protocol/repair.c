@@ -115,7 +115,8 @@ void repair_note_write(struct replica *r, uint64_t offset, size_t len)
         r->session.overwritten |= sectors_in(r, r->repair.block, offset, len);
 }
 
-/* Replaces the damaged sector at `offset` by the mirror's intact one, if that is its present content. */
+/* Replaces the damaged sector at `offset` by the mirror's intact sector, if the mirror's data is
+ * known to be current. */
 static bool take_sector(struct replica *r, uint64_t offset, struct slice sector)
 {
     if (!r->session.is_fetched_equal && !checksums_confirm(r, offset, sector.ptr)) {
@@ -163,8 +164,10 @@ static void retry_losses(struct replica *r)
             repair_begin(r, sector / r->cfg.block_sectors * block_len(r));
 }
 
-/* A failover often finds damage while the former holder is still rebooting. An error would then cost more than the
- * wait: a database takes an unreadable block of its log for the end, and drops all later commits. */
+/* Returns whether a repair should still wait for the mirror to connect. A failover often finds
+ * damage while the former holder is still rebooting. A read error would then cost more than the
+ * wait: a database takes an unreadable block for the end of its log, and drops all later
+ * commits. */
 static bool mirror_may_connect(const struct replica *r)
 {
     const struct repair *p = &r->repair;

@@ -272,7 +272,7 @@ void gossip_stats_get(const struct gossip *g, struct gossip_stats *out);
 
 /* How much longer than usual a living member may need to answer, because the group seems overloaded:
  * lately many accusations were wrong, many members have started, or this node did not get to run;
- * or this node has just started, and many members that it trusts have yet to.
+ * or this node has just started, and has not yet heard of many members that it trusts.
  * Usually 0, at most 8 s. Failures of members in a running group never raise it. */
 mono_ns gossip_strain(const struct gossip *g);
 

@@ -7,9 +7,12 @@
 #define BURST_FREE      (6 * NS_PER_S)
 #define PATIENCE_MAX    (8 * NS_PER_S) /* a failure takes about twice as long to detect */
 #define STALL_WEIGHT    16 /* a stall counts before it is as long as the host's shortest timeout */
-#define CROWD_MIN       16 /* fewer members that start together overload nobody */
-#define CROWD_SHARE     4  /* they must also be more than this fraction of the group */
-#define CROWD_WAIT      (120 * NS_PER_S) /* after this node's start; then they count as lost */
+/* A crowd is many members that start together. Fewer than CROWD_MIN cause no overload, and a crowd
+ * must also be more than 1/CROWD_SHARE of the group. Members that are still unheard of CROWD_WAIT
+ * after this node's start count as lost. */
+#define CROWD_MIN   16
+#define CROWD_SHARE 4
+#define CROWD_WAIT  (120 * NS_PER_S)
 
 static void fill(const struct gossip *g, mono_ns *empty_at, mono_ns cost)
 {

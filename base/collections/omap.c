@@ -127,7 +127,7 @@ static uint32_t hash_of(struct slice key)
     return (uint32_t)mix(hash, rest);
 }
 
-/* Returns the bucket in which a key is put after so many full ones. */
+/* Returns the bucket that a key with this hash tries after `probe` full buckets. */
 static struct bucket *bucket_of(struct omap_shortcuts *s, uint32_t hash, size_t probe)
 {
     return &s->buckets[(hash + probe) & (s->count - 1)];
@@ -182,8 +182,9 @@ static void remove_shortcut(struct omap_shortcuts *s, struct slice key, struct o
     s->used--;
 }
 
-/* Moves the shortcuts to a table of `count` buckets. It reads no node of a map that has a table,
- * because that would stall the caller for long. Without memory the old table stays. */
+/* Moves the shortcuts to a table of `count` buckets. If the map has a table already, the hashes
+ * come from that table, because reading every node would stall the caller for long. If memory runs
+ * out, the old table stays. */
 static void resize_shortcuts(struct omap *m, size_t count)
 {
     struct omap_shortcuts *old = m->shortcuts;
@@ -369,7 +370,7 @@ const struct omap_node *omap_find(const struct omap *m, struct slice key)
 
     if (shortcut != NULL)
         return *shortcut;
-    if (m->shortcuts != NULL && m->shortcuts->used == m->count) /* all keys have one */
+    if (m->shortcuts != NULL && m->shortcuts->used == m->count) /* every key has a shortcut */
         return NULL;
     return find(m, key, &parent, &side);
 }
@@ -412,7 +413,7 @@ static void unhang(struct omap *m, struct omap_node *n)
     changed = heir->parent == n ? heir : heir->parent;
     replace_in_parent(m, heir, heir->child[RIGHT]);
     replace_in_parent(m, n, heir);
-    heir->height = n->height; /* rebalance() may stop below it */
+    heir->height = n->height; /* rebalance() may stop before it reaches the heir */
     for (int side = LEFT; side <= RIGHT; side++) {
         heir->child[side] = n->child[side];
         if (heir->child[side] != NULL)
@@ -465,7 +466,7 @@ const struct omap_node *omap_next(const struct omap_node *n)
 {
     const struct omap_node *next = n->next;
 
-    /* Memory delivers the next step of a walk while the caller works on this one. */
+    /* Prefetch the node after the next, so that it loads while the caller works. */
     if (next != NULL && next->next != NULL)
         __builtin_prefetch(next->next);
     return next;

@@ -13,7 +13,7 @@ static void on_closed(uv_handle_t *handle)
 
 static void end(struct background_job *bg, UNUSED void *arg)
 {
-    CHECK(uv_thread_join(&bg->thread) == 0); /* this call was its last act */
+    CHECK(uv_thread_join(&bg->thread) == 0); /* posting end() was the thread's last action */
     uv_close((uv_handle_t *)&bg->wake, on_closed);
 }
 

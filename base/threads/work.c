@@ -4,8 +4,8 @@
  * is zero, then joins the threads. Cancelling joins them first, and reports what is left when the
  * async handle has closed.
  *
- * The slow pool starts a thread whenever none is idle, up to its ceiling. One that finds enough others
- * idle ends, and the loop joins it. */
+ * The slow pool starts a thread whenever none is idle, up to its ceiling. A thread that
+ * finishes its work while enough other threads are idle exits, and the loop joins it. */
 #include "base/threads/work.h"
 
 #include <stdbool.h>
@@ -19,12 +19,12 @@ struct pool {
     struct list queue;
     uv_cond_t ready;
     size_t queued, idle; /* pieces of work; threads that have none */
-    size_t size;         /* so many threads stay */
-    size_t count;        /* of its threads */
+    size_t size;         /* the number of idle threads that the pool keeps */
+    size_t count;        /* all threads of the pool */
 };
 
 struct thread {
-    struct list link; /* of `threads` or `ended` */
+    struct list link; /* in the list `threads` or `ended` */
     struct work_pools *pools;
     struct pool *pool;
     uv_thread_t id;
@@ -37,7 +37,7 @@ struct work_pools {
     bool stopping; /* the threads take no more work */
     struct work_config cfg;
 
-    uv_async_t async; /* loop only, from here on */
+    uv_async_t async; /* only the loop uses this field and those below */
     uint64_t pending;
     bool is_drained; /* closing has found nothing pending, so nothing may be submitted */
     void (*on_closed)(void *owner);
@@ -58,7 +58,7 @@ static struct work *take(struct work_pools *pools, struct pool *pool)
     return link == NULL ? NULL : CONTAINER_OF(link, struct work, link);
 }
 
-/* False: the thread is not needed any more. */
+/* Queues finished work for the loop. Returns false if the thread is no longer needed. */
 static bool hand_back(struct thread *t, struct work *w)
 {
     struct work_pools *pools = t->pools;
@@ -67,7 +67,7 @@ static bool hand_back(struct thread *t, struct work *w)
     uv_mutex_lock(&pools->mutex);
     list_push_back(&pools->finished, &w->link);
     may_wait = w->is_patient && t->pool->queued > t->pool->idle && !pools->stopping;
-    /* While the loop joins the threads, none may leave their list. */
+    /* While the loop joins the threads, no thread may remove itself from `threads`. */
     is_needed = pools->stopping || t->pool->idle < t->pool->size + t->pool->queued;
     if (is_needed) {
         t->pool->idle++;
@@ -78,7 +78,7 @@ static bool hand_back(struct thread *t, struct work *w)
     }
     uv_mutex_unlock(&pools->mutex);
     if (!may_wait)
-        (void)uv_async_send(&pools->async); /* it is closed after the threads are joined */
+        (void)uv_async_send(&pools->async); /* the handle outlives the threads */
     return is_needed;
 }
 
@@ -130,7 +130,7 @@ static void join_all(struct list *threads)
     }
 }
 
-/* No thread may use the list. */
+/* Calls `done` for all work in the list. No other thread may be using the list. */
 static void report_all(struct work_pools *pools, struct list *works, bool is_cancelled)
 {
     struct list *link;
@@ -169,7 +169,8 @@ void work_pools_pause(struct work_pools *pools)
     uv_mutex_unlock(&pools->mutex);
     join_all(&pools->threads);
     join_all(&pools->ended);
-    /* Patient work may have left its wake-up to a piece that no thread takes now. */
+    /* Finished work with `is_patient` may have left waking the loop to queued work, which no thread
+     * will run now. So wake the loop here. */
     (void)uv_async_send(&pools->async);
 }
 
@@ -281,7 +282,7 @@ void work_release(struct work_pools *pools)
 {
     CHECK(pools->pending > 0);
     pools->pending--;
-    (void)uv_async_send(&pools->async); /* if it closes, this may be what it waits for */
+    (void)uv_async_send(&pools->async); /* work_pools_close() may be waiting for this release */
 }
 
 void work_pools_close(struct work_pools *pools, void (*on_closed)(void *owner), void *owner)

@@ -10,9 +10,13 @@
 #include "overlaynet/kernel/netlink.h"
 #include "overlaynet/rules/interfaces.h"
 
-#define LOCAL_ADDRS_NS     (2 * NS_PER_S) /* reading them takes long on a host with many containers */
-#define LOCAL_ADDRS_SHARE  20 /* the loop spends at most this fraction of its time on that */
-#define LOCAL_ADDRS_MAX_NS (120 * NS_PER_S) /* the process may have been stopped while it read */
+/* The host's addresses are cached for at least LOCAL_ADDRS_NS, because reading them is slow on a
+ * host with many containers. After a slow read they are cached for LOCAL_ADDRS_SHARE times as long
+ * as the read took. LOCAL_ADDRS_MAX_NS limits that time, because the process may have been stopped
+ * during the read. */
+#define LOCAL_ADDRS_NS     (2 * NS_PER_S)
+#define LOCAL_ADDRS_SHARE  20
+#define LOCAL_ADDRS_MAX_NS (120 * NS_PER_S)
 #define SUGGEST_NS         (10 * NS_PER_S)
 #define ROUTE_MTU_MIN      576
 

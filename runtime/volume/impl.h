@@ -25,11 +25,11 @@ struct volume {
     struct path mountpoint;
     bool damaged;        /* its meta cannot be read: it is not mounted */
     uint32_t refs;       /* containers */
-    uint32_t uses;       /* of them running, or about to */
-    uint32_t plain_uses; /* of those, the ones that name no options */
+    uint32_t uses;       /* those containers that are running or about to run */
+    uint32_t plain_uses; /* those uses that name no options */
     uint32_t calls;      /* of volume_use() that are under way */
     uint32_t mount_failures;
-    int mount_err; /* of the latest, as the next */
+    int mount_err; /* the latest failure; `mount_error` has its message */
     struct errmsg mount_error;
     struct volume *beside; /* the next share that is mounted beside the volume */
     bool is_beside;
@@ -38,10 +38,11 @@ struct volume {
 /* Also frees the shares beside it. Accepts NULL. */
 void volume_free(struct volume *v);
 
-/* Under the mutex. NULL: there is none, or only its name is taken. */
+/* Call with the mutex held. Returns NULL if the volume does not exist or is VOLUME_RESERVED. */
 struct volume *volume_lookup(struct volume_store *store, const char *name);
 
-/* The first releases the mutex, and the second takes it again and makes the volume idle. */
+/* volume_begin_io() sets the state and releases the mutex. volume_end_io() takes the mutex again
+ * and makes the volume idle. */
 void volume_begin_io(struct volume_store *store, struct volume *v, enum volume_state state);
 void volume_end_io(struct volume_store *store, struct volume *v);
 

@@ -1,8 +1,10 @@
 /* Mounts and fills a volume for the containers that use it, and counts those uses.
  *
- * A share that is mounted beside a volume has a `struct volume` too, which lasts while it is used. A use counts
- * there exactly if its options differ from the volume's. So the volume's options change only while none of the
- * new ones is mounted beside it, and the uses of the former ones move with that change. */
+ * A task whose options differ from the volume's gets a separate network share, mounted beside the
+ * volume. That share has its own `struct volume`, which exists while it is used, and which counts
+ * exactly the uses with its options. So the volume's options change only while no share with the
+ * new options is mounted beside it. The uses of the former options then move to a share beside
+ * it. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -63,13 +65,14 @@ static int fill(const struct volume *v, int image_fd, const char *subpath)
     return rc;
 }
 
-/* A thread that fills it has a use of its own, so the last use finds it idle. */
+/* Ends one use, and unmounts a network share after its last use. The volume is idle then, because a
+ * thread that fills a volume holds a use of its own. */
 static void stop_using(struct volume_store *store, struct volume *v)
 {
     if (v->uses == 0 || --v->uses > 0 || v->meta.options.count == 0)
         return;
     volume_begin_io(store, v, VOLUME_BUSY);
-    (void)umount2(v->mountpoint.text, MNT_DETACH); /* it may be gone with a reboot */
+    (void)umount2(v->mountpoint.text, MNT_DETACH); /* a reboot may have removed the mount */
     if (v->is_beside)
         (void)rmdir(v->mountpoint.text); /* an empty directory does no harm */
     volume_end_io(store, v);
@@ -101,7 +104,8 @@ static int mount_volume(struct volume_store *store, struct volume *v, struct err
     return rc;
 }
 
-/* Those who waited for a mount share its failure: else the n-th would wait for n timeouts. */
+/* Waits until the volume is idle. If a mount fails meanwhile, all waiting threads get its error.
+ * Otherwise the n-th thread would wait for n timeouts. */
 static int wait_for_turn(struct volume_store *store, struct volume *v, struct errmsg *f)
 {
     uint32_t failures = v->mount_failures;
@@ -160,8 +164,10 @@ static struct volume *find_beside(const struct volume *v, const struct str_map *
     return share;
 }
 
-/* The next daemon finds the same directory. The volume's time keeps a password from being guessed by it.
- * NULL: no memory. */
+/* Finds or adds the share with these options beside `v`. Returns NULL if memory runs out. The
+ * share's directory is named by a hash of the volume's name and the options, so a restarted daemon
+ * finds it again. The hash includes the volume's creation time, so that a password in the options
+ * cannot be guessed from the name. */
 static struct volume *open_beside(const struct volume_store *store, struct volume *v,
                                   const struct str_map *options)
 {
@@ -229,8 +235,10 @@ static int bind_share(const struct volume *from, const struct volume *to)
                : 0;
 }
 
-/* Without the mutex. The directory is bare before `meta` calls it local, or a removal would reach into the
- * share. Running containers keep their own mounts; `former` is NULL if there are none. */
+/* Unmounts the volume's share and saves `meta`. Runs without the mutex. The unmount comes first: if
+ * `meta` made the volume local while the share was mounted, removing the volume would delete the
+ * share's files. Running containers keep their own mounts, and the share stays mounted for them at
+ * `former`, which is NULL if there are none. */
 static int replace_meta(const struct volume_store *store, const struct volume *v,
                         const struct volume *former, const struct volume_meta *meta)
 {
@@ -241,7 +249,7 @@ static int replace_meta(const struct volume_store *store, const struct volume *v
     if (rc < 0)
         return rc;
     while (umount2(v->mountpoint.text, MNT_DETACH) == 0)
-        continue; /* a daemon that was killed may have left several */
+        continue; /* a killed daemon may have left several mounts */
     rc = volume_write_meta(store, v->name, meta);
     if (rc < 0 && former != NULL) {
         IGNORE(bind_share(former, v)); /* the first error is reported */
@@ -250,7 +258,8 @@ static int replace_meta(const struct volume_store *store, const struct volume *v
     return rc;
 }
 
-/* Gives an idle share other options, or none. It holds a use meanwhile, as a thread that fills does. */
+/* Changes the options of an idle volume that is a network share; empty options make it local. Holds
+ * a use meanwhile, as a thread that fills a volume does. */
 static int redefine(struct volume_store *store, struct volume *v, const struct str_map *options,
                     struct errmsg *f)
 {
@@ -287,12 +296,13 @@ static int redefine(struct volume_store *store, struct volume *v, const struct s
     return rc < 0 ? errmsg_system(f, rc, "volume %s: cannot change its options", v->name) : 0;
 }
 
-/* The caller has a use, and has found it idle. */
+/* Sets and saves `follows_specs`. The caller holds a use of the volume, which must be idle. */
 static void note_following(struct volume_store *store, struct volume *v)
 {
     v->meta.follows_specs = true;
     volume_begin_io(store, v, VOLUME_BUSY);
-    IGNORE(volume_write_meta(store, v->name, &v->meta)); /* then only this daemon knows it */
+    /* If the write fails, the flag lasts only until the daemon restarts. */
+    IGNORE(volume_write_meta(store, v->name, &v->meta));
     volume_end_io(store, v);
 }
 
@@ -322,7 +332,8 @@ static int use_as_asked(struct volume_store *store, struct volume *v,
     enum volume_way way;
     int rc;
 
-    for (;;) { /* the mutex is released during a change, so it decides again afterwards */
+    /* redefine() releases the mutex, so the way is decided again after it. */
+    for (;;) {
         rc = wait_for_turn(store, v, f);
         way = way_of(v, user);
         if (rc < 0 || way != VOLUME_REDEFINED || (rc = redefine(store, v, user->options, f)) < 0)
@@ -406,7 +417,7 @@ void volume_adopt_use(struct volume_store *store, const struct volume_user *user
                    : open_beside(store, v, user->options);
         v->plain_uses += !wants_share(user);
         v->meta.follows_specs |= used == v && wants_share(user);
-        if (used != NULL) /* without memory it stays mounted */
+        if (used != NULL) /* if memory runs out, the share is never unmounted */
             used->uses++;
     }
     uv_mutex_unlock(&store->mutex);

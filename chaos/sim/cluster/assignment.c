@@ -129,7 +129,8 @@ static const char *rows_are_off(const struct computer *c, const struct rows *wan
     return why;
 }
 
-/* Each comparison costs a whole assignment, so it begins with the computer that was behind last time. */
+/* Checking a computer derives its whole assignment, which is slow. So the search begins with the
+ * computer that was behind last time. */
 const char *assignments_unsettled(struct world *w, const struct daemon *leader)
 {
     unsigned first = w->last_compared;

@@ -15,7 +15,7 @@
 
 #define UNIT      alignof(max_align_t)
 #define SMALL_MAX (4 * KIB)
-#define POOL_LEN  (8 * GIB) /* of addresses: 500 computers use a good part */
+#define POOL_LEN  (8 * GIB) /* address space; 500 computers use much of it */
 
 struct block {
     struct block *next; /* in its free list; itself while it is in use */

@@ -24,7 +24,8 @@
 
 #define STATE_DIR "/simulated"
 
-enum { FAULTY_COMPUTERS_MAX = 16 }; /* that a seed draws, or a scenario may have */
+/* The most computers that a random seed chooses, and that a scenario may have. */
+enum { FAULTY_COMPUTERS_MAX = 16 };
 enum { COMPUTERS_MAX = SIM_NET_MAX, SERVICES_MAX = 8, VOLUMES_MAX = 8 };
 
 struct world;

@@ -120,7 +120,8 @@ void loop_set_slowdown(struct sim_loop *l, uint64_t slowdown)
         l->busy_until = l->clock->now + left * (1 + competitors(l));
 }
 
-/* A busy loop is looked at now and then, because its processor may become faster. */
+/* Returns when to check a busy loop again. That may be before its work is due to end, because its
+ * processor may become faster meanwhile. */
 static mono_ns next_look(const struct sim_loop *l)
 {
     return MAX(l->paused_until, MIN(l->busy_until, l->clock->now + BUSY_LOOK_NS));

@@ -27,7 +27,7 @@ struct sim_loop {
     struct sim_clock *clock;
     struct prng prng;
     struct list handles;       /* struct sim_handle, oldest first */
-    struct list timers, hooks; /* of those: timers; prepare and idle handles */
+    struct list timers, hooks; /* subsets of `handles`: timers; prepare and idle handles */
     size_t closing_count;
     struct list works; /* struct sim_work under way */
     bool turn_scheduled, is_turning;

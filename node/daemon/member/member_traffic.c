@@ -29,7 +29,8 @@ static void set_timer(struct member *m)
                          0); /* fails only for a closing handle */
 }
 
-/* Without an answer for a while, managers may have moved. */
+/* Starts a search for the managers when none has answered for a while, because they may have moved.
+ * Ends the search once a manager answers. */
 static void note_lost(struct member *m)
 {
     mono_ns now = uv_hrtime();

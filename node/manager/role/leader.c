@@ -20,7 +20,8 @@ static void lead(struct manager *m)
     m->leading = true;
     m->planning = false;
     m->changing = false;
-    m->lateness = (struct raft_lateness){ 0 }; /* this term is no silence of the former leader */
+    /* The time in which this node leads must not count as a gap in the former leader's messages. */
+    m->lateness = (struct raft_lateness){ 0 };
     dispatcher_set_leader(m->dispatcher, &m->cfg.node_id);
     control_start(m->control, m->store, manager_now());
     if (!m->has_known_leader && store_count(m->store, OBJECT_TASK) > 0)

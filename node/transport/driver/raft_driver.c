@@ -234,8 +234,10 @@ static void on_timer(uv_timer_t *timer)
     (void)timer; /* the pump looks at the clock */
 }
 
-/* Where answers are slow too, the thread that flushes may only lack processor time, and a successor's
- * would as well. Time in which the loop could not have seen the end of the flush does not count. */
+/* Returns whether the running flush has taken too long. The limit grows with the round trip: if
+ * peers answer slowly too, the flushing thread may only lack processor time, and another leader
+ * would be no faster. Time in which the loop could not have seen the end of the flush does not
+ * count. */
 bool raft_driver_flush_is_slow(const struct raft_driver *d)
 {
     return d->fed_until >=

@@ -23,7 +23,7 @@ void raft_lateness_heard(struct raft_lateness *l, const struct id *leader, mono_
     l->heard_at = now;
 }
 
-/* Raft waits ten round trips, but at most 5 s. */
+/* Raft multiplies the result by ten to get the election timeout, and limits that to 5 s. */
 mono_ns raft_lateness_delay(const struct raft_lateness *l, const struct id *manager,
                             size_t node_count, mono_ns now)
 {

@@ -24,7 +24,7 @@ struct raft_lateness { /* zeroed: no leader was heard */
     struct raft_gap longest, latest; /* the latest counts once the longest is forgotten */
 };
 
-/* A message has come from the node that this one follows. */
+/* Records that a message has come from the leader that this node follows. */
 void raft_lateness_heard(struct raft_lateness *l, const struct id *leader, mono_ns now);
 
 /* Returns the least round trip that Raft should assume for `manager`. Usually 0. */

@@ -182,7 +182,7 @@ struct raft_driver {
 void raft_driver_wal_config(const struct raft_driver_config *cfg, const uint8_t *key,
                             struct wal_config *w); /* with a fresh nonce prefix */
 void raft_driver_wake(struct raft_driver *d);
-bool raft_driver_flush_is_slow(const struct raft_driver *d); /* the one that is running */
+bool raft_driver_flush_is_slow(const struct raft_driver *d); /* asks about the running flush */
 
 #define HAND_OVER_TRIPS 4 /* the order to campaign, the votes, the first entry and its commit */
 

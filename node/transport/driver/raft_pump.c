@@ -311,7 +311,8 @@ static void step_requests(struct raft_driver *d)
     list_splice_back(&d->requests, &waiting);
 }
 
-/* The last value holds while the host knows none. */
+/* Tells Raft the round trip to each member. If the host knows no round trip for a member, Raft
+ * keeps the previous value. */
 static void step_distances(struct raft_driver *d)
 {
     struct raft_status status;

@@ -148,7 +148,8 @@ void conn_end(struct conn *c, int code);
 void conn_set_deadline(struct conn *c, mono_ns deadline);
 
 mono_ns conn_delay(const struct conn *c); /* see link_info.delay */
-/* The delay of a connection with that round trip, for a peer that has no connection. */
+/* Returns what conn_delay() would for a connection with the round trip `rtt`. It is for a peer that
+ * has no connection. */
 mono_ns conn_shared_delay(const struct conn_shared *shared, mono_ns rtt);
 
 /* What the peer proved in the handshake, so that signatures can be bound to this connection. */

@@ -27,8 +27,9 @@ static_assert(RECORD_LEN_MAX <= NOISE_MESSAGE_LEN_MAX, "one record is one Noise 
 #define NOTSENT_LEN   (64 * KIB) /* unsent in the kernel, ahead of what is urgent */
 
 /* --- One turn of the loop: see link.c --- */
-#define TURN_LEN       (256 * KIB) /* written to workers: about a millisecond to encrypt and send */
-#define FRAME_COST_LEN KIB         /* a frame counts as so much more, for its system call */
+#define TURN_LEN (256 * KIB) /* written to workers: about a millisecond to encrypt and send */
+/* Each frame counts as this many extra bytes, for the cost of its system call. */
+#define FRAME_COST_LEN KIB
 
 /* --- Relays --- */
 #define DATAGRAM_QUEUE_LEN_MAX (256 * KIB) /* waiting for one link; more would only add delay */

@@ -6,9 +6,10 @@
  * and a hundred messages to one node cost one system call.
  *
  * A leader may have megabytes for its workers at once, and Raft's heartbeats would wait until all of
- * that is written. So the pump writes only TURN_LEN to workers in one turn of the loop, and so do the
- * answers to that turn's input. The workers take turns. Links to managers never wait, nor do a link's
- * own pings. What this node relays between workers does wait, including their pings.
+ * that is written. So the pump writes only TURN_LEN to workers in one turn of the loop, and the
+ * answers to that turn's input have the same limit. The workers take turns. Links to managers never
+ * wait, nor do a link's own pings. What this node relays between workers does wait, including their
+ * pings.
  *
  *     link_mux    what goes to one peer, cut into frames     (pure)
  *     link_conn   one connection: handshake, records         (the only socket)
@@ -152,7 +153,7 @@ static void on_pump(uv_prepare_t *prepare)
             pump_peer(l, p);
     }
     l->turn_len = 0;
-    list_splice_back(&waiting, &l->dirty); /* those that have waited are first in the next turn */
+    list_splice_back(&waiting, &l->dirty); /* peers that have waited go first in the next turn */
     list_splice_back(&l->dirty, &waiting);
     if (list_is_empty(&l->dirty) && list_is_empty(&l->tunnels_due) && !l->has_answers)
         (void)uv_idle_stop(&l->wakeful); /* always 0 */

@@ -29,7 +29,7 @@ struct peer {
     struct conn *conn;
     struct conn *dial;
     mono_ns since;
-    mono_ns last_rtt;  /* of its last link that had measured one */
+    mono_ns last_rtt;  /* from the peer's last link that measured a round trip */
     bool is_cert_due;  /* our certificate has changed: show it */
     bool is_check_due; /* admit() may have another answer */
     mono_ns last_used;
@@ -136,8 +136,9 @@ void links_add_handshake(struct links *l, struct conn *c); /* of a connection th
 void links_check_closed(
     struct links *l); /* completes links_close() once all connections are released */
 void links_mark_dirty(struct links *l, struct peer *p);
-bool links_must_wait(const struct links *l, const struct peer *p); /* for the next turn, to write */
-void links_wake(struct links *l);                                  /* the pump has work */
+/* Returns whether writing to the peer must wait for the next turn of the loop. */
+bool links_must_wait(const struct links *l, const struct peer *p);
+void links_wake(struct links *l);      /* the pump has work */
 void links_arm_timer(struct links *l); /* after a change in l->retries */
 
 /* --- peer.c: peers, dialling, which link to keep --- */

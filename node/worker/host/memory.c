@@ -55,8 +55,8 @@ static int drop_object(struct dl_phdr_info *info, UNUSED size_t size, void *arg)
 {
     const uintptr_t *page = arg;
 
-    /* The program itself has no name here. Its code for elections and links has run at the start, and
-     * should not have to be read again in an emergency. */
+    /* Skip the program itself, which is the object without a name. Its code for elections and links
+     * has run at the start, and should not have to be read from disk again in an emergency. */
     if (info->dlpi_name[0] == '\0')
         return 0;
     for (unsigned i = 0; i < info->dlpi_phnum; i++) {

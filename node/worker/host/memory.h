@@ -15,9 +15,9 @@ uint64_t processors_busy_ms(void);
  * CAP_IPC_LOCK, some may not.
  *
  * Before the kernel kills a process for lack of memory, it evicts all pages that it can read again, and
- * those include the code of running programs. A daemon that waits for its code misses heartbeats, and does
- * not end the wait of a mirrored volume. A protection in its unit would not do: MemoryMin= counts only if
- * system.slice has it too. */
+ * those include the code of running programs. A daemon that waits for its code misses heartbeats,
+ * and cannot unblock a mirrored volume whose flushes wait for the managers. MemoryMin= in the
+ * daemon's systemd unit would not help, because it counts only if system.slice sets it too. */
 void memory_lock_code(void);
 
 /* Unmaps the code and constants of the libraries, and then calls memory_lock_code(). Binding symbols

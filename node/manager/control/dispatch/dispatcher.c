@@ -5,7 +5,7 @@
  *
  * A pass visits only the active feeds. Any other feed either has no link, or is idle: it is not due, its
  * queue is empty, and its node has confirmed all that it was asked to. An idle feed is as current as the
- * last pass. So call activate() before anything that may end that state. */
+ * last pass. So call activate() before any change that may give an idle feed work. */
 #include "node/manager/control/dispatch/dispatcher.h"
 
 #include <errno.h>
@@ -38,10 +38,10 @@ struct dispatcher {
     bool awaits_queues;
     bool knows_readiness;  /* `lacks_ready_node` and each feed's `is_ready` are up to date */
     bool lacks_ready_node; /* some ready node has no link to the leader */
-    bool has_newcomers;    /* perhaps */
+    bool has_newcomers;    /* a node that has no assignment yet may have connected */
     bool has_leavers;      /* since the last pass, a node was removed or has lost its link */
     bool has_joins;        /* since the last pass, a node was admitted */
-    bool is_pressing;      /* something else has happened, or that pass has left work */
+    bool is_pressing;      /* the next pass has more to send than news of joining workers */
 };
 
 int dispatcher_new(struct dispatcher **out)
@@ -140,7 +140,7 @@ void dispatcher_gone(struct dispatcher *d, const struct id *node)
     struct feed *f = omap_get(&d->feeds, id_slice(node));
 
     if (f != NULL) {
-        activate(d, f); /* records how current it is */
+        activate(d, f); /* brings an idle feed's `derived` up to date */
         list_remove(&f->active);
         f->connected = false;
     }
@@ -479,7 +479,8 @@ static int serve_feeds(struct dispatcher *d, struct feed_pass *pass)
         if (f->queued == 0 && !feed_is_due(f, &d->shared) && !owes_confirmation(f))
             list_remove(link);
     }
-    if (first_left_out != NULL) { /* moving the list's head turns the circle */
+    /* Move the list's head, so that the next pass starts with the first feed that was left out. */
+    if (first_left_out != NULL) {
         list_remove(&d->active);
         list_insert_before(first_left_out, &d->active);
     }

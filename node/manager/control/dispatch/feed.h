@@ -12,7 +12,7 @@
 
 struct feed {
     /* The dispatcher maintains these */
-    struct list active; /* in its list of that name, or in none */
+    struct list active; /* in the dispatcher's list `active`, or in no list */
     size_t queued;      /* bytes that wait for the node, at most */
     bool is_ready;      /* the node's state in the store */
 

@@ -49,7 +49,7 @@ struct queued_report {
 
 /* The highest sequence number of one node's reports that the log has. */
 struct reporter {
-    struct list untold; /* in the list of that name, or in none */
+    struct list untold; /* in the list `untold` of struct control, or in no list */
     struct id node;
     uint64_t in_log;
 };
@@ -81,8 +81,9 @@ struct control {
     bool started, planning;
     mono_ns started_at;
     mono_ns nodes_due; /* the first pass from then on decides the states and conditions of nodes */
-    mono_ns deadline;  /* of what belongs to no service */
-    wall_ns latest;    /* of the changes whose times were not corrected; INT64_MAX: not known */
+    mono_ns deadline;  /* the earliest deadline that belongs to no service */
+    /* The latest `updated_at` since times were last corrected; INT64_MAX if it is not known. */
+    wall_ns latest;
 };
 
 int control_new(const struct control_config *cfg, struct control **out)
@@ -263,8 +264,8 @@ static void mark_change(struct control *c, const struct store_change *change)
         c->latest = MAX(c->latest, change->after->updated_at);
     stacks_changed(&c->stacks, change);
     slot_caches_changed(&c->slots, change);
-    /* An old node becomes a manager only when the store has nothing that its version would lose. So
-     * objects of any kind but tasks may affect nodes. */
+    /* A node of an older release becomes a manager only when the store has nothing that its release
+     * would lose. So a change of any object other than a task may affect nodes. */
     if (change->kind != OBJECT_TASK)
         c->nodes_due = 0;
     switch (change->kind) {
@@ -671,8 +672,9 @@ static void remove_unused_networks(struct plan *p)
             plan_remove(p, OBJECT_NETWORK, &n->id);
 }
 
-/* Checks that a look at all nodes would have changed no node in a pass that has left it out. Unlike
- * other checks, it refreshes the leader's records of liveness and conditions as that look would have. */
+/* Checks that a pass which has skipped the nodes would not have changed any node. Unlike other
+ * checks, this one has a side effect: it refreshes the leader's records of liveness and conditions,
+ * as reconciling the nodes would have. */
 static void check_nodes_are_settled(struct control *c, const struct plan *pass)
 {
     struct prng rng = c->rng;
@@ -685,7 +687,8 @@ static void check_nodes_are_settled(struct control *c, const struct plan *pass)
     (void)nodes_reconcile(c->liveness, &p);
     if (c->nodes_dirty)
         conditions_reconcile(&c->conditions, c->liveness, &p);
-    /* The wall clock says when a node has failed to join, and may be ahead of the leader's deadline. */
+    /* Only removals are allowed. The wall clock decides when a node has failed to join, and may
+     * reach that time before the leader's deadline. */
     CHECK(p.changed[OBJECT_NODE].count == p.changed[OBJECT_REMOVAL].count);
     CHECK(p.deadline == MONO_NEVER || c->deadline != MONO_NEVER);
     plan_deinit(&p);
@@ -716,7 +719,8 @@ static void decide(struct control *c, struct plan *p)
         times_reconcile(p);
         c->latest = p->now.wall;
     }
-    /* A flood of reports takes turns with the services, so that no pass has the most work of both. */
+    /* When reports fill a plan, the next pass merges none and reconciles the services instead. So
+     * no pass does the maximum work for both. */
     if (c->reports_went_last) {
         c->reports_went_last = false;
     } else {
@@ -784,7 +788,8 @@ static int plan_pass(struct control *c, const struct store *s, struct control_ti
     decide(c, &plan);
     rc = plan_finish(&plan, &out->plan);
     cut = plan.cut;
-    c->deadline = MIN(c->deadline, plan.deadline); /* what was not looked at keeps its deadline */
+    /* Keep the earlier deadline too, because this pass may have skipped the objects that set it. */
+    c->deadline = MIN(c->deadline, plan.deadline);
     c->all_dirty = c->nodes_dirty = c->networks_dirty = c->volumes_dirty = false;
     plan_deinit(&plan);
     if (rc < 0) {

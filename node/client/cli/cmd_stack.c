@@ -457,8 +457,8 @@ static bool check_points_again(struct invocation *in, const json_t *status, json
 
     return check_points_stay(in, status, revision, plan, &risks) &&
            (args_flag(&in->args, "yes") || memcmp(&risks, accepted, sizeof(risks)) == 0 ||
-            stack_report("that risk is new since the question, so nothing has been changed; run "
-                         "the command again to accept it"));
+            stack_report("that risk is new: it arose while the prompt waited for your answer, so "
+                         "nothing has been changed; run the command again to accept the risk"));
 }
 
 /* Chooses the revision, the volumes and their time. The points are checked even if the deploy has taken
@@ -474,8 +474,8 @@ static bool aim_rollback(struct invocation *in, const json_t *status, json_int_t
         (!aim->has_specs && !check_points_stay(in, status, aim->revision, plan, risks)))
         return false;
     return has_point ||
-           stack_report("the deploy to revert has taken no point; use `shoal stack rollback` and "
-                        "`shoal stack rewind --to TIME`");
+           stack_report("no point was saved before the deploy that would be reverted; run `shoal "
+                        "stack rollback` without --with-data, then `shoal stack rewind --to TIME`");
 }
 
 /* The specs go back first, because the newer tasks would migrate the older data again. The older
@@ -516,10 +516,10 @@ static int roll_back_with_data(struct invocation *in, json_int_t asked, struct r
         return result;
     result = roll_back_specs(in, &specs);
     if (specs.has_differed)
-        (void)stack_report(
-            "warning: newer services have run on the older data; `shoal stack rewind "
-            "%s --to %s` discards what has been written since",
-            name, exact);
+        (void)stack_report("warning: the data was rewound before all services were rolled back, so "
+                           "their newer version may have changed it; `shoal stack rewind %s --to "
+                           "%s` discards all writes since the rewind",
+                           name, exact);
     return result;
 }
 

@@ -176,8 +176,8 @@ static bool aim_at_common_time(struct invocation *in, struct rewind_plan *plan, 
     if (is_good && (common = points_common_time(all, targets->count, time)) == 0)
         is_good = report_no_point(targets, all, time);
     if (is_good && time - common > POINTS_INTERVAL_NS)
-        (void)stack_report("warning: the last point up to %s is that of %s", moment_show(time).text,
-                           moment_show(common).text);
+        (void)stack_report("warning: the latest point at or before %s is from %s",
+                           moment_show(time).text, moment_show(common).text);
     for (size_t i = 0; i < targets->count; i++) {
         targets->items[i].time = common;
         fields_deinit(&point_spans_type, &all[i]);
@@ -214,9 +214,9 @@ static bool leave_out_earlier_rewinds(struct invocation *in, struct rewind_plan 
     for (size_t i = 0; i < targets->count && is_good; i++)
         is_good = fetch_last_rewind(in, targets->items[i].volume, &all[i]);
     if (is_good && !undo_choose_volumes(all, targets->count))
-        is_good = stack_report("the last rewind has failed and changed nothing, so it is unknown "
-                               "which volumes the one before has changed; use `shoal volume rewind "
-                               "--undo` for each of them");
+        is_good = stack_report("cannot tell which volumes to undo, because the last rewind has "
+                               "failed without changing any; run `shoal volume rewind --undo` for "
+                               "each volume that the previous rewind changed");
     for (size_t i = targets->count; i-- > 0 && is_good;)
         if (all[i].is_earlier)
             is_good = leave_out(plan, i, "was not part of the last rewind");

@@ -191,12 +191,13 @@ static const json_t *row_of_claim(const json_t *rows, const char *volume)
 static void warn_of(unsigned risks, const char *stack, const char *volume)
 {
     if ((risks & RISK_OF_EXPIRY) != 0)
-        (void)stack_report("warning: the point of volume %s may expire while the services go "
-                           "back; `shoal stack rewind %s --to TIME` uses it at once",
-                           volume, stack);
+        (void)stack_report(
+            "warning: the point of volume %s may expire during the rollback of the services; to "
+            "rewind the data before it expires, run `shoal stack rewind %s --to TIME` first",
+            volume, stack);
     if ((risks & RISK_OF_EVICTION) != 0)
         (void)stack_report("warning: the points of volume %s nearly fill their space, so writes "
-                           "may delete the oldest while the services go back",
+                           "may delete the oldest points during the rollback of the services",
                            volume);
 }
 
@@ -238,10 +239,11 @@ static bool check_volume(struct invocation *in, const struct rewind_target *t, c
         *risks |= found;
     }
     return loss == LOSS_OF_NOTHING ||
-           stack_report("the rollback could delete the points of volume %s before its data has "
-                        "gone back, because service %s %s; run `shoal stack rewind %s --to TIME`, "
-                        "and deploy the older file with the present labels or `survive: true`",
-                        t->volume, service, causes[loss], text_at(revision, "Name"));
+           stack_report(
+               "the rollback could delete the points of volume %s before its data is rewound, "
+               "because service %s %s; run `shoal stack rewind %s --to TIME`, then deploy the "
+               "older compose file with the current labels or `survive: true`",
+               t->volume, service, causes[loss], text_at(revision, "Name"));
 }
 
 bool rollback_check_points(struct invocation *in, const struct rewind_plan *plan,

@@ -150,8 +150,9 @@ static bool find_project(struct import *m)
         return false;
     if (text_is(engine, "DockerRootDir", text_at(m->info, "DockerRootDir")))
         return stack_report(
-            "%s leads to Shoal, not to Docker; go to the project's machine with `shoal --host "
-            "URL`. A project that runs on Shoal has its volumes here: stop it, and deploy its file",
+            "%s is Shoal's socket, not Docker's; select the project's machine with `shoal --host "
+            "URL`. A project that already runs on Shoal needs no import, because its volumes are "
+            "here: stop it, and deploy its compose file",
             socket);
     m->project = docker_read_project(m->docker, m->args->count > 0 ? m->args->positional[0] : NULL);
     m->name = text_at(m->project, "Name");
@@ -181,20 +182,20 @@ static bool check_names(struct import *m)
 
     EACH_FIELD (objects, current) {
         if (json_object_size(objects.value) > 0)
-            return stack_report("the cluster has a stack %s already; if it is left from an "
-                                "attempt, run `shoal stack rm %s`",
+            return stack_report("the cluster has a stack %s already; if an earlier import left it "
+                                "behind, run `shoal stack rm %s`",
                                 m->name, m->name);
     }
     volumes = current == NULL ? NULL : stack_api_get(&m->api, "cluster", "volumes", "");
     EACH_ITEM (v, volumes) {
         if (stack_get(m->plan, "Copies", text_at(v.value, "Name")) != NULL)
-            return stack_report("%s has a volume %s already; if it is left from an attempt, run "
-                                "`shoal volume rm %s`",
+            return stack_report("%s has a volume %s already; if an earlier import left it behind, "
+                                "run `shoal volume rm %s`",
                                 str_or(text_at(v.value, "Node"), "the cluster"),
                                 text_at(v.value, "Name"), text_at(v.value, "Name"));
     }
     if (access(m->override_path.text, F_OK) == 0)
-        return stack_report("%s exists already; if it is left from an attempt, remove it",
+        return stack_report("%s exists already; if an earlier import left it behind, remove it",
                             m->override_path.text);
     return volumes != NULL;
 }
@@ -290,8 +291,8 @@ static bool create_volumes(struct import *m)
             return false;
         /* The node may have got a volume of that name since the cluster's list was made. */
         if (dir_check_empty(text_at(made, "Mountpoint")) < 0)
-            return stack_report("the volume %s of this node is not empty; if it is left from an "
-                                "attempt, run `shoal volume rm %s`",
+            return stack_report("the volume %s of this node is not empty; if an earlier import "
+                                "left it behind, run `shoal volume rm %s`",
                                 c.key, c.key);
         spec_put(c.value, "To", json_string(text_at(made, "Mountpoint")));
     }
@@ -494,9 +495,9 @@ static bool move(struct import *m)
     m->settings.timeout = MAX(m->settings.timeout, (int64_t)(600 * NS_PER_S));
     is_good = stack_deploy(&m->api, m->stack, &m->settings, NULL);
     if (!is_good)
-        (void)stack_report(
-            "%s has moved, but its last deploy has failed; correct the cause, and deploy it",
-            m->name);
+        (void)stack_report("%s now runs on Shoal, but the final deploy of the import failed; "
+                           "correct the cause, and run the `shoal stack deploy` command below",
+                           m->name);
     print_next_steps(m);
     return is_good;
 }

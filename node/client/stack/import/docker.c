@@ -137,8 +137,8 @@ json_t *docker_read_project(struct client *docker, const char *name)
     }
     if (json_array_size(at(project, "Files")) > 0 && text_at(project, "Dir")[0] == '/')
         return json_incref(project);
-    (void)stack_report("the containers of %s do not name their files; run `docker compose up -d "
-                       "--force-recreate` with Compose 1.25 or later",
+    (void)stack_report("the containers of %s do not record the paths of their compose files; run "
+                       "`docker compose up -d --force-recreate` with Compose 1.25 or later",
                        name);
     return NULL;
 }
@@ -272,7 +272,7 @@ void docker_keep_stopped(struct client *docker, const json_t *project)
     EACH_ITEM (c, at(project, "Containers")) {
         if (text_is(c.value, "HostConfig.RestartPolicy.Name", "always") &&
             !post(docker, c.value, "update", policy))
-            (void)stack_report(
-                "warning: it will start again with Docker, on its old data; remove it");
+            (void)stack_report("warning: that container will start again on its old data when "
+                               "Docker restarts; remove the container");
     }
 }

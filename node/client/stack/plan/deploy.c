@@ -466,10 +466,9 @@ static bool report(const struct display *d, const char *name, const json_t *stat
     if (!d->is_undoing || !text_is(revision, "State", "rolled_back"))
         (void)stack_report("%s", reason);
     if (at(revision, "PointAt") != NULL && text_is(revision, "Cause", "deploy"))
-        (void)stack_report(
-            "the data stays as the deploy has left it; `shoal stack rewind %s --to %s` takes it "
-            "back to before the deploy",
-            name, text_at(revision, "PointAt"));
+        (void)stack_report("the volumes keep what the failed deploy wrote; `shoal stack rewind %s "
+                           "--to %s` takes them back to before the deploy",
+                           name, text_at(revision, "PointAt"));
     return text_is(revision, "State", "rolled_back")
                ? stack_report_rolled_back(name)
                : stack_report_partial(name, number_at(status, "RollbackTo") == 0 &&

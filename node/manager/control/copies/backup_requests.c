@@ -375,7 +375,7 @@ static int add_companions(struct plan *p, const struct volume *v, const struct n
                 0 ||
             begin(p, other, BACKUP_FETCHING, on, &same, why) < 0)
             return errmsg_prefix(why, ERR_CONFLICT,
-                                 "volume %s of the same task is restored with it", other->name);
+                                 "volume %s of the same task must be restored too", other->name);
         other->backup.job->command.is_companion = true;
         g.volumes[g.count++] = other->id;
     }

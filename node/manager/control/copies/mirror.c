@@ -58,7 +58,8 @@ static int request_end(struct plan *p, const struct group *g, struct volume *v, 
         return errmsg_set(why, ERR_CONFLICT, MIRROR_IN_DOUBT);
     } else if (v->mirror->set.needs_both && !v->mirror->set.is_in_sync) {
         return errmsg_set(why, ERR_CONFLICT,
-                          "its writes wait for a mirror; use --min-copies 1 first");
+                          "its writes are blocked until a mirror is in sync; run `shoal volume "
+                          "mirror` with --min-copies 1 first");
     } else {
         v->mirror->size = 0;
         str_clear(&v->mirror->failure);
@@ -161,7 +162,8 @@ static int request_fsck(const struct plan *p, struct volume *v, const struct mir
      * unmount's flush would block, and the tasks would stay stopped. */
     if (m->set.needs_both && !m->set.is_in_sync)
         return errmsg_set(why, ERR_CONFLICT,
-                          "its writes wait for a mirror; use --min-copies 1 first");
+                          "its writes are blocked until a mirror is in sync; run `shoal volume "
+                          "mirror` with --min-copies 1 first");
     m->fsck_due = MAX((uint64_t)p->now.wall, m->fsck.number + 1);
     m->is_fsck_forced = r->is_forced;
     str_clear(&m->failure);

@@ -292,9 +292,10 @@ int mirror_force_failover(struct plan *p, const struct volume *v, struct id *out
      * that is up but has an error and no mount cannot serve a move, and counts as lost. */
     if (!is_holder_lost(p, v) &&
         (v->mirror->is_mounted || str_is_empty(v->mirror->of_holder.error)))
-        return errmsg_set(why, ERR_CONFLICT,
-                          "its holder %s is not down; `shoal volume move` loses no data",
-                          v->node_name);
+        return errmsg_set(
+            why, ERR_CONFLICT,
+            "its holder %s is not down; use `shoal volume move` instead, which loses no data",
+            v->node_name);
     if (check_target(p, &g, plan_get_node(p, node), why) < 0)
         return errmsg_prefix(why, ERR_CONFLICT, "its mirror");
     if (check_together(p, &g, node, why) < 0)

@@ -224,7 +224,7 @@ const struct node *mirror_choose_successor(struct plan *p, const struct volume *
     }
     next = mirror_choose_node(p, &g, v, why);
     if (store_count(p->store, OBJECT_NODE) <= 2)
-        errmsg_set(why, 0, "the cluster has no third node; add one");
+        errmsg_set(why, 0, "the cluster has no third node to move the mirror to; add one");
     else if (next == NULL)
         errmsg_prefix(why, 0, "no other node can take it");
     else if (rank_of(p, &g, next).room == ROOM_LACKING)

@@ -186,9 +186,10 @@ int failover_request(struct plan *p, const struct volume *v, struct id *out_id, 
      * has other data than the holder, and a failover is how a user returns to the copy's data. */
     if (holder != NULL && !node_is_down(holder) && !node_disk_fails(holder) &&
         v->state != VOLUME_MISSING && v->standby->copy.epoch == v->epoch)
-        return errmsg_set(why, ERR_CONFLICT,
-                          "its holder %s is not down; `shoal volume move` loses no data",
-                          node_name(holder));
+        return errmsg_set(
+            why, ERR_CONFLICT,
+            "its holder %s is not down; use `shoal volume move` instead, which loses no data",
+            node_name(holder));
     if (check_target(p, &g, plan_get_node(p, &like.copy.node_id), why) < 0)
         return ERR_CONFLICT;
     for (size_t i = 1; i < g.count; i++)

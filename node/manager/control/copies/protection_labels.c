@@ -135,10 +135,9 @@ static int check_volumes(struct plan *p, const struct service *s, struct errmsg 
     return has_protectable
                ? 0
                : errmsg_set(why, ERR_INVALID,
-                            "labels for backups, standby copies and mirrors need a service "
-                            "that is not global, with a "
-                            "named volume that is not a cache and has no mount options; mount "
-                            "one, or remove them");
+                            "labels for backups, standby copies and mirrors need a service that is "
+                            "not global, with a named volume that is not a cache and has no mount "
+                            "options; mount such a volume, or remove the labels");
 }
 
 int protection_check(struct plan *p, const struct service *s, struct errmsg *why)

@@ -39,8 +39,8 @@ int volume_check_points(const struct store *s, const struct volume *v, struct er
 
     if (!volume_is_mirrored(v) || v->mirror->points.keep == 0)
         return errmsg_set(why, ERR_CONFLICT,
-                          "it keeps no points; they need `survive: true`, or a mirror and the "
-                          "label " LABEL_VOLUME_REWIND);
+                          "it keeps no points; to keep them, deploy with `survive: true`, or with "
+                          "a mirror and the label " LABEL_VOLUME_REWIND);
     if (check_copies(holder, why) < 0)
         return errmsg_prefix(why, ERR_CONFLICT, "its holder");
     if (old == NULL && !node_has(&holder->description, CAPABILITY_POINTS))
@@ -66,7 +66,8 @@ static int check_at_rest(const struct volume *v, struct errmsg *why)
      * flush would block, and the tasks would stay stopped. */
     if (m->set.needs_both && !m->set.is_in_sync)
         return errmsg_set(why, ERR_CONFLICT,
-                          "its writes wait for a mirror; use --min-copies 1 first");
+                          "its writes are blocked until a mirror is in sync; run `shoal volume "
+                          "mirror` with --min-copies 1 first");
     return 0;
 }
 

@@ -67,8 +67,8 @@ static void check_space(const struct volume *v, struct cluster_health *out)
     if (m->used_percent > FULL_PERCENT)
         finding_add_with(
             out, FINDING_MIRROR_FULL, &v->id, PARTICULARS(v->name),
-            "volume %s has used %u%% of its %.0f MiB, or of the files that it can hold", v->name,
-            m->used_percent, (double)m->set.size / MIB);
+            "volume %s has used %u%% of its %.0f MiB, or of its limit on the number of files",
+            v->name, m->used_percent, (double)m->set.size / MIB);
     else if (m->used_percent == 0 && m->set.size > 0 && v->size > m->set.size / 100 * FULL_PERCENT)
         finding_add_with(out, FINDING_MIRROR_FULL, &v->id, PARTICULARS(v->name),
                          "the files of volume %s take %.0f of its %.0f MiB", v->name,

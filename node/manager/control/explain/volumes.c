@@ -117,8 +117,7 @@ void volume_kept_text(const struct store *s, const struct volume *v, char out[KE
     if (!volume_is_lost(s, v))
         return;
     add_kept(s, v, ".copied-", "a copy of it as the volume",
-             volume_is_incomplete(s, v) ? ", which may be only a part"
-                                        : ", which may be the newest",
+             volume_is_incomplete(s, v) ? ", which may be incomplete" : ", which may be the newest",
              out);
     add_kept(s, v, ".moved-", "the data from before a move as", "", out);
     add_kept(s, v, ".diverged-", "data that was set aside as", "", out);

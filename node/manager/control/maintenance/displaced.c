@@ -85,7 +85,8 @@ uint64_t displaced_left(const struct round *r, const struct node_step *v, struct
             const struct volume_mirror *m = volume->mirror;
 
             if (left == 0)
-                errmsg_set(what, 0, "the mirror of volume %s is not in sync again", volume->name);
+                errmsg_set(what, 0, "the mirror of volume %s is not yet back in sync",
+                           volume->name);
             left += 1 + (m->remaining == 0 ? m->set.size : m->remaining);
         }
     }

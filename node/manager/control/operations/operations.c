@@ -412,7 +412,10 @@ static int add_copies(const struct walk *w, const struct node *n, struct operati
         if (state == OUTCOME_FAILED &&
             w->now - MAX(n->updated_at, v->last_move.ended_at) < OBSTACLE_COUNTS_AFTER_NS) {
             state = OUTCOME_IN_PROGRESS;
-            errmsg_set(&text, 0, "waiting for the copies of volume %s", v->name);
+            errmsg_set(
+                &text, 0,
+                "waiting for the mirror or standby copy of volume %s to move to another node",
+                v->name);
         }
         utf8_repair(text.text);
         if (op->state == OUTCOME_DONE || (state == OUTCOME_FAILED && op->state != state))

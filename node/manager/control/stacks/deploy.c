@@ -169,9 +169,10 @@ static int end_done(struct run *r)
     fields_deinit(&stack_content_type, &live);
     r->st.good = last->number;
     if (rc == ERR_TOO_LARGE)
-        return history_end(&r->st, OUTCOME_DONE,
-                           str_or(warning.text, "it is too large to be kept for a rollback"),
-                           r->a->wall);
+        return history_end(
+            &r->st, OUTCOME_DONE,
+            str_or(warning.text, "this revision is too large to be kept for a rollback"),
+            r->a->wall);
     return rc < 0 ? rc : history_end(&r->st, OUTCOME_DONE, warning.text, r->a->wall);
 }
 

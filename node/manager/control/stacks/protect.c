@@ -209,7 +209,7 @@ static void judge_mirror(struct plan *p, const struct asker *a, wall_ns since,
         note(out, VOLUME_PENDING, left_to_mirror(&m),
              str_or(op.message, "its mirror is being prepared"));
     else if (m.set.size < a->mount.mirror_size)
-        note_absence(&v, "it is smaller than its label asks", out);
+        note_absence(&v, "it is smaller than the size in its label", out);
     else if (a->mount.is_to_survive && cannot_fail_over(p->store, &v))
         note(out, VOLUME_UNPROTECTED, 0, m.obstacle);
     else if (a->mount.is_of_replicas && find_stray_writer(p, a) != NULL)
@@ -253,7 +253,7 @@ static void judge_backups(const struct volume *v, struct stack_volume *out)
         note(out, VOLUME_PENDING, 3 * STAGE, "its repository is being read");
     else if (v->backup.settings == NULL || !str_is_empty(v->protection.look_error))
         note(out, VOLUME_UNPROTECTED, 0,
-             str_or(v->protection.problem, "its labels for backups are not in force"));
+             str_or(v->protection.problem, "its backup labels have not been applied"));
 }
 
 static struct stack_volume *entry_for(struct stack_volumes *all, const struct volume *v)

@@ -1,14 +1,16 @@
-/* From records found to the state they describe.
+/* Rebuilds the Raft log, term and vote from the records that the scan found on disk, in six steps:
  *
  *   1. link     Each record names its predecessor. A record that continues an earlier record
  *               cancels the records between the two, which a restart had cut off. A record whose
  *               predecessor is missing has a gap before it.
- *   2. cut      Drops everything from the first gap that no record or manifest proves durable: a
- *               torn tail.
+ *   2. cut      Later records and the manifest say up to which record the log was synced. A gap
+ *               beyond that point counts as a write that a crash interrupted (a torn tail). This
+ *               step drops all records after the first such gap.
  *   3. replay   Applies the records in order. After a gap in which the log was rewound
  *               (wal_state.rewinds), drops uncommitted entries from before the gap.
- *   4. end      The entries up to the first missing one are the log. If the log went further, its
- *               last known entry is what this node may have acknowledged.
+ *   4. end      The recovered log ends before the first missing entry. If the records show that
+ *               the log was longer, this node may have acknowledged entries that are now lost. The
+ *               last of those is reported in wal_recovery.acknowledged.
  *   5. tail     Decides whether the bytes after the last record were torn, or acknowledged and
  *               lost.
  *   6. resume   Decides where the next record goes: wal_resume.c. */

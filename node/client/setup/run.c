@@ -498,8 +498,9 @@ static int choose_version(struct run *r, struct errmsg *why)
         return rc;
     if (!p->is_one_file && version_compare(p->version, running) < 0)
         return errmsg_set(why, ERR_CONFLICT,
-                          "the cluster runs Shoal %s, and %s has only %s; get the cluster's "
-                          "version, or name one file to install the older version",
+                          "the cluster runs Shoal %s, and %s has only %s, which is older; get "
+                          "the release files of the cluster's version. To install the older "
+                          "version anyway, give --package the path of one release file",
                           running, place, p->version);
     printable_printf(stderr,
                      "shoal: the cluster runs Shoal %s, and new machines get %s; `shoal upgrade` "

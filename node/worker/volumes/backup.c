@@ -275,7 +275,7 @@ static int complete_fetched(struct copy *c)
         rc = fields_decode(&volume_sync_type, buf_slice(&bytes), &meta, NULL);
     buf_deinit(&bytes);
     if (rc < 0)
-        return errmsg_system(&c->job.errmsg, rc, "the labels in the backup");
+        return errmsg_system(&c->job.errmsg, rc, "cannot read the volume's labels from the backup");
     meta.taken_at = c->taken_at;
     rc = staging_sync(c->dir.text, &meta, &c->job.errmsg);
     fields_deinit(&volume_sync_type, &meta);

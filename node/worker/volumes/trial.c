@@ -230,8 +230,8 @@ static int find_data(struct copy *c, const struct set_members *all, const struct
             continue;
         if (realpath(dir.text, root) == NULL ||
             realpath(path_of("%s/data/%s", root, str_or_empty(m->subpath)).text, out) == NULL)
-            return errmsg_system(&c->job.errmsg, -errno, "the data for %s in the backup",
-                                 m->target);
+            return errmsg_system(&c->job.errmsg, -errno,
+                                 "cannot find the data for %s in the backup", m->target);
         inside = path_of("%s/data/", root);
         if (strncmp(path_of("%s/", out).text, inside.text, strlen(inside.text)) != 0)
             return errmsg_set(&c->job.errmsg, ERR_INVALID,

@@ -103,7 +103,7 @@ int docker_login_header(const json_t *config, const char *image, json_t **out, s
     if (rc == 0)
         rc = find_login(config, ref.registry, &login, why);
     if (login != NULL && (*out = encode(login)) == NULL)
-        return errmsg_system(why, -ENOMEM, "the login for %s", ref.registry);
+        return errmsg_system(why, -ENOMEM, "cannot encode the login for %s", ref.registry);
     return rc;
 }
 

@@ -72,7 +72,7 @@ int context_open(struct context *c, const char *file, const char *text, struct e
         return rc;
     buf_put(&c->dockerfile, str_or_empty(text), strlen(str_or_empty(text)) + 1);
     if (buf_error(&c->dockerfile) < 0)
-        return errmsg_system(f, buf_error(&c->dockerfile), "the Dockerfile");
+        return errmsg_system(f, buf_error(&c->dockerfile), "cannot load the Dockerfile");
     return read_rules(c, file, f);
 }
 
@@ -147,7 +147,9 @@ int context_rename_bases(struct context *c, const json_t *query,
     recipe_deinit(&all.recipe);
     buf_deinit(&c->dockerfile);
     c->dockerfile = text;
-    return buf_error(&text) < 0 ? errmsg_system(f, buf_error(&text), "the Dockerfile") : 0;
+    return buf_error(&text) < 0 ? errmsg_system(f, buf_error(&text),
+                                                "cannot replace the image names in the Dockerfile")
+                                : 0;
 }
 
 void context_deinit(struct context *c)

@@ -209,7 +209,8 @@ static int run_when_connected(struct build_job *j)
         return -ENOMEM;
     if (!str_is_empty(j->order.upload) &&
         (j->archive_fd = tunnels_add_upload(&j->tunnels, j->order.upload)) < 0)
-        return errmsg_system(&j->why, j->archive_fd, "the context from standard input");
+        return errmsg_system(&j->why, j->archive_fd,
+                             "cannot receive the build context from the client's standard input");
     if (j->order.names_cache)
         on_event(j,
                  &(struct build_event){ .kind = BUILD_WARNS, .text = slice_of_str(UNUSED_CACHE) });

@@ -1,9 +1,11 @@
 /* Brings the volumes that one task mounts onto one holder, and their mirrors onto one other node.
- * Also brings replicas that ran with directories of their own to that holder.
+ * Also moves a replica to that holder if it still runs on another node, with a separate local
+ * directory in place of the mirrored volume.
  *
- * The holders of a stack's volumes are spread over the nodes, and services start one after the other. So a
- * service may mount two volumes that earlier services have claimed on different nodes. A user has to move one
- * of them, unless the service is to survive: such a user has left the placement to Shoal.
+ * The holders of a stack's volumes are spread over the nodes, and services start one after the
+ * other. So a service may mount two volumes that earlier services have claimed on different nodes.
+ * Shoal moves one of them only if the service has `x-shoal: {survive: true}`, which leaves the
+ * placement to Shoal. For any other service, the user has to move one of the volumes.
  *
  * Invariants:
  *   - Volumes that were gathered form one group, and move only together from then on. So two tasks never

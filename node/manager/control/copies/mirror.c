@@ -73,7 +73,8 @@ static int check_request(const struct plan *p, const struct volume *v,
     const struct node *holder = plan_get_node(p, &v->node_id);
 
     if (v->state != VOLUME_BOUND)
-        return errmsg_set(why, ERR_CONFLICT, "it is %s",
+        return errmsg_set(why, ERR_CONFLICT,
+                          "this request needs the volume to have data on a holder, but it is %s",
                           enum_text(&volume_state_names, (int)v->state));
     /* Each of these operations replaces or relocates the data that the request would act on. */
     if (v->move != NULL || volume_is_restored(v) || (volume_is_mirrored(v) && v->mirror->size == 0))

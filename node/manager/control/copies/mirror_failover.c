@@ -667,8 +667,10 @@ static void take_status(struct plan *p, struct volume *v, const struct copy_repo
         take_newer_set(p, v, &s->set);
         return;
     }
-    /* The doubt about a node ends when it confirms the managers' version. A mirror that has lost
-     * its image has no set to report, so waiting for it would never end. */
+    /* After a restore or recovery of the cluster, a node may know a newer in-sync set than the
+     * managers do. That is ruled out once the node reports the same version of the set as the
+     * managers have. A mirror that has lost its image has no set to report, so the managers stop
+     * waiting for it too. */
     if (s->set.version == m->set.version || (s->is_lost && !holds))
         view->is_in_doubt = false;
     view->is_connected = s->is_connected;

@@ -397,8 +397,8 @@ static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
         return rc < 0 ? rc : STAY;
     if (m->copy.phase == PHASE_COPYING && !is_pause_too_long(p, v))
         return PHASE_STOPPING;
-    /* Enter the next phase by number. After `copying` the next is `waiting`, which is right here,
-     * because the pause is too long. */
+    /* The phases are numbered in order. A move in `copying` gets here only if its tasks would be
+     * stopped for longer than `max_pause`. It then enters `waiting`, and copies again later. */
     return (int)m->copy.phase + 1;
 }
 

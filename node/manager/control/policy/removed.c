@@ -53,7 +53,9 @@ static bool uses_name(const struct service_spec *spec, unsigned kind, const char
     return false;
 }
 
-/* A deploy that fails returns to the last good revision, whose specs have names instead of ids. */
+/* Returns whether a deploy in progress would need the object `o` to roll back. A failed deploy
+ * returns to the stack's last good revision. The specs of that revision refer to objects by name,
+ * not by ID, so the search uses the name that `o` had before any removal. */
 static bool deploy_needs(const struct store *store, unsigned kind, const struct object *o)
 {
     struct store_iter it;

@@ -81,8 +81,8 @@ bool volume_prefers_mirror(const struct store *s, const struct volume *v)
            (m->set.is_in_sync || (m->of_mirror.is_whole && m->alone_since > failover_time(s, v)));
 }
 
-/* Returns whether all volumes that tasks mount together with `v` have their standby copies on
- * the same node as `v`, so that they can fail over together. */
+/* Returns whether all volumes that tasks mount together with `v` have their standby copies on the
+ * node that has the standby copy of `v`, so that they can fail over together. */
 static bool is_set_whole(const struct store *s, const struct volume *v)
 {
     bool is_whole = true;

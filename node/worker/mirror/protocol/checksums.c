@@ -176,7 +176,9 @@ bool checksums_write(struct replica *r, uint64_t offset, struct slice data)
 
 /* --- Reading */
 
-/* A write that the undo log holds back counts as applied, also where the disk cannot be read. */
+/* Reads from the image, and applies the writes that the undo log has accepted but not yet written
+ * to the image. If one such write covers the whole range, the read succeeds even if the disk
+ * fails. */
 static int read_image(struct replica *r, uint64_t offset, uint8_t *out, size_t len)
 {
     const int rc = r->cfg.io->read(r->cfg.ctx, offset, out, len);
@@ -199,9 +201,9 @@ static uint64_t read_block(struct replica *r, uint64_t offset, uint8_t *out, siz
     return unreadable;
 }
 
-/* Returns whether the sector is undamaged; its recorded checksum must be loaded as entry `i`. In
- * a stale extent, checksums are ignored, except that of a lost sector, which has not been
- * written since it was listed. */
+/* Returns whether the sector is undamaged. The caller must have loaded its recorded checksum as
+ * entry `i`. The checksums of a stale extent are ignored, except for the sectors in `r->losses`.
+ * Their checksums stay valid, because writing data to a sector removes it from that list. */
 static bool is_intact(const struct replica *r, uint64_t offset, const uint8_t *sector, size_t i)
 {
     const bool has_checksum = !is_stale(r, offset / extent_len(r)) ||

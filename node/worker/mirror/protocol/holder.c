@@ -286,7 +286,9 @@ void holder_step(struct replica *r)
         repair_step(r);
     if (holder_has_whole_mirror(r))
         sweep(r);
-    pace(r); /* comparing may have used up the allowance */
+    /* The blocks that compare_step() has sent count towards `sync_every`, so another flush may be
+     * due now. */
+    pace(r);
     if (r->is_serving && !r->is_syncing && r->synced < r->requested) {
         r->syncing = r->requested;
         replica_begin_sync(r);

@@ -36,8 +36,10 @@ has_steps() { [ "$(steps)" = "$1" ]; }
 say "-- the images of kept revisions stay, and so does one whose deploy is yet to come"
 expect_exit 0 deploy one
 expect_exit 0 deploy two
-expect_exit 0 deploy two --build -c compose.yaml -c <(echo '{ services: { web: { build: { no_cache: true } } } }')
-expect_exit 0 deploy two --build -c compose.yaml -c <(echo '{ services: { web: { build: { no_cache: true } } } }')
+for _ in 1 2; do
+    sleep 1 # layers record times in seconds, so two builds in one second would have equal layers, and keep each other's steps
+    expect_exit 0 deploy two --build -c compose.yaml -c <(echo '{ services: { web: { build: { no_cache: true } } } }')
+done
 expect_error 'needs the secret' deploy three -c compose.yaml \
     -c <(echo '{ services: { web: { secrets: [s] } }, secrets: { s: { external: true } } }')
 sleep 7 # three passes

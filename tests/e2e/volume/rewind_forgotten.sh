@@ -37,7 +37,12 @@ on_holder() { nsenter -t "$(cat "$WORK/$holder/mounts.pid")" -m -n "$@"; }
 newest_point() { # its first time, from the header of its file
     od -An -j 16 -N 8 --endian=big -t d8 "$(printf '%s\n' "$copy"/point-[1-9]* | sort -V | tail -n 1)" | tr -d ' '
 }
-has_time_before_next_point() { [ "$(date +%-S)" -lt 50 ]; }
+# A point is taken when a minute begins. One that came between newest_point and the rewind would make the rewind do nothing.
+is_between_points() {
+    local second
+    second=$(date +%-S)
+    [ "$second" -ge 5 ] && [ "$second" -lt 50 ]
+}
 
 deploy 1
 expect_match_within 60 'it can go back to' shoal 1 volume status blog_db
@@ -54,7 +59,7 @@ deploy 0
 say "-- the rewind dies before its last write, and then its holder"
 for i in 1 "$holder"; do daemon_stop "$i"; done
 expect_exit 0 on_holder "$SHOAL-mirror" unmount "$copy" "$(volumes_of "$holder")/blog_db/_data" "$WORK/$holder/run/runtime/ns/mnt"
-expect_within 20 has_time_before_next_point
+expect_within 30 is_between_points
 expect_exit 137 on_holder strace -qq -e trace=fsync -e inject=fsync:signal=KILL:when=3 \
     "$SHOAL-mirror" rewind "$copy" "$target" "$(newest_point)" 64000000 64000000
 other=$((5 - holder))

@@ -604,6 +604,10 @@ void runtime_volume_list(struct runtime *rt,
                          runtime_done done, void *owner);
 /*   ERR_IN_USE: a container, running or not, refers to it */
 void runtime_volume_remove(struct runtime *rt, const char *name, runtime_done done, void *owner);
+/* The same, but its files become the new, retired volume `heir`, which gets its labels and `labels`. `done`
+ * gets that volume, or NULL if there were no files, or there is no room for another volume. */
+void runtime_volume_set_aside(struct runtime *rt, const char *name, const char *heir,
+                              const struct str_map *labels, runtime_volume_done done, void *owner);
 /* The bytes of each named volume without options. It looks at every file. */
 void runtime_volume_sizes(struct runtime *rt,
                           void (*each)(void *owner, const char *name, uint64_t bytes),

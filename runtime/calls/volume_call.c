@@ -7,6 +7,7 @@
 #include "base/slice.h"
 #include "runtime/container/job.h"
 #include "runtime/host/tree.h"
+#include "runtime/volume/retired.h"
 
 struct copy {
     struct volume_info info;
@@ -19,6 +20,7 @@ struct copy {
 struct volume_job {
     struct job job;
     char name[CONTAINER_NAME_LEN_MAX + 2];
+    char heir[CONTAINER_NAME_LEN_MAX + 2];
     struct volume_meta wish;
     void (*each)(void *owner, const struct volume_info *volume);
     void (*each_size)(void *owner, const char *name, uint64_t bytes);
@@ -28,6 +30,7 @@ struct volume_job {
     struct copy *copies;
     size_t count;
     int copy_err;
+    bool has_heir;
 };
 
 static int copy_map(const struct str_map *from, struct str_map *to)
@@ -258,5 +261,69 @@ void runtime_volume_remove(struct runtime *rt, const char *name, runtime_done do
     struct volume_job *j = new_job(rt, name, run_remove, report_removed, owner);
 
     j->plain_done = done;
+    job_start(&j->job, POOL_SLOW);
+}
+
+/* Creates the heir, and appends its description to the copies. */
+static int create_heir(struct volume_job *j)
+{
+    const struct str_map *own = &j->copies[0].labels;
+    struct str_map *labels = &j->wish.labels;
+    char name[CONTAINER_NAME_LEN_MAX + 1];
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && i < own->count && labels->count < VOLUME_LABELS_MAX; i++)
+        if (str_map_get(labels, own->items[i].key) == NULL)
+            rc = str_map_set(labels, own->items[i].key, own->items[i].value);
+    if (rc < 0)
+        return errmsg_system(&j->job.errmsg, rc, "volume %s", j->name);
+    rc = volume_ensure(
+        &j->job.rt->volumes,
+        &(struct volume_wish){ .name = j->heir, .labels = labels, .now = clock_wall_exact() }, name,
+        &j->job.errmsg);
+    return rc < 0 ? rc : find(j, j->heir);
+}
+
+static int run_set_aside(struct job *job)
+{
+    struct volume_job *j = CONTAINER_OF(job, struct volume_job, job);
+    const char *into;
+    int rc = find(j, j->name);
+
+    if (rc == 0)
+        rc = create_heir(j);
+    if (rc == -ENOSPC || rc == -EDQUOT || rc == ERR_FULL)
+        return run_remove(job);
+    if (rc < 0)
+        return rc;
+    into = j->copies[1].mountpoint.text;
+    rc = volume_remove_into(&job->rt->volumes, j->name, into, &job->errmsg);
+    IGNORE(retired_set(into)); /* without the mark it does not expire */
+    j->has_heir = dir_check_empty(into) != 0;
+    if (!j->has_heir) /* with the mark, it counts as absent even if this fails */
+        IGNORE(volume_remove(&job->rt->volumes, j->heir, &(struct errmsg){ "" }));
+    return rc;
+}
+
+static void report_set_aside(struct job *job)
+{
+    struct volume_job *j = CONTAINER_OF(job, struct volume_job, job);
+
+    tell_watcher(job);
+    j->done(j->owner, job->err, job_message(job),
+            job->err == 0 && j->has_heir ? info_of(&j->copies[1]) : NULL);
+    free_job(j);
+}
+
+void runtime_volume_set_aside(struct runtime *rt, const char *name, const char *heir,
+                              const struct str_map *labels, runtime_volume_done done, void *owner)
+{
+    struct volume_job *j = new_job(rt, name, run_set_aside, report_set_aside, owner);
+    const int rc = copy_map(labels, &j->wish.labels);
+
+    if (rc < 0)
+        j->job.err = errmsg_system(&j->job.errmsg, rc, "volume");
+    (void)snprintf(j->heir, sizeof(j->heir), "%s", heir);
+    j->done = done;
     job_start(&j->job, POOL_SLOW);
 }

@@ -344,7 +344,17 @@ void volume_unref(struct volume_store *store, const char *name)
 
 /* --- Removing and listing */
 
-static int delete_volume(struct volume_store *store, struct volume *v, struct errmsg *f)
+static int move_files(const char *mountpoint, const char *into)
+{
+    int rc = dir_is_mount_point(mountpoint) ? -ENOENT : file_rename(mountpoint, into);
+
+    if (rc < 0)
+        return rc == -ENOENT ? 0 : rc;
+    return dir_sync(path_of("%s/..", into).text);
+}
+
+static int delete_volume(struct volume_store *store, struct volume *v, const char *into,
+                         struct errmsg *f)
 {
     struct path dir = path_of("%s/%s", store->dir.text, v->name);
     struct path meta = path_of("%s/meta", dir.text);
@@ -353,6 +363,8 @@ static int delete_volume(struct volume_store *store, struct volume *v, struct er
 
     volume_begin_io(store, v, VOLUME_RESERVED);
     rc = mirrored_note_removal(v->mountpoint.text);
+    if (rc == 0 && into != NULL)
+        rc = move_files(v->mountpoint.text, into);
     /* Without its meta it is no volume any more; if the rest fails, the next opening retries. */
     is_gone = rc == 0 && (file_rename(meta.text, path_of("%s/removed", dir.text).text) == 0 ||
                           unlink(meta.text) == 0 || errno == ENOENT);
@@ -367,6 +379,12 @@ static int delete_volume(struct volume_store *store, struct volume *v, struct er
 }
 
 int volume_remove(struct volume_store *store, const char *name, struct errmsg *f)
+{
+    return volume_remove_into(store, name, NULL, f);
+}
+
+int volume_remove_into(struct volume_store *store, const char *name, const char *into,
+                       struct errmsg *f)
 {
     struct volume *v;
     int rc;
@@ -383,7 +401,7 @@ int volume_remove(struct volume_store *store, const char *name, struct errmsg *f
         rc = errmsg_set(f, ERR_IN_USE, "volume %s: it is being mounted or unmounted; try again",
                         name);
     else
-        rc = delete_volume(store, v, f);
+        rc = delete_volume(store, v, into, f);
     uv_mutex_unlock(&store->mutex);
     return rc;
 }

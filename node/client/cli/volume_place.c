@@ -184,7 +184,7 @@ static bool remove_one(struct invocation *in, const struct cluster_view *v, cons
         return false;
     (void)puts(volume);
     printable_printf(stderr, "shoal: removed %s from %s\n", volume, at.node_name);
-    warn_of_ended_protection(volume, answer);
+    tell_of_removal(in, volume, answer);
     return true;
 }
 

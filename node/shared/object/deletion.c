@@ -5,8 +5,9 @@
  *   - The cause is why the node considers the deletion.
  *   - The needs are the leader's answer about what the cluster uses the node's volumes for
  *     (node/manager/control/volumes/needs.c).
- *   - A kept volume is data that was set aside as NAME.moved-ID, NAME.diverged-ID or
- *     NAME.copied-ID. It is superseded if the holder of NAME has data that makes it redundant.
+ *   - A kept volume is data that was set aside as NAME.moved-ID, NAME.diverged-ID,
+ *     NAME.copied-ID or NAME.removed-ID. It is superseded if the holder of NAME has data that makes
+ *     it redundant.
  *
  * Invariants:
  *   - Deleting needs evidence: a user's command, or a newer complete copy that was seen.
@@ -26,7 +27,10 @@ FIELDS_DEFINE(volume_needs, VOLUME_NEEDS_FIELDS);
 struct kept_name kept_name_of(const char *volume)
 {
     static const char *const marks[] = {
-        [KEPT_MOVED] = ".moved-", [KEPT_DIVERGED] = ".diverged-", [KEPT_COPIED] = ".copied-"
+        [KEPT_MOVED] = ".moved-",
+        [KEPT_DIVERGED] = ".diverged-",
+        [KEPT_COPIED] = ".copied-",
+        [KEPT_REMOVED] = ".removed-",
     };
     struct kept_name kept = { KEPT_NOT, "" };
     char *dot;
@@ -50,6 +54,23 @@ static struct volume_need need_of(const struct volume_needs *needs, const char *
         if (strcmp(needs->list.items[i].name, volume) == 0)
             return needs->list.items[i];
     return (struct volume_need){ 0 };
+}
+
+struct removed_name removed_name_of(const char *volume, const struct id *id)
+{
+    struct removed_name name = { "" };
+
+    if (!id_is_none(id))
+        (void)snprintf(name.text, sizeof(name.text), "%.200s.removed-%.*s", volume, KEPT_ID_LEN,
+                       id->text);
+    return name;
+}
+
+struct removed_name removed_name_of_image(const struct volume_needs *needs, const char *volume)
+{
+    const struct volume_need need = need_of(needs, volume);
+
+    return removed_name_of(volume, &need.image);
 }
 
 const char *volume_protection(const struct volume_needs *needs, const char *volume)
@@ -86,6 +107,9 @@ static const char *refusal_of_volume(const struct deletion *d)
     if (need.is_superseded && d->cause == DELETION_PRUNED &&
         kept_name_of(d->volume).how == KEPT_DIVERGED)
         return "it is needed to undo a restore";
+    /* The user's removal is the evidence for deleting this data, once it has expired. */
+    if (kept_name_of(d->volume).how == KEPT_REMOVED && !need.may_be_last)
+        return d->cause == DELETION_EXPIRED ? NULL : "it is needed to undo a removal";
     /* A prune may delete an ordinary unused volume. A kept volume is always unused, so it is
      * deleted only if it is also superseded. */
     return need.may_be_last || (needs_newer && !need.is_superseded)

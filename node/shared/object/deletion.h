@@ -8,6 +8,9 @@
 
 #include "node/shared/object/volume.h"
 
+/* How long a node keeps the data that a move, a restore or a removal has set aside. */
+#define SET_ASIDE_S (UINT64_C(24) * 3600)
+
 /* What a volume of one node is to the cluster. */
 #define VOLUME_NEED_FIELDS(X, S)                                                              \
     X(S, 1, STR, LEN(1, VOLUME_NAME_LEN_MAX), name, NULL, REQUIRED)                           \
@@ -15,6 +18,7 @@
     X(S, 3, BOOL, ANY, has_standby, NULL, OPTIONAL)                                           \
     X(S, 4, BOOL, ANY, has_backups, NULL, OPTIONAL)                                           \
     X(S, 7, BOOL, ANY, has_mirror, NULL, OPTIONAL)                                            \
+    X(S, 8, ID, ANY, image, NULL, OPTIONAL)           /* of this copy, if it is mirrored */   \
     X(S, 5, BOOL, ANY, may_be_last, NULL, OPTIONAL)   /* it moves, or is claimed elsewhere */ \
     X(S, 6, BOOL, ANY, is_superseded, NULL, OPTIONAL) /* a holder continues this moved data */
 FIELDS_STRUCT(volume_need, VOLUME_NEED_FIELDS);
@@ -31,7 +35,7 @@ enum deletion_cause {
     DELETION_UNWANTED,  /* no command mentions the data */
     DELETION_NAMED,     /* by a user */
     DELETION_PRUNED,    /* a user has asked for all unused volumes */
-    DELETION_EXPIRED,   /* a move has left it a day ago */
+    DELETION_EXPIRED,   /* it was set aside a day ago */
     DELETION_COMMANDED, /* the managers have a copy discarded or overwritten */
     DELETION_REPLACED,  /* by the next copy or backup of the same data */
 };
@@ -54,11 +58,21 @@ const char *deletion_refusal(const struct deletion *d);
 /* What ends with the removal of that volume, such as "its backups"; static. NULL: nothing is known. */
 const char *volume_protection(const struct volume_needs *needs, const char *volume);
 
-/* Data that has lost its name is kept as the volume NAME.moved-ID, NAME.diverged-ID or NAME.copied-ID. */
+/* Data that has lost its name is kept as the volume NAME.moved-ID, NAME.diverged-ID,
+ * NAME.copied-ID or NAME.removed-ID. */
 struct kept_name {
-    enum { KEPT_NOT, KEPT_MOVED, KEPT_DIVERGED, KEPT_COPIED } how;
+    enum { KEPT_NOT, KEPT_MOVED, KEPT_DIVERGED, KEPT_COPIED, KEPT_REMOVED } how;
     char of[VOLUME_NAME_LEN_MAX + 1]; /* NAME; for any other volume, its own name */
 };
 struct kept_name kept_name_of(const char *volume);
+
+/* The name under which the data of a removed volume is set aside; "" if `id` is none. */
+struct removed_name {
+    char text[VOLUME_NAME_LEN_MAX + 1];
+};
+struct removed_name removed_name_of(const char *volume, const struct id *id);
+
+/* The same for a mirrored volume, whose holder uses the ID of its image; "" for any other volume. */
+struct removed_name removed_name_of_image(const struct volume_needs *needs, const char *volume);
 
 #endif /* NODE_SHARED_OBJECT_DELETION_H */

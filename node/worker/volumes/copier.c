@@ -41,6 +41,7 @@
 #define RETRY_NS       (30 * NS_PER_S)
 #define ORPHAN_NS      (30 * NS_PER_S) /* restored managers may yet learn of a mirrored copy */
 #define EXPIRE_TICK_NS (600 * NS_PER_S)
+#define IDLE_TICK_NS   (5 * NS_PER_S) /* a full disk is noticed that soon */
 
 struct path copy_data_dir(const struct copy *c, const char *volume)
 {
@@ -208,6 +209,7 @@ static void begin_command(struct copy *c)
 
     fields_deinit(&copy_report_type, &c->report);
     c->is_swept = false;
+    c->sweep_at = 0;
     c->may_serve = c->wanted.action == COPY_MIRROR;
     c->meetings = 0;
     c->lacks_copy = false;
@@ -220,7 +222,8 @@ static void begin_command(struct copy *c)
 
 static int run_sweep(struct background_job *bg)
 {
-    int rc = mirror_extract(copy_of(bg), /*is_orphan=*/true);
+    int rc = mirror_is_removed(copy_of(bg)) ? mirror_extract_removed(copy_of(bg))
+                                            : mirror_extract(copy_of(bg), /*is_orphan=*/true);
 
     if (rc == 0)
         rc = trial_clear(copy_of(bg));
@@ -322,7 +325,7 @@ void copy_ended(struct copy *c)
     finish_close(copier);
 }
 
-/* --- Volumes that a move has left */
+/* --- Volumes that were set aside */
 
 void copier_call_ended(struct copier *c)
 {
@@ -350,12 +353,17 @@ static void remove_left(struct copier *c, const struct deletion *d)
 {
     if (c->on_closed != NULL || deletion_refusal(d) != NULL)
         return;
-    log_info(
-        "volumes",
-        "removing volume %s: it is left over from a move or restore, and nothing has used it since",
-        d->volume);
+    log_info("volumes",
+             "removing volume %s: it was set aside by a move, restore or removal, and nothing has "
+             "used it since",
+             d->volume);
     c->calls++;
     runtime_volume_remove(c->cfg.runtime, d->volume, on_call_done, c);
+}
+
+static bool is_disk_full(const struct copier *c)
+{
+    return c->cfg.description != NULL && c->cfg.description->problems.disk_full;
 }
 
 static void note_if_expired(void *owner, const struct volume_info *v)
@@ -364,16 +372,21 @@ static void note_if_expired(void *owner, const struct volume_info *v)
     uint64_t expires = text == NULL ? 0 : leading_uint(text);
     bool is_due = expires != 0 && expires <= (uint64_t)clock_wall_exact() / NS_PER_S;
     struct copier *c = owner;
+    const bool may_give_way =
+        expires != 0 && is_disk_full(c) && kept_name_of(v->name).how == KEPT_REMOVED;
 
     if (c->on_closed != NULL || v->container_count > 0 || has_command_for(c, v->name) ||
-        !(is_due ? retired_is_set(v->mountpoint) : retired_is_vacant(v->mountpoint)))
+        !(is_due || may_give_way ? retired_is_set(v->mountpoint)
+                                 : retired_is_vacant(v->mountpoint)))
         return;
     if (dir_is_mount_point(v->mountpoint))
         return; /* its removal would unmount the disk */
     if (retired_is_vacant(v->mountpoint))
         remove_left(c, &(struct deletion){ .volume = v->name, .is_worthless = true });
-    else
+    else if (is_due)
         IGNORE(str_list_append(&c->expired, v->name)); /* the next round finds it again */
+    else if (c->gives_way.expires == 0 || expires < c->gives_way.expires)
+        c->gives_way = (struct oldest_removed){ path_of("%s", v->name), expires };
 }
 
 static void on_needs(void *owner, const struct volume_needs *needs)
@@ -395,6 +408,11 @@ static void on_listed(void *owner, UNUSED int err, UNUSED const char *message)
 {
     struct copier *c = owner;
 
+    /* On a full disk, removed volumes expire early. One goes in each round, because that may suffice. */
+    if (c->gives_way.expires != 0)
+        IGNORE(str_list_append(&c->expired,
+                               c->gives_way.name.text)); /* the next round finds it again */
+    c->gives_way.expires = 0;
     if (c->expired.count > 0 && c->on_closed == NULL)
         c->cfg.find_needs(c->cfg.ctx, on_needs, c);
     else
@@ -407,13 +425,14 @@ static void on_tick(uv_timer_t *timer)
 
     advance_all(c);
     copier_report(c);
-    if (uv_hrtime() >= c->expire_at) {
-        c->expire_at = uv_hrtime() + EXPIRE_TICK_NS;
+    if (c->expired_at == 0 ||
+        uv_hrtime() - c->expired_at >= (is_disk_full(c) ? IDLE_TICK_NS : EXPIRE_TICK_NS)) {
+        c->expired_at = uv_hrtime();
         c->calls++;
         runtime_volume_list(c->cfg.runtime, note_if_expired, on_listed, c);
     }
     if (list_is_empty(&c->copies))
-        CHECK(uv_timer_start(timer, on_tick, EXPIRE_TICK_NS / NS_PER_MS + 1, TICK_MS) == 0);
+        CHECK(uv_timer_start(timer, on_tick, IDLE_TICK_NS / NS_PER_MS + 1, TICK_MS) == 0);
 }
 
 /* --- Copies that outlast a cluster */

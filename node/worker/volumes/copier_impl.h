@@ -16,14 +16,20 @@
 
 #define VOLUMES_DIR "runtime/volumes"
 
+struct oldest_removed {
+    struct path name;
+    uint64_t expires; /* seconds; 0: there is none */
+};
+
 struct copier {
     struct copier_config cfg;
     struct path volumes_dir, copies_dir;
     struct list copies;
     struct list readings; /* struct point_reading */
     uv_timer_t timer;
-    mono_ns expire_at;
-    struct str_list expired;      /* volumes, while the leader is asked about them */
+    mono_ns expired_at;              /* when the last search for expired volumes began */
+    struct oldest_removed gives_way; /* during that search, on a full disk */
+    struct str_list expired;         /* volumes, while the leader is asked about them */
     size_t calls;                 /* of the runtime, the readings, and the closing of the timer */
     void (*on_closed)(void *ctx); /* set while it closes */
     void *closed_ctx;

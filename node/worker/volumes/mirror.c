@@ -446,7 +446,7 @@ static void refresh(struct watch *w)
                                   !reserve_has_room(w->dir.text, w->status.points.rewind_len, NULL);
     w->status.used_percent = fs.used_percent;
     w->status.syncs_writes = fs.syncs_writes;
-    w->status.is_removed = access(path_of("%s/" MIRROR_REMOVED, w->dir.text).text, F_OK) == 0;
+    w->status.is_removed = mirror_is_removed(w->copy);
     w->status.room = mirror_image_room(w->dir.text);
     w->status.was_not_flushed = was_not_flushed(w);
     mirror_name_losses(w->copy, &w->status);

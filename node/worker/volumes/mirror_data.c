@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/check.h"
@@ -434,4 +435,33 @@ int mirror_extract(struct copy *c, bool is_orphan)
     if (rc == 0)
         rc = stage_files(c, volume);
     return rc < 0 ? rc : mirror_discard(c);
+}
+
+bool mirror_is_removed(const struct copy *c)
+{
+    return access(path_of("%s/" MIRROR_REMOVED, mirror_dir(c).text).text, F_OK) == 0;
+}
+
+static bool has_removal_expired(const struct copy *c)
+{
+    struct stat mark;
+
+    return stat(path_of("%s/" MIRROR_REMOVED, mirror_dir(c).text).text, &mark) == 0 &&
+           (uint64_t)mark.st_mtime + SET_ASIDE_S <= (uint64_t)clock_wall_exact() / NS_PER_S;
+}
+
+int mirror_extract_removed(struct copy *c)
+{
+    int rc = dir_make(c->dir.text, 0700);
+
+    if (rc == 0)
+        rc = file_replace(path_of("%s/" MIRROR_REMOVED, c->dir.text).text, slice_of("", 0), 0600,
+                          FILE_SYNCED);
+    if (rc == 0)
+        rc = mirror_extract(c, /*is_orphan=*/true);
+    if (rc == 0 || c->job.is_cancelled || (rc != -ENOSPC && !has_removal_expired(c)))
+        return rc;
+    log_warn("volumes", "the data of the removed volume %s cannot be set aside, and is deleted: %s",
+             staging_name(mirror_dir(c).text).text, str_or(c->job.errmsg.text, err_text(rc)));
+    return mirror_discard(c);
 }

@@ -14,9 +14,8 @@
 #include "node/worker/volumes/mirror.h"
 #include "node/worker/volumes/staging.h"
 #include "runtime/volume/incomplete.h"
+#include "runtime/volume/mirrored.h"
 #include "runtime/volume/retired.h"
-
-#define RETIRED_KEPT_S (UINT64_C(24) * 3600)
 
 struct creation {
     const char *name;
@@ -49,6 +48,18 @@ int names_create(struct background_job *bg, const char *volume)
 {
     return background_job_call(bg, create_volume,
                                &(struct creation){ volume, &(struct str_map){ 0 } });
+}
+
+/* Creates a volume that expires in a day, if it is marked as retired. */
+static int create_expiring(struct background_job *bg, const char *volume)
+{
+    char key[] = LABEL_VOLUME_EXPIRES, expires[24];
+    struct str_map_item label = { key, expires };
+
+    (void)snprintf(expires, sizeof(expires), "%" PRIu64,
+                   (uint64_t)clock_wall_exact() / NS_PER_S + SET_ASIDE_S);
+    return background_job_call(bg, create_volume,
+                               &(struct creation){ volume, &(struct str_map){ &label, 1 } });
 }
 
 static void remove_volume(struct background_job *bg, void *name)
@@ -122,11 +133,8 @@ int names_set_aside(struct background_job *bg, const char *data_dir, enum copy_a
     const struct copy *c = copy_of(bg);
     const struct path aside = aside_name(c, how);
     const char *name = aside.text;
-    char key[] = LABEL_VOLUME_EXPIRES, expires[24];
-    struct str_map_item label = { key, expires };
     const struct backup_command *restore = c->report.command.backup;
     bool does_expire = how == COPY_RETIRE || (restore != NULL && restore->expires);
-    struct str_map labels = { &label, does_expire ? 1 : 0 };
     int rc = data_dir_recover(bg, data_dir);
 
     if (rc < 0)
@@ -136,9 +144,7 @@ int names_set_aside(struct background_job *bg, const char *data_dir, enum copy_a
     rc = data_dir_check_local(data_dir, &bg->errmsg);
     if (rc < 0)
         return rc;
-    (void)snprintf(expires, sizeof(expires), "%" PRIu64,
-                   (uint64_t)clock_wall_exact() / NS_PER_S + RETIRED_KEPT_S);
-    rc = background_job_call(bg, create_volume, &(struct creation){ name, &labels });
+    rc = does_expire ? create_expiring(bg, name) : names_create(bg, name);
     if (rc < 0)
         return rc;
     rc = data_dir_vacate(bg, data_dir, copy_data_dir(c, name).text);
@@ -189,6 +195,25 @@ static int keep_staged(struct background_job *bg, const char *volume)
     return 1;
 }
 
+/* Makes a volume of the files that were copied out of a removed volume's image. */
+static int keep_removed(struct background_job *bg, const char *volume)
+{
+    const struct copy *c = copy_of(bg);
+    const struct removed_name name = removed_name_of(volume, &c->id);
+    const struct path data_dir = copy_data_dir(c, name.text);
+    int rc = staging_describe(c->dir.text, NULL, &(struct errmsg){ "" });
+
+    if (rc == ERR_NOT_FOUND)
+        return 0;
+    if (rc != 0 && (rc = create_expiring(bg, name.text)) == 0)
+        rc = staging_install(c->dir.text, data_dir.text, bg);
+    if (rc < 0)
+        return rc;
+    IGNORE(retired_set(data_dir.text)); /* without the mark it is kept */
+    log_info("volumes", "volume %s is removed; its data is set aside as %s", volume, name.text);
+    return 0;
+}
+
 /* A copy without a command is kept, because the managers may be new or have gone back to a backup. Versions
  * before 0.6 did not note the name of its volume. */
 int keep_without_command(struct background_job *bg)
@@ -203,6 +228,8 @@ int keep_without_command(struct background_job *bg)
     if (rc < 0)
         log_warn("volumes", "volume %s may have only a part of its data: %s", noted.text,
                  bg->errmsg.text);
+    if (access(path_of("%s/" MIRROR_REMOVED, c->dir.text).text, F_OK) == 0)
+        return keep_removed(bg, str_or(noted.text, "unnamed"));
     if (deletion_refusal(&(struct deletion){ .is_worthless = is_worthless }) == NULL)
         return 0;
     rc = keep_staged(bg, str_or(noted.text, str_or(c->report.command.volume, "unnamed")));

@@ -29,6 +29,9 @@ int run_prepare(struct background_job *bg)
     c->lacks_copy = refusal != NULL;
     if (refusal != NULL)
         return errmsg_set(&bg->errmsg, ERR_CONFLICT, "this node's copy is kept: %s", refusal);
+    /* Copying the files out may take longer than the command lasts, so the sweep sets them aside. */
+    if (c->report.command.discards && mirror_is_removed(c))
+        return mirror_release(c);
     if (c->report.command.discards)
         return mirror_discard(c) < 0 ? -EIO : staging_discard(c->dir.text, &bg->errmsg);
     rc = rsync_check(&bg->errmsg);

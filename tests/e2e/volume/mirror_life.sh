@@ -95,10 +95,12 @@ expect_prints late cat "$(data_on 3)/late"
 expect_within 30 has_no_images 2
 expect_exit 0 has_no_images 3
 
-say "-- prune spares a mirrored volume, and its removal deletes both images"
+say "-- prune spares a mirrored volume, and its removal deletes both images and sets the files aside"
 expect_exit 0 shoal 1 volume mirror --size 64M data h2
 expect_exit 0 shoal 1 service rm db
 expect_match_within 60 'data is kept: .* would end its mirror' shoal 3 volume prune --all
-expect_exit 0 shoal 3 volume rm data
+expect_success 'shoal volume adopt data.removed-' shoal 3 volume rm data
 expect_within 30 has_no_images 2
 expect_within 30 has_no_images 3
+kept_late() { cat "$(volumes_of 3)"/data.removed-*/_data/late; }
+expect_match_within 30 '^late$' kept_late

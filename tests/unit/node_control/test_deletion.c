@@ -10,6 +10,7 @@
 #define COPY_ID  "00000000" /* how the ids of state_id() begin */
 #define MOVED    "a.moved-" COPY_ID
 #define DIVERGED "a.diverged-" COPY_ID
+#define REMOVED  "c.removed-" COPY_ID
 #define LAST     "it may be the last copy of its data"
 
 enum { HOLDER = 1, OTHER = 2 }; /* the numbers of the nodes */
@@ -175,6 +176,11 @@ TEST(test_a_node_deletes_a_volume_unasked_only_if_the_cluster_cannot_need_it)
         { "what a restore has replaced expires", OTHER, DIVERGED, DELETION_EXPIRED, 0, "" },
         { "a prune spares it", OTHER, DIVERGED, DELETION_PRUNED, 0,
           "it is needed to undo a restore" },
+        { "the data of a removed volume expires", OTHER, REMOVED, DELETION_EXPIRED, 0, "" },
+        { "unless a service mounts it", OTHER, REMOVED, DELETION_EXPIRED, HAS_SERVICE,
+          "a service mounts it" },
+        { "a prune spares it", OTHER, REMOVED, DELETION_PRUNED, 0,
+          "it is needed to undo a removal" },
         { "other diverged data stays", OTHER, "a.diverged-11111111", DELETION_EXPIRED, 0, LAST },
         { "a prune spares that as a last copy", OTHER, DIVERGED, DELETION_PRUNED, IS_UNRELATED,
           LAST },

@@ -4,7 +4,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/sys/clock.h"
+#include "node/client/cli/client/wait.h"
 #include "node/client/cli/output/printable.h"
+
+#define SET_ASIDE_WAIT_NS (15 * NS_PER_S)
 
 enum { ANONYMOUS_NAME_LEN = 64 };
 
@@ -65,7 +69,7 @@ static bool may_be_claimed(const json_t *volume)
 
     return strspn(name, "0123456789abcdef") != ANONYMOUS_NAME_LEN &&
            strstr(name, ".moved-") == NULL && strstr(name, ".diverged-") == NULL &&
-           text_at(volume, "Options.device")[0] == '\0';
+           strstr(name, ".removed-") == NULL && text_at(volume, "Options.device")[0] == '\0';
 }
 
 static json_t *named_volumes(const json_t *volumes)
@@ -128,13 +132,59 @@ int remove_node_with_warning(struct invocation *in, const char *node, const char
     return EXIT_OK;
 }
 
-void warn_of_ended_protection(const char *volume, const json_t *found)
+struct awaited_volume {
+    struct invocation *in;
+    const char *volume, *aside;
+    mono_ns deadline;
+    bool is_missing;
+};
+
+/* An adoption needs a manager that knows of the data, and no longer has the claim of the removed volume. */
+static int look_for_aside(struct waiter *w)
+{
+    struct awaited_volume *a = w->ctx;
+    json_auto_t *rows = NULL;
+    bool has_claim = false;
+
+    if (!ask(a->in, "/cluster/volumes", &rows) || rows == NULL)
+        return EXIT_OK; /* only a manager has the list */
+    a->is_missing = true;
+    EACH_ITEM (row, rows) {
+        a->is_missing = a->is_missing && !text_is(row.value, "Name", a->aside);
+        has_claim = has_claim || (text_is(row.value, "Name", a->volume) &&
+                                  text_is(row.value, "State", "abandoned"));
+    }
+    return (a->is_missing || has_claim) && clock_mono() < a->deadline ? WAIT_AGAIN : EXIT_OK;
+}
+
+static void tell_of_aside(struct invocation *in, const char *volume, const char *aside)
+{
+    struct awaited_volume a = { in, volume, aside, clock_mono() + SET_ASIDE_WAIT_NS, false };
+
+    (void)fflush(stdout);
+    (void)wait_without_id(
+        &(struct waiter){ .look = look_for_aside, .ctx = &a }); /* the removal has succeeded */
+    printable_printf(stderr,
+                     "shoal: the data of %s is %sset aside for a day, while the disk has room; "
+                     "`shoal volume adopt %s` "
+                     "brings it back, and `shoal volume rm %s` deletes it now\n",
+                     volume, a.is_missing ? "being " : "", aside, aside);
+    if (a.is_missing)
+        (void)fputs(
+            "shoal: `shoal volume ls --cluster` will list it once its files are copied, unless it "
+            "has none, or they do not fit on its node's disk\n",
+            stderr);
+}
+
+void tell_of_removal(struct invocation *in, const char *volume, const json_t *found)
 {
     if (at(found, "Protection") != NULL)
         printable_printf(stderr,
                          "shoal: warning: the removal of volume %s ends %s; a new volume of that "
                          "name is not protected\n",
                          volume, text_at(found, "Protection"));
+    if (at(found, "SetAsideAs") != NULL)
+        tell_of_aside(in, volume, text_at(found, "SetAsideAs"));
 }
 
 int remove_volume_with_warning(struct invocation *in, const char *volume)
@@ -147,6 +197,6 @@ int remove_volume_with_warning(struct invocation *in, const char *volume)
         exit_of(call(in, "DELETE", NULL, NULL, "/volumes/%s", in_url(in, volume).text)) != EXIT_OK)
         return EXIT_ERROR;
     (void)puts(volume);
-    warn_of_ended_protection(volume, found);
+    tell_of_removal(in, volume, found);
     return EXIT_OK;
 }

@@ -18,7 +18,8 @@ int leave_with_warning(struct invocation *in, const char *query);
 int remove_volume_with_warning(struct invocation *in, const char *volume);
 int remove_node_with_warning(struct invocation *in, const char *node, const char *query);
 
-/* `found` is an answer that may have "Protection". */
-void warn_of_ended_protection(const char *volume, const json_t *found);
+/* Says what the removal has ended, and where the data is. `found` is an answer that may have "Protection" and
+ * "SetAsideAs". */
+void tell_of_removal(struct invocation *in, const char *volume, const json_t *found);
 
 #endif /* NODE_CLIENT_CLI_CLIENT_BOUND_VOLUMES_H */

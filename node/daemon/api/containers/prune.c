@@ -237,9 +237,11 @@ void handle_volume_prune(struct request *r)
 static void on_protection(void *owner, const struct volume_needs *needs)
 {
     struct request *r = owner;
+    const struct removed_name aside = removed_name_of_image(needs, r->args[0]);
 
     reply_result_json(r, 0, "", MHD_HTTP_OK,
-                      json_pack("{s:s*}", "Protection", volume_protection(needs, r->args[0])));
+                      json_pack("{s:s*,s:s*}", "Protection", volume_protection(needs, r->args[0]),
+                                "SetAsideAs", str_or(aside.text, NULL)));
 }
 
 void handle_volume_protection(struct request *r)

@@ -155,6 +155,7 @@ struct asked_node {
     char name[256];
     bool removes;
     const char *protection; /* static; what the removal ends, or NULL */
+    struct removed_name of_image;
 };
 
 static json_t *answer_json(struct request *r, const struct volume_answer *a)
@@ -162,7 +163,9 @@ static json_t *answer_json(struct request *r, const struct volume_answer *a)
     const struct asked_node *asked = r->state;
 
     if (asked->removes)
-        return json_pack("{s:s*}", "Protection", asked->protection);
+        return json_pack("{s:s*,s:s*}", "Protection", asked->protection, "SetAsideAs",
+                         a->sets_aside ? str_or(a->set_aside_as, str_or(asked->of_image.text, NULL))
+                                       : NULL);
     return request_shown(r, &shown_volume_type,
                          volume_json(&(struct volume_info){ .name = r->args[1],
                                                             .driver = "local",
@@ -193,15 +196,15 @@ static void on_node_answered(void *owner, UNUSED const struct id *node, int err,
 }
 
 /* The result only feeds a warning, so a node that has not listed its volumes is no error. */
-static const char *protection_of(const struct request *r, const struct node *n)
+static void note_protection(const struct request *r, const struct node *n, struct asked_node *out)
 {
     struct volume_needs needs = { 0 };
-    const char *text = volume_needs_of_node(request_store(r), &n->id, &needs) < 0
-                           ? NULL
-                           : volume_protection(&needs, r->args[1]);
 
+    if (volume_needs_of_node(request_store(r), &n->id, &needs) == 0) {
+        out->protection = volume_protection(&needs, r->args[1]);
+        out->of_image = removed_name_of_image(&needs, r->args[1]);
+    }
     fields_deinit(&volume_needs_type, &needs);
-    return text;
 }
 
 static void ask_node(struct request *r, const struct volume_question *q)
@@ -220,7 +223,8 @@ static void ask_node(struct request *r, const struct volume_question *q)
     }
     (void)snprintf(asked->name, sizeof(asked->name), "%s", node_name(n));
     asked->removes = q->removes;
-    asked->protection = q->removes ? protection_of(r, n) : NULL;
+    if (q->removes)
+        note_protection(r, n, asked);
     request_hold(r);
     rc = b->ask_volume == NULL ? ERR_UNAVAILABLE
                                : b->ask_volume(b->ctx, &n->id, q, on_node_answered, r);

@@ -296,6 +296,9 @@
       "A node keeps the former data of a volume whose data has since been replaced.", \
       "compare the two; `shoal volume adopt {VOLUME}` goes back to the former data, which lacks " \
       "what was written since; `shoal volume rm {VOLUME}` on {NODE} deletes it") \
+    F(FINDING_REMOVED_DATA, "volume_copy", SEVERITY_NOTE, \
+      "A node has set the data of a removed volume aside.", \
+      "`shoal volume adopt {VOLUME}` brings it back; `shoal volume rm {VOLUME}` deletes it now") \
     F(FINDING_EMPTY_COPY, "volume_copy", SEVERITY_NOTE, \
       "Another node has an empty volume with the name of a lost volume.", \
       "do not use that volume in place of the lost one: it is empty, or has not been measured " \
@@ -338,6 +341,15 @@
     F(FINDING_POINTS_SHORT, "volume_points", SEVERITY_WARNING, \
       "A volume cannot go back as far in time as its labels ask, because its oldest points were dropped, or its present holder never had them.", \
       "raise the label " LABEL_VOLUME_REWIND_SPACE ", or free space on its holder; `shoal volume points {VOLUME}` lists what is left") \
+    F(FINDING_POINTS_NEED_UPGRADE, "volume_points", SEVERITY_WARNING, \
+      "A volume has no points, because the version of its holder has none.", \
+      "upgrade {NODE}") \
+    F(FINDING_POINTS_NEED_MOUNT, "volume_points", SEVERITY_WARNING, \
+      "A volume has no points, because it has been mounted since before the upgrade from 0.13.1.", \
+      "`shoal volume move {VOLUME} {NODE}` mounts it again, and restarts its tasks once") \
+    F(FINDING_POINTS_ASIDE, "volume_points", SEVERITY_NOTE, \
+      "The points of a volume are set aside, because its labels no longer ask for them.", \
+      "deploy `survive: true` or the former labels again to keep them; `shoal volume points --free {VOLUME}` deletes them now") \
     F(FINDING_MIRROR_MENDED, "volume_mirror", SEVERITY_WARNING, \
       "Blocks of one copy were damaged or differed, and were replaced from the other copy.", \
       "check the disks and the memory of both nodes; `shoal volume verify {VOLUME}` reads both copies") \

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/time/time_text.h"
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/tasks/update.h"
 #include "node/manager/control/volumes/claim.h"
@@ -232,6 +233,18 @@ static void check_copies(const struct store *s, const struct node *n, wall_ns no
     }
 }
 
+static void add_removed_data(const struct node *n, const struct node_volume *kept,
+                             struct cluster_health *out)
+{
+    char until[TIME_TEXT_MAX];
+
+    time_format((wall_ns)(((uint64_t)kept->made_at / NS_PER_S + SET_ASIDE_S) * NS_PER_S), until);
+    finding_add_with(
+        out, FINDING_REMOVED_DATA, &n->id, PARTICULARS(kept->name, kept->name),
+        "%s has set the data of a removed volume aside as %s until %s, while the disk has room",
+        node_name(n), kept->name, until);
+}
+
 /* Nothing else tells of them, and each takes the room of a whole volume. */
 static void check_kept_copies(const struct store *s, const struct node *n, wall_ns now,
                               struct cluster_health *out)
@@ -248,7 +261,9 @@ static void check_kept_copies(const struct store *s, const struct node *n, wall_
             store_find_name(s, OBJECT_VOLUME, name) != NULL)
             continue;
         v = object_volume(store_find_name(s, OBJECT_VOLUME, kept.of));
-        if (v == NULL || v->state == VOLUME_UNBOUND)
+        if (kept.how == KEPT_REMOVED)
+            add_removed_data(n, &all->items[i], out);
+        else if (v == NULL || v->state == VOLUME_UNBOUND)
             finding_add_with(out, FINDING_KEPT_COPY, &n->id, PARTICULARS(name, name, node_name(n)),
                              "%s keeps the volume %s (%s), which may be the last copy of its data",
                              node_name(n), name, copy_facts(&all->items[i], now).text);

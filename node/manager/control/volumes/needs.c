@@ -22,6 +22,7 @@
 #include "node/manager/control/volumes/claim.h"
 #include "node/manager/control/volumes/owner.h"
 #include "node/shared/object/text/template.h"
+#include "node/shared/object/volume_mirror.h"
 
 bool volume_is_superseded(const struct store *s, const struct node_volume *kept)
 {
@@ -179,6 +180,9 @@ static int collect(const struct store *s, const struct node *n, struct volume_ne
                         node_copy(n, v->name) != NULL || volume_has_leftover_on(v, &n->id)))
             rc = add(all, (struct volume_need){ .name = v->name,
                                                 .has_mirror = holds && volume_is_mirrored(v),
+                                                .image = holds && volume_is_mirrored(v)
+                                                             ? v->mirror->set.holder.id
+                                                             : (struct id){ "" },
                                                 .has_standby = holds && v->standby != NULL,
                                                 .has_backups = holds && v->backup.settings != NULL,
                                                 .may_be_last = !holds || is_busy });

@@ -29,6 +29,14 @@ static const struct option_def rewind_options[] = {
     OPTIONS_END,
 };
 
+static const struct option_def points_options[] = {
+    { .name = "free",
+      .kind = OPTION_FLAG,
+      .help = "delete the points that were set aside when a label was lowered or removed" },
+    { .include = list_options },
+    OPTIONS_END,
+};
+
 static const struct option_def at_options[] = {
     { .name = "at", .placeholder = "TIME", .help = MOMENT_FORMS " (default: the last point)" },
     OPTIONS_END,
@@ -104,7 +112,7 @@ static const struct point_span *end_of_row(const struct point_span *first,
     return last;
 }
 
-static int run_points(struct invocation *in)
+static int list_points(struct invocation *in)
 {
     static const char *const titles[] = { "FROM", "TO", "POINTS", "NOTE", NULL };
     struct point_spans all;
@@ -130,6 +138,31 @@ static int run_points(struct invocation *in)
         return print_listing(in, &t);
     listing_deinit(&t);
     return EXIT_ERROR;
+}
+
+static int free_points(struct invocation *in)
+{
+    const char *volume = in->args.positional[0];
+    json_auto_t *claim = get_json(in, "/cluster/volumes/%s", in_url(in, volume).text);
+    json_auto_t *body = json_pack("{s:b}", "FreePoints", 1);
+
+    if (claim == NULL)
+        return EXIT_ERROR;
+    /* An older manager sets none aside, and would take the request for another. */
+    if (at(claim, "Mirror.Points.SetAside") == NULL) {
+        printable_printf(stdout, "volume %s has no points that are set aside\n", volume);
+        return EXIT_OK;
+    }
+    if (exit_of(call(in, "POST", body, NULL, "/volumes/%s/mirror", in_url(in, volume).text)) !=
+        EXIT_OK)
+        return EXIT_ERROR;
+    printable_printf(stdout, "volume %s keeps only what its labels ask for\n", volume);
+    return EXIT_OK;
+}
+
+static int run_points(struct invocation *in)
+{
+    return args_flag(&in->args, "free") ? free_points(in) : list_points(in);
 }
 
 /* --- Looking */
@@ -300,7 +333,7 @@ const struct command point_commands[] = {
     { .name = "volume points",
       .usage = "VOLUME",
       .help = "list the times to which a mirrored volume can go back",
-      .options = list_options,
+      .options = points_options,
       .min_args = 1,
       .max_args = 1,
       .run = run_points },

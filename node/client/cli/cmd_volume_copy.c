@@ -334,18 +334,24 @@ static void print_writes(const json_t *m)
         printable_printf(stdout, "its last failover may have lost %s\n", text_at(m, "Missing"));
 }
 
-static void print_points(const json_t *points)
+static void print_points(const char *volume, const json_t *points)
 {
     char asked[DURATION_TEXT_MAX];
-    wall_ns oldest;
+    wall_ns oldest, until;
 
-    duration_format(number_at(points, "Keep"), asked);
+    duration_format(MAX(number_at(points, "Keep"), number_at(points, "SetAside.Keep")), asked);
     if (time_parse(slice_of_str(text_at(points, "Oldest")), &oldest) == 0)
         (void)printf("it can go back to about %s, and keeps its past for %s%s\n",
                      moment_show(oldest).text, asked,
                      at(points, "Short") != NULL ? " if it has the space" : "");
     else if (number_at(points, "Keep") != 0)
         (void)printf("it is set to keep points for %s, but has none now\n", asked);
+    if (time_parse(slice_of_str(text_at(points, "SetAside.Until")), &until) == 0)
+        printable_printf(
+            stdout,
+            "its points are set aside until %s, while the disk has room; they return with the "
+            "former labels, and `shoal volume points --free %s` deletes them now\n",
+            moment_show(until).text, volume);
     if (at(points, "Rewind.Step") != NULL)
         printable_printf(stdout, "it is being rewound to %s: %s\n",
                          text_at(points, "Rewind.Target"), text_at(points, "Rewind.Step"));
@@ -384,7 +390,7 @@ static void print_mirror(struct invocation *in, const json_t *m)
                                                                 : "not mounted",
                          json_is_true(at(m, "Set.NeedsBoth")) ? "wait" : "continue");
     print_writes(m);
-    print_points(at(m, "Points"));
+    print_points(in->args.positional[0], at(m, "Points"));
     for (size_t i = 0; i < ARRAY_LEN(texts); i++)
         if (text_at(m, texts[i][0])[0] != '\0')
             printable_printf(stdout, "%s: %s\n", texts[i][1], text_at(m, texts[i][0]));

@@ -229,6 +229,9 @@ static bool check_volume(struct invocation *in, const struct rewind_target *t, c
         return stack_report("volume %s no longer has its point of %s, so nothing has been "
                             "changed; `shoal volume points` lists the times that it has",
                             t->volume, moment_show(t->time).text);
+    /* These managers set the points aside again, if the rollback lowers a label. */
+    if (at(claim, "Mirror.Points.SetAside") != NULL)
+        return true;
     loss = rollback_loss_of(&v, services, revision, &service);
     if (loss < 0)
         return stack_report("out of memory");

@@ -175,6 +175,7 @@ FIELDS_ENUM(mirror_growth, MIRROR_GROWTH_LIST);
     X(S, 11, BOOL, ANY, cannot_mount, NULL, OPTIONAL)                                            \
     X(S, 12, BOOL, ANY, syncs_writes, "SyncWrites", OPTIONAL) /* these two: when last mounted */ \
     X(S, 13, U32, ANY, lag_s, "LagSeconds", OPTIONAL)                                            \
+    X(S, 14, TIME, ANY, lacks_points_before, NULL, OPTIONAL) /* only while some are set aside */ \
     X(S, 8, BOOL, ANY, has_checksums, "Checksums", OPTIONAL)
 FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
 
@@ -232,14 +233,15 @@ FIELDS_STRUCT(volume_mirror, VOLUME_MIRROR_FIELDS);
 FIELDS_ENUM(write_mode, WRITE_MODE_LIST);
 
 /* The body of POST /volumes/NAME/mirror. What is absent stays as it is. */
-#define MIRROR_REQUEST_FIELDS(X, S)                                       \
-    X(S, 1, STR, LEN(256), node, "Node", OPTIONAL)                        \
-    X(S, 2, U64, ANY, size, "Size", OPTIONAL)                             \
-    X(S, 3, U32, RANGE(0, 2), min_copies, "MinCopies", OPTIONAL)          \
-    X(S, 4, BOOL, ANY, is_off, "Off", OPTIONAL)                           \
-    X(S, 5, BOOL, ANY, verifies, "Verify", OPTIONAL) /* only by itself */ \
-    X(S, 6, BOOL, ANY, runs_fsck, "Fsck", OPTIONAL)  /* the same */       \
-    X(S, 7, BOOL, ANY, is_forced, "Force", OPTIONAL) /* with Fsck */      \
+#define MIRROR_REQUEST_FIELDS(X, S)                                               \
+    X(S, 1, STR, LEN(256), node, "Node", OPTIONAL)                                \
+    X(S, 2, U64, ANY, size, "Size", OPTIONAL)                                     \
+    X(S, 3, U32, RANGE(0, 2), min_copies, "MinCopies", OPTIONAL)                  \
+    X(S, 4, BOOL, ANY, is_off, "Off", OPTIONAL)                                   \
+    X(S, 5, BOOL, ANY, verifies, "Verify", OPTIONAL)         /* only by itself */ \
+    X(S, 6, BOOL, ANY, runs_fsck, "Fsck", OPTIONAL)          /* the same */       \
+    X(S, 7, BOOL, ANY, is_forced, "Force", OPTIONAL)         /* with Fsck */      \
+    X(S, 9, BOOL, ANY, frees_points, "FreePoints", OPTIONAL) /* only by itself */ \
     X(S, 8, ENUM, write_mode, writes, "Writes", OPTIONAL)
 FIELDS_STRUCT(mirror_request, MIRROR_REQUEST_FIELDS);
 
@@ -269,6 +271,13 @@ static inline bool mirror_is_in_doubt(const struct volume_mirror *m)
 static inline bool mirror_is_rewound(const struct volume_mirror *m)
 {
     return m != NULL && m->points.rewind.step != REWIND_NONE;
+}
+
+/* Whether the holder's process has outlived an upgrade from 0.13.1. That process keeps no points, and is
+ * replaced only when the volume is unmounted. */
+static inline bool mirror_has_old_process(const struct volume_mirror *m)
+{
+    return m->is_mounted && m->of_holder.is_whole && !m->of_holder.has_checksums;
 }
 
 bool mirror_copy_is_made(const struct mirror_copy *c);

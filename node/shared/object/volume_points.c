@@ -1,4 +1,5 @@
-/* Defines the types of points and rewinds, and finds a time that several volumes can go back to. */
+/* Defines the types of points and rewinds, applies the limits of points, and finds a time that several
+ * volumes can go back to. */
 #include "node/shared/object/volume_points.h"
 
 FIELDS_ENUM_DEFINE(rewind_step, REWIND_STEP_LIST);
@@ -6,6 +7,7 @@ FIELDS_DEFINE(points_command, POINTS_COMMAND_FIELDS);
 FIELDS_ENUM_DEFINE(rewind_outcome, REWIND_OUTCOME_LIST);
 FIELDS_DEFINE(points_status, POINTS_STATUS_FIELDS);
 FIELDS_DEFINE(volume_rewind, VOLUME_REWIND_FIELDS);
+FIELDS_DEFINE(points_aside, POINTS_ASIDE_FIELDS);
 FIELDS_DEFINE(volume_points, VOLUME_POINTS_FIELDS);
 FIELDS_DEFINE(rewind_target, REWIND_TARGET_FIELDS);
 FIELDS_DEFINE(rewind_request, REWIND_REQUEST_FIELDS);
@@ -38,11 +40,43 @@ wall_ns points_common_time(const struct point_spans *volumes, size_t count, wall
     return time;
 }
 
+/* Returns the bytes that points with these limits may take. */
+static uint64_t space_of(int64_t keep, uint64_t budget, uint64_t volume_size)
+{
+    if (keep == 0)
+        return 0;
+    return budget != 0 ? budget : volume_size;
+}
+
+void points_set_limits(struct volume_points *p, int64_t keep, uint64_t budget, uint64_t volume_size,
+                       wall_ns now)
+{
+    struct points_aside *aside = &p->aside;
+    const uint64_t space = space_of(keep, budget, volume_size),
+                   former_space = space_of(p->keep, p->budget, volume_size);
+
+    if (p->oldest != 0 && (keep < p->keep || space < former_space)) {
+        if (former_space > space_of(aside->keep, aside->budget, volume_size))
+            aside->budget = p->budget;
+        aside->keep = MAX(aside->keep, p->keep);
+        aside->since = now;
+        aside->until = MAX(aside->until, now + MIN(p->keep, INT64_MAX - now));
+    }
+    if (keep > p->keep)
+        p->kept_since = MAX(p->kept_since, now - p->keep);
+    if (keep >= aside->keep && space >= space_of(aside->keep, aside->budget, volume_size))
+        *aside = (struct points_aside){ 0 };
+    p->keep = keep;
+    p->budget = keep == 0 ? 0 : budget;
+}
+
 struct points_command points_command_of(const struct volume_points *p, uint64_t volume_size)
 {
     const struct volume_rewind *r = &p->rewind;
-    struct points_command command = { .keep = p->keep,
-                                      .budget = p->budget != 0 ? p->budget : volume_size,
+    struct points_command command = { .keep = MAX(p->keep, p->aside.keep),
+                                      .budget = MAX(
+                                          space_of(p->keep, p->budget, volume_size),
+                                          space_of(p->aside.keep, p->aside.budget, volume_size)),
                                       .mark_at = p->mark_at,
                                       .step = r->step };
 
@@ -50,5 +84,5 @@ struct points_command points_command_of(const struct volume_points *p, uint64_t 
         command.target = r->is_returning ? r->origin : r->target;
     if (r->step == REWIND_WRITING)
         command.origin = r->origin;
-    return p->keep == 0 ? (struct points_command){ 0 } : command;
+    return points_are_kept(p) ? command : (struct points_command){ 0 };
 }

@@ -6,7 +6,8 @@
  *     the volume had that state.
  *   - A rewind makes a point, its target, the present state of one or more volumes.
  *   - The origin of a rewind is a point of the state just before. A rewind that fails returns to its
- *     origin, and so does a user who undoes a rewind. */
+ *     origin, and so does a user who undoes a rewind.
+ *   - Points are set aside when the labels no longer ask for them. They stay under the former limits. */
 #ifndef NODE_SHARED_OBJECT_VOLUME_POINTS_H
 #define NODE_SHARED_OBJECT_VOLUME_POINTS_H
 
@@ -69,6 +70,14 @@ FIELDS_STRUCT(points_status, POINTS_STATUS_FIELDS);
     X(S, 10, BOOL, ANY, mirror_has_origin, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_rewind, VOLUME_REWIND_FIELDS);
 
+/* The limits that the labels have lowered or removed. The points from before `since` need them. */
+#define POINTS_ASIDE_FIELDS(X, S)                                                              \
+    X(S, 1, TIME, ANY, since, "Since", OPTIONAL)                                               \
+    X(S, 2, TIME, ANY, until, "Until", OPTIONAL)                                               \
+    X(S, 3, DURATION, RANGE(0, INT64_MAX), keep, "Keep", OPTIONAL) /* 0: none are set aside */ \
+    X(S, 4, U64, ANY, budget, "Budget", OPTIONAL)                  /* 0: the volume's size */
+FIELDS_STRUCT(points_aside, POINTS_ASIDE_FIELDS);
+
 #define VOLUME_POINTS_FIELDS(X, S)                                                            \
     X(S, 1, DURATION, RANGE(0, INT64_MAX), keep, "Keep", OPTIONAL)                            \
     X(S, 2, U64, ANY, budget, "Budget", OPTIONAL)   /* 0: the volume's size */                \
@@ -78,6 +87,7 @@ FIELDS_STRUCT(volume_rewind, VOLUME_REWIND_FIELDS);
     X(S, 6, TIME, ANY, mark_at, NULL, OPTIONAL)                                               \
     X(S, 7, STRUCT, volume_rewind, rewind, "Rewind", OPTIONAL)                                \
     X(S, 8, TIME, ANY, undo_to, "UndoTo", OPTIONAL) /* the origin of the last good rewind */  \
+    X(S, 10, STRUCT, points_aside, aside, "SetAside", OPTIONAL)                               \
     /* The mirror has not been in sync since a rewind began to write. */                      \
     X(S, 9, BOOL, ANY, is_mirror_mixed, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_points, VOLUME_POINTS_FIELDS);
@@ -108,6 +118,17 @@ FIELDS_STRUCT(point_spans, POINT_SPANS_FIELDS);
 
 /* Returns the latest time up to `time` that a point of each volume covers, or 0 if there is none. */
 wall_ns points_common_time(const struct point_spans *volumes, size_t count, wall_ns time);
+
+/* Whether the copies keep points, because the labels ask for them or because they are set aside. */
+static inline bool points_are_kept(const struct volume_points *p)
+{
+    return p->keep != 0 || p->aside.keep != 0;
+}
+
+/* Gives the volume the limits that its labels ask for. If one of them is lower than before, the points are set
+ * aside. If none is lower than those of the points that are set aside, these points return. */
+void points_set_limits(struct volume_points *p, int64_t keep, uint64_t budget, uint64_t volume_size,
+                       wall_ns now);
 
 struct points_command points_command_of(const struct volume_points *p, uint64_t volume_size);
 

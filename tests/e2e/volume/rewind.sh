@@ -93,6 +93,7 @@ budget_is() { api 1 GET /cluster/volumes/blog_db | holds ".Mirror.Points.Budget 
 write_large() { expect_exit 0 in_db "busybox dd if=/dev/urandom of=/db/large bs=1M count=$1 conv=notrunc,fsync"; } # MEGABYTES
 expect_exit 0 shoal 1 service update -d --volume-rewind-space 32M blog_db
 expect_within 30 budget_is $((32 << 20))
+expect_exit 0 shoal 1 volume points --free blog_db
 write_large 33
 expect_error 'takes [0-9]+ MB; raise the label shoal.volume.rewind-space' shoal 1 stack rewind --yes --to "$before" blog
 expect_within 60 table_is 'two two'

@@ -72,6 +72,7 @@ daemon_start 1
 expect_within 30 shoal 1 service update -d --volume-rewind 1s blog_db
 keep_is() { api 1 GET /cluster/volumes/blog_db | holds ".Mirror.Points.Keep == $1"; }
 expect_within 30 keep_is 1000000000
+expect_within 30 shoal 1 volume points --free blog_db
 expect_within 30 shoal 1 service scale -d blog_db=1
 expect_within 120 running_off 1 blog_db 1 "$holder"
 expect_prints present in_db 'cat /db/table'

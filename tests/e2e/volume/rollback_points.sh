@@ -64,6 +64,7 @@ is_refused_after() { # REASON COMMAND..
 }
 keep_for() { # TIME PATTERN: until a dry run prints the pattern
     expect_exit 0 shoal 1 service update --detach --label-add "shoal.volume.rewind=$1" d_db
+    expect_match_within 60 'keeps only what its labels ask for' shoal 1 volume points --free d_data
     expect_match_within 60 "$2" shoal 1 stack rollback --with-data --dry-run d
 }
 

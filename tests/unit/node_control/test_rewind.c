@@ -27,10 +27,12 @@ static void begin_with_points(void)
     begin(2);
     assert_int_equal(create_from(&t.l.w, SPEC(FOR_AN_HOUR), &service), 0);
     target = t.l.w.now.wall;
-    for (size_t i = 0; i < NODES; i++)
+    for (size_t i = 0; i < NODES; i++) {
+        t.says[i].protocol = 3;
         t.says[i].points = (struct points_status){
             .oldest = target, .current = ORIGIN, .has_target = true, .has_origin = true
         };
+    }
     run(5);
 }
 

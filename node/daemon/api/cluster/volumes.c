@@ -81,7 +81,7 @@ static json_t *with_users(json_t *claim, const struct volume *v)
     for (size_t i = 0; i < v->services.count; i++)
         list_json_add(&names, json_string(v->services.items[i]));
     rc = json_object_set_new(claim, "Services", names);
-    if (volume_is_mirrored(v) && v->mirror->points.keep != 0)
+    if (volume_is_mirrored(v) && points_are_kept(&v->mirror->points))
         rc |= json_object_set_new(claim, "KeepsPoints", json_true());
     if (rc != 0)
         json_decref(claim);

@@ -532,7 +532,7 @@ static void enter(struct plan *p, struct volume *v, int step)
         v->backup.job->is_done = false;
         /* Ask the holder for a point (a saved past state of the volume), so that a rewind can undo
          * the restore. */
-        if (step == BACKUP_STOPPING && volume_is_mirrored(v) && v->mirror->points.keep != 0)
+        if (step == BACKUP_STOPPING && volume_is_mirrored(v) && points_are_kept(&v->mirror->points))
             v->mirror->points.mark_at = p->now.wall;
     }
 }

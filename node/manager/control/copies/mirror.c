@@ -202,6 +202,25 @@ static int request_verification(struct volume *v, const struct mirror_request *r
     return 0;
 }
 
+/* Handles a request to delete the points that are set aside. */
+static int request_free_points(struct volume *v, const struct mirror_request *r, struct errmsg *why)
+{
+    if (changes_mirror(r) || r->verifies || r->runs_fsck || r->is_forced)
+        return errmsg_set(why, ERR_INVALID,
+                          "a request with FreePoints cannot do anything else; send two requests");
+    if (!volume_is_mirrored(v))
+        return errmsg_set(why, ERR_CONFLICT, "it is not mirrored, so it has no points");
+    if (mirror_is_rewound(v->mirror))
+        return errmsg_set(why, ERR_CONFLICT, "it is being rewound; try again afterwards");
+    if (v->mirror->points.aside.keep == 0)
+        return errmsg_set(
+            why, ERR_CONFLICT,
+            "none of its points are set aside; to keep fewer, lower the label " LABEL_VOLUME_REWIND
+            " first");
+    v->mirror->points.aside = (struct points_aside){ 0 };
+    return 0;
+}
+
 /* Returns whether a user has to choose between the two copies: the holder's data is outdated, and
  * no automatic failover to the mirror's newer data is possible. */
 static bool waits_for_choice(const struct plan *p, const struct volume_mirror *m)
@@ -235,6 +254,8 @@ int mirror_request(struct plan *p, const struct volume *seen, const struct node 
 
     if (v == NULL)
         return -ENOMEM;
+    if (r->frees_points)
+        return request_free_points(v, r, why);
     if (r->runs_fsck || r->is_forced)
         return request_fsck(p, v, r, why);
     if (r->verifies)

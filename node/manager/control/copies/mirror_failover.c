@@ -679,6 +679,8 @@ static void take_status(struct plan *p, struct volume *v, const struct copy_repo
     view->size = s->set.size;
     view->cannot_mount = s->cannot_mount;
     view->has_checksums = s->protocol >= 2;
+    view->lacks_points_before =
+        s->points.oldest > m->points.aside.since ? m->points.aside.since : 0;
     mirror_view_follow_generation(view, s);
     /* A copy has gone back if its disk was reset to an older state. The call above detects a reset
      * from the copy's change counter (its generation), but can miss one, because the managers store

@@ -12,6 +12,7 @@
  *   - An unclear request changes nothing, so a mistake in a label cannot remove a protection.
  *   - Removing a label ends the protection that the label began. But no copy is deleted while the
  *     holder's data is out of reach, since the copy may be the last one.
+ *   - Points that the labels no longer ask for are set aside, and the mirror stays for their sake.
  *   - Removing a service ends only the backups, whose secrets may be removed with the service. The
  *     standby copy and the mirror stay. */
 #include "node/manager/control/copies/protection.h"
@@ -256,35 +257,60 @@ static void follow_mirror_label(struct plan *p, const struct volume *v,
 
 /* Applies the service's label for a mirror. The scheduler applies the label when it places a task.
  * But a change of a service's label places no new task, so this pass has to notice the change. */
-static void follow_mirror(struct plan *p, struct volume *v, struct wish *w)
+static void begin_mirror(struct plan *p, struct volume *v, struct wish *w)
 {
     const struct node *holder = plan_get_node(p, &v->node_id);
+    const bool is_ending = volume_is_mirrored(v) && v->mirror->size == 0;
 
-    if (!w->is_mounted || !is_at_rest(p, v))
+    /* A conversion to plain files that has begun must finish before the label applies again. */
+    if (w->mirror.is_mirrored_by_service && is_at_rest(p, v) && !is_ending &&
+        check_mirrors(holder, &w->problem) == 0 &&
+        (volume_is_mirrored(v) || check_converts_to_mirror(holder, &w->problem) == 0))
+        follow_mirror_label(p, v, &w->mirror, holder);
+}
+
+/* Returns whether the service's label that has begun the mirror is gone. */
+static bool has_lost_mirror_label(const struct volume *v, const struct wish *w)
+{
+    return w->is_mounted && v->protection.mirror == ORIGIN_LABELS && !w->has_mirror_label;
+}
+
+static void end_mirror(struct plan *p, struct volume *v, struct wish *w)
+{
+    if (!has_lost_mirror_label(v, w) || !is_at_rest(p, v))
         return;
-    if (w->mirror.is_mirrored_by_service) {
-        bool is_ending = volume_is_mirrored(v) && v->mirror->size == 0;
-
-        /* A conversion to plain files that has begun must finish before the label applies again. */
-        if (!is_ending && check_mirrors(holder, &w->problem) == 0 &&
-            (volume_is_mirrored(v) || check_converts_to_mirror(holder, &w->problem) == 0))
-            follow_mirror_label(p, v, &w->mirror, holder);
-    } else if (v->protection.mirror == ORIGIN_LABELS && !w->has_mirror_label) {
-        /* The service's label is gone. The mirror stays if the volume's own label asks for it. */
-        if (w->mirror.mirror_size != 0 ||
-            mirror_request(p, v, NULL, &(struct mirror_request){ .is_off = true }, &w->problem) ==
-                0)
-            v->protection.mirror = ORIGIN_NONE;
-        else
-            errmsg_prefix(&w->problem, 0, "its mirror cannot be removed");
+    if (w->mirror.mirror_size != 0) {
+        /* The volume's own label asks for the mirror. */
+        v->protection.mirror = ORIGIN_NONE;
+    } else if (volume_is_mirrored(v) && v->mirror->size != 0 &&
+               points_are_kept(&v->mirror->points)) {
+        /* The points exist only below an image. The labels ask for plain files, which have no
+         * fixed size, so the image grows with its files meanwhile. */
+        follow_mirror_label(p, v,
+                            &(struct wanted_volume){ .name = v->name, .is_sized_by_shoal = true },
+                            plan_get_node(p, &v->node_id));
+    } else if (mirror_request(p, v, NULL, &(struct mirror_request){ .is_off = true },
+                              &w->problem) == 0) {
+        v->protection.mirror = ORIGIN_NONE;
+    } else {
+        errmsg_prefix(&w->problem, 0, "its mirror cannot be removed");
     }
+}
+
+/* Returns whether both copies have dropped the points that were set aside, as they do on a full disk. */
+static bool has_dropped_points_aside(const struct volume_mirror *m)
+{
+    const wall_ns since = m->points.aside.since;
+
+    return m->of_holder.lacks_points_before == since &&
+           (m->of_mirror.lacks_points_before == since || !mirror_copy_is_made(&m->set.mirror));
 }
 
 /* Sets for how long the volume keeps points, which are the past states that a rewind can return to.
  * If no service mounts the volume any more, the setting stays as it is. */
 static void follow_points(struct plan *p, struct volume *v, struct wish *w)
 {
-    const int64_t keep = points_wish_keep(w->points);
+    const bool is_to_be_plain = has_lost_mirror_label(v, w) && w->mirror.mirror_size == 0;
     struct volume_points *points = volume_is_mirrored(v) ? &v->mirror->points : NULL;
 
     if (points == NULL && w->points.rewind != 0 && w->mirror.mirror_size == 0)
@@ -294,13 +320,15 @@ static void follow_points(struct plan *p, struct volume *v, struct wish *w)
     /* The setting does not change during a rewind, which needs the points. Nor does it change while
      * a manager is too old for points: as the leader, that manager would drop the setting, and the
      * points would be lost. */
-    if (points == NULL || !w->is_mounted || mirror_is_rewound(v->mirror) ||
+    if (points == NULL || mirror_is_rewound(v->mirror) ||
         manager_lacking(p->store, CAPABILITY_POINTS) != NULL)
         return;
-    if (keep > points->keep)
-        points->kept_since = MAX(points->kept_since, p->now.wall - points->keep);
-    points->keep = keep;
-    points->budget = keep == 0 ? 0 : w->points.space;
+    if (w->is_mounted)
+        points_set_limits(points, is_to_be_plain ? 0 : points_wish_keep(w->points), w->points.space,
+                          v->mirror->set.size, p->now.wall);
+    if (points->aside.keep != 0 &&
+        (has_dropped_points_aside(v->mirror) || plan_is_due(p, points->aside.until)))
+        points->aside = (struct points_aside){ 0 };
 }
 
 /* Returns whether labels affect the volume now, or have left a state that may need clearing. A
@@ -310,7 +338,7 @@ static bool is_concerned(struct plan *p, const struct volume *v, const struct gr
     const struct volume_protection *own = &v->protection;
     bool is = own->backups != ORIGIN_NONE || own->standby != ORIGIN_NONE ||
               own->mirror != ORIGIN_NONE || !str_is_empty(own->problem) ||
-              (volume_is_mirrored(v) && v->mirror->points.keep != 0);
+              (volume_is_mirrored(v) && points_are_kept(&v->mirror->points));
 
     for (size_t i = 0; i < asking->service_count && !is; i++)
         is = mount_of(p, store_service(p->store, &asking->services[i]), v) != NULL;
@@ -343,8 +371,9 @@ void protection_reconcile(struct plan *p)
         w = wish_for(p, v);
         follow_backups(p, v, &w);
         follow_standby(p, v, &w);
-        follow_mirror(p, v, &w);
+        begin_mirror(p, v, &w);
         follow_points(p, v, &w);
+        end_mirror(p, v, &w);
         /* Only one problem is stored. An unreadable repository is the most serious, so it wins. */
         if (!str_is_empty(v->protection.look_error))
             errmsg_set(

@@ -37,7 +37,7 @@ int volume_check_points(const struct store *s, const struct volume *v, struct er
     const struct node *holder = store_node(s, &v->node_id),
                       *old = manager_lacking(s, CAPABILITY_POINTS);
 
-    if (!volume_is_mirrored(v) || v->mirror->points.keep == 0)
+    if (!volume_is_mirrored(v) || !points_are_kept(&v->mirror->points))
         return errmsg_set(why, ERR_CONFLICT,
                           "it keeps no points; to keep them, deploy with `survive: true`, or with "
                           "a mirror and the label " LABEL_VOLUME_REWIND);
@@ -45,11 +45,17 @@ int volume_check_points(const struct store *s, const struct volume *v, struct er
         return errmsg_prefix(why, ERR_CONFLICT, "its holder");
     if (old == NULL && !node_has(&holder->description, CAPABILITY_POINTS))
         old = holder;
-    return old == NULL
-               ? 0
-               : errmsg_set(why, ERR_CONFLICT,
-                            "the version of Shoal on %s has no points; upgrade that node first",
-                            node_name(old));
+    if (old != NULL)
+        return errmsg_set(why, ERR_CONFLICT,
+                          "the version of Shoal on %s has no points; upgrade that node first",
+                          node_name(old));
+    if (mirror_has_old_process(v->mirror))
+        return errmsg_set(
+            why, ERR_CONFLICT,
+            "it has no points, because it has been mounted since before the upgrade of %s; "
+            "`shoal volume move %s NODE` mounts it again",
+            v->node_name, v->name);
+    return 0;
 }
 
 static int check_at_rest(const struct volume *v, struct errmsg *why)

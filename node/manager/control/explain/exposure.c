@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/time/time_text.h"
 #include "base/utf8.h"
 #include "node/manager/control/explain/findings.h"
 #include "node/manager/control/plan/nodes.h"
@@ -14,7 +15,9 @@
 #include "node/manager/control/schedule/schedule.h"
 #include "node/manager/control/volumes/claim.h"
 #include "node/shared/object/host_access.h"
+#include "node/shared/object/points_wish.h"
 #include "node/shared/object/sidecar.h"
+#include "node/shared/object/volume_mirror.h"
 
 #define TO_MARK_CACHE \
     "give the volume the label " LABEL_VOLUME_CACHE "=true if its data may be lost"
@@ -232,23 +235,64 @@ static void warn_of_one_directory(struct plan *p, const struct service *s,
                 : "Each replica keeps using its present directory until you merge the directories");
 }
 
-static void warn_of_volumes(struct plan *p, const struct service *s, size_t nodes,
-                            struct str_list *out)
+/* `was` and `w` are how the service mounts the volume now and with `next`. */
+static void warn_of_lowering(struct plan *p, const struct service_spec *now,
+                             const struct service_spec *next, const struct wanted_volume *was,
+                             const struct wanted_volume *w, struct str_list *out)
 {
-    const struct service *now =
-        object_service(store_find_name(p->store, OBJECT_SERVICE, s->spec.name));
-    const struct wanted_volumes all = volumes_of_slot(p, s, 1);
-    const struct wanted_volumes before =
-        now == NULL ? (struct wanted_volumes){ 0 } : volumes_of_slot(p, now, 1);
+    const struct volume *v = volume_named(p, w->name);
+    const bool ends_mirror = was->is_mirrored_by_service && w->mirror_size == 0;
+    const struct points_wish before = points_wish_of(&now->labels),
+                             after = points_wish_of(&next->labels);
+    char keep[DURATION_TEXT_MAX];
 
-    for (size_t i = 0; i < all.count; i++) {
-        const struct wanted_volume *w = &all.items[i], *was = wanted_find(&before, w->name);
-
-        if (was != NULL && was->is_mirrored_by_service && w->mirror_size == 0)
+    if (!volume_is_mirrored(v) || v->mirror->points.keep == 0 || v->mirror->points.oldest == 0) {
+        if (ends_mirror)
             warn(p, out,
                  "volume %s loses its mirror, unless another service asks for it, and its tasks "
                  "restart",
                  w->name);
+        return;
+    }
+    if (!ends_mirror && points_wish_keep(after) >= points_wish_keep(before) &&
+        points_wish_space(after, v->mirror->set.size) >=
+            points_wish_space(before, v->mirror->set.size))
+        return;
+    duration_format(v->mirror->points.keep, keep);
+    warn(p, out,
+         "volume %s %s, unless another service asks for them. The points are set aside for %s, "
+         "while the disk has room, and "
+         "return with the former setting; `shoal volume points --free %s` deletes them now%s",
+         w->name, ends_mirror ? "loses its mirror and its points" : "loses points", keep, w->name,
+         ends_mirror ? ". The mirror stays as long, and the tasks restart when it ends" : "");
+}
+
+static void warn_of_lowerings(struct plan *p, const struct service *s, struct str_list *out)
+{
+    const struct service *now =
+        object_service(store_find_name(p->store, OBJECT_SERVICE, s->spec.name));
+    const struct wanted_volumes all = volumes_of_slot(p, s, 1);
+    struct wanted_volumes before;
+
+    if (now == NULL)
+        return;
+    before = volumes_of_slot(p, now, 1);
+    for (size_t i = 0; i < all.count; i++) {
+        const struct wanted_volume *was = wanted_find(&before, all.items[i].name);
+
+        if (was != NULL)
+            warn_of_lowering(p, &now->spec, &s->spec, was, &all.items[i], out);
+    }
+}
+
+static void warn_of_volumes(struct plan *p, const struct service *s, size_t nodes,
+                            struct str_list *out)
+{
+    const struct wanted_volumes all = volumes_of_slot(p, s, 1);
+
+    for (size_t i = 0; i < all.count; i++) {
+        const struct wanted_volume *w = &all.items[i];
+
         if (w->is_shared && nodes > 1 && keeps_data_in(p, w))
             warn(p, out,
                  "each node has a directory of its own for volume %s, so replicas on different "
@@ -303,6 +347,7 @@ int exposure_warn(const struct store *store, const struct service_spec *spec, st
     int rc;
 
     plan_init(&p, store, (struct control_time){ 0 }, NULL);
+    warn_of_lowerings(&p, &s, out);
     warn_of_volumes(&p, &s, nodes, out);
     warn_of_mixup(&p, spec, out);
     if (is_to_survive && service_is_global(spec))
@@ -316,6 +361,19 @@ int exposure_warn(const struct store *store, const struct service_spec *spec, st
              "the service would not survive the loss of %s, since no other node meets its "
              "constraints and platform; let a second node meet them",
              node_name(only));
+    rc = p.err;
+    plan_deinit(&p);
+    return rc;
+}
+
+int exposure_warn_of_rollback(const struct store *store, const struct service_spec *previous,
+                              struct str_list *out)
+{
+    struct plan p;
+    int rc;
+
+    plan_init(&p, store, (struct control_time){ 0 }, NULL);
+    warn_of_lowerings(&p, &(struct service){ .spec = *previous }, out);
     rc = p.err;
     plan_deinit(&p);
     return rc;

@@ -19,6 +19,9 @@ bool exposure_lacks_address(const struct store *s, const struct service_spec *sp
  * if the service is to survive, each thing of its own that would not.  -ENOMEM */
 NODISCARD int exposure_warn(const struct store *s, const struct service_spec *spec,
                             struct str_list *out);
+/* Appends only the warnings that the spec ends a mirror or sets points aside.  -ENOMEM */
+NODISCARD int exposure_warn_of_rollback(const struct store *s, const struct service_spec *previous,
+                                        struct str_list *out);
 /* Appends the warnings that are the same for all services of a stack, if this service is to survive.  -ENOMEM */
 NODISCARD int exposure_warn_of_cluster(const struct store *s, const struct service_spec *spec,
                                        struct str_list *out);

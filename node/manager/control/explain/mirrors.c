@@ -4,6 +4,7 @@
 #include "node/manager/control/explain/volumes.h"
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/volumes/recovery.h"
+#include "node/shared/object/capability.h"
 #include "node/shared/object/volume_mirror.h"
 
 #define FULL_PERCENT 75
@@ -87,14 +88,39 @@ static void check_quorum(const struct store *s, const struct volume *v, struct c
                          v->name, node_name(n));
 }
 
-static void check_points(const struct volume *v, struct cluster_health *out)
+static void check_points_aside(const struct volume *v, struct cluster_health *out)
 {
+    const struct points_aside *aside = &v->mirror->points.aside;
+    char until[TIME_TEXT_MAX];
+
+    time_format(aside->until - aside->until % (wall_ns)NS_PER_S, until);
+    if (aside->keep != 0)
+        finding_add_with(out, FINDING_POINTS_ASIDE, &v->id, PARTICULARS(v->name),
+                         "the points of volume %s are set aside until %s, while the disk has room",
+                         v->name, until);
+}
+
+static void check_points(const struct store *s, const struct volume *v, struct cluster_health *out)
+{
+    const struct node *holder = store_node(s, &v->node_id),
+                      *other = store_node(s, &v->mirror->set.mirror.node_id);
     const struct volume_points *points = &v->mirror->points;
     char oldest[TIME_TEXT_MAX], asked[DURATION_TEXT_MAX];
 
     time_format(points->oldest - points->oldest % (wall_ns)NS_PER_S, oldest);
     duration_format(points->keep, asked);
-    if (points->is_short)
+    if (points->keep != 0 && holder != NULL && !node_has(&holder->description, CAPABILITY_POINTS))
+        finding_add_with(out, FINDING_POINTS_NEED_UPGRADE, &v->id, PARTICULARS(v->node_name),
+                         "volume %s has no points and cannot go back in time, because %s runs a "
+                         "version before 0.14.0",
+                         v->name, v->node_name);
+    else if (points->keep != 0 && mirror_has_old_process(v->mirror))
+        finding_add_with(out, FINDING_POINTS_NEED_MOUNT, &v->id,
+                         PARTICULARS(v->name, other == NULL ? "NODE" : node_name(other)),
+                         "volume %s has no points and cannot go back in time, because it has been "
+                         "mounted since before the upgrade of %s",
+                         v->name, v->node_name);
+    else if (points->is_short)
         finding_add_with(out, FINDING_POINTS_SHORT, &v->id, PARTICULARS(v->name),
                          "volume %s is set to keep points for %s, but %s%s", v->name, asked,
                          points->oldest == 0 ? "has no points" : "can go back only to ",
@@ -111,7 +137,8 @@ void health_check_mirror(const struct store *s, const struct volume *v, struct c
             out, FINDING_MIRROR_FAILED, &v->id, PARTICULARS(v->name), "volume %s %s: %.600s",
             v->name, m->phase == MIRROR_OFF ? "is not mirrored" : "stays as it was", m->failure);
     check_space(v, out);
-    check_points(v, out);
+    check_points(s, v, out);
+    check_points_aside(v, out);
     check_quorum(s, v, out);
     check_damage(s, v, out);
     if (!m->is_mounted && !str_is_empty(m->of_holder.error))

@@ -400,7 +400,7 @@ int protect_mark_point(struct admit *a, const char *stack, wall_ns at)
 
     begin_plan(&p, a);
     STORE_EACH (&it, a->store, OBJECT_VOLUME, struct volume, v) {
-        if (!volume_is_mirrored(v) || v->mirror->points.keep == 0 ||
+        if (!volume_is_mirrored(v) || !points_are_kept(&v->mirror->points) ||
             !serves_stack(a->store, v, stack) || (edited = plan_edit_volume(&p, &v->id)) == NULL)
             continue;
         edited->mirror->points.mark_at = at;

@@ -179,6 +179,7 @@ static json_t *request_json(struct stack_api *api, const struct stack_plan *plan
     spec_put(request, "Created", json_incref(s->created));
     spec_put(request, "Sequence", json_integer(number_at(status, "Sequence")));
     spec_put(request, "Token", json_string(s->token));
+    spec_put(request, "KnowsSurvive", json_true());
     if (s->is_rollback)
         spec_put(request, "RollbackTo", json_integer(s->rollback_to));
     return json_incref(request);

@@ -19,6 +19,7 @@
 #include "node/manager/control/explain/node_report.h"
 #include "node/manager/control/explain/volumes.h"
 #include "node/manager/control/follow/follow.h"
+#include "node/manager/control/stacks/stacks.h"
 #include "node/manager/control/tasks/followed.h"
 #include "node/shared/object/work.h"
 #include "node/worker/local/local.h"
@@ -161,6 +162,16 @@ static int warn_of_spec(struct request *r, const struct service_spec *spec)
     return rc < 0 ? rc : warnings_of_service(r, spec, NULL);
 }
 
+static int warn_of_rollback(struct request *r, const struct service *s)
+{
+    struct str_list texts = { 0 };
+
+    if (s->previous_spec == NULL)
+        return 0;
+    return warnings_add_all(
+        r, exposure_warn_of_rollback(request_store(r), s->previous_spec, &texts), &texts, NULL);
+}
+
 void handle_service_create(struct request *r)
 {
     struct service_spec spec = { 0 };
@@ -215,6 +226,20 @@ void handle_service_inspect(struct request *r)
     reply_json(r, MHD_HTTP_OK, request_shown(r, &service_type, json));
 }
 
+/* `docker stack deploy` ignores `x-shoal`, so its specs lack the label of the key `survive`. Unlike
+ * `docker service update`, it does not send the parameter registryAuthFrom. */
+static int keep_key_from_docker(struct request *r, const struct service *s,
+                                struct service_spec *spec)
+{
+    struct str_list texts = { 0 };
+
+    if (!request_is_of_docker(r) || request_query(r, "registryAuthFrom") != NULL ||
+        !stack_has_deployed_key(request_store(r), &s->spec))
+        return 0;
+    return warnings_add_all(r, stack_keep_key(request_store(r), spec, &texts, &r->err), &texts,
+                            NULL);
+}
+
 void handle_service_update(struct request *r)
 {
     const char *rollback = request_query(r, "rollback");
@@ -233,6 +258,8 @@ void handle_service_update(struct request *r)
         }
         request_admit(r, &a);
         rc = admit_service_rollback(&a, &s->id, version);
+        if (rc == 0)
+            rc = warn_of_rollback(r, s);
     } else {
         if (!request_parse(r, &service_spec_type, &spec) || !images_keep_login(r, s, &spec) ||
             !images_pin(r, s, &spec) || !port_warnings_of_service(r, s, &spec))
@@ -241,6 +268,8 @@ void handle_service_update(struct request *r)
         rc = refuse_local_networks(r, &spec);
         if (rc == 0)
             rc = zone_file_attach(&spec);
+        if (rc == 0)
+            rc = keep_key_from_docker(r, s, &spec);
         if (rc == 0)
             rc = admit_service_update(&a, &s->id, version, &spec);
         if (rc == 0)

@@ -178,12 +178,27 @@ static bool reset_warnings(struct request *r)
     return true;
 }
 
+/* Shoal's client before 0.14.0 ignores the key `survive`, and sends the same request as 0.14.0 does for a file
+ * without the key. A rollback has the specs of a revision, and other programs write their specs themselves. */
+static int keep_key(struct request *r, struct stack_request *request)
+{
+    struct str_list texts = { 0 };
+    int rc = 0;
+
+    if (request->knows_key || request->rollback_to != NULL || !request_is_of_shoal(r))
+        return 0;
+    for (size_t i = 0; rc == 0 && i < request->services.count; i++)
+        if (request->services.items[i].spec != NULL)
+            rc = stack_keep_key(request_store(r), request->services.items[i].spec, &texts, &r->err);
+    return warnings_add_all(r, rc, &texts, NULL);
+}
+
 /* Fills the request's transaction. The scope comes before the specs, whose refusals may name other objects. */
 static int admit_request(struct request *r, struct stack_request *request, uint64_t *out_revision)
 {
     struct str_list texts = { 0 };
     struct admit a = { 0 };
-    int rc = 0;
+    int rc = keep_key(r, request);
 
     request_admit(r, &a);
     for (size_t i = 0; rc == 0 && i < request->services.count; i++)

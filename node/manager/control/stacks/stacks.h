@@ -14,14 +14,16 @@
 /* --- Requests. Errors are those of admit.h. */
 
 /* Networks, secrets and configs exist already, so no secret's data passes through here. */
-#define STACK_REQUEST_FIELDS(X, S)                                                                \
-    X(S, 1, LIST, OF(stack_service, STACK_SERVICES_MAX), services, "Services", ALWAYS)            \
-    X(S, 2, LIST, OF(stack_part, STACK_PARTS_MAX), parts, "Parts", OPTIONAL)                      \
-    X(S, 3, LIST, OF(stack_part, STACK_PARTS_MAX), created, "Created", OPTIONAL) /* for this */   \
-    X(S, 4, STRUCT, stack_settings, settings, "Settings", OPTIONAL)                               \
-    X(S, 5, OPT_U64, ANY, rollback_to, "RollbackTo", OPTIONAL) /* 0: to a client's record */      \
-    X(S, 6, U64, ANY, sequence, "Sequence", OPTIONAL) /* the stack's, before the client looked */ \
-    X(S, 7, STR, LEN(64), token, "Token", OPTIONAL)   /* the same when the request is repeated */
+#define STACK_REQUEST_FIELDS(X, S)                                                                 \
+    X(S, 1, LIST, OF(stack_service, STACK_SERVICES_MAX), services, "Services", ALWAYS)             \
+    X(S, 2, LIST, OF(stack_part, STACK_PARTS_MAX), parts, "Parts", OPTIONAL)                       \
+    X(S, 3, LIST, OF(stack_part, STACK_PARTS_MAX), created, "Created", OPTIONAL) /* for this */    \
+    X(S, 4, STRUCT, stack_settings, settings, "Settings", OPTIONAL)                                \
+    X(S, 5, OPT_U64, ANY, rollback_to, "RollbackTo", OPTIONAL) /* 0: to a client's record */       \
+    X(S, 6, U64, ANY, sequence, "Sequence", OPTIONAL) /* the stack's, before the client looked */  \
+    X(S, 8, BOOL, ANY, knows_key, "KnowsSurvive",                                                  \
+      OPTIONAL)                                     /* the client has read `x-shoal` at the top */ \
+    X(S, 7, STR, LEN(64), token, "Token", OPTIONAL) /* the same when the request is repeated */
 FIELDS_STRUCT(stack_request, STACK_REQUEST_FIELDS);
 
 /* Begins a revision, which replaces one that has not ended.
@@ -39,6 +41,16 @@ NODISCARD int admit_stack_images(struct admit *a, const char *name, const struct
 
 /* Ends its deploy and forgets its history. Its services and other parts stay. */
 NODISCARD int admit_stack_remove(struct admit *a, const char *name);
+
+/* --- The key `survive` of a Compose file, which the client turns into a label of each service */
+
+/* Gives a spec from a client that may have ignored the key the label that the key would have given it, and
+ * appends a warning. A spec that has the label, with any value, stays as it is.
+ *   ERR_INVALID: the spec also replaces a volume by a directory of the host */
+NODISCARD int stack_keep_key(const struct store *s, struct service_spec *spec,
+                             struct str_list *warnings, struct errmsg *why);
+/* Whether the last successful deploy by the managers has given the service that label. */
+bool stack_has_deployed_key(const struct store *s, const struct service_spec *spec);
 
 /* --- Reading. Results are borrowed; NULL: none. */
 

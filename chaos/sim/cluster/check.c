@@ -212,7 +212,8 @@ static uint64_t hash_store(struct checks *c, const struct store *s)
     uint64_t hash = 1;
 
     for (unsigned kind = 1; kind <= OBJECT_KIND_MAX; kind++)
-        for (const struct object *o = store_first(s, kind, &it); o != NULL; o = store_next(&it))
+        for (const struct object *o = store_first_stored(s, kind, &it); o != NULL;
+             o = store_next(&it))
             hash ^= hash_object(c, kind, o);
     return hash;
 }

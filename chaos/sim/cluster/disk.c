@@ -305,7 +305,8 @@ int store_batch_replace(struct store_batch *b, const struct store *s)
     b->replaces = true;
     check_reset(running_daemon(), s);
     for (unsigned kind = 1; kind <= OBJECT_KIND_MAX; kind++)
-        for (const struct object *o = store_first(s, kind, &it); o != NULL; o = store_next(&it))
+        for (const struct object *o = store_first_stored(s, kind, &it); o != NULL;
+             o = store_next(&it))
             (void)add_row(b, kind, &o->id, o);
     b->applied = store_applied(s);
     return 0;

@@ -48,7 +48,7 @@ int member_list_service_images(void *member, struct service_images *out)
 
     if (manager == NULL)
         return ERR_UNAVAILABLE;
-    STORE_EACH (&it, manager_store(manager), OBJECT_SERVICE, struct service, s) {
+    STORE_EACH_STORED (&it, manager_store(manager), OBJECT_SERVICE, struct service, s) {
         int rc = add_spec(out, &s->spec);
 
         if (rc == 0)

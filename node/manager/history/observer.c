@@ -28,7 +28,6 @@
 #include "node/manager/control/operations/operations.h"
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/history/step.h"
-#include "node/shared/object/one_off.h"
 
 bool notice_is_sent_by(const struct notice *n, const struct id *self, bool leads)
 {
@@ -94,8 +93,7 @@ void observer_step(struct observer *o, const struct observation *seen)
         STORE_EACH (&it, seen->store, OBJECT_NODE, struct node, n)
             incidents_note(&s, n);
         STORE_EACH (&it, seen->store, OBJECT_SERVICE, struct service, service)
-            if (!service_is_one_off(service)) /* the client that ran the command sees its result */
-                crashes_note_tasks(&s, service);
+            crashes_note_tasks(&s, service);
         for (size_t i = 0; seen->survey != NULL && i < seen->survey->probes.count; i++)
             crashes_note_containers(&s, &seen->survey->probes.items[i]);
         results_note(&s);

@@ -19,6 +19,7 @@
 #include "base/slice.h"
 #include "base/unconst.h"
 #include "node/shared/object/allow.h"
+#include "node/shared/object/one_off.h"
 #include "node/shared/store/survey.h"
 
 #define SNAPSHOT_FORMAT 1
@@ -469,15 +470,25 @@ static const struct object *begin_at(const struct omap_node *n, struct store_ite
     return n == NULL ? NULL : omap_value(n);
 }
 
-const struct object *store_first(const struct store *s, unsigned kind, struct store_iter *it)
+const struct object *store_first_stored(const struct store *s, unsigned kind, struct store_iter *it)
 {
     CHECK(kind <= OBJECT_KIND_MAX);
     return begin_at(omap_first(&s->tables[kind]), it);
 }
 
+const struct object *store_first(const struct store *s, unsigned kind, struct store_iter *it)
+{
+    const struct object *o = store_first_stored(s, kind, it);
+
+    it->skips_one_offs = kind == OBJECT_SERVICE;
+    return it->skips_one_offs && service_is_one_off(object_service(o)) ? store_next(it) : o;
+}
+
 const struct object *store_next(struct store_iter *it)
 {
-    it->at = omap_next(it->at);
+    do
+        it->at = omap_next(it->at);
+    while (it->at != NULL && it->skips_one_offs && service_is_one_off(omap_value(it->at)));
     return it->at == NULL ? NULL : omap_value(it->at);
 }
 

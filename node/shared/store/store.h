@@ -74,12 +74,19 @@ const struct grant *store_find_grant(const struct store *s, const struct credent
 
 /* Iteration in id order:
  *     struct store_iter it;
- *     STORE_EACH(&it, s, OBJECT_NODE, struct node, n) { .. } */
+ *     STORE_EACH(&it, s, OBJECT_NODE, struct node, n) { .. }
+ *
+ * The job of a one-off command (one_off.h) is stored as a service, but no decision about services may depend on it.
+ * So store_first() and STORE_EACH leave it out. The forms with "stored" include it, as lookups and store_count() do.
+ * They are for code that runs, lists or saves objects, or keeps what a running container needs. */
 struct store_iter {
     const struct omap_node *at;
     struct id owner; /* with an index: only of this owner */
+    bool skips_one_offs;
 };
 const struct object *store_first(const struct store *s, unsigned kind, struct store_iter *it);
+const struct object *store_first_stored(const struct store *s, unsigned kind,
+                                        struct store_iter *it);
 const struct object *store_next(struct store_iter *it);
 const struct task *store_first_of_service(const struct store *s, const struct id *service,
                                           struct store_iter *it);
@@ -90,6 +97,9 @@ const struct task *store_next_task(struct store_iter *it);
 #define STORE_EACH(it, s, kind, type, var)                                                    \
     for (const type *var = (const type *)(const void *)store_first(s, kind, it); var != NULL; \
          var = (const type *)(const void *)store_next(it))
+#define STORE_EACH_STORED(it, s, kind, type, var)                                       \
+    for (const type *var = (const type *)(const void *)store_first_stored(s, kind, it); \
+         var != NULL; var = (const type *)(const void *)store_next(it))
 #define STORE_EACH_OF_SERVICE(it, s, service_id, var)                                     \
     for (const struct task *var = store_first_of_service(s, service_id, it); var != NULL; \
          var = store_next_task(it))

@@ -327,7 +327,8 @@ int store_batch_replace(struct store_batch *b, const struct store *s)
     for (unsigned kind = 1; kind <= OBJECT_KIND_MAX; kind++) {
         struct store_iter it;
 
-        for (const struct object *o = store_first(s, kind, &it); o != NULL; o = store_next(&it)) {
+        for (const struct object *o = store_first_stored(s, kind, &it); o != NULL;
+             o = store_next(&it)) {
             int rc = add_row(b, kind, o, /*removed=*/false);
 
             if (rc < 0)

@@ -22,7 +22,7 @@ no_run_is_left() { prints_no -run- shoal 1 service ls && prints_no -run- shoal 3
 shoal 1 image import image.tar web:1 >/dev/null
 shoal 1 network create back >/dev/null
 printf word | shoal 1 secret create password - >/dev/null
-shoal 1 service create -d --name db --network back --allow web --stop-grace-period 0s web:1 sh -c "$(web_server db)" >/dev/null
+shoal 1 service create -d --name db --network back --allow web --constraint node.hostname!=h2 --stop-grace-period 0s web:1 sh -c "$(web_server db)" >/dev/null
 shoal 1 service create -d --name web --network back --secret password --env A=1 --constraint node.hostname==h3 \
     --mount 'type=volume,src={{.Service.Name}}-data,dst=/data' --publish 8080:80 --stop-grace-period 0s \
     web:1 sh -c "echo kept >/data/file; echo started; $(web_server web)" >/dev/null
@@ -64,6 +64,19 @@ status=0
 wait $client || status=$?
 [ $status -gt 128 ] || fail "a stopped command has the status $status: $(cat stopped)"
 expect_within 30 no_run_is_left
+
+say "-- a drain stops a command, and does not run it again"
+shoal 1 service create -d --name idle --replicas 0 --constraint node.hostname==h2 --stop-grace-period 0s web:1 sleep 1d >/dev/null
+laptop_alone service run idle sh -c 'echo begun; exec sleep 1d' >drained 2>&1 &
+client=$!
+expect_match_within 60 begun cat drained
+expect_exit 0 shoal 1 node update --availability drain h2
+expect_within 60 no_run_is_left
+status=0
+wait $client || status=$?
+[ $status -gt 128 ] || fail "a command on a drained node has the status $status: $(cat drained)"
+expect_exit 0 shoal 1 node update --availability active h2
+expect_exit 0 shoal 1 service rm idle
 
 say "-- exec, cp and logs by the service's name"
 expect_prints kept laptop exec web cat /data/file

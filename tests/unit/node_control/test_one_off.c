@@ -2,6 +2,7 @@
 #include <errno.h>
 
 #include "node/manager/control/tasks/one_off.h"
+#include "node/manager/control/volumes/task_group.h"
 #include "node/manager/control/volumes/wanted.h"
 #include "node/shared/store/acts_as.h"
 #include "tests/unit/node_control/support_sketch.h"
@@ -148,6 +149,68 @@ TEST(test_the_leader_removes_it_when_its_lease_has_run_out)
     check_effects("h1 s1" ONE_OFF, cases, expire);
 }
 
+#define RUNS " t2.service_id=s2 t2.service_name=s1-run-0s2000000000 t2.desired_state=complete "
+
+TEST(test_the_leader_removes_it_when_it_is_in_the_way)
+{
+    static const struct sketch_case cases[] = {
+        { "nothing happens", CLAIMS(t2, v1) "v1", "" },
+        { "a paused node", "h1.availability=pause", "" },
+        { "a drain", "h1.availability=drain", "-s2" },
+        { "a drain of another node", "h2.availability=drain", "" },
+        { "it has ended, and its client gets the status",
+          "h1.availability=drain t2.status.state=complete", "" },
+        { "a drain that is still copying its volume", CLAIMS(t2, v1) "v1 h1.availability=drain",
+          "" },
+        { "a move that waits for the volume's tasks",
+          CLAIMS(t2, v1) MOVE "v1.move.copy.phase=stopping", "-s2" },
+        { "a failover", CLAIMS(t2, v1) "v1.node_id=h2", "-s2" },
+    };
+
+    check_effects("h1 h2 s1" ONE_OFF RUNS, cases, expire);
+}
+
+static void say_walks(struct plan *p)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s)
+        say("%.6s ", s->spec.name);
+    say("of");
+    STORE_EACH_STORED (&it, p->store, OBJECT_SERVICE, struct service, s)
+        say(" %.6s", s->spec.name);
+}
+
+TEST(test_a_walk_of_services_sees_it_only_if_it_asks)
+{
+    static const struct sketch_case cases[] = {
+        { "last", "s1", "s1 of s1 s1-run" },
+        { "first", "s3", "s3 of s1-run s3" },
+        { "alone", "", "of s1-run" },
+        { "two in a row", "s1 s3.spec.name=s1-run-0s3000000000 s3.checks=s1 s4",
+          "s1 s4 of s1 s1-run s1-run s4" },
+        { "a check of canaries is a service", "s2.spec.name=check", "check of check" },
+    };
+
+    check_answers(ONE_OFF, cases, say_walks);
+}
+
+static void say_group(struct plan *p)
+{
+    say("%zu", group_by_tasks(p, object_volume(sketch_get(p, "v1"))).service_count);
+}
+
+TEST(test_it_does_not_tie_a_volume_to_its_node)
+{
+    static const struct sketch_case cases[] = {
+        { "a command", "", "1" },
+        { "a job", "s2.checks=", "2" },
+    };
+
+    check_answers("h1 v1" MOUNTS(s1, 0, v1) ".target=/d" ONE_OFF MOUNTS(s2, 0, v1) ".target=/d",
+                  cases, say_group);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -155,6 +218,9 @@ int main(void)
         cmocka_unit_test(test_it_has_the_service_s_data_and_rights_and_none_of_its_names),
         cmocka_unit_test(test_it_claims_only_what_its_service_would),
         cmocka_unit_test(test_the_leader_removes_it_when_its_lease_has_run_out),
+        cmocka_unit_test(test_the_leader_removes_it_when_it_is_in_the_way),
+        cmocka_unit_test(test_a_walk_of_services_sees_it_only_if_it_asks),
+        cmocka_unit_test(test_it_does_not_tie_a_volume_to_its_node),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -2,6 +2,7 @@
 #include "base/err.h"
 #include "node/manager/control/scope/scope.h"
 #include "node/shared/https/hosts.h"
+#include "node/shared/object/one_off.h"
 #include "tests/unit/node_control/support_state.h"
 
 #define SIXTEEN      "aaaaaaaaaaaaaaaa"
@@ -219,6 +220,37 @@ TEST(test_tasks_and_canary_checks_belong_to_the_stack_of_their_service)
     }
 }
 
+TEST(test_a_one_off_command_belongs_to_no_stack_but_ends_with_its_service)
+{
+    char name[OBJECT_NAME_LEN_MAX + 1], any[] = "*", *patterns[] = { any };
+    const struct grant refresher = { .role = ACCESS_REFRESH, .scope.services = { patterns, 1 } };
+    struct task task = { .id = state_id(3), .service_id = state_id(4) };
+    struct service job = { .id = state_id(4), .spec.name = name, .checks = state_id(1) };
+    struct transaction t = { 0 };
+
+    begin("a command");
+    one_off_name("shop_web", &job.id, name);
+    add(OBJECT_SERVICE, 1, "shop_web", "shop");
+    add(OBJECT_SERVICE, 2, "shop_db", "shop");
+    state_add(store, OBJECT_SERVICE, service_object(&job));
+    assert_false(scope_sees(store, &ci, OBJECT_SERVICE, service_object(&job)));
+    assert_false(scope_sees(store, &refresher, OBJECT_SERVICE, service_object(&job)));
+    assert_false(scope_sees(store, &ci, OBJECT_TASK, task_object(&task)));
+    assert_int_equal(try_change(transaction_update, OBJECT_SERVICE, service_object(&job)),
+                     ERR_FORBIDDEN);
+    assert_int_equal(transaction_remove(&t, OBJECT_SERVICE, service_object(&job)), 0);
+    for (unsigned number = 2; number > 0; number--) {
+        const struct id id = state_id(number);
+
+        assert_int_equal(
+            transaction_remove(&t, OBJECT_SERVICE, store_get(store, OBJECT_SERVICE, &id)), 0);
+        assert_int_equal(scope_check_changes(store, &ci, &t, &why),
+                         number == 1 ? 0 : ERR_FORBIDDEN);
+    }
+    fields_deinit(&transaction_type, &t);
+    end();
+}
+
 TEST(test_a_grant_can_neither_take_over_an_object_nor_give_it_an_admins_label)
 {
     static const unsigned kinds[] = { OBJECT_NETWORK, OBJECT_SECRET, OBJECT_CONFIG };
@@ -392,6 +424,7 @@ int main(void)
         cmocka_unit_test(test_only_the_roles_with_a_scope_need_one),
         cmocka_unit_test(test_a_grant_sees_labelled_or_listed_objects_and_changes_only_its_own),
         cmocka_unit_test(test_tasks_and_canary_checks_belong_to_the_stack_of_their_service),
+        cmocka_unit_test(test_a_one_off_command_belongs_to_no_stack_but_ends_with_its_service),
         cmocka_unit_test(test_a_grant_can_neither_take_over_an_object_nor_give_it_an_admins_label),
         cmocka_unit_test(test_a_service_refers_to_a_network_as_the_leader_resolves_it),
         cmocka_unit_test(test_a_grant_runs_and_builds_only_listed_images_and_those_of_its_stacks),

@@ -164,7 +164,7 @@ static bool is_used(const struct store *store, const struct network *n)
 {
     struct store_iter it;
 
-    STORE_EACH (&it, store, OBJECT_SERVICE, struct service, s) {
+    STORE_EACH_STORED (&it, store, OBJECT_SERVICE, struct service, s) {
         for (size_t i = 0; i < s->endpoint.virtual_ips.count; i++) {
             if (id_equal(&s->endpoint.virtual_ips.items[i].network_id, &n->id))
                 return true;

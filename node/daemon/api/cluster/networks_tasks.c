@@ -170,7 +170,7 @@ json_t *networks_services_json(const struct store *store, const struct network *
     json_t *services = json_object();
     struct store_iter it;
 
-    STORE_EACH (&it, store, OBJECT_SERVICE, struct service, s) {
+    STORE_EACH_STORED (&it, store, OBJECT_SERVICE, struct service, s) {
         const struct virtual_ip *vip = service_find_vip(s, &n->id);
         json_auto_t *tasks = tasks_json(store, s, n);
         struct json_builder b = { 0 };

@@ -101,7 +101,7 @@ void handle_service_list(struct request *r)
     if (!request_filters(r, &f, known))
         return;
     list = json_array();
-    STORE_EACH (&it, store, OBJECT_SERVICE, struct service, s)
+    STORE_EACH_STORED (&it, store, OBJECT_SERVICE, struct service, s)
         if (is_wanted(&f, s) && scoped_sees(r, OBJECT_SERVICE, service_object(s)))
             list_json_add(&list, listed_json(store, s, with_status));
     filters_deinit(&f);

@@ -83,7 +83,8 @@ static const struct object *find_prefix(const struct store *s, unsigned kind, co
     struct store_iter it;
 
     *ambiguous = false;
-    for (const struct object *o = store_first(s, kind, &it); o != NULL; o = store_next(&it)) {
+    for (const struct object *o = store_first_stored(s, kind, &it); o != NULL;
+         o = store_next(&it)) {
         if (len == 0 || strncmp(o->id.text, prefix, len) != 0)
             continue;
         *ambiguous = *ambiguous || found != NULL;
@@ -115,7 +116,8 @@ static int list_candidates(const struct store *s, unsigned kind, const char *ref
 
     (void)errmsg_set(err, 0, "%s %.64s is ambiguous; use one of these IDs:", object_kind_text(kind),
                      reference);
-    for (const struct object *o = store_first(s, kind, &it); o != NULL; o = store_next(&it)) {
+    for (const struct object *o = store_first_stored(s, kind, &it); o != NULL;
+         o = store_next(&it)) {
         const struct node *n = kind == OBJECT_NODE ? store_node(s, &o->id) : NULL;
         const struct errmsg so_far = *err;
 

@@ -296,7 +296,7 @@ int admit_data_remove(struct admit *a, unsigned kind, const struct id *id)
 
     if (stored == NULL)
         return refuse(a, ERR_NOT_FOUND, "%s %s not found", what, id->text);
-    STORE_EACH (&it, a->store, OBJECT_SERVICE, struct service, s)
+    STORE_EACH_STORED (&it, a->store, OBJECT_SERVICE, struct service, s)
         if (data_is_used_by(&s->spec.task, kind, id) ||
             (canary_is_active(s) && data_is_used_by(&s->previous_spec->task, kind, id)))
             return refuse(a, ERR_INVALID, "%s '%s' is in use by the following service: %s", what,

@@ -234,7 +234,7 @@ int admit_network_remove(struct admit *a, const struct id *id)
                       holder->id.text);
     if (check_ingress_is_spare(a, n) < 0)
         return ERR_IN_USE;
-    STORE_EACH (&it, a->store, OBJECT_SERVICE, struct service, s)
+    STORE_EACH_STORED (&it, a->store, OBJECT_SERVICE, struct service, s)
         if (network_targets_have(&s->spec.task.networks, id->text) ||
             network_targets_have(&s->spec.networks, id->text))
             return refuse(a, ERR_IN_USE, "network %s is in use by service %s", n->spec.name,

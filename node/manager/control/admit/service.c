@@ -454,7 +454,7 @@ int admit_service_remove(struct admit *a, const struct id *id)
     if (s == NULL)
         return refuse(a, ERR_NOT_FOUND, "service %s not found", id->text);
     rc = transaction_remove(a->out, OBJECT_SERVICE, service_object(s));
-    STORE_EACH (&it, a->store, OBJECT_SERVICE, struct service, job)
+    STORE_EACH_STORED (&it, a->store, OBJECT_SERVICE, struct service, job)
         if (rc == 0 && id_equal(&job->checks, id)) /* it would hold networks and secrets */
             rc = transaction_remove(a->out, OBJECT_SERVICE, service_object(job));
     return rc;

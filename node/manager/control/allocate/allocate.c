@@ -149,7 +149,7 @@ static int rebuild_leases(struct ipam *ipam, const struct store *s)
 {
     struct store_iter it;
 
-    STORE_EACH (&it, s, OBJECT_SERVICE, struct service, v)
+    STORE_EACH_STORED (&it, s, OBJECT_SERVICE, struct service, v)
         for (size_t i = 0; i < v->endpoint.virtual_ips.count; i++) {
             const struct virtual_ip *vip = &v->endpoint.virtual_ips.items[i];
 

@@ -19,6 +19,7 @@
 #include "node/manager/control/schedule/constraint.h"
 #include "node/manager/control/volumes/claim.h"
 #include "node/manager/control/volumes/wanted.h"
+#include "node/shared/store/acts_as.h"
 
 static bool is_in_set(const struct volume *v, const struct volume_set *set)
 {
@@ -194,7 +195,7 @@ static const struct task *user_of_copy(struct plan *p, const struct volume *v, c
         struct wanted_volumes all = volumes_of_task(p, t);
 
         if (t->running_since != 0 && wanted_find(&all, v->name) != NULL &&
-            !volume_serves(v, t->service_name))
+            !volume_serves(v, task_acts_as(p->store, t)))
             return t;
     }
     return NULL;

@@ -394,7 +394,7 @@ static int spell_out(struct shared_rows *s, const struct store *store)
 
     s->is_all_due = s->are_services_due = false;
     if (has_services)
-        STORE_EACH (&it, store, OBJECT_SERVICE, struct service, service)
+        STORE_EACH_STORED (&it, store, OBJECT_SERVICE, struct service, service)
             note(s, &s->due_sources, &service->id);
     if (is_all) {
         STORE_EACH (&it, store, OBJECT_NODE, struct node, n)

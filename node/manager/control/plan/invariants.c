@@ -148,7 +148,7 @@ static bool is_taken(const struct plan *p, unsigned kind, const struct object *o
 {
     struct store_iter it;
 
-    STORE_EACH (&it, p->store, kind, struct object, stored) {
+    STORE_EACH_STORED (&it, p->store, kind, struct object, stored) {
         const struct object *o = plan_current(p, kind, stored);
 
         if (o == stored && count_in(kind, o, network, addr) > 0)

@@ -345,7 +345,7 @@ struct objects_view plan_all(struct plan *p, unsigned kind)
     if (list.items == NULL)
         return list;
     p->effort += room / LISTED_PER_EFFORT;
-    for (const struct object *o = store_first(p->store, kind, &it); o != NULL;
+    for (const struct object *o = store_first_stored(p->store, kind, &it); o != NULL;
          o = store_next(&it)) {
         const struct object *seen = plan_current(p, kind, o);
 

@@ -95,7 +95,7 @@ bool data_is_needed(struct plan *p, unsigned kind, const struct id *id)
 {
     struct store_iter it;
 
-    STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, stored) {
+    STORE_EACH_STORED (&it, p->store, OBJECT_SERVICE, struct service, stored) {
         const struct service *s =
             object_service(plan_current(p, OBJECT_SERVICE, service_object(stored)));
 

@@ -103,7 +103,7 @@ bool removed_network_is_needed(const struct store *store, const struct id *id)
 {
     struct store_iter it;
 
-    STORE_EACH (&it, store, OBJECT_SERVICE, struct service, s)
+    STORE_EACH_STORED (&it, store, OBJECT_SERVICE, struct service, s)
         if (uses(&s->spec, OBJECT_NETWORK, id))
             return true;
     return rollback_needs(store, OBJECT_NETWORK, id);

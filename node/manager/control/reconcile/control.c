@@ -550,7 +550,7 @@ static void complete_queue(struct control *c, const struct store *s)
     struct store_iter it;
 
     c->is_queue_complete = true;
-    STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service)
+    STORE_EACH_STORED (&it, s, OBJECT_SERVICE, struct service, service)
         mark_dirty(c, &service->id);
     for (const struct id *id = store_next_service_of_tasks(s, &(struct id){ "" }); id != NULL;
          id = store_next_service_of_tasks(s, id))

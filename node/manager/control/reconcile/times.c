@@ -107,7 +107,7 @@ void times_reconcile(struct plan *p)
     if (p->now.wall + NEVER_SET_NS < store_the_cluster(p->store)->created_at)
         return; /* the stored times are the right ones */
     for (size_t i = 0; i < ARRAY_LEN(kinds); i++)
-        for (const struct object *o = store_first(p->store, kinds[i], &it); o != NULL;
+        for (const struct object *o = store_first_stored(p->store, kinds[i], &it); o != NULL;
              o = store_next(&it))
             if (times_is_ahead(o->updated_at, p->now.wall))
                 correct(p, kinds[i], o);

@@ -13,6 +13,7 @@
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/schedule/impl.h"
 #include "node/manager/control/volumes/claim.h"
+#include "node/shared/store/acts_as.h"
 
 /* Returns whether the predecessor `old` has run with a volume of this name without having its
  * claim, and that volume may still exist. The answer can be yes although the node was removed. */
@@ -143,7 +144,7 @@ static void tie_unbound(const struct question *q, struct tie *tie, const struct 
  * true`, because the separate volume would have no mirror. */
 static bool is_pinned_apart(const struct question *q, const struct volume *v)
 {
-    if (q->w->is_to_survive || volume_serves(v, q->t->service_name))
+    if (q->w->is_to_survive || volume_serves(v, task_acts_as(q->p->store, q->t)))
         return false;
     for (size_t i = 0; i < q->s->candidate_count; i++)
         if (id_equal(&q->s->candidates[i].node->id, &v->node_id))
@@ -188,7 +189,7 @@ static void tie_shared(const struct question *q, struct tie *tie, const struct v
     const struct task_volume *had =
         q->old == NULL ? NULL : task_volume_find(&q->old->volumes, q->w->name);
 
-    if (v != NULL && had != NULL && volume_serves(v, q->t->service_name))
+    if (v != NULL && had != NULL && volume_serves(v, task_acts_as(q->p->store, q->t)))
         follow(q, tie, v);
 }
 

@@ -14,6 +14,7 @@
 #include "base/err.h"
 #include "base/unconst.h"
 #include "node/manager/control/scope/impl.h"
+#include "node/shared/object/one_off.h"
 
 /* Whether a spec is what the client has asked for, or what a rollback would restore. The difference
  * affects only the error message. */
@@ -122,6 +123,23 @@ static int check_change(struct scope_check *sc, const struct change *c, enum spe
     return rc;
 }
 
+/* Returns whether the change removes a one-off command together with its service, whose owner is checked. */
+static bool ends_with_service(const struct store *s, const struct transaction *t,
+                              const struct change *c)
+{
+    const struct service *job =
+        c->kind == OBJECT_SERVICE && c->op == CHANGE_REMOVE ? store_service(s, &c->id) : NULL;
+
+    for (size_t i = 0; service_is_one_off(job) && i < t->changes.count; i++) {
+        const struct change *other = &t->changes.items[i];
+
+        if (other->kind == OBJECT_SERVICE && other->op == CHANGE_REMOVE &&
+            id_equal(&other->id, &job->checks))
+            return true;
+    }
+    return false;
+}
+
 /* --- Limits */
 
 struct request {
@@ -207,7 +225,8 @@ int scope_check_changes(const struct store *s, const struct grant *g, const stru
                                         : scope_check_init(&sc);
 
     for (size_t i = t->changes.count; rc == 0 && i-- > 0;)
-        rc = check_change(&sc, &t->changes.items[i], &age);
+        if (!ends_with_service(s, t, &t->changes.items[i]))
+            rc = check_change(&sc, &t->changes.items[i], &age);
     if (rc == 0 && grant_has_limits(g))
         rc = check_limits(&sc, t);
     scope_check_deinit(&sc);

@@ -10,10 +10,11 @@
 #include "node/manager/control/policy/data_versions.h"
 #include "node/manager/control/policy/removed.h"
 #include "node/manager/control/scope/impl.h"
+#include "node/shared/object/one_off.h"
 
 /* Returns the name of the stack that the object belongs to, or "" if there is none. A task belongs
  * to the stack of its service. A job that checks canaries belongs to the stack of the service that
- * it checks. `o` may be NULL. */
+ * it checks. A one-off command belongs to the admin who runs it, and to no stack. `o` may be NULL. */
 const char *scope_stack_of(const struct store *s, unsigned kind, const struct object *o)
 {
     switch (o == NULL ? 0 : kind) {
@@ -25,6 +26,8 @@ const char *scope_stack_of(const struct store *s, unsigned kind, const struct ob
     case OBJECT_SERVICE: {
         const struct service *checked = store_service(s, &object_service(o)->checks);
 
+        if (service_is_one_off(object_service(o)))
+            return "";
         return stack_of(checked != NULL ? &checked->spec : &object_service(o)->spec);
     }
     case OBJECT_NETWORK:
@@ -63,6 +66,8 @@ static bool is_listed(const struct scope *s, unsigned kind, const char *name)
  * client must resolve the ID to compare the specs with its stack file. */
 bool scope_sees(const struct store *s, const struct grant *g, unsigned kind, const struct object *o)
 {
+    if (kind == OBJECT_SERVICE && service_is_one_off(object_service(o)))
+        return false; /* a listed pattern could match its name */
     return kind == OBJECT_NODE || scope_has_stack(g, scope_stack_of(s, kind, o)) ||
            is_listed(&g->scope, kind, name_of(kind, o)) ||
            (kind == OBJECT_NETWORK && strcmp(name_of(kind, o), HTTPS_PROXY) == 0);

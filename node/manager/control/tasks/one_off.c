@@ -1,4 +1,5 @@
-/* Makes the job of a one-off command from a service, chooses its node, and removes it when its lease ends. */
+/* Makes the job of a one-off command from a service, chooses its node, and removes it when its lease ends or
+ * it is in the way. */
 #include "node/manager/control/tasks/one_off.h"
 
 #include <errno.h>
@@ -10,6 +11,8 @@
 #include "base/unconst.h"
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/schedule/fit.h"
+#include "node/manager/control/tasks/handover.h"
+#include "node/manager/control/tasks/replace.h"
 #include "node/manager/control/volumes/claim.h"
 #include "node/shared/object/sidecar.h"
 #include "node/shared/object/text/template.h"
@@ -305,11 +308,32 @@ int one_off_make(const struct store *store, const struct service *s,
     return rc < 0 ? rc : fields_validate(&service_spec_type, &job->spec, why);
 }
 
+/* --- The end */
+
+/* Returns whether the command would delay a drain, or work on a volume that it mounts. Other jobs may finish first,
+ * but an open shell never does. While a volume has to stay on a drained node, the command stays like any task. */
+static bool is_in_the_way(struct plan *p, const struct service *job)
+{
+    const struct tasks_view tasks = plan_tasks_of_service(p, &job->id);
+
+    for (size_t i = 0; i < tasks.count; i++) {
+        const struct task *t = tasks.items[i];
+        const enum replace_cause cause = task_state_is_terminal(t->status.state)
+                                             ? REPLACE_NO_CAUSE
+                                             : replace_cause_to_leave(p, job, t);
+
+        if (cause == REPLACE_VOLUME ||
+            (cause == REPLACE_DRAIN && handover_of(p, t) != HANDOVER_STAY))
+            return true;
+    }
+    return false;
+}
+
 void one_off_expire(struct plan *p, const struct service *job)
 {
     const wall_ns end = job->job_status->last_execution + ONE_OFF_LEASE_NS;
 
-    if (plan_get_service(p, &job->checks) == NULL || p->now.wall >= end)
+    if (plan_get_service(p, &job->checks) == NULL || p->now.wall >= end || is_in_the_way(p, job))
         plan_remove(p, OBJECT_SERVICE, &job->id);
     else
         plan_wake_at(p, end);

@@ -3,7 +3,7 @@
  *
  * The manager that serves the client creates the job, and removes it when the command ends or the client goes.
  * Because that manager may be lost, it also renews a lease, which is the job's `last_execution`. The leader
- * removes a job whose lease has run out. */
+ * removes a job whose lease has run out, or that would delay a drain or work on one of its volumes. */
 #ifndef NODE_MANAGER_CONTROL_TASKS_ONE_OFF_H
 #define NODE_MANAGER_CONTROL_TASKS_ONE_OFF_H
 

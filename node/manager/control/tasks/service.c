@@ -436,6 +436,11 @@ void service_reconcile(struct plan *p, struct allocator *a, struct schedule **sc
     struct slots slots = { 0 };
     bool allocated;
 
+    /* This comes first, so that a command which must stop gets no successor that runs it again. */
+    if (service_is_one_off(s)) {
+        one_off_expire(p, s);
+        s = plan_get_service(p, service_id);
+    }
     if (s == NULL || s->pending_delete) {
         remove_all(p, service_id);
         tasks_leave(p, service_id);
@@ -472,8 +477,6 @@ void service_reconcile(struct plan *p, struct allocator *a, struct schedule **sc
     if (!service_is_one_off(s))
         outcome_record(p, service_id);
     history_trim(p, service_id);
-    if (service_is_one_off(s))
-        one_off_expire(p, s);
-    else if (!id_is_none(&s->checks))
+    if (!service_is_one_off(s) && !id_is_none(&s->checks))
         canary_check_expire(p, s);
 }

@@ -119,7 +119,7 @@ static int note_specs(const struct store *s, const struct node *n, struct volume
     struct store_iter it;
     int rc = 0;
 
-    STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service) {
+    STORE_EACH_STORED (&it, s, OBJECT_SERVICE, struct service, service) {
         q.task = (struct task){ .service_id = service->id,
                                 .service_name = service->spec.name,
                                 .labels = service->spec.labels };

@@ -124,11 +124,40 @@ static void ask_build(struct plan *p)
     say_image(p, IMAGE_TO_BUILD);
 }
 
+static void ask_unused_name(struct plan *p)
+{
+    struct errmsg why = { "" };
+    int rc = scope_check_image(p->store, the_grant(p), "shoal.alt/shop-web", IMAGE_TO_BUILD, &why);
+
+    if (rc != ERR_FORBIDDEN)
+        p->err = rc;
+    say("%.*s", (int)strcspn(why.text, ","), why.text);
+}
+
+TEST(test_a_clone_takes_no_image_even_if_its_source_is_gone)
+{
+    static const struct sketch_case cases[] = {
+        { "a clone", "", "" },
+        { "a clone of a clone", "s2.spec.task.networks.0.aliases.0=old_web .1=shop_web", "" },
+        { "a service that a build would change", "s2.image=shoal.alt/shop-web:1",
+          "service try_web" },
+        { "a service with an image of its own", "s2.spec.task.networks.0.aliases.0=web",
+          "service try_web" },
+        { "the name of another service", "s2.spec.task.networks.0.aliases.0=shop_db",
+          "service try_web" },
+    };
+
+    check_answers(SHOP IN(s2, try) " s2.spec.name=try_web s2.image=shoal.alt/shop-web:1@sha256:" A63
+                                   "a s2.spec.task.networks.0.target=n .aliases.0=shop_web",
+                  cases, ask_unused_name);
+}
+
 TEST(test_which_images_a_grant_may_use)
 {
 #define LISTED(pattern, image) "g1.images.0=" pattern " s1.image=" image
 #define OWN                    " s1.image=shoal.alt/shop-eu-web:1 "
 #define NOT_OWN                "--build shoal.alt/shop-eu-web"
+#define PINNED_BY_S2           " s2.image=shoal.alt/shop-eu-web:2@sha256:" A63 "a "
 #define SIDECAR_RUNS           "\"Image\":\"shoal.alt/shop-eu-web\""
     static const struct sketch_case to_run[] = {
         { "not one that is not listed", "", "--image web" },
@@ -164,6 +193,7 @@ TEST(test_which_images_a_grant_may_use)
         { "not one that another service runs", OWN "s2.image=shoal.alt/shop-eu-web:2", NOT_OWN },
         { "not one that another service's sidecar runs", OWN SIDECAR_OF(s2, SIDECAR_RUNS),
           NOT_OWN },
+        { "one of its own that another service has pinned", OWN PINNED_BY_S2, "yes" },
         { "a one-off command takes nothing",
           OWN "s2.image=shoal.alt/shop-eu-web:2 s2.spec.name=s1-run-0s2000000000 s2.checks=s1",
           "yes" },
@@ -233,6 +263,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_which_names_a_grant_may_list),
         cmocka_unit_test(test_which_ports_a_grant_has),
+        cmocka_unit_test(test_a_clone_takes_no_image_even_if_its_source_is_gone),
         cmocka_unit_test(test_which_images_a_grant_may_use),
         cmocka_unit_test(test_which_volumes_a_grant_may_mount),
     };

@@ -15,7 +15,8 @@
  *   - A name belongs to the stack with the longest claim. If an overlapping stack's claim is as long
  *     as the grant's, the grant does not get the name.
  *   - A volume or image that a service outside the grant uses does not belong to the grant,
- *     whatever its name. The grant may use it only if the scope lists it. */
+ *     whatever its name. The grant may use it only if the scope lists it. The exception is an image of the
+ *     grant that the other service has pinned to a digest, as a clone has: no build changes what that service runs. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -254,6 +255,11 @@ int scope_check_image_name(const struct scope_check *sc, const char *image, enum
      * --build. */
     if (slice_equal(reference_registry(name), slice_of_str(CLUSTER_REGISTRY)))
         use = IMAGE_TO_BUILD;
+    if (owns(sc, claim_to_image, name))
+        return errmsg_set(
+            sc->why, ERR_FORBIDDEN,
+            "service %s, which is outside the grant, runs that image, and " SCOPE_LACKS,
+            str_map_get(&sc->taken, name), sc->grant->name, "build", name);
     return scope_refuse_unlisted(sc, use == IMAGE_TO_RUN ? "image" : "build",
                                  reference_familiar(name));
 }
@@ -342,45 +348,106 @@ static int note_stack(struct scope_check *sc, const char *stack)
     return str_map_set(&sc->overlapping, stack, "");
 }
 
-static int note_container(struct scope_check *sc, const struct task_container *c)
+/* Returns whether the service is a clone of one of the grant's. `stack clone` makes the service shop_web into
+ * NEW_web, and keeps the former name as an alias. */
+static bool is_clone(const struct scope_check *sc, const struct service_spec *spec)
 {
-    char image[REFERENCE_TEXT_MAX];
-    int rc = 0;
+    const size_t stack_len = claim_to_object(stack_of(spec), spec->name);
 
-    if (read_repository(c->image, image, &(struct errmsg){ "" }) == 0 &&
-        own_claim(sc, claim_to_image, image) > 0)
-        rc = str_map_set(&sc->taken, image, "");
-    for (size_t i = 0; rc == 0 && i < c->mounts.count; i++)
-        if (own_claim(sc, claim_to_object, c->mounts.items[i].source) > 0)
-            rc = str_map_set(&sc->taken, c->mounts.items[i].source, "");
+    for (size_t i = 0; stack_len > 0 && i < spec->task.networks.count; i++) {
+        const struct str_list *aliases = &spec->task.networks.items[i].aliases;
+
+        for (size_t k = 0; k < aliases->count; k++) {
+            const size_t len = own_claim(sc, claim_to_object, aliases->items[k]);
+
+            if (len > 0 && strcmp(aliases->items[k] + len, spec->name + stack_len) == 0)
+                return true;
+        }
+    }
+    return false;
+}
+
+struct survey {
+    struct scope_check *sc;
+    struct str_map own_images; /* the repositories that the grant's services run */
+};
+
+typedef int (*visit_container)(struct survey *s, const struct service_spec *spec,
+                               const struct task_container *c);
+
+static int each_container(struct survey *s, const struct service_spec *spec, visit_container visit)
+{
+    struct sidecar_list sidecars;
+    /* Any error other than -ENOMEM means that the sidecars are invalid. Invalid sidecars never run,
+     * so they use no volume or image. */
+    int rc = sidecars_read(&spec->task, &sidecars, &(struct errmsg){ "" }) == -ENOMEM ? -ENOMEM : 0;
+
+    if (rc == 0 && spec->task.container != NULL)
+        rc = visit(s, spec, spec->task.container);
+    for (size_t i = 0; rc == 0 && i < sidecars.count; i++)
+        rc = visit(s, spec, &sidecars.items[i].container);
+    sidecars_clear(&sidecars);
     return rc;
 }
 
-static int note_service(struct scope_check *sc, const struct service_spec *spec)
+static bool read_claimed_image(const struct scope_check *sc, const struct task_container *c,
+                               char out[REFERENCE_TEXT_MAX])
 {
-    struct sidecar_list sidecars;
-    int rc = sidecars_read(&spec->task, &sidecars, &(struct errmsg){ "" });
+    return read_repository(c->image, out, &(struct errmsg){ "" }) == 0 &&
+           own_claim(sc, claim_to_image, out) > 0;
+}
 
-    /* Any error other than -ENOMEM means that the sidecars are invalid. Invalid sidecars never run,
-     * so they use no volume or image. */
-    if (rc != -ENOMEM)
-        rc = note_stack(sc, stack_of(spec));
-    if (rc == 0 && spec->task.container != NULL)
-        rc = note_container(sc, spec->task.container);
-    for (size_t i = 0; rc == 0 && i < sidecars.count; i++)
-        rc = note_container(sc, &sidecars.items[i].container);
-    sidecars_clear(&sidecars);
+static int note_own(struct survey *s, UNUSED const struct service_spec *spec,
+                    const struct task_container *c)
+{
+    char image[REFERENCE_TEXT_MAX];
+
+    return read_claimed_image(s->sc, c, image) ? str_map_set(&s->own_images, image, "") : 0;
+}
+
+/* A digest alone does not free the name: the image may be the other service's own, which the grant must not read. */
+static int note_other(struct survey *s, const struct service_spec *spec,
+                      const struct task_container *c)
+{
+    struct scope_check *sc = s->sc;
+    char image[REFERENCE_TEXT_MAX];
+    int rc = 0;
+
+    if (read_claimed_image(sc, c, image) &&
+        !(strchr(c->image, '@') != NULL &&
+          (str_map_get(&s->own_images, image) != NULL || is_clone(sc, spec))))
+        rc = str_map_set(&sc->taken, image, spec->name);
+    for (size_t i = 0; rc == 0 && i < c->mounts.count; i++)
+        if (own_claim(sc, claim_to_object, c->mounts.items[i].source) > 0)
+            rc = str_map_set(&sc->taken, c->mounts.items[i].source, spec->name);
+    return rc;
+}
+
+static int note_services(struct scope_check *sc)
+{
+    struct survey survey = { .sc = sc };
+    struct store_iter it;
+    int rc = 0;
+
+    STORE_EACH (&it, sc->store, OBJECT_SERVICE, struct service, s)
+        if (rc == 0 && scope_sees(sc->store, sc->grant, OBJECT_SERVICE, service_object(s)))
+            rc = each_container(&survey, &s->spec, note_own);
+    STORE_EACH (&it, sc->store, OBJECT_SERVICE, struct service, s) {
+        if (rc < 0 || scope_sees(sc->store, sc->grant, OBJECT_SERVICE, service_object(s)))
+            continue;
+        rc = note_stack(sc, stack_of(&s->spec));
+        if (rc == 0)
+            rc = each_container(&survey, &s->spec, note_other);
+    }
+    str_map_clear(&survey.own_images);
     return rc;
 }
 
 int scope_check_init(struct scope_check *sc)
 {
     struct store_iter it;
-    int rc = 0;
+    int rc = note_services(sc);
 
-    STORE_EACH (&it, sc->store, OBJECT_SERVICE, struct service, s)
-        if (rc == 0 && !scope_sees(sc->store, sc->grant, OBJECT_SERVICE, service_object(s)))
-            rc = note_service(sc, &s->spec);
     STORE_EACH (&it, sc->store, OBJECT_STACK, struct stack, st)
         if (rc == 0)
             rc = note_stack(sc, st->name);

@@ -97,6 +97,17 @@ expect_error 'another value of COLOUR' on_h1 env COLOUR=red "$SHOAL" --socket "$
 sed -i 's/^    depends_on: \[db\]/&\n    deploy: {labels: {shoal.https.hosts: "shop.test:80"}}/' compose.yaml
 expect_error 'has no HTTPS proxy' import --dry-run
 sed -i '/shoal.https.hosts/d' compose.yaml
+cp compose.yaml "$WORK/as-it-runs.yaml"
+sed -i '/COLOUR/d' compose.yaml
+expect_error 'has the variable COLOUR' import --dry-run
+cp "$WORK/as-it-runs.yaml" compose.yaml
+mkdir "$WORK/disk" "$WORK/media"
+on_h1 docker volume create --opt type=none --opt o=bind --opt "device=$WORK/disk" photos >/dev/null
+echo '{services: {web: {image: "web:1", command: sleep 1d, stop_signal: KILL, volumes: ["photos:/photos"]}},
+    volumes: {photos: {external: true}}}' >"$WORK/media/compose.yaml"
+expect_exit 0 on_h1 /usr/bin/docker-compose -f "$WORK/media/compose.yaml" up -d
+expect_error "Docker mounts volume photos from $WORK/disk" import media
+expect_exit 0 on_h1 /usr/bin/docker-compose -f "$WORK/media/compose.yaml" down
 expect_success './uploads is not sent to the cluster' shoal 1 stack diff
 
 say "-- an import whose reader has gone, as after Ctrl-C over SSH, does not stop the project"

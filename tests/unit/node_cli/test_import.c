@@ -17,7 +17,14 @@
     "','Destination':'" target "'}"
 #define BIND(source, target) \
     "{'Type':'bind','RW':true,'Source':'" source "','Destination':'" target "'}"
-#define TIED "Override.services.web.deploy.placement.constraints", "['node.hostname==h1']"
+#define MOUNTED(device)                                              \
+    "{'Type':'volume','Driver':'local','Name':'db','Destination':'/" \
+    "db','Options':{'device':'" device "'}}"
+#define WITH_DB(keys) \
+    "services: {web: {image: web, volumes: ['db:/db']}}\nvolumes: {db: {" keys "}}"
+#define NFS               "driver_opts: {type: nfs, o: addr=nas, device: ':/db'}"
+#define READ_ONLY(target) "{'Type':'bind','Source':'/app/motd','Destination':'" target "'}"
+#define TIED              "Override.services.web.deploy.placement.constraints", "['node.hostname==h1']"
 
 struct row {
     const char *why;
@@ -57,7 +64,8 @@ static json_t *look(const char *path)
     return parse("{'IsFile':false}");
 }
 
-static void check_with_labels(const struct row *row, const char *labels)
+/* `members` are added to the container, or replace its own. */
+static void check_with_members(const struct row *row, const char *members)
 {
     const struct compose_host host = { "/app", unconst(row->file), read_file, read_file,
                                        keep_quiet };
@@ -66,13 +74,10 @@ static void check_with_labels(const struct row *row, const char *labels)
         &host, &(struct compose_request){
                    .name = "s", .usual_file = "compose.yaml", .environment = environment });
     json_auto_t *project = parse(
-        path_of(
-            "{'Name':'s','Dir':'/app','Files':['/app/compose.yaml'],'Containers':[{'Service':'web',"
-            "'Name':'/"
-            "shop','NetworkKeys':['default'],'State':{'Running':true},'Config':{'Env':['A=1'],'"
-            "Labels':{%s}},'"
-            "Mounts':[%s]}]}",
-            labels, row->mounts)
+        path_of("{'Name':'s','Dir':'/app','Files':['/app/compose.yaml'],'Containers':[{"
+                "'Service':'web','Name':'/shop','NetworkKeys':['default'],'State':{'Running':true},"
+                "'Config':{'Env':['A=1']},'ImageConfig':{'Env':['A=1']},%s'Mounts':[%s]}]}",
+                members, row->mounts)
             .text);
     json_auto_t *plan = NULL, *expected = NULL;
     struct errmsg why = { "" };
@@ -92,7 +97,7 @@ static void check_with_labels(const struct row *row, const char *labels)
 
 static void check(const struct row *row)
 {
-    check_with_labels(row, "");
+    check_with_members(row, "");
 }
 
 TEST(test_data_is_copied_or_its_service_stays)
@@ -123,10 +128,9 @@ TEST(test_data_is_copied_or_its_service_stays)
           TIED },
         { "both would write to that folder", WEB("volumes: ['/application:/a']"),
           BIND("/application", "/a"), "SharesFiles", "true" },
-        { "and to a server's share",
-          "services: {web: {image: web, volumes: ['db:/db']}}\nvolumes: {db: {driver_opts: {type: "
-          "nfs, o: addr=nas, device: ':/db'}}}",
-          VOLUME("s_db", "/db"), "SharesFiles", "true" },
+        { "and to a server's share", WITH_DB(NFS), MOUNTED(":/db"), "SharesFiles", "true" },
+        { "Compose binds a secret", WEB("secrets: [k]") "secrets: {k: {external: true}}",
+          READ_ONLY("/run/secrets/k"), "Copies", "null" },
         { "a folder that is only read is no danger", WEB("volumes: ['/application:/a:ro']"),
           BIND("/application", "/a"), "SharesFiles", "null" },
         { "nor is a copy", WEB("volumes: ['./up:/up']"), BIND("/app/up", "/up"), "SharesFiles",
@@ -150,6 +154,13 @@ TEST(test_files_that_do_not_describe_what_runs_are_refused)
         { "another kind", WEB("volumes: ['db:/up']"), BIND("/app/up", "/up"), NULL,
           "another mount at /up" },
         { "a bind that is gone", WEB(""), BIND("/app/up", "/up"), NULL, "another mount at /up" },
+        { "also a read-only one", WEB(""), READ_ONLY("/motd"), NULL, "another mount at /motd" },
+        { "an external volume that Docker mounts", WITH_DB("external: true"), MOUNTED("/disk"),
+          NULL, "Docker mounts volume db from /disk" },
+        { "one that the files mount from elsewhere", WITH_DB(NFS), MOUNTED(":/old"), NULL,
+          "Docker mounts volume db from :/old" },
+        { "options that came after the volume", WITH_DB(NFS), VOLUME("db", "/db"), NULL,
+          "Docker has created it without options" },
         { "a mount that the container lacks", WEB("volumes: ['db:/db']"), "", NULL,
           "another mount at /db" },
         { "a service that is gone", "services: {db: {image: db}}", "", NULL, "no service web" },
@@ -161,12 +172,53 @@ TEST(test_files_that_do_not_describe_what_runs_are_refused)
         check(&rows[i]);
 }
 
+TEST(test_no_setting_of_a_container_is_dropped_unseen)
+{
+#define PASSES "Notes", "null"
+#define NOTED(what) \
+    "Notes", "['the container of web has " what ", which the stack does not get from the files']"
+#define PORT "'HostConfig':{'PortBindings':{'80/tcp':[{'HostPort':'8080'}]}},"
+    static const struct {
+        const char *members;
+        struct row row;
+    } rows[] = {
+        { "'Config':{'Env':['K=1']},",
+          { "from the shell", WEB("environment: [K]"), "", NULL, "has the variable K," } },
+        { "'Config':{'Env':['A=2']},",
+          { "over the image's", WEB(""), "", NULL, "has the variable A," } },
+        { "'Config':{'Env':['K']},", { "without a value", WEB("environment: [K]"), "", PASSES } },
+        { "'Config':{'Env':['K=1']},",
+          { "from the files", WEB("environment: [K=1]"), "", PASSES } },
+        { "'Config':{'Cmd':['a','-v']},",
+          { "an argument", WEB("command: 'a ${FLAGS:-}'"), "", NULL, "`command`" } },
+        { "'Config':{'Cmd':['a','-v']},",
+          { "the same command", WEB("command: a -v"), "", PASSES } },
+        { "'Config':{'Cmd':['a']},'ImageConfig':{'Cmd':['a']},",
+          { "the image's command", WEB(""), "", PASSES } },
+        { "'Config':{'Entrypoint':['']},", { "no entrypoint", WEB(""), "", PASSES } },
+        { "'Config':{'User':'33'},", { "a user", WEB("user: '${OWNER:-0}'"), "", NULL, "`user`" } },
+        { PORT, { "another port", WEB("ports: ['${PORT:-80}:80']"), "", NULL, "`ports`" } },
+        { PORT, { "another protocol", WEB("ports: ['8080:80/udp']"), "", NULL, "`ports`" } },
+        { PORT, { "the same port", WEB("ports: ['8080:80']"), "", PASSES } },
+        { "'HostConfig':{'Memory':9},", { "docker update", WEB(""), "", NOTED("a memory limit") } },
+        { "'HostConfig':{'CapAdd':['NET_ADMIN']},",
+          { "the same capability", WEB("cap_add: [NET_ADMIN]"), "", PASSES } },
+        { "'Config':{'Labels':{'a':'1','b':'2','com.docker.x':''}},",
+          { "a label", WEB("labels: [a=1]"), "", NOTED("its value of the label b") } },
+        { "'NetworkSettings':{'Networks':{'s_default':{},'proxy':{}}},",
+          { "docker network connect", WEB(""), "", NOTED("the network proxy") } },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++)
+        check_with_members(&rows[i].row, rows[i].members);
+}
+
 /* Its empty anonymous volume would be copied instead of the service's. */
 TEST(test_a_running_one_off_container_is_refused)
 {
-    check_with_labels(&(struct row){ "docker compose run", WEB(""), VOLUME("0a1b", "/db"), NULL,
-                                     "shop of `docker compose run`" },
-                      "'com.docker.compose.oneoff':'True'");
+    check_with_members(&(struct row){ "docker compose run", WEB(""), VOLUME("0a1b", "/db"), NULL,
+                                      "shop of `docker compose run`" },
+                       "'Config':{'Labels':{'com.docker.compose.oneoff':'True'}},");
 }
 
 TEST(test_images_with_the_same_layers_differ_by_their_settings)
@@ -228,6 +280,7 @@ TEST(test_the_last_round_writes_only_the_differences_of_large_files)
                "for f in table grows shrinks linked ../outside/one ../outside/other; do cp ../big "
                "$f; done;"
                "ln linked twin; ln -s \"$0/outside\" folder; echo old >small");
+    assert_true(import_files_measure(copies, dir));
     assert_true(import_files_copy(copies, false, &round));
     /* The times of table and small stay, as after a write through a mapping. */
     shell(dir,
@@ -242,11 +295,31 @@ TEST(test_the_last_round_writes_only_the_differences_of_large_files)
                "stat -c %i to/table file/one | cmp - inodes; rm -r \"$0\"");
 }
 
+TEST(test_a_source_may_lose_its_files_but_not_its_directory)
+{
+    char dir[] = "/tmp/shoal-import.XXXXXX";
+    json_auto_t *copies = NULL;
+    time_t round = 0;
+
+    assert_non_null(mkdtemp(dir));
+    copies = parse(path_of("{'v':{'From':'%s/from','To':'%s/to'}}", dir, dir).text);
+    shell(dir, "mkdir from to; echo 1 >from/pid");
+    assert_true(import_files_measure(copies, dir));
+    assert_true(import_files_copy(copies, false, &round));
+    shell(dir, "rm from/pid");
+    assert_true(import_files_copy(copies, true, &round));
+    shell(dir, "test ! -e to/pid; mv from unmounted; mkdir from");
+    assert_false(import_files_copy(copies, true, &round));
+    shell(dir, "rm -r \"$0\"");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_data_is_copied_or_its_service_stays),
         cmocka_unit_test(test_files_that_do_not_describe_what_runs_are_refused),
+        cmocka_unit_test(test_no_setting_of_a_container_is_dropped_unseen),
+        cmocka_unit_test(test_a_source_may_lose_its_files_but_not_its_directory),
         cmocka_unit_test(test_a_running_one_off_container_is_refused),
         cmocka_unit_test(test_images_with_the_same_layers_differ_by_their_settings),
         cmocka_unit_test(test_the_last_round_writes_only_the_differences_of_large_files),

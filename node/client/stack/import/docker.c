@@ -97,6 +97,29 @@ static json_t *network_keys_of(const json_t *container, const json_t *networks)
     return keys;
 }
 
+/* Only Docker knows how a volume was created, and which settings a container has from its image. */
+static bool add_origins(struct client *docker, json_t *container)
+{
+    json_auto_t *image = NULL;
+    char why[256];
+
+    EACH_ITEM (m, at(container, "Mounts")) {
+        json_auto_t *volume = NULL;
+
+        if (!text_is(m.value, "Type", "volume") || !text_is(m.value, "Driver", "local"))
+            continue;
+        volume = get(docker, path_of("/volumes/%.300s", text_at(m.value, "Name")).text);
+        if (volume == NULL)
+            return false;
+        spec_put(m.value, "Options", json_incref(spec_at(volume, "Options")));
+    }
+    /* A missing image is an error only if the stack needs it, and is reported when it is copied. */
+    if (client_try(docker, "GET", path_of("/images/%.100s/json", text_at(container, "Image")).text,
+                   NULL, &image, why, sizeof(why)) == 200)
+        spec_put(container, "ImageConfig", json_incref(spec_object(image, "Config")));
+    return true;
+}
+
 static bool add_container(struct client *docker, const json_t *listed, const json_t *networks,
                           json_t *project)
 {
@@ -114,7 +137,7 @@ static bool add_container(struct client *docker, const json_t *listed, const jso
         spec_put(project, "Files", paths_of(label_of(listed, "project.config_files"), dir));
         spec_put(project, "EnvFiles", paths_of(label_of(listed, "project.environment_file"), dir));
     }
-    return true;
+    return add_origins(docker, c);
 }
 
 json_t *docker_read_project(struct client *docker, const char *name)

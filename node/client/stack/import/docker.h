@@ -6,7 +6,9 @@
  *     { "Name": PROJECT, "Dir": its working directory, "Files": [PATH], "EnvFiles": [PATH],
  *       "Containers": [ its containers' inspections, each with these members added:
  *                       "Service": its key in the files,
- *                       "NetworkKeys": the keys in the files of its networks ] }
+ *                       "NetworkKeys": the keys in the files of its networks,
+ *                       "ImageConfig": the settings of its image, unless that is gone,
+ *                       and in each mount of a volume, "Options": those with which Docker mounts it ] }
  *
  * False or NULL: the error has been printed. */
 #ifndef NODE_CLIENT_STACK_IMPORT_DOCKER_H

@@ -119,6 +119,24 @@ static bool run(const char *const *argv, struct errmsg *output)
     return rc == 0 && status == 0;
 }
 
+/* The directory that has the files of a copy: its source, or the parent of a single file. */
+static struct path directory_of(const json_t *copy)
+{
+    const char *from = text_at(copy, "From");
+
+    return path_of("%.*s", (int)(strlen(from) - strlen(text_at(copy, "Name"))), from);
+}
+
+/* Changes when the directory is unmounted, mounted over or replaced. */
+static struct path identity_of(const json_t *copy)
+{
+    struct stat st;
+
+    return stat(directory_of(copy).text, &st) < 0
+               ? path_of("%s", "gone")
+               : path_of("%llu:%llu", (unsigned long long)st.st_dev, (unsigned long long)st.st_ino);
+}
+
 bool import_files_measure(json_t *copies, const char *dir)
 {
     struct errmsg output;
@@ -140,6 +158,7 @@ bool import_files_measure(json_t *copies, const char *dir)
                                 text_at(m.value, "What"), text_at(m.value, "From"));
         bytes = leading_uint(output.text) * KIB;
         spec_put(m.value, "Bytes", json_integer((json_int_t)bytes));
+        spec_put(m.value, "Identity", json_string(identity_of(m.value).text));
         total += bytes;
     }
     if (statvfs(dir, &disk) == 0 && (uint64_t)disk.f_bavail * disk.f_frsize < total + SPARE_BYTES)
@@ -236,8 +255,8 @@ bool import_files_copy(const json_t *copies, bool is_stopped, time_t *began)
 
     *began = time(NULL);
     EACH_FIELD (m, copies) {
-        const char *name = text_at(m.value, "Name"), *from = text_at(m.value, "From");
-        const struct path dir = path_of("%.*s", (int)(strlen(from) - strlen(name)), from);
+        const char *name = text_at(m.value, "Name");
+        const struct path dir = directory_of(m.value);
         const char *to = text_at(m.value, "To");
         const bool is_patched = is_stopped && since.text[0] != '\0' &&
                                 patch_large_files(dir.text, to, name, since.text);
@@ -250,6 +269,11 @@ bool import_files_copy(const json_t *copies, bool is_stopped, time_t *began)
                                         is_patched ? "! -size +" LARGE_BYTES "c" : "", NULL },
                  &output))
             return stack_report("cannot copy %s: %s", text_at(m.value, "What"), output.text);
+        /* This comes last, so that it also covers the time of the round. */
+        if (!text_is(m.value, "Identity", identity_of(m.value).text))
+            return stack_report("cannot copy %s: %s was unmounted or replaced during the import; "
+                                "mount it independently of the project's containers",
+                                text_at(m.value, "What"), dir.text);
     }
     return true;
 }

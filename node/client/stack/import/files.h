@@ -12,11 +12,12 @@
 /* For `look` in plan.h. */
 json_t *import_files_look(const char *path);
 
-/* Adds "Bytes" to each copy, and checks that rsync is there and that the disk of `dir` has room for all. */
+/* Adds "Bytes" and "Identity" to each copy, and checks that rsync is there and that the disk of `dir` has room for all. */
 bool import_files_measure(json_t *copies, const char *dir);
 
 /* Makes each volume equal to its source, apart from what changes meanwhile. *began is the time at which the
- * previous round began, or 0, and is set to that of this round. `is_stopped`: nothing writes to the sources. */
+ * previous round began, or 0, and is set to that of this round. `is_stopped`: nothing writes to the sources.
+ * It fails if a source is no longer the directory that was measured. */
 bool import_files_copy(const json_t *copies, bool is_stopped, time_t *began);
 
 /* Waits until the copies are on disk. */

@@ -14,13 +14,13 @@
 
 #include "base/err.h"
 #include "base/sys/file.h"
+#include "node/client/stack/import/compare.h"
 #include "node/client/stack/import/docker.h"
 #include "node/shared/object/host_access.h"
+#include "node/shared/object/sidecar.h"
 
 #define KEY_TAIL_MAX \
     24 /* characters of a path in a key; the name of a config has the stack's and a version too */
-#define UP_TO_DATE \
-    "run `docker compose up -d` first, and give this command the same variables and profiles"
 
 struct planner {
     const struct import_facts *f;
@@ -106,28 +106,25 @@ static void note_shared(const struct planner *p, const json_t *mount)
         spec_put(p->plan, "SharesFiles", json_true());
 }
 
-static bool has_text(const json_t *array, const json_t *text)
+static int compare_with_files(const struct planner *p, const json_t *c, const json_t *spec)
 {
-    EACH_ITEM (item, array) {
-        if (json_equal(item.value, text))
-            return true;
-    }
-    return false;
-}
+    const char *key = text_at(c, "Service");
+    const struct import_pair pair = { c, service_of(p->f->stack, key), spec };
+    const json_t *replicas = at(pair.service, "Mode.Replicated.Replicas");
+    json_auto_t *dropped = import_compare_others(&pair);
+    json_int_t running = 0;
 
-static int check_variables(const struct planner *p, const json_t *c, const json_t *spec)
-{
-    EACH_ITEM (variable, at(spec, "Env")) {
-        const char *text = text_at(variable.value, "");
-
-        if (strchr(text, '=') != NULL && !has_text(at(c, "Config.Env"), variable.value))
-            return errmsg_set(p->why, ERR_CONFLICT,
-                              "the files give service %s another value of %.*s than its container "
-                              "has; " UP_TO_DATE
-                              ". If the value is in quotes in an `env_file`, remove the quotes",
-                              text_at(c, "Service"), (int)strcspn(text, "="), text);
-    }
-    return 0;
+    EACH_ITEM (what, dropped)
+        note(p,
+             json_sprintf("the container of %s has %s, which the stack does not get from the files",
+                          key, text_at(what.value, "")));
+    EACH_ITEM (other, at(p->f->project, "Containers"))
+        running += text_is(other.value, "Service", key) && docker_is_running(other.value);
+    if (running > (replicas == NULL ? 1 : json_integer_value(replicas)))
+        note(p, json_sprintf("%s has %lld containers, but the files ask for fewer; set "
+                             "`deploy.replicas` to keep them",
+                             key, (long long)running));
+    return import_compare_essentials(&pair, p->why);
 }
 
 /* Other containers may call it by its `container_name`, which tasks do not have. */
@@ -224,6 +221,28 @@ static const json_t *mount_at(const json_t *owner, const char *member_name, cons
     return NULL;
 }
 
+/* Docker mounts a volume that has a device only while a container uses it, so its files cannot be copied once the
+ * project has stopped. And Compose never changes the options of a volume that exists. */
+static int check_device(const struct planner *p, const json_t *has, const json_t *options)
+{
+    const char *name = text_at(has, "Name"), *device = text_at(has, "Options.device"),
+               *wanted = text_at(options, "device");
+
+    if (*device == '\0' && *wanted != '\0')
+        return errmsg_set(p->why, ERR_CONFLICT,
+                          "the files mount volume %s from %.200s, but Docker has created it "
+                          "without options, and keeps its files; remove its `driver_opts`",
+                          name, wanted);
+    /* Compose makes a relative path absolute. */
+    if (*device != '\0' && (*wanted == '\0' || (*wanted != '.' && !is_same_target(device, wanted))))
+        return errmsg_set(p->why, ERR_CONFLICT,
+                          "Docker mounts volume %s from %.200s, but the files do not say so; in "
+                          "place of `external`, give it `name: %s` and the `driver_opts` that "
+                          "`docker volume inspect %s` shows as Options",
+                          name, device, name, name);
+    return 0;
+}
+
 /* `has` is the container's mount, and `wanted` that of the files, or NULL. */
 static int plan_volume(const struct planner *p, const char *service, const json_t *has,
                        const json_t *wanted, bool is_first)
@@ -237,8 +256,10 @@ static int plan_volume(const struct planner *p, const char *service, const json_
                           "volume %s has the driver %s, and Shoal has no plugins; copy its files "
                           "to a local volume first",
                           text_at(has, "Name"), text_at(has, "Driver"));
+    if (check_device(p, has, options) < 0)
+        return ERR_CONFLICT;
     /* Its files are on a server or in a folder of the host, and the stack mounts them from there. */
-    if (json_object_size(options) > 0) {
+    if (text_at(options, "device")[0] != '\0') {
         note_shared(p, wanted);
         if (strstr(text_at(options, "o"), "bind") != NULL ||
             strncmp(text_at(options, "device"), "/dev/", 5) == 0)
@@ -398,8 +419,30 @@ static int refuse_mount(const struct planner *p, const char *service, const char
 {
     return errmsg_set(
         p->why, ERR_CONFLICT,
-        "the files give service %s another mount at %s than its container has; " UP_TO_DATE,
+        "the files give service %s another mount at %s than its container has; " IMPORT_UP_TO_DATE,
         service, target);
+}
+
+static const char *last_part(const char *path)
+{
+    return strrchr(path, '/') == NULL ? path : strrchr(path, '/') + 1;
+}
+
+/* Compose delivers secrets and configs as read-only binds. A service lists those of its sidecars too. */
+static bool delivers_file(const json_t *service, const json_t *bind)
+{
+    static const char *const lists[] = { STACK_CONTAINER ".Secrets", STACK_CONTAINER ".Configs" };
+
+    for (size_t i = 0; i < ARRAY_LEN(lists); i++) {
+        EACH_ITEM (ref, at(service, lists[i])) {
+            const char *path = text_at(ref.value, "File.Name");
+
+            (void)sidecar_of_file(path, &path);
+            if (strcmp(last_part(path), last_part(text_at(bind, "Destination"))) == 0)
+                return !json_is_true(at(bind, "RW"));
+        }
+    }
+    return false;
 }
 
 static int plan_mounts(const struct planner *p, const json_t *c, const json_t *spec, bool is_first)
@@ -410,12 +453,11 @@ static int plan_mounts(const struct planner *p, const json_t *c, const json_t *s
     EACH_ITEM (m, at(c, "Mounts")) {
         const json_t *wanted = mount_at(spec, "Target", text_at(m.value, "Destination"));
         const bool is_bind = text_is(m.value, "Type", "bind");
-        /* Compose delivers secrets and configs as read-only binds. */
-        const bool differs = wanted == NULL
-                                 ? is_bind && json_is_true(at(m.value, "RW"))
-                                 : !text_is(wanted, "Type", text_at(m.value, "Type")) ||
-                                       (is_bind && !is_same_target(text_at(wanted, "Source"),
-                                                                   text_at(m.value, "Source")));
+        const bool differs =
+            wanted == NULL ? is_bind && !delivers_file(service_of(p->f->stack, service), m.value)
+                           : !text_is(wanted, "Type", text_at(m.value, "Type")) ||
+                                 (is_bind && !is_same_target(text_at(wanted, "Source"),
+                                                             text_at(m.value, "Source")));
 
         if (rc == 0 && differs)
             rc = refuse_mount(p, service, text_at(m.value, "Destination"));
@@ -527,7 +569,7 @@ json_t *import_plan_make(const struct import_facts *facts, struct errmsg *why)
         if (rc < 0 || spec == NULL)
             continue;
         (void)json_object_set_new(seen, key, json_true());
-        rc = check_variables(&p, c.value, spec);
+        rc = compare_with_files(&p, c.value, spec);
         if (rc == 0)
             rc = plan_mounts(&p, c.value, spec, is_first);
         keep_name(&p, c.value);

@@ -1,0 +1,183 @@
+/* A container's settings are those of its image, with those of the files on top. So a setting is dropped if neither
+ * of them explains it. Messages show no values, which may be passwords. */
+#include "node/client/stack/import/compare.h"
+
+#include <string.h>
+
+#include "base/err.h"
+#include "base/sys/file.h"
+#include "base/text/parse.h"
+
+static bool has_text(const json_t *array, const json_t *text)
+{
+    EACH_ITEM (item, array) {
+        if (json_equal(item.value, text))
+            return true;
+    }
+    return false;
+}
+
+/* Docker leaves out a setting that is not given, or sends null, false, 0, "", {}, [] or [""]. */
+static bool is_set(const json_t *v)
+{
+    if (json_array_size(v) == 1)
+        return is_set(json_array_get(v, 0));
+    return json_is_true(v) || json_integer_value(v) > 0 ||
+           json_array_size(v) + json_object_size(v) + json_string_length(v) > 0;
+}
+
+/* --- What must be equal */
+
+static int check_variables(const struct import_pair *p, struct errmsg *why)
+{
+    const json_t *c = p->container;
+
+    EACH_ITEM (variable, at(p->spec, "Env")) {
+        const char *text = text_at(variable.value, "");
+
+        if (strchr(text, '=') != NULL && !has_text(at(c, "Config.Env"), variable.value))
+            return errmsg_set(why, ERR_CONFLICT,
+                              "the files give service %s another value of %.*s than its container "
+                              "has; " IMPORT_UP_TO_DATE
+                              ". If the value is in quotes in an `env_file`, remove the quotes",
+                              text_at(c, "Service"), (int)strcspn(text, "="), text);
+    }
+    EACH_ITEM (variable, at(c, "ImageConfig") == NULL ? NULL : at(c, "Config.Env")) {
+        const char *text = text_at(variable.value, "");
+
+        if (strchr(text, '=') != NULL && !has_text(at(p->spec, "Env"), variable.value) &&
+            !has_text(at(c, "ImageConfig.Env"), variable.value))
+            return errmsg_set(why, ERR_CONFLICT,
+                              "the container of service %s has the variable %.*s, but the files "
+                              "give it no value; "
+                              "if it comes from your shell, put it into the project's .env file, "
+                              "or else add it to `environment`",
+                              text_at(c, "Service"), (int)strcspn(text, "="), text);
+    }
+    return 0;
+}
+
+static int refuse(const struct import_pair *p, const char *key, struct errmsg *why)
+{
+    return errmsg_set(why, ERR_CONFLICT,
+                      "the container of service %s has another value of `%s` than the files give "
+                      "it; " IMPORT_UP_TO_DATE,
+                      text_at(p->container, "Service"), key);
+}
+
+static int check_process(const struct import_pair *p, struct errmsg *why)
+{
+    static const struct {
+        const char *key, *of_docker, *of_spec;
+    } rows[] = {
+        { "entrypoint", "Entrypoint", "Command" },
+        { "command", "Cmd", "Args" },
+        { "user", "User", "User" },
+        { "working_dir", "WorkingDir", "Dir" },
+    };
+    const json_t *image = at(p->container, "ImageConfig");
+
+    for (size_t i = 0; image != NULL && i < ARRAY_LEN(rows); i++) {
+        const json_t *has = at(at(p->container, "Config"), rows[i].of_docker),
+                     *wanted = at(p->spec, rows[i].of_spec);
+
+        if (is_set(has) && !json_equal(has, is_set(wanted) ? wanted : at(image, rows[i].of_docker)))
+            return refuse(p, rows[i].key, why);
+    }
+    return 0;
+}
+
+/* `target` is such as "80/tcp". `published` is a number, or else Docker has chosen the port. */
+static bool publishes(const json_t *service, const char *target, const char *published)
+{
+    uint64_t number;
+    const bool is_fixed = parse_uint(published, 1, UINT16_MAX, &number);
+
+    EACH_ITEM (port, at(service, "EndpointSpec.Ports")) {
+        const struct path own = path_of("%lld/%.8s", (long long)number_at(port.value, "TargetPort"),
+                                        str_or(text_at(port.value, "Protocol"), "tcp"));
+
+        if (strcmp(own.text, target) == 0 &&
+            (!is_fixed || number_at(port.value, "PublishedPort") == (json_int_t)number))
+            return true;
+    }
+    return false;
+}
+
+static int check_ports(const struct import_pair *p, struct errmsg *why)
+{
+    if (text_is(p->container, "HostConfig.NetworkMode", "host")) /* Docker ignores its ports */
+        return 0;
+    EACH_FIELD (target, at(p->container, "HostConfig.PortBindings")) {
+        EACH_ITEM (binding, target.value) {
+            if (!publishes(p->service, target.key, text_at(binding.value, "HostPort")))
+                return refuse(p, "ports", why);
+        }
+    }
+    return 0;
+}
+
+int import_compare_essentials(const struct import_pair *pair, struct errmsg *why)
+{
+    int rc = check_variables(pair, why);
+
+    if (rc == 0)
+        rc = check_process(pair, why);
+    return rc < 0 ? rc : check_ports(pair, why);
+}
+
+/* --- What is only named */
+
+static void list_labels(const struct import_pair *p, json_t *out)
+{
+    const json_t *image = at(p->container, "ImageConfig");
+
+    EACH_FIELD (label, image == NULL ? NULL : at(p->container, "Config.Labels")) {
+        if (strncmp(label.key, "com.docker.", strlen("com.docker.")) != 0 &&
+            !json_equal(label.value, stack_get(p->spec, "Labels", label.key)) &&
+            !json_equal(label.value, stack_get(image, "Labels", label.key)))
+            (void)json_array_append_new(out, json_sprintf("its value of the label %s", label.key));
+    }
+}
+
+static void list_networks(const struct import_pair *p, json_t *out)
+{
+    EACH_FIELD (network, at(p->container, "NetworkSettings.Networks")) {
+        bool is_kept = strcmp(network.key, "bridge") == 0 || strcmp(network.key, "none") == 0;
+
+        EACH_ITEM (attachment, at(p->service, "TaskTemplate.Networks"))
+            is_kept = is_kept || text_is(attachment.value, "Target", network.key);
+        if (!is_kept)
+            (void)json_array_append_new(out, json_sprintf("the network %s", network.key));
+    }
+}
+
+json_t *import_compare_others(const struct import_pair *pair)
+{
+    const json_t *spec = pair->spec, *limits = at(pair->service, "TaskTemplate.Resources.Limits");
+    const struct {
+        const char *what, *of_docker;
+        const json_t *wanted;
+    } rows[] = {
+        { "`cap_add`", "CapAdd", at(spec, "CapabilityAdd") },
+        { "`cap_drop`", "CapDrop", at(spec, "CapabilityDrop") },
+        { "`devices`", "Devices", stack_get(spec, "Labels", LABEL_DEVICES) },
+        { "`dns`", "Dns", at(spec, "DNSConfig.Nameservers") },
+        { "`extra_hosts`", "ExtraHosts", at(spec, "Hosts") },
+        { "`group_add`", "GroupAdd", at(spec, "Groups") },
+        { "`privileged`", "Privileged", stack_get(spec, "Labels", LABEL_PRIVILEGED) },
+        { "`read_only`", "ReadonlyRootfs", at(spec, "ReadOnly") },
+        { "`sysctls`", "Sysctls", at(spec, "Sysctls") },
+        { "a memory limit", "Memory", at(limits, "MemoryBytes") },
+        { "a CPU limit", "NanoCpus", at(limits, "NanoCPUs") },
+    };
+    json_t *dropped = json_array();
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++)
+        if (is_set(at(at(pair->container, "HostConfig"), rows[i].of_docker)) &&
+            !is_set(rows[i].wanted))
+            (void)json_array_append_new(dropped, json_string(rows[i].what));
+    list_labels(pair, dropped);
+    list_networks(pair, dropped);
+    return dropped;
+}

@@ -1,0 +1,26 @@
+/* node/client/stack/import/compare.h - Compares a container of a Compose project with the service that its files
+ * describe. It makes no request and touches no file.
+ *
+ * They differ after an edit without `docker compose up -d`, after `docker update`, and when the files take variables
+ * from a shell that the import does not have. Mounts are left to plan.h. */
+#ifndef NODE_CLIENT_STACK_IMPORT_COMPARE_H
+#define NODE_CLIENT_STACK_IMPORT_COMPARE_H
+
+#include "node/client/stack/file/stack.h"
+
+#define IMPORT_UP_TO_DATE \
+    "run `docker compose up -d` first, and give this command the same variables and profiles"
+
+struct import_pair {
+    const json_t *container; /* of a project: docker.h */
+    const json_t *service;   /* the spec of the service in whose tasks it is to run */
+    const json_t *spec;      /* that of the container there */
+};
+
+/* Checks what the program needs to go on as before: its variables, command, user, directory and ports.  ERR_CONFLICT */
+NODISCARD int import_compare_essentials(const struct import_pair *pair, struct errmsg *why);
+
+/* Names the other settings that the container has and the service lacks. Returns an owned array of texts. */
+json_t *import_compare_others(const struct import_pair *pair);
+
+#endif /* NODE_CLIENT_STACK_IMPORT_COMPARE_H */

@@ -165,17 +165,28 @@ static json_t *read_files(const struct args *a)
                                        .env_files = *args_list(a, "env-file"),
                                        .profiles = *args_list(a, "profile"),
                                        .environment = environ };
+    json_t *stack;
 
     for (size_t i = 0; i < ARRAY_LEN(usual) && request.usual_file == NULL; i++)
         if (access(usual[i], F_OK) == 0)
             request.usual_file = usual[i];
     if (request.files.count == 0 && request.usual_file != NULL && getenv("COMPOSE_FILE") == NULL)
         warn_of_override(request.usual_file);
-    if (host.dir == NULL)
+    if (host.dir == NULL) {
         (void)stack_report("cannot find the working directory; change to one that exists");
-    else
-        return stack_read_counting_warnings(&host, &request);
-    return NULL;
+        return NULL;
+    }
+    stack = stack_read_counting_warnings(&host, &request);
+    /* Lines that are appended to a file of the wrong name make a file that hides the real one. */
+    for (size_t i = 0; stack == NULL && request.files.count == 0 &&
+                       getenv("COMPOSE_FILE") == NULL && i < ARRAY_LEN(usual);
+         i++)
+        if (request.usual_file != NULL && usual[i] != request.usual_file &&
+            access(usual[i], F_OK) == 0)
+            (void)stack_report(
+                "%s hides %s; if that is your file, move the lines there and remove %s",
+                request.usual_file, usual[i], request.usual_file);
+    return stack;
 }
 
 /* --- Changes */

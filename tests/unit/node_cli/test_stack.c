@@ -162,6 +162,21 @@ TEST(test_x_shoal_spells_the_table_of_labels)
         { "x-shoal: {survive: always}\n" WEB(""), .message = "a:1: survive: must be" },
         { "x-shoal: {survives: true}\n" WEB(""), .path = "Name", "'s'",
           "only the setting `survive`" },
+#define NAMED .path = "Name", "'s'", "write `x-shoal: {survive: true}`"
+        { "x-shoal.survive: true\n" WEB(""), NAMED },
+        { "x-Shoal: {survive: true}\n" WEB(""), NAMED },
+        { "x-shaol: {survive: true}\n" WEB(""), NAMED },
+        { "x-survive: true\n" WEB(""), NAMED },
+        { "x-shoal: {survive}\n" WEB(""), NAMED },
+        { "x-shoal: survive\n" WEB(""), NAMED },
+        { "x-shoal:\n  survive:true\n" WEB(""), NAMED },
+        { "x-shoal:\n  - survive: true\n" WEB(""), NAMED },
+        { WEB("x-shol: {canary: 1}"), NAMED },
+        { WEB("x-shoal: {survive}"), NAMED },
+        { "shoal: {survive: true}\n" WEB(""), .message = "a:1: shoal: unknown key; to survive" },
+        { WEB("survive: true"), .message = "a:4: survive: unknown key; to survive" },
+        { "x-shell: &a sh\nx-shoal-defaults: &b {survive: true}\n" WEB("x-shoal: *b"),
+          LABELS("'shoal.survive':'true'") },
     };
 
     check(rows, ARRAY_LEN(rows));

@@ -279,7 +279,7 @@ void reader_report_unused(struct stack_reader *r, const struct compose_value *pa
             reader_report_unused(r, v);
         else if (reason_to_ignore(v->key) != NULL)
             reader_ignore(r, v, reason_to_ignore(v->key));
-        else if (!is_harmless(v->key))
+        else if (!stack_file_report_near_miss(r, v) && !is_harmless(v->key))
             READER_REFUSE(r, v, "unknown key; check its spelling and indentation");
     }
 }

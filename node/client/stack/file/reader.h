@@ -67,6 +67,8 @@ void stack_file_container(struct stack_reader *r, struct compose_value *service,
 void stack_file_mounts(struct stack_reader *r, struct compose_value *service, json_t *spec);
 void stack_file_service(struct stack_reader *r, struct compose_value *service, json_t *spec);
 void stack_file_own_settings(struct stack_reader *r); /* `x-shoal` at the top level */
+/* Reports an unused key that seems meant as `x-shoal` or `survive`. False: it does not. */
+bool stack_file_report_near_miss(struct stack_reader *r, struct compose_value *v);
 /* Call it after `labels` are read. `places` is a mask of enum label_place. */
 void stack_file_settings(struct stack_reader *r, struct compose_value *service, unsigned places,
                          json_t *spec);

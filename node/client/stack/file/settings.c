@@ -1,9 +1,17 @@
 /* Reads `x-shoal` of a compose file and of its services. In a service, its nested keys spell the labels of the table in labels.h. */
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
+#include "base/text/distance.h"
 #include "node/client/stack/file/reader.h"
 #include "node/shared/object/labels.h"
+
+#define OWN_KEY "x-shoal"
+#define RIGHT_FORM                                      \
+    "to survive the loss of a machine, write `" OWN_KEY \
+    ": {survive: true}`, at the top level or in a service"
 
 struct settings {
     struct stack_reader *r;
@@ -86,6 +94,8 @@ static void read_map(const struct settings *s, const struct compose_value *map, 
             refuse_key(s, v, key);
         else if (v->kind == COMPOSE_LIST || v->text[0] != '\0')
             read_value(s, v, key, d);
+        else if (v->kind == COMPOSE_NULL && strcmp(key, LABEL_SURVIVE) == 0)
+            reader_ignore(s->r, v, "it has no value; " RIGHT_FORM);
     }
 }
 
@@ -119,12 +129,56 @@ void stack_file_own_settings(struct stack_reader *r)
 {
     struct compose_value *own = compose_get(r->project->root, "x-shoal");
 
-    if (own == NULL || own->kind != COMPOSE_MAP)
+    if (own == NULL || own->kind != COMPOSE_MAP) {
+        reader_ignore(r, own, "it must be a mapping; " RIGHT_FORM);
         return;
+    }
     own->is_used = true;
     r->survives = reader_flag(r, own, "survive");
     COMPOSE_EACH (v, own) {
-        if (!v->is_used)
-            reader_ignore(r, v, "at the top level, x-shoal has only the setting `survive`");
+        if (strcmp(v->key, "survive") != 0)
+            reader_ignore(
+                r, v,
+                "at the top level, x-shoal has only the setting `survive`; write `survive: true`");
+        else if (v->kind == COMPOSE_NULL)
+            reader_ignore(r, v, "it has no value; " RIGHT_FORM);
     }
+}
+
+/* --- Near misses */
+
+static bool mentions_survival(const struct compose_value *v)
+{
+    bool does = strcasestr(v->text, "surviv") != NULL;
+
+    COMPOSE_EACH (entry, v)
+        does = does || strcasestr(entry->key, "surviv") != NULL || mentions_survival(entry);
+    return does;
+}
+
+/* Files name their YAML anchors x-shell or x-shoal-defaults, so a key that is merely similar counts only by its value. */
+static bool is_near_miss(const struct compose_value *v)
+{
+    const size_t own_len = strlen(OWN_KEY);
+    char key[32] = "";
+    size_t typos;
+
+    for (size_t i = 0; i + 1 < sizeof(key) && v->key[i] != '\0'; i++)
+        key[i] = (char)tolower((unsigned char)v->key[i]);
+    typos = text_distance(slice_of_str(key), OWN_KEY);
+    return typos <= 1 || (typos <= 3 && mentions_survival(v)) ||
+           (strncmp(key, OWN_KEY, own_len) == 0 && strchr(".: ", key[own_len]) != NULL) ||
+           (strstr(key, "surviv") != NULL && v->kind != COMPOSE_MAP);
+}
+
+bool stack_file_report_near_miss(struct stack_reader *r, struct compose_value *v)
+{
+    if (!is_near_miss(v))
+        return false;
+    if (strncmp(v->key, "x-", 2) == 0) /* Compose allows any such key */
+        reader_ignore(r, v,
+                      "did you mean " OWN_KEY "? Its settings are nested below it: " RIGHT_FORM);
+    else
+        READER_REFUSE(r, v, "unknown key; " RIGHT_FORM);
+    return true;
 }

@@ -126,14 +126,14 @@ bool parse_size(const char *text, uint64_t *out)
 
     if (!take_real(&text, 0, 0x1p63, &n))
         return false;
+    text += text[0] == ' ' && text[1] != '\0';
     while (*text != '\0' && !take_letter(&text, units[unit]))
         if (units[++unit] == '\0')
             return false;
-    if (*text != '\0') {
-        (void)take_letter(&text, 'i');
-        if (!take_letter(&text, 'b') || *text != '\0')
-            return false;
-    }
+    (void)take_letter(&text, 'i');
+    (void)take_letter(&text, 'b');
+    if (*text != '\0')
+        return false;
     n *= (double)(UINT64_C(1) << 10 * unit);
     if (n >= 0x1p63)
         return false;

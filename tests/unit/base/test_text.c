@@ -67,10 +67,12 @@ TEST(test_units_of_sizes_are_powers_of_1024)
                   { "10MB", 10 << 20 },
                   { "10MiB", 10 << 20 },
                   { "1.5g", 1536 << 20 },
+                  { "20Gi", UINT64_C(20) << 30 },
+                  { "20 GB", UINT64_C(20) << 30 },
                   { "1t", UINT64_C(1) << 40 },
                   { "8589934591g", UINT64_C(8589934591) << 30 } };
-    static const char *const wrong[] = { "",     "m",   "-1",  "1x",         "1mi",
-                                         "1mbb", "inf", "nan", "8589934592g" };
+    static const char *const wrong[] = { "",     "m",  "-1",   "1x",  "1mib ", "1 ",
+                                         "1  m", "1i", "1mbb", "inf", "nan",   "8589934592g" };
     uint64_t n;
 
     for (size_t i = 0; i < ARRAY_LEN(right); i++) {

@@ -29,6 +29,7 @@ TEST(test_what_is_read)
         { "", "max-size", "512b", 0, { .file_bytes_max = 512 }, "" },
         { "", "max-size", "+1m", ERR_INVALID, { 0 }, "such as 10m" },
         { "", "max-size", "100mb", 0, { .file_bytes_max = 100000000 }, "" },
+        { "", "max-size", "10 MB", 0, { .file_bytes_max = 10000000 }, "" },
         { "local", "max-size", "1.5g", 0, { .file_bytes_max = 1500000000 }, "" },
         { "", "max-size", "10mx", ERR_INVALID, { 0 }, "'10mx'" },
         { "", "max-size", "99999999999999999999g", ERR_INVALID, { 0 }, "such as 10m" },

@@ -278,6 +278,8 @@ int check_service_spec(struct admit *a, const struct service_spec *spec, const s
     if (rc == 0)
         rc = check_mirror_labels(a, spec);
     if (rc == 0)
+        rc = check_size_spellings(a, spec);
+    if (rc == 0)
         rc = check_mirror_nodes(a, spec, self);
     if (rc == 0)
         rc = check_resources(a, spec->task.resources);

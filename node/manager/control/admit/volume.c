@@ -1,9 +1,12 @@
 /* Admits requests about the claims of volumes. */
+#include <string.h>
+
 #include "base/err.h"
 #include "node/manager/control/admit/impl.h"
 #include "node/manager/control/copies/backups.h"
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/volumes/claim.h"
+#include "node/manager/control/volumes/owner.h"
 
 int check_stores_volumes(struct admit *a, const struct node *n)
 {
@@ -52,6 +55,51 @@ int admit_volume_unbind(struct admit *a, const char *name)
 }
 
 /* The label has an effect only on a volume that gets a claim. */
+/* Versions before 0.15 cannot read "20 GB" or "20Gi", and would take such a label for absent. The version that runs
+ * this code can, so only a node of another version is in doubt. */
+static int check_spelling(struct admit *a, const struct str_map *map, const char *key)
+{
+    const char *size = str_or_empty(str_map_get(map, key)), *version = NULL;
+    const bool is_new = strchr(size, ' ') != NULL ||
+                        (*size != '\0' && strchr("iI", size[strlen(size) - 1]) != NULL);
+    struct store_iter it;
+
+    if (!is_new)
+        return 0;
+    STORE_EACH (&it, a->store, OBJECT_NODE, struct node, n) {
+        const char *own = n->description.engine.version;
+
+        if (version != NULL && !str_is_empty(own) && strcmp(own, version) != 0)
+            return refuse(a, ERR_CONFLICT,
+                          "%s=%.32s: the nodes have different versions, and older ones cannot read "
+                          "this size; write it as in 20G, or finish `shoal upgrade`",
+                          key, size);
+        version = str_or(own, version);
+    }
+    return 0;
+}
+
+static int check_spelling_of_mount(void *admit, const struct mount *m)
+{
+    return m->volume_options == NULL
+               ? 0
+               : check_spelling(admit, &m->volume_options->labels, LABEL_VOLUME_MIRROR);
+}
+
+int check_size_spellings(struct admit *a, const struct service_spec *spec)
+{
+    const struct driver *log = spec->task.log_driver;
+    int rc = check_spelling(a, &spec->labels, LABEL_VOLUME_MIRROR);
+
+    if (rc == 0)
+        rc = check_spelling(a, &spec->labels, LABEL_VOLUME_REWIND_SPACE);
+    if (rc == 0 && log != NULL)
+        rc = check_spelling(a, &log->options, "max-size");
+    if (rc == 0 && log != NULL)
+        rc = check_spelling(a, &log->options, "max-buffer-size");
+    return rc < 0 ? rc : volumes_each_mount(&spec->task, check_spelling_of_mount, a);
+}
+
 int check_mirror_labels(struct admit *a, const struct service_spec *spec)
 {
     const struct task_container *c = spec->task.container;

@@ -36,6 +36,7 @@ static bool parse_file_size(const char *text, uint64_t *out)
         return true;
     if (!take_real(&text, 0, 0x1p63, &n))
         return false;
+    text += *text == ' ';
     for (const char *u = "bkmgt"; *text != '\0' && *u != (*text | 0x20); u++)
         n *= 1000; /* parse_size() has found the unit */
     *out = (uint64_t)n;

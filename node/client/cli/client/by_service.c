@@ -2,6 +2,7 @@
 #include "node/client/cli/client/by_service.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "node/client/cli/output/printable.h"
@@ -48,4 +49,88 @@ bool by_service_container(struct invocation *in, const char *name, char out[PATH
                          text_at(task, "Name"), text_at(task, "Node"),
                          (long long)number_at(task, "Running"));
     return rc == 0 || task != NULL;
+}
+
+/* --- Logs */
+
+static bool is_preferred(const json_t *a, const json_t *b)
+{
+    const bool a_runs = text_is(a, "Status.State", "running");
+
+    return a_runs != text_is(b, "Status.State", "running")
+               ? a_runs
+               : strcmp(text_at(a, "CreatedAt"), text_at(b, "CreatedAt")) > 0;
+}
+
+/* Returns 1 if the name is the id of a task or begins it, or is such as "web.2"; else as by_service_applies().
+ * The routes of tasks serve the role `deploy` too, unlike those of containers. */
+static int find_task(struct invocation *in, const char *name, char out[PATH_MAX_LEN])
+{
+    const char *dot = strchr(name, '.');
+    const bool is_slot = dot != NULL && strlen(dot + 1) == strspn(dot + 1, "0123456789");
+    json_auto_t *answer = NULL, *filters = json_pack("{s:[s+]}", "name", name, is_slot ? "." : "");
+    char *query = json_dumps(filters, JSON_COMPACT), path[URL_CAP], why[256];
+    const json_t *best = NULL;
+    int status;
+
+    (void)snprintf(path, sizeof(path), dot == NULL ? "/tasks/%s" : "/tasks?filters=%s",
+                   in_url(in, dot == NULL ? name : str_or_empty(query)).text);
+    status = query == NULL || name[0] == '\0'
+                 ? 0
+                 : client_try(in->client, "GET", path, NULL, &answer, why, sizeof(why));
+    free(query);
+    EACH_ITEM (task, answer) {
+        if (best == NULL || is_preferred(task.value, best))
+            best = task.value;
+    }
+    (void)snprintf(out, PATH_MAX_LEN, "%s", text_at(best != NULL ? best : answer, "ID"));
+    return status < 0 ? status : out[0] != '\0';
+}
+
+/* A task on another node has "Node". Its sidecar has the "Id" TASK.NAME, and is a part of the task's log. */
+static int locate_container(struct invocation *in, const char *name, struct log_source *out)
+{
+    json_auto_t *container = NULL;
+    const int status = name[0] == '\0' ? 0 : ask(in, "/containers", name, "/json", &container);
+    const char *id = text_at(container, "Id");
+
+    if (status < 0 || *id == '\0')
+        return MIN(status, 0);
+    if (at(container, "Node") != NULL) {
+        out->prefix = "/tasks";
+        (void)snprintf(out->name, sizeof(out->name), "%.*s", (int)strcspn(id, "."), id);
+    } else if (strcmp(text_at(container, "Name") + strspn(text_at(container, "Name"), "/"), name) !=
+               0) {
+        (void)snprintf(out->name, sizeof(out->name), "%s", id);
+    }
+    return 1;
+}
+
+static int locate_service(struct invocation *in, const char *name)
+{
+    json_auto_t *service = NULL;
+    const int status = ask(in, "/services", name, "", &service);
+
+    return status < 0 ? status : service != NULL;
+}
+
+bool by_service_locate_log(struct invocation *in, const char *prefix, const char *name,
+                           struct log_source *out)
+{
+    char task[PATH_MAX_LEN];
+    int rc = 1;
+
+    out->prefix = prefix;
+    (void)snprintf(out->name, sizeof(out->name), "%s", name);
+    if (strcmp(prefix, "/services") == 0)
+        rc = locate_service(in, name);
+    else if (strcmp(prefix, "/containers") == 0 && (rc = by_service_applies(in, name)) > 0)
+        out->prefix = "/services";
+    else if (rc == 0)
+        rc = locate_container(in, name, out);
+    if (rc == 0 && (rc = find_task(in, name, task)) > 0) {
+        out->prefix = "/tasks";
+        memcpy(out->name, task, sizeof(task));
+    }
+    return rc >= 0;
 }

@@ -16,4 +16,14 @@ NODISCARD int by_service_applies(struct invocation *in, const char *name);
  * is none has been printed. */
 bool by_service_container(struct invocation *in, const char *name, char out[PATH_MAX_LEN]);
 
+struct log_source {
+    const char *prefix; /* "/containers", "/services", "/tasks" or "/stacks" */
+    char name[PATH_MAX_LEN];
+};
+
+/* Finds whose log a name means. Below /containers it may be a service or a task of any node, and below /services a task.
+ * An unknown name stays as it is. False: no node answers, which has been printed. */
+bool by_service_locate_log(struct invocation *in, const char *prefix, const char *name,
+                           struct log_source *out);
+
 #endif /* NODE_CLIENT_CLI_CLIENT_BY_SERVICE_H */

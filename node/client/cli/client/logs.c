@@ -70,16 +70,13 @@ bool logs_print(struct buf *b, const uint8_t *bytes, size_t len)
 
 int logs_run(struct invocation *in, const char *prefix)
 {
-    const char *name = in->args.positional[0];
-    const bool is_container = strcmp(prefix, "/containers") == 0;
-    const int is_service = is_container ? by_service_applies(in, name) : 0;
+    struct log_source source;
     char path[URL_CAP];
     int status;
 
-    if (is_service < 0)
+    if (!by_service_locate_log(in, prefix, in->args.positional[0], &source))
         return EXIT_ERROR;
-    (void)snprintf(path, sizeof(path), "%s/%s/logs", is_service ? "/services" : prefix,
-                   in_url(in, name).text);
+    (void)snprintf(path, sizeof(path), "%s/%s/logs", source.prefix, in_url(in, source.name).text);
     status = log_follower_run(in, path);
     if (status == HTTP_NOT_FOUND)
         (void)fputs("shoal: `shoal logs` is for a service or a container, and `shoal stack logs` "

@@ -11,7 +11,7 @@ extern const struct option_def logs_options[];
  * one. False: out of memory. */
 bool logs_print(struct buf *rest, const uint8_t *bytes, size_t len);
 
-/* GET <prefix>/<argument>/logs with the options above. Below /containers, the argument may also name a service. */
+/* GET <prefix>/<argument>/logs with the options above. by_service.h says what else the argument may name. */
 int logs_run(struct invocation *in, const char *prefix);
 
 #endif /* NODE_CLIENT_CLI_CLIENT_LOGS_H */

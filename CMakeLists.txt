@@ -401,7 +401,8 @@ shoal_embed(node/shared/release/installer.c INSTALLER_FILE ${CMAKE_SOURCE_DIR}/p
 shoal_library(node_options DIR node/shared/options USES base)
 shoal_library(node_cli_output DIR node/client/cli/output USES base base_sys)
 shoal_library(node_cli_client DIR node/client/cli/client
-  USES base base_sys base_web node_object node_remote node_options node_cli_output LIBS PkgConfig::CURL)
+  USES base base_sys base_web node_object node_remote node_options node_cli_output node_cli_spec
+  LIBS PkgConfig::CURL)
 shoal_library(node_cli_spec DIR node/client/cli/spec
   USES base base_sys node_object node_https node_options node_cli_output)
 shoal_library(node_stack_compose DIR node/client/stack/compose PURE USES base LIBS PkgConfig::YAML)

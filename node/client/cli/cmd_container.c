@@ -4,12 +4,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/sys/clock.h"
 #include "node/client/cli/client/logs.h"
 #include "node/client/cli/commands.h"
 #include "node/client/cli/container_tar.h"
 #include "node/client/cli/output/printable.h"
 #include "node/client/cli/spec/container_options.h"
 #include "node/client/cli/spec/list.h"
+#include "node/client/cli/spec/moment.h"
 #include "node/client/cli/spec/value.h"
 
 /* POST /containers/NAME/<action>?<query>; what it answers, or NULL. */
@@ -239,7 +241,7 @@ static int run_prune(struct invocation *in)
     const char *until = args_text(&in->args, "until", NULL);
 
     return prune(in, "/containers/prune", "ContainersDeleted", until == NULL ? NULL : "until",
-                 until);
+                 moment_for_api(str_or_empty(until), clock_wall()).text);
 }
 
 static int run_inspect(struct invocation *in)

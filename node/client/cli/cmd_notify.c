@@ -3,8 +3,10 @@
 #include <string.h>
 
 #include "base/fields/json_each.h"
+#include "base/sys/clock.h"
 #include "node/client/cli/commands.h"
 #include "node/client/cli/output/printable.h"
+#include "node/client/cli/spec/moment.h"
 
 #define RECEIVERS "/notify/receivers"
 
@@ -128,8 +130,9 @@ static int run_test(struct invocation *in)
 static int run_history(struct invocation *in)
 {
     static const char *const titles[] = { "TIME", "KIND", "MESSAGE", NULL };
-    json_auto_t *all =
-        get_json(in, "/history?since=%s", in_url(in, args_text(&in->args, "since", "24h")).text);
+    json_auto_t *all = get_json(
+        in, "/history?since=%s",
+        in_url(in, moment_for_api(args_text(&in->args, "since", "24h"), clock_wall()).text).text);
     struct listing t;
 
     if (all == NULL)

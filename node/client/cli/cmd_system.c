@@ -2,12 +2,14 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/sys/clock.h"
 #include "base/version.h"
 #include "node/client/cli/client/dial_stdio.h"
 #include "node/client/cli/client/logs.h"
 #include "node/client/cli/commands.h"
 #include "node/client/cli/doctor.h"
 #include "node/client/cli/output/printable.h"
+#include "node/client/cli/spec/moment.h"
 #include "node/client/cli/survival.h"
 #include "node/client/cli/ui.h"
 #include "node/shared/options/help.h"
@@ -122,9 +124,10 @@ static int run_events(struct invocation *in)
 {
     char path[PATH_MAX_LEN];
 
-    (void)snprintf(path, sizeof(path), "/events?since=%.1024s&until=%.1024s",
-                   in_url(in, args_text(&in->args, "since", "")).text,
-                   in_url(in, args_text(&in->args, "until", "")).text);
+    (void)snprintf(
+        path, sizeof(path), "/events?since=%.1024s&until=%.1024s",
+        in_url(in, moment_for_api(args_text(&in->args, "since", ""), clock_wall()).text).text,
+        in_url(in, moment_for_api(args_text(&in->args, "until", ""), clock_wall()).text).text);
     return exit_of(client_follow(in->client, path, print_line, NULL));
 }
 

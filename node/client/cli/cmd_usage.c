@@ -1,9 +1,11 @@
 /* Implements `shoal usage`, which shows who used memory and processor time in the last week. */
 #include <stdio.h>
 
+#include "base/sys/clock.h"
 #include "base/time/time_text.h"
 #include "node/client/cli/commands.h"
 #include "node/client/cli/output/printable.h"
+#include "node/client/cli/spec/moment.h"
 
 static const struct option_def usage_options[] = {
     { .name = "since",
@@ -66,10 +68,11 @@ static int print_steps(struct invocation *in, const json_t *all)
 static int run_usage(struct invocation *in)
 {
     const char *name = in->args.count > 0 ? in->args.positional[0] : "";
-    json_auto_t *report = get_json(in, "/usage?since=%s&until=%s&name=%s&steps=%d",
-                                   in_url(in, args_text(&in->args, "since", "24h")).text,
-                                   in_url(in, args_text(&in->args, "until", "")).text,
-                                   in_url(in, name).text, name[0] == '\0' ? 0 : 16);
+    json_auto_t *report = get_json(
+        in, "/usage?since=%s&until=%s&name=%s&steps=%d",
+        in_url(in, moment_for_api(args_text(&in->args, "since", "24h"), clock_wall()).text).text,
+        in_url(in, moment_for_api(args_text(&in->args, "until", ""), clock_wall()).text).text,
+        in_url(in, name).text, name[0] == '\0' ? 0 : 16);
     const json_t *all = at(report, "Series");
 
     if (report == NULL)

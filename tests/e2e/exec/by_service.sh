@@ -84,6 +84,14 @@ expect_exit 0 laptop cp random web:/www/random
 expect_exit 0 laptop cp web:/data/file copied
 expect_prints kept cat copied
 expect_success started laptop logs web
+task=$(shoal 1 service ps web | awk '$2 == "web.1" { print $1; exit }')
+for name in "$task" web.1; do
+    expect_success started laptop logs "$name"
+    expect_success started laptop service logs "$name"
+    expect_success started shoal 3 logs "$name"
+done
+expect_error 'web.2' laptop logs web.2
+expect_success started laptop logs --since '2020-02-02 20:20:20.202+02' web
 expect_success '^404$' api 1 GET /containers/web/json
 expect_exit 0 shoal 1 container run -d --network none --name web web:1 sh -c 'echo alone >/tmp/who; exec sleep 1d'
 expect_match_within 10 alone laptop exec web cat /tmp/who

@@ -19,6 +19,32 @@ TEST(test_a_time_is_read_in_the_users_zone_and_lies_in_the_past)
         { "2026-12-31T14:06:00+02:00", "2026-12-31T12:06:00Z" },
         { "10m", "2026-12-31T13:50:00Z" },
         { "1d", "2026-12-30T14:00:00Z" },
+        { "2026-12-31 14:06:00 CET", "2026-12-31T13:06:00Z" },
+        { "2026-10-25 02:30:00 CEST", "2026-10-25T00:30:00Z" },
+        { "2026-10-25 02:30:00 CET", "2026-10-25T01:30:00Z" },
+        { "2026-07-01 14:06:00 CET", "2026-07-01T13:06:00Z" },
+        { "2026-12-31 12:53:05.123 UTC", "2026-12-31T12:53:05.123Z" },
+        { "2026-12-31 07:53:05.123 EST", "2026-12-31T12:53:05.123Z" },
+        { "2026-12-31 12:53:05.123456+00", "2026-12-31T12:53:05.123456Z" },
+        { "2026-12-31 12:53:05+05:30", "2026-12-31T07:23:05Z" },
+        { "2026-12-31 09:53:05 -0330", "2026-12-31T13:23:05Z" },
+        { "2026-12-31 12:53:05.5 +0100 CET", "2026-12-31T11:53:05.5Z" },
+        { "2026-12-31 9:05", "2026-12-31T08:05:00Z" },
+        { "20261231T125305Z", "2026-12-31T12:53:05Z" },
+        { "11:53pm", "2026-12-30T22:53:00Z" },
+        { "12:10 AM", "2026-12-30T23:10:00Z" },
+        { "14:30 UTC", "2026-12-30T14:30:00Z" },
+        { "02:00 NZDT", "2026-12-31T13:00:00Z" },
+        { "2min", "2026-12-31T13:58:00Z" },
+        { "3 hours ago", "2026-12-31T11:00:00Z" },
+        { "1h30m ago", "2026-12-31T12:30:00Z" },
+        { "2 months ago", NULL },
+        { "2026-12-31 12:53:05 IST", NULL },
+        { "2026-12-31 12:53:05 UTC+1", NULL },
+        { "2026-12-31 12:53:05+1", NULL },
+        { "13:00pm", NULL },
+        { "12:5", NULL },
+        { "12:534", NULL },
         { "25:00", NULL },
         { "2026-02-30 10:00", NULL },
         { "2026-12-31", NULL },
@@ -38,6 +64,22 @@ TEST(test_a_time_is_read_in_the_users_zone_and_lies_in_the_past)
         time_format(time, text);
         assert_string_equal(text, rows[i][1]);
     }
+}
+
+TEST(test_the_api_gets_a_time_in_its_own_form)
+{
+    static const char *const rows[][2] = {
+        { "2026-12-31 12:53:05.123 UTC", "2026-12-31T12:53:05.123Z" },
+        { "1d", "24h0m0s" },
+        { "1798721585.5", "1798721585.5" },
+        { "0", "0" },
+        { "-5s", "-5s" },
+        { "", "" },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++)
+        assert_string_equal(moment_for_api(rows[i][0], 1800000000 * (wall_ns)NS_PER_S).text,
+                            rows[i][1]);
 }
 
 static json_t *service(void)
@@ -218,6 +260,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_time_is_read_in_the_users_zone_and_lies_in_the_past),
+        cmocka_unit_test(test_the_api_gets_a_time_in_its_own_form),
         cmocka_unit_test(test_a_clone_shares_nothing_that_it_could_change_or_act_through),
         cmocka_unit_test(
             test_a_clone_mounts_the_copies_of_templated_volumes_and_takes_no_route_of_a_proxy),

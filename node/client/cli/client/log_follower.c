@@ -12,6 +12,7 @@
 #include "base/sys/clock.h"
 #include "node/client/cli/client/logs.h"
 #include "node/client/cli/output/printable.h"
+#include "node/client/cli/spec/moment.h"
 #include "node/shared/remote/log_position.h"
 
 #define FRAME_HEADER_LEN 8
@@ -149,7 +150,10 @@ static int read_log(struct follower *f, struct invocation *in, const char *path)
         url, sizeof(url), "%s?stdout=1&stderr=1&follow=%d&timestamps=%d&tail=%s&since=%s%s", path,
         follows, args_flag(&in->args, "timestamps"),
         f->is_resumed ? "all" : args_text(&in->args, "tail", "all"),
-        f->is_resumed ? floor : args_text(&in->args, "since", ""), follows ? "&marks=1" : "");
+        f->is_resumed
+            ? floor
+            : in_url(in, moment_for_api(args_text(&in->args, "since", ""), clock_wall()).text).text,
+        follows ? "&marks=1" : "");
     buf_consume(&f->rest, f->rest.len);
     f->has_begun = f->has_marks = false;
     f->line = LINE_NEW;

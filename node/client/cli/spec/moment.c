@@ -1,50 +1,230 @@
-/* Reads and prints a past time in the user's time zone. */
+/* Reads and prints a past time in the user's time zone.
+ *
+ * A reading is what a clock on the wall shows, held as the time at which a clock in UTC shows the same. */
 #include "node/client/cli/spec/moment.h"
 
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 #include <time.h>
 
+#include "base/text/parse.h"
 #include "base/time/time_text.h"
 
-#define DATE_LEN   10 /* "2026-12-31" */
-#define MINUTE_LEN 5  /* "14:06" */
+#define DIGITS    "0123456789"
+#define DATE_LEN  10 /* "2026-12-31" */
+#define SECOND_NS ((wall_ns)NS_PER_S)
+#define MINUTE_NS (60 * SECOND_NS)
+#define HOUR_NS   (60 * MINUTE_NS)
+#define DAY_NS    (24 * HOUR_NS)
 
-/* time_parse() checks the form and the calendar, as if the time were in UTC. */
-static bool read_local(const char *date, const char *clock, wall_ns *out)
+/* --- Zones */
+
+/* `is_dst` is as in struct tm. */
+static bool from_local(wall_ns reading, int is_dst, wall_ns *out)
 {
-    char text[TIME_TEXT_MAX];
+    time_t seconds = (time_t)(reading / SECOND_NS);
     struct tm local;
-    time_t seconds;
 
-    if (strlen(clock) != MINUTE_LEN && strlen(clock) != MINUTE_LEN + strlen(":00"))
-        return false;
-    (void)snprintf(text, sizeof(text), "%.10sT%.8s%sZ", date, clock,
-                   strlen(clock) == MINUTE_LEN ? ":00" : "");
-    if (time_parse(slice_of_str(text), out) < 0)
-        return false;
-    seconds = (time_t)(*out / (wall_ns)NS_PER_S);
     if (gmtime_r(&seconds, &local) == NULL)
         return false;
-    local.tm_isdst = -1;
+    local.tm_isdst = is_dst;
     seconds = mktime(&local);
-    if (seconds <= 0 || seconds >= INT64_MAX / (wall_ns)NS_PER_S)
+    if (seconds <= 0 || seconds >= INT64_MAX / SECOND_NS)
         return false;
-    *out = (wall_ns)seconds * (wall_ns)NS_PER_S;
+    *out = (wall_ns)seconds * SECOND_NS + reading % SECOND_NS;
     return true;
+}
+
+/* The name also tells which of the two is meant in the hour that occurs twice. */
+static bool from_own_zone(wall_ns reading, const char *name, wall_ns *out)
+{
+    for (int is_dst = 0; is_dst <= 1; is_dst++) {
+        char shown[TIME_TEXT_MAX], wanted[sizeof(struct moment_text)];
+
+        time_format(reading, shown);
+        (void)snprintf(wanted, sizeof(wanted), "%.10s %.8s %.16s", shown, shown + DATE_LEN + 1,
+                       name);
+        if (from_local(reading, is_dst, out) && strcasecmp(moment_show(*out).text, wanted) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* Takes one or two digits. */
+static bool take_number(const char **at, uint64_t max, size_t len_min, wall_ns *out)
+{
+    const size_t len = MIN(strspn(*at, DIGITS), (size_t)2);
+
+    *out = 0;
+    for (size_t i = 0; i < len; i++)
+        *out = 10 * *out + (*(*at)++ - '0');
+    return len >= len_min && *out <= (wall_ns)max;
+}
+
+/* Reads "+01", "+0530", "-03:30", Go's "+0100 CET", or a name. A server's log may be in another zone than the user.
+ * CST and IST are missing, because each is the name of three zones. */
+static bool read_offset(const char *text, wall_ns *out)
+{
+    static const struct {
+        const char *names;
+        int minutes;
+    } zones[] = {
+        { " Z UTC GMT WET ", 0 },
+        { " CET WEST BST WAT ", 60 },
+        { " EET CEST SAST CAT ", 120 },
+        { " EEST MSK EAT IDT ", 180 },
+        { " PKT ", 300 },
+        { " WIB ", 420 },
+        { " HKT AWST ", 480 },
+        { " JST KST ", 540 },
+        { " ACST ", 570 },
+        { " AEST ", 600 },
+        { " ACDT ", 630 },
+        { " AEDT ", 660 },
+        { " NZST ", 720 },
+        { " NZDT ", 780 },
+        { " ADT ", -180 },
+        { " AST EDT ", -240 },
+        { " EST CDT ", -300 },
+        { " MDT ", -360 },
+        { " MST PDT ", -420 },
+        { " PST AKDT ", -480 },
+        { " AKST ", -540 },
+        { " HST ", -600 },
+    };
+    const char *at = text + 1;
+    wall_ns hours, minutes = 0;
+    char word[16];
+
+    (void)snprintf(word, sizeof(word), " %.8s ", text);
+    for (size_t i = 0; strchr(text, ' ') == NULL && i < ARRAY_LEN(zones); i++) {
+        *out = zones[i].minutes * MINUTE_NS;
+        if (strcasestr(zones[i].names, word) != NULL)
+            return true;
+    }
+    if ((*text != '+' && *text != '-') || !take_number(&at, 23, 2, &hours))
+        return false;
+    if (*at != '\0' && *at != ' ') {
+        at += *at == ':';
+        if (!take_number(&at, 59, 2, &minutes))
+            return false;
+    }
+    *out = (*text == '-' ? -1 : 1) * (hours * HOUR_NS + minutes * MINUTE_NS);
+    return *at == '\0' ||
+           (*at == ' ' && at[1 + strspn(at + 1, "ABCDEFGHIJKLMNOPQRSTUVWXYZ")] == '\0');
+}
+
+static bool from_zone(wall_ns reading, const char *zone, wall_ns *out)
+{
+    wall_ns offset;
+
+    if (*zone == '\0')
+        return from_local(reading, -1, out);
+    return from_own_zone(reading, zone, out) ||
+           (read_offset(zone, &offset) && !__builtin_sub_overflow(reading, offset, out) &&
+            *out > 0);
+}
+
+/* --- Dates and times of day */
+
+/* Takes "9:05", "09:05:30.25" or "9:05 pm", and the spaces after it. */
+static bool take_clock(const char **at, wall_ns *out)
+{
+    wall_ns hours, minutes, seconds = 0, fraction = 0;
+
+    if (!take_number(at, 23, 1, &hours) || **at != ':')
+        return false;
+    ++*at;
+    if (!take_number(at, 59, 2, &minutes))
+        return false;
+    if (**at == ':') {
+        ++*at;
+        if (!take_number(at, 59, 2, &seconds))
+            return false;
+        if (**at == '.' && strspn(*at + 1, DIGITS) > 0) {
+            ++*at;
+            for (wall_ns unit = SECOND_NS / 10; **at >= '0' && **at <= '9'; ++*at, unit /= 10)
+                fraction += (**at - '0') * unit;
+        }
+    }
+    *at += strspn(*at, " ");
+    if (strncasecmp(*at, "am", 2) == 0 || strncasecmp(*at, "pm", 2) == 0) {
+        if (hours == 0 || hours > 12)
+            return false;
+        hours = hours % 12 + (strncasecmp(*at, "pm", 2) == 0 ? 12 : 0);
+        *at += 2 + strspn(*at + 2, " ");
+    }
+    *out = hours * HOUR_NS + minutes * MINUTE_NS + seconds * SECOND_NS + fraction;
+    return true;
+}
+
+/* Reads the date at the start of the text, as the reading of its midnight. */
+static bool read_date(const char *text, wall_ns *out)
+{
+    char midnight[TIME_TEXT_MAX];
+
+    (void)snprintf(midnight, sizeof(midnight), "%.10sT00:00:00Z", text);
+    return time_parse(slice_of_str(midnight), out) == 0 && *out > 0 &&
+           *out < INT64_MAX - 2 * DAY_NS;
+}
+
+static bool read_date_and_time(const char *text, wall_ns *out)
+{
+    const char *at = text + DATE_LEN + 1;
+    wall_ns day, clock;
+
+    return read_date(text, &day) && take_clock(&at, &clock) && from_zone(day + clock, at, out);
 }
 
 static bool read_time_of_day(const char *text, wall_ns now, wall_ns *out)
 {
-    char clock[sizeof("014:06:00")];
+    wall_ns today, clock;
 
-    if (strlen(text) > strlen("14:06:00"))
+    if (!read_date(moment_show(now).text, &today) || !take_clock(&text, &clock))
         return false;
-    (void)snprintf(clock, sizeof(clock), "%s%.8s", text[0] != '\0' && text[1] == ':' ? "0" : "",
-                   text);
-    return read_local(moment_show(now).text, clock, out) &&
-           (*out <= now ||
-            read_local(moment_show(now - 24 * 3600 * (wall_ns)NS_PER_S).text, clock, out));
+    for (int days = 1; days >= -2; days--) /* another zone may have another date */
+        if (from_zone(today + days * DAY_NS + clock, text, out) && *out <= now)
+            return true;
+    return false;
+}
+
+/* "20261231T140600Z", as in the names of backups. */
+static bool read_compact(const char *t, wall_ns *out)
+{
+    char text[TIME_TEXT_MAX];
+
+    if (strlen(t) != strlen("20261231T140600Z"))
+        return false;
+    (void)snprintf(text, sizeof(text), "%.4s-%.2s-%.5s:%.2s:%.3s", t, t + 4, t + 6, t + 11, t + 13);
+    return time_parse(slice_of_str(text), out) == 0 && *out > 0;
+}
+
+/* --- Ages */
+
+/* Reads "1h30m", "2min" or "3 hours", with or without " ago". */
+static bool read_age(const char *text, int64_t *out)
+{
+    static const char *const units[] = { " s sec secs second seconds ",
+                                         " m min mins minute minutes ", " h hr hrs hour hours ",
+                                         " d day days ", " w week weeks " };
+    const size_t digits = strspn(text, DIGITS "."), start = digits + strspn(text + digits, " ");
+    size_t len = strlen(text);
+    char word[32], plain[32];
+
+    if (len > strlen(" ago") && strcmp(text + len - strlen(" ago"), " ago") == 0)
+        len -= strlen(" ago");
+    if (duration_parse_days(slice_of(text, len), out) == 0)
+        return true;
+    if (digits == 0 || start >= len || len > 24 || memchr(text + start, ' ', len - start) != NULL)
+        return false;
+    (void)snprintf(word, sizeof(word), " %.*s ", (int)(len - start), text + start);
+    for (size_t i = 0; i < ARRAY_LEN(units); i++) {
+        (void)snprintf(plain, sizeof(plain), "%.*s%c", (int)digits, text, units[i][1]);
+        if (strstr(units[i], word) != NULL)
+            return duration_parse_days(slice_of_str(plain), out) == 0;
+    }
+    return false;
 }
 
 bool moment_read(const char *text, wall_ns now, wall_ns *out)
@@ -53,15 +233,33 @@ bool moment_read(const char *text, wall_ns now, wall_ns *out)
 
     if (time_parse(slice_of_str(text), out) == 0)
         return *out > 0;
-    if (duration_parse_days(slice_of_str(text), &age) == 0) {
+    if (read_age(text, &age)) {
         if (age < 0 || age >= now)
             return false;
         *out = now - age;
         return true;
     }
-    if (strlen(text) > DATE_LEN && (text[DATE_LEN] == ' ' || text[DATE_LEN] == 'T'))
-        return read_local(text, text + DATE_LEN + 1, out);
-    return read_time_of_day(text, now, out);
+    if (strlen(text) > DATE_LEN && text[4] == '-' &&
+        (text[DATE_LEN] == ' ' || text[DATE_LEN] == 'T'))
+        return read_date_and_time(text, out);
+    return read_compact(text, out) || read_time_of_day(text, now, out);
+}
+
+struct moment_text moment_for_api(const char *text, wall_ns now)
+{
+    struct moment_text result;
+    double seconds;
+    wall_ns time;
+    int64_t age;
+
+    /* An age stays one, because the node's clock may differ. */
+    if (parse_real(text, 0, 9e9, &seconds) || !moment_read(text, now, &time))
+        (void)snprintf(result.text, sizeof(result.text), "%s", text);
+    else if (read_age(text, &age))
+        duration_format(age, result.text);
+    else
+        time_format(time, result.text);
+    return result;
 }
 
 struct moment_text moment_show(wall_ns time)

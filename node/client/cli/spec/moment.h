@@ -9,7 +9,8 @@
 #define MOMENT_FORMS \
     "a time such as 14:06, \"2026-12-31 14:06\" or 2026-12-31T14:06:00Z, or an age such as 10m"
 
-/* A time of day means the last such time up to `now`. False: the text has none of MOMENT_FORMS. */
+/* Reads MOMENT_FORMS, also with decimals, am or pm, and an offset or the name of a zone, as logs have them. A time of
+ * day means the last such time up to `now`. */
 bool moment_read(const char *text, wall_ns now, wall_ns *out);
 
 /* "2026-12-31 14:06:00 CET" */
@@ -17,5 +18,8 @@ struct moment_text {
     char text[64];
 };
 struct moment_text moment_show(wall_ns time);
+
+/* The text in a form that the API's `since` and `until` take. What moment_read() refuses is left for the API to judge. */
+struct moment_text moment_for_api(const char *text, wall_ns now);
 
 #endif /* NODE_CLIENT_CLI_SPEC_MOMENT_H */

@@ -210,3 +210,13 @@ int point_files_find(const char *dir, wall_ns time, struct point *out, struct po
     free(all.items);
     return rc;
 }
+
+static int remove_if_point(UNUSED void *arg, int dir_fd, const char *name)
+{
+    return strncmp(name, PREFIX, strlen(PREFIX)) == 0 && unlinkat(dir_fd, name, 0) < 0 ? -errno : 0;
+}
+
+int point_files_remove(const char *dir)
+{
+    return dir_each(dir, remove_if_point, NULL);
+}

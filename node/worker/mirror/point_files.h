@@ -27,6 +27,9 @@ NODISCARD int point_files_sync(int dir_fd, struct point_sync which);
 /* Lists the points of the copy in `dir`. The caller frees out->items, also after an error. */
 NODISCARD int point_files_list(const char *dir, struct point_list *out);
 
+/* Deletes all points of the copy in `dir`, whose header no longer vouches for them. */
+NODISCARD int point_files_remove(const char *dir);
+
 /* Finds the point that covers the time, and in any case the newest point if there is one.
  *   ERR_NOT_FOUND */
 NODISCARD int point_files_find(const char *dir, wall_ns time, struct point *out,

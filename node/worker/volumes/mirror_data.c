@@ -19,6 +19,7 @@
 #include "node/worker/mirror/control.h"
 #include "node/worker/mirror/ext4.h"
 #include "node/worker/mirror/image.h"
+#include "node/worker/mirror/point_files.h"
 #include "node/worker/volumes/data_dir.h"
 #include "node/worker/volumes/mirror.h"
 #include "node/worker/volumes/reserve.h"
@@ -432,6 +433,8 @@ int mirror_extract(struct copy *c, bool is_orphan)
                           "delete its directory",
                           dir.text, volume);
     rc = mark_all(dir.text);
+    if (rc == 0)
+        rc = point_files_remove(dir.text); /* the files may need their room */
     if (rc == 0)
         rc = stage_files(c, volume);
     return rc < 0 ? rc : mirror_discard(c);

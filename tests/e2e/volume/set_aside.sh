@@ -105,7 +105,23 @@ expect_exit 0 shoal 1 volume adopt "$aside"
 expect_exit 0 deploy 8
 expect_within 60 table_is last
 
-say "-- so is a volume of another node, with its labels; a prune spares it"
+say "-- if they do not fit on the disk, the image is deleted all the same"
+leave_free() { # HOST MEGABYTES
+    sync -f "$WORK/$1/state"
+    fallocate -l $(($(df -m --output=avail "$WORK/$1/state" | tail -n 1) - $2))M "$WORK/$1/state/filler"
+}
+expect_exit 0 deploy 9 "$key"
+expect_within 60 in_db 'busybox dd if=/dev/urandom of=/data/large bs=1M count=40 conv=fsync'
+holder=$(holder_of shop_data 1)
+expect_exit 0 shoal 1 stack rm shop
+expect_within 60 is_unused shop_data
+leave_free "$holder" 60
+expect_success 'do not fit' shoal 1 volume rm shop_data
+for i in 1 2; do expect_within 60 has_no_images $i; done
+expect_absent shop_data.removed- ls "$(volumes_of "$holder")"
+rm "$WORK/$holder/state/filler"
+
+say "-- a volume of another node is set aside with its labels, and a prune spares it"
 make_on_h2() { # NAME
     expect_exit 0 shoal 2 volume create --label team=shop "$1"
     echo rows >"$(volumes_of 2)/$1/_data/rows"
@@ -127,8 +143,7 @@ expect_exit 0 shoal 1 volume rm "$aside"
 expect_absent twice ls "$(volumes_of 2)"
 make_on_h2 crowded
 remove crowded
-sync -f "$WORK/2/state"
-fallocate -l $(($(df -m --output=avail "$WORK/2/state" | tail -n 1) - 25))M "$WORK/2/state/filler"
+leave_free 2 25
 expect_within 90 test ! -e "$(volumes_of 2)/$aside"
 expect_prints rows cat "$(volumes_of 2)/far/_data/rows"
 say "each mistake could be undone"

@@ -18,6 +18,7 @@ need_released() { # COMMIT: its program is $RELEASED
 is_early() { [ "$RELEASE" = 4af5701 ]; } # the early build of 0.1.0
 has_protections() { ! is_early && [ "$RELEASE" != 4490a00 ]; }
 is_since_0_13() { has_protections && [ "$RELEASE" != 47a59ab2 ] && [ "$RELEASE" != b12904fa ]; }
+is_since_0_14() { is_since_0_13 && [ "$RELEASE" != e2fb048c ]; }
 
 # --- A database, and its protections: the claim of its volume, a network rule, and a grant
 
@@ -137,7 +138,19 @@ start_ledger() { # HOST NOTES: the folder of the notes, by its path on the hosts
             echo $row >>/data/rows; busybox sync /data/rows /data; echo $row >>/notes/rows; sleep 0.1
         done'
     expect_within 90 has_more_rows_than 0
+    ! is_since_0_14 || take_point
 }
+
+# The file "past" has one text at the time $POINT, and another afterwards.
+write_past() { expect_exit 0 shoal 1 exec ledger.1 sh -c "echo $1 >/data/past; busybox sync /data/past /data"; } # TEXT
+take_point() {
+    write_past released
+    expect_exit 0 shoal 1 service update --volume-rewind 24h ledger
+    expect_match_within 60 'can go back to' shoal 1 volume status ledger
+    POINT=$(date -u +%Y-%m-%dT%H:%M:%S.%NZ)
+    write_past later
+}
+expect_point_kept() { ! is_since_0_14 || expect_match_within 60 '^released$' shoal 1 volume extract --at "$POINT" ledger /past; }
 
 acknowledged_rows() { cat "$WORK"/*/state/notes/rows 2>/dev/null | sort; }
 has_more_rows_than() { [ "$(acknowledged_rows | wc -l)" -gt "$1" ]; }
@@ -150,6 +163,7 @@ expect_ledger_whole() {
     expect_exit 0 shoal 1 exec ledger.1 cat /data/rows
     sort <<<"$OUT" >"$WORK/stored"
     expect_prints '' comm -23 "$WORK/acknowledged" "$WORK/stored"
+    expect_point_kept
 }
 
 expect_ledger_mirrored_on() { expect_match_within 90 "its mirror is on h$1, and in sync" shoal 1 volume status ledger; }
@@ -319,7 +333,7 @@ expect_mirror_whole() {
 
 # A cluster upgrades itself with `shoal upgrade`, and then goes back host by host. Its services, a claimed volume with a
 # standby copy, a network rule and a grant are in use all the while. From 0.13.1 on, so are a floating address, a receiver
-# and a mirrored volume under writes. Needs lib_machines.sh and lib_maintenance.sh.
+# and a mirrored volume under writes, from 0.14.0 on with points. Needs lib_machines.sh and lib_maintenance.sh.
 upgrade_and_return() { # COMMIT VERSION
     local i lead manager standby
     need rsync

@@ -577,7 +577,7 @@ void raft_pump_run(struct raft_driver *d)
         step_time(d);
         raft_flush_start(d);
         raft_outbox_send(d);
-        more = apply_committed(d) || d->has_flushed;
+        more = apply_committed(d);
         report_durable(d);
         raft_snapshot_run(d);
     }

@@ -282,38 +282,16 @@ TEST(test_a_leader_with_many_requests_flushes_at_once)
     rig_deinit(&r);
 }
 
-TEST(test_a_follower_acknowledges_a_small_append_in_the_same_turn)
+TEST(test_a_follower_never_flushes_on_the_loop)
 {
-    struct rig r;
+    static const size_t lens[] = { 256, 16 * KIB };
 
-    rig_init(&r, NEW);
-    settle(&r);
-    r.driver->disk_is_slow_until = 0;
-    receive_append(&r, 256);
-    turn(&r);
-    assert_int_equal(r.acked, 1);
-    rig_deinit(&r);
-}
-
-TEST(test_a_slow_disk_and_a_large_append_do_not_hold_up_the_loop)
-{
-    static const struct {
-        const char *why;
-        mono_ns slow_until;
-        size_t len;
-    } cases[] = {
-        { "a flush was slow lately", MONO_NEVER, 256 },
-        { "the append is large", 0, 16 * KIB },
-    };
-
-    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+    for (size_t i = 0; i < ARRAY_LEN(lens); i++) {
         struct rig r;
 
-        print_message("  %s\n", cases[i].why);
         rig_init(&r, NEW);
         settle(&r);
-        r.driver->disk_is_slow_until = cases[i].slow_until;
-        receive_append(&r, cases[i].len);
+        receive_append(&r, lens[i]);
         turn(&r);
         assert_int_equal(r.acked, 0);
         assert_true(is_flushing(&r) || r.driver->has_flushed);
@@ -472,8 +450,7 @@ int main(void)
         cmocka_unit_test(test_a_heartbeat_that_wants_an_answer_leaves_at_once),
         cmocka_unit_test(test_a_leader_with_few_requests_sends_before_it_flushes),
         cmocka_unit_test(test_a_leader_with_many_requests_flushes_at_once),
-        cmocka_unit_test(test_a_follower_acknowledges_a_small_append_in_the_same_turn),
-        cmocka_unit_test(test_a_slow_disk_and_a_large_append_do_not_hold_up_the_loop),
+        cmocka_unit_test(test_a_follower_never_flushes_on_the_loop),
         cmocka_unit_test(test_a_new_member_with_a_full_disk_refuses_entries_until_there_is_room),
         cmocka_unit_test(test_a_new_member_stops_while_messages_wait_for_its_first_segment),
         cmocka_unit_test(test_a_busy_follower_reads_what_has_arrived_before_it_campaigns),

@@ -354,9 +354,13 @@ tree_kill() { # a process and its children, by pid
 
 ended() { ! kill -0 "$1" 2>/dev/null; }
 
+# Before a test freezes file systems: processes that wait for one could not be killed.
+thaw_at_exit() { printf '%s\n' "$@" >>"$WORK/to-thaw"; } # DIRECTORY..: in this order
+
 cluster_down() {
     local pid i ns
     : "${WORK:?}" "${GROUP:?}" "${CLUSTER:?}" # empty, they would match the whole machine
+    [ ! -e "$WORK/to-thaw" ] || xargs -n 1 fsfreeze -u <"$WORK/to-thaw" 2>/dev/null
     for pid in $(processes_below); do # daemons; conmon and what it watches
         tree_kill "$pid"
     done

@@ -66,10 +66,28 @@ static void take(struct member *m, const struct cert *cert, const struct trust *
     }
     m->identity.cert = *cert;
     m->identity.trust = *trust;
-    if (member_save(m) < 0 || links_set_identity(m->links, &m->identity) < 0) {
+    m->has_unused_cert = true;
+    saver_request(m, SAVE_WITH_IDENTITY);
+}
+
+/* With new roots, the links check their peers again, and send the roots to nodes that join or renew. */
+void cert_on_saved(struct member *m, int err)
+{
+    const struct cert *cert = &m->identity.cert;
+
+    if (err == 0)
+        err = links_set_identity(m->links, &m->identity);
+    if (!m->has_unused_cert) {
+        if (err < 0)
+            log_warn("member", "cannot store the cluster's root CA keys");
+        role_follow(m);
+        return;
+    }
+    if (err < 0) {
         m->cfg.on_failed(m->cfg.ctx, "cannot save the new certificate");
         return;
     }
+    m->has_unused_cert = false;
     member_show_cert(m);
     memcpy(m->description.issuer, cert->issuer, CLUSTER_KEY_LEN);
     m->description.cert_expires_at = cert->not_after;
@@ -153,7 +171,8 @@ void cert_check_renewal(struct member *m)
     mono_ns wait;
     int rc;
 
-    if (m->state != MEMBER_ACTIVE || m->is_closing || m->enroll != NULL)
+    if (m->state != MEMBER_ACTIVE || m->is_closing || m->enroll != NULL ||
+        m->saver.running == SAVE_WITH_IDENTITY || m->saver.due == SAVE_WITH_IDENTITY)
         return; /* called again when that has changed */
     wait = wait_of(m);
     if (wait == 0 && sign_own(m))

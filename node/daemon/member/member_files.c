@@ -34,7 +34,7 @@ const char *member_dir(const struct member *m, const char *name, char out[DAEMON
 
 /* Gossip needs this at each start, also on a full disk. The spare may keep the previous version, so
  * the file must hold no secret. */
-int member_save_file(const struct member *m)
+int member_write_file(const struct member *m, const struct member_file *file)
 {
     char dir[DAEMON_PATH_MAX + 64];
     struct buf bytes;
@@ -43,11 +43,17 @@ int member_save_file(const struct member *m)
     buf_init(&bytes, MEMBER_FILE_LEN_MAX);
     rc = state_dir_make(member_dir(m, "member", dir));
     if (rc == 0)
-        rc = fields_encode(&member_file_type, &m->file, &bytes, NULL);
+        rc = fields_encode(&member_file_type, file, &bytes, NULL);
     if (rc == 0)
         rc = state_file_write_with_spare(path_of("%s/member", dir).text, buf_slice(&bytes));
     buf_deinit(&bytes);
     return rc;
+}
+
+int member_save_file(struct member *m)
+{
+    saver_finish(m);
+    return member_write_file(m, &m->file);
 }
 
 int member_save(struct member *m)
@@ -158,7 +164,7 @@ void member_wipe(struct member *m)
         log_error("member", "%s: cannot write new keys", dir);
     fields_deinit(&member_file_type, &m->file);
     fields_deinit(&cluster_record_type, &m->record);
-    m->has_record = m->has_unlock_key = false;
+    m->has_record = m->has_unlock_key = m->has_unused_cert = false;
     m->problems.duplicate_until = 0;
     sodium_memzero(m->data_key, sizeof(m->data_key));
     sodium_memzero(m->unlock_key, sizeof(m->unlock_key));

@@ -106,8 +106,7 @@ static void on_notice(void *ctx, const struct gossip_notice *notice)
         break;
     case GOSSIP_NOTICE_EPOCH:
         m->file.boot_epoch = notice->incarnation.epoch;
-        if (member_save_file(m) < 0)
-            log_warn("gossip", "cannot save the boot epoch");
+        saver_request(m, SAVE_FILE);
         break;
     case GOSSIP_NOTICE_CONFLICT:
         gossip_addr_format(&notice->addr, m->duplicate);

@@ -88,6 +88,22 @@ struct own_volumes {
     bool is_open, is_outdated;
 };
 
+/* member_saver.c */
+enum save_scope { SAVE_NOTHING, SAVE_FILE, SAVE_WITH_IDENTITY };
+
+struct saver {
+    enum save_scope running, due;
+    void (*then)(struct member *m);
+    uv_work_t work;
+
+    /* While a save runs: */
+    uv_mutex_t mutex; /* guards the rest */
+    struct member_file file;
+    struct identity identity; /* without the keys */
+    bool is_written;
+    int err;
+};
+
 struct member {
     struct member_config cfg;
     enum member_state state;
@@ -95,6 +111,8 @@ struct member {
 
     struct identity identity;
     struct member_file file;
+    struct saver saver;
+    bool has_unused_cert; /* `identity` has a new certificate, which is being saved */
     uint8_t data_key[DATA_KEY_LEN];
     uint8_t unlock_key[UNLOCK_KEY_LEN]; /* what encrypts the keys on disk, while autolock is on */
     bool has_unlock_key;
@@ -241,7 +259,9 @@ void restore_call_workers(
 /* member_files.c: state on disk. member_dir writes the path of a folder to `out`. */
 const char *member_dir(const struct member *m, const char *name, char out[DAEMON_PATH_MAX + 64]);
 NODISCARD int member_save(struct member *m);
-NODISCARD int member_save_file(const struct member *m); /* without the identity */
+NODISCARD int member_save_file(struct member *m); /* without the identity */
+NODISCARD int member_write_file(const struct member *m,
+                                const struct member_file *file); /* on any thread */
 NODISCARD int member_read_file(struct member *m);
 NODISCARD int member_read_data_key(struct member *m);
 NODISCARD int member_save_data_key(const struct member *m);
@@ -250,6 +270,12 @@ NODISCARD int member_read_identity(struct member *m);
 void member_remove_dir(const struct member *m,
                        const char *name); /* with its contents, if it exists */
 void member_wipe(struct member *m); /* deletes the state of a cluster that the node has left */
+
+/* member_saver.c. Unlike member_save(), a request does not wait for the disk. */
+void saver_request(struct member *m, enum save_scope scope);
+bool saver_is_busy(const struct member *m);
+void saver_then(struct member *m, void (*then)(struct member *m)); /* once it is no longer busy */
+void saver_finish(struct member *m); /* blocks until the running save is on disk */
 
 /* member.c: this node's id in Raft according to a store; 0: none */
 uint64_t member_raft_id_in(const struct member *m, const struct store *s);
@@ -306,6 +332,8 @@ void enroll_on_request(void *ctx, const struct link_enrollment *request);
 NODISCARD int cert_sign(const struct cluster *cluster, struct cert *cert);
 
 /* member_cert.c: this node's certificate */
+void cert_on_saved(struct member *m,
+                   int err);               /* the identity is on disk, unless `err` is negative */
 void cert_check_renewal(struct member *m); /* requests a new one, now or when it is due */
 
 /* member_managers.c: the list of managers for the next start and for renewals */

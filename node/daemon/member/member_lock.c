@@ -63,6 +63,7 @@ static void set(struct member *m, const uint8_t *key, uint64_t index)
             (void)save_index(m, index);
         return;
     }
+    saver_finish(m);
     rc = save_index(m, index);
     if (rc == 0)
         rc = key == NULL ? unlock(m) : lock(m, key);

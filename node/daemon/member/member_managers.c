@@ -3,8 +3,6 @@
  * may all have been replaced. */
 #include <string.h>
 
-#include "base/err.h"
-#include "base/log.h"
 #include "node/daemon/member/member_impl.h"
 
 static size_t find(const struct member *m, const struct id *node)
@@ -23,14 +21,6 @@ struct str_list managers_address(const struct member *m, const struct id *node)
     if (i >= m->file.managers.count || m->file.managers.count != m->file.manager_addrs.count)
         return (struct str_list){ 0 };
     return (struct str_list){ .items = &m->file.manager_addrs.items[i], .count = 1 };
-}
-
-static void save(struct member *m)
-{
-    int rc = member_save_file(m);
-
-    if (rc < 0)
-        log_warn("member", "cannot save the list of managers: %s", err_text(rc));
 }
 
 void managers_add(struct member *m, const struct peer *peer)
@@ -54,7 +44,7 @@ void managers_add(struct member *m, const struct peer *peer)
             str_clear(&m->file.managers.items[--m->file.managers.count]);
     }
     if (rc == 0)
-        save(m);
+        saver_request(m, SAVE_FILE);
 }
 
 static void take_out(struct str_list *list, size_t i)
@@ -74,5 +64,5 @@ void managers_remove(struct member *m, const struct id *node)
         return;
     take_out(&m->file.managers, i);
     take_out(&m->file.manager_addrs, i);
-    save(m);
+    saver_request(m, SAVE_FILE);
 }

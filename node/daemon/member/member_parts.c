@@ -663,6 +663,10 @@ static void reset_membership(struct member *m)
 
 static void after_close(struct member *m)
 {
+    if (saver_is_busy(m)) {
+        saver_then(m, after_close);
+        return;
+    }
     init_forget(m);
     detour_end(m, NULL);
     gossip_link_free(m->gossip_link);

@@ -142,7 +142,8 @@ static int move(struct member *m)
     if (m->gossip != NULL && gossip_addr_parse(m->description.gossip_addr, &addr) == 0)
         gossip_driver_address(m->gossip, &addr);
     traffic_describe(m);
-    return member_save_file(m);
+    saver_request(m, SAVE_FILE);
+    return 0;
 }
 
 void paths_tick(struct member *m)

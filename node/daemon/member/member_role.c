@@ -63,7 +63,7 @@ void role_follow(struct member *m)
     if (m->has_record && m->record.role == ROLE_MANAGER && m->record.raft_id != 0 &&
         m->record.raft_id != m->file.lost_raft_id && m->manager == NULL &&
         m->identity.cert.role == ROLE_MANAGER && m->state == MEMBER_ACTIVE && !m->is_closing &&
-        m->departure.done == NULL) {
+        m->departure.done == NULL && !m->has_unused_cert) {
         if (m->file.raft_id != m->record.raft_id) { /* left from an earlier promotion */
             damage_set_aside(m);
             member_remove_dir(m, "raft");
@@ -89,25 +89,22 @@ void role_on_removed(void *ctx)
     log_info("member", "demoted to worker");
     m->removed_raft_id = m->file.raft_id;
     m->file.raft_id = 0;
-    if (member_save(m) < 0)
-        log_warn("member", "cannot save the new role");
-    member_stop_manager(m);
+    /* The manager's files are deleted when it has stopped, so the new role must be on disk first. */
+    m->closing_manager = true;
+    saver_request(m, SAVE_WITH_IDENTITY);
+    saver_then(m, member_stop_manager);
 }
 
-/* The links check their peers again with the new roots, and send them to nodes that join or
- * renew. */
-static int take_trust(struct member *m, const struct cluster_record *record)
+static void take_trust(struct member *m, const struct cluster_record *record)
 {
     struct trust trust = ca_trust(&m->identity.trust, record->roots.items, record->roots.count);
-    int rc;
 
     if (trust.root_count == 0 ||
         (trust.root_count == m->identity.trust.root_count &&
          memcmp(trust.roots, m->identity.trust.roots, sizeof(trust.roots)) == 0))
-        return 0;
+        return;
     m->identity.trust = trust;
-    rc = member_save(m);
-    return rc < 0 ? rc : links_set_identity(m->links, &m->identity);
+    saver_request(m, SAVE_WITH_IDENTITY);
 }
 
 void role_on_cluster(void *ctx, const struct cluster_record *record)
@@ -121,8 +118,7 @@ void role_on_cluster(void *ctx, const struct cluster_record *record)
     m->record = copy;
     m->has_record = true;
     member_list_complete(&m->members);
-    if (take_trust(m, record) < 0)
-        log_warn("member", "cannot store the cluster's root CA keys");
+    take_trust(m, record);
     member_open_gossip(m, record);
     if (m->manager != NULL && !m->closing_manager)
         manager_assigned(m->manager, record);

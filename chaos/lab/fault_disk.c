@@ -1,4 +1,4 @@
-/* chaos/lab/fault_disk.c - Disks that are full, read-only, old or damaged, and the check of their images. */
+/* chaos/lab/fault_disk.c - Disks that are full, paused, read-only, old or damaged, and the check of their images. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -6,9 +6,12 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
+
+#include <linux/fs.h>
 
 #include "base/err.h"
 #include "base/prng.h"
@@ -78,6 +81,42 @@ static void full_hold(struct guard *g)
 const struct fault_work work_disk_full = { .begin = full_begin,
                                            .hold = full_hold,
                                            .end = full_end };
+
+/* --- disk-pause: the kernel holds every writer, also those in containers */
+
+static int frozen = -1; /* the disk's top folder; one per process */
+
+static int pause_begin(struct guard *g)
+{
+    frozen = lab_disk_open(&g->machine->disk);
+    if (frozen < 0 || ioctl(frozen, FIFREEZE, 0) < 0)
+        return errmsg_system(&g->why, frozen < 0 ? frozen : err_errno(),
+                             "cannot freeze the node's disk");
+    return 0;
+}
+
+static int pause_end(struct guard *g)
+{
+    const int top = frozen >= 0 ? frozen : lab_disk_open(&g->machine->disk);
+
+    if (top >= 0)
+        (void)ioctl(top, FITHAW, 0); /* fails if the disk is not frozen */
+    fd_close(top);
+    frozen = -1;
+    return 0;
+}
+
+/* A process that waits for a frozen disk cannot be killed, so a loss of power ends the pause. */
+static void pause_hold(struct guard *g)
+{
+    while (guard_wait(g, LOOK_MS * NS_PER_MS))
+        if (g->machine->disk.is_down && frozen >= 0)
+            IGNORE(pause_end(g));
+}
+
+const struct fault_work work_disk_pause = { .begin = pause_begin,
+                                            .hold = pause_hold,
+                                            .end = pause_end };
 
 /* --- old-disk: a copy at the beginning, which replaces the disk at the end */
 

@@ -35,6 +35,7 @@ static const struct fault_work *const works[FAULT_KIND_COUNT] = {
     [FAULT_UPDATE] = &work_remote,
     [FAULT_SCALE] = &work_remote,
     [FAULT_DISK_HANG] = &work_preload,
+    [FAULT_DISK_PAUSE] = &work_disk_pause,
     [FAULT_DISK_READ_ONLY] = &work_read_only,
     [FAULT_KILL_MIRROR] = &work_kill_mirror,
     [FAULT_ROT] = &work_rot,

@@ -65,6 +65,7 @@ enum {
     X(DISK_SLOW, "disk-slow", 0, "every flush to disk takes longer")                              \
     X(DISK_ERROR, "disk-error", 0, "writes to the node's state fail")                             \
     X(DISK_HANG, "disk-hang", 0, "writes to the node's state wait until the end")                 \
+    X(DISK_PAUSE, "disk-pause", 0, "the node's file system is frozen, as for a snapshot")         \
     X(DISK_READ_ONLY, "disk-read-only", 0,                                                        \
       "the disk is read-only, and the node reboots at the end")                                   \
     X(OLD_DISK, "old-disk", FAULT_BRIEF, "the node restarts with its first state")                \

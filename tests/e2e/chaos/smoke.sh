@@ -28,6 +28,7 @@ lab leader-killed || fail "leader-killed"
 wait $other || { cat "$work/other"; fail "leader-cut-off, beside another lab"; }
 cat "$work/other"
 lab volume-without-power || fail "volume-without-power"
+lab disk-paused || fail "disk-paused"
 lab link-disordered || fail "link-disordered"
 lab nodes-without-power || fail "nodes-without-power"
 [ "$(jq -r .passed "$work/leader-killed.json")" = true ] || fail "the report says something else"

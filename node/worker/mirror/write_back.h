@@ -9,7 +9,8 @@
 #include "base/errmsg.h"
 #include "base/sys/clock.h"
 
-/* Runs until nothing is mounted on `target`. Returns at once if the copy in `dir` has such a process already. */
+/* Runs until nothing is mounted on `target`. Returns at once if the copy in `dir` has such a process already.
+ * The process must exit afterwards. */
 NODISCARD int write_back_run(const char *dir, const char *target, struct errmsg *why);
 
 /* Returns the time before which all writes are flushed; MONO_NEVER: the copy has no such process. It does not

@@ -42,6 +42,7 @@ expect_prints "$task" rows 1 db
 expect_success '^[3-6][0-9]{7}$' sh -c 'echo $(($(stat -fc "%b * %S" "$0")))' "$(mounted_on 2)"
 echo after | dd of="$(mounted_on 2)/mirrored" conv=fsync status=none
 expect_success 'both copies of volume data are intact$' shoal 1 volume verify data
+expect_exit 0 dd if="$(echo "$(volumes_of 2)"/.mirrors/*/image)" iflag=direct bs=4k count=1 of=/dev/null # as after a read error
 expect_exit 0 shoal 1 volume mirror --writes sync data
 expect_success ' rw,sync,' cat "/proc/$(cat "$WORK/2/mounts.pid")/mountinfo"
 expect_exit 0 shoal 1 volume mirror --writes async data
@@ -148,6 +149,17 @@ mkdir "$WORK/app"
 printf 'FROM web:1\nRUN echo built >/new && busybox rm /bin/seq\n' >"$WORK/app/Dockerfile"
 expect_exit 0 whole_shoal 1 image build -t built "$WORK/app"
 expect_prints built run built sh -c '[ ! -e /bin/seq ] && cat /new'
+
+say "-- a snapshot: as a guest agent does, freeze each mount of a disk from the newest to the oldest"
+on_h2() { nsenter -t "$(cat "$WORK/2/mounts.pid")" -m "$@"; }
+mkdir "$WORK/media"
+on_h2 mount --bind "$WORK/media" "$WORK/media"
+mounts=$(on_h2 awk '$3 !~ /^0:/ { print $5 }' /proc/self/mountinfo)
+expect_success /_data echo "$mounts"
+(for at in $(busybox tac <<<"$mounts"); do on_h2 fsfreeze -f "$at" 2>/dev/null || :; done; : >/run/frozen) &
+within 60 test -e /run/frozen >/dev/null || { fsfreeze -u /tmp; fail "the freeze does not end"; }
+fsfreeze -u /tmp || fail "the disk was not frozen in the end"
+expect_exit 0 fsfreeze -u "$(mounted_on 2)"
 
 say "-- the holder of the volume is lost"
 expect_mirror_on 1

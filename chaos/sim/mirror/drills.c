@@ -94,6 +94,36 @@ static void drill_comparison(struct mirror_world *w)
                  "a comparison counts a damaged block as undecided");
 }
 
+/* Neither disk stores one sector, however often it is written. */
+static void drill_permanent_damage(struct mirror_world *w)
+{
+    const size_t sector = any_sector(w), other = (sector + SECTORS / 2) % SECTORS;
+    struct host *holder = holder_of(w), *mirror = mirror_of(w);
+    struct mirror_status status;
+
+    holder->disk.damage[sector] = mirror->disk.damage[other] = DAMAGE_PERMANENT;
+    world_demand(w, read_sector(w, sector) == 0,
+                 "a read does not get the mirror's data of a sector that cannot be repaired");
+    world_write(holder, sector, 1, /*flushes=*/true);
+    world_run_steps(w, 200);
+    world_demand(w, read_sector(w, sector) == 0,
+                 "a read gets a substitute that a write has outdated");
+    compare_in_full(w);
+    status = replica_status(holder->replica);
+    world_demand(w, status.repaired == 0 && status.mended == 0,
+                 "a repair that the disk has not stored is counted");
+    world_demand(w, status.unrepaired == SECTOR_LEN && status.unmended == 2 * SECTOR_LEN,
+                 "a repair that the disk has not stored is not reported");
+    holder->disk.damage[sector] = mirror->disk.damage[other] = DAMAGE_UNREADABLE;
+    compare_in_full(w);
+    await_health(w, "a comparison does not try a failed repair again");
+    status = replica_status(holder->replica);
+    world_demand(w,
+                 status.repaired == SECTOR_LEN && status.mended == 2 * SECTOR_LEN &&
+                     status.unrepaired + status.unmended == 0,
+                 "a repair that the disk has stored is not counted");
+}
+
 /* The mirror has other data with a right checksum, which only the comparison can find. */
 static void drill_undecided(struct mirror_world *w)
 {
@@ -301,6 +331,7 @@ void run_drills(struct mirror_world *w)
         break;
     case 1:
         drill_comparison(w);
+        drill_permanent_damage(w);
         break;
     case 2:
         w->is_drilling = true;

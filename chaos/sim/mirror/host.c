@@ -29,7 +29,7 @@ static int read_image(void *ctx, uint64_t offset, uint8_t *out, size_t len)
         const enum damage damage = h->disk.damage[offset / SECTOR_LEN + i];
 
         out[i * SECTOR_LEN + 3] ^= damage == DAMAGE_NONE ? 0 : 0x40;
-        err = damage == DAMAGE_UNREADABLE ? -EIO : err;
+        err = damage >= DAMAGE_UNREADABLE ? -EIO : err;
     }
     return err;
 }
@@ -40,7 +40,8 @@ static int write_image(void *ctx, uint64_t offset, struct slice data)
 
     memcpy(&h->cache.image.sectors[offset / SECTOR_LEN], data.ptr, data.len);
     for (size_t i = 0; i < data.len / SECTOR_LEN; i++)
-        h->disk.damage[offset / SECTOR_LEN + i] = DAMAGE_NONE;
+        if (h->disk.damage[offset / SECTOR_LEN + i] != DAMAGE_PERMANENT)
+            h->disk.damage[offset / SECTOR_LEN + i] = DAMAGE_NONE;
     return host_use_disk(h);
 }
 

@@ -60,8 +60,8 @@ struct disk {
     struct files files;
     struct replica_state state;
     uint8_t bitmaps[BITMAP_COUNT][MARKS_LEN];
-    /* Damage lasts until the sector is written. `files` has the right content all the same. */
-    enum damage { DAMAGE_NONE, DAMAGE_ROT, DAMAGE_UNREADABLE } damage[SECTORS];
+    /* Damage lasts until the sector is written, unless it is permanent. `files` has the right content all the same. */
+    enum damage { DAMAGE_NONE, DAMAGE_ROT, DAMAGE_UNREADABLE, DAMAGE_PERMANENT } damage[SECTORS];
 };
 
 struct flush {

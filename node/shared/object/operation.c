@@ -227,6 +227,9 @@ static int describe_verified(struct operation *op, const struct volume *v)
                              "volume %s has damaged blocks that neither copy can supply, in %s; "
                              "replace those files, or restore a backup",
                              v->name, m->lost_files);
+    if (mirror_unrepaired_copy(m) != NULL)
+        return operation_say(op, OUTCOME_FAILED, MIRROR_UNREPAIRED "; replace that disk", v->name,
+                             mirror_unrepaired_copy(m));
     if (m->undecided > 0)
         return operation_say(op, OUTCOME_FAILED,
                              MIRROR_UNDECIDED "; check it with the application's own tools",
@@ -285,6 +288,14 @@ static int describe_fsck(struct operation *op, const struct volume *v)
                              v->name);
     case FSCK_DAMAGED:
     case FSCK_FAILED:
+        /* The holder's error also names its log, but may arrive in a later report than the outcome. */
+        if (m->fsck.outcome == FSCK_DAMAGED && str_is_empty(m->failure) &&
+            str_is_empty(m->of_holder.error))
+            return operation_say(
+                op, OUTCOME_FAILED,
+                "volume %s: its file system has errors whose repair may drop files; "
+                "accept that with `shoal volume fsck --force %s`",
+                v->name, v->name);
         return operation_say(
             op, OUTCOME_FAILED, "volume %s: %s", v->name,
             str_or(m->failure,

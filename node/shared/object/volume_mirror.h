@@ -84,11 +84,13 @@ FIELDS_STRUCT(fsck_result, FSCK_RESULT_FIELDS);
 FIELDS_STRUCT(mirror_command, MIRROR_COMMAND_FIELDS);
 
 /* The progress of a full comparison. */
-#define MIRROR_SCRUB_FIELDS(X, S)                                                         \
-    X(S, 1, U64, ANY, number, NULL, OPTIONAL)                                             \
-    X(S, 2, U64, ANY, next_extent, NULL, OPTIONAL)                                        \
-    X(S, 3, U64, ANY, mended, NULL, OPTIONAL)    /* bytes that were sent to the mirror */ \
-    X(S, 4, U64, ANY, undecided, NULL, OPTIONAL) /* those of them that no checksum spoke against */
+#define MIRROR_SCRUB_FIELDS(X, S)                                                      \
+    X(S, 1, U64, ANY, number, NULL, OPTIONAL)                                          \
+    X(S, 2, U64, ANY, next_extent, NULL, OPTIONAL)                                     \
+    X(S, 3, U64, ANY, mended, NULL, OPTIONAL) /* bytes that were sent to the mirror */ \
+    X(S, 5, U64, ANY, unmended, NULL,                                                  \
+      OPTIONAL) /* other such bytes, which its disk has not stored */                  \
+    X(S, 4, U64, ANY, undecided, NULL, OPTIONAL) /* sent bytes that no checksum spoke against */
 FIELDS_STRUCT(mirror_scrub, MIRROR_SCRUB_FIELDS);
 
 /* The first few sectors that are known to be damaged in both copies. Each slot has the sector's number
@@ -140,6 +142,8 @@ bool mirror_losses_are_none(const struct mirror_losses *l);
     X(S, 30, STRUCT, fsck_result, fsck, NULL, OPTIONAL)                                            \
     X(S, 31, U32, RANGE(0, 100), used_percent, NULL, OPTIONAL) /* of its blocks or inodes */       \
     X(S, 32, BOOL, ANY, syncs_writes, NULL, OPTIONAL)                                              \
+    X(S, 50, U64, ANY, unrepaired, NULL, OPTIONAL) /* bytes that the holder's disk has refused */  \
+    X(S, 51, U64, ANY, unmended, NULL, OPTIONAL)   /* as in mirror_scrub */                        \
     X(S, 34, STRUCT, points_status, points, NULL, OPTIONAL)                                        \
     X(S, 33, U32, ANY, lag_s, NULL, OPTIONAL) /* of writes that nobody syncs; 0: it has no limit */
 FIELDS_STRUCT(mirror_status, MIRROR_STATUS_FIELDS);
@@ -223,6 +227,10 @@ FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
     X(S, 39, BOOL, ANY, cannot_sync_writes, "CannotSyncWrites", OPTIONAL) /* a node is too old */  \
     X(S, 40, STR, LEN(COPY_ERROR_MAX), missing, "Missing", OPTIONAL) /* since the last failover */ \
     X(S, 41, STRUCT, volume_points, points, "Points", OPTIONAL)                                    \
+    X(S, 50, ID, ANY, unrepaired_on, "UnrepairedOn",                                               \
+      OPTIONAL) /* a holder whose disk refuses repairs */                                          \
+    X(S, 51, ID, ANY, unmended_on, "UnmendedOn",                                                   \
+      OPTIONAL) /* a mirror whose disk did so in the last comparison */                            \
     X(S, 19, LIST_STR, COUNT(MIRROR_IMAGES_MAX), images, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_mirror, VOLUME_MIRROR_FIELDS);
 
@@ -249,6 +257,22 @@ FIELDS_STRUCT(mirror_request, MIRROR_REQUEST_FIELDS);
 #define MIRROR_UNDECIDED                                                                    \
     "the copies of volume %s differed in %.0f kB, and no checksum showed which was right; " \
     "both now have the holder's data"
+
+/* A format for the volume's name, and "holder" or "mirror". */
+#define MIRROR_UNREPAIRED                                                                     \
+    "volume %s has blocks that the disk of its %s does not store even when they are written " \
+    "again, "                                                                                 \
+    "so only the other copy has them"
+
+/* Returns "holder" or "mirror" if that copy's disk refuses repairs, and otherwise NULL. */
+static inline const char *mirror_unrepaired_copy(const struct volume_mirror *m)
+{
+    if (!id_is_none(&m->unrepaired_on) && id_equal(&m->unrepaired_on, &m->set.holder.node_id))
+        return "holder";
+    if (!id_is_none(&m->unmended_on) && id_equal(&m->unmended_on, &m->set.mirror.node_id))
+        return "mirror";
+    return NULL;
+}
 
 #define MIRROR_CANNOT_SYNC_WRITES                                                            \
     "its writes do not wait for the mirror, because its holder or a manager runs a version " \

@@ -13,6 +13,7 @@
 #include <sodium.h>
 
 #include "base/byte_order.h"
+#include "base/check.h"
 #include "base/err.h"
 #include "base/sys/file.h"
 #include "base/unconst.h"
@@ -210,9 +211,34 @@ void mirror_image_close(struct mirror_image *m)
     sodium_memzero(m->header.secret, sizeof(m->header.secret));
 }
 
+/* Reads one sector without the page cache. The flag changes nothing for the thread that syncs the image. */
+static int read_sector_directly(int fd, uint64_t offset, uint8_t *out)
+{
+    _Alignas(MIRROR_SECTOR_LEN) uint8_t sector[MIRROR_SECTOR_LEN];
+    const int flags = fcntl(fd, F_GETFL);
+    int rc;
+
+    if (flags < 0 || fcntl(fd, F_SETFL, flags | O_DIRECT) < 0)
+        return -EIO;
+    rc = read_at(fd, offset, sector, sizeof(sector));
+    CHECK(fcntl(fd, F_SETFL, flags) == 0);
+    if (rc == 0)
+        memcpy(out, sector, sizeof(sector));
+    return rc;
+}
+
+/* The cache reads in pages of up to several MiB, and fails a whole page for one bad sector. So only a direct
+ * read shows whether a single sector is bad. */
 int mirror_image_read(const struct mirror_image *m, uint64_t offset, uint8_t *out, size_t len)
 {
-    return read_at(m->image_fd, offset, out, len);
+    int rc = read_at(m->image_fd, offset, out, len);
+
+    if (rc != -EIO || len % MIRROR_SECTOR_LEN != 0)
+        return rc;
+    for (size_t at = 0; at < len; at += MIRROR_SECTOR_LEN)
+        if (read_sector_directly(m->image_fd, offset + at, out + at) < 0)
+            return rc;
+    return 0;
 }
 
 int mirror_image_write(const struct mirror_image *m, uint64_t offset, struct slice data)

@@ -467,6 +467,23 @@ static void test_only_a_verification_ends_the_report_of_a_possible_loss(UNUSED v
     assert_false(doctor_says("volume a differed"));
 }
 
+static void test_a_disk_that_refuses_repairs_is_reported_until_it_takes_them(UNUSED void **state)
+{
+    begin_with_generations();
+    t.says[t.holder].unrepaired = 4 * KIB;
+    run(2);
+    assert_true(doctor_says("the disk of its holder does not store"));
+    t.says[t.holder].unrepaired = 0;
+    run(2);
+    assert_false(doctor_says("does not store"));
+    for (int is_mended = 0; is_mended < 2; is_mended++) {
+        t.says[t.holder].unmended = is_mended ? 0 : 32 * KIB;
+        assert_int_equal(ask("a", (struct mirror_request){ .verifies = true }), 0);
+        run(3);
+        assert_int_equal(doctor_says("the disk of its mirror does not store"), !is_mended);
+    }
+}
+
 static void test_lost_files_are_named_while_the_holder_reports_them(UNUSED void **state)
 {
     begin(2);
@@ -765,6 +782,8 @@ int main(void)
         cmocka_unit_test_teardown(
             test_a_verification_needs_checksums_on_both_copies_and_ends_warnings, end),
         cmocka_unit_test_teardown(test_only_a_verification_ends_the_report_of_a_possible_loss, end),
+        cmocka_unit_test_teardown(test_a_disk_that_refuses_repairs_is_reported_until_it_takes_them,
+                                  end),
         cmocka_unit_test_teardown(test_lost_files_are_named_while_the_holder_reports_them, end),
         cmocka_unit_test_teardown(test_the_label_is_refused_where_it_could_have_no_effect, end),
         cmocka_unit_test_teardown(

@@ -241,7 +241,7 @@ TEST(test_a_check_stops_the_task_and_tells_its_outcome)
     } rows[] = {
         { FSCK_CLEAN, false, OUTCOME_DONE, "has no errors" },
         { FSCK_REPAIRED, true, OUTCOME_DONE, "is repaired" },
-        { FSCK_DAMAGED, false, OUTCOME_FAILED, "e2fsck" },
+        { FSCK_DAMAGED, false, OUTCOME_FAILED, "fsck --force a" },
         { FSCK_FAILED, false, OUTCOME_FAILED, "e2fsck" },
     };
 

@@ -439,6 +439,7 @@ static void follow_damage(struct plan *p, struct volume_mirror *m, const struct 
     if (m->is_comparing && s->comparison == (uint64_t)m->compared_at) {
         m->compared_at = p->now.wall;
         m->mended = s->mended;
+        m->unmended_on = s->unmended > 0 ? m->set.mirror.node_id : (struct id){ "" };
         m->went_back_on = (struct id){ "" };
         if (m->is_verifying) {
             m->not_flushed_on = (struct id){ "" };
@@ -452,6 +453,7 @@ static void follow_damage(struct plan *p, struct volume_mirror *m, const struct 
     if (!s->is_serving)
         return;
     m->repaired = s->repaired;
+    m->unrepaired_on = s->unrepaired > 0 ? m->set.holder.node_id : (struct id){ "" };
     memcpy(files, s->lost_files, sizeof(s->lost_files));
     copy_set_error(p, &m->lost_files, files);
 }

@@ -353,6 +353,9 @@
     F(FINDING_MIRROR_MENDED, "volume_mirror", SEVERITY_WARNING, \
       "Blocks of one copy were damaged or differed, and were replaced from the other copy.", \
       "check the disks and the memory of both nodes; `shoal volume verify {VOLUME}` reads both copies") \
+    F(FINDING_MIRROR_UNREPAIRED, "volume_mirror", SEVERITY_ERROR, \
+      "The disk of one copy does not store blocks that were repaired from the other copy.", \
+      "move that copy away with `shoal volume move` or `shoal volume mirror {VOLUME} NODE`, and replace the disk") \
     F(FINDING_MIRROR_UNDECIDED, "volume_mirror", SEVERITY_ERROR, \
       "Blocks of the two copies differed, and no checksum showed which was right.", \
       "check the data with the application's own tools; `shoal volume verify {VOLUME}` ends this finding") \

@@ -35,6 +35,9 @@ static void check_damage(const struct store *s, const struct volume *v, struct c
     if (!str_is_empty(m->lost_files))
         finding_add_with(out, FINDING_MIRROR_DAMAGED, &v->id, PARTICULARS(v->name),
                          "volume %s has blocks that cannot be read, in %s", v->name, m->lost_files);
+    if (mirror_unrepaired_copy(m) != NULL)
+        finding_add_with(out, FINDING_MIRROR_UNREPAIRED, &v->id, PARTICULARS(v->name),
+                         MIRROR_UNREPAIRED, v->name, mirror_unrepaired_copy(m));
     if (m->undecided > 0)
         finding_add_with(out, FINDING_MIRROR_UNDECIDED, &v->id, PARTICULARS(v->name),
                          MIRROR_UNDECIDED, v->name, (double)m->undecided / 1e3);

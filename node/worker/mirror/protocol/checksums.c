@@ -178,11 +178,19 @@ bool checksums_write(struct replica *r, uint64_t offset, struct slice data)
 
 /* Reads from the image, and applies the writes that the undo log has accepted but not yet written
  * to the image. If one such write covers the whole range, the read succeeds even if the disk
- * fails. */
+ * fails. A sector that has a substitute can be read only by itself, and the disk is not asked for it. */
 static int read_image(struct replica *r, uint64_t offset, uint8_t *out, size_t len)
 {
-    const int rc = r->cfg.io->read(r->cfg.ctx, offset, out, len);
+    const uint8_t *substitute = substitutes_find(r, offset, len);
+    int rc;
 
+    if (substitute != NULL && len > r->cfg.sector_len)
+        return -EIO;
+    if (substitute != NULL) {
+        memcpy(out, substitute, len);
+        return 0;
+    }
+    rc = r->cfg.io->read(r->cfg.ctx, offset, out, len);
     return r->cfg.points != NULL && point_log_overlay(r->cfg.points, offset, out, len) ? 0 : rc;
 }
 

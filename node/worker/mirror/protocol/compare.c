@@ -7,6 +7,9 @@
  *     catching up         the extents that either replica has marked, when a connection begins
  *     a full comparison   all extents, from the disks and not their caches, when the managers ask
  *
+ * A full comparison compares an extent a second time after it has sent blocks of it, and after both disks
+ * have flushed them. Only the blocks that are equal then count as mended.
+ *
  * Invariant: the holder sends no damaged sector. It first tries to repair the sector from the mirror,
  * and sends a tombstone only if that has failed. */
 #include <string.h>
@@ -70,7 +73,7 @@ static void pass_extents(struct replica *r, uint64_t count)
 
     for (; count > 0; count--)
         c->remaining -= has_bit(r->to_compare, c->extent++);
-    c->unrepaired = 0;
+    c->unrepaired = c->sent = c->sent_flush = 0;
     c->is_peer_written = false;
     if (c->is_full)
         r->scrub.next_extent = c->extent;
@@ -114,12 +117,26 @@ static void send_differing_block(struct replica *r)
     else
         holder_send_write(r, offset, slice_of(r->block, block_len(r)));
     if (c->is_full) {
+        c->sent |= UINT64_C(1) << index;
         r->scrub.mended += block_len(r);
         r->scrub.undecided += (c->undecided >> index & 1) * block_len(r);
     }
     c->differing &= c->differing - 1;
-    if (c->differing == 0)
+    if (c->differing == 0 && c->is_full)
+        c->sent_flush = holder_request_flush(r);
+    else if (c->differing == 0)
         pass_extents(r, 1);
+}
+
+/* Takes the answer to the second comparison of an extent. The blocks that still differ are not sent again. */
+static void count_unmended(struct replica *r, uint64_t differing)
+{
+    const uint64_t len =
+        (uint64_t)__builtin_popcountll(differing & r->session.comparison.sent) * block_len(r);
+
+    r->scrub.mended -= len;
+    r->scrub.unmended += len;
+    pass_extents(r, 1);
 }
 
 /* Asks the mirror about space that was never written, so that neither replica has to read it. Returns
@@ -179,6 +196,10 @@ bool compare_receive(struct replica *r, const struct message *m)
     /* The answer must name no block beyond the extent. */
     if (m->value >> (r->cfg.extent_blocks - 1) > 1)
         return false;
+    if (c->sent_flush != 0) {
+        count_unmended(r, m->value);
+        return true;
+    }
     c->differing = m->value;
     c->undecided = m->data.len == sizeof(c->undecided) ? be_get(m->data.ptr, m->data.len) : 0;
     if (c->differing == 0)
@@ -202,6 +223,7 @@ static void begin_full_comparison(struct replica *r)
     if (r->scrub.number != r->comparison_due) {
         r->scrub = (struct mirror_scrub){ .number = r->comparison_due };
         r->repair.repaired = 0;
+        substitutes_remove_refused(r);
     }
     memset(r->to_compare, 0xff, bitmap_used(r));
     compare_begin(r, r->scrub.next_extent);
@@ -212,8 +234,8 @@ static void end_full_comparison(struct replica *r)
     r->comparison_done = r->scrub.number;
     r->mended = r->scrub.mended;
     r->undecided = r->scrub.undecided;
+    r->unmended = r->scrub.unmended;
     r->session.comparison.is_full = false;
-    (void)holder_request_flush(r); /* makes the mended blocks durable */
 }
 
 void compare_step(struct replica *r)
@@ -224,7 +246,8 @@ void compare_step(struct replica *r)
     while (c->differing != 0 && !r->repair.is_running && replica_can_write(r))
         send_differing_block(r);
     if (c->remaining > 0) {
-        if (c->differing != 0 || c->awaited != 0 || r->repair.is_running)
+        if (c->differing != 0 || c->awaited != 0 || r->repair.is_running ||
+            s->common < c->sent_flush)
             return;
         if (r->now >= c->continue_at)
             begin_extent(r);
@@ -238,7 +261,8 @@ void compare_step(struct replica *r)
         points_send_current(r);
         s->first_whole = holder_request_flush(r);
     } else if (c->is_full) {
-        end_full_comparison(r);
+        if (substitutes_are_checked(r))
+            end_full_comparison(r);
     } else if (is_full_comparison_due(r)) {
         begin_full_comparison(r);
     }

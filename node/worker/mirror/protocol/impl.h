@@ -53,6 +53,8 @@ struct comparison {
     uint64_t differing;   /* the blocks of `extent` that have yet to be sent */
     uint64_t undecided;   /* those of them that are not damaged at the mirror */
     uint64_t unrepaired;  /* the blocks of `extent` whose repair has failed */
+    uint64_t sent;        /* the blocks of `extent` that a full comparison has sent */
+    uint64_t sent_flush;  /* covers them; 0: some have yet to be sent */
     uint64_t blank_run;   /* the length of the run that BLANK has asked about */
     uint8_t awaited;      /* the kind of message that answers the last one; 0: none */
     bool is_peer_written; /* the mirror has said that `extent` is not blank */
@@ -123,6 +125,19 @@ struct repair {
     uint64_t repaired; /* bytes */
 };
 
+/* substitutes.c */
+#define SUBSTITUTE_BLOCKS 8 /* there is room for the sectors of so many blocks */
+
+struct substitutes {
+    struct substitute {
+        uint64_t offset;
+        uint64_t flush;  /* covers the write of the repair */
+        bool is_refused; /* the disk has not stored it */
+    } items[SUBSTITUTE_BLOCKS * 64];
+    size_t count;
+    uint8_t *data; /* a sector for each item */
+};
+
 /* points.c */
 struct points {
     struct points_command command;
@@ -161,7 +176,8 @@ struct replica {
     mono_ns whole_at;     /* when a mirror that had everything was last heard */
     mono_ns dial_at;
     struct repair repair;
-    uint64_t comparison_due, comparison_done, mended, undecided;
+    struct substitutes substitutes;
+    uint64_t comparison_due, comparison_done, mended, undecided, unmended;
     bool is_comparison_urgent;
 };
 
@@ -273,5 +289,14 @@ void repair_begin(struct replica *r, uint64_t block);
 bool repair_receive(struct replica *r, const struct message *m);
 void repair_note_write(struct replica *r, uint64_t offset, size_t len);
 void repair_step(struct replica *r);
+
+bool substitutes_have_room_for_block(const struct replica *r);
+void substitutes_add(struct replica *r, uint64_t offset, struct slice sector);
+void substitutes_remove(struct replica *r, uint64_t offset, size_t len);
+void substitutes_remove_refused(struct replica *r);
+const uint8_t *substitutes_find(const struct replica *r, uint64_t offset, size_t len);
+size_t substitutes_refused(const struct replica *r);
+bool substitutes_are_checked(const struct replica *r);
+void substitutes_check(struct replica *r);
 
 #endif /* NODE_WORKER_MIRROR_PROTOCOL_IMPL_H */

@@ -3,7 +3,8 @@
  *
  * One block is repaired at a time: the holder sends FETCH, and writes the good sectors of the answer
  * like any other write. A sector that the mirror cannot supply either is lost. Reads of it fail until
- * the application overwrites it, and nothing else is affected.
+ * the application overwrites it, and nothing else is affected. A sector counts as repaired only once
+ * it has been read back from the disk (substitutes.c).
  *
  * Invariants:
  *   - A sector is replaced only by its own present content: data that has the recorded checksum, or
@@ -110,6 +111,7 @@ int replica_read(struct replica *r, uint64_t offset, uint8_t *out, size_t len)
  * for the sectors that this write covers. */
 void repair_note_write(struct replica *r, uint64_t offset, size_t len)
 {
+    substitutes_remove(r, offset, len);
     r->repair.failed_sectors &= ~sectors_in(r, r->repair.failed_block, offset, len);
     if (r->session.awaits_block)
         r->session.overwritten |= sectors_in(r, r->repair.block, offset, len);
@@ -125,8 +127,10 @@ static bool take_sector(struct replica *r, uint64_t offset, struct slice sector)
         r->cfg.io->keep(r->cfg.ctx, offset, sector);
         return false;
     }
-    r->repair.repaired += sector.len;
-    return replica_write(r, offset, sector) == 0;
+    if (replica_write(r, offset, sector) < 0)
+        return false;
+    substitutes_add(r, offset, sector);
+    return true;
 }
 
 bool repair_receive(struct replica *r, const struct message *m)
@@ -175,11 +179,31 @@ static bool mirror_may_connect(const struct replica *r)
     return r->now - p->connected_at < SILENCE_NS || r->now - p->mirror_seen_at < REBOOT_NS;
 }
 
+/* Asks the mirror for the block, once there is room for its answer. A disk whose refused sectors leave no
+ * such room has failed. */
+static void fetch(struct replica *r)
+{
+    struct session *s = &r->session;
+
+    if (s->awaits_block)
+        return;
+    if (!substitutes_have_room_for_block(r)) {
+        if (substitutes_are_checked(r))
+            (void)replica_check(r, -EIO);
+        return;
+    }
+    replica_send(r, (struct message){ .kind = MESSAGE_FETCH, .at = r->repair.block });
+    s->awaits_block = true;
+    s->is_fetched_equal = compare_is_equal(r, r->repair.block);
+    s->overwritten = 0;
+}
+
 void repair_step(struct replica *r)
 {
     struct session *s = &r->session;
     struct repair *p = &r->repair;
 
+    substitutes_check(r);
     /* The time limits of a repair start here, and not at the failed read, because r->now is out
      * of date after a slow read. */
     if (p->failed_until == 0)
@@ -195,12 +219,7 @@ void repair_step(struct replica *r)
     if (p->connected_at == 0 || can_fetch(r))
         p->connected_at = r->now;
     if (can_fetch(r)) {
-        if (s->awaits_block)
-            return;
-        replica_send(r, (struct message){ .kind = MESSAGE_FETCH, .at = p->block });
-        s->awaits_block = true;
-        s->is_fetched_equal = compare_is_equal(r, p->block);
-        s->overwritten = 0;
+        fetch(r);
     } else if (!is_connected(r) && !p->has_reader) {
         /* Reads of the block's intact sectors must not wait for the mirror. The next connection repeats the repair. */
         p->is_running = false;

@@ -45,8 +45,8 @@ FIELDS_DEFINE(replica_state, REPLICA_STATE_FIELDS);
 int replica_new(const struct replica_config *cfg, struct replica **out)
 {
     const size_t entries_len = cfg->extent_blocks * cfg->block_sectors * REPLICA_CHECKSUM_LEN;
-    struct replica *r = calloc(1, sizeof(*r) + 2 * cfg->sector_len * cfg->block_sectors +
-                                      entries_len + 4 * cfg->bitmap_len);
+    const size_t blocks_len = (2 + SUBSTITUTE_BLOCKS) * cfg->sector_len * cfg->block_sectors;
+    struct replica *r = calloc(1, sizeof(*r) + blocks_len + entries_len + 4 * cfg->bitmap_len);
 
     if (r == NULL)
         return -ENOMEM;
@@ -55,7 +55,8 @@ int replica_new(const struct replica_config *cfg, struct replica **out)
     r->scrub = cfg->state.scrub;
     r->block = (uint8_t *)(r + 1);
     r->points.block = r->block + block_len(r);
-    r->checksums.entries = r->points.block + block_len(r);
+    r->substitutes.data = r->points.block + block_len(r);
+    r->checksums.entries = r->block + blocks_len;
     r->checksums.stale = r->checksums.entries + entries_len;
     r->checksums.written = r->checksums.stale + cfg->bitmap_len;
     r->recent = r->checksums.written + cfg->bitmap_len;
@@ -79,6 +80,7 @@ void replica_stop_serving(struct replica *r)
     if (r->is_serving)
         r->cfg.io->detach(r->cfg.ctx);
     r->is_serving = false;
+    r->substitutes.count = 0;
 }
 
 static int mark_all(struct replica *r)
@@ -288,6 +290,8 @@ struct mirror_status replica_status(const struct replica *r)
                                .went_back = r->cfg.state.went_back,
                                .has_refused_holder = r->generations.has_refused_holder,
                                .repaired = r->repair.repaired,
+                               .unrepaired = substitutes_refused(r) * r->cfg.sector_len,
+                               .unmended = r->unmended,
                                .losses = r->losses,
                                .points = points_status(r) };
 

@@ -1,0 +1,114 @@
+/* Keeps the sectors that a repair has fetched in memory, until the holder's disk has proved that it stores them.
+ * repair.c defines "repair", and replica.c the other terms.
+ *
+ *     unchecked -- the flush ends, and the disk returns the data --> removed, and counted as repaired
+ *         `------- the flush ends, and the disk does not ----------> refused, until the sector is written
+ *
+ * Reads take a substitute in the place of the disk's sector. So a read ends after one repair, whatever the
+ * disk does.
+ *
+ * Invariants:
+ *   - A substitute has the present content of its sector, because each write removes the substitutes that it covers.
+ *   - Only a replica that serves has substitutes. */
+#include <string.h>
+
+#include "base/check.h"
+#include "node/worker/mirror/protocol/impl.h"
+
+static uint8_t *data_of(const struct replica *r, size_t i)
+{
+    return r->substitutes.data + i * r->cfg.sector_len;
+}
+
+static bool is_within(const struct substitute *s, uint64_t offset, size_t len)
+{
+    return offset <= s->offset && s->offset < offset + len;
+}
+
+/* The last substitute takes the place of the removed one. */
+static void remove_at(struct replica *r, size_t i)
+{
+    struct substitutes *all = &r->substitutes;
+
+    all->items[i] = all->items[--all->count];
+    memmove(data_of(r, i), data_of(r, all->count), r->cfg.sector_len);
+}
+
+bool substitutes_have_room_for_block(const struct replica *r)
+{
+    return r->substitutes.count + r->cfg.block_sectors <= SUBSTITUTE_BLOCKS * r->cfg.block_sectors;
+}
+
+/* Call it right after the sector was written. The next flush that is requested covers that write. */
+void substitutes_add(struct replica *r, uint64_t offset, struct slice sector)
+{
+    struct substitutes *all = &r->substitutes;
+
+    CHECK(all->count < SUBSTITUTE_BLOCKS * r->cfg.block_sectors);
+    memcpy(data_of(r, all->count), sector.ptr, sector.len);
+    all->items[all->count++] = (struct substitute){ .offset = offset, .flush = r->requested + 1 };
+}
+
+void substitutes_remove(struct replica *r, uint64_t offset, size_t len)
+{
+    for (size_t i = r->substitutes.count; i-- > 0;)
+        if (is_within(&r->substitutes.items[i], offset, len))
+            remove_at(r, i);
+}
+
+/* The next read of such a sector asks the disk again, and repairs the sector once more if that fails. */
+void substitutes_remove_refused(struct replica *r)
+{
+    for (size_t i = r->substitutes.count; i-- > 0;)
+        if (r->substitutes.items[i].is_refused)
+            remove_at(r, i);
+}
+
+/* Returns the content of a sector in the range that has a substitute, or NULL. */
+const uint8_t *substitutes_find(const struct replica *r, uint64_t offset, size_t len)
+{
+    for (size_t i = 0; i < r->substitutes.count; i++)
+        if (is_within(&r->substitutes.items[i], offset, len))
+            return data_of(r, i);
+    return NULL;
+}
+
+size_t substitutes_refused(const struct replica *r)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < r->substitutes.count; i++)
+        count += r->substitutes.items[i].is_refused;
+    return count;
+}
+
+bool substitutes_are_checked(const struct replica *r)
+{
+    return substitutes_refused(r) == r->substitutes.count;
+}
+
+/* The whole extent leaves the cache, because the kernel keeps a large page that a range covers only in part. */
+static bool is_on_disk(struct replica *r, size_t i)
+{
+    const uint64_t offset = r->substitutes.items[i].offset;
+
+    r->cfg.io->uncache(r->cfg.ctx, offset / extent_len(r) * extent_len(r), extent_len(r));
+    return r->cfg.io->read(r->cfg.ctx, offset, r->block, r->cfg.sector_len) == 0 &&
+           memcmp(r->block, data_of(r, i), r->cfg.sector_len) == 0;
+}
+
+/* Reads back each sector whose flush has ended. */
+void substitutes_check(struct replica *r)
+{
+    for (size_t i = r->substitutes.count; i-- > 0;) {
+        struct substitute *s = &r->substitutes.items[i];
+
+        if (s->is_refused || s->flush > r->synced)
+            continue;
+        s->is_refused = !is_on_disk(r, i);
+        if (s->is_refused)
+            continue;
+        r->repair.repaired += r->cfg.sector_len;
+        remove_at(r, i);
+    }
+}

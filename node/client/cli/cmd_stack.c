@@ -21,8 +21,8 @@
 #include "node/client/stack/file/file.h"
 #include "node/client/stack/plan/apply.h"
 #include "node/client/stack/plan/deploy.h"
+#include "node/client/stack/plan/reading.h"
 #include "node/client/stack/plan/record.h"
-#include "node/client/stack/plan/warnings.h"
 
 #ifdef __APPLE__
 extern char **environ;
@@ -154,7 +154,8 @@ static void warn_of_override(const char *usual)
     }
 }
 
-static json_t *read_files(const struct args *a)
+/* Returns owned, and so is *out_services, as with stack_reading_read(). */
+static json_t *read_files(struct stack_api *api, const struct args *a, json_t **out_services)
 {
     static const char *const usual[] = { "compose.yaml", "compose.yml", "docker-compose.yaml",
                                          "docker-compose.yml" };
@@ -170,13 +171,13 @@ static json_t *read_files(const struct args *a)
     for (size_t i = 0; i < ARRAY_LEN(usual) && request.usual_file == NULL; i++)
         if (access(usual[i], F_OK) == 0)
             request.usual_file = usual[i];
-    if (request.files.count == 0 && request.usual_file != NULL && getenv("COMPOSE_FILE") == NULL)
-        warn_of_override(request.usual_file);
     if (host.dir == NULL) {
         (void)stack_report("cannot find the working directory; change to one that exists");
         return NULL;
     }
-    stack = stack_read_counting_warnings(&host, &request);
+    stack = stack_reading_read(api, &host, &request, out_services);
+    if (request.files.count == 0 && request.usual_file != NULL && getenv("COMPOSE_FILE") == NULL)
+        warn_of_override(request.usual_file);
     /* Lines that are appended to a file of the wrong name make a file that hides the real one. */
     for (size_t i = 0; stack == NULL && request.files.count == 0 &&
                        getenv("COMPOSE_FILE") == NULL && i < ARRAY_LEN(usual);
@@ -231,7 +232,7 @@ static bool read_policy(const struct args *a, enum stack_build_policy *out)
 /* The stack of the files, with the images that are built for it. Returns owned, or NULL. */
 static json_t *read_wanted(struct stack_api *api, const struct args *a, struct stack_builds *builds)
 {
-    json_auto_t *wanted = read_files(a);
+    json_auto_t *services = NULL, *wanted = read_files(api, a, &services);
 
     return wanted != NULL && read_logins(api, wanted, a) && stack_build(api, wanted, builds)
                ? json_incref(wanted)

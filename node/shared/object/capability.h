@@ -69,6 +69,9 @@ enum capability {
     CAPABILITY_AUXILIARY,      /* as a leader, it gives out no auxiliary address of a network */
     CAPABILITY_POINTS,         /* volume_points.h */
 
+    /* Since 0.15.0 */
+    CAPABILITY_COMPOSE, /* stacks that are read as Compose does, and project_files.h */
+
     CAPABILITY_COUNT
 };
 

@@ -44,6 +44,7 @@ struct service_spec;
 #define LABEL_CANARY                    "shoal.canary"
 #define LABEL_CANARY_CHECK              "shoal.canary.check"
 #define LABEL_DEVICES                   "shoal.devices"
+#define LABEL_FILES                     "shoal.files"
 #define LABEL_FOLLOW                    "shoal.follow"
 #define LABEL_FOLLOW_WINDOW             "shoal.follow.window"
 #define LABEL_HTTPS_ACME                "shoal.https.acme"
@@ -67,6 +68,7 @@ struct service_spec;
 #define LABEL_SCHEDULE_TIMEZONE         "shoal.schedule.timezone"
 #define LABEL_SIDECAR                   "shoal.sidecar"
 #define LABEL_SIDECARS                  "shoal.sidecars"
+#define LABEL_STACK_READING             "shoal.stack.reading"
 #define LABEL_STACK_RECORD              "shoal.stack.record"
 #define LABEL_STACK_VERSION_OF          "shoal.stack.version-of"
 #define LABEL_STANDBY_EVERY             "shoal.standby.every"
@@ -271,6 +273,9 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
     X(LABEL_SURVIVE, LABEL_ON_SERVICE, "false", "", "", \
       "the service is to survive the loss of any machine: Shoal mirrors its volumes, and chooses their sizes", \
       LABEL_IS_FLAG, LABEL_NEEDS(ONLINE_MIRRORS)) \
+    X(LABEL_STACK_READING, LABEL_ON_SERVICE, "", "", "", \
+      "`stack deploy` has read the stack's files as Docker Compose does, and keeps doing so", \
+      LABEL_IS_CHOICE("compose", "compose"), LABEL_NEEDS(COMPOSE), .is_written_by_shoal = true) \
     X(LABEL_PORTS_CLOSED, LABEL_ON_SERVICE, "false", "", "", \
       "keep the ports in ingress mode closed until the first change of the service, as `stack import` does", LABEL_IS_FLAG) \
     X(LABEL_VOLUME_TWO_WRITERS, LABEL_ON_SERVICE, "false", "", "", \
@@ -351,6 +356,9 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
     X(LABEL_SIDECARS, LABEL_ON_CONTAINER, "", "", "", \
       "run further containers in each task", LABEL_IS_TEXT("a JSON array"), LABEL_NEEDS(SIDECARS), \
       .own_option = "sidecar", .is_sensitive = true) \
+    X(LABEL_FILES, LABEL_ON_CONTAINER | LABEL_ON_SIDECAR, "", "", "", \
+      "the paths of a Compose project that the container mounts, and the images that have their files", \
+      LABEL_IS_TEXT("a JSON array"), LABEL_NEEDS(COMPOSE), .is_written_by_shoal = true) \
     X(LABEL_PRIVILEGED, LABEL_ON_CONTAINER | LABEL_ON_SIDECAR, "false", "", "", \
       "grant all capabilities and devices; a node needs --allow-privileged", LABEL_IS_FLAG, \
       LABEL_NEEDS(HOST_ACCESS), .own_option = "privileged") \

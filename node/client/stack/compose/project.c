@@ -17,6 +17,7 @@
 /* The project of the command line, or an included one. */
 struct loader {
     struct compose *c;
+    enum compose_reading reading;
     const struct str_list *profiles;
     const struct compose_value *files, *env_files; /* lists of paths */
     const char *dir;                               /* NULL: that of the first file */
@@ -249,6 +250,7 @@ static int include(const struct loader *outer, struct compose_value *document,
     struct compose_value *env_files = compose_get(entry, "env_file"), *included = NULL;
     const char *dir = compose_get_text(entry, "project_directory");
     struct loader l = { .c = outer->c,
+                        .reading = outer->reading,
                         .profiles = outer->profiles,
                         .files = files,
                         .env_files = env_files,
@@ -392,6 +394,8 @@ static int complete(struct loader *l, struct compose_value *root)
     int rc;
 
     compose_drop_resets(root);
+    if (l->reading == COMPOSE_OUTLINE)
+        return 0;
     services = compose_get(root, "services");
     rc = complete_data(l, compose_get(root, "secrets"));
     for (struct compose_value *s = compose_first(services); s != NULL && rc == 0; s = s->next) {
@@ -554,6 +558,7 @@ int compose_load(struct compose *c, const struct compose_request *request,
                          environment = { .kind = COMPOSE_MAP, .key = "environment" };
     const struct compose_scope outer = { .variables = &environment };
     struct loader l = { .c = c,
+                        .reading = request->reading,
                         .profiles = &request->profiles,
                         .files = &files,
                         .env_files = &env_files,
@@ -576,6 +581,7 @@ int compose_load(struct compose *c, const struct compose_request *request,
         rc = load(&l, &out->root);
     if (rc < 0)
         return rc;
+    out->reading = request->reading;
     out->home = compose_lookup(&l.scope, slice_of_str("HOME"));
     out->name = compose_lookup(&l.scope, slice_of_str(NAME_VARIABLE));
     if (out->name == NULL)

@@ -12,6 +12,13 @@
 #include "base/fields/fields.h"
 #include "node/client/stack/compose/tree.h"
 
+/* Where Docker's two programs give a file different meanings. */
+enum compose_reading {
+    COMPOSE_AS_SWARM,   /* as `docker stack deploy` does */
+    COMPOSE_AS_COMPOSE, /* as `docker compose up` does */
+    COMPOSE_OUTLINE, /* only the name and the keys, to choose between the two: no `env_file` is read */
+};
+
 struct compose_request {
     const char *name;          /* NULL: COMPOSE_PROJECT_NAME, the key `name`, or the directory */
     struct str_list files;     /* none: those of COMPOSE_FILE, or else `usual_file` */
@@ -19,12 +26,14 @@ struct compose_request {
     struct str_list env_files; /* none: .env next to the first file, if it exists */
     struct str_list profiles;  /* none: those of COMPOSE_PROFILES */
     char *const *environment;  /* KEY=VALUE; ends with NULL */
+    enum compose_reading reading;
 };
 
 struct compose_project {
     const char *name; /* "": it has none */
     const char *home; /* for paths that start with '~'; may be NULL */
     struct compose_value *root;
+    enum compose_reading reading;
 };
 
 /* Names the file that is read after all others if it exists: compose.shoal.yaml, if the first is compose.yaml. */

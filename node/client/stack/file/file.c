@@ -403,6 +403,8 @@ static void read_service(struct stack_reader *r, struct compose_value *service, 
     stack_file_service(r, service, spec);
     if (r->survives && stack_get(spec, "Labels", LABEL_SURVIVE) == NULL)
         set_label(spec, LABEL_SURVIVE, "true");
+    if (r->project->reading == COMPOSE_AS_COMPOSE)
+        set_label(spec, LABEL_STACK_READING, "compose");
     set_label(spec, STACK_LABEL, r->project->name);
     set_label(spec, STACK_IMAGE_LABEL, text_at(spec, STACK_CONTAINER ".Image"));
     (void)json_object_set_new(spec_at(r->stack, "After"), text_at(spec, "Name"), json_object());
@@ -468,4 +470,28 @@ json_t *stack_file_read(const struct compose_host *host, const struct compose_re
         stack = translate(&c, &project);
     compose_deinit(&c);
     return stack;
+}
+
+static void keep_quiet(UNUSED void *ctx, UNUSED const char *text)
+{
+}
+
+json_t *stack_file_outline(const struct compose_host *host, const struct compose_request *request)
+{
+    struct compose_host quiet = *host;
+    struct compose_request outline = *request;
+    struct compose_project project;
+    bool survives = false;
+    struct compose c;
+    json_t *result = NULL;
+
+    quiet.warn = keep_quiet;
+    outline.reading = COMPOSE_OUTLINE;
+    compose_init(&c, &quiet);
+    if (compose_load(&c, &outline, &project) == 0 && is_name(project.name) &&
+        compose_flag(&c, compose_get(compose_get(project.root, "x-shoal"), "survive"), &survives) ==
+            0)
+        result = json_pack("{s:s, s:b}", "Name", project.name, "Survives", survives);
+    compose_deinit(&c);
+    return result;
 }

@@ -56,6 +56,8 @@ void handle_stack_inspect(struct request *r)
     int rc;
 
     json_put(&b, "Managed", json_boolean(manager_lacking(store, CAPABILITY_STACKS) == NULL));
+    json_put(&b, "ReadsAsCompose",
+             json_boolean(manager_lacking(store, CAPABILITY_COMPOSE) == NULL));
     rc = st == NULL ? 0 : stack_read(store, st, clock_wall(), &shown);
     if (rc == 0 && st != NULL)
         rc = put_status(store, &shown, &b);

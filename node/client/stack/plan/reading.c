@@ -1,0 +1,90 @@
+/* Reads a stack's files twice: first only as far as is needed to ask the cluster, and then with the chosen meaning. */
+#include "node/client/stack/plan/reading.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "node/client/stack/plan/deploy.h"
+#include "node/client/stack/plan/warnings.h"
+
+enum compose_reading stack_reading_choose(const json_t *outline, const json_t *services,
+                                          const json_t *status)
+{
+    EACH_FIELD (s, services) {
+        if (stack_get(s.value, "Labels", LABEL_STACK_READING) != NULL)
+            return COMPOSE_AS_COMPOSE;
+    }
+    return json_object_size(services) == 0 && json_is_true(at(outline, "Survives")) &&
+                   json_is_true(at(status, "ReadsAsCompose"))
+               ? COMPOSE_AS_COMPOSE
+               : COMPOSE_AS_SWARM;
+}
+
+/* --- A host that remembers the texts that it has read */
+
+struct memory {
+    const struct compose_host *host;
+    json_t *texts; /* by path */
+};
+
+static int read_text(void *memory, const char *path, struct buf *out)
+{
+    const struct memory *m = memory;
+    const json_t *known = json_object_get(m->texts, path);
+    const size_t start = out->len;
+    int rc;
+
+    if (known != NULL)
+        return buf_append_slice(out, slice_of(json_string_value(known), json_string_length(known)));
+    rc = m->host->read_text(m->host->ctx, path, out);
+    if (rc == 0 && json_object_set_new_nocheck(
+                       m->texts, path,
+                       json_stringn_nocheck((const char *)out->ptr + start, out->len - start)) < 0)
+        return -ENOMEM;
+    return rc;
+}
+
+static int read_bytes(void *memory, const char *path, struct buf *out)
+{
+    const struct memory *m = memory;
+
+    return m->host->read_bytes(m->host->ctx, path, out);
+}
+
+static void warn(void *memory, const char *text)
+{
+    const struct memory *m = memory;
+
+    m->host->warn(m->host->ctx, text);
+}
+
+/* --- Reading */
+
+/* Returns owned: the specs of the stack's services by their names. NULL: the error has been printed. */
+static json_t *fetch_services(struct stack_api *api, const char *name)
+{
+    json_auto_t *list = stack_api_list(api, "services", name);
+    json_t *services = list == NULL ? NULL : json_object();
+
+    EACH_ITEM (s, list)
+        (void)json_object_set(services, text_at(s.value, "Spec.Name"), spec_at(s.value, "Spec"));
+    return services;
+}
+
+json_t *stack_reading_read(struct stack_api *api, const struct compose_host *host,
+                           struct compose_request *request, json_t **out_services)
+{
+    json_auto_t *texts = json_object(), *outline = NULL, *status = NULL;
+    struct memory m = { host, texts };
+    const struct compose_host remembering = { host->dir, &m, read_text, read_bytes, warn };
+
+    outline = stack_file_outline(&remembering, request);
+    *out_services = outline == NULL ? json_object() : fetch_services(api, text_at(outline, "Name"));
+    if (*out_services == NULL)
+        return NULL;
+    if (json_is_true(at(outline, "Survives")) && json_object_size(*out_services) == 0 &&
+        (status = stack_status(api, text_at(outline, "Name"))) == NULL)
+        return NULL;
+    request->reading = stack_reading_choose(outline, *out_services, status);
+    return stack_read_counting_warnings(&remembering, request);
+}

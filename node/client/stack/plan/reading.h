@@ -1,0 +1,21 @@
+/* node/client/stack/plan/reading.h - Chooses whether a stack's files are read as Swarm or as Compose does.
+ *
+ * The key `survive` selects Compose's meaning for a new stack. Each service records that in a label, so a later deploy
+ * from any computer reads the files alike, and a running stack never changes its meaning unasked. */
+#ifndef NODE_CLIENT_STACK_PLAN_READING_H
+#define NODE_CLIENT_STACK_PLAN_READING_H
+
+#include "node/client/stack/file/file.h"
+#include "node/client/stack/plan/api.h"
+
+/* `outline` is from stack_file_outline(), `services` has the specs that the cluster has for that stack by their
+ * names, and `status` is from stack_status(). Pure. */
+enum compose_reading stack_reading_choose(const json_t *outline, const json_t *services,
+                                          const json_t *status);
+
+/* Asks the cluster, sets request->reading, and reads the files so. Each file is opened only once, since it may be
+ * a pipe. Returns owned, and so is *out_services, which is as above. NULL: the errors have been printed. */
+json_t *stack_reading_read(struct stack_api *api, const struct compose_host *host,
+                           struct compose_request *request, json_t **out_services);
+
+#endif /* NODE_CLIENT_STACK_PLAN_READING_H */

@@ -25,6 +25,9 @@ void tree_remove_leftover(const char *path);
  * times too: links, devices, xattrs, hard links within it; no other file systems. */
 NODISCARD int tree_copy(int from_fd, int to_fd);
 
+/* Copies the rest of one open file to another, and shares blocks where the file system can. */
+NODISCARD int tree_copy_bytes(int from_fd, int to_fd);
+
 /* As opendir(3) below `dir_fd`, but follows no link. */
 DIR *tree_open_dir(int dir_fd, const char *name);
 

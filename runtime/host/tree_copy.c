@@ -68,7 +68,7 @@ static int copy_xattrs(int from_fd, int to_fd)
     return len < 0 && errno != ENOTSUP ? -errno : 0;
 }
 
-static int copy_contents(int from_fd, int to_fd)
+int tree_copy_bytes(int from_fd, int to_fd)
 {
     for (;;) {
         ssize_t n = copy_file_range(from_fd, NULL, to_fd, NULL, 1 << 30, 0);
@@ -115,7 +115,7 @@ static int copy_file(int from_dir, int to_dir, const char *name, const struct st
     if (from_fd < 0)
         return -errno;
     to_fd = openat(to_dir, name, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
-    rc = to_fd < 0 ? -errno : copy_contents(from_fd, to_fd);
+    rc = to_fd < 0 ? -errno : tree_copy_bytes(from_fd, to_fd);
     if (rc == 0)
         rc = copy_xattrs(from_fd, to_fd);
     if (rc == 0)

@@ -40,6 +40,13 @@ FIELDS_ENUM(container_propagation, CONTAINER_PROPAGATION_ENUM);
     X(ORIGIN_INHERITED, 2, "inherited") /* --volumes-from */
 FIELDS_ENUM(container_mount_origin, CONTAINER_MOUNT_ORIGIN_ENUM);
 
+/* How a volume gets the files of `fill_image`: runtime/volume/sent_files.h. */
+#define CONTAINER_FILL_ENUM(X)        \
+    X(CONTAINER_FILL_NONE, 0, "none") \
+    X(CONTAINER_FILL_ONCE, 1, "once") \
+    X(CONTAINER_FILL_UPDATE, 2, "update")
+FIELDS_ENUM(container_fill, CONTAINER_FILL_ENUM);
+
 /* Rows that apply to one kind only are marked. */
 #define CONTAINER_MOUNT_FIELDS(X, S)                                                              \
     X(S, 1, ENUM, container_mount_kind, kind, "Type", REQUIRED)                                   \
@@ -60,9 +67,16 @@ FIELDS_ENUM(container_mount_origin, CONTAINER_MOUNT_ORIGIN_ENUM);
     X(S, 15, BOOL, ANY, read_only_non_recursive, "ReadOnlyNonRecursive", OPTIONAL) /* bind */     \
     X(S, 16, BOOL, ANY, read_only_forced, "ReadOnlyForceRecursive", OPTIONAL)      /* bind */     \
     X(S, 17, ENUM, container_mount_origin, origin, "Origin", OPTIONAL)                            \
-    X(S, 18, BOOL, ANY, must_exist, NULL, OPTIONAL)    /* volume: it is not created */            \
-    X(S, 19, STR, LEN(255), words, NULL, OPTIONAL)     /* of -v, for inspections: "ro,z" */       \
-    X(S, 20, BOOL, ANY, was_anonymous, NULL, OPTIONAL) /* inherited volume */
+    X(S, 18, BOOL, ANY, must_exist, NULL, OPTIONAL)      /* volume: it is not created */          \
+    X(S, 19, STR, LEN(255), words, NULL, OPTIONAL)       /* of -v, for inspections: "ro,z" */     \
+    X(S, 20, BOOL, ANY, was_anonymous, NULL, OPTIONAL)   /* inherited volume */                   \
+    X(S, 21, ENUM, container_fill, fill, NULL, OPTIONAL) /* volume, and so are the next three */  \
+    X(S, 22, STR, LEN(CONTAINER_PATH_LEN_MAX), fill_image, NULL,                                  \
+      OPTIONAL) /* "": there are no files */                                                      \
+    X(S, 23, STR, LEN(255), fill_subpath, NULL,                                                   \
+      OPTIONAL) /* the file or folder at the top of that image */                                 \
+    X(S, 24, STR, LEN(255), fill_name, NULL,                                                      \
+      OPTIONAL) /* of that file in the volume; "": it is a folder */
 FIELDS_STRUCT(container_mount, CONTAINER_MOUNT_FIELDS);
 
 /* A secret or a config. Secret bytes live on a tmpfs of their own and are mounted read-only. */

@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "base/slice.h"
 #include "runtime/container/bundle/confinement.h"
+#include "runtime/container/bundle/fill.h"
 #include "runtime/container/bundle/image_mount.h"
 #include "runtime/container/bundle/propagation.h"
 #include "runtime/container/bundle/rootfs.h"
@@ -139,6 +140,19 @@ static int mount_subpath(const struct container *c, const struct container_mount
     return 0;
 }
 
+static int fill_volume(const struct container *c, const struct container_mount *m,
+                       const char *volume, struct errmsg *f)
+{
+    const int root = open_root(c);
+    int rc;
+
+    if (root < 0)
+        return errmsg_system(f, root, "root file system");
+    rc = bundle_fill_volume(c, (size_t)(m - c->record.spec.mounts.items), root, volume, f);
+    close(root);
+    return rc;
+}
+
 static int use_volume(struct container *c, const char *name, const struct container_mount *m,
                       const char *target, struct path *out, struct errmsg *f)
 {
@@ -151,9 +165,12 @@ static int use_volume(struct container *c, const char *name, const struct contai
                     m == NULL ? NULL : m->subpath, out, f);
     fd_close(image_fd);
     fd_close(root);
-    if (rc < 0 || m == NULL || str_is_empty(m->subpath))
+    if (rc < 0 || m == NULL)
         return rc;
-    rc = mount_subpath(c, m, out, f);
+    if (m->fill != CONTAINER_FILL_NONE)
+        rc = fill_volume(c, m, out->text, f);
+    if (rc == 0 && !str_is_empty(m->subpath))
+        rc = mount_subpath(c, m, out, f);
     if (rc < 0)
         volume_unuse(&c->rt->volumes, &user);
     return rc;

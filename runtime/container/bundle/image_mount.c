@@ -3,15 +3,21 @@
 #include "base/err.h"
 #include "runtime/container/bundle/rootfs.h"
 
+/* Returns the name of the image that a mount shows or is filled from, or "". */
+static const char *image_of(const struct container_mount *m)
+{
+    return str_or_empty(m->kind == CONTAINER_MOUNT_IMAGE ? m->source : m->fill_image);
+}
+
 static int resolve(struct container *c, const struct container_mount *m, struct errmsg *f)
 {
     struct image image;
-    int rc = image_resolve(&c->rt->images, m->source, &image, f);
+    int rc = image_resolve(&c->rt->images, image_of(m), &image, f);
 
     if (rc == ERR_NOT_FOUND) /* at that code clients would pull the container's own image */
         return errmsg_set(f, ERR_INVALID,
                           "mount %.200s: image %.200s is not on this node; pull it first",
-                          m->target, m->source);
+                          m->target, image_of(m));
     if (rc < 0)
         return rc;
     rc = str_map_set(&c->record.images, m->target, image.manifest.text);
@@ -25,7 +31,8 @@ int image_mounts_resolve(struct container *c, struct errmsg *f)
     int rc = 0;
 
     for (size_t i = 0; rc == 0 && i < mounts->count; i++) {
-        if (mounts->items[i].kind == CONTAINER_MOUNT_IMAGE)
+        if (mounts->items[i].kind == CONTAINER_MOUNT_IMAGE ||
+            !str_is_empty(mounts->items[i].fill_image))
             rc = resolve(c, &mounts->items[i], f);
     }
     return rc;

@@ -1,0 +1,135 @@
+/* Collects what runtime/volume/sent_files.h needs for one mount, and tells the container's log of the files that stay. */
+#include "runtime/container/bundle/fill.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "base/sys/clock.h"
+#include "base/time/time_text.h"
+#include "runtime/container/bundle/image_mount.h"
+#include "runtime/container/launch.h"
+#include "runtime/volume/sent_files.h"
+
+#define REPORTS_MAX 100 /* for one mount */
+
+struct reports {
+    const struct container *c;
+    const char *target;
+    unsigned count;
+};
+
+/* The user looks for the effect of a changed setting in the container's log. conmon has not opened that yet. */
+static void on_kept(void *reports, const char *path, const char *reason)
+{
+    struct reports *r = reports;
+    struct path name = path_of("%.1000s%.1000s", r->target, path);
+    char now[TIME_TEXT_MAX];
+    int fd;
+
+    if (r->c->record.spec.log_none || r->count++ >= REPORTS_MAX)
+        return;
+    for (char *at = name.text; *at != '\0'; at++)
+        *at = (unsigned char)*at < ' ' ? '?' : *at;
+    time_format(clock_wall_exact(), now);
+    fd = open(path_of("%s/log", r->c->state_dir.text).text,
+              O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+    if (fd >= 0)
+        (void)dprintf(fd, "%s stderr F shoal: %s stays as it is, because %s\n", now, name.text,
+                      reason);
+    fd_close(fd);
+}
+
+static int find_user(const struct container *c, int root_fd, struct sent_files *s, struct errmsg *f)
+{
+    const struct container_spec *spec = &c->record.spec;
+    struct user *user = calloc(1, sizeof(*user));
+    int rc;
+
+    if (user == NULL)
+        return errmsg_system(f, -ENOMEM, "container %s", id_of(c));
+    rc = launch_user_in(root_fd, spec_user_text(spec, &c->image), &spec->groups, user, f);
+    s->uid = user->uid;
+    s->gid = user->gid;
+    free(user);
+    return rc;
+}
+
+static int open_image(const struct container *c, size_t index, struct sent_files *s,
+                      struct errmsg *f)
+{
+    struct path dir;
+    const int rc = image_mount(c, index, &dir, f);
+
+    if (rc < 0)
+        return rc;
+    s->version = str_map_get(&c->record.images, c->record.spec.mounts.items[index].target);
+    s->from_dir = open(dir.text, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    return s->from_dir < 0 ? errmsg_system(f, -errno, "%s", dir.text) : 0;
+}
+
+/* A new subpath gets the owner of the volume. */
+static int make_subpath(int volume_fd, const char *subpath)
+{
+    int fd = file_open_in_root(volume_fd, subpath, O_PATH, 0), rc = 0;
+    struct stat top;
+
+    if (fd == -ENOENT && (rc = dir_make_in_root(volume_fd, subpath, 0755)) == 0) {
+        fd = file_open_in_root(volume_fd, subpath, O_RDONLY | O_DIRECTORY, 0);
+        rc = fd < 0                                                                 ? fd
+             : fstat(volume_fd, &top) < 0 || fchown(fd, top.st_uid, top.st_gid) < 0 ? -errno
+                                                                                    : 0;
+    }
+    fd_close(fd);
+    return rc;
+}
+
+/* The lock is on the directory above the data, which no container can open. */
+static int apply_alone(const struct sent_files *s, const char *volume, const char *subpath,
+                       struct errmsg *f)
+{
+    const int lock = open(path_of("%s/..", volume).text, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    const int fd = lock < 0 || flock(lock, LOCK_EX) < 0
+                       ? -1
+                       : open(volume, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int rc = fd < 0 ? errmsg_system(f, -errno, "%s", volume) : sent_files_apply(s, fd, f);
+
+    if (rc == 0 && s->to_name[0] == '\0' && !str_is_empty(subpath) &&
+        (rc = make_subpath(fd, subpath)) < 0)
+        errmsg_system(f, rc, "cannot make its folder %.300s", subpath);
+    fd_close(fd);
+    /* A child that another thread has just forked may have the descriptor too. */
+    if (lock >= 0)
+        (void)flock(lock, LOCK_UN);
+    fd_close(lock);
+    return rc;
+}
+
+int bundle_fill_volume(const struct container *c, size_t index, int root_fd, const char *volume,
+                       struct errmsg *f)
+{
+    const struct container_mount *m = &c->record.spec.mounts.items[index];
+    struct sent_files s = { .from_dir = -1,
+                            .from_name = str_or_empty(m->fill_subpath),
+                            .to_name = str_or_empty(m->fill_name),
+                            .version = "none",
+                            .updates = m->fill == CONTAINER_FILL_UPDATE,
+                            .hidden_dir =
+                                file_open_in_root(root_fd, m->target, O_RDONLY | O_DIRECTORY, 0),
+                            .on_kept = on_kept,
+                            .ctx = &(struct reports){ c, m->target, 0 } };
+    int rc = find_user(c, root_fd, &s, f);
+
+    if (rc == 0 && !str_is_empty(m->fill_image))
+        rc = open_image(c, index, &s, f);
+    if (rc == 0)
+        rc = apply_alone(&s, volume, m->subpath, f);
+    fd_close(s.from_dir);
+    fd_close(s.hidden_dir);
+    return rc < 0 ? errmsg_prefix(f, rc, "volume %s", str_or_empty(m->source)) : 0;
+}

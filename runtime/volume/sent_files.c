@@ -1,0 +1,425 @@
+/* Fills a volume with sent files, and later updates them.
+ *
+ * The top of a volume records the version that it has got, or that its first fill has begun. A file that may be
+ * updated records the digest with which it was sent. It is pristine while its content still has that digest.
+ *
+ * Invariants:
+ *   - After the first fill, only a pristine file is replaced.
+ *   - A file is removed only while the whole volume is pristine. A folder that the application writes to may be
+ *     one of data, and a checkout of the project may simply lack its files.
+ *   - Other containers may change the volume meanwhile, so no link in it is followed. */
+#include "runtime/volume/sent_files.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "base/sys/file.h"
+#include "runtime/host/digest.h"
+#include "runtime/host/tree.h"
+
+#define VERSION_ATTRIBUTE "trusted.shoal.files"
+#define DIGEST_ATTRIBUTE  "trusted.shoal.sent"
+#define FILLING           "filling" /* in the place of a version */
+#define TEMPORARY         ".shoal-sending"
+#define DEPTH_MAX         256
+
+struct walk {
+    const struct sent_files *s;
+    bool is_first;    /* the application has not used the volume yet */
+    bool is_pristine; /* as far as the walk has seen */
+    bool gives_away;  /* the files of `sender` go to the container's user */
+    uid_t sender;
+    unsigned depth;
+    char path
+        [PATH_TEXT_MAX]; /* below the top, of the present entry; after an error, of the one that has failed */
+};
+
+/* A folder of the sent files, and the same folder in the volume. `from` is -1 if it was not sent. */
+struct level {
+    struct walk *w;
+    int from, to;
+    int (*visit)(const struct level *l, const char *name);
+};
+
+static struct path path_at(int dir, const char *name)
+{
+    return path_of("/proc/self/fd/%d/%s", dir, name);
+}
+
+static int open_dir(int dir, const char *name)
+{
+    const int fd = openat(dir, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+
+    return fd < 0 ? -errno : fd;
+}
+
+static int visit_entry(void *level, UNUSED int dir_fd, const char *name)
+{
+    const struct level *l = level;
+    struct walk *w = l->w;
+    const size_t len = strlen(w->path);
+    int rc;
+
+    if (w->depth == DEPTH_MAX || len + 1 + strlen(name) >= sizeof(w->path))
+        return -ENAMETOOLONG;
+    w->path[len] = '/';
+    memcpy(w->path + len + 1, name, strlen(name) + 1);
+    w->depth++;
+    rc = l->visit(l, name);
+    w->depth--;
+    if (rc == 0)
+        w->path[len] = '\0';
+    return rc;
+}
+
+/* Visits the entries of `listed`, which is one of the level's two folders. */
+static int each_entry(struct level l, int listed)
+{
+    return dir_each(path_at(listed, ".").text, visit_entry, &l);
+}
+
+/* --- Digests */
+
+static int digest_file(int path_fd, struct digest_state *state)
+{
+    const int fd = open(path_of("/proc/self/fd/%d", path_fd).text, O_RDONLY | O_CLOEXEC);
+    uint8_t piece[16 * KIB];
+    ssize_t n = -1;
+    int rc;
+
+    while (fd >= 0 && (n = read(fd, piece, sizeof(piece))) > 0)
+        digest_update(state, slice_of(piece, (size_t)n));
+    rc = n < 0 ? -errno : 0;
+    fd_close(fd);
+    return rc;
+}
+
+/* Sets *out to the digest of a file's content or of a link's target, and to "" for anything else.  -ENOENT */
+static int digest_entry(int dir, const char *name, struct stat *out_st, struct digest *out)
+{
+    const int fd = openat(dir, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+    struct digest_state state;
+    struct path target = { "" };
+    int rc = fd < 0 || fstat(fd, out_st) < 0 ? err_errno() : 0;
+
+    *out = (struct digest){ "" };
+    digest_begin(&state);
+    if (rc == 0 && S_ISREG(out_st->st_mode)) {
+        rc = digest_file(fd, &state);
+        *out = digest_end(&state);
+    } else if (rc == 0 && S_ISLNK(out_st->st_mode)) {
+        rc = readlinkat(fd, "", target.text, sizeof(target.text) - 1) < 0 ? -errno : 0;
+        digest_add_part(&state, slice_of_str(target.text));
+        *out = digest_end(&state);
+    }
+    fd_close(fd);
+    return rc;
+}
+
+/* Returns "" for an entry that was not sent. */
+static struct digest sent_digest(int dir, const char *name)
+{
+    struct digest d = { "" };
+
+    (void)lgetxattr(path_at(dir, name).text, DIGEST_ATTRIBUTE, d.text, sizeof(d.text) - 1);
+    return d;
+}
+
+static int record_digest(int dir, const char *name, const struct digest *d)
+{
+    return lsetxattr(path_at(dir, name).text, DIGEST_ATTRIBUTE, d->text, strlen(d->text), 0) < 0
+               ? -errno
+               : 0;
+}
+
+static bool is_same(const struct digest *a, const struct digest *b)
+{
+    return a->text[0] != '\0' && strcmp(a->text, b->text) == 0;
+}
+
+/* --- Copying */
+
+/* Returns `st` with the owner that its copy gets. */
+static struct stat with_new_owner(const struct walk *w, struct stat st)
+{
+    if (w->gives_away && st.st_uid == w->sender) {
+        st.st_uid = w->s->uid;
+        st.st_gid = w->s->gid;
+    }
+    return st;
+}
+
+/* The owner comes first, because changing it clears the set-id bits. */
+static int set_metadata(int fd, const struct stat *st)
+{
+    const struct timespec times[] = { st->st_mtim, st->st_mtim };
+
+    return fchown(fd, st->st_uid, st->st_gid) < 0 || fchmod(fd, st->st_mode & 07777) < 0 ||
+                   futimens(fd, times) < 0
+               ? -errno
+               : 0;
+}
+
+static int write_link(const struct level *l, const char *name, const struct stat *st)
+{
+    struct path target = { "" };
+
+    return readlinkat(l->from, name, target.text, sizeof(target.text) - 1) < 0 ||
+                   symlinkat(target.text, l->to, TEMPORARY) < 0 ||
+                   fchownat(l->to, TEMPORARY, st->st_uid, st->st_gid, AT_SYMLINK_NOFOLLOW) < 0
+               ? -errno
+               : 0;
+}
+
+/* The first fill of a folder needs no flush for each file, because a crash repeats it. */
+static int write_file(const struct level *l, const char *name, const struct stat *st)
+{
+    const int from = openat(l->from, name, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+    const int to =
+        from < 0 ? -1 : openat(l->to, TEMPORARY, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    int rc = to < 0 ? -errno : tree_copy_bytes(from, to);
+
+    if (rc == 0)
+        rc = set_metadata(to, st);
+    if (rc == 0 && !l->w->is_first && fsync(to) < 0)
+        rc = -errno;
+    fd_close(to);
+    fd_close(from);
+    return rc;
+}
+
+/* Puts a copy of the sent file or link in its place in one step. `digest` is "" if it is never updated. */
+static int install(const struct level *l, const char *from_name, const char *to_name,
+                   struct stat st, const struct digest *digest)
+{
+    int rc;
+
+    (void)unlinkat(l->to, TEMPORARY, 0); /* a crash may have left it */
+    rc = S_ISLNK(st.st_mode) ? write_link(l, from_name, &st) : write_file(l, from_name, &st);
+    if (rc == 0 && digest->text[0] != '\0')
+        rc = record_digest(l->to, TEMPORARY, digest);
+    if (rc == 0 && renameat(l->to, TEMPORARY, l->to, to_name) < 0)
+        rc = -errno;
+    if (rc < 0)
+        (void)unlinkat(l->to, TEMPORARY, 0);
+    return rc;
+}
+
+static int report_kept(const struct walk *w, const char *reason)
+{
+    w->s->on_kept(w->s->ctx, w->path, reason);
+    return 0;
+}
+
+static int update_file(const struct level *l, const char *from_name, const char *to_name)
+{
+    const struct digest sent = sent_digest(l->to, to_name);
+    struct stat next_st = { 0 }, now_st = { 0 };
+    struct digest next, now;
+    int rc = digest_entry(l->from, from_name, &next_st, &next);
+
+    if (rc < 0)
+        return rc;
+    rc = l->w->is_first ? -ENOENT : digest_entry(l->to, to_name, &now_st, &now);
+    if (rc < 0)
+        return rc == -ENOENT ? install(l, from_name, to_name, with_new_owner(l->w, next_st), &next)
+                             : rc;
+    if (!is_same(&now, &sent) && !is_same(&now, &next))
+        return is_same(&sent, &next) ? 0 : report_kept(l->w, "the application has changed it");
+    /* An application may narrow the mode of its settings, so a new mode counts only if it makes the file executable. */
+    if (is_same(&now, &next) && (next_st.st_mode & ~now_st.st_mode & S_IXUSR) == 0)
+        return is_same(&now, &sent) ? 0 : record_digest(l->to, to_name, &next);
+    next_st.st_uid = now_st.st_uid;
+    next_st.st_gid = now_st.st_gid;
+    return install(l, from_name, to_name, next_st, &next);
+}
+
+static int copy_entry(const struct level *l, const char *name);
+
+static int copy_folder(const struct level *l, const char *name, struct stat st)
+{
+    const bool is_new = mkdirat(l->to, name, 0700) == 0;
+    int rc = is_new || errno == EEXIST ? 0 : -errno;
+    const int from = open_dir(l->from, name), to = open_dir(l->to, name);
+
+    if (rc == 0 && (to == -ENOTDIR || to == -ELOOP))
+        rc = report_kept(l->w, "it is a folder only in the project");
+    else if (rc == 0)
+        rc = MIN(from, to) < 0 ? MIN(from, to)
+                               : each_entry((struct level){ l->w, from, to, copy_entry }, from);
+    if (rc == 0 && to >= 0 && (is_new || l->w->is_first))
+        rc = set_metadata(to, &st);
+    fd_close(to);
+    fd_close(from);
+    return rc;
+}
+
+/* Images of a project's files have no devices, pipes or sockets. */
+static int copy_entry(const struct level *l, const char *name)
+{
+    struct stat st;
+
+    if (fstatat(l->from, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
+        return -errno;
+    if (S_ISDIR(st.st_mode))
+        return copy_folder(l, name, with_new_owner(l->w, st));
+    if (!S_ISREG(st.st_mode) && !S_ISLNK(st.st_mode))
+        return 0;
+    return l->w->s->updates
+               ? update_file(l, name, name)
+               : install(l, name, name, with_new_owner(l->w, st), &(struct digest){ "" });
+}
+
+/* --- Files that are no longer sent */
+
+/* Continues the walk of the volume in its folder `name`. */
+static int descend(const struct level *l, const char *name)
+{
+    const int to = open_dir(l->to, name), from = open_dir(l->from, name);
+    const int rc = to < 0 ? 0 : each_entry((struct level){ l->w, from, to, l->visit }, to);
+
+    fd_close(from);
+    fd_close(to);
+    return rc;
+}
+
+/* An empty file may be a mount point that the runtime has made. */
+static int check_pristine(const struct level *l, const char *name)
+{
+    const struct digest sent = sent_digest(l->to, name);
+    struct digest now;
+    struct stat st;
+
+    if (!l->w->is_pristine || fstatat(l->to, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
+        return 0;
+    if (S_ISDIR(st.st_mode))
+        return descend(l, name);
+    l->w->is_pristine = sent.text[0] == '\0'
+                            ? st.st_size == 0
+                            : digest_entry(l->to, name, &st, &now) == 0 && is_same(&now, &sent);
+    return 0;
+}
+
+static int remove_unsent(const struct level *l, const char *name)
+{
+    const bool is_sent = l->from >= 0 && faccessat(l->from, name, F_OK, AT_SYMLINK_NOFOLLOW) == 0;
+    struct stat st;
+
+    if (fstatat(l->to, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
+        return 0;
+    if (S_ISDIR(st.st_mode))
+        return descend(l, name);
+    if (is_sent || sent_digest(l->to, name).text[0] == '\0')
+        return 0;
+    if (!l->w->is_pristine)
+        return report_kept(l->w, "the project lacks it, but the application writes to this folder");
+    return unlinkat(l->to, name, 0) < 0 && errno != ENOENT ? -errno : 0;
+}
+
+/* --- The whole */
+
+static void choose_owner(struct walk *w, const struct stat *top)
+{
+    const struct sent_files *s = w->s;
+    const mode_t write_bit = top->st_uid == s->uid   ? S_IWUSR
+                             : top->st_gid == s->gid ? S_IWGRP
+                                                     : S_IWOTH;
+
+    w->sender = top->st_uid;
+    w->gives_away = s->uid != 0 && (top->st_mode & write_bit) == 0;
+}
+
+static int record_version(int volume, const char *version)
+{
+    return syncfs(volume) < 0 ||
+                   fsetxattr(volume, VERSION_ATTRIBUTE, version, strlen(version), 0) < 0 ||
+                   fsync(volume) < 0
+               ? -errno
+               : 0;
+}
+
+/* The volume gets the owner and mode of the folder that it covers, so that the application can write to it. */
+static int start_empty(struct walk *w, int volume)
+{
+    struct stat st = { .st_mode = 0755 };
+
+    if (w->s->hidden_dir >= 0 && fstat(w->s->hidden_dir, &st) < 0)
+        return -errno;
+    choose_owner(w, &st);
+    st = with_new_owner(w, st);
+    st.st_mtim.tv_nsec = UTIME_OMIT;
+    return set_metadata(volume, &st);
+}
+
+static int copy_top(struct walk *w, int volume)
+{
+    const int from = open_dir(w->s->from_dir, w->s->from_name);
+    struct stat st = { 0 };
+    int rc = from < 0 ? from : fstat(from, &st) < 0 ? -errno : 0;
+
+    choose_owner(w, &st);
+    st = with_new_owner(w, st);
+    w->is_pristine = true;
+    if (rc == 0 && !w->is_first)
+        rc = each_entry((struct level){ w, from, volume, check_pristine }, volume);
+    if (rc == 0 && !w->is_first)
+        rc = each_entry((struct level){ w, from, volume, remove_unsent }, volume);
+    if (rc == 0)
+        rc = each_entry((struct level){ w, from, volume, copy_entry }, from);
+    if (rc == 0 && w->is_first)
+        rc = set_metadata(volume, &st);
+    fd_close(from);
+    return rc;
+}
+
+static int apply_folder(struct walk *w, int volume)
+{
+    const struct sent_files *s = w->s;
+    char had[128] = "";
+    const bool is_unmarked = fgetxattr(volume, VERSION_ATTRIBUTE, had, sizeof(had) - 1) < 0;
+    const bool is_new = is_unmarked && dir_check_empty(path_at(volume, ".").text) == 0;
+    int rc;
+
+    w->is_first = is_new || strcmp(had, FILLING) == 0;
+    if (!w->is_first && (!s->updates || s->from_dir < 0 || strcmp(had, s->version) == 0))
+        return 0;
+    rc = is_new ? record_version(volume, FILLING) : 0;
+    if (rc == 0)
+        rc = s->from_dir < 0 ? start_empty(w, volume) : copy_top(w, volume);
+    /* Half a copy would look like the application's own data to a container that mounts the volume plainly. */
+    if (rc < 0 && is_new)
+        IGNORE(dir_clear(path_at(volume, ".").text));
+    return rc < 0 ? rc : record_version(volume, s->version);
+}
+
+static int apply_file(struct walk *w, int volume)
+{
+    const struct sent_files *s = w->s;
+    const struct level l = { w, s->from_dir, volume, NULL };
+    const bool exists = faccessat(volume, s->to_name, F_OK, AT_SYMLINK_NOFOLLOW) == 0;
+    struct stat st;
+
+    if (s->from_dir < 0 || (exists && !s->updates))
+        return 0;
+    if (fstatat(s->from_dir, s->from_name, &st, AT_SYMLINK_NOFOLLOW) < 0)
+        return -errno;
+    if (!S_ISREG(st.st_mode))
+        return -EISDIR;
+    choose_owner(w, &st);
+    return update_file(&l, s->from_name, s->to_name);
+}
+
+int sent_files_apply(const struct sent_files *s, int volume_fd, struct errmsg *f)
+{
+    struct walk w = { .s = s };
+    const int rc = s->to_name[0] == '\0' ? apply_folder(&w, volume_fd) : apply_file(&w, volume_fd);
+
+    return rc < 0 ? errmsg_system(f, rc, "cannot copy the project's files%s%.300s",
+                                  w.path[0] == '\0' ? "" : ", at ", w.path)
+                  : 0;
+}

@@ -1,0 +1,247 @@
+/* Sent files fill a volume, and later replace only what the application has left as it was. */
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/wait.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+#include "base/sys/file.h"
+#include "base/sys/process.h"
+#include "base/units.h"
+#include "runtime/host/tree.h"
+#include "runtime/volume/sent_files.h"
+#include "tests/support/unit.h"
+
+/* The scripts run in a folder that has "files", which is sent, and "v", the volume. */
+struct row {
+    const char *why;
+    const char *first;  /* prepares both for the first call */
+    const char *second; /* and for a second call, of another version; NULL: there is none */
+    const char *holds;  /* must succeed in the end */
+    const char *kept;   /* the paths that are reported */
+    const char *name;   /* of a single file */
+    bool is_once, is_same_version;
+    uid_t uid;
+};
+
+static char dir[64];
+
+static void run(const char *script)
+{
+    const struct path whole =
+        path_of("cd %s; is() { [ \"$(cat \"v/$1\")\" = \"$2\" ]; }; set -e; %s", dir, script);
+    struct buf output;
+    int status = 0;
+
+    buf_init(&output, KIB);
+    assert_int_equal(process_run((const char *[]){ "sh", "-c", whole.text, NULL }, NULL, -1, 60000,
+                                 &output, &status),
+                     0);
+    buf_deinit(&output);
+    if (status != 0)
+        fail_msg("failed: %s", script);
+}
+
+static void on_kept(void *kept, const char *path, UNUSED const char *reason)
+{
+    struct path *all = kept;
+
+    *all = path_of("%.1000s%.1000s;", all->text, path);
+}
+
+static void apply(const struct row *row, const char *version, struct path *kept)
+{
+    const int top = open(dir, O_RDONLY | O_CLOEXEC),
+              volume = openat(top, "v", O_RDONLY | O_CLOEXEC);
+    const struct sent_files s = { .from_dir = faccessat(top, "files", F_OK, 0) == 0 ? top : -1,
+                                  .from_name = "files",
+                                  .to_name = str_or_empty(row->name),
+                                  .version = version,
+                                  .updates = !row->is_once,
+                                  .uid = row->uid,
+                                  .gid = row->uid,
+                                  .hidden_dir = openat(top, "hidden", O_RDONLY | O_CLOEXEC),
+                                  .on_kept = on_kept,
+                                  .ctx = kept };
+    struct errmsg why = { "" };
+
+    if (sent_files_apply(&s, volume, &why) < 0)
+        fail_msg("%s", why.text);
+    fd_close(s.hidden_dir);
+    fd_close(volume);
+    fd_close(top);
+}
+
+static void check(const struct row *rows, size_t count)
+{
+    for (const struct row *row = rows; row < rows + count; row++) {
+        struct path kept = { "" };
+
+        print_message("  %s\n", row->why);
+        assert_int_equal(dir_clear(dir), 0);
+        run("mkdir v");
+        run(row->first);
+        apply(row, "1", &kept);
+        if (row->second != NULL) {
+            run(row->second);
+            apply(row, row->is_same_version ? "1" : "2", &kept);
+        }
+        run(row->holds);
+        assert_string_equal(kept.text, str_or_empty(row->kept));
+    }
+}
+
+#define TWO_FILES          "mkdir -p files/d; echo 1 >files/a; echo 1 >files/d/b; "
+#define OWNER(path, owner) "[ $(stat -c %u:%a v/" path ") = " owner " ]; "
+
+TEST(test_data_is_copied_once)
+{
+    static const struct row rows[] = {
+        { .why = "with owners, modes, times and links",
+          .is_once = true,
+          .first = TWO_FILES "ln -s /x files/l; chown -hR 70 files; chmod 700 files; chmod 4750 "
+                             "files/a; touch -d @99 files/a",
+          .holds = "is d/b 1; " OWNER("", "70:700") OWNER("a", "70:4750")
+              OWNER("l", "70:777") "[ $(stat -c %Y v/a) = 99 ]; [ $(ls -A v | wc -l) = 3 ]" },
+        { .why = "not again, also if the application has emptied it",
+          .is_once = true,
+          .first = TWO_FILES,
+          .second = "rm -r v/*",
+          .holds = "[ -z \"$(ls v)\" ]" },
+        { .why = "never over other files",
+          .is_once = true,
+          .first = TWO_FILES "echo own >v/c",
+          .holds = "[ \"$(ls v)\" = c ]" },
+        { .why = "a single file",
+          .is_once = true,
+          .name = "f",
+          .first = "echo 1 >files",
+          .second = "echo 2 >files",
+          .holds = "is f 1" },
+        { .why = "a user that could not write gets the sender's files",
+          .is_once = true,
+          .uid = 33,
+          .first = TWO_FILES
+          "chown -R 501 files; chown 70 files/a; chmod 755 files; chmod 644 files/a files/d/b",
+          .holds = OWNER("", "33:755") OWNER("d/b", "33:644") OWNER("a", "70:644") },
+        { .why = "one that can does not",
+          .is_once = true,
+          .uid = 33,
+          .first = "mkdir -m 777 files; chown 501 files",
+          .holds = OWNER("", "501:777") },
+        { .why = "an empty volume gets the owner from the image",
+          .is_once = true,
+          .first = "mkdir -m 700 hidden; chown 70 hidden; : >hidden/x",
+          .holds = OWNER("", "70:700") "[ ! -e v/x ]" },
+        { .why = "or else the user",
+          .is_once = true,
+          .uid = 33,
+          .first = ":",
+          .holds = OWNER("", "33:755") },
+    };
+
+    check(rows, ARRAY_LEN(rows));
+}
+
+TEST(test_settings_replace_only_what_the_application_has_not_written)
+{
+    static const struct row rows[] = {
+        { .why = "changed, new and removed files",
+          .first = TWO_FILES,
+          .second = "echo 2 >files/a; echo 2 >files/c; rm -r files/d",
+          .holds = "is a 2; is c 2; [ ! -e v/d/b ]" },
+        { .why = "a file that was changed in place",
+          .first = TWO_FILES,
+          .second = "echo own >v/d/b; echo 2 | tee files/a >files/d/b",
+          .holds = "is a 2; is d/b own",
+          .kept = "/d/b;" },
+        { .why = "or replaced",
+          .first = TWO_FILES,
+          .second = "echo own >v/t; mv v/t v/a; echo 2 >files/a",
+          .holds = "is a own",
+          .kept = "/a;" },
+        { .why = "no report if the project has not changed it",
+          .first = TWO_FILES,
+          .second = "echo own >v/a",
+          .holds = "is a own" },
+        { .why = "a new file does not replace the application's",
+          .first = TWO_FILES,
+          .second = "echo own >v/c; echo 2 >files/c",
+          .holds = "is c own",
+          .kept = "/c;" },
+        { .why = "nothing is removed once the application writes",
+          .first = TWO_FILES,
+          .second = "echo own >v/d/c; rm files/a",
+          .holds = "is a 1",
+          .kept = "/a;" },
+        { .why = "a restart brings no deleted file back",
+          .first = TWO_FILES,
+          .second = "rm v/a",
+          .is_same_version = true,
+          .holds = "[ ! -e v/a ]" },
+        { .why = "equal files that were there count as sent",
+          .first = TWO_FILES "echo 1 >v/a",
+          .second = "echo 2 >files/a",
+          .holds = "is a 2; is d/b 1" },
+        { .why = "the application's owner stays",
+          .first = TWO_FILES,
+          .second = "chown 70 v/a; echo 2 >files/a; chmod 640 files/a",
+          .holds = "is a 2; " OWNER("a", "70:640") },
+        { .why = "a file becomes executable",
+          .first = TWO_FILES,
+          .second = "chmod 755 files/a",
+          .holds = "[ -x v/a ]" },
+        { .why = "no link is followed",
+          .first = TWO_FILES "mkdir outside; echo 1 >outside/b",
+          .second = "rm -r v/d; ln -s ../outside v/d; echo 2 >files/d/b",
+          .holds = "is d/b 1",
+          .kept = "/d;" },
+        { .why = "a single file",
+          .name = "f",
+          .first = "echo 1 >files",
+          .second = "echo 2 >files",
+          .holds = "is f 2" },
+        { .why = "one that was changed",
+          .name = "f",
+          .first = "echo 1 >files",
+          .second = "echo own >v/f; echo 2 >files",
+          .holds = "is f own",
+          .kept = ";" },
+    };
+
+    check(rows, ARRAY_LEN(rows));
+}
+
+TEST(test_an_interrupted_first_copy_is_completed)
+{
+    struct path kept = { "" };
+
+    assert_int_equal(dir_clear(dir), 0);
+    run(TWO_FILES "mkdir v; : >v/a; : >v/.shoal-sending");
+    assert_int_equal(
+        setxattr(path_of("%s/v", dir).text, "trusted.shoal.files", "filling", strlen("filling"), 0),
+        0);
+    apply(&(struct row){ .is_once = true }, "1", &kept);
+    run("is a 1; is d/b 1; [ $(ls -A v | wc -l) = 2 ]");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_data_is_copied_once),
+        cmocka_unit_test(test_settings_replace_only_what_the_application_has_not_written),
+        cmocka_unit_test(test_an_interrupted_first_copy_is_completed),
+    };
+    int failed;
+
+    if (geteuid() != 0) {
+        (void)puts("skipped: needs root, for owners and trusted attributes");
+        return 77;
+    }
+    (void)snprintf(dir, sizeof(dir), "/tmp/shoal-sent.XXXXXX");
+    if (mkdtemp(dir) == NULL)
+        return 1;
+    failed = cmocka_run_group_tests(tests, NULL, NULL);
+    return tree_remove(dir) < 0 ? 1 : failed;
+}

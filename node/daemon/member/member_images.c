@@ -7,8 +7,20 @@
 
 #include "base/err.h"
 #include "node/daemon/member/member_impl.h"
+#include "node/shared/object/project_files.h"
 #include "node/shared/object/sidecar.h"
 #include "node/shared/object/stack.h"
+
+static int add_container(struct service_images *set, const struct task_container *c)
+{
+    struct str_list images = { 0 };
+    int rc = container_list_images(c, &images);
+
+    for (size_t i = 0; rc == 0 && i < images.count; i++)
+        rc = service_images_add(set, images.items[i]);
+    str_list_clear(&images);
+    return rc;
+}
 
 static int add_spec(struct service_images *set, const struct service_spec *spec)
 {
@@ -20,9 +32,9 @@ static int add_spec(struct service_images *set, const struct service_spec *spec)
         return 0;
     rc = sidecars_read(&spec->task, &sidecars, &ignored);
     if (rc == 0)
-        rc = service_images_add(set, spec->task.container->image);
+        rc = add_container(set, spec->task.container);
     for (size_t i = 0; rc == 0 && i < sidecars.count; i++)
-        rc = service_images_add(set, sidecars.items[i].container.image);
+        rc = add_container(set, &sidecars.items[i].container);
     sidecars_clear(&sidecars);
     return rc;
 }

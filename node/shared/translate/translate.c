@@ -12,6 +12,7 @@
 #include "node/shared/object/api_access.h"
 #include "node/shared/object/audience.h"
 #include "node/shared/object/one_off.h"
+#include "node/shared/object/project_files.h"
 #include "node/shared/object/readiness.h"
 #include "node/shared/object/text/log_options.h"
 #include "node/shared/translate/translate_access.h"
@@ -238,6 +239,56 @@ static int translate_mount(const struct translate_input *in, const struct mount 
     return rc;
 }
 
+static int mount_project_file(const struct translate_input *in, const struct project_file *f,
+                              struct container_spec *out, struct errmsg *err)
+{
+    struct container_mount *m = LIST_ADD(&out->mounts);
+
+    if (m == NULL || str_set(&m->source, f->image) < 0 ||
+        str_set(&m->subpath, PROJECT_FILES_ENTRY) < 0)
+        return -ENOMEM;
+    m->kind = CONTAINER_MOUNT_IMAGE;
+    m->read_only = true;
+    return translate_target(in, f->target, &m->target, err);
+}
+
+/* The first mounts of `out` are those of `c`, in the same order. */
+static int fill_from_project(const struct task_container *c, const struct project_file *f,
+                             struct container_spec *out, struct errmsg *err)
+{
+    for (size_t i = 0; i < c->mounts.count; i++) {
+        struct container_mount *m = &out->mounts.items[i];
+
+        if (m->kind != CONTAINER_MOUNT_VOLUME || m->driver_options.count > 0 ||
+            strcmp(str_or_empty(c->mounts.items[i].target), f->target) != 0)
+            continue;
+        m->fill = f->use == FILES_DATA ? CONTAINER_FILL_ONCE : CONTAINER_FILL_UPDATE;
+        return str_set(&m->fill_image, f->image) < 0 ||
+                       str_set(&m->fill_subpath, PROJECT_FILES_ENTRY) < 0 ||
+                       str_set(&m->fill_name, f->name) < 0
+                   ? -ENOMEM
+                   : 0;
+    }
+    return errmsg_set(err, ERR_INVALID,
+                      "%.200s of the project needs a local volume at %.200s; change the mounts "
+                      "with `shoal stack deploy`",
+                      f->path, f->target);
+}
+
+static int translate_project_files(const struct translate_input *in, const struct task_container *c,
+                                   struct container_spec *out, struct errmsg *err)
+{
+    struct project_file_list files;
+    int rc = project_files_read(c, &files, err);
+
+    for (size_t i = 0; rc == 0 && i < files.count; i++)
+        rc = files.items[i].use == FILES_READ_ONLY
+                 ? mount_project_file(in, &files.items[i], out, err)
+                 : fill_from_project(c, &files.items[i], out, err);
+    project_files_clear(&files);
+    return rc;
+}
+
 static int translate_mounts(const struct translate_input *in, const struct task_container *c,
                             struct container_spec *out, struct errmsg *err)
 {
@@ -248,7 +299,7 @@ static int translate_mounts(const struct translate_input *in, const struct task_
         if (rc < 0)
             return rc;
     }
-    return 0;
+    return translate_project_files(in, c, out, err);
 }
 
 /* Binds what `dir` has under the task's id. NULL: no memory. */

@@ -455,6 +455,7 @@ void operation_done(void *operation, int err, const char *message)
     }
     fields_deinit(&task_type, &op->task);
     sidecars_clear(&op->sidecars);
+    str_list_clear(&op->images);
     free(op->layers);
     free(op);
 }

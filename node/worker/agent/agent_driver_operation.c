@@ -10,6 +10,7 @@
 #include "base/sys/clock.h"
 #include "node/shared/object/audience.h"
 #include "node/shared/object/host_access.h"
+#include "node/shared/object/project_files.h"
 #include "node/worker/agent/agent_driver_impl.h"
 #include "node/worker/agent/data.h"
 #include "node/worker/agent/login.h"
@@ -19,20 +20,26 @@
 
 /* --- Image: here, or fetched */
 
-static const char *image_of(const struct driver_operation *op, unsigned container)
-{
-    const struct sidecar *s = sidecars_get(&op->sidecars, container);
+static void inspect_image(struct driver_operation *op);
 
-    if (op->kind == AGENT_IMAGE_PREPULL)
-        return op->task.prepull->images.items[container];
-    return s == NULL ? op->task.spec.container->image : s->container.image;
+static void on_image_present(void *owner, int err, const char *message)
+{
+    struct driver_operation *op = owner;
+
+    if (err < 0 || op->driver == NULL || ++op->image_index == op->images.count)
+        operation_done(op, err, message);
+    else
+        inspect_image(op);
 }
 
 /* Fetches with the credentials of the task's service, if it has any. */
 static void fetch_image(struct driver_operation *op)
 {
     const struct agent_driver *d = op->driver;
-    const char *image = image_of(op, op->container);
+    const char *image = op->images.items[op->image_index];
+    const char *main_image = op->kind == AGENT_IMAGE_PREPULL
+                                 ? op->task.prepull->images.items[MAIN_CONTAINER]
+                                 : op->task.spec.container->image;
     struct image_login login = { 0 };
     struct registry_auth auth;
     const struct assigned *row;
@@ -40,12 +47,12 @@ static void fetch_image(struct driver_operation *op)
 
     (void)snprintf(key, sizeof(key), "secret/%s", op->task.service_id.text);
     row = agent_row(d->agent, key);
-    if (row != NULL && row->secret != NULL && login_applies(image_of(op, MAIN_CONTAINER), image) &&
+    if (row != NULL && row->secret != NULL && login_applies(main_image, image) &&
         fields_decode(&image_login_type, bytes_slice(&row->secret->spec.data), &login, NULL) < 0)
         log_warn("agent", "task %s: cannot read its credentials for the registry",
                  op->task_id.text);
     auth = login_auth(&login);
-    d->cfg.fetch_image(d->cfg.ctx, image, &auth, operation_note_progress, operation_done, op);
+    d->cfg.fetch_image(d->cfg.ctx, image, &auth, operation_note_progress, on_image_present, op);
     fields_deinit(&image_login_type, &login);
 }
 
@@ -56,10 +63,25 @@ static void on_image_inspected(void *owner, int err, const char *message,
     struct agent_driver *d = op->driver;
 
     if (err != ERR_NOT_FOUND || d == NULL) {
-        operation_done(op, err, message);
+        on_image_present(op, err, message);
         return;
     }
     fetch_image(op);
+}
+
+static void inspect_image(struct driver_operation *op)
+{
+    runtime_image_inspect(op->driver->cfg.runtime, op->images.items[op->image_index],
+                          on_image_inspected, op);
+}
+
+static int list_images(struct driver_operation *op)
+{
+    const struct sidecar *s = sidecars_get(&op->sidecars, op->container);
+
+    if (op->kind == AGENT_IMAGE_PREPULL)
+        return str_list_append(&op->images, op->task.prepull->images.items[op->container]);
+    return container_list_images(s == NULL ? op->task.spec.container : &s->container, &op->images);
 }
 
 static void ensure_image(struct driver_operation *op)
@@ -71,9 +93,10 @@ static void ensure_image(struct driver_operation *op)
         operation_done(op, rc, why.text);
     else if (op->task.spec.container == NULL)
         operation_done(op, ERR_INVALID, "the task has no ContainerSpec");
+    else if ((rc = list_images(op)) < 0)
+        operation_done(op, rc, err_text(rc));
     else
-        runtime_image_inspect(op->driver->cfg.runtime, image_of(op, op->container),
-                              on_image_inspected, op);
+        inspect_image(op);
 }
 
 /* --- Sandbox: the namespace, then resolver, virtual IPs and rules in it */

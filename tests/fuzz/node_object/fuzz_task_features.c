@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "node/shared/object/audience.h"
 #include "node/shared/object/generic.h"
+#include "node/shared/object/project_files.h"
 #include "node/shared/object/readiness.h"
 #include "node/shared/object/sidecar.h"
 
@@ -43,6 +44,19 @@ static void check_audiences(const struct task_spec *spec)
         CHECK(all.items[i].name[0] != '\0' && strpbrk(all.items[i].name, "./") == NULL);
 }
 
+/* A single file stays at the top of its volume. */
+static void check_project_files(const struct task_container *c)
+{
+    struct project_file_list files;
+
+    if (project_files_read(c, &files, &(struct errmsg){ "" }) < 0)
+        return;
+    for (size_t i = 0; i < files.count; i++)
+        CHECK(strchr(str_or_empty(files.items[i].name), '/') == NULL &&
+              strcmp(str_or_empty(files.items[i].name), "..") != 0);
+    project_files_clear(&files);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
     char *text = calloc(1, len + 1), *save = NULL;
@@ -74,6 +88,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     fields_deinit(&health_config_type, &check);
     if (primary_check_read(&c.labels, &check, &err) == 0)
         CHECK(check.test.count != 1);
+    check_project_files(&c);
     check_audiences(&(struct task_spec){ .container = &c });
     check_sidecars(&(struct task_spec){ .container = &c });
     fields_deinit(&health_config_type, &check);

@@ -11,6 +11,7 @@
 #include "base/text/cluster_registry.h"
 #include "base/text/reference.h"
 #include "node/manager/control/scope/impl.h"
+#include "node/shared/object/project_files.h"
 #include "node/shared/object/sidecar.h"
 
 /* Returns the text that identifies the grant as a namer, or "" for an admin (`g` is NULL). It
@@ -79,7 +80,14 @@ bool scope_distrusts_image(const struct store *s, const struct grant *g, struct 
 
 static int note_image(const struct task_container *c, struct str_map *images)
 {
-    return c != NULL && is_built(c->image) ? str_map_set(images, c->image, "") : 0;
+    struct str_list needed = { 0 };
+    int rc = container_list_images(c, &needed);
+
+    for (size_t i = 0; rc == 0 && i < needed.count; i++)
+        if (is_built(needed.items[i]))
+            rc = str_map_set(images, needed.items[i], "");
+    str_list_clear(&needed);
+    return rc;
 }
 
 static int note_images(const struct task_spec *task, struct str_map *images)

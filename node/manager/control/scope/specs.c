@@ -17,6 +17,7 @@
 #include "base/text/scan.h"
 #include "node/manager/control/scope/impl.h"
 #include "node/shared/https/hosts.h"
+#include "node/shared/object/project_files.h"
 #include "node/shared/object/sidecar.h"
 #include "runtime/spec/caps.h"
 
@@ -284,6 +285,18 @@ static bool is_own_sysctl(const char *key)
            key[strspn(key, SCOPE_LETTERS "_.")] == '\0';
 }
 
+/* The images of a project's files are in a label, and a container can read them like its own image. */
+static int check_images(struct scope_check *sc, const struct task_container *c)
+{
+    struct str_list images = { 0 };
+    int rc = container_list_images(c, &images);
+
+    for (size_t i = 0; rc == 0 && i < images.count; i++)
+        rc = scope_check_image_name(sc, images.items[i], IMAGE_TO_RUN);
+    str_list_clear(&images);
+    return rc;
+}
+
 static int check_container(struct scope_check *sc, const void *obj)
 {
     const struct task_container *c = obj;
@@ -300,7 +313,7 @@ static int check_container(struct scope_check *sc, const void *obj)
     /* A negative value would make the kernel kill other stacks' processes first. */
     if (c->oom_score_adj < 0)
         return scope_refuse_always(sc, "a negative", "OomScoreAdj");
-    return scope_check_image_name(sc, c->image, IMAGE_TO_RUN);
+    return check_images(sc, c);
 }
 
 /* A bind mount exposes the node's files. Options of a volume's driver are refused for the same

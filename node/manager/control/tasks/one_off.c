@@ -204,11 +204,12 @@ static int set_variable(struct str_list *env, const char *variable)
     return str_list_append(env, variable);
 }
 
-/* Copies only the labels that give the container privileges, devices or access to the API. Other
+/* Copies only the labels that give the container privileges, devices, access to the API or the files of its project. Other
  * labels could add sidecars and checks, or make proxies send requests to the container. */
 static int copy_rights(const struct str_map *from, struct str_map *to)
 {
-    static const char *const kept[] = { LABEL_PRIVILEGED, LABEL_DEVICES, LABEL_API_ACCESS };
+    static const char *const kept[] = { LABEL_PRIVILEGED, LABEL_DEVICES, LABEL_API_ACCESS,
+                                        LABEL_FILES };
     int rc = 0;
 
     for (size_t i = 0; rc == 0 && i < ARRAY_LEN(kept); i++)

@@ -54,7 +54,8 @@ struct wanted_volume mirror_size_at_first(const struct plan *p, const struct wan
 
     if (w->is_sized_by_shoal && !volume_is_mirrored(v)) {
         const struct node_volume *copy = holder == NULL ? NULL : node_copy(holder, w->name);
-        const uint64_t files = MIN(copy == NULL ? 0 : copy->size, MIRROR_SIZE_MAX);
+        const uint64_t files =
+            MIN(MAX(copy == NULL ? 0 : copy->size, w->first_bytes), MIRROR_SIZE_MAX);
 
         sized.mirror_size =
             MAX(size_when_empty(room_of(holder)), size_for_files(files, room_of(holder)));

@@ -6,6 +6,7 @@
 
 #include "node/manager/control/plan/nodes.h"
 #include "node/shared/object/one_off.h"
+#include "node/shared/object/project_files.h"
 #include "node/shared/object/sidecar.h"
 #include "node/shared/object/text/template.h"
 #include "node/shared/object/volume_mirror.h"
@@ -123,6 +124,26 @@ static void add_mount(struct plan *p, const struct service *s, const struct task
     };
 }
 
+/* Notes how much the project's files put into each volume of the container. */
+static void add_first_bytes(struct plan *p, const struct task_container *c,
+                            struct wanted_volumes *all)
+{
+    struct project_file_list files;
+
+    if (project_files_read(c, &files, &(struct errmsg){ "" }) == -ENOMEM)
+        p->err = -ENOMEM;
+    for (const struct project_file *f = files.items; f != NULL && f < files.items + files.count;
+         f++) {
+        for (size_t i = 0; i < c->mounts.count; i++) {
+            const size_t at = position_of(all, str_or_empty(c->mounts.items[i].source));
+
+            if (at < all->count && strcmp(str_or_empty(c->mounts.items[i].target), f->target) == 0)
+                all->items[at].first_bytes = MAX(all->items[at].first_bytes, f->bytes);
+        }
+    }
+    project_files_clear(&files);
+}
+
 static const struct task_container *container_of(const struct task *t,
                                                  const struct sidecar_list *sidecars, size_t i)
 {
@@ -201,6 +222,7 @@ static struct wanted_volumes collect_mounts(struct plan *p, const struct service
         for (size_t k = 0; k < mounts->count && all.count < room; k++)
             if (is_local(&mounts->items[k]))
                 add_mount(p, s, t, &mounts->items[k], &all);
+        add_first_bytes(p, container_of(t, &sidecars, i), &all);
     }
     sidecars_clear(&sidecars);
     add_mirrors(p, s, &all);

@@ -17,7 +17,7 @@
 #include "node/client/cli/spec/text_file.h"
 #include "node/client/cli/stack_import.h"
 #include "node/client/cli/stack_steps.h"
-#include "node/client/stack/build/build.h"
+#include "node/client/stack/build/path_images.h"
 #include "node/client/stack/file/file.h"
 #include "node/client/stack/plan/apply.h"
 #include "node/client/stack/plan/deploy.h"
@@ -229,12 +229,35 @@ static bool read_policy(const struct args *a, enum stack_build_policy *out)
     return true;
 }
 
+/* Sends the paths of a project that is read as Compose does, and mounts them in its services. */
+static bool provide_paths(struct stack_api *api, json_t *wanted, const json_t *services,
+                          bool is_dry)
+{
+    json_auto_t *roots = NULL;
+
+    if (at(wanted, "Dir") == NULL)
+        return true;
+    roots = stack_paths_decide(
+        &(struct path_planner){ wanted, services, stack_path_look, PATH_BYTES_MAX });
+    EACH_FIELD (root, roots) {
+        json_auto_t *line = stack_paths_describe(root.value);
+
+        if (json_is_true(at(root.value, "IsNew")))
+            printable_printf(stdout, "+ path %s\n", text_at(line, ""));
+    }
+    if (roots == NULL || !stack_send_paths(api, text_at(wanted, "Name"), roots, is_dry))
+        return false;
+    stack_paths_apply(wanted, roots);
+    return true;
+}
+
 /* The stack of the files, with the images that are built for it. Returns owned, or NULL. */
 static json_t *read_wanted(struct stack_api *api, const struct args *a, struct stack_builds *builds)
 {
     json_auto_t *services = NULL, *wanted = read_files(api, a, &services);
 
-    return wanted != NULL && read_logins(api, wanted, a) && stack_build(api, wanted, builds)
+    return wanted != NULL && read_logins(api, wanted, a) && stack_build(api, wanted, builds) &&
+                   provide_paths(api, wanted, services, builds->is_dry)
                ? json_incref(wanted)
                : NULL;
 }

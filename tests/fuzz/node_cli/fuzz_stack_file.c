@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "node/client/cli/spec/text_file.h"
 #include "node/client/stack/file/file.h"
+#include "node/client/stack/file/paths.h"
 #include "node/client/stack/plan/diff.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
@@ -24,6 +25,27 @@ static void warn(UNUSED void *ctx, const char *text)
           strlen(text) > 600); /* it has a place, unless that was cut */
 }
 
+static struct path_facts look(const char *path)
+{
+    return (struct path_facts){ .kind = strchr(path, '.') != NULL ? PATH_FILE : PATH_FOLDER,
+                                .file_count = 1 };
+}
+
+/* The second deploy of the same files keeps each volume. */
+static void check_paths(json_t *stack)
+{
+    json_auto_t *second = json_deep_copy(stack), *again = NULL;
+    json_auto_t *roots =
+        stack_paths_decide(&(struct path_planner){ stack, NULL, look, PATH_BYTES_MAX });
+
+    stack_paths_apply(stack, roots);
+    again = stack_paths_decide(
+        &(struct path_planner){ second, at(stack, "services"), look, PATH_BYTES_MAX });
+    EACH_FIELD (root, roots)
+        CHECK(at(json_object_get(again, root.key), "IsNew") != NULL ||
+              text_is(json_object_get(again, root.key), "Volume", text_at(root.value, "Volume")));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
     static FILE *quiet;
@@ -33,7 +55,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     const struct compose_host host = { "/app", files, read_file, read_file, warn };
     const struct compose_request request = { .name = "s",
                                              .files = { .items = names, .count = 1 },
-                                             .environment = environment };
+                                             .environment = environment,
+                                             .reading = len % 2 == 0 ? COMPOSE_AS_SWARM
+                                                                     : COMPOSE_AS_COMPOSE };
     json_t *stack;
 
     if (quiet == NULL)
@@ -45,6 +69,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
         files[1] = slice_of(feed + 1, len - files[0].len - 1);
     }
     stack = stack_file_read(&host, &request);
+    if (at(stack, "Dir") != NULL)
+        check_paths(stack);
     EACH_FIELD (service, at(stack, "services")) {
         json_t *lines = stack_diff_service(service.value, service.value);
 

@@ -105,6 +105,15 @@ expect_exit 0 on_share beside ,volume-opt=type=tmpfs,volume-opt=device=tmpfs
 expect_prints shared in_service beside 'cat /share/file'
 expect_exit 0 shoal 1 service rm former local beside
 
+say "-- the files of a project: the mount of an image, and trusted attributes in a volume"
+mkdir -p "$WORK/project/conf"
+echo read | busybox tee "$WORK/project/conf/file" >"$WORK/project/settings"
+echo '{x-shoal: {survive: true}, services: {app: {image: "web:1", command: [sleep, 1d], stop_signal: KILL, x-shoal: {survive: false},
+    deploy: {update_config: {monitor: 100ms}, placement: {constraints: [node.hostname==h1]}},
+    volumes: ["./conf:/conf", "./settings:/settings:ro"]}}}' >"$WORK/project/compose.yaml"
+expect_exit 0 shoal 1 stack deploy -c "$WORK/project/compose.yaml" project
+expect_prints $'read\nread' in_service project_app 'cat /conf/file /settings'
+
 say "-- each limit"
 expect_exit 0 api 1 POST '/containers/create?name=limited' '{"Image": "web:1", "Cmd": ["sleep", "1d"], "HostConfig": {
     "Init": true, "ReadonlyRootfs": true, "Memory": 33554432, "MemorySwap": 33554432, "MemoryReservation": 16777216,

@@ -428,6 +428,11 @@ TEST(test_the_schema_of_x_shoal_has_each_label_of_a_service)
                                                             d);
     add_setting(child(child(schema, "properties"), "x-shoal"), "survive",
                 label_find(LABEL_SURVIVE, places));
+    (void)json_object_set_new(
+        child(child(child(schema, "properties"), "x-shoal"), "properties"), "paths",
+        json_pack("{s:s, s:{s:[s,s,s]}}", "description",
+                  "what becomes of each path that the services mount", "additionalProperties",
+                  "enum", "data", "settings", "bind"));
     assert_json_file(REFERENCE "x-shoal.schema.json", schema);
 }
 

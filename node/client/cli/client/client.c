@@ -387,8 +387,8 @@ static bool show_partial(const json_t *line, const char *status)
     return true;
 }
 
-/* One JSON object a line; returns false for an error among them. */
-static bool print_progress(struct slice lines)
+/* One JSON object a line; returns false for an error among them. A builder's output goes to `output`, unless that is NULL. */
+static bool print_progress(struct slice lines, FILE *output)
 {
     const char *at = (const char *)lines.ptr, *end = at + lines.len;
     bool good = true;
@@ -405,8 +405,8 @@ static bool print_progress(struct slice lines)
         if (status != NULL && show_partial(line, status))
             continue;
         terminal_status_reset();
-        if (stream != NULL)
-            (void)fwrite(stream, 1, json_string_length(json_object_get(line, "stream")), stdout);
+        if (stream != NULL && output != NULL)
+            (void)fwrite(stream, 1, json_string_length(json_object_get(line, "stream")), output);
         if (status != NULL)
             printable_printf(stdout, "%s\n", status);
         (void)fflush(stdout);
@@ -421,6 +421,7 @@ static bool print_progress(struct slice lines)
 struct progress {
     CURL *curl;
     struct buf *answer; /* what has not been printed */
+    FILE *output;
     bool has_failed;
 };
 
@@ -434,17 +435,18 @@ static size_t on_progress(char *bytes, size_t size, size_t count, void *ctx)
     while (len > 0 && p->answer->ptr[len - 1] != '\n')
         len--;
     if (status < 400 && len > 0) {
-        p->has_failed |= !print_progress(slice_of(p->answer->ptr, len));
+        p->has_failed |= !print_progress(slice_of(p->answer->ptr, len), p->output);
         buf_consume(p->answer, len);
     }
     return taken;
 }
 
-static int upload(struct client *c, const char *method, const char *path, int fd, const char *type)
+static int upload(struct client *c, const char *method, const char *path, int fd, const char *type,
+                  FILE *output)
 {
     struct curl_slist *headers = curl_slist_append(NULL, type);
     struct buf answer;
-    struct progress progress = { .curl = c->curl, .answer = &answer };
+    struct progress progress = { .curl = c->curl, .answer = &answer, .output = output };
     long status = 0;
     char why[1024];
     int rc;
@@ -465,7 +467,7 @@ static int upload(struct client *c, const char *method, const char *path, int fd
     if (rc == 0 && status >= 400) {
         take_why(&answer, status, why, sizeof(why));
         printable_printf(stderr, "shoal: %s\n", why);
-    } else if (rc == 0 && (!print_progress(buf_slice(&answer)) || progress.has_failed)) {
+    } else if (rc == 0 && (!print_progress(buf_slice(&answer), output) || progress.has_failed)) {
         rc = ERR_INVALID;
     }
     buf_deinit(&answer);
@@ -475,12 +477,17 @@ static int upload(struct client *c, const char *method, const char *path, int fd
 
 int client_upload(struct client *c, const char *path, int fd, const char *type)
 {
-    return upload(c, "POST", path, fd, type);
+    return upload(c, "POST", path, fd, type, stdout);
+}
+
+int client_upload_quietly(struct client *c, const char *path, int fd, const char *type)
+{
+    return upload(c, "POST", path, fd, type, NULL);
 }
 
 int client_put(struct client *c, const char *path, int fd, const char *type)
 {
-    return upload(c, "PUT", path, fd, type);
+    return upload(c, "PUT", path, fd, type, stdout);
 }
 
 /* --- Streams */

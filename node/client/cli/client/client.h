@@ -52,7 +52,10 @@ NODISCARD int client_get(struct client *c, const char *path, long timeout_s, str
 /* Sends a file as the body, and prints "stream" and "error" lines of the answer as they come. */
 NODISCARD int client_upload(struct client *c, const char *path, int fd, const char *type);
 
-/* The same with PUT instead of POST. */
+/* The same without the "stream" lines. */
+NODISCARD int client_upload_quietly(struct client *c, const char *path, int fd, const char *type);
+
+/* As client_upload(), with PUT instead of POST. */
 NODISCARD int client_put(struct client *c, const char *path, int fd, const char *type);
 
 /* Appends the value of a header of the answer to HEAD, if it is there, with the white space around it.

@@ -201,20 +201,6 @@ static bool find_running(const struct session *s, struct job *j, const json_t *d
     return false;
 }
 
-/* Before a spec names it, so that the deploy does not depend on one node. */
-static bool share(struct stack_api *api, const struct job *j, const json_t *digest)
-{
-    struct stack_api once = { .client = api->client }; /* "unavailable" is its answer */
-    json_auto_t *pinned = json_sprintf("%s@%s", j->name, text_at(digest, ""));
-    int status = stack_api_try(&once, "POST", "images", text_at(pinned, ""), "/share", NULL, NULL);
-
-    if (status >= 400)
-        (void)stack_report("warning: %s may be on one node only: %s", j->name,
-                           status == HTTP_NOT_FOUND ? "this manager is too old to copy it"
-                                                    : once.why);
-    return status >= 0;
-}
-
 enum finding { IMAGE_ABSENT, IMAGE_FOUND, IMAGE_NO_ANSWER };
 
 static enum finding find_image(const struct session *s, struct job *j)
@@ -225,7 +211,7 @@ static enum finding find_image(const struct session *s, struct job *j)
 
     if (digest == NULL)
         return is_running ? IMAGE_FOUND : IMAGE_ABSENT;
-    return s->b->is_dry || (is_running && !j->is_built) || share(s->api, j, digest)
+    return s->b->is_dry || (is_running && !j->is_built) || build_share(s->api, j->name, digest)
                ? IMAGE_FOUND
                : IMAGE_NO_ANSWER;
 }

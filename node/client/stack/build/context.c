@@ -21,6 +21,7 @@
 #include "base/fields/json_each.h"
 #include "base/sys/file.h"
 #include "base/units.h"
+#include "node/shared/object/project_files.h"
 #include "runtime/dockerfile/ignore.h"
 #include "runtime/dockerfile/recipe.h"
 
@@ -165,6 +166,8 @@ struct walk {
     const struct context *c;
     struct archive *tar; /* NULL: only the fingerprint is wanted */
     struct errmsg *f;
+    const json_t *hollow; /* NULL: a build's context is read; else a path of the project */
+    int archive_fd;       /* only for context_wrap_archive() */
     bool is_in_git;
     char path[IGNORE_PATH_MAX];
     char piece[64 * KIB]; /* of a file; the target of a link */
@@ -172,9 +175,11 @@ struct walk {
 
 static int unreadable(struct walk *w, int err)
 {
-    return errmsg_set(
-        w->f, err, "cannot read %.200s/%.200s: %s%s", w->c->dir, w->path, err_text(err),
-        w->path[0] == '\0' ? "" : "; if the build does not need it, add it to " RULES_FILE);
+    return errmsg_set(w->f, err, "cannot read %.200s/%.200s: %s%s", w->c->dir, w->path,
+                      err_text(err),
+                      w->path[0] == '\0' || w->hollow != NULL
+                          ? ""
+                          : "; if the build does not need it, add it to " RULES_FILE);
 }
 
 static int unwritable(struct walk *w)
@@ -205,19 +210,31 @@ static int put_header(struct walk *w, const char *name, const struct stat *st, c
 {
     off_t size = S_ISREG(st->st_mode) ? st->st_size : 0;
     struct archive_entry *entry;
-    char numbers[48];
+    char numbers[48], packed[sizeof(w->path) + sizeof(PROJECT_FILES_ENTRY)];
     int rc;
 
     (void)snprintf(numbers, sizeof(numbers), "%o %lld", lasting_mode(st->st_mode), (long long)size);
     note(w, name, strlen(name) + 1);
     note(w, numbers, strlen(numbers) + 1);
     note(w, target, strlen(target) + 1);
+    /* The user's own files have another owner in each checkout. */
+    if (w->hollow != NULL && st->st_uid != getuid())
+        note(w, numbers,
+             (size_t)snprintf(numbers, sizeof(numbers), "%u:%u", (unsigned)st->st_uid,
+                              (unsigned)st->st_gid) +
+                 1);
     if (w->tar == NULL)
         return 0;
     entry = archive_entry_new();
     if (entry == NULL)
         return unreadable(w, -ENOMEM);
-    archive_entry_copy_pathname(entry, name);
+    if (w->hollow != NULL) {
+        (void)snprintf(packed, sizeof(packed), PROJECT_FILES_ENTRY "%s%s", *name == '\0' ? "" : "/",
+                       name);
+        archive_entry_set_uid(entry, st->st_uid);
+        archive_entry_set_gid(entry, st->st_gid);
+    }
+    archive_entry_copy_pathname(entry, w->hollow != NULL ? packed : name);
     archive_entry_set_mode(entry, st->st_mode);
     archive_entry_set_size(entry, size);
     archive_entry_set_mtime(entry, st->st_mtime, 0);
@@ -236,18 +253,27 @@ static int put_text(struct walk *w, const char *name, const char *text)
     return rc < 0 ? rc : put_bytes(w, text, strlen(text));
 }
 
-static int put_file(struct walk *w, int dir_fd, const char *name, const struct stat *st)
+static int put_contents(struct walk *w, int fd, off_t size)
 {
-    int fd = openat(dir_fd, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-    int rc = fd < 0 ? unreadable(w, err_errno()) : put_header(w, w->path, st, "");
+    int rc = 0;
 
-    for (off_t left = st->st_size; rc == 0 && left > 0;) {
+    for (off_t left = size; rc == 0 && left > 0;) {
         ssize_t n = read(fd, w->piece, (size_t)MIN(left, (off_t)sizeof(w->piece)));
 
         rc = n <= 0 ? unreadable(w, n < 0 ? err_errno() : -ENODATA)
                     : put_bytes(w, w->piece, (size_t)n);
         left -= n;
     }
+    return rc;
+}
+
+static int put_file(struct walk *w, int dir_fd, const char *name, const struct stat *st)
+{
+    int fd = openat(dir_fd, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    int rc = fd < 0 ? unreadable(w, err_errno()) : put_header(w, w->path, st, "");
+
+    if (rc == 0)
+        rc = put_contents(w, fd, st->st_size);
     fd_close(fd); /* read only */
     return rc;
 }
@@ -266,6 +292,16 @@ static int put_link(struct walk *w, int dir_fd, const char *name, const struct s
 
 static int put_directory(struct walk *w, int parent_fd, const char *name);
 
+static bool is_left_out(const struct walk *w)
+{
+    EACH_ITEM (folder, w->hollow) {
+        if (strcmp(w->path, json_string_value(folder.value)) == 0)
+            return true;
+    }
+    return w->hollow == NULL &&
+           (strcmp(w->path, RULES_FILE) == 0 || strcmp(w->path, CONTEXT_DOCKERFILE) == 0);
+}
+
 /* Sockets, pipes and devices are left out. */
 static int put_entry(struct walk *w, int dir_fd, const char *name)
 {
@@ -273,8 +309,7 @@ static int put_entry(struct walk *w, int dir_fd, const char *name)
     struct stat st;
     int rc;
 
-    if (strcmp(w->path, RULES_FILE) == 0 || strcmp(w->path, CONTEXT_DOCKERFILE) == 0 ||
-        (w->is_in_git && w->tar == NULL) ||
+    if (is_left_out(w) || (w->is_in_git && w->tar == NULL) ||
         (is_ignored && (!ignore_may_except_below(&w->c->ignored, w->path) ||
                         faccessat(dir_fd, name, R_OK | X_OK, 0) < 0)))
         return 0;
@@ -355,25 +390,92 @@ static int open_tar(struct walk *w, int fd)
                : unwritable(w);
 }
 
-int context_read(const struct context *c, int tar_fd, struct fingerprint *out, struct errmsg *f)
+static int put_context(struct walk *w)
 {
-    struct walk w = { .c = c, .f = f };
-    uint8_t hash[crypto_generichash_BYTES];
-    int rc = tar_fd < 0 ? 0 : open_tar(&w, tar_fd);
+    int rc;
 
-    (void)crypto_generichash_init(&w.hash, NULL, 0, sizeof(hash)); /* the lengths are valid */
-    note(&w, c->settings, strlen(c->settings) + 1);
+    note(w, w->c->settings, strlen(w->c->settings) + 1);
+    rc = put_text(w, CONTEXT_DOCKERFILE, (const char *)w->c->dockerfile.ptr);
     if (rc == 0)
-        rc = put_text(&w, CONTEXT_DOCKERFILE, (const char *)c->dockerfile.ptr);
+        rc = put_text(w, RULES_FILE, OWN_RULES);
+    return rc < 0 ? rc : put_directory(w, AT_FDCWD, w->c->dir);
+}
+
+/* A link at the top is followed, and a missing path is an empty folder, as with a bind. */
+static int put_path(struct walk *w)
+{
+    const struct stat folder = { .st_mode = S_IFDIR | 0755,
+                                 .st_uid = getuid(),
+                                 .st_gid = getgid() };
+    char *real = realpath(w->c->dir, NULL);
+    struct stat st = folder;
+    int rc =
+        (real == NULL ? errno != ENOENT : stat(real, &st) < 0) ? unreadable(w, err_errno()) : 0;
+
     if (rc == 0)
-        rc = put_text(&w, RULES_FILE, OWN_RULES);
+        rc = S_ISDIR(st.st_mode) ? put_header(w, "", &st, "") : put_file(w, AT_FDCWD, real, &st);
+    if (rc == 0 && real != NULL && S_ISDIR(st.st_mode))
+        rc = put_directory(w, AT_FDCWD, real);
+    EACH_ITEM (hollow, w->hollow) {
+        if (rc == 0)
+            rc = put_header(w, json_string_value(hollow.value), &folder, "");
+    }
+    free(real);
+    return rc;
+}
+
+static int read_all(struct walk *w, int (*put)(struct walk *w), int tar_fd, struct fingerprint *out)
+{
+    uint8_t hash[crypto_generichash_BYTES];
+    int rc = tar_fd < 0 ? 0 : open_tar(w, tar_fd);
+
+    (void)crypto_generichash_init(&w->hash, NULL, 0, sizeof(hash)); /* the lengths are valid */
     if (rc == 0)
-        rc = put_directory(&w, AT_FDCWD, c->dir);
-    if (rc == 0 && w.tar != NULL && archive_write_close(w.tar) != ARCHIVE_OK)
-        rc = unwritable(&w);
-    (void)archive_write_free(w.tar);
-    (void)crypto_generichash_final(&w.hash, hash, sizeof(hash));
+        rc = put(w);
+    if (rc == 0 && w->tar != NULL && archive_write_close(w->tar) != ARCHIVE_OK)
+        rc = unwritable(w);
+    (void)archive_write_free(w->tar);
+    (void)crypto_generichash_final(&w->hash, hash, sizeof(hash));
     if (rc == 0)
         (void)sodium_bin2hex(out->text, sizeof(out->text), hash, sizeof(out->text) / 2);
     return rc;
+}
+
+int context_read(const struct context *c, int tar_fd, struct fingerprint *out, struct errmsg *f)
+{
+    return read_all(&(struct walk){ .c = c, .f = f }, put_context, tar_fd, out);
+}
+
+int context_read_path(const char *path, const json_t *hollow, int tar_fd, struct fingerprint *out,
+                      struct errmsg *f)
+{
+    struct walk w = { .c = &(struct context){ .dir = path },
+                      .f = f,
+                      .hollow = hollow != NULL ? hollow : json_null() };
+
+    return read_all(&w, put_path, tar_fd, out);
+}
+
+/* --- A context that only unpacks an archive */
+
+static int put_unpacking(struct walk *w)
+{
+    struct stat st;
+    int rc = put_text(w, CONTEXT_DOCKERFILE, "FROM scratch\nADD files.tar /\n");
+
+    if (rc == 0)
+        rc = fstat(w->archive_fd, &st) < 0 || lseek(w->archive_fd, 0, SEEK_SET) < 0
+                 ? unreadable(w, err_errno())
+                 : put_header(w, "files.tar", &st, "");
+    return rc < 0 ? rc : put_contents(w, w->archive_fd, st.st_size);
+}
+
+int context_wrap_archive(int archive_fd, int tar_fd, struct errmsg *f)
+{
+    struct walk w = { .c = &(struct context){ .dir = "a temporary file" },
+                      .f = f,
+                      .archive_fd = archive_fd };
+    struct fingerprint unused;
+
+    return read_all(&w, put_unpacking, tar_fd, &unused);
 }

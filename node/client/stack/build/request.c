@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/sys/file.h"
 #include "node/client/cli/client/docker_login.h"
 
 #define QUERY_LEN_MAX 8000 /* the client's URLs hold 8192 bytes */
@@ -83,4 +84,25 @@ bool build_request(struct stack_api *api, const struct context *c, const json_t 
     buf_deinit(&path);
     (void)fclose(tar); /* deletes it */
     return is_good;
+}
+
+bool build_request_quietly(struct stack_api *api, int tar_fd, const char *image)
+{
+    return lseek(tar_fd, 0, SEEK_SET) == 0 &&
+           exit_of(client_upload_quietly(
+               api->client, path_of("/build?dockerfile=" CONTEXT_DOCKERFILE "&t=%s", image).text,
+               tar_fd, "Content-Type: application/x-tar")) == EXIT_OK;
+}
+
+bool build_share(struct stack_api *api, const char *image, const json_t *digest)
+{
+    struct stack_api once = { .client = api->client }; /* "unavailable" is its answer */
+    json_auto_t *pinned = json_sprintf("%s@%s", image, text_at(digest, ""));
+    int status = stack_api_try(&once, "POST", "images", text_at(pinned, ""), "/share", NULL, NULL);
+
+    if (status >= 400)
+        (void)stack_report("warning: %s may be on one node only: %s", image,
+                           status == HTTP_NOT_FOUND ? "this manager is too old to copy it"
+                                                    : once.why);
+    return status >= 0;
 }

@@ -17,8 +17,10 @@ json_t *stack_clone_name(const struct stack_clone *c, const char *name)
 
 static bool is_kept(const struct stack_clone *c, const char *key)
 {
-    static const char *const harmless[] = { LABEL_READINESS_PREFIX, LABEL_PRIMARY_CMD,
-                                            LABEL_SIDECARS, LABEL_VOLUME_CACHE };
+    static const char *const harmless[] = {
+        LABEL_READINESS_PREFIX, LABEL_PRIMARY_CMD, LABEL_SIDECARS,
+        LABEL_VOLUME_CACHE,     LABEL_FILES,       LABEL_STACK_READING
+    };
     /* By these labels, a proxy would send requests for the first stack's host names to the clone. */
     static const char *const of_proxies[] = { "traefik.", "caddy" };
 

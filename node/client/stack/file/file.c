@@ -419,6 +419,15 @@ static void read_service(struct stack_reader *r, struct compose_value *service, 
     (void)json_object_set_new(spec_at(r->stack, "services"), text_at(spec, "Name"), spec);
 }
 
+/* Adds what paths.h needs to know of the project. */
+static void describe_project(const struct stack_reader *r)
+{
+    spec_put(r->stack, "Dir", json_string(r->project->root->origin.dir));
+    EACH_FIELD (volume, at(r->defined, "volumes"))
+        (void)json_object_set_new(spec_object(r->stack, "DeclaredVolumes"),
+                                  text_at(volume.value, "Name"), json_true());
+}
+
 static json_t *translate(struct compose *c, const struct compose_project *project)
 {
     struct stack_reader r = {
@@ -430,6 +439,8 @@ static json_t *translate(struct compose *c, const struct compose_project *projec
     (void)reader_any(&r, project->root, "version"); /* obsolete: all versions are read alike */
     stack_file_own_settings(&r);
     read_definitions(&r);
+    if (project->reading == COMPOSE_AS_COMPOSE)
+        describe_project(&r);
     COMPOSE_EACH (service, services) {
         if (is_sidecar(service))
             check_sidecar(&r, service);

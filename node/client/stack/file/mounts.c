@@ -145,7 +145,8 @@ static void finish_binds(struct stack_reader *r, const struct compose_value *ser
         const char *source = text_at(m.value, "Source");
         const json_t *written = stack_get(r->stack, "RelativeBinds", source);
 
-        if (written != NULL && text_is(m.value, "Type", "bind"))
+        if (written != NULL && text_is(m.value, "Type", "bind") &&
+            r->project->reading != COMPOSE_AS_COMPOSE)
             compose_warn(r->c, compose_get(service, "volumes"),
                          "%.200s is not sent to the cluster, and must exist as %.200s on each node "
                          "that runs the service; %s",

@@ -171,20 +171,9 @@ void reader_normalize(struct stack_reader *r, const struct compose_value *v,
                       const struct fields *type, json_t *spec)
 {
     struct errmsg why = { "out of memory" };
-    json_t *normal = NULL;
-    void *object;
 
-    if (r->has_failed) /* `spec` may be incomplete */
-        return;
-    object = calloc(1, fields_size(type));
-    if (object != NULL && fields_from_json(type, spec, FIELDS_JSON_STRICT, object, &why) == 0) {
-        IGNORE(fields_to_json(type, object, FIELDS_JSON_SECRETS, &normal)); /* then it stays NULL */
-        fields_deinit(type, object);
-    }
-    if (normal == NULL || json_object_clear(spec) < 0 || json_object_update(spec, normal) < 0)
+    if (!r->has_failed && stack_normalize(type, spec, &why) < 0) /* else `spec` may be incomplete */
         READER_REFUSE(r, v, "%s", why.text);
-    json_decref(normal);
-    free(object);
 }
 
 /* --- Lists */

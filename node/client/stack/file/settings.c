@@ -123,6 +123,19 @@ void stack_file_settings(struct stack_reader *r, struct compose_value *service, 
     name_secrets(r, service, spec);
 }
 
+static void read_paths(struct stack_reader *r, const struct compose_value *paths)
+{
+    COMPOSE_EACH (v, paths) {
+        v->is_used = true;
+        if (strcmp(v->text, "data") != 0 && strcmp(v->text, "settings") != 0 &&
+            strcmp(v->text, "bind") != 0)
+            READER_REFUSE(r, v, "must be data, settings or bind");
+        else
+            (void)json_object_set_new(spec_object(r->stack, "PathSettings"),
+                                      reader_path(r, v, v->key), json_string(v->text));
+    }
+}
+
 /* Other keys get only a warning, because earlier versions ignored the whole section, and files keep YAML
  * anchors in it. */
 void stack_file_own_settings(struct stack_reader *r)
@@ -136,10 +149,14 @@ void stack_file_own_settings(struct stack_reader *r)
     own->is_used = true;
     r->survives = reader_flag(r, own, "survive");
     COMPOSE_EACH (v, own) {
-        if (strcmp(v->key, "survive") != 0)
-            reader_ignore(
-                r, v,
-                "at the top level, x-shoal has only the setting `survive`; write `survive: true`");
+        if (strcmp(v->key, "paths") == 0 && r->project->reading == COMPOSE_AS_COMPOSE)
+            read_paths(r, reader_take(r, own, "paths", COMPOSE_MAP));
+        else if (strcmp(v->key, "paths") == 0)
+            reader_ignore(r, v, "this stack is read as Swarm does, so each path stays a bind");
+        else if (strcmp(v->key, "survive") != 0)
+            reader_ignore(r, v,
+                          "at the top level, x-shoal has only the settings `survive` and `paths`; "
+                          "write `survive: true`");
         else if (v->kind == COMPOSE_NULL)
             reader_ignore(r, v, "it has no value; " RIGHT_FORM);
     }

@@ -1,6 +1,7 @@
 /* Handles the JSON form in which the client holds a stack. */
 #include "node/client/stack/file/stack.h"
 
+#include <errno.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
@@ -68,6 +69,25 @@ void stack_put_sidecars(json_t *spec, json_t *sidecars)
                                   json_string(text));
     free(text);
     json_decref(sidecars);
+}
+
+int stack_normalize(const struct fields *type, json_t *spec, struct errmsg *why)
+{
+    void *object = calloc(1, fields_size(type));
+    json_auto_t *normal = NULL;
+    int rc;
+
+    if (object == NULL)
+        return errmsg_set(why, -ENOMEM, "out of memory");
+    rc = fields_from_json(type, spec, FIELDS_JSON_STRICT, object, why);
+    if (rc == 0) {
+        if (fields_to_json(type, object, FIELDS_JSON_SECRETS, &normal) < 0 ||
+            json_object_clear(spec) < 0 || json_object_update(spec, normal) < 0)
+            rc = errmsg_set(why, -ENOMEM, "out of memory");
+        fields_deinit(type, object);
+    }
+    free(object);
+    return rc;
 }
 
 bool stack_report(const char *format, ...)

@@ -6,6 +6,9 @@
  *       "services": { NAME: SPEC }, "networks": .., "secrets": .., "configs": ..,
  *       "After": { SERVICE: { SERVICE: true } },       each service's dependencies
  *       "RelativeBinds": { PATH: as it was written },  only from files
+ *       "Dir": of the project,                         these three only from files that are read as Compose does
+ *       "PathSettings": { PATH: "data", "settings" or "bind" },
+ *       "DeclaredVolumes": { NAME: true },
  *       "Builds": { SERVICE: BUILD } }                 only from files, and only if there are any
  *
  * A BUILD has "Context" and "Dockerfile" (absolute paths) or "Inline" (its text), "Query" (parameters of
@@ -52,6 +55,9 @@ void stack_drop_autoscaled(json_t *spec);
 /* The array in a service's label. Get returns owned, or NULL; put takes it. */
 json_t *stack_get_sidecars(const json_t *spec);
 void stack_put_sidecars(json_t *spec, json_t *sidecars);
+
+/* Checks `spec` and rewrites it as the API would return it.  ERR_INVALID, -ENOMEM */
+NODISCARD int stack_normalize(const struct fields *type, json_t *spec, struct errmsg *why);
 
 /* Prints "shoal: " and a line to standard error; control characters are escaped. Returns false. */
 bool stack_report(const char *format, ...) PRINTF_LIKE(1, 2);

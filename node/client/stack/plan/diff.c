@@ -85,13 +85,31 @@ static void drop_empty(json_t *value)
     }
 }
 
+/* Replaces the label with the project's paths by a line for each, so that a change shows only its own path. */
+static void spell_out_files(json_t *container)
+{
+    json_auto_t *entries = json_loads(stack_label(container, LABEL_FILES), 0, NULL);
+
+    EACH_ITEM (e, entries) {
+        const char *image = text_at(e.value, "Image"), *tag = image + reference_untagged(image).len;
+
+        (void)json_object_set_new(spec_object(container, "Files"), text_at(e.value, "Target"),
+                                  json_sprintf("%s (%s%.*s)", text_at(e.value, "Path"),
+                                               text_at(e.value, "Use"), (int)strcspn(tag, "@"),
+                                               tag));
+        (void)json_object_del(spec_at(container, "Labels"), LABEL_FILES);
+    }
+}
+
 /* Returns an owned object: line -> its path. */
 static json_t *lines_of(const json_t *original)
 {
     json_t *spec = json_deep_copy(original), *lines = json_object();
     json_t *sidecars = stack_get_sidecars(spec), *labels = spec_at(spec, STACK_CONTAINER ".Labels");
 
+    spell_out_files(spec_at(spec, STACK_CONTAINER));
     EACH_ITEM (sidecar, sidecars) {
+        spell_out_files(spec_at(sidecar.value, "ContainerSpec"));
         (void)json_array_append(spec_array(spec, "SidecarOrder"), spec_at(sidecar.value, "Name"));
         (void)json_object_set(spec_object(spec, "Sidecars"), text_at(sidecar.value, "Name"),
                               sidecar.value);

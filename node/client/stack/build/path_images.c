@@ -1,0 +1,159 @@
+/* Examines the paths of a project, and builds an image of each that has changed. */
+#include "node/client/stack/build/path_images.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/sys/file.h"
+#include "base/text/cluster_registry.h"
+#include "node/client/stack/build/request.h"
+#include "node/client/stack/plan/diff.h"
+#include "node/client/stack/plan/progress.h"
+
+#define BLOCK_LEN 4096
+
+/* --- Looking */
+
+static bool is_picture_or_font(const char *name)
+{
+    static const char *const endings[] = { ".png",  ".jpg",  ".jpeg",  ".gif", ".ico", ".webp",
+                                           ".avif", ".woff", ".woff2", ".ttf", ".otf", ".eot" };
+
+    for (size_t i = 0; i < ARRAY_LEN(endings); i++)
+        if (strcasecmp(str_or_empty(strrchr(name, '.')), endings[i]) == 0)
+            return true;
+    return false;
+}
+
+/* Text in UTF-16 has zeros too, but begins with a byte order mark. */
+static bool is_binary(int dir_fd, const char *name)
+{
+    const int fd =
+        is_picture_or_font(name) ? -1 : openat(dir_fd, name, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    uint8_t start[BLOCK_LEN];
+    const ssize_t len = fd < 0 ? 0 : read(fd, start, sizeof(start));
+
+    fd_close(fd);
+    return len > 0 && memchr(start, 0, (size_t)len) != NULL &&
+           !(len >= 2 && MIN(start[0], start[1]) == 0xfe && MAX(start[0], start[1]) == 0xff);
+}
+
+struct look {
+    struct path_facts facts;
+    struct path dir;
+    bool is_hidden; /* the folder's name, or that of one above it, begins with a dot */
+};
+
+/* What cannot be read is left out here, and reported when the path is packed. A file that begins with a dot, such
+ * as those of Git or of a desktop, says nothing about the use of its folder. */
+static int look_at_entry(void *look, int dir_fd, const char *name)
+{
+    struct look *l = look;
+    const size_t len = strlen(l->dir.text);
+    const bool was_hidden = l->is_hidden;
+    struct stat st;
+    int rc = 0;
+
+    if (fstatat(dir_fd, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
+        return 0;
+    l->is_hidden = was_hidden || name[0] == '.';
+    l->facts.bytes += ((uint64_t)st.st_size / BLOCK_LEN + 1) * BLOCK_LEN;
+    l->facts.file_count += !l->is_hidden && !S_ISDIR(st.st_mode);
+    l->facts.has_binary =
+        l->facts.has_binary || (!l->is_hidden && S_ISREG(st.st_mode) && is_binary(dir_fd, name));
+    if (S_ISDIR(st.st_mode) && len + 1 + strlen(name) < sizeof(l->dir.text)) {
+        l->dir.text[len] = '/';
+        memcpy(l->dir.text + len + 1, name, strlen(name) + 1);
+        rc = dir_each(l->dir.text, look_at_entry, l);
+        l->dir.text[len] = '\0';
+    }
+    l->is_hidden = was_hidden;
+    return rc == -EFBIG || l->facts.bytes > PATH_BYTES_MAX ? -EFBIG : 0;
+}
+
+struct path_facts stack_path_look(const char *path)
+{
+    struct look l = { .facts.kind = PATH_FOLDER, .dir = path_of("%s", path) };
+    struct stat st;
+
+    if (stat(path, &st) < 0)
+        return (struct path_facts){ .kind = errno == ENOENT ? PATH_MISSING : PATH_FOLDER };
+    if (S_ISREG(st.st_mode))
+        return (struct path_facts){ PATH_FILE, (uint64_t)st.st_size, 1, is_binary(AT_FDCWD, path) };
+    if (!S_ISDIR(st.st_mode))
+        return (struct path_facts){ .kind = PATH_SPECIAL };
+    IGNORE(dir_each(path, look_at_entry, &l));
+    return l.facts;
+}
+
+/* --- Sending */
+
+static bool build(struct stack_api *api, const char *source, const json_t *root, const char *name)
+{
+    FILE *files = tmpfile(), *context = tmpfile();
+    struct fingerprint packed;
+    struct errmsg why;
+    bool is_good = false;
+
+    if (files == NULL || context == NULL)
+        (void)stack_report("cannot create a temporary file: %s", strerror(errno));
+    else if (context_read_path(source, at(root, "Hollow"), fileno(files), &packed, &why) < 0 ||
+             context_wrap_archive(fileno(files), fileno(context), &why) < 0)
+        (void)stack_report("%s", why.text);
+    else if (strcmp(packed.text, strrchr(name, ':') + 1) != 0)
+        (void)stack_report("%s has changed during the deploy; stop the program that writes to it, "
+                           "and deploy again",
+                           text_at(root, "Path"));
+    else
+        is_good = build_request_quietly(api, fileno(context), name);
+    if (files != NULL)
+        (void)fclose(files); /* deletes it */
+    if (context != NULL)
+        (void)fclose(context);
+    return is_good;
+}
+
+static bool send_path(struct stack_api *api, const char *repository, const char *source,
+                      json_t *root, bool is_dry)
+{
+    json_auto_t *name = NULL, *digest = NULL;
+    struct fingerprint fingerprint;
+    struct errmsg why;
+
+    if (context_read_path(source, at(root, "Hollow"), -1, &fingerprint, &why) < 0)
+        return stack_report("%s; deploy as a user who may read it", why.text);
+    name = json_sprintf("%s:%s", repository, fingerprint.text);
+    /* A node that has fetched an image knows it only by its digest. */
+    if (stack_is_same_tag(text_at(root, "Image"), text_at(name, "")) &&
+        (digest = stack_api_own_digest(api, text_at(root, "Image"))) != NULL)
+        return true;
+    digest = stack_api_own_digest(api, text_at(name, ""));
+    if (digest == NULL && !is_dry) {
+        stack_say(text_at(root, "Path"), "sending");
+        if (!build(api, source, root, text_at(name, "")))
+            return stack_report("cannot send %s; no service was changed", text_at(root, "Path"));
+        if ((digest = stack_api_digest(api, text_at(name, ""))) == NULL)
+            return stack_report("%s was sent, but is not found; deploy again. %s",
+                                text_at(root, "Path"), api->why);
+    }
+    spec_put(root, "Image",
+             digest == NULL ? json_incref(name)
+                            : json_sprintf("%s@%s", text_at(name, ""), text_at(digest, "")));
+    return is_dry || build_share(api, text_at(name, ""), digest);
+}
+
+bool stack_send_paths(struct stack_api *api, const char *stack, json_t *roots, bool is_dry)
+{
+    const struct cluster_repository repository =
+        cluster_repository_of(path_of("%s-project-files", stack).text);
+
+    EACH_FIELD (root, roots) {
+        if (json_is_true(at(root.value, "Sends")) &&
+            !send_path(api, repository.text, root.key, root.value, is_dry))
+            return false;
+    }
+    return true;
+}

@@ -1,0 +1,16 @@
+/* node/client/stack/build/path_images.h - Sends the paths of a project to the cluster, each as an image
+ * named shoal.alt/STACK-project-files:FINGERPRINT. No service is changed here. */
+#ifndef NODE_CLIENT_STACK_BUILD_PATH_IMAGES_H
+#define NODE_CLIENT_STACK_BUILD_PATH_IMAGES_H
+
+#include "node/client/stack/build/build.h"
+#include "node/client/stack/file/paths.h"
+
+/* Examines a path of this computer. */
+struct path_facts stack_path_look(const char *path);
+
+/* Gives each root that "Sends" the "Image" of its present files, and builds those that the cluster lacks. A dry
+ * run builds none. False: the reason has been printed. */
+bool stack_send_paths(struct stack_api *api, const char *stack, json_t *roots, bool is_dry);
+
+#endif /* NODE_CLIENT_STACK_BUILD_PATH_IMAGES_H */

@@ -1,0 +1,53 @@
+/* node/client/stack/file/paths.h - Decides what becomes of each path that a Compose project binds into its
+ * containers, and rewrites the stack's specs for it. It makes no request and touches no file.
+ *
+ * A root is a path of the project that is kept as one unit. Binds of paths below it share its files.
+ *
+ *     { ABSOLUTE PATH: { "Path": as the record and messages name it, such as "./data",
+ *                        "Use": "read-only", "data" or "settings" (project_files.h),
+ *                        "Volume": unless it is read-only, "Name": of a single file in that volume,
+ *                        "Sends": true if the client's files must be packed into an image,
+ *                        "Hollow": [ folders below it that are roots themselves, and are packed without contents ],
+ *                        "Image": the one that the cluster has for it, if any, "Bytes",
+ *                        "IsNew": the cluster has no such root yet, "SeenAt": "SERVICE:TARGET" of one mount } } */
+#ifndef NODE_CLIENT_STACK_FILE_PATHS_H
+#define NODE_CLIENT_STACK_FILE_PATHS_H
+
+#include "node/client/stack/file/stack.h"
+
+#define PATH_BYTES_MAX (16 * GIB) /* that a deploy sends of one root */
+
+struct path_facts {
+    enum {
+        PATH_MISSING,
+        PATH_FILE,
+        PATH_FOLDER,
+        PATH_SPECIAL
+    } kind;              /* special: a socket, a device */
+    uint64_t bytes;      /* on a disk; counting may stop above PATH_BYTES_MAX */
+    uint64_t file_count; /* without those whose names begin with a dot, such as .gitkeep */
+    bool has_binary;     /* a file that is neither text nor a picture or font */
+};
+
+struct path_planner {
+    const json_t *stack; /* from the files, read as Compose does */
+    const json_t
+        *services; /* the specs that the cluster has for that stack, by their names; may be NULL */
+    struct path_facts (*look)(const char *path);
+    uint64_t bytes_max; /* PATH_BYTES_MAX, unless the caller copies data in a way of its own */
+};
+
+/* Returns the roots, owned. It prints a warning for each path that stays a bind although its data would not
+ * survive. NULL: the errors have been printed. */
+json_t *stack_paths_decide(const struct path_planner *p);
+
+/* Replaces the binds of the roots by their volumes, and lists them with their present "Image" in the label of each container. */
+void stack_paths_apply(json_t *stack, const json_t *roots);
+
+/* Returns owned: the line of a plan that says what becomes of a root. */
+json_t *stack_paths_describe(const json_t *root);
+
+/* Returns owned: a part of a name for `path`, such as "wp-uploads" for "./wp/uploads". */
+json_t *stack_paths_words(const char *path);
+
+#endif /* NODE_CLIENT_STACK_FILE_PATHS_H */

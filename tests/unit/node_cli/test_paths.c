@@ -1,0 +1,289 @@
+/* What becomes of the paths of a project, at its first deploy and at later ones. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "node/client/stack/file/paths.h"
+#include "node/client/stack/plan/reading.h"
+#include "tests/support/unit.h"
+
+#define WEB(mounts) "services: {web: {image: i, volumes: [" mounts "]}}\n"
+#define BOTH(of_web, of_db) \
+    "services: {web: {image: i, volumes: [" of_web "]}, db: {image: i, volumes: [" of_db "]}}\n"
+#define SETTING(paths) "x-shoal: {paths: {" paths "}}\n"
+
+struct row {
+    const char *why;
+    const char *earlier; /* the file of the deploy before, or NULL */
+    const char *file;
+    /* Each mount, as TARGET=WHAT. WHAT is "bind", "image", or the volume and its subpath, followed by its use and by "!" if
+     * files are sent. NULL: the file is refused. */
+    const char *expected;
+    const char *message;
+    struct path_facts
+        later; /* what each path has become since the earlier deploy, if its `bytes` is set */
+};
+
+static const struct path_facts *all_paths; /* NULL: a path's name says what it is */
+
+static struct path_facts look(const char *path)
+{
+    const char *name = strrchr(path, '/');
+
+    if (all_paths != NULL)
+        return *all_paths;
+    if (strstr(name, "missing") != NULL)
+        return (struct path_facts){ .kind = PATH_MISSING };
+    if (strstr(name, ".sock") != NULL)
+        return (struct path_facts){ .kind = PATH_SPECIAL };
+    return (struct path_facts){ .kind = strchr(name, '.') != NULL ? PATH_FILE : PATH_FOLDER,
+                                .bytes = strstr(name, "huge") != NULL    ? PATH_BYTES_MAX + 1
+                                         : strstr(name, "large") != NULL ? GIB
+                                                                         : KIB,
+                                .file_count = strstr(name, "empty") == NULL,
+                                .has_binary = strstr(name, "binary") != NULL };
+}
+
+static int read_file(void *text, const char *path, struct buf *out)
+{
+    return strcmp(path, "/srv/app/a") == 0 ? buf_append(out, text, strlen(text) + 1) : -ENOENT;
+}
+
+static void warn(UNUSED void *ctx, const char *text)
+{
+    (void)stack_report("%s", text);
+}
+
+/* Returns the stack as it is deployed, or NULL. The image of a root that is sent has the name `version`. */
+static json_t *deploy(const char *text, const json_t *earlier, const char *version)
+{
+    char *names[] = { (char[]){ "a" } }, *environment[] = { (char[]){ "HOME=/home/u" }, NULL };
+    json_auto_t *stack = stack_file_read(
+        &(struct compose_host){ "/srv/app", unconst(text), read_file, read_file, warn },
+        &(struct compose_request){ .name = "s",
+                                   .files = { .items = names, .count = 1 },
+                                   .environment = environment,
+                                   .reading = COMPOSE_AS_COMPOSE });
+    json_auto_t *roots =
+        stack == NULL ? NULL
+                      : stack_paths_decide(&(struct path_planner){ stack, at(earlier, "services"),
+                                                                   look, PATH_BYTES_MAX });
+
+    EACH_FIELD (root, roots) {
+        if (json_is_true(at(root.value, "Sends")))
+            spec_put(root.value, "Image", json_string(version));
+    }
+    stack_paths_apply(stack, roots);
+    return roots == NULL ? NULL : json_incref(stack);
+}
+
+static void describe_container(const json_t *container, FILE *out)
+{
+    json_auto_t *entries = json_loads(stack_label(container, LABEL_FILES), 0, NULL);
+
+    EACH_ITEM (e, entries) {
+        const json_t *mount = NULL;
+
+        EACH_ITEM (m, at(container, "Mounts"))
+            mount = text_is(m.value, "Target", text_at(e.value, "Target")) ? m.value : mount;
+        (void)fprintf(out, "%s=%s", text_at(e.value, "Target"),
+                      str_or(text_at(mount, "Source"), "image"));
+        if (*text_at(mount, "VolumeOptions.Subpath") != '\0')
+            (void)fprintf(out, "/%s", text_at(mount, "VolumeOptions.Subpath"));
+        (void)fprintf(out, ",%s%s%s ", text_at(e.value, "Use"),
+                      json_is_true(at(mount, "ReadOnly")) ? ",ro" : "",
+                      text_is(e.value, "Image", "new") ? "!" : "");
+    }
+    EACH_ITEM (m, at(container, "Mounts")) {
+        if (text_is(m.value, "Type", "bind"))
+            (void)fprintf(out, "%s=bind ", text_at(m.value, "Target"));
+    }
+}
+
+static void check(const struct row *rows, size_t count)
+{
+    for (const struct row *row = rows; row < rows + count; row++) {
+        char printed[4096] = "", mounts[1024] = "";
+        FILE *errors = stderr, *out = fmemopen(mounts, sizeof(mounts) - 1, "w");
+        json_auto_t *earlier = NULL, *stack = NULL;
+
+        print_message("  %s\n", row->why);
+        all_paths = NULL;
+        earlier = row->earlier == NULL ? NULL : deploy(row->earlier, NULL, "old");
+        all_paths = row->later.bytes != 0 ? &row->later : NULL;
+        stderr = fmemopen(printed, sizeof(printed) - 1, "w");
+        stack = deploy(row->file, earlier, "new");
+        (void)fclose(stderr);
+        stderr = errors;
+        EACH_FIELD (s, at(stack, "services")) {
+            json_auto_t *sidecars = stack_get_sidecars(s.value);
+
+            describe_container(at(s.value, STACK_CONTAINER), out);
+            EACH_ITEM (sidecar, sidecars)
+                describe_container(at(sidecar.value, "ContainerSpec"), out);
+        }
+        (void)fclose(out);
+        if (row->message == NULL ? printed[0] != '\0' : strstr(printed, row->message) == NULL)
+            fail_msg("printed '%s'", printed);
+        assert_int_equal(stack != NULL, row->expected != NULL);
+        assert_string_equal(mounts, str_or_empty(row->expected));
+    }
+}
+
+TEST(test_each_path_gets_a_use_at_the_first_deploy)
+{
+    static const struct row rows[] = {
+        { "a missing folder is empty data", .file = WEB("'./missing:/a'"),
+          "/a=s_missing_dir,data " },
+        { "so is an empty one, whose owner is sent", .file = WEB("'./empty:/a'"),
+          "/a=s_empty_dir,data! " },
+        { "text is settings", .file = WEB("'./conf:/a'"), "/a=s_conf_dir,settings! " },
+        { "binary or large folders are data", .file = WEB("'./binary:/a', './large:/b'"),
+          "/a=s_binary_dir,data! /b=s_large_dir,data! " },
+        { "the name or the target says data",
+          .file = WEB("'./my-Uploads:/a', './b:/app/data/', './c:/var/lib/c'"),
+          "/a=s_my-Uploads_dir,data! /app/data/=s_b_dir,data! /var/lib/c=s_c_dir,data! " },
+        { "a part of a word does not", .file = WEB("'./initdb:/a', './data/conf:/login'"),
+          "/a=s_initdb_dir,settings! /login=s_data-conf_dir,settings! " },
+        { "what is only read needs no volume",
+          .file = WEB("'./a.conf:/a:ro', './binary:/b:ro', './missing:/c:ro'"),
+          "/a=image,read-only! /b=image,read-only! /c=image,read-only! " },
+        { "a service's files share a volume",
+          .file = WEB("'./a.sql:/a', './x/a.sql:/b', './binary.db:/c'"),
+          "/a=s_web_files/a.sql,settings! /b=s_web_files/a.sql2,settings! "
+          "/c=s_web_files/binary.db,data! " },
+        { "services share a path", .file = BOTH("'./data:/a:ro'", "'./data/:/b'"),
+          "/a=s_data_dir,data,ro! /b=s_data_dir,data! " },
+        { "a path inside another shares its files",
+          .file = BOTH("'./data/x/y:/a', './data/z.txt:/z:ro'", "'./data:/b'"),
+          "/a=s_data_dir/x/y,data! /z=s_data_dir/z.txt,data,ro! /b=s_data_dir,data! " },
+        { "a reader of the outer folder sees the inner volume",
+          .file = BOTH("'.:/all:ro'", "'./data:/b'"),
+          "/all=image,read-only! /all/data=s_data_dir,data,ro! /b=s_data_dir,data! " },
+        { "a similar name is no parent", .file = WEB("'./data:/a', './data2:/b'"),
+          "/a=s_data_dir,data! /b=s_data2_dir,data! " },
+        { "names stay apart",
+          .file = WEB("'./a/b:/a', './a-b:/b', './c:/c'") "volumes: {c_dir: {}}",
+          "/a=s_a-b_dir,settings! /b=s_a-b_dir2,settings! /c=s_c_dir2,settings! " },
+        { "absolute and parent paths", .file = WEB("'/srv/app/data:/a', '../data:/b'"),
+          "/a=s_data_dir,data! /b=s_data_dir2,data! " },
+        { "a sidecar",
+          .file = "services: {web: {image: i}, side: {image: i, network_mode: 'service:web', "
+                  "volumes: ['./data:/a']}}",
+          "/a=s_data_dir,data! " },
+        { "sockets and the system stay",
+          .file = WEB("'./a.sock:/a', '/etc/localtime:/b:ro', '/var/run/docker.sock:/c'"),
+          "/a=bind /b=bind /c=bind " },
+        { "an outside path stays", .file = WEB("'/srv/application:/a'"), "/a=bind ",
+          "`paths: {\"/srv/application\": data}`" },
+        { "so does the home", .file = WEB("'~/.ssh:/a:ro'"), "/a=bind ",
+          "~/.ssh is outside the project" },
+        { "settings decide",
+          .file = WEB("'/missing:/a', '/media:/b', './c:/c', './data:/d', './e:/e:ro'")
+              SETTING("/missing: data, /media: bind, ./c: bind, ./data: settings, ./e: data"),
+          "/a=s_missing_dir,data /d=s_data_dir,settings! /e=s_e_dir,data,ro! /b=bind /c=bind " },
+        { "a setting makes an inner root",
+          .file = WEB("'./data:/a', './data/conf:/b'") SETTING("./data/conf: settings"),
+          "/a=s_data_dir,data! /a/conf=s_data-conf_dir,settings! /b=s_data-conf_dir,settings! " },
+        { "a setting for nothing", .file = WEB("") SETTING("./a: data"), "",
+          "which no service mounts" },
+        { "a wrong setting", .file = WEB("") SETTING("./a: volume"), NULL,
+          "must be data, settings or bind" },
+        { "too much", .file = WEB("'./huge:/a:ro'"), NULL, "./huge has more than 16 GiB" },
+    };
+
+    check(rows, ARRAY_LEN(rows));
+}
+
+TEST(test_a_later_deploy_keeps_the_data_and_sends_the_settings)
+{
+    static const struct row rows[] = {
+        { "data is not sent again", .earlier = WEB("'./data:/a'"), WEB("'./data:/b'"),
+          "/b=s_data_dir,data " },
+        { "however large it has become", .earlier = WEB("'./data:/a'"), WEB("'./data:/a'"),
+          "/a=s_data_dir,data ", .later = { PATH_FOLDER, PATH_BYTES_MAX + 1, 1, true } },
+        { "data does not turn into settings", .earlier = WEB("'./missing:/a'"),
+          WEB("'./missing:/a'"), "/a=s_missing_dir,data ", .later = { PATH_FOLDER, 1, 1, false } },
+        { "settings are", .earlier = WEB("'./conf:/a', './b.conf:/b', './c:/c:ro'"),
+          WEB("'./conf:/a', './b.conf:/b', './c:/c:ro'"),
+          "/a=s_conf_dir,settings! /b=s_web_files/b.conf,settings! /c=image,read-only! " },
+        { "unless this checkout lacks them",
+          .earlier = WEB("'./conf:/a', './c:/c:ro'"),
+          WEB("'./conf:/a', './c:/c:ro'"),
+          "/a=s_conf_dir,settings /c=image,read-only ",
+          "./c is missing here",
+          { PATH_MISSING, 1, 0, false } },
+        { "or a database has appeared in them",
+          .earlier = WEB("'./conf:/a'"),
+          WEB("'./conf:/a'"),
+          "/a=s_conf_dir,settings ",
+          "now has binary files",
+          { PATH_FOLDER, 1, 1, true } },
+        { "which a setting overrides", .earlier = WEB("'./conf:/a'"),
+          WEB("'./conf:/a'") SETTING("./conf: settings"), "/a=s_conf_dir,settings! ",
+          .later = { PATH_FOLDER, 1, 1, true } },
+        { "a file that has become a folder",
+          .earlier = WEB("'./a.conf:/a'"),
+          WEB("'./a.conf:/a'"),
+          "/a=s_web_files/a.conf,settings ",
+          "it was a file",
+          { PATH_FOLDER, 1, 1, false } },
+        { "a volume stays when it is only read", .earlier = WEB("'./data:/a'"),
+          WEB("'./data:/a:ro'"), "/a=s_data_dir,data,ro " },
+        { "a path that is now written gets one", .earlier = WEB("'./conf:/a:ro'"),
+          WEB("'./conf:/a'"), "/a=s_conf_dir,settings! " },
+        { "a file follows to another service", .earlier = BOTH("'./a.conf:/a'", ""),
+          BOTH("", "'./a.conf:/a'"), "/a=s_web_files/a.conf,settings! " },
+        { "a narrower mount keeps the data", .earlier = WEB("'./data:/a'"), WEB("'./data/x:/a'"),
+          "/a=s_data_dir/x,data " },
+        { "so does a wider one", .earlier = WEB("'./data/db:/a'"), WEB("'./data:/all'"),
+          "/all=s_data_dir,data! /all/db=s_data-db_dir,data " },
+        { "also one of a parent", .earlier = WEB("'./data:/a'"), WEB("'..:/all:ro'"),
+          "/all=image,read-only! /all/app/data=s_data_dir,data,ro " },
+        { "a new path gets no old volume", .earlier = WEB("'./a/b:/a'"), WEB("'./a-b:/a'"),
+          "/a=s_a-b_dir2,settings! " },
+        { "the project is not the parent's child", .earlier = WEB("'../../data:/a', '..:/b'"),
+          WEB("'../../data:/a', '..:/b'"), "/a=s_data_dir,data /b=s_project_dir,settings! " },
+        { "an outside path needs its setting only once",
+          .earlier = WEB("'/media:/a'") SETTING("/media: data"), WEB("'/media:/a'"),
+          "/a=s_media_dir,data " },
+    };
+
+    check(rows, ARRAY_LEN(rows));
+}
+
+TEST(test_only_a_new_stack_takes_its_reading_from_the_key)
+{
+    static const struct {
+        const char *label; /* of the one service in the cluster; NULL: there is none */
+        bool has_key, are_managers_new;
+        enum compose_reading expected;
+    } rows[] = {
+        { NULL, true, true, COMPOSE_AS_COMPOSE },
+        { NULL, false, true, COMPOSE_AS_SWARM },
+        { NULL, true, false, COMPOSE_AS_SWARM },
+        { LABEL_SURVIVE, true, true, COMPOSE_AS_SWARM },
+        { LABEL_STACK_READING, false, false, COMPOSE_AS_COMPOSE },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        json_auto_t *outline = json_pack("{s:b}", "Survives", rows[i].has_key);
+        json_auto_t *status = json_pack("{s:b}", "ReadsAsCompose", rows[i].are_managers_new);
+        json_auto_t *services = rows[i].label == NULL ? json_object()
+                                                      : json_pack("{s:{s:{s:s}}}", "s_web",
+                                                                  "Labels", rows[i].label, "x");
+
+        assert_int_equal(stack_reading_choose(outline, services, status), rows[i].expected);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_each_path_gets_a_use_at_the_first_deploy),
+        cmocka_unit_test(test_a_later_deploy_keeps_the_data_and_sends_the_settings),
+        cmocka_unit_test(test_only_a_new_stack_takes_its_reading_from_the_key),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

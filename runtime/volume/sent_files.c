@@ -22,8 +22,8 @@
 #include "runtime/host/digest.h"
 #include "runtime/host/tree.h"
 
-#define VERSION_ATTRIBUTE "trusted.shoal.files"
-#define DIGEST_ATTRIBUTE  "trusted.shoal.sent"
+#define VERSION_ATTRIBUTE "trusted.shoal_files"
+#define DIGEST_ATTRIBUTE  "trusted.shoal_sent"
 #define FILLING           "filling" /* in the place of a version */
 #define TEMPORARY         ".shoal-sending"
 #define DEPTH_MAX         256
@@ -53,7 +53,7 @@ static struct path path_at(int dir, const char *name)
 
 static int open_dir(int dir, const char *name)
 {
-    const int fd = openat(dir, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    int fd = openat(dir, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 
     return fd < 0 ? -errno : fd;
 }

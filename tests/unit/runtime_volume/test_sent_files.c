@@ -220,7 +220,7 @@ TEST(test_an_interrupted_first_copy_is_completed)
     assert_int_equal(dir_clear(dir), 0);
     run(TWO_FILES "mkdir v; : >v/a; : >v/.shoal-sending");
     assert_int_equal(
-        setxattr(path_of("%s/v", dir).text, "trusted.shoal.files", "filling", strlen("filling"), 0),
+        setxattr(path_of("%s/v", dir).text, "trusted.shoal_files", "filling", strlen("filling"), 0),
         0);
     apply(&(struct row){ .is_once = true }, "1", &kept);
     run("is a 1; is d/b 1; [ $(ls -A v | wc -l) = 2 ]");

@@ -343,7 +343,7 @@ static void add_root(struct planner *p, const char *source, const json_t *bind, 
         if (use == NULL)
             name_volume(p, bind, facts.kind == PATH_FILE, root);
         if (use == NULL && facts.bytes >= MIB)
-            spec_put(root, "Bytes", json_integer((json_int_t)(facts.bytes / MIB * MIB)));
+            spec_put(root, "Bytes", json_integer((json_int_t)(facts.bytes - facts.bytes % MIB)));
     }
     check_size(p, root, &facts);
     (void)json_object_set_new(p->roots, source, root);

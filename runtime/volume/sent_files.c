@@ -345,11 +345,17 @@ static int record_version(int volume, const char *version)
                : 0;
 }
 
-/* The volume gets the owner and mode of the folder that it covers, so that the application can write to it. */
+/* The volume gets the owner and mode of the folder that it covers, so that the application can write to it.
+ * One that others than root may use already is the copy of an empty folder, and stays as it is. */
 static int start_empty(struct walk *w, int volume)
 {
-    struct stat st = { .st_mode = 0755 };
+    struct stat st;
 
+    if (fstat(volume, &st) < 0)
+        return -errno;
+    if (st.st_uid != 0 || st.st_gid != 0 || (st.st_mode & (S_IWGRP | S_IWOTH)) != 0)
+        return 0;
+    st.st_mode = 0755;
     if (w->s->hidden_dir >= 0 && fstat(w->s->hidden_dir, &st) < 0)
         return -errno;
     choose_owner(w, &st);

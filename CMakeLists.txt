@@ -415,7 +415,8 @@ shoal_library(node_stack_build DIR node/client/stack/build
   USES base base_sys runtime_dockerfile node_object node_cli_client node_stack_file node_stack_plan
   LIBS PkgConfig::ARCHIVE PURE_FILES ignore.c)
 shoal_library(node_stack_import DIR node/client/stack/import
-  USES base base_sys node_object node_cli_client node_stack_file node_stack_plan)
+  USES base base_sys node_object node_cli_client node_stack_file node_stack_plan
+  PURE_FILES proc_text.c steps.c)
 shoal_library(node_setup DIR node/client/setup
   USES base base_sys base_web node_release node_remote node_cli_output node_cli_client LIBS PkgConfig::CURL
   PURE_FILES checks.c facts.c script.c setup.c)

@@ -133,6 +133,7 @@ expect_limit io.max '1:0 .*wbps=1048576 '
 expect_exit 0 api 1 POST /containers/limited/update '{"PidsLimit": 30}'
 expect_limit pids.max '30$'
 expect_prints $'99\n77' in_limited sh -c 'cat /proc/sys/net/core/somaxconn; ulimit -n'
+expect_success 'local_address' in_limited cat /proc/self/net/tcp /proc/self/net/udp6 /proc/self/uid_map # for `stack import`
 expect_error 'Read-only' in_limited mkdir /host/new
 expect_success '"PROCESSES":"2"' shoal 1 container stats --format json limited
 

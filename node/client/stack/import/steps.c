@@ -1,0 +1,81 @@
+/* The order of an import's steps, and the way back from each. */
+#include "node/client/stack/import/steps.h"
+
+#include "base/check.h"
+
+#define ROUNDS_MIN     3
+#define ROUNDS_MAX     4
+#define QUICK_ROUND_NS (2 * NS_PER_S)
+
+bool import_has_ended(const struct import_steps *s)
+{
+    return s->step >= IMPORT_MOVED;
+}
+
+bool import_is_interruptible(const struct import_steps *s)
+{
+    return s->step < IMPORT_STOP_PROJECT;
+}
+
+/* A large file that changes all the time is in every round, so the rounds may never become quick. */
+static enum import_step after_round(struct import_steps *s, mono_ns took)
+{
+    const bool is_worth_another = took >= QUICK_ROUND_NS && took <= s->last_round / 2;
+
+    s->last_round = took;
+    if (++s->rounds == 1)
+        return IMPORT_CHECK;
+    return s->rounds < ROUNDS_MIN || (s->rounds < ROUNDS_MAX && is_worth_another) ? IMPORT_COPY
+                                                                                  : IMPORT_SAVE;
+}
+
+static enum import_step next_step(struct import_steps *s, struct import_outcome o)
+{
+    if (import_is_interruptible(s) && (!o.is_good || o.is_interrupted))
+        return IMPORT_CLEAN;
+    switch (s->step) {
+    case IMPORT_BRING:
+    case IMPORT_CHECK:
+        return IMPORT_COPY;
+    case IMPORT_COPY:
+        return after_round(s, o.took);
+    case IMPORT_SAVE:
+        return IMPORT_OBSERVE;
+    case IMPORT_OBSERVE:
+        return IMPORT_STOP_PROJECT;
+    case IMPORT_STOP_PROJECT:
+        return o.is_good ? IMPORT_COPY_LAST : IMPORT_START_PROJECT;
+    case IMPORT_COPY_LAST:
+        return o.is_good ? IMPORT_START_STACK : IMPORT_START_PROJECT;
+    case IMPORT_START_STACK:
+        return o.is_good ? IMPORT_PROVE : IMPORT_STOP_STACK;
+    case IMPORT_PROVE:
+        return o.is_good ? IMPORT_OPEN : IMPORT_STOP_STACK;
+    case IMPORT_OPEN: /* the deploy opens what has stayed closed */
+        return IMPORT_DEPLOY;
+    case IMPORT_DEPLOY:
+        return o.is_good ? IMPORT_CONFIRM : IMPORT_MOVED_UNFINISHED;
+    case IMPORT_CONFIRM:
+        return o.is_good ? IMPORT_MOVED : IMPORT_MOVED_UNFINISHED;
+    case IMPORT_STOP_STACK:
+        return o.is_good || !s->shares_files ? IMPORT_START_PROJECT : IMPORT_NOT_MOVED_OCCUPIED;
+    case IMPORT_START_PROJECT:
+        s->is_left_stopped = !o.is_good;
+        return IMPORT_CLEAN;
+    case IMPORT_CLEAN:
+        return s->is_left_stopped ? IMPORT_NOT_MOVED_STOPPED : IMPORT_NOT_MOVED;
+    case IMPORT_MOVED:
+    case IMPORT_MOVED_UNFINISHED:
+    case IMPORT_NOT_MOVED:
+    case IMPORT_NOT_MOVED_STOPPED:
+    case IMPORT_NOT_MOVED_OCCUPIED:
+        break;
+    }
+    return s->step;
+}
+
+void import_advance(struct import_steps *s, struct import_outcome outcome)
+{
+    DCHECK(!import_has_ended(s));
+    s->step = next_step(s, outcome);
+}

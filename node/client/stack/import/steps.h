@@ -1,0 +1,68 @@
+/* node/client/stack/import/steps.h - Decides which step of an import comes next. Pure.
+ *
+ *     prepare   BRING, COPY (some rounds, with CHECK after the first), SAVE, OBSERVE     the project runs
+ *     switch    STOP_PROJECT, COPY_LAST, START_STACK, PROVE                              the ports are closed
+ *     finish    OPEN, DEPLOY, CONFIRM                                                    there is no way back
+ *     go back   STOP_STACK, START_PROJECT, CLEAN                                         after a failure before OPEN
+ *
+ * Invariants:
+ *   - The ports open only after PROVE has succeeded, and the project never starts again after that. So going back
+ *     loses no write that has come through them.
+ *   - The project and the stack never run at once if they can write to the same files.
+ *   - Once the project may have been stopped, an interruption has no effect. */
+#ifndef NODE_CLIENT_STACK_IMPORT_STEPS_H
+#define NODE_CLIENT_STACK_IMPORT_STEPS_H
+
+#include <stdbool.h>
+
+#include "base/units.h"
+
+enum import_step {
+    IMPORT_BRING,   /* send the images and the paths that are sent, and create the volumes */
+    IMPORT_COPY,    /* copy the files once */
+    IMPORT_CHECK,   /* ask the managers, which can now see the images and the data */
+    IMPORT_SAVE,    /* flush the copies, and write the override */
+    IMPORT_OBSERVE, /* record which ports of the project answer */
+    IMPORT_STOP_PROJECT,
+    IMPORT_COPY_LAST,
+    IMPORT_START_STACK, /* on this node, with its ports closed, until it is healthy */
+    IMPORT_PROVE,       /* wait until those ports answer in its tasks */
+    IMPORT_OPEN,
+    IMPORT_DEPLOY,  /* as the files ask: on any node, and with mirrors */
+    IMPORT_CONFIRM, /* wait until the published ports answer */
+    IMPORT_STOP_STACK,
+    IMPORT_START_PROJECT,
+    IMPORT_CLEAN, /* remove the override and the volumes */
+
+    /* The ends */
+    IMPORT_MOVED,
+    IMPORT_MOVED_UNFINISHED,   /* the stack has the data, but DEPLOY or CONFIRM has failed */
+    IMPORT_NOT_MOVED,          /* the project runs */
+    IMPORT_NOT_MOVED_STOPPED,  /* Docker has not started the project again */
+    IMPORT_NOT_MOVED_OCCUPIED, /* the stack may still write to the project's files */
+};
+
+/* It starts as zeros, apart from `shares_files`. */
+struct import_steps {
+    enum import_step step;
+    bool shares_files;    /* the project and the stack can write to the same files */
+    bool is_left_stopped; /* START_PROJECT has failed */
+    unsigned rounds;
+    mono_ns last_round; /* how long it took */
+};
+
+struct import_outcome {
+    bool is_good;
+    bool is_interrupted; /* by a signal, at any time so far */
+    mono_ns took;
+};
+
+bool import_has_ended(const struct import_steps *s);
+
+/* False: a signal must not end the step or its programs, because the site may be down. */
+bool import_is_interruptible(const struct import_steps *s);
+
+/* Moves on from s->step, which has just been done. */
+void import_advance(struct import_steps *s, struct import_outcome outcome);
+
+#endif /* NODE_CLIENT_STACK_IMPORT_STEPS_H */

@@ -276,7 +276,7 @@ shoal_add_test(mutation/gossip 3000 bash ${CMAKE_SOURCE_DIR}/tests/mutation/goss
 shoal_add_test(mutation/mirror 3000 bash ${CMAKE_SOURCE_DIR}/tests/mutation/mirror.sh)
 
 # The longest scripts start first, so that none runs alone at the end.
-foreach(name e2e/stack/tutorial e2e/stack/guides e2e/stack/import e2e/overlay/migrate e2e/chaos/smoke e2e/overlay/firewalls e2e/overlay/reach
+foreach(name e2e/stack/tutorial e2e/stack/guides e2e/stack/import e2e/stack/import_proof e2e/overlay/migrate e2e/chaos/smoke e2e/overlay/firewalls e2e/overlay/reach
     e2e/release/installer e2e/upgrade/cluster_47a59ab2 e2e/upgrade/cluster_b12904fa e2e/upgrade/cluster_e2fb048c
     e2e/upgrade/cluster_5dd916d5 e2e/upgrade/command e2e/upgrade/reboot lint/tidy kernel/stock)
   if(TEST ${name})

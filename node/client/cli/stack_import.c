@@ -1,17 +1,8 @@
-/* The steps of a move:
- *
- *     plan      compare the files with what runs, and ask the managers; nothing has changed yet
- *     prepare   copy images and files while the project runs
- *     switch    stop the project, copy the last changes, and start the stack on this node with its ports closed
- *     open      publish the ports; from here on there is no way back
- *     finish    deploy the stack as its files ask: on any node, and with its mirrors
+/* Plans an import, and carries out its steps in the order of node/client/stack/import/steps.h.
  *
  * Invariants:
- *   - Docker's volumes and the project's folders are only read.
- *   - The ingress ports stay closed until all services are healthy, so going back to the project loses no write
- *     that has come through them. Host ports and the HTTPS proxy open earlier.
- *   - The project and the stack never run at once if they can write to the same files.
- *   - Once the project has been stopped, no signal ends the command before the project or the stack serves. */
+ *   - Planning changes nothing. Docker's volumes and the project's folders are only read.
+ *   - Only the ingress ports are closed during the switch. Host ports and the HTTPS proxy open earlier. */
 #include "node/client/cli/stack_import.h"
 
 #include <errno.h>
@@ -28,12 +19,14 @@
 #include "node/client/cli/client/wait.h"
 #include "node/client/cli/output/printable.h"
 #include "node/client/cli/stack_steps.h"
-#include "node/client/stack/build/build.h"
+#include "node/client/stack/build/path_images.h"
 #include "node/client/stack/file/file.h"
 #include "node/client/stack/import/docker.h"
 #include "node/client/stack/import/files.h"
 #include "node/client/stack/import/images.h"
 #include "node/client/stack/import/plan.h"
+#include "node/client/stack/import/ports.h"
+#include "node/client/stack/import/steps.h"
 #include "node/client/stack/plan/deploy.h"
 #include "node/client/stack/plan/progress.h"
 #include "node/client/stack/plan/warnings.h"
@@ -43,8 +36,7 @@
 extern char **environ;
 #endif
 
-#define ROUNDS_MAX      4
-#define QUICK_ROUND_NS  (2 * NS_PER_S)
+#define DEPLOY_WAIT_NS  (600 * NS_PER_S) /* at least, once the stack serves */
 #define REMOVAL_WAIT_NS (120 * NS_PER_S)
 
 const struct option_def stack_import_options[] = {
@@ -75,11 +67,13 @@ struct import {
     json_t *info;    /* of this node */
     json_t *project; /* docker.h */
     json_t *plan;    /* plan.h */
-    json_t *stack;   /* of the files and the override */
+    json_t *stack;   /* of the files and the override, with the binds of the roots */
     const char *name;
     struct path override_path;
     struct buf override; /* its text; empty: none is needed */
-    bool has_stopped, has_deployed;
+    json_t *ports;       /* that have answered: ports.h */
+    time_t round;        /* files.h */
+    mono_ns stopped_at;
 };
 
 static volatile sig_atomic_t is_interrupted;
@@ -118,7 +112,8 @@ static json_t *read_files(struct import *m)
     struct compose_host host = stack_host_in(text_at(m->project, "Dir"));
     struct compose_request request = { .name = m->name,
                                        .profiles = *args_list(m->args, "profile"),
-                                       .environment = environ };
+                                       .environment = environ,
+                                       .reading = COMPOSE_AS_COMPOSE };
     json_t *stack = NULL;
 
     host.ctx = m;
@@ -154,7 +149,8 @@ static bool find_project(struct import *m)
             "URL`. A project that already runs on Shoal needs no import, because its volumes are "
             "here: stop it, and deploy its compose file",
             socket);
-    m->project = docker_read_project(m->docker, m->args->count > 0 ? m->args->positional[0] : NULL);
+    m->project =
+        docker_read_project(m->docker, engine, m->args->count > 0 ? m->args->positional[0] : NULL);
     m->name = text_at(m->project, "Name");
     return m->project != NULL;
 }
@@ -175,6 +171,15 @@ static bool check_managers(struct import *m)
     return nodes != NULL;
 }
 
+static bool is_copied_into(const struct import *m, const char *volume)
+{
+    EACH_ITEM (c, at(m->plan, "Copies")) {
+        if (text_is(c.value, "Volume", volume))
+            return true;
+    }
+    return false;
+}
+
 /* Going back removes the stack and its volumes, so none of them may be somebody else's. */
 static bool check_names(struct import *m)
 {
@@ -188,7 +193,7 @@ static bool check_names(struct import *m)
     }
     volumes = current == NULL ? NULL : stack_api_get(&m->api, "cluster", "volumes", "");
     EACH_ITEM (v, volumes) {
-        if (stack_get(m->plan, "Copies", text_at(v.value, "Name")) != NULL)
+        if (is_copied_into(m, text_at(v.value, "Name")))
             return stack_report("%s has a volume %s already; if an earlier import left it behind, "
                                 "run `shoal volume rm %s`",
                                 str_or(text_at(v.value, "Node"), "the cluster"),
@@ -202,34 +207,41 @@ static bool check_names(struct import *m)
 
 /* A refusal must come while the project still runs. */
 static bool is_acceptable(struct import *m,
-                          bool (*check)(struct stack_api *api, const struct stack_plan *plan,
-                                        const json_t *status))
+                          bool (*ask)(struct stack_api *api, const struct stack_plan *plan,
+                                      const json_t *status))
 {
-    json_auto_t *status = stack_status(&m->api, m->name);
+    json_auto_t *status = stack_status(&m->api, m->name),
+                *roots = json_deep_copy(at(m->plan, "Roots"));
     struct stack_plan plan = { .wanted = json_deep_copy(m->stack) };
-    bool is_good;
+    bool is_good = status != NULL && stack_send_paths(&m->api, m->name, roots, /*is_dry=*/true);
 
+    stack_paths_apply(plan.wanted, roots);
     import_name_built_images(plan.wanted);
-    is_good = status != NULL && stack_plan_make(&m->api, &plan) && check(&m->api, &plan, status);
+    is_good = is_good && stack_plan_make(&m->api, &plan) && ask(&m->api, &plan, status);
     stack_plan_deinit(&plan);
     return is_good;
 }
 
 static bool make_plan(struct import *m)
 {
-    json_auto_t *as_written = NULL;
+    json_auto_t *as_written = NULL, *roots = NULL;
     struct errmsg why;
 
     compose_companion(text_at(json_array_get(at(m->project, "Files"), 0), ""),
                       m->override_path.text, sizeof(m->override_path.text));
     as_written = read_files(m);
-    if (as_written == NULL)
+    roots = as_written == NULL
+                ? NULL
+                : stack_paths_decide(&(struct path_planner){
+                      .stack = as_written, .look = stack_path_look, .bytes_max = UINT64_MAX });
+    if (roots == NULL)
         return false;
     m->plan = import_plan_make(&(struct import_facts){ .project = m->project,
                                                        .stack = as_written,
+                                                       .roots = roots,
                                                        .node = text_at(m->info, "Name"),
                                                        .survives = args_flag(m->args, "survive"),
-                                                       .look = import_files_look },
+                                                       .seems_written = import_files_seem_written },
                                &why);
     if (m->plan == NULL)
         return stack_report("%s", why.text);
@@ -238,6 +250,7 @@ static bool make_plan(struct import *m)
     m->stack = read_files(m);
     /* The managers' warnings have to wait for the copies: so far they would be of empty volumes and missing images. */
     return m->stack != NULL && check_managers(m) && check_names(m) &&
+           import_files_check_owners(at(m->plan, "Uncopied"), at(m->project, "Owners")) &&
            is_acceptable(m, stack_check_quietly) &&
            import_files_measure(spec_at(m->plan, "Copies"), text_at(m->info, "DockerRootDir"));
 }
@@ -246,10 +259,12 @@ static void print_plan(const struct import *m)
 {
     printable_printf(stdout, "the Compose project %s in %s becomes the stack %s\n", m->name,
                      text_at(m->project, "Dir"), m->name);
-    EACH_FIELD (c, at(m->plan, "Copies"))
-        printable_printf(stdout, "+ volume %s (%.1f MB from %s, on %s)\n", c.key,
-                         (double)number_at(c.value, "Bytes") / 1e6, text_at(c.value, "What"),
-                         text_at(m->info, "Name"));
+    EACH_ITEM (c, at(m->plan, "Copies"))
+        printable_printf(stdout, "+ volume %s (%.1f MB from %s, on %s)\n",
+                         text_at(c.value, "Volume"), (double)number_at(c.value, "Bytes") / 1e6,
+                         text_at(c.value, "What"), text_at(m->info, "Name"));
+    EACH_ITEM (line, at(m->plan, "Paths"))
+        printable_printf(stdout, "+ path %s\n", text_at(line.value, ""));
     if (m->override.len > 0)
         printable_printf(stdout, "+ file %s\n", m->override_path.text);
     EACH_ITEM (line, at(m->plan, "Notes"))
@@ -264,46 +279,105 @@ static void print_plan(const struct import *m)
 
 /* --- Prepare */
 
-static void on_signal(UNUSED int number)
-{
-    is_interrupted = 1;
-}
-
-static void handle_signals(void (*handler)(int number))
-{
-    (void)signal(SIGINT, handler);
-    (void)signal(SIGTERM, handler);
-    (void)signal(SIGHUP, handler);
-    (void)signal(SIGPIPE, handler);
-}
-
 static bool create_volumes(struct import *m)
 {
-    EACH_FIELD (c, at(m->plan, "Copies")) {
-        json_auto_t *body = json_pack("{s:s}", "Name", c.key), *made = NULL;
+    EACH_ITEM (c, at(m->plan, "Copies")) {
+        const char *name = text_at(c.value, "Volume");
+        json_auto_t *body = json_pack("{s:s}", "Name", name), *made = NULL;
 
         if (!json_is_true(at(c.value, "IsExternal")))
             (void)json_object_set_new(spec_object(body, "Labels"), STACK_LABEL,
                                       json_string(m->name));
         if (!stack_api_check(
                 &m->api, stack_api_try(&m->api, "POST", "volumes", NULL, "/create", body, &made),
-                c.key))
+                name))
             return false;
         /* The node may have got a volume of that name since the cluster's list was made. */
         if (dir_check_empty(text_at(made, "Mountpoint")) < 0)
             return stack_report("the volume %s of this node is not empty; if an earlier import "
                                 "left it behind, run `shoal volume rm %s`",
-                                c.key, c.key);
+                                name, name);
         spec_put(c.value, "To", json_string(text_at(made, "Mountpoint")));
     }
     return true;
 }
 
-/* The stack of the first deploy. All tasks start on this node, which has the images and the data, and get their
- * mirrors later, while they run. Returns owned. */
-static json_t *stack_for_switch(const struct import *m)
+static bool send_paths(struct import *m)
+{
+    return stack_send_paths(&m->api, m->name, spec_at(m->plan, "Roots"), /*is_dry=*/false);
+}
+
+static bool bring(struct import *m)
+{
+    if (!import_images(&m->api, m->docker, m->project, m->stack) ||
+        !stack_build(&m->api, m->stack, &(struct stack_builds){ 0 }) || !send_paths(m) ||
+        !create_volumes(m))
+        return false;
+    /* Only the settings are sent again, because the application may change them until it stops. */
+    EACH_FIELD (root, at(m->plan, "Roots"))
+        spec_put(root.value, "Sends", json_boolean(text_is(root.value, "Use", "settings")));
+    stack_say(m->name, "copying its files while it runs");
+    return true;
+}
+
+static bool copy(struct import *m)
+{
+    return import_files_copy(at(m->plan, "Copies"), at(m->project, "Owners"), false, &m->round);
+}
+
+static bool check(struct import *m)
+{
+    return is_acceptable(m, stack_check);
+}
+
+static bool save(struct import *m)
+{
+    int rc;
+
+    if (!import_files_flush(at(m->plan, "Copies")))
+        return false;
+    /* Ctrl-C over SSH sends no signal here. It only closes the output, which this line notices by SIGPIPE. */
+    stack_say(m->name, "its files are copied");
+    rc = m->override.len == 0
+             ? 0
+             : file_replace(m->override_path.text, buf_slice(&m->override), 0644, FILE_SYNCED);
+    return rc == 0 || stack_report("cannot write %s: %s", m->override_path.text, strerror(-rc));
+}
+
+static bool observe(struct import *m)
+{
+    m->ports = import_ports_observe(m->docker, m->project, m->stack);
+    return m->ports != NULL;
+}
+
+/* --- Switch */
+
+/* Returns owned: the stack as a deploy of its files would ask for it. */
+static json_t *wanted_stack(const struct import *m)
 {
     json_t *stack = json_deep_copy(m->stack);
+
+    stack_paths_apply(stack, at(m->plan, "Roots"));
+    return stack;
+}
+
+static bool stop_project(struct import *m)
+{
+    stack_say(m->name, "stopping the project, and copying its last changes");
+    m->stopped_at = clock_mono();
+    return docker_stop(m->docker, at(m->plan, "Order"));
+}
+
+static bool copy_last(struct import *m)
+{
+    return import_files_copy(at(m->plan, "Copies"), at(m->project, "Owners"), true, &m->round) &&
+           send_paths(m);
+}
+
+/* All tasks start on this node, which has the images and the data, and get their mirrors later, while they run. */
+static bool start_stack(struct import *m)
+{
+    json_auto_t *stack = wanted_stack(m);
 
     EACH_FIELD (s, at(stack, "services")) {
         json_t *labels = spec_object(s.value, "Labels");
@@ -314,58 +388,22 @@ static json_t *stack_for_switch(const struct import *m)
         (void)json_array_append_new(spec_array(s.value, "TaskTemplate.Placement.Constraints"),
                                     json_sprintf("node.id==%s", text_at(m->info, "Swarm.NodeID")));
     }
-    return stack;
-}
-
-static bool prepare(struct import *m, time_t *round)
-{
-    const json_t *copies = at(m->plan, "Copies");
-    mono_ns took = 0;
-    int rc;
-
-    if (!import_images(&m->api, m->docker, m->project, m->stack) ||
-        !stack_build(&m->api, m->stack, &(struct stack_builds){ 0 }) || !create_volumes(m))
-        return false;
-    stack_say(m->name, "copying its files while it runs");
-    if (is_interrupted || !import_files_copy(copies, false, round) ||
-        !is_acceptable(m, stack_check))
-        return false;
-    for (int i = 1; i < ROUNDS_MAX; i++) {
-        const mono_ns began = clock_mono(), before = took;
-
-        if (is_interrupted || !import_files_copy(copies, false, round))
-            return false;
-        took = clock_mono() - began;
-        /* A large file that changes all the time is in every round. */
-        if (i > 1 && (took < QUICK_ROUND_NS || took > before / 2))
-            break;
-    }
-    if (!import_files_flush(copies))
-        return false;
-    /* Ctrl-C over SSH sends no signal here. It only closes the output, which this line notices by SIGPIPE. */
-    stack_say(m->name, "its files are copied");
-    rc = m->override.len == 0
-             ? 0
-             : file_replace(m->override_path.text, buf_slice(&m->override), 0644, FILE_SYNCED);
-    return rc < 0 ? stack_report("cannot write %s: %s", m->override_path.text, strerror(-rc))
-                  : !is_interrupted;
-}
-
-/* --- Switch, and going back */
-
-static bool switch_over(struct import *m, time_t *round)
-{
-    json_auto_t *first = stack_for_switch(m);
-
-    stack_say(m->name, "stopping the project, and copying its last changes");
-    m->has_stopped = true;
-    if (!docker_stop(m->docker, at(m->plan, "Order")) ||
-        !import_files_copy(at(m->plan, "Copies"), true, round))
-        return false;
-    m->has_deployed = true;
-    return stack_deploy(&m->api, first, &m->settings, NULL) &&
+    return stack_deploy(&m->api, stack, &m->settings, NULL) &&
            import_files_flush(at(m->plan, "Copies"));
 }
+
+static struct import_ports ports_of(struct import *m)
+{
+    return (struct import_ports){ &m->api, m->ports, text_at(m->info, "Swarm.NodeAddr"),
+                                  (mono_ns)m->settings.timeout };
+}
+
+static bool prove(struct import *m)
+{
+    return import_ports_await_tasks(ports_of(m));
+}
+
+/* --- Going back */
 
 struct removal {
     struct import *import;
@@ -378,15 +416,16 @@ static int look_for_removal(struct waiter *w)
     const struct removal *r = w->ctx;
     struct stack_api *api = &r->import->api;
 
-    EACH_FIELD (c, at(r->import->plan, "Copies")) {
+    EACH_ITEM (c, at(r->import->plan, "Copies")) {
+        const char *name = text_at(c.value, "Volume");
         const int status = at(c.value, "To") == NULL
                                ? HTTP_NOT_FOUND
-                               : stack_api_try(api, "DELETE", "volumes", c.key, "", NULL, NULL);
+                               : stack_api_try(api, "DELETE", "volumes", name, "", NULL, NULL);
 
         if (status == HTTP_CONFLICT && clock_mono() - r->began < REMOVAL_WAIT_NS)
             return WAIT_AGAIN;
         if (status != HTTP_NOT_FOUND)
-            (void)stack_api_check(api, status, c.key);
+            (void)stack_api_check(api, status, name);
         spec_put(c.value, "To", NULL);
     }
     return EXIT_OK;
@@ -414,37 +453,23 @@ static bool stop_stack(struct import *m)
                .look = look_for_stop, .ctx = &(struct removal){ m, clock_mono() } }) == EXIT_OK;
 }
 
-static void go_back(struct import *m)
+static bool start_project(struct import *m)
 {
-    bool runs = true;
-
-    if (m->has_deployed && !stop_stack(m) && json_is_true(at(m->plan, "SharesFiles"))) {
-        (void)stack_report("%s has not moved, and the project stays stopped, because the stack may "
-                           "still write to its "
-                           "files; run `shoal stack rm %s`, and once its containers are gone, "
-                           "`docker compose up -d`",
-                           m->name, m->name);
-        return;
-    }
-    if (m->has_stopped) {
-        stack_say(m->name, "starting the project again");
-        runs = docker_start(m->docker, at(m->plan, "Order"));
-    }
-    (void)unlink(m->override_path.text); /* it may not have been written */
-    (void)wait_without_id(
-        &(struct waiter){ .look = look_for_removal, .ctx = &(struct removal){ m, clock_mono() } });
-    if (runs)
-        (void)stack_report("%s has not moved; it runs under Docker, with all its data", m->name);
-    else
-        (void)stack_report(
-            "%s has not moved, and its data is unchanged; start it with `docker compose up -d`",
-            m->name);
+    stack_say(m->name, "starting the project again");
+    return docker_start(m->docker, at(m->plan, "Order"));
 }
 
-/* --- Open and finish */
+static bool clean(struct import *m)
+{
+    (void)unlink(m->override_path.text); /* it may not have been written */
+    return wait_without_id(&(struct waiter){
+               .look = look_for_removal, .ctx = &(struct removal){ m, clock_mono() } }) == EXIT_OK;
+}
+
+/* --- Finish */
 
 /* The last deploy would open them too, but only at each service's turn. */
-static void open_ports(struct import *m)
+static bool open_ports(struct import *m)
 {
     json_auto_t *services = stack_api_list(&m->api, "services", m->name);
 
@@ -455,6 +480,27 @@ static void open_ports(struct import *m)
             json_object_del(spec_at(spec, "Labels"), LABEL_PORTS_CLOSED) == 0)
             (void)stack_api_update(&m->api, "services", s.value, spec);
     }
+    docker_keep_stopped(m->docker, m->project);
+    if (!import_ports_await_published(ports_of(m)))
+        return false;
+    stack_say(m->name, path_of("serves again after %.1f s",
+                               (double)(clock_mono() - m->stopped_at) / NS_PER_S)
+                           .text);
+    return true;
+}
+
+static bool deploy(struct import *m)
+{
+    json_auto_t *stack = wanted_stack(m);
+    struct stack_settings patient = m->settings;
+
+    patient.timeout = MAX(patient.timeout, (int64_t)DEPLOY_WAIT_NS);
+    return stack_deploy(&m->api, stack, &patient, NULL);
+}
+
+static bool confirm(struct import *m)
+{
+    return import_ports_await_published(ports_of(m));
 }
 
 static void print_next_steps(const struct import *m)
@@ -473,33 +519,68 @@ static void print_next_steps(const struct import *m)
                      m->name);
 }
 
-static bool move(struct import *m)
-{
-    time_t round = 0;
-    mono_ns stopped_at;
-    bool is_good;
+/* --- All steps */
 
-    handle_signals(on_signal);
-    is_good = prepare(m, &round);
-    handle_signals(SIG_IGN);
-    stopped_at = clock_mono();
-    if (!is_good || !switch_over(m, &round)) {
-        go_back(m);
-        return false;
-    }
-    open_ports(m);
-    docker_keep_stopped(m->docker, m->project);
-    stack_say(
-        m->name,
-        path_of("serves again after %.1f s", (double)(clock_mono() - stopped_at) / NS_PER_S).text);
-    m->settings.timeout = MAX(m->settings.timeout, (int64_t)(600 * NS_PER_S));
-    is_good = stack_deploy(&m->api, m->stack, &m->settings, NULL);
-    if (!is_good)
-        (void)stack_report("%s now runs on Shoal, but the final deploy of the import failed; "
+static bool report_end(const struct import *m, enum import_step end)
+{
+    if (end == IMPORT_NOT_MOVED)
+        return stack_report("%s has not moved; it runs under Docker, with all its data", m->name);
+    if (end == IMPORT_NOT_MOVED_STOPPED)
+        return stack_report(
+            "%s has not moved, and its data is unchanged; start it with `docker compose up -d`",
+            m->name);
+    if (end == IMPORT_NOT_MOVED_OCCUPIED)
+        return stack_report(
+            "%s has not moved, and the project stays stopped, because the stack may "
+            "still write to its files; run `shoal stack rm %s`, and once its "
+            "containers are gone, `docker compose up -d`",
+            m->name, m->name);
+    if (end == IMPORT_MOVED_UNFINISHED)
+        (void)stack_report("%s now runs on Shoal, but the last step of the import failed; "
                            "correct the cause, and run the `shoal stack deploy` command below",
                            m->name);
     print_next_steps(m);
-    return is_good;
+    return end == IMPORT_MOVED;
+}
+
+static void on_signal(UNUSED int number)
+{
+    is_interrupted = 1;
+}
+
+static void handle_signals(void (*handler)(int number))
+{
+    (void)signal(SIGINT, handler);
+    (void)signal(SIGTERM, handler);
+    (void)signal(SIGHUP, handler);
+    (void)signal(SIGPIPE, handler);
+}
+
+static bool move(struct import *m)
+{
+    static bool (*const actions[])(struct import * m) = {
+        [IMPORT_BRING] = bring,           [IMPORT_COPY] = copy,
+        [IMPORT_CHECK] = check,           [IMPORT_SAVE] = save,
+        [IMPORT_OBSERVE] = observe,       [IMPORT_STOP_PROJECT] = stop_project,
+        [IMPORT_COPY_LAST] = copy_last,   [IMPORT_START_STACK] = start_stack,
+        [IMPORT_PROVE] = prove,           [IMPORT_OPEN] = open_ports,
+        [IMPORT_DEPLOY] = deploy,         [IMPORT_CONFIRM] = confirm,
+        [IMPORT_STOP_STACK] = stop_stack, [IMPORT_START_PROJECT] = start_project,
+        [IMPORT_CLEAN] = clean,
+    };
+    struct import_steps steps = { .shares_files = json_is_true(at(m->plan, "SharesFiles")) };
+
+    _Static_assert(ARRAY_LEN(actions) == IMPORT_MOVED, "each step needs an action");
+    while (!import_has_ended(&steps)) {
+        const mono_ns began = clock_mono();
+        bool is_good;
+
+        handle_signals(import_is_interruptible(&steps) ? on_signal : SIG_IGN);
+        is_good = actions[steps.step](m);
+        import_advance(
+            &steps, (struct import_outcome){ is_good, is_interrupted != 0, clock_mono() - began });
+    }
+    return report_end(m, steps.step);
 }
 
 /* --- The command */
@@ -589,6 +670,7 @@ int stack_import_run(struct invocation *in)
     json_decref(m.project);
     json_decref(m.plan);
     json_decref(m.stack);
+    json_decref(m.ports);
     buf_deinit(&m.override);
     return result;
 }

@@ -88,7 +88,7 @@ expect_within 30 order
 
 say "-- the plan, and projects that cannot move as they are"
 expect_success '\+ volume shop_db \([0-9.]+ MB from Docker.s volume shop_db, on h1\)' import --dry-run --survive
-for line in 'shop_uploads_dir .* from ./uploads' 'shop_db-index_volume .*anonymous' './cgi-bin is only read' '\+ service shop_web'; do expect_match "$line"; done
+for line in 'shop_uploads_dir .* from ./uploads' 'shop_db-index_volume .*anonymous' 'path ./cgi-bin is only read' '\+ service shop_web'; do expect_match "$line"; done
 expect_absent 'warning.*(image|empty)' sh -c 'echo "$0"' "$ERR"
 expect_absent shop shoal 1 volume ls
 expect_exit 1 test -e compose.shoal.yaml
@@ -154,7 +154,11 @@ expect_prints '' on_h1 docker ps -q
 expect_prints unless-stopped on_h1 docker inspect -f '{{.HostConfig.RestartPolicy.Name}}' orders
 
 say "-- the unchanged files describe the stack, and it survives its first machine"
+mkdir -p "$WORK/laptop/shop"
+cp -r cgi-bin motd compose*.yaml "$WORK/laptop/shop"
+cd "$WORK/laptop/shop"
 expect_success 'no changes' shoal 2 stack diff
+db_name=$(on_h1 docker inspect -f '{{.Config.Hostname}}' orders)
 expect_exit 0 api 2 GET /stacks/shop
 expect_json '(.RollbackTo // 0) == 0'
 expect_match_within 60 '^shop survives' shoal 1 survival
@@ -162,3 +166,4 @@ service_stop 1 dockerd
 host_kill 1
 expect_match_within 90 thanks host client curl -sf -m 2 "http://$(address 2):8080/cgi-bin/order?last"
 expect_all_orders shoal 2 exec shop_db.1 cat /db/orders
+expect_prints "$db_name" shoal 2 exec shop_db.1 busybox hostname

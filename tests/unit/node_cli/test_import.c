@@ -5,7 +5,10 @@
 
 #include "base/sys/file.h"
 #include "base/sys/process.h"
+#include "base/text/parse.h"
+#include "base/text/scan.h"
 #include "node/client/stack/file/file.h"
+#include "node/client/stack/file/paths.h"
 #include "node/client/stack/import/files.h"
 #include "node/client/stack/import/plan.h"
 #include "tests/support/unit.h"
@@ -55,44 +58,77 @@ static void keep_quiet(UNUSED void *ctx, UNUSED const char *text)
 {
 }
 
-static json_t *look(const char *path)
+static struct path_facts look(const char *path)
 {
     if (strcmp(path, "/app/motd") == 0)
-        return parse("{'IsFile':true,'Files':{'':{'Mode':420}}}");
-    if (strcmp(path, "/app/key") == 0)
-        return parse("{'IsFile':true,'Files':{'':{'Mode':384}}}");
-    return parse("{'IsFile':false}");
+        return (struct path_facts){ PATH_FILE, 10, 1, false };
+    if (strcmp(path, "/app/films") == 0)
+        return (struct path_facts){ PATH_FOLDER, PATH_BYTES_MAX + 1, 9, true };
+    return (struct path_facts){ PATH_FOLDER, 10, 1, false };
 }
 
-/* `members` are added to the container, or replace its own. */
-static void check_with_members(const struct row *row, const char *members)
+static bool seems_written(const char *path, const char *since, const char *compose_file)
+{
+    assert_string_equal(since, "2020-01-01T00:00:00Z");
+    assert_string_equal(compose_file, "/app/compose.yaml");
+    return strcmp(path, "/app/keys") == 0;
+}
+
+/* A part of `path` is a number in an array, and @ stands for the plan's only root. */
+static const json_t *find(const json_t *plan, const char *path)
+{
+    for (struct slice rest = slice_of_str(path); rest.len > 0;) {
+        const struct slice part = slice_cut(&rest, '.');
+        const struct path key = path_of("%.*s", (int)part.len, (const char *)part.ptr);
+
+        plan = slice_is(part, "@")   ? json_member_first(plan).value
+               : json_is_array(plan) ? json_array_get(plan, leading_uint(key.text))
+                                     : json_object_get(plan, key.text);
+    }
+    return plan == NULL ? json_null() : plan;
+}
+
+/* `members` are added to the container, or replace its own. `others` are the containers outside the project. */
+static void check_beside(const struct row *row, const char *members, const char *others)
 {
     const struct compose_host host = { "/app", unconst(row->file), read_file, read_file,
                                        keep_quiet };
     char *environment[] = { NULL };
-    json_auto_t *stack = stack_file_read(
-        &host, &(struct compose_request){
-                   .name = "s", .usual_file = "compose.yaml", .environment = environment });
+    json_auto_t *stack =
+        stack_file_read(&host, &(struct compose_request){ .name = "s",
+                                                          .usual_file = "compose.yaml",
+                                                          .environment = environment,
+                                                          .reading = COMPOSE_AS_COMPOSE });
     json_auto_t *project = parse(
-        path_of("{'Name':'s','Dir':'/app','Files':['/app/compose.yaml'],'Containers':[{"
-                "'Service':'web','Name':'/shop','NetworkKeys':['default'],'State':{'Running':true},"
-                "'Config':{'Env':['A=1']},'ImageConfig':{'Env':['A=1']},%s'Mounts':[%s]}]}",
-                members, row->mounts)
+        path_of(
+            "{'Name':'s','Dir':'/app','Files':['/app/"
+            "compose.yaml'],'Others':[%s],'Containers':[{'Created':'2020-01-01T00:00:00Z',"
+            "'Service':'web','Name':'/s-web-1','NetworkKeys':['default'],'State':{'Running':true},"
+            "'Config':{'Env':['A=1']},'ImageConfig':{'Env':['A=1']},%s'Mounts':[%s]}]}",
+            others, members, row->mounts)
             .text);
-    json_auto_t *plan = NULL, *expected = NULL;
+    json_auto_t *roots = NULL, *plan = NULL, *expected = NULL;
     struct errmsg why = { "" };
 
     assert_non_null(stack);
-    plan = import_plan_make(&(struct import_facts){ project, stack, "h1", false, look }, &why);
+    roots = stack_paths_decide(
+        &(struct path_planner){ .stack = stack, .look = look, .bytes_max = UINT64_MAX });
+    assert_non_null(roots);
+    plan = import_plan_make(
+        &(struct import_facts){ project, stack, roots, "h1", false, seems_written }, &why);
     if (row->path == NULL) {
         if (plan != NULL || strstr(why.text, row->expected) == NULL)
             fail_msg("%s: said '%s'", row->why, why.text);
         return;
     }
     expected = parse(row->expected);
-    if (plan == NULL ||
-        !json_equal(at(plan, row->path) == NULL ? json_null() : at(plan, row->path), expected))
+    if (plan == NULL || !json_equal(find(plan, row->path), expected))
         fail_msg("%s: %s", row->why, plan == NULL ? why.text : json_dumps(plan, 0));
+}
+
+static void check_with_members(const struct row *row, const char *members)
+{
+    check_beside(row, members, "");
 }
 
 static void check(const struct row *row)
@@ -103,27 +139,45 @@ static void check(const struct row *row)
 TEST(test_data_is_copied_or_its_service_stays)
 {
     static const struct row rows[] = {
-        { "a named volume", WEB("volumes: ['db:/db']"), VOLUME("old_db", "/db"), "Copies.s_db.From",
+        { "a named volume", WEB("volumes: ['db:/db']"), VOLUME("old_db", "/db"), "Copies.0.From",
           "'/docker/old_db'" },
-        { "a volume of the image", WEB(""), VOLUME("0a1b", "/db"), "Copies.s_web-db_volume.From",
-          "'/docker/0a1b'" },
+        { "has its name in the files", WEB("volumes: ['db:/db']"), VOLUME("old_db", "/db"),
+          "Copies.0.Volume", "'s_db'" },
+        { "a volume of the image", WEB(""), VOLUME("0a1b", "/db"), "Copies.0.Volume",
+          "'s_web-db_volume'" },
         { "replicas have no anonymous data", WEB("deploy: {replicas: 2}"), VOLUME("0a1b", "/db"),
           "Copies", "null" },
         { "replicas share a named volume", WEB("deploy: {replicas: 2}, volumes: ['db:/db']"),
           VOLUME("s_db", "/db"), TIED },
-        { "a folder of the project", WEB("volumes: ['./up:/up']"), BIND("/app/up", "/up"),
-          "Copies.s_up_dir.From", "'/app/up'" },
+        { "a folder with data", WEB("volumes: ['./data:/d']"), BIND("/app/data", "/d"), "Copies",
+          "[{'From':'/app/data','What':'./data','Volume':'s_data_dir'}]" },
+        { "is not sent as well", WEB("volumes: ['./data:/d']"), BIND("/app/data", "/d"),
+          "Roots.@.Sends", "false" },
+        { "and needs no file", WEB("volumes: ['./data:/d']"), BIND("/app/data", "/d"), "Override",
+          "null" },
+        { "replicas share it", WEB("deploy: {replicas: 2}, volumes: ['./data:/d']"),
+          BIND("/app/data", "/d"), TIED },
         { "binds that overlap", WEB("volumes: ['./up:/up', './up/a:/a:ro']"),
-          BIND("/app/up", "/up") "," BIND("/app/up/a", "/a"), "Override.services.web.volumes",
-          "[{'type':'volume','source':'up_dir','target':'/up','volume':{'nocopy':true}},"
-          "{'type':'volume','source':'up_dir','target':'/"
-          "a','read_only':true,'volume':{'nocopy':true,'subpath':'a'}}]" },
-        { "a file that is written", WEB("volumes: ['./motd:/m']"), BIND("/app/motd", "/m"),
-          "Copies.s_motd_file.Name", "'motd'" },
+          BIND("/app/up", "/up") "," BIND("/app/up/a", "/a"), "Copies",
+          "[{'From':'/app/up','What':'./up','Volume':'s_up_dir'}]" },
+        { "settings that can be written", WEB("volumes: ['./motd:/m']"), BIND("/app/motd", "/m"),
+          "Copies", "[{'From':'/app/motd','What':'./motd','Volume':'s_web_files','Name':'motd'}]" },
+        { "are sent too", WEB("volumes: ['./motd:/m']"), BIND("/app/motd", "/m"), "Roots.@.Sends",
+          "true" },
+        { "unless the application has written them", WEB("volumes: ['./keys:/k']"),
+          BIND("/app/keys", "/k"), "Roots.@.Use", "'data'" },
+        { "but the owner has the last word",
+          WEB("volumes: ['./keys:/k']") "x-shoal: {paths: {./keys: settings}}",
+          BIND("/app/keys", "/k"), "Roots.@.Use", "'settings'" },
         { "a file that is only read", WEB("volumes: ['./motd:/m:ro']"), BIND("/app/motd", "/m"),
-          "Override.configs", "{'motd_file':{'file':'./motd'}}" },
-        { "a private file", WEB("volumes: ['./key:/k:ro']"), BIND("/app/key", "/k"),
-          "Override.secrets", "{'key_file':{'file':'./key'}}" },
+          "Copies", "null" },
+        { "keeps its owner", WEB("volumes: ['./motd:/m:ro']"), BIND("/app/motd", "/m"),
+          "Uncopied.0.From", "'/app/motd'" },
+        { "a folder that is too large to send", WEB("volumes: ['./films:/f:ro']"),
+          BIND("/app/films", "/f"), "Copies.0.From", "'/app/films'" },
+        { "a folder that is to stay",
+          WEB("volumes: ['./data:/d']") "x-shoal: {paths: {./data: bind}}", BIND("/app/data", "/d"),
+          TIED },
         { "a folder of the host", WEB("volumes: ['/application:/a']"), BIND("/application", "/a"),
           TIED },
         { "both would write to that folder", WEB("volumes: ['/application:/a']"),
@@ -137,12 +191,74 @@ TEST(test_data_is_copied_or_its_service_stays)
           "null" },
         { "every host has a time zone", WEB("volumes: ['/etc/localtime:/z:ro']"),
           BIND("/etc/localtime", "/z"), "Override.services.web.deploy", "null" },
-        { "the name of the container", WEB(""), "",
-          "Override.services.web.networks.default.aliases", "['shop']" },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++)
         check(&rows[i]);
+}
+
+TEST(test_a_container_keeps_its_names)
+{
+#define ALIASES "Override.services.web.networks.default.aliases"
+    static const struct {
+        const char *members;
+        struct row row;
+    } rows[] = {
+        { "'Name':'/shop',", { "after docker rename", WEB(""), "", ALIASES, "['shop']" } },
+        { "'Name':'/s-mysql8',", { "that ends in a digit", WEB(""), "", ALIASES, "['s-mysql8']" } },
+        { "'Name':'/s_web_12',", { "Compose's numbering", WEB(""), "", ALIASES, "null" } },
+        { "'Name':'/s_web_1','Config':{'Env':['A=s_web_1:80']},",
+          { "that is in use", WEB("environment: ['A=s_web_1:80']"), "", ALIASES, "['s_web_1']" } },
+        { "'Name':'/shop',",
+          { "an alias of the files", WEB("networks: {default: {aliases: [shop]}}"), "", ALIASES,
+            "null" } },
+        { "'Config':{'Hostname':'0a1b'},",
+          { "the host name", WEB(""), "", "Override.services.web.hostname", "'0a1b'" } },
+        { "'Config':{'Hostname':'mq'},",
+          { "that the files give", WEB("hostname: mq"), "", "Override", "null" } },
+        { "'Config':{'Hostname':'0a1b'},",
+          { "replicas", WEB("deploy: {replicas: 2}"), "", "Notes",
+            "['the replicas of web get new host names']" } },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++)
+        check_with_members(&rows[i].row, rows[i].members);
+}
+
+TEST(test_other_users_of_the_files_are_refused_or_named)
+{
+#define OTHER(runs, writes, source)                                                               \
+    "{'Name':'/cron','State':{'Running':" #runs "},'Mounts':[{'RW':" #writes ",'Source':'" source \
+    "'}]}"
+#define DB    WEB("volumes: ['db:/db']"), VOLUME("s_db", "/db")
+#define DATA  WEB("volumes: ['./data:/d']"), BIND("/app/data", "/d")
+#define CERTS WEB("volumes: ['./certs:/c:ro']"), BIND("/app/certs", "/c")
+#define NAMED(path)                                                                            \
+    "Notes", "['the container cron stays with Docker, and will not see the same files as the " \
+             "stack in " path "']"
+    static const struct {
+        const char *other;
+        struct row row;
+    } rows[] = {
+        { OTHER(true, true, "/docker/s_db"),
+          { "a writer", DB, NULL, "cron also uses Docker's volume s_db" } },
+        { OTHER(true, false, "/docker/s_db"), { "a backup", DB, NULL, "cron also uses" } },
+        { OTHER(false, true, "/docker/s_db"),
+          { "one that runs at night", DB, NAMED("/docker/s_db") } },
+        { OTHER(true, false, "/"), { "a monitor", DB, NAMED("/") } },
+        { OTHER(true, true, "/docker/s_db2"), { "another volume", DB, "Notes", "null" } },
+        { OTHER(true, true, ""), { "a tmpfs", DB, "Notes", "null" } },
+        { OTHER(true, false, "/app/data/in"),
+          { "a part of a folder", DATA, NULL, "{\"./data\": bind}" } },
+        { OTHER(true, true, "/app/certs"),
+          { "a renewer of what is sent", CERTS, NULL, "cron also uses ./certs" } },
+        { OTHER(true, false, "/app/certs"), { "a second reader", CERTS, "Notes", "null" } },
+        { OTHER(true, true, "/srv"),
+          { "a bind that stays", WEB("volumes: ['/srv:/s']"), BIND("/srv", "/s"), TIED } },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++)
+        check_beside(&rows[i].row, "", rows[i].other);
 }
 
 TEST(test_files_that_do_not_describe_what_runs_are_refused)
@@ -217,7 +333,7 @@ TEST(test_no_setting_of_a_container_is_dropped_unseen)
 TEST(test_a_running_one_off_container_is_refused)
 {
     check_with_members(&(struct row){ "docker compose run", WEB(""), VOLUME("0a1b", "/db"), NULL,
-                                      "shop of `docker compose run`" },
+                                      "s-web-1 of `docker compose run`" },
                        "'Config':{'Labels':{'com.docker.compose.oneoff':'True'}},");
 }
 
@@ -272,8 +388,8 @@ TEST(test_the_last_round_writes_only_the_differences_of_large_files)
     time_t round = 0;
 
     assert_non_null(mkdtemp(dir));
-    copies = parse(path_of("{'v':{'From':'%s/from','To':'%s/to'},'f':{'From':'%s/outside/"
-                           "one','Name':'one','To':'%s/file'}}",
+    copies = parse(path_of("[{'From':'%s/from','To':'%s/to'},{'From':'%s/outside/"
+                           "one','Name':'one2','To':'%s/file'}]",
                            dir, dir, dir, dir)
                        .text);
     shell(dir, "mkdir from to file outside; head -c 5000000 /dev/urandom >big; cd from;"
@@ -281,18 +397,19 @@ TEST(test_the_last_round_writes_only_the_differences_of_large_files)
                "$f; done;"
                "ln linked twin; ln -s \"$0/outside\" folder; echo old >small");
     assert_true(import_files_measure(copies, dir));
-    assert_true(import_files_copy(copies, false, &round));
+    assert_true(import_files_copy(copies, NULL, false, &round));
     /* The times of table and small stay, as after a write through a mapping. */
-    shell(dir,
-          "stat -c %i to/table file/one >inodes; cd from; put() { echo new | dd of=$1 bs=1 seek=$2 "
-          "conv=notrunc; };"
-          "put table 4999990; put small 0; touch -r ../to/table table; touch -r ../to/small small;"
-          "put grows 6000000; truncate -s 4500000 shrinks; put ../outside/one 7;"
-          "rm twin; cp linked twin; put twin 9; cp table new; rm folder; mkdir folder; cp table "
-          "folder/other");
-    assert_true(import_files_copy(copies, true, &round));
-    shell(dir, "diff -r --no-dereference from to; cmp outside/one file/one; cmp big outside/other;"
-               "stat -c %i to/table file/one | cmp - inodes; rm -r \"$0\"");
+    shell(
+        dir,
+        "stat -c %i to/table file/one2 >inodes; cd from; put() { echo new | dd of=$1 bs=1 seek=$2 "
+        "conv=notrunc; };"
+        "put table 4999990; put small 0; touch -r ../to/table table; touch -r ../to/small small;"
+        "put grows 6000000; truncate -s 4500000 shrinks; put ../outside/one 7;"
+        "rm twin; cp linked twin; put twin 9; cp table new; rm folder; mkdir folder; cp table "
+        "folder/other");
+    assert_true(import_files_copy(copies, NULL, true, &round));
+    shell(dir, "diff -r --no-dereference from to; cmp outside/one file/one2; cmp big outside/other;"
+               "stat -c %i to/table file/one2 | cmp - inodes; rm -r \"$0\"");
 }
 
 TEST(test_a_source_may_lose_its_files_but_not_its_directory)
@@ -302,14 +419,78 @@ TEST(test_a_source_may_lose_its_files_but_not_its_directory)
     time_t round = 0;
 
     assert_non_null(mkdtemp(dir));
-    copies = parse(path_of("{'v':{'From':'%s/from','To':'%s/to'}}", dir, dir).text);
+    copies = parse(path_of("[{'From':'%s/from','To':'%s/to'}]", dir, dir).text);
     shell(dir, "mkdir from to; echo 1 >from/pid");
     assert_true(import_files_measure(copies, dir));
-    assert_true(import_files_copy(copies, false, &round));
+    assert_true(import_files_copy(copies, NULL, false, &round));
     shell(dir, "rm from/pid");
-    assert_true(import_files_copy(copies, true, &round));
+    assert_true(import_files_copy(copies, NULL, true, &round));
     shell(dir, "test ! -e to/pid; mv from unmounted; mkdir from");
-    assert_false(import_files_copy(copies, true, &round));
+    assert_false(import_files_copy(copies, NULL, true, &round));
+    shell(dir, "rm -r \"$0\"");
+}
+
+TEST(test_a_bound_link_is_copied_as_its_file)
+{
+    char dir[] = "/tmp/shoal-import.XXXXXX";
+    json_auto_t *copies = NULL;
+    time_t round = 0;
+
+    assert_non_null(mkdtemp(dir));
+    copies = parse(path_of("[{'From':'%s/link','Name':'link','To':'%s/to'}]", dir, dir).text);
+    shell(dir, "mkdir to; echo old >file; ln -s file link");
+    assert_true(import_files_measure(copies, dir));
+    assert_true(import_files_copy(copies, NULL, false, &round));
+    shell(dir, "echo new >file; touch -r to/link file");
+    assert_true(import_files_copy(copies, NULL, true, &round));
+    shell(dir, "test ! -L to/link; cmp file to/link; rm -r \"$0\"");
+}
+
+TEST(test_files_get_the_owners_that_the_containers_have_seen)
+{
+    char dir[] = "/tmp/shoal-import.XXXXXX";
+    json_auto_t *owners = parse("{'Users':'0 1000 1\\n1 2000 100\\n','Groups':'0 3000 100\\n'}");
+    json_auto_t *copies = NULL, *read = NULL, *written = NULL;
+    time_t round = 0;
+
+    assert_non_null(mkdtemp(dir));
+    copies = parse(path_of("[{'From':'%s/from','To':'%s/to'}]", dir, dir).text);
+    read = parse(path_of("[{'From':'%s/from','What':'./from','IsReadOnly':true}]", dir).text);
+    written = parse(path_of("[{'From':'%s/from','What':'./from'}]", dir).text);
+    shell(dir, "umask 022; mkdir from to; chown 1000:3000 from; echo >from/foreign; chown 7:7 "
+               "from/foreign");
+    assert_true(import_files_check_owners(written, owners));
+    assert_true(import_files_measure(copies, dir));
+    assert_true(import_files_copy(copies, owners, false, &round));
+    shell(
+        dir,
+        "umask 022; echo >from/late; ln -s late from/link; chown -h 2032:3033 from/late from/link");
+    assert_true(import_files_copy(copies, owners, true, &round));
+    shell(
+        dir,
+        "test \"$(stat -c %u:%g to to/foreign to/late to/link | xargs)\" = '0:0 7:7 33:33 33:33'");
+
+    assert_false(import_files_check_owners(written, owners));
+    assert_true(import_files_check_owners(written, NULL));
+    assert_true(import_files_check_owners(read, owners));
+    shell(dir, "chmod 600 from/late");
+    assert_false(import_files_check_owners(read, owners));
+    shell(dir, "rm -r \"$0\"");
+}
+
+TEST(test_a_file_seems_written_if_it_is_newer_than_its_container_or_has_another_owner)
+{
+    char dir[] = "/tmp/shoal-import.XXXXXX";
+    struct path file;
+
+    assert_non_null(mkdtemp(dir));
+    file = path_of("%s/compose.yaml", dir);
+    shell(dir, "echo >compose.yaml; echo >key; : >mount-point; touch -d 2020-01-01T00:00:00.5Z "
+               "compose.yaml key");
+    assert_false(import_files_seem_written(dir, "2020-01-01T00:00:00.600000001Z", file.text));
+    assert_true(import_files_seem_written(dir, "2020-01-01T00:00:00.4Z", file.text));
+    shell(dir, "chown 33 key");
+    assert_true(import_files_seem_written(dir, "2021-01-01T00:00:00Z", file.text));
     shell(dir, "rm -r \"$0\"");
 }
 
@@ -323,6 +504,12 @@ int main(void)
         cmocka_unit_test(test_a_running_one_off_container_is_refused),
         cmocka_unit_test(test_images_with_the_same_layers_differ_by_their_settings),
         cmocka_unit_test(test_the_last_round_writes_only_the_differences_of_large_files),
+        cmocka_unit_test(test_a_container_keeps_its_names),
+        cmocka_unit_test(test_other_users_of_the_files_are_refused_or_named),
+        cmocka_unit_test(test_a_bound_link_is_copied_as_its_file),
+        cmocka_unit_test(test_files_get_the_owners_that_the_containers_have_seen),
+        cmocka_unit_test(
+            test_a_file_seems_written_if_it_is_newer_than_its_container_or_has_another_owner),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

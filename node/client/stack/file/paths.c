@@ -328,6 +328,8 @@ static void add_root(struct planner *p, const char *source, const json_t *bind, 
 
     if (facts.kind == PATH_SPECIAL)
         return;
+    if (p->in->bytes_max > PATH_BYTES_MAX && facts.bytes > PATH_BYTES_TO_COPY)
+        use = NULL;
     root = json_pack("{s:s, s:o}", "Path", text_at(bind, "Path"), "SeenAt",
                      json_sprintf("%s:%s", text_at(bind, "Service"), text_at(bind, "Target")));
     if (volume != NULL || (held != NULL && use != NULL)) {

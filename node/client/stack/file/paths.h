@@ -15,7 +15,8 @@
 
 #include "node/client/stack/file/stack.h"
 
-#define PATH_BYTES_MAX (16 * GIB) /* that a deploy sends of one root */
+#define PATH_BYTES_MAX     (16 * GIB) /* that a deploy sends of one root */
+#define PATH_BYTES_TO_COPY GIB /* a larger read-only path is data, for a caller that can copy it */
 
 struct path_facts {
     enum {
@@ -34,7 +35,8 @@ struct path_planner {
     const json_t
         *services; /* the specs that the cluster has for that stack, by their names; may be NULL */
     struct path_facts (*look)(const char *path);
-    uint64_t bytes_max; /* PATH_BYTES_MAX, unless the caller copies data in a way of its own */
+    /* PATH_BYTES_MAX, unless the caller copies data in a way of its own. */
+    uint64_t bytes_max;
 };
 
 /* Returns the roots, owned. It prints a warning for each path that stays a bind although its data would not

@@ -3,12 +3,15 @@
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/sys/clock.h"
 #include "base/sys/file.h"
+#include "base/sys/proc_file.h"
 #include "node/client/cli/client/wait.h"
 
 #define COMPOSE_LABEL  "com.docker.compose."
+#define ID_MAP_MAX     (16 * KIB)
 #define HEALTH_WAIT_NS (60 * NS_PER_S)
 
 /* Returns owned. */
@@ -25,6 +28,11 @@ static json_t *get(struct client *docker, const char *path)
 static const char *label_of(const json_t *object, const char *key)
 {
     return stack_label(object, path_of(COMPOSE_LABEL "%s", key).text);
+}
+
+json_t *docker_inspect(struct client *docker, const json_t *container)
+{
+    return get(docker, path_of("/containers/%.64s/json", text_at(container, "Id")).text);
 }
 
 bool docker_is_running(const json_t *container)
@@ -67,16 +75,45 @@ static const char *choose_project(const json_t *all, const char *name)
     return NULL;
 }
 
-/* Compose separates paths by commas. Version 1 records them relative to the working directory. */
-static json_t *paths_of(const char *list, const char *dir)
+/* Compose 1 records a path as it was typed, but not the shell's directory. `dir` is usually that of the `first` file.
+ * Returns owned. */
+static json_t *find_typed_path(const char *typed, const char *first, const char *dir)
 {
+    const char *slash = strrchr(first, '/');
+    const size_t down = slash == NULL ? 0 : (size_t)(slash - first) + 1;
+    json_auto_t *shell = json_string(dir), *path = NULL;
+
+    if (strncmp(typed, first, down) == 0) {
+        path = json_sprintf("%s/%s", dir, typed + down);
+    } else {
+        for (const char *part = first; part < first + down; part += strcspn(part, "/") + 1) {
+            const char *now = text_at(shell, "");
+
+            if (strncmp(part, "./", 2) != 0 && strrchr(now, '/') != NULL)
+                (void)json_string_set(shell,
+                                      path_of("%.*s", (int)(strrchr(now, '/') - now), now).text);
+        }
+        path = json_sprintf("%s/%s", text_at(shell, ""), typed);
+    }
+    return access(text_at(path, ""), F_OK) == 0 ? json_incref(path)
+                                                : json_sprintf("%s/%s", dir, typed);
+}
+
+/* Compose separates paths by commas. */
+static json_t *paths_of(const json_t *listed, const char *key)
+{
+    const char *list = label_of(listed, key), *files = label_of(listed, "project.config_files");
+    json_auto_t *first = json_stringn(files, *files == '/' ? 0 : strcspn(files, ","));
     json_t *paths = json_array();
 
     while (*list != '\0') {
-        const int len = (int)strcspn(list, ",");
+        const size_t len = strcspn(list, ",");
+        json_auto_t *typed = json_stringn(list, len);
 
-        (void)json_array_append_new(paths, *list == '/' ? json_sprintf("%.*s", len, list)
-                                                        : json_sprintf("%s/%.*s", dir, len, list));
+        (void)json_array_append_new(
+            paths, *list == '/' ? json_incref(typed)
+                                : find_typed_path(text_at(typed, ""), text_at(first, ""),
+                                                  label_of(listed, "project.working_dir")));
         list += len + (list[len] != '\0');
     }
     return paths;
@@ -123,7 +160,7 @@ static bool add_origins(struct client *docker, json_t *container)
 static bool add_container(struct client *docker, const json_t *listed, const json_t *networks,
                           json_t *project)
 {
-    json_t *c = get(docker, path_of("/containers/%.64s/json", text_at(listed, "Id")).text);
+    json_t *c = docker_inspect(docker, listed);
     const char *dir = label_of(listed, "project.working_dir");
 
     if (c == NULL)
@@ -134,13 +171,69 @@ static bool add_container(struct client *docker, const json_t *listed, const jso
     /* Docker lists the newest container first, and that one knows the present files. */
     if (at(project, "Dir") == NULL && docker_is_running(c)) {
         spec_put(project, "Dir", json_string(dir));
-        spec_put(project, "Files", paths_of(label_of(listed, "project.config_files"), dir));
-        spec_put(project, "EnvFiles", paths_of(label_of(listed, "project.environment_file"), dir));
+        spec_put(project, "Files", paths_of(listed, "project.config_files"));
+        spec_put(project, "EnvFiles", paths_of(listed, "project.environment_file"));
     }
     return add_origins(docker, c);
 }
 
-json_t *docker_read_project(struct client *docker, const char *name)
+static void add_other(const json_t *listed, json_t *project)
+{
+    (void)json_array_append_new(
+        spec_array(project, "Others"),
+        json_pack("{s:s, s:{s:b}, s:O*}", "Name",
+                  str_or(text_at(json_array_get(at(listed, "Names"), 0), ""), "/?"), "State",
+                  "Running",
+                  text_is(listed, "State", "running") || text_is(listed, "State", "paused") ||
+                      text_is(listed, "State", "restarting"),
+                  "Mounts", at(listed, "Mounts")));
+}
+
+/* Returns owned; NULL: the container has the map of this process, or has exited. */
+static json_t *read_id_map(const json_t *container, const char *file)
+{
+    struct buf own, theirs;
+    json_t *map = NULL;
+
+    buf_init(&own, ID_MAP_MAX);
+    buf_init(&theirs, ID_MAP_MAX);
+    if (proc_file_read(getpid(), file, &own) == 0 &&
+        proc_file_read(number_at(container, "State.Pid"), file, &theirs) == 0 &&
+        !slice_equal(buf_slice(&own), buf_slice(&theirs)))
+        map = json_stringn((const char *)theirs.ptr, theirs.len);
+    buf_deinit(&own);
+    buf_deinit(&theirs);
+    return map;
+}
+
+/* Docker's API says whether it maps owners, but only the kernel knows how. */
+static bool add_owners(const json_t *engine, json_t *project)
+{
+    EACH_ITEM (c, at(project, "Containers")) {
+        json_t *owners = json_pack("{s:o*, s:o*}", "Users", read_id_map(c.value, "uid_map"),
+                                   "Groups", read_id_map(c.value, "gid_map"));
+
+        if (json_object_size(owners) > 0) {
+            spec_put(project, "Owners", owners);
+            return true;
+        }
+        json_decref(owners);
+    }
+    EACH_ITEM (option, at(engine, "SecurityOptions")) {
+        EACH_ITEM (c, at(project, "Containers")) {
+            if (text_is(option.value, "", "name=rootless") ||
+                (text_is(option.value, "", "name=userns") &&
+                 !text_is(c.value, "HostConfig.UsernsMode", "host")))
+                return stack_report("Docker maps the owners of files, but /proc shows no container "
+                                    "of %s with that map; run this command as root, outside of any "
+                                    "container",
+                                    text_at(project, "Name"));
+        }
+    }
+    return true;
+}
+
+json_t *docker_read_project(struct client *docker, const json_t *engine, const char *name)
 {
     json_auto_t *all = get(docker, "/containers/json?all=1");
     json_auto_t *networks = all == NULL ? NULL : get(docker, "/networks"), *project = NULL;
@@ -154,12 +247,13 @@ json_t *docker_read_project(struct client *docker, const char *name)
         const bool is_left_over = strcmp(label_of(c.value, "oneoff"), "True") == 0 &&
                                   !text_is(c.value, "State", "running");
 
-        if (strcmp(label_of(c.value, "project"), name) == 0 && !is_left_over &&
-            !add_container(docker, c.value, networks, project))
+        if (strcmp(label_of(c.value, "project"), name) != 0)
+            add_other(c.value, project);
+        else if (!is_left_over && !add_container(docker, c.value, networks, project))
             return NULL;
     }
     if (json_array_size(at(project, "Files")) > 0 && text_at(project, "Dir")[0] == '/')
-        return json_incref(project);
+        return add_owners(engine, project) ? json_incref(project) : NULL;
     (void)stack_report("the containers of %s do not record the paths of their compose files; run "
                        "`docker compose up -d --force-recreate` with Compose 1.25 or later",
                        name);
@@ -263,8 +357,7 @@ static int look_for_health(struct waiter *w)
     const struct start *s = w->ctx;
 
     EACH_ITEM (c, s->containers) {
-        json_auto_t *now =
-            get(s->docker, path_of("/containers/%.64s/json", text_at(c.value, "Id")).text);
+        json_auto_t *now = docker_inspect(s->docker, c.value);
 
         if (text_is(now, "State.Health.Status", "starting") &&
             is_health_awaited(s->order, c.value) && clock_mono() - s->began < HEALTH_WAIT_NS)

@@ -8,7 +8,9 @@
  *                       "Service": its key in the files,
  *                       "NetworkKeys": the keys in the files of its networks,
  *                       "ImageConfig": the settings of its image, unless that is gone,
- *                       and in each mount of a volume, "Options": those with which Docker mounts it ] }
+ *                       and in each mount of a volume, "Options": those with which Docker mounts it ],
+ *       "Others": [ the other containers, with "Name", "State.Running" and "Mounts" as in an inspection ],
+ *       "Owners": { "Users": uid_map, "Groups": gid_map }, only if the containers see other owners than the host }
  *
  * False or NULL: the error has been printed. */
 #ifndef NODE_CLIENT_STACK_IMPORT_DOCKER_H
@@ -16,8 +18,11 @@
 
 #include "node/client/stack/file/stack.h"
 
-/* `name` NULL: the only project that runs. Returns owned. */
-json_t *docker_read_project(struct client *docker, const char *name);
+/* `engine` is the answer to GET /info. `name` NULL: the only project that runs. Returns owned. */
+json_t *docker_read_project(struct client *docker, const json_t *engine, const char *name);
+
+/* Returns owned: a container's inspection as it is now. */
+json_t *docker_inspect(struct client *docker, const json_t *container);
 
 bool docker_is_running(const json_t *container);
 

@@ -17,88 +17,43 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/sys/file.h"
 #include "base/sys/process.h"
 #include "base/text/parse.h"
-#include "node/client/stack/import/plan.h"
-#include "node/shared/object/secret.h"
+#include "base/text/scan.h"
+#include "node/client/stack/import/proc_text.h"
 
 #define OUTPUT_MAX  2048
 #define RUN_MAX_MS  (24 * 3600 * 1000)
 #define SPARE_BYTES (256 * MIB)
-#define DEPTH_MAX   8
-#define LARGE_BYTES "4194304"
+#define OWNERS_MAX \
+    (64 * KIB) /* of the text that lists them; an argument of a program may have 128 KiB */
+#define LARGE       "+4194304c" /* for find's -size */
 #define LIST_MAX    (64 * MIB)
 #define BLOCK_BYTES (64 * KIB)
 
-/* $1 is the source directory, $2 the volume's, $3 one name in the source or ".", $4 the time of the previous
- * round or "", and $5 a further condition for the changed files or "". Status 24 of rsync says that a file has vanished meanwhile. */
+/* $1 is the source, $2 its copy, $3 and $4 are rsync's maps of users and groups or "", $5 is the time of the previous
+ * round or "", and $6 a further condition for the changed files or "". Status 24 of rsync says that a file has
+ * vanished meanwhile. A single file may be a link, which the bind has followed. */
 static const char round_script[] =
-    "copy() { rsync -aHAXS --numeric-ids --whole-file \"$@\" || [ $? = 24 ]; }\n"
-    "cd \"$1\" || exit\n"
-    "if [ -n \"$4\" ]; then\n"
-    "    find \"./$3\" -ignore_readdir_race -type f -newerct \"@$4\" $5 -print0 |\n"
-    "        copy --ignore-times --ignore-missing-args --force --from0 --files-from=- . \"$2/\" || "
+    "from=$1 to=$2 users=$3 groups=$4\n"
+    "copy() {\n"
+    "    rsync -aHAXS --numeric-ids --whole-file ${users:+--usermap=$users} "
+    "${groups:+--groupmap=$groups} \"$@\" || [ $? = 24 ]\n"
+    "}\n"
+    "if [ ! -d \"$from\" ]; then\n"
+    "    [ -z \"$5\" ] || changed=$(find -H \"$from\" -newerct \"@$5\" $6) || exit\n"
+    "    copy --copy-links --modify-window=-1 ${changed:+--ignore-times} \"$from\" \"$to\"\n"
+    "    exit\n"
+    "fi\n"
+    "cd \"$from\" || exit\n"
+    "if [ -n \"$5\" ]; then\n"
+    "    find . -ignore_readdir_race -type f -newerct \"@$5\" $6 -print0 |\n"
+    "        copy --ignore-times --ignore-missing-args --force --from0 --files-from=- . \"$to/\" "
+    "|| "
     "exit\n"
     "fi\n"
-    "copy --modify-window=-1 --delete \"./$3\" \"$2/\"\n";
-
-/* --- Looking */
-
-struct listing_of_files {
-    json_t *files;
-    const char *root;
-    const char *below; /* the directory being read */
-    int depth;
-};
-
-static bool fits_config(const struct stat *st)
-{
-    return S_ISREG(st->st_mode) && st->st_size > 0 && st->st_size <= SECRET_DATA_LEN_MAX;
-}
-
-static json_t *file_json(const struct stat *st)
-{
-    return json_pack("{s:i, s:I, s:I}", "Mode", (int)(st->st_mode & 0777), "UID",
-                     (json_int_t)st->st_uid, "GID", (json_int_t)st->st_gid);
-}
-
-static int list_entry(void *listing, int dir_fd, const char *name)
-{
-    const struct listing_of_files *l = listing;
-    const struct path below = path_of("%s/%s", l->below, name);
-    const size_t before = json_object_size(l->files);
-    struct stat st;
-    int rc;
-
-    if (fstatat(dir_fd, name, &st, AT_SYMLINK_NOFOLLOW) < 0 || strlen(below.text) > 900 ||
-        l->depth == DEPTH_MAX || before == IMPORT_FILES_MAX)
-        return ERR_TOO_LARGE;
-    if (!S_ISDIR(st.st_mode))
-        return fits_config(&st) && json_object_set_new(l->files, below.text, file_json(&st)) == 0
-                   ? 0
-                   : ERR_UNSUPPORTED;
-    rc = dir_each(path_of("%.2000s%s", l->root, below.text).text, list_entry,
-                  &(struct listing_of_files){ l->files, l->root, below.text, l->depth + 1 });
-    return rc == 0 && json_object_size(l->files) == before
-               ? ERR_UNSUPPORTED
-               : rc; /* no config makes an empty folder */
-}
-
-json_t *import_files_look(const char *path)
-{
-    json_auto_t *files = json_object();
-    struct stat st;
-    bool fits;
-
-    if (stat(path, &st) < 0 || (!S_ISREG(st.st_mode) && !S_ISDIR(st.st_mode)))
-        return NULL;
-    if (S_ISREG(st.st_mode))
-        fits = fits_config(&st) && json_object_set_new(files, "", file_json(&st)) == 0;
-    else
-        fits = dir_each(path, list_entry, &(struct listing_of_files){ files, path, "", 0 }) == 0 &&
-               json_object_size(files) > 0;
-    return json_pack("{s:b, s:O*}", "IsFile", S_ISREG(st.st_mode), "Files", fits ? files : NULL);
-}
+    "copy --modify-window=-1 --delete ./ \"$to/\"\n";
 
 /* --- Programs */
 
@@ -119,12 +74,30 @@ static bool run(const char *const *argv, struct errmsg *output)
     return rc == 0 && status == 0;
 }
 
+/* --- Looking */
+
+/* An empty file may be a mount point that Docker has made. */
+bool import_files_seem_written(const char *path, const char *since, const char *compose_file)
+{
+    struct errmsg output;
+    struct stat st;
+
+    return stat(compose_file, &st) < 0 ||
+           !run((const char *const[]){ "find", "-H", path, "-type", "f", "-size", "+0", "(",
+                                       "-newermt", since, "-o", "!", "-uid",
+                                       path_of("%u", (unsigned)st.st_uid).text, ")", "-print",
+                                       "-quit", NULL },
+                &output) ||
+           output.text[0] != '\0';
+}
+
 /* The directory that has the files of a copy: its source, or the parent of a single file. */
 static struct path directory_of(const json_t *copy)
 {
     const char *from = text_at(copy, "From");
 
-    return path_of("%.*s", (int)(strlen(from) - strlen(text_at(copy, "Name"))), from);
+    return at(copy, "Name") == NULL ? path_of("%s", from)
+                                    : path_of("%.*s", (int)(strrchr(from, '/') + 1 - from), from);
 }
 
 /* Changes when the directory is unmounted, mounted over or replaced. */
@@ -143,10 +116,10 @@ bool import_files_measure(json_t *copies, const char *dir)
     struct statvfs disk;
     uint64_t total = 0;
 
-    if (json_object_size(copies) > 0 &&
+    if (json_array_size(copies) > 0 &&
         !run((const char *const[]){ "rsync", "--version", NULL }, &output))
         return stack_report("%s; install the package rsync", output.text);
-    EACH_FIELD (m, copies) {
+    EACH_ITEM (m, copies) {
         uint64_t bytes;
 
         /* du also fails for a file that vanishes, but then has a sum. */
@@ -166,6 +139,72 @@ bool import_files_measure(json_t *copies, const char *dir)
             "the copies need %.1f GB, but the disk of %s has only %.1f GB free; make room there",
             (double)(total + SPARE_BYTES) / 1e9, dir,
             (double)disk.f_bavail * (double)disk.f_frsize / 1e9);
+    return true;
+}
+
+/* --- Owners */
+
+/* Appends "OUTSIDE:INSIDE", with commas between them, for each ID in `path` that `map` changes, and then a NUL.
+ * `format` is find's for the user or the group, and `condition` selects files. */
+static bool list_mapped_ids(const char *path, const char *format, const char *condition,
+                            const char *map, struct buf *out)
+{
+    static const char script[] =
+        "find -H \"$1\" -ignore_readdir_race $3 -printf \"$2\\n\" 2>/dev/null | sort -u";
+    struct buf ids;
+    int status = 0;
+    bool is_good;
+
+    buf_init(&ids, OWNERS_MAX);
+    is_good = *map == '\0' || (process_run((const char *const[]){ "sh", "-c", script, "sh", path,
+                                                                  format, condition, NULL },
+                                           NULL, -1, RUN_MAX_MS, &ids, &status) == 0 &&
+                               status == 0 && ids.len < OWNERS_MAX / 2);
+    for (struct slice rest = buf_slice(&ids); is_good && rest.len > 0;) {
+        uint64_t id;
+
+        if (leading_digits(slice_cut(&rest, '\n'), 10, &id) > 0 &&
+            proc_id_inside(map, (uint32_t)id) != id)
+            buf_putf(out, "%s%u:%u", out->len == 0 ? "" : ",", (unsigned)id,
+                     (unsigned)proc_id_inside(map, (uint32_t)id));
+    }
+    buf_put_byte(out, '\0');
+    buf_deinit(&ids);
+    return (is_good && buf_error(out) == 0) ||
+           stack_report("cannot list the owners of the files in %s, or they are too many", path);
+}
+
+/* A container's root may use the files of any owner, and everybody those that all may read. */
+static bool check_owners(const json_t *uncopied, const json_t *owners, const char *member,
+                         const char *format)
+{
+    const char *path = text_at(uncopied, "What");
+    struct buf ids;
+    bool is_good;
+
+    buf_init(&ids, OWNERS_MAX);
+    is_good = list_mapped_ids(text_at(uncopied, "From"), format,
+                              json_is_true(at(uncopied, "IsReadOnly")) ? "! -perm -004" : "",
+                              text_at(owners, member), &ids);
+    for (const char *c = (const char *)ids.ptr; is_good && (c = strchr(c, ':')) != NULL;) {
+        if (leading_uint(++c) != 0)
+            is_good = stack_report("Docker maps the owners of the files in %s, and Shoal does not; "
+                                   "to give the stack a "
+                                   "copy with the owners that its programs see, add `paths: "
+                                   "{\"%s\": data}` to x-shoal",
+                                   path, path);
+    }
+    buf_deinit(&ids);
+    return is_good;
+}
+
+bool import_files_check_owners(const json_t *uncopied, const json_t *owners)
+{
+    EACH_ITEM (u, uncopied) {
+        if (!check_owners(u.value, owners, "Users", "%U") ||
+            !check_owners(u.value, owners, "Groups", "%G"))
+            return false;
+    }
     return true;
 }
 
@@ -201,13 +240,12 @@ static bool patch(const char *from, const char *to)
     return is_equal && run((const char *const[]){ "touch", "-r", from, to, NULL }, &output);
 }
 
-/* Patches the copy at `below`, or removes it, so that rsync copies the file as a whole. A path with a symbolic
+/* Patches the copy, or removes it, so that rsync copies the file as a whole. A path with a symbolic
  * link could lead out of the volume, and rsync replaces that link anyway. A write to a file with several names
  * would change them all, although they may be separate files in the source by now. */
-static bool patch_or_remove(const char *source_dir, const char *real_copy_dir, const char *below)
+static bool patch_or_remove(const char *source, const char *real_copy, const char *below)
 {
-    const struct path from = path_of("%s/%s", source_dir, below),
-                      to = path_of("%s/%s", real_copy_dir, below);
+    const struct path from = path_of("%s%s", source, below), to = path_of("%s%s", real_copy, below);
     char *real = realpath(to.text, NULL);
     const bool is_there = real != NULL && strcmp(real, to.text) == 0;
     struct stat st;
@@ -217,11 +255,9 @@ static bool patch_or_remove(const char *source_dir, const char *real_copy_dir, c
            (st.st_nlink == 1 && patch(from.text, to.text)) || unlink(to.text) == 0;
 }
 
-/* `name` is one name in `dir`, or "" for all. False: rsync has to copy these files. */
-static bool patch_large_files(const char *dir, const char *to, const char *name, const char *since)
+/* `from` and `to` are folders, or single files. False: rsync has to copy these files. */
+static bool patch_large_files(const char *from, const char *to, const char *since)
 {
-    static const char script[] =
-        "cd \"$1\" && find \"./$2\" -type f -newerct \"@$3\" -size +" LARGE_BYTES "c -print0";
     char *real = realpath(to, NULL);
     struct buf list;
     int status = 0;
@@ -229,7 +265,9 @@ static bool patch_large_files(const char *dir, const char *to, const char *name,
 
     buf_init(&list, LIST_MAX);
     is_done = real != NULL &&
-              process_run((const char *const[]){ "sh", "-c", script, "sh", dir, name, since, NULL },
+              process_run((const char *const[]){ "find", "-H", from, "-type", "f", "-newerct",
+                                                 path_of("@%s", since).text, "-size", LARGE,
+                                                 "-printf", "/%P\\0", NULL },
                           NULL, -1, RUN_MAX_MS, &list, &status) == 0 &&
               status == 0 && list.len < LIST_MAX / 2 &&
               (list.len == 0 || list.ptr[list.len - 1] == '\0');
@@ -237,8 +275,8 @@ static bool patch_large_files(const char *dir, const char *to, const char *name,
         const char *path = (const char *)list.ptr + at;
 
         at += strlen(path) + 1;
-        is_done = strlen(path) + MAX(strlen(dir), strlen(real)) < sizeof(struct path) &&
-                  patch_or_remove(dir, real, path + strlen("./"));
+        is_done = strlen(path) + MAX(strlen(from), strlen(real)) < sizeof(struct path) &&
+                  patch_or_remove(from, real, strcmp(path, "/") == 0 ? "" : path);
     }
     buf_deinit(&list);
     free(real);
@@ -247,40 +285,54 @@ static bool patch_large_files(const char *dir, const char *to, const char *name,
 
 /* --- Copying */
 
-bool import_files_copy(const json_t *copies, bool is_stopped, time_t *began)
+static bool run_round(const json_t *copy, const char *users, const char *groups, bool is_stopped,
+                      const char *since)
+{
+    const char *from = text_at(copy, "From"), *name = text_at(copy, "Name");
+    const struct path to = path_of("%s%s%s", text_at(copy, "To"), *name == '\0' ? "" : "/", name);
+    const bool is_patched = is_stopped && *since != '\0' && patch_large_files(from, to.text, since);
+    struct errmsg output;
+
+    /* No round follows the last one, and a flush of a busy disk would lengthen the pause. */
+    if ((!is_stopped && !run((const char *const[]){ "sync", "-f", from, NULL }, &output)) ||
+        !run((const char *const[]){ "sh", "-c", round_script, "sh", from, to.text, users, groups,
+                                    since, is_patched ? "! -size " LARGE : "", NULL },
+             &output))
+        return stack_report("cannot copy %s: %s", text_at(copy, "What"), output.text);
+    /* This comes last, so that it also covers the time of the round. */
+    return text_is(copy, "Identity", identity_of(copy).text) ||
+           stack_report("cannot copy %s: %s was unmounted or replaced during the import; "
+                        "mount it independently of the project's containers",
+                        text_at(copy, "What"), directory_of(copy).text);
+}
+
+bool import_files_copy(const json_t *copies, const json_t *owners, bool is_stopped, time_t *began)
 {
     /* The clock of file times is coarse, and may be a tick behind. */
     const struct path since =
         *began == 0 ? path_of("%s", "") : path_of("%lld", (long long)*began - 1);
+    bool is_good = true;
 
     *began = time(NULL);
-    EACH_FIELD (m, copies) {
-        const char *name = text_at(m.value, "Name");
-        const struct path dir = directory_of(m.value);
-        const char *to = text_at(m.value, "To");
-        const bool is_patched = is_stopped && since.text[0] != '\0' &&
-                                patch_large_files(dir.text, to, name, since.text);
-        struct errmsg output;
+    EACH_ITEM (m, copies) {
+        const char *from = text_at(m.value, "From");
+        struct buf users, groups;
 
-        /* No round follows the last one, and a flush of a busy disk would lengthen the pause. */
-        if ((!is_stopped && !run((const char *const[]){ "sync", "-f", dir.text, NULL }, &output)) ||
-            !run((const char *const[]){ "sh", "-c", round_script, "sh", dir.text, to,
-                                        str_or(name, "."), since.text,
-                                        is_patched ? "! -size +" LARGE_BYTES "c" : "", NULL },
-                 &output))
-            return stack_report("cannot copy %s: %s", text_at(m.value, "What"), output.text);
-        /* This comes last, so that it also covers the time of the round. */
-        if (!text_is(m.value, "Identity", identity_of(m.value).text))
-            return stack_report("cannot copy %s: %s was unmounted or replaced during the import; "
-                                "mount it independently of the project's containers",
-                                text_at(m.value, "What"), dir.text);
+        buf_init(&users, OWNERS_MAX);
+        buf_init(&groups, OWNERS_MAX);
+        is_good = is_good && list_mapped_ids(from, "%U", "", text_at(owners, "Users"), &users) &&
+                  list_mapped_ids(from, "%G", "", text_at(owners, "Groups"), &groups) &&
+                  run_round(m.value, (const char *)users.ptr, (const char *)groups.ptr, is_stopped,
+                            since.text);
+        buf_deinit(&users);
+        buf_deinit(&groups);
     }
-    return true;
+    return is_good;
 }
 
 bool import_files_flush(const json_t *copies)
 {
-    EACH_FIELD (m, copies) {
+    EACH_ITEM (m, copies) {
         struct errmsg output;
 
         if (!run((const char *const[]){ "sync", "-f", text_at(m.value, "To"), NULL }, &output))

@@ -42,8 +42,9 @@ static json_t *inspect(struct stack_api *api, const char *id)
 }
 
 /* Returns the node's inspection of Docker's image, owned; NULL: it has none. Docker's ID is the digest of the image's
- * configuration, as here, unless Docker keeps its images in containerd. Then only their contents tell. */
-static json_t *find(struct stack_api *api, const json_t *theirs)
+ * configuration, as here, unless Docker keeps its images in containerd. Then only their contents tell. Before API 1.48
+ * an inspection does not show that, so the caller says whether it `has_loaded` the image. */
+static json_t *find(struct stack_api *api, const json_t *theirs, bool has_loaded)
 {
     json_auto_t *all = NULL;
     json_t *ours = inspect(api, text_at(theirs, "Id"));
@@ -51,7 +52,7 @@ static json_t *find(struct stack_api *api, const json_t *theirs)
     if (ours != NULL)
         return ours;
     (void)stack_api_try(api, "GET", "images", NULL, "/json?all=1", NULL, &all);
-    EACH_ITEM (image, at(theirs, "Descriptor") == NULL ? NULL : all) {
+    EACH_ITEM (image, has_loaded || at(theirs, "Descriptor") != NULL ? all : NULL) {
         ours = inspect(api, text_at(image.value, "Id"));
         if (import_is_same_image(ours, theirs))
             return ours;
@@ -69,10 +70,10 @@ static json_t *bring(struct stack_api *api, struct client *docker, const char *i
     if (exit_of(client_call(docker, "GET", path_of("/images/%.100s/json", id).text, NULL,
                             &theirs)) != EXIT_OK)
         return NULL;
-    ours = find(api, theirs);
+    ours = find(api, theirs, false);
     if (ours == NULL) {
         stack_say(name, "copying the image from Docker");
-        ours = load(api, docker, id) ? find(api, theirs) : NULL;
+        ours = load(api, docker, id) ? find(api, theirs, true) : NULL;
     }
     if (ours == NULL) {
         (void)stack_report("cannot copy the image %s from Docker", name);

@@ -1,32 +1,28 @@
-/* Terms:
- *   - A key is the name of a service, volume or config in the compose files.
- *   - A root is the source of a relative bind that lies below no other such source. Each root becomes one volume,
- *     so that binds which overlap go on sharing their files.
+/* A key is the name of a service or volume in the compose files.
  *
  * Invariants:
  *   - Whatever a container can write to is either copied, or stays where it is with its service tied to this node.
  *   - The files must describe what runs. Otherwise the stack would start with other data or passwords. */
 #include "node/client/stack/import/plan.h"
 
-#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
 #include "base/sys/file.h"
+#include "base/text/parse.h"
+#include "node/client/stack/file/paths.h"
 #include "node/client/stack/import/compare.h"
 #include "node/client/stack/import/docker.h"
+#include "node/client/stack/import/sharing.h"
 #include "node/shared/object/host_access.h"
 #include "node/shared/object/sidecar.h"
-
-#define KEY_TAIL_MAX \
-    24 /* characters of a path in a key; the name of a config has the stack's and a version too */
 
 struct planner {
     const struct import_facts *f;
     json_t *plan;
-    json_t *keys;  /* path -> the key that it has got */
-    json_t *specs; /* the key of each service that has a container -> its container spec */
+    const json_t *moved; /* the stack, with its roots in place of their binds */
+    json_t *specs;       /* the key of each service that has a container -> its container spec */
     struct errmsg *why;
 };
 
@@ -60,8 +56,7 @@ static json_t *scoped(const json_t *stack, const char *key)
     return json_sprintf("%s_%s", text_at(stack, "Name"), key);
 }
 
-/* The service in whose tasks the container of `key` runs. NULL: the files have no such key. */
-static const json_t *service_of(const json_t *stack, const char *key)
+const json_t *import_service_of(const json_t *stack, const char *key)
 {
     json_auto_t *name = scoped(stack, key);
 
@@ -80,7 +75,7 @@ static const json_t *service_of(const json_t *stack, const char *key)
 
 json_t *import_container_spec(const json_t *stack, const char *key)
 {
-    const json_t *service = service_of(stack, key);
+    const json_t *service = import_service_of(stack, key);
     json_auto_t *sidecars = stack_get_sidecars(service);
 
     EACH_ITEM (sidecar, sidecars) {
@@ -92,7 +87,7 @@ json_t *import_container_spec(const json_t *stack, const char *key)
 
 static void tie_to_node(const struct planner *p, const char *key, const char *reason)
 {
-    const char *name = text_at(service_of(p->f->stack, key), "Name");
+    const char *name = text_at(import_service_of(p->f->stack, key), "Name");
 
     spec_put(override_of(p, name + strlen(text_at(p->f->stack, "Name")) + 1),
              "deploy.placement.constraints",
@@ -100,16 +95,24 @@ static void tie_to_node(const struct planner *p, const char *key, const char *re
     note(p, json_sprintf("%s stays on %s, because %s", name, p->f->node, reason));
 }
 
-static void note_shared(const struct planner *p, const json_t *mount)
+/* `mount` is the spec's, and `from` its directory on this machine. */
+static void leave_in_place(const struct planner *p, const json_t *mount, const char *from)
 {
-    if (!json_is_true(at(mount, "ReadOnly")))
+    const bool is_read_only = json_is_true(at(mount, "ReadOnly"));
+
+    if (!is_read_only)
         spec_put(p->plan, "SharesFiles", json_true());
+    if (!text_is(mount, "Type", "bind") || !host_access_is_system_path(from))
+        (void)json_array_append_new(spec_array(p->plan, "Uncopied"),
+                                    json_pack("{s:s, s:s, s:b}", "From", from, "What",
+                                              text_at(mount, "Source"), "IsReadOnly",
+                                              is_read_only));
 }
 
 static int compare_with_files(const struct planner *p, const json_t *c, const json_t *spec)
 {
     const char *key = text_at(c, "Service");
-    const struct import_pair pair = { c, service_of(p->f->stack, key), spec };
+    const struct import_pair pair = { c, import_service_of(p->f->stack, key), spec };
     const json_t *replicas = at(pair.service, "Mode.Replicated.Replicas");
     json_auto_t *dropped = import_compare_others(&pair);
     json_int_t running = 0;
@@ -127,79 +130,139 @@ static int compare_with_files(const struct planner *p, const json_t *c, const js
     return import_compare_essentials(&pair, p->why);
 }
 
-/* Other containers may call it by its `container_name`, which tasks do not have. */
-static void keep_name(const struct planner *p, const json_t *c)
+/* --- Names */
+
+/* Compose names a container PROJECT-SERVICE-NUMBER, or in version 1 with underscores, unless it has a `container_name`. */
+static bool is_numbered(const struct planner *p, const json_t *c)
+{
+    const char *name = text_at(c, "Name") + 1;
+
+    for (const char *s = "-_"; *s != '\0'; s++) {
+        json_auto_t *start =
+            json_sprintf("%s%c%s%c", text_at(p->f->project, "Name"), *s, text_at(c, "Service"), *s);
+        uint64_t number;
+
+        if (strncmp(name, text_at(start, ""), json_string_length(start)) == 0 &&
+            parse_uint(name + json_string_length(start), 0, UINT32_MAX, &number))
+            return true;
+    }
+    return false;
+}
+
+static bool is_mentioned(const struct planner *p, const char *name)
+{
+    static const char *const lists[] = { "Config.Env", "Config.Cmd", "Config.Entrypoint" };
+
+    EACH_ITEM (c, at(p->f->project, "Containers")) {
+        for (size_t i = 0; i < ARRAY_LEN(lists); i++) {
+            EACH_ITEM (text, at(c.value, lists[i])) {
+                if (strstr(text_at(text.value, ""), name) != NULL)
+                    return true;
+            }
+        }
+    }
+    return false;
+}
+
+static bool has_alias(const json_t *service, const char *name)
+{
+    EACH_ITEM (network, at(service, "TaskTemplate.Networks")) {
+        EACH_ITEM (alias, at(network.value, "Aliases")) {
+            if (text_is(alias.value, "", name))
+                return true;
+        }
+    }
+    return false;
+}
+
+/* Other containers may call it by its name. That of Compose's numbering is kept only if they seem to. */
+static void keep_name(const struct planner *p, const json_t *c, const json_t *service)
 {
     const char *name = text_at(c, "Name") + 1, *key = text_at(c, "Service");
-    json_auto_t *own = scoped(p->f->stack, key);
-    const bool is_numbered = strncmp(name, text_at(p->f->project, "Name"),
-                                     strlen(text_at(p->f->project, "Name"))) == 0 &&
-                             isdigit((unsigned char)name[strlen(name) - 1]);
 
-    if (is_numbered || strcmp(name, key) == 0 ||
-        stack_get(p->f->stack, "services", text_at(own, "")) == NULL)
+    if (strcmp(name, key) == 0 || has_alias(service, name) ||
+        (is_numbered(p, c) && !is_mentioned(p, name)))
         return;
     EACH_ITEM (network, at(c, "NetworkKeys"))
-        (void)json_object_set_new(spec_object(override_of(p, key), "networks"),
-                                  text_at(network.value, ""),
-                                  json_pack("{s:[s]}", "aliases", name));
+        (void)json_array_append_new(spec_array(member(spec_object(override_of(p, key), "networks"),
+                                                      text_at(network.value, "")),
+                                               "aliases"),
+                                    json_string(name));
+}
+
+/* Programs such as RabbitMQ find their data by the host name. A spec has only one for all replicas. */
+static void keep_host_name(const struct planner *p, const json_t *c, const json_t *service)
+{
+    const char *name = text_at(c, "Config.Hostname");
+
+    if (*name == '\0' || text_is(service, STACK_CONTAINER ".Hostname", name))
+        return;
+    if (number_at(service, "Mode.Replicated.Replicas") > 1 || at(service, "Mode.Global") != NULL)
+        note(p, json_sprintf("the replicas of %s get new host names", text_at(c, "Service")));
+    else
+        spec_put(override_of(p, text_at(c, "Service")), "hostname", json_string(name));
+}
+
+/* A sidecar has the names of its main service. */
+static void keep_names(const struct planner *p, const json_t *c, bool is_first)
+{
+    json_auto_t *own = scoped(p->f->stack, text_at(c, "Service"));
+    const json_t *service = stack_get(p->f->stack, "services", text_at(own, ""));
+
+    if (service != NULL)
+        keep_name(p, c, service);
+    if (service != NULL && is_first)
+        keep_host_name(p, c, service);
 }
 
 /* --- Volumes */
 
-/* "/srv/app/wp/uploads" with the ending "dir" is "wp-uploads_dir". Borrowed. */
-static const char *key_for(const struct planner *p, const char *path, const char *ending)
+static const json_t *copy_into(const struct planner *p, const char *volume)
 {
-    const char *dir = text_at(p->f->project, "Dir"), *tail = path;
-    char words[KEY_TAIL_MAX + 1] = "";
-    json_t *key = json_object_get(p->keys, path);
-    size_t len = 0;
-
-    if (key != NULL)
-        return text_at(key, "");
-    if (strncmp(path, dir, strlen(dir)) == 0)
-        tail += strlen(dir);
-    tail += strlen(tail) - MIN(strlen(tail), KEY_TAIL_MAX);
-    for (; *tail != '\0'; tail++)
-        if (isalnum((unsigned char)*tail) || (len > 0 && words[len - 1] != '-'))
-            words[len++] = isalnum((unsigned char)*tail) ? *tail : '-';
-    key = json_sprintf("%s_%s", str_or(words, "project"), ending);
-    EACH_FIELD (taken, p->keys) {
-        if (json_equal(taken.value, key)) {
-            json_decref(key);
-            key = json_sprintf("%s_%s%zu", str_or(words, "project"), ending,
-                               json_object_size(p->keys));
-        }
+    EACH_ITEM (copy, at(p->plan, "Copies")) {
+        if (text_is(copy.value, "Volume", volume))
+            return copy.value;
     }
-    (void)json_object_set_new(p->keys, path, key);
-    return text_at(key, "");
+    return NULL;
 }
 
-/* Takes `copy`. */
-static int add_copy(const struct planner *p, const char *volume, json_t *copy)
+/* `has` is the container's mount. Takes `what`. */
+static int copy_volume(const struct planner *p, const json_t *has, json_t *what, const char *volume,
+                       bool is_external)
 {
-    const json_t *before = stack_get(p->plan, "Copies", volume);
-    int rc = 0;
+    json_auto_t *copy = json_pack("{s:s, s:o, s:s, s:b}", "From", text_at(has, "Source"), "What",
+                                  what, "Volume", volume, "IsExternal", is_external);
+    const json_t *before = copy_into(p, volume);
 
-    if (before != NULL && !text_is(before, "From", text_at(copy, "From")))
-        rc = errmsg_set(
+    if (before == NULL)
+        (void)json_array_append(spec_array(p->plan, "Copies"), copy);
+    else if (!text_is(before, "From", text_at(copy, "From")))
+        return errmsg_set(
             p->why, ERR_CONFLICT,
             "%s and %s would both become the volume %s; run that service with one container first",
             text_at(before, "What"), text_at(copy, "What"), volume);
-    (void)json_object_set_new(spec_object(p->plan, "Copies"), volume, copy);
-    return rc;
+    return 0;
 }
 
-/* Takes `copy`, and returns the mount in the override; NULL after an error. */
-static json_t *add_volume(const struct planner *p, const char *service, const char *key,
-                          const char *target, json_t *copy)
+static int copy_anonymous_volume(const struct planner *p, const char *service, const json_t *has)
 {
-    json_auto_t *name = scoped(p->f->stack, key);
-    json_t *mount = json_pack("{s:s, s:s, s:s}", "type", "volume", "source", key, "target", target);
+    const char *target = text_at(has, "Destination");
+    json_auto_t *words = stack_paths_words(path_of("%.200s%.1000s", service, target).text);
+    json_auto_t *key = json_sprintf("%s_volume", text_at(words, "")), *name = NULL;
 
-    (void)member(spec_object(p->plan, "Override.volumes"), key);
-    (void)json_array_append_new(spec_array(override_of(p, service), "volumes"), mount);
-    return add_copy(p, text_at(name, ""), copy) < 0 ? NULL : mount;
+    /* The words have only the end of a long path. */
+    for (unsigned number = 2;
+         stack_get(at(p->plan, "Override"), "volumes", text_at(key, "")) != NULL; number++) {
+        json_decref(key);
+        key = json_sprintf("%s_volume%u", text_at(words, ""), number);
+    }
+    name = scoped(p->f->stack, text_at(key, ""));
+    (void)member(spec_object(p->plan, "Override.volumes"), text_at(key, ""));
+    (void)json_array_append_new(
+        spec_array(override_of(p, service), "volumes"),
+        json_pack("{s:s, s:O, s:s}", "type", "volume", "source", key, "target", target));
+    return copy_volume(p, has, json_sprintf("the anonymous volume of %s at %s", service, target),
+                       text_at(name, ""), false);
 }
 
 static bool is_same_target(const char *a, const char *b)
@@ -260,157 +323,93 @@ static int plan_volume(const struct planner *p, const char *service, const json_
         return ERR_CONFLICT;
     /* Its files are on a server or in a folder of the host, and the stack mounts them from there. */
     if (text_at(options, "device")[0] != '\0') {
-        note_shared(p, wanted);
+        leave_in_place(p, wanted, text_at(has, "Source"));
         if (strstr(text_at(options, "o"), "bind") != NULL ||
             strncmp(text_at(options, "device"), "/dev/", 5) == 0)
             tie_to_node(p, service, path_of("it mounts %.1000s", text_at(options, "device")).text);
         return 0;
     }
     if (*name != '\0')
-        return add_copy(p, name,
-                        json_pack("{s:s, s:o, s:b}", "From", text_at(has, "Source"), "What",
-                                  json_sprintf("Docker's volume %s", text_at(has, "Name")),
-                                  "IsExternal", is_external));
+        return copy_volume(p, has, json_sprintf("Docker's volume %s", text_at(has, "Name")), name,
+                           is_external);
     /* An anonymous volume would end with the task, although images keep whole databases in one. Replicas each
      * have their own, which therefore holds nothing that must last. */
-    if (!is_first || number_at(service_of(p->f->stack, service), "Mode.Replicated.Replicas") > 1) {
+    if (!is_first ||
+        number_at(import_service_of(p->f->stack, service), "Mode.Replicated.Replicas") > 1) {
         note(p, json_sprintf("the anonymous volumes of the replicas of %s at %s are not copied",
                              service, target));
         return 0;
     }
-    return add_volume(
-               p, service, key_for(p, path_of("%.200s%.1000s", service, target).text, "volume"),
-               target,
-               json_pack("{s:s, s:o}", "From", text_at(has, "Source"), "What",
-                         json_sprintf("the anonymous volume of %s at %s", service, target))) == NULL
-               ? ERR_CONFLICT
-               : 0;
+    return copy_anonymous_volume(p, service, has);
 }
 
 /* --- Binds */
 
-static bool is_within(const char *path, const char *dir)
+/* Returns the time at which the oldest container was created that can write to `path`, or "". */
+static const char *writable_since(const struct planner *p, const char *path)
 {
-    const size_t len = strlen(dir);
+    const char *oldest = "";
 
-    return strncmp(path, dir, len) == 0 && (path[len] == '\0' || path[len] == '/');
-}
+    EACH_ITEM (c, at(p->f->project, "Containers")) {
+        const char *created = text_at(c.value, "Created");
 
-static bool is_of_project(const struct planner *p, const char *source)
-{
-    return stack_get(p->f->stack, "RelativeBinds", source) != NULL ||
-           is_within(source, text_at(p->f->project, "Dir"));
-}
-
-struct root {
-    const char *path;
-    bool is_written, is_nested;
-};
-
-static struct root root_of(const struct planner *p, const char *source)
-{
-    struct root root = { .path = source };
-
-    for (int pass = 0; pass < 2; pass++) { /* the first finds the root, and the second its binds */
-        EACH_FIELD (spec, p->specs) {
-            EACH_ITEM (m, at(spec.value, "Mounts")) {
-                const char *other = text_at(m.value, "Source");
-
-                if (!text_is(m.value, "Type", "bind") || !is_of_project(p, other))
-                    continue;
-                if (is_within(root.path, other))
-                    root.path = other;
-                if (pass == 1 && is_within(other, root.path)) {
-                    root.is_written = root.is_written || !json_is_true(at(m.value, "ReadOnly"));
-                    root.is_nested = root.is_nested || strcmp(other, root.path) != 0;
-                }
-            }
+        EACH_ITEM (m, at(c.value, "Mounts")) {
+            if (json_is_true(at(m.value, "RW")) &&
+                import_paths_overlap(text_at(m.value, "Source"), path) &&
+                (*oldest == '\0' || strcmp(created, oldest) < 0))
+                oldest = created;
         }
     }
-    return root;
+    return oldest;
 }
 
-/* As the compose files can name it, also on another computer. Returns owned. */
-static json_t *shown(const struct planner *p, const char *path)
+/* All files of settings count as sent by the import. A deploy from a checkout that lacks those which the application
+ * has written, such as its keys, would replace or remove them. */
+static void protect_written_settings(const struct planner *p, const char *source, json_t *root)
 {
-    const char *first = text_at(json_array_get(at(p->f->project, "Files"), 0), "");
-    const size_t len = (size_t)(strrchr(first, '/') - first);
+    const char *since = writable_since(p, source), *path = text_at(root, "Path");
 
-    return strncmp(path, first, len) == 0 && strchr("/", path[len]) != NULL
-               ? json_sprintf(".%s", path + len)
-               : json_string(path);
+    if (!text_is(root, "Use", "settings") || *since == '\0' ||
+        stack_get(p->f->stack, "PathSettings", source) != NULL ||
+        !p->f->seems_written(source, since,
+                             text_at(json_array_get(at(p->f->project, "Files"), 0), "")))
+        return;
+    spec_put(root, "Use", json_string("data"));
+    note(p, json_sprintf("the application may have written to %s, so deploys do not send it; to "
+                         "have them send it, add `paths: {\"%s\": settings}` to x-shoal",
+                         path, path));
 }
 
-/* A file that only its owner may read becomes a secret, because more roles may read configs. */
-static void plan_configs(const struct planner *p, const char *service, const json_t *mount,
-                         const json_t *found)
+/* A deploy sends data as an image. The import copies it, because it may be large, and changes until the pause. */
+static void plan_root(const struct planner *p, const char *source, json_t *root)
 {
-    const char *source = text_at(mount, "Source"), *target = text_at(mount, "Target");
-    json_auto_t *name = shown(p, source);
-
-    /* The bind has hidden what the image has in that folder. */
-    if (!json_is_true(at(found, "IsFile")))
-        (void)json_array_append_new(spec_array(override_of(p, service), "volumes"),
-                                    json_pack("{s:s, s:s, s:{s:s}}", "type", "tmpfs", "target",
-                                              target, "tmpfs", "mode", "0755"));
-    EACH_FIELD (file, at(found, "Files")) {
-        const json_int_t mode = number_at(file.value, "Mode");
-        const char *section = (mode & 04) != 0 ? "configs" : "secrets";
-        const struct path path = path_of("%.2000s%.1000s", source, file.key);
-        const char *key = key_for(p, path.text, "file");
-
-        spec_put(member(member(spec_object(p->plan, "Override"), section), key), "file",
-                 shown(p, path.text));
-        (void)json_array_append_new(
-            spec_array(override_of(p, service), section),
-            json_pack("{s:s, s:o, s:o, s:o, s:o}", "source", key, "target",
-                      json_sprintf("%.*s%s",
-                                   (int)(strlen(target) -
-                                         (*file.key != '\0' && target[strlen(target) - 1] == '/')),
-                                   target, file.key),
-                      "mode", json_sprintf("0%o", (unsigned)mode), "uid",
-                      json_sprintf("%lld", (long long)number_at(file.value, "UID")), "gid",
-                      json_sprintf("%lld", (long long)number_at(file.value, "GID"))));
-    }
-    note(p, json_sprintf("%s is only read, so each deploy sends its files as configs or secrets",
-                         text_at(name, "")));
+    protect_written_settings(p, source, root);
+    (void)json_array_append_new(spec_array(p->plan, "Paths"), stack_paths_describe(root));
+    if (at(root, "Volume") == NULL)
+        (void)json_array_append_new(spec_array(p->plan, "Uncopied"),
+                                    json_pack("{s:s, s:s, s:b}", "From", source, "What",
+                                              text_at(root, "Path"), "IsReadOnly", true));
+    else if (json_is_true(at(root, "Sends")))
+        (void)json_array_append_new(spec_array(p->plan, "Copies"),
+                                    json_pack("{s:s, s:s, s:s, s:O*}", "From", source, "What",
+                                              text_at(root, "Path"), "Volume",
+                                              text_at(root, "Volume"), "Name", at(root, "Name")));
+    if (text_is(root, "Use", "data"))
+        spec_put(root, "Sends", json_false());
 }
 
-static int plan_bind(const struct planner *p, const char *service, const json_t *mount)
+/* `moved` is a spec without the binds of the roots. */
+static void plan_remaining_binds(const struct planner *p, const char *service, const json_t *moved)
 {
-    const char *source = text_at(mount, "Source");
-    const struct root root = root_of(p, source);
-    json_auto_t *found = is_of_project(p, source) ? p->f->look(root.path) : NULL,
-                *name = shown(p, root.path);
-    const bool is_file = json_is_true(at(found, "IsFile"));
-    const char *below = is_file ? strrchr(source, '/') : source + strlen(root.path);
-    json_t *added;
+    EACH_ITEM (m, at(moved, "Mounts")) {
+        const char *source = text_at(m.value, "Source");
 
-    if (found == NULL) {
-        note_shared(p, mount);
+        if (!text_is(m.value, "Type", "bind"))
+            continue;
+        leave_in_place(p, m.value, source);
         if (!host_access_is_system_path(source))
             tie_to_node(p, service, path_of("it mounts %.1000s", source).text);
-        return 0;
     }
-    if (!root.is_written && !root.is_nested && at(found, "Files") != NULL) {
-        plan_configs(p, service, mount, found);
-        return 0;
-    }
-    added = add_volume(p, service, key_for(p, root.path, is_file ? "file" : "dir"),
-                       text_at(mount, "Target"),
-                       json_pack("{s:s, s:O, s:s*}", "From", root.path, "What", name, "Name",
-                                 is_file ? below + 1 : NULL));
-    if (added == NULL)
-        return ERR_CONFLICT;
-    spec_put(added, "read_only", json_is_true(at(mount, "ReadOnly")) ? json_true() : NULL);
-    spec_put(added, "volume.nocopy",
-             json_true()); /* an empty folder has hidden the image's files too */
-    spec_put(added, "volume.subpath", *below == '\0' ? NULL : json_string(below + 1));
-    note(p, json_sprintf("later edits of %s do not reach the stack%s", text_at(name, ""),
-                         root.is_written && at(found, "Files") != NULL
-                             ? "; if it is only read, mount it with :ro"
-                             : ""));
-    return 0;
 }
 
 /* --- Containers */
@@ -454,17 +453,16 @@ static int plan_mounts(const struct planner *p, const json_t *c, const json_t *s
         const json_t *wanted = mount_at(spec, "Target", text_at(m.value, "Destination"));
         const bool is_bind = text_is(m.value, "Type", "bind");
         const bool differs =
-            wanted == NULL ? is_bind && !delivers_file(service_of(p->f->stack, service), m.value)
-                           : !text_is(wanted, "Type", text_at(m.value, "Type")) ||
-                                 (is_bind && !is_same_target(text_at(wanted, "Source"),
-                                                             text_at(m.value, "Source")));
+            wanted == NULL
+                ? is_bind && !delivers_file(import_service_of(p->f->stack, service), m.value)
+                : !text_is(wanted, "Type", text_at(m.value, "Type")) ||
+                      (is_bind &&
+                       !is_same_target(text_at(wanted, "Source"), text_at(m.value, "Source")));
 
         if (rc == 0 && differs)
             rc = refuse_mount(p, service, text_at(m.value, "Destination"));
         if (rc == 0 && text_is(m.value, "Type", "volume"))
             rc = plan_volume(p, service, m.value, wanted, is_first);
-        if (rc == 0 && is_bind && wanted != NULL && is_first)
-            rc = plan_bind(p, service, wanted);
     }
     /* The container has those files in its own layer, and the stack would start without them. */
     EACH_ITEM (m, at(spec, "Mounts")) {
@@ -478,11 +476,11 @@ static int plan_mounts(const struct planner *p, const json_t *c, const json_t *s
 /* Without a mirror, each node would give the replicas an empty directory of that name. */
 static void keep_replicas_together(const struct planner *p, const char *key, const json_t *spec)
 {
-    const json_t *service = service_of(p->f->stack, key);
+    const json_t *service = import_service_of(p->f->stack, key);
     bool has_data = false;
 
     EACH_ITEM (m, at(spec, "Mounts"))
-        has_data = has_data || stack_get(p->plan, "Copies", text_at(m.value, "Source")) != NULL;
+        has_data = has_data || copy_into(p, text_at(m.value, "Source")) != NULL;
     EACH_ITEM (m, at(stack_get(at(p->plan, "Override"), "services", key), "volumes"))
         has_data = has_data || text_is(m.value, "type", "volume");
     if (has_data && at(service, "Mode.Global") != NULL)
@@ -538,8 +536,9 @@ static size_t depth_of(const json_t *stack, const char *service, json_t *known)
 
 static void add_to_order(const struct planner *p, json_t *c, json_t *depths)
 {
-    const size_t depth = depth_of(
-        p->f->stack, text_at(service_of(p->f->stack, text_at(c, "Service")), "Name"), depths);
+    const size_t depth =
+        depth_of(p->f->stack,
+                 text_at(import_service_of(p->f->stack, text_at(c, "Service")), "Name"), depths);
     json_t *order = spec_array(p->plan, "Order"), *level;
 
     while (json_array_size(order) <= depth && json_array_append_new(order, json_array()) == 0)
@@ -552,32 +551,71 @@ static void add_to_order(const struct planner *p, json_t *c, json_t *depths)
         (void)json_array_insert(level, 0, c);
 }
 
+static int plan_container(const struct planner *p, json_t *c, bool is_first, json_t *depths)
+{
+    const char *key = text_at(c, "Service");
+    const json_t *spec = json_object_get(p->specs, key);
+    json_auto_t *moved = import_container_spec(p->moved, key);
+    int rc = compare_with_files(p, c, spec);
+
+    if (rc == 0)
+        rc = plan_mounts(p, c, spec, is_first);
+    if (is_first)
+        plan_remaining_binds(p, key, moved);
+    keep_names(p, c, is_first);
+    keep_replicas_together(p, key, moved);
+    if (docker_is_running(c))
+        add_to_order(p, c, depths);
+    return rc;
+}
+
+/* A container of the project whose service is in no active profile stays with Docker, like those of others. */
+static int check_other_users(const struct planner *p)
+{
+    json_auto_t *others = json_array(), *notes = json_array();
+    int rc;
+
+    (void)json_array_extend(others, json_object_get(p->f->project, "Others"));
+    EACH_ITEM (c, at(p->f->project, "Containers")) {
+        if (json_object_get(p->specs, text_at(c.value, "Service")) == NULL)
+            (void)json_array_append(others, c.value);
+    }
+    rc = import_check_sharing(p->plan, others, notes, p->why);
+    EACH_ITEM (text, notes)
+        note(p, json_incref(text.value));
+    return rc;
+}
+
+static bool has_key_survive(const json_t *stack)
+{
+    EACH_FIELD (s, at(stack, "services")) {
+        if (stack_get(s.value, "Labels", LABEL_SURVIVE) == NULL)
+            return false;
+    }
+    return true;
+}
+
 json_t *import_plan_make(const struct import_facts *facts, struct errmsg *why)
 {
-    json_auto_t *plan = json_object(), *keys = json_object(), *specs = json_object(),
-                *seen = json_object(), *depths = json_object();
-    const struct planner p = { facts, plan, keys, specs, why };
+    json_auto_t *plan = json_object(), *moved = json_deep_copy(facts->stack),
+                *specs = json_object(), *seen = json_object(), *depths = json_object();
+    const struct planner p = { facts, plan, moved, specs, why };
     int rc = read_specs(&p);
 
-    if (facts->survives)
+    if (facts->survives && !has_key_survive(facts->stack))
         spec_put(spec_object(plan, "Override.x-shoal"), "survive", json_true());
+    spec_put(plan, "Roots", json_deep_copy(facts->roots));
+    EACH_FIELD (root, at(plan, "Roots"))
+        plan_root(&p, root.key, root.value);
+    stack_paths_apply(moved, at(plan, "Roots"));
     EACH_ITEM (c, at(facts->project, "Containers")) {
         const char *key = text_at(c.value, "Service");
-        const json_t *spec = json_object_get(specs, key);
-        const bool is_first = json_object_get(seen, key) == NULL;
 
-        if (rc < 0 || spec == NULL)
-            continue;
+        if (rc == 0 && json_object_get(specs, key) != NULL)
+            rc = plan_container(&p, c.value, json_object_get(seen, key) == NULL, depths);
         (void)json_object_set_new(seen, key, json_true());
-        rc = compare_with_files(&p, c.value, spec);
-        if (rc == 0)
-            rc = plan_mounts(&p, c.value, spec, is_first);
-        keep_name(&p, c.value);
-        keep_replicas_together(&p, key, spec);
-        if (docker_is_running(c.value))
-            add_to_order(&p, c.value, depths);
     }
-    return rc < 0 ? NULL : json_incref(plan);
+    return rc < 0 || check_other_users(&p) < 0 ? NULL : json_incref(plan);
 }
 
 /* --- Images */
@@ -640,7 +678,7 @@ int import_plan_write_override(const json_t *plan, struct buf *out)
     buf_put_str(out,
                 "# `shoal stack import` has written this file, and `shoal stack deploy` reads it "
                 "after the others.\n"
-                "# Keep it with them: without it, the services lose the data that was copied.\n");
+                "# Keep it with them: a deploy without it takes these settings away.\n");
     put_block(at(plan, "Override"), 0, out);
     return buf_error(out);
 }

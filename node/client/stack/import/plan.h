@@ -1,10 +1,14 @@
 /* node/client/stack/import/plan.h - Decides what becomes of the data of a Compose project when it turns into a stack.
- * It makes no request and touches no file.
+ * It makes no request and touches no file. The paths of the project have been planned as for a deploy (paths.h).
  *
  * A plan is a JSON object:
  *
- *     { "Copies": { VOLUME: { "From": PATH, "What": for people, "Name": of the file, if PATH is one, "IsExternal" } },
- *       "Override": a compose file that turns binds and anonymous volumes into those volumes,
+ *     { "Copies": [ { "From": PATH, "What": for people, "Volume", "IsExternal",
+ *                     "Name": in the volume, if PATH is a file } ],
+ *       "Roots": those of paths.h; one that is copied "Sends" only if it has settings,
+ *       "Paths": [ a line that says what becomes of each root ],
+ *       "Uncopied": [ { "From", "What", "IsReadOnly" } ], the files that the stack gets with their present owners,
+ *       "Override": a compose file with what later deploys cannot learn from the cluster,
  *       "Notes": [ what else the user should know ],
  *       "SharesFiles": true if the project and the stack can write to the same files, which are not copied,
  *       "Order": the running containers, as docker.h stops them } */
@@ -14,16 +18,15 @@
 #include "base/buf.h"
 #include "node/client/stack/file/stack.h"
 
-#define IMPORT_FILES_MAX 32 /* of a folder that becomes configs */
-
 struct import_facts {
     const json_t *project; /* docker.h */
     const json_t *stack;   /* what the project's files ask for: stack.h */
+    const json_t *roots;   /* of that stack: paths.h */
     const char *node;      /* the host name of this machine in the cluster */
     bool survives;
-    /* Describes a path, and returns owned: { "IsFile", "Files": { PATH BELOW IT: { "Mode", "UID", "GID" } } }. A file
-     * lists itself as "". "Files" is absent unless configs can hold all that is there. NULL: neither file nor folder. */
-    json_t *(*look)(const char *path);
+    /* Returns whether a program may have written to `path`: it has a file that has changed after the time `since`,
+     * or whose owner is not that of `compose_file`. */
+    bool (*seems_written)(const char *path, const char *since, const char *compose_file);
 };
 
 /* Returns owned. NULL: the project cannot move as it is, and `why` says what to do. */
@@ -35,6 +38,9 @@ NODISCARD int import_plan_write_override(const json_t *plan, struct buf *out);
 /* Compares two inspections of images by their contents, for a Docker whose IDs are not the digests of the images'
  * configurations. */
 bool import_is_same_image(const json_t *a, const json_t *b);
+
+/* The service in whose tasks the container of `key` runs, borrowed. NULL: the files have no such key. */
+const json_t *import_service_of(const json_t *stack, const char *key);
 
 /* The spec of the container that a service's key stands for, which may be a sidecar's. Returns owned, or NULL. */
 json_t *import_container_spec(const json_t *stack, const char *key);

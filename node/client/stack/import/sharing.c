@@ -1,0 +1,83 @@
+/* Compares the mounts of other containers with the sources of the copies, and with the paths that are sent. */
+#include "node/client/stack/import/sharing.h"
+
+#include <string.h>
+
+#include "base/err.h"
+#include "node/client/stack/import/docker.h"
+
+static bool is_within(const char *path, const char *dir)
+{
+    size_t len = strlen(dir);
+
+    while (len > 0 && dir[len - 1] == '/')
+        len--;
+    return *dir == '/' && strncmp(path, dir, len) == 0 && *path == '/' &&
+           (path[len] == '\0' || path[len] == '/');
+}
+
+bool import_paths_overlap(const char *a, const char *b)
+{
+    return is_within(a, b) || is_within(b, a);
+}
+
+struct source {
+    const char *path, *what;
+    bool is_root;
+    bool is_written; /* by the stack; otherwise another reader misses nothing */
+};
+
+/* Monitors mount the whole machine, so a folder above the source is no reason to refuse. */
+static int check_source(const struct source *s, const json_t *other, json_t *notes,
+                        struct errmsg *why)
+{
+    const char *name = text_at(other, "Name") + 1;
+
+    EACH_ITEM (m, at(other, "Mounts")) {
+        const char *mounted = text_at(m.value, "Source");
+
+        if (!import_paths_overlap(mounted, s->path) ||
+            (!s->is_written && !json_is_true(at(m.value, "RW"))))
+            continue;
+        if (!docker_is_running(other) || !is_within(mounted, s->path))
+            (void)json_array_append_new(
+                notes, json_sprintf("the container %s stays with Docker, and will not see the same "
+                                    "files as the stack in %s",
+                                    name, mounted));
+        else if (s->is_root)
+            return errmsg_set(why, ERR_CONFLICT,
+                              "the container %s also uses %s, and would not see the stack's copy; "
+                              "stop it, make it a service of the project, or add `paths: {\"%s\": "
+                              "bind}` to x-shoal",
+                              name, s->what, s->what);
+        else
+            return errmsg_set(why, ERR_CONFLICT,
+                              "the container %s also uses %s, and would not see the stack's copy; "
+                              "stop it, or make it a service of the project",
+                              name, s->what);
+    }
+    return 0;
+}
+
+int import_check_sharing(const json_t *plan, const json_t *others, json_t *notes,
+                         struct errmsg *why)
+{
+    EACH_ITEM (other, others) {
+        EACH_FIELD (root, at(plan, "Roots")) {
+            const struct source s = { root.key, text_at(root.value, "Path"), true,
+                                      at(root.value, "Volume") != NULL };
+
+            if (check_source(&s, other.value, notes, why) < 0)
+                return ERR_CONFLICT;
+        }
+        EACH_ITEM (copy, at(plan, "Copies")) {
+            const struct source s = { text_at(copy.value, "From"), text_at(copy.value, "What"),
+                                      false, true };
+
+            if (stack_get(plan, "Roots", s.path) == NULL &&
+                check_source(&s, other.value, notes, why) < 0)
+                return ERR_CONFLICT;
+        }
+    }
+    return 0;
+}

@@ -1,0 +1,16 @@
+/* node/client/stack/import/sharing.h - Finds the containers that stay with Docker, and use files that the stack
+ * gets a copy of. After the import they would no longer see the same files. It makes no request and touches no file. */
+#ifndef NODE_CLIENT_STACK_IMPORT_SHARING_H
+#define NODE_CLIENT_STACK_IMPORT_SHARING_H
+
+#include "node/client/stack/file/stack.h"
+
+/* Returns whether two absolute paths are equal, or one is below the other. */
+bool import_paths_overlap(const char *a, const char *b);
+
+/* Refuses a running container that mounts such files. Of one that is stopped, or mounts a folder above them, it
+ * appends a text to `notes`. `plan`: plan.h; `others`: docker.h.  ERR_CONFLICT */
+NODISCARD int import_check_sharing(const json_t *plan, const json_t *others, json_t *notes,
+                                   struct errmsg *why);
+
+#endif /* NODE_CLIENT_STACK_IMPORT_SHARING_H */

@@ -127,6 +127,24 @@ static void choose_backends(struct choice *c, const struct name_entry *e)
             choose_starting(c, o->backend);
 }
 
+/* Whether the name is one of the asker's service, and leads nowhere else yet. The asker's health check may need it.
+ * A service with a primary is left out, because its name stands for the primary alone. */
+static bool means_asker(const struct choice *c, const struct name_entry *e,
+                        const struct backend *asker)
+{
+    bool is_own = false;
+
+    if (asker == NULL || asker->replica)
+        return false;
+    EACH_OWNER (o, c, e) {
+        if (o->group != NULL ? has_ready_backend(c, o->group)
+                             : services_table_takes(c->table, o->backend))
+            return false;
+        is_own = is_own || o->group == asker->group;
+    }
+    return is_own;
+}
+
 /* Tasks repeat the aliases of their service, so of the backends only standalone containers count.
  * With nothing ready the name still resolves, to a virtual IP that will lead somewhere later. */
 static void choose_services(struct choice *c, const struct name_entry *e)
@@ -166,8 +184,11 @@ static bool has_service(const struct choice *c, const struct name_entry *e)
 static bool choose_owners(struct choice *c, const struct service_net *net, struct slice name)
 {
     const struct name_entry *e = service_net_find(net, name);
+    const struct backend *asker = map_get(&net->backends, id_slice(c->asker));
 
-    if (has_service(c, e))
+    if (means_asker(c, e, asker))
+        add(c, asker);
+    else if (has_service(c, e))
         choose_services(c, e);
     else
         choose_backends(c, e);

@@ -1,7 +1,8 @@
 /* overlaynet/names/resolver_answer.h - Answers a sandbox's DNS queries for services and tasks:
  * query bytes go in, reply bytes come out. Pure.
  *
- *     web             the virtual IP of service "web", or with dnsrr its ready backends
+ *     web             the virtual IP of service "web", or with dnsrr its ready backends; while none is
+ *                     ready, a backend that asks gets its own address
  *     tasks.web       its ready backends, always; if one of them asks, also the starting ones
  *     3.web           the ready backend of slot 3, else the starting one
  *     web.3.<task id> likewise a task by its name, short id or host name

@@ -401,10 +401,42 @@ TEST(test_the_own_stack_wins_even_while_it_has_nothing_ready)
     services_add_backend(&table, "red", "ours", 22, false);
     assert_string_equal(ask_of("api", DNS_TYPE_A, both, 2).first, "10.0.0.201");
     asker = services_id("ours22");
-    assert_string_equal(ask_of("api", DNS_TYPE_A, both, 2).first, "10.9.0.202");
+    assert_string_equal(ask_of("api", DNS_TYPE_A, both, 2).first, "10.0.0.22");
     assert_int_equal(ask_of("tasks.api", DNS_TYPE_A, both, 2).answers, 0);
     assert_string_equal(ask_of("api.shop_blue", DNS_TYPE_A, both, 2).first, "10.0.0.201");
     assert_string_equal(ask_of("theirs", DNS_TYPE_A, both, 2).first, "10.0.0.201");
+}
+
+TEST(test_a_task_finds_itself_by_its_service_s_names_until_a_task_is_ready)
+{
+    static const char *const names[] = { "shop_api", "api", "API" };
+    const struct overlay_backend replica = { .network_id = services_id("blue"),
+                                             .endpoint_id = services_id("replica"),
+                                             .service_id = services_id("shop_api"),
+                                             .ip4 = services_ip("10.0.0.24"),
+                                             .starting = true,
+                                             .replica = true };
+
+    add_api("blue", "shop_api", "shop", "10.0.0.201");
+    services_add_backend(&table, "blue", "shop_api", 22, false);
+    assert_int_equal(services_table_set_backend(&table, &replica), 1);
+    for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+        asker = services_id("shop_api22");
+        assert_string_equal(ask(names[i]).first, "10.0.0.22");
+        assert_int_equal(ask(names[i]).ttl, RESOLVER_TTL_TASK_S);
+        asker = services_id("a"); /* of another service */
+        assert_string_equal(ask(names[i]).first, "10.0.0.201");
+        asker = replica.endpoint_id; /* it looks for the primary */
+        assert_string_equal(ask(names[i]).first, "10.0.0.201");
+    }
+    asker = services_id("shop_api22"); /* a new member of a cluster must find the others */
+    services_add_backend(&table, "blue", "shop_api", 23, true);
+    assert_string_equal(ask("api").first, "10.0.0.201");
+
+    services_add_service(&table, "blue", "plain", OVERLAY_DNSRR, NULL);
+    services_add_backend(&table, "blue", "plain", 25, false);
+    asker = services_id("plain25");
+    assert_string_equal(ask("plain").first, "10.0.0.25");
 }
 
 int main(void)
@@ -426,6 +458,7 @@ int main(void)
         CASE(test_a_starting_task_is_found_by_its_own_names_and_by_its_peers),
         CASE(test_a_shared_alias_leads_to_all_owners_that_have_ready_backends),
         CASE(test_the_own_stack_wins_even_while_it_has_nothing_ready),
+        CASE(test_a_task_finds_itself_by_its_service_s_names_until_a_task_is_ready),
     };
 
     return cmocka_run_group_tests_name("resolver", tests, NULL, NULL);

@@ -472,6 +472,9 @@ struct distribution_info {
     const char *digest, *media_type;
     uint64_t size;
     const char *const *platforms;
+    /* The normalized paths that the image declares; NULL: unknown. For an index they cost further requests, which
+     * are made only if the reference has a digest. */
+    const struct str_list *volumes;
     const char
         *only_on;   /* the one node that has it, if no registry does; set by images_resolve() */
     uint64_t namer; /* as in image_info; set by images_resolve() */

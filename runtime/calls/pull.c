@@ -18,6 +18,7 @@
 #include "runtime/container/job.h"
 #include "runtime/image/intake.h"
 #include "runtime/image/registry_set.h"
+#include "runtime/spec/names.h"
 
 #define DOWNLOAD_THREADS 3
 #define INQUIRY_ATTEMPTS 2 /* a client waits for the answer, and nodes may have one */
@@ -349,7 +350,8 @@ struct inquiry {
     void (*done)(void *owner, int err, const char *message, const struct distribution_info *info);
     struct distribution_info info;
     char media_type[257];
-    struct str_list platforms;
+    struct str_list platforms, volumes;
+    bool is_offline; /* it was asked without credentials, not even empty ones */
 };
 
 static int add_platform(struct inquiry *q, const struct image_platform *p)
@@ -362,11 +364,23 @@ static int add_platform(struct inquiry *q, const struct image_platform *p)
     return str_list_append(&q->platforms, text);
 }
 
-static int inquire_config(struct inquiry *q, const struct descriptor *descriptor)
+static int note_volumes(struct inquiry *q, const struct image_config *config)
 {
-    struct pull *p = &q->pull;
-    struct image_config config;
-    struct image_platform platform;
+    for (size_t i = 0; i < config->config.volumes.count; i++) {
+        char path[NORMAL_PATH_MAX];
+
+        if (path_normalize_in_root(config->config.volumes.items[i].key, PATH_RESOLVE_PARENTS,
+                                   path) &&
+            str_list_append(&q->volumes, path) < 0)
+            return -ENOMEM;
+    }
+    q->info.volumes = &q->volumes;
+    return 0;
+}
+
+static int read_config(struct pull *p, const struct descriptor *descriptor,
+                       struct image_config *out)
+{
     struct digest digest = { "" };
     struct buf text;
     int rc = fetch_blob(p, descriptor, &p->job.errmsg);
@@ -376,16 +390,57 @@ static int inquire_config(struct inquiry *q, const struct descriptor *descriptor
     if (rc == 0)
         rc = blob_read(&p->job.rt->images.blobs, &digest, &text, &p->job.errmsg);
     if (rc == 0)
-        rc = image_config_parse(buf_slice(&text), &config, &p->job.errmsg);
+        rc = image_config_parse(buf_slice(&text), out, &p->job.errmsg);
     buf_deinit(&text);
+    return rc;
+}
+
+static int inquire_config(struct inquiry *q, const struct descriptor *descriptor)
+{
+    struct image_config config;
+    struct image_platform platform;
+    int rc = read_config(&q->pull, descriptor, &config);
+
     if (rc < 0)
         return rc;
     platform = (struct image_platform){ .os = config.os,
                                         .architecture = config.architecture,
                                         .variant = config.variant };
     rc = add_platform(q, &platform);
+    if (rc == 0)
+        rc = note_volumes(q, &config);
     fields_deinit(&image_config_type, &config);
     return rc;
+}
+
+static bool can_read(const struct inquiry *q, const struct descriptor *d)
+{
+    const struct digest digest = descriptor_digest(d);
+    uint64_t size;
+
+    return !q->is_offline || blob_find(&q->pull.job.rt->images.blobs, &digest, &size) == 0;
+}
+
+/* The images of an index declare the same volumes, so any will do if none is for this host. After an error, the
+ * volumes stay unknown. */
+static void inquire_volumes(struct inquiry *q, const struct manifest *index)
+{
+    const struct descriptor *chosen = manifest_choose(index, manifest_host_platform());
+    struct image_config config;
+    struct manifest manifest;
+    struct digest digest;
+
+    if (chosen == NULL && index->manifests.count > 0)
+        chosen = &index->manifests.items[0];
+    if (chosen == NULL || !can_read(q, chosen) ||
+        fetch_manifest(&q->pull, chosen->digest, &manifest, &digest) < 0)
+        return;
+    if (!manifest_is_index(&manifest) && can_read(q, manifest.config) &&
+        read_config(&q->pull, manifest.config, &config) == 0) {
+        IGNORE(note_volumes(q, &config));
+        fields_deinit(&image_config_type, &config);
+    }
+    fields_deinit(&manifest_type, &manifest);
 }
 
 static int inquire(struct inquiry *q)
@@ -416,6 +471,8 @@ static int inquire(struct inquiry *q)
     }
     if (rc == 0 && !manifest_is_index(&p->manifest))
         rc = inquire_config(q, p->manifest.config);
+    else if (rc == 0 && p->reference.digest.text[0] != '\0')
+        inquire_volumes(q, &p->manifest);
     fields_deinit(&manifest_type, &p->manifest);
     return rc;
 }
@@ -452,6 +509,7 @@ static void report_inquiry(struct job *job)
     q->done(q->pull.owner, job->err, job_message(job), job->err == 0 ? &q->info : NULL);
     free((void *)(uintptr_t)platforms);
     str_list_clear(&q->platforms);
+    str_list_clear(&q->volumes);
     free_pull(&q->pull);
 }
 
@@ -465,5 +523,6 @@ void runtime_image_distribution(struct runtime *rt, const char *reference,
                                                            report_inquiry, owner, sizeof(*q));
 
     q->done = done;
+    q->is_offline = auth == NULL;
     job_start(&q->pull.job, POOL_SLOW);
 }

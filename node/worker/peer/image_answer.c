@@ -33,8 +33,12 @@ static void on_described(void *owner, int err, UNUSED const char *message,
         err = str_set(&answer.media_type, info->media_type);
     for (size_t i = 0; err == 0 && info->platforms[i] != NULL; i++)
         err = str_list_append(&answer.platforms, info->platforms[i]);
-    if (err == 0)
+    if (err == 0) {
         answer.size = info->size;
+        answer.knows_volumes = info->volumes != NULL;
+    }
+    for (size_t i = 0; err == 0 && answer.knows_volumes && i < info->volumes->count; i++)
+        err = str_list_append(&answer.volumes, info->volumes->items[i]);
     q->done(q->owner, err, err == 0 ? &answer : NULL);
     fields_deinit(&image_answer_type, &answer);
     free(q);

@@ -14,7 +14,9 @@
     X(S, 4, LIST_STR, COUNT(256), platforms, NULL, OPTIONAL) /* "linux/arm64/v8" */        \
     X(S, 5, TIME, ANY, named_at, NULL, OPTIONAL) /* by a user of that node; 0 = by none */ \
     X(S, 6, U32, ANY, origin, NULL, OPTIONAL)    /* enum image_origin */                   \
-    X(S, 7, U64, ANY, namer, NULL, OPTIONAL)     /* runtime.h */
+    X(S, 7, U64, ANY, namer, NULL, OPTIONAL)     /* runtime.h */                           \
+    X(S, 8, LIST_STR, COUNT(1024), volumes, NULL, OPTIONAL) /* that it declares */         \
+    X(S, 9, BOOL, ANY, knows_volumes, NULL, OPTIONAL)
 FIELDS_STRUCT(image_answer, IMAGE_ANSWER_FIELDS);
 
 /* `answer` is NULL on an error, else borrowed for the call. */

@@ -165,7 +165,8 @@ static void end_with_best(struct resolution *r)
                                       .media_type = r->best.media_type,
                                       .size = r->best.size,
                                       .namer = r->best.namer,
-                                      .platforms = platforms };
+                                      .platforms = platforms,
+                                      .volumes = r->best.knows_volumes ? &r->best.volumes : NULL };
     char text[900];
 
     if (platforms == NULL) {
@@ -215,6 +216,17 @@ static bool is_better(const struct resolution *r, const struct id *node,
     return is_source(a) || (a->origin == IMAGE_FROM_PEER && id_cmp(node, &r->images->cfg.self) < 0);
 }
 
+/* Both answers are about one image, but that of an older node lacks the volumes. */
+static void move_volumes(struct image_answer *from, struct image_answer *to)
+{
+    if (to->knows_volumes)
+        return;
+    str_list_clear(&to->volumes);
+    to->volumes = from->volumes;
+    to->knows_volumes = from->knows_volumes;
+    from->volumes = (struct str_list){ 0 };
+}
+
 /* May take the contents of `a`. */
 static void consider(struct resolution *r, const struct id *node, struct image_answer *a)
 {
@@ -226,6 +238,8 @@ static void consider(struct resolution *r, const struct id *node, struct image_a
         r->best.namer = a->namer;
     if (is_same)
         a->namer = r->best.namer;
+    if (is_same)
+        move_volumes(is_better(r, node, a) ? &r->best : a, is_better(r, node, a) ? a : &r->best);
     if (is_same || is_better(r, node, a))
         r->has_second_node = is_same;
     if (is_better(r, node, a)) {

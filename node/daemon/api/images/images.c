@@ -329,6 +329,13 @@ static json_t *distribution_json(const struct request *r, const struct distribut
     json_put_text(&b, "Descriptor.digest", info->digest);
     json_put_int(&b, "Descriptor.size", (int64_t)info->size);
     json_put(&b, "Platforms", platforms);
+    if (info->volumes != NULL) {
+        json_t *volumes = json_array();
+
+        for (size_t i = 0; i < info->volumes->count; i++)
+            list_json_add(&volumes, json_string(info->volumes->items[i]));
+        json_put(&b, "Volumes", volumes);
+    }
     if (!request_is_over(r) && scoped_distrusts_image(r, r->args[0], info->namer))
         json_put_bool(&b, "BuiltByOther", true);
     return json_built(&b);

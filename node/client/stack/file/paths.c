@@ -12,8 +12,8 @@
 
 #include "node/client/stack/file/paths_impl.h"
 #include "node/shared/object/host_access.h"
+#include "node/shared/object/image_volumes.h"
 
-#define WORDS_LEN_MAX      24 /* of a path in a name, which also has the stack's name */
 #define SETTINGS_BYTES_MAX (64 * MIB)
 #define SETTINGS_FILES_MAX 4096
 
@@ -55,12 +55,9 @@ static json_t *relative_to(const char *dir, const char *path)
 
 json_t *stack_paths_words(const char *path)
 {
-    char words[WORDS_LEN_MAX + 1] = "";
-    size_t len = 0;
+    char words[PATH_WORDS_MAX];
 
-    for (const char *c = path + strlen(path) - MIN(strlen(path), WORDS_LEN_MAX); *c != '\0'; c++)
-        if (isalnum((unsigned char)*c) || (len > 0 && words[len - 1] != '-'))
-            words[len++] = isalnum((unsigned char)*c) ? *c : '-';
+    path_words(path, words);
     return json_string(str_or(words, "project"));
 }
 

@@ -1,0 +1,295 @@
+/* Names the volumes that a container would get anew with each task. */
+#include "node/shared/object/image_volumes.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "node/shared/object/project_files.h"
+#include "node/shared/object/stack.h"
+
+#define ENDING       "_volume"
+#define NAME_MAX_LEN 255
+
+/* One container of the spec. */
+struct naming {
+    const struct image_volumes *in;
+    const struct service_spec *spec;
+    struct str_list *taken;
+    char owner[2 * (OBJECT_NAME_LEN_MAX + 1)]; /* the name of its service in the stack */
+    const struct task_container *now;          /* may be NULL */
+    const struct task_container *main;         /* whose mounts it gets too; may be NULL */
+    struct task_container *container;
+};
+
+/* --- Names */
+
+void path_words(const char *path, char out[PATH_WORDS_MAX])
+{
+    size_t len = 0;
+
+    for (const char *c = path + strlen(path) - MIN(strlen(path), PATH_WORDS_MAX - 1); *c != '\0';
+         c++)
+        if (isalnum((unsigned char)*c) || (len > 0 && out[len - 1] != '-'))
+            out[len++] = isalnum((unsigned char)*c) ? *c : '-';
+    out[len] = '\0';
+}
+
+bool image_volumes_is_name(const char *source)
+{
+    size_t len = strcspn(source, "{");
+
+    while (len > 0 && isdigit((unsigned char)source[len - 1]))
+        len--;
+    return len > strlen(ENDING) && memchr(source, '-', len) != NULL &&
+           strncmp(source + len - strlen(ENDING), ENDING, strlen(ENDING)) == 0;
+}
+
+static bool is_among(const struct str_list *names, const char *name)
+{
+    for (size_t i = 0; names != NULL && i < names->count; i++)
+        if (slice_equal(slice_of(names->items[i], strcspn(names->items[i], "{")),
+                        slice_of_str(name)))
+            return true;
+    return false;
+}
+
+/* Returns the length of the name. */
+static size_t usual_name(const struct naming *n, const char *path, char out[NAME_MAX_LEN + 1])
+{
+    char words[PATH_WORDS_MAX];
+    size_t len;
+
+    path_words(path, words);
+    len = strlen(words);
+    if (len > 0 && words[len - 1] == '-')
+        words[len - 1] = '\0';
+    return (size_t)snprintf(out, NAME_MAX_LEN + 1, "%s-%s" ENDING, n->owner, words);
+}
+
+static int choose_name(const struct naming *n, const char *path, char **out)
+{
+    char name[NAME_MAX_LEN + 1];
+    const size_t len = usual_name(n, path, name);
+
+    for (unsigned number = 2; is_among(n->taken, name) || is_among(n->in->taken, name); number++)
+        (void)snprintf(name + len, sizeof(name) - len, "%u", number);
+    return str_list_append(n->taken, name) < 0 ? -ENOMEM : str_set(out, name);
+}
+
+/* --- Mounts */
+
+/* "data//a/" is "/data/a". */
+static bool is_same_path(const char *a, const char *b)
+{
+    for (;;) {
+        size_t len;
+
+        a += strspn(a, "/");
+        b += strspn(b, "/");
+        len = strcspn(a, "/");
+        if (len != strcspn(b, "/") || strncmp(a, b, len) != 0)
+            return false;
+        if (len == 0)
+            return true;
+        a += len;
+        b += len;
+    }
+}
+
+static struct mount *mount_at(const struct task_container *c, const char *path)
+{
+    for (size_t i = 0; c != NULL && i < c->mounts.count; i++)
+        if (is_same_path(str_or_empty(c->mounts.items[i].target), path))
+            return &c->mounts.items[i];
+    return NULL;
+}
+
+/* 1: the container has files of its project at that path.  -ENOMEM */
+static int has_files_at(const struct task_container *c, const char *path)
+{
+    struct project_file_list files;
+    int rc = project_files_read(c, &files, &(struct errmsg){ "" }) == -ENOMEM ? -ENOMEM : 0;
+
+    for (size_t i = 0; rc == 0 && i < files.count; i++)
+        rc = is_same_path(files.items[i].target, path);
+    project_files_clear(&files);
+    return rc;
+}
+
+static bool is_named(const struct mount *m)
+{
+    return m != NULL && m->type == MOUNT_VOLUME && !str_is_empty(m->source);
+}
+
+static struct str_map *labels_of(struct mount *m)
+{
+    if (m->volume_options == NULL)
+        m->volume_options = calloc(1, sizeof(*m->volume_options));
+    return m->volume_options == NULL ? NULL : &m->volume_options->labels;
+}
+
+static int name_mount(const struct naming *n, struct mount *m)
+{
+    const struct mount *held = mount_at(n->now, m->target);
+    struct str_map *labels = labels_of(m);
+
+    if (labels == NULL || str_map_set(labels, STACK_LABEL, stack_of(n->spec)) < 0)
+        return -ENOMEM;
+    return is_named(held) ? str_set(&m->source, held->source)
+                          : choose_name(n, m->target, &m->source);
+}
+
+/* A volume without a mirror would keep a service that has opted out of survival from starting on another node, so
+ * it is a cache for as long as the service has opted out. */
+static int add_mount(const struct naming *n, const char *path)
+{
+    const char *survives = str_or_empty(str_map_get(&n->spec->labels, LABEL_SURVIVE));
+    const struct mount *held = mount_at(n->now, path);
+    struct mount *m = LIST_ADD(&n->container->mounts);
+    int rc;
+
+    if (m == NULL)
+        return -ENOMEM;
+    if (is_named(held)) {
+        rc = fields_copy(&mount_type, held, m);
+        if (rc == 0 && m->volume_options != NULL && strcmp(survives, "true") == 0 &&
+            !label_is_true(&n->in->now->labels, LABEL_SURVIVE))
+            str_map_remove(&m->volume_options->labels, LABEL_VOLUME_CACHE);
+        return rc;
+    }
+    m->type = MOUNT_VOLUME;
+    rc = str_set(&m->target, path);
+    if (rc == 0)
+        rc = name_mount(n, m);
+    return rc == 0 && strcmp(survives, "false") == 0
+               ? str_map_set(&m->volume_options->labels, LABEL_VOLUME_CACHE, "true")
+               : rc;
+}
+
+static int keep_declared(const struct naming *n, const char *path)
+{
+    int rc;
+
+    if (mount_at(n->container, path) != NULL || mount_at(n->main, path) != NULL)
+        return 0;
+    rc = has_files_at(n->container, path);
+    if (rc == 0)
+        rc = has_files_at(n->main, path);
+    return rc == 0 ? add_mount(n, path) : MIN(rc, 0);
+}
+
+static bool has_several_slots(const struct service_spec *spec)
+{
+    const struct replicated_job *job = spec->mode.replicated_job;
+    const uint64_t *count = job != NULL                     ? job->total_completions
+                            : spec->mode.replicated != NULL ? spec->mode.replicated->replicas
+                                                            : NULL;
+
+    return (count != NULL && *count > 1) || str_map_get(&spec->labels, LABEL_AUTOSCALE_MAX) != NULL;
+}
+
+/* Replicas must not share a volume that a program takes for its own. */
+static int divide_among_slots(const struct naming *n, struct mount *m)
+{
+    char name[NAME_MAX_LEN + sizeof(IMAGE_VOLUME_OF_SLOT)];
+    const size_t len = usual_name(n, str_or_empty(m->target), name);
+
+    if (!is_named(m) || strncmp(m->source, name, len) != 0 ||
+        m->source[len + strspn(m->source + len, "0123456789")] != '\0')
+        return 0;
+    (void)snprintf(name, sizeof(name), "%.255s" IMAGE_VOLUME_OF_SLOT, m->source);
+    return str_set(&m->source, name);
+}
+
+static int name_container(const struct naming *n, const struct str_list *declared)
+{
+    const struct mount_list *mounts = &n->container->mounts;
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && i < mounts->count; i++)
+        if (mounts->items[i].type == MOUNT_VOLUME && str_is_empty(mounts->items[i].source))
+            rc = name_mount(n, &mounts->items[i]);
+    for (size_t i = 0; rc == 0 && declared != NULL && i < declared->count; i++)
+        rc = keep_declared(n, declared->items[i]);
+    for (size_t i = 0; rc == 0 && has_several_slots(n->spec) && i < mounts->count; i++)
+        rc = divide_among_slots(n, &mounts->items[i]);
+    return rc;
+}
+
+/* --- Services */
+
+static int list_container(const struct task_container *c, struct str_list *out)
+{
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && c != NULL && i < c->mounts.count; i++)
+        if (is_named(&c->mounts.items[i]))
+            rc = str_list_append(out, c->mounts.items[i].source);
+    return rc;
+}
+
+int image_volumes_list(const struct service_spec *spec, struct str_list *out)
+{
+    struct sidecar_list sidecars;
+    int rc = sidecars_read(&spec->task, &sidecars, &(struct errmsg){ "" }) == -ENOMEM
+                 ? -ENOMEM
+                 : list_container(spec->task.container, out);
+
+    for (size_t i = 0; rc == 0 && i < sidecars.count; i++)
+        rc = list_container(&sidecars.items[i].container, out);
+    sidecars_clear(&sidecars);
+    return rc;
+}
+
+static int name_sidecars(struct naming *n, struct service_spec *spec, struct errmsg *why)
+{
+    struct sidecar_list sidecars, held = { 0 };
+    int rc = sidecars_read(&spec->task, &sidecars, why);
+
+    if (rc == 0 && n->in->now != NULL)
+        rc = sidecars_read(&n->in->now->task, &held, why);
+    for (size_t i = 0; rc == 0 && i < sidecars.count; i++) {
+        struct sidecar *s = &sidecars.items[i];
+        const struct sidecar *now =
+            sidecars_get(&held, sidecars_find(&held, slice_of_str(s->name)));
+
+        (void)snprintf(n->owner, sizeof(n->owner), "%s_%s", stack_of(spec), s->name);
+        n->now = now == NULL ? NULL : &now->container;
+        n->main = s->no_volumes ? NULL : spec->task.container;
+        n->container = &s->container;
+        rc = name_container(n, n->in->declared[i + 1]);
+    }
+    if (rc == 0 && sidecars.count > 0)
+        rc = sidecars_write(&sidecars, &spec->task);
+    sidecars_clear(&held);
+    sidecars_clear(&sidecars);
+    return rc;
+}
+
+int image_volumes_name(const struct image_volumes *in, struct service_spec *spec,
+                       struct errmsg *why)
+{
+    struct str_list taken = { 0 };
+    struct naming n = { .in = in,
+                        .spec = spec,
+                        .taken = &taken,
+                        .now = in->now == NULL ? NULL : in->now->task.container,
+                        .container = spec->task.container };
+    int rc;
+
+    if (!service_is_read_as_compose(spec) || spec->task.container == NULL)
+        return 0;
+    (void)snprintf(n.owner, sizeof(n.owner), "%s", str_or_empty(spec->name));
+    rc = image_volumes_list(spec, &taken);
+    if (rc == 0 && in->now != NULL)
+        rc = image_volumes_list(in->now, &taken);
+    if (rc == 0)
+        rc = name_container(&n, in->declared[MAIN_CONTAINER]);
+    if (rc == 0)
+        rc = name_sidecars(&n, spec, why);
+    str_list_clear(&taken);
+    return rc;
+}

@@ -297,7 +297,7 @@ shoal_library(node_control_stacks DIR node/manager/control/stacks PURE
   USES base node_object node_store node_https node_control_plan node_control_tasks node_control_policy
        node_control_admit node_control_copies node_control_volumes node_oidc)
 shoal_library(node_control_follow DIR node/manager/control/follow PURE
-  USES base node_control_tasks node_control_admit node_control_stacks)
+  USES base node_object node_control_tasks node_control_admit node_control_stacks)
 shoal_library(node_control_explain DIR node/manager/control/explain PURE
   USES base node_object node_oidc node_https node_report node_release node_store node_control_stacks node_control_plan node_control_schedule node_control_tasks
        node_control_policy node_control_volumes node_control_copies node_control_allocate node_control_maintenance node_control_scope overlaynet_address)

@@ -2,7 +2,9 @@
 #include "node/daemon/tag_watch.h"
 
 #include <sodium.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/log.h"
 #include "base/sys/clock.h"
@@ -17,6 +19,7 @@ struct tag_watch {
     struct question {
         struct tag_watch *watch;
         struct tag_check *check;
+        struct image_login login;
     } questions[FOLLOW_CHECKS_MAX];
     bool is_proposing;
     unsigned calls;
@@ -41,32 +44,54 @@ static struct manager *leader_of(const struct tag_watch *w)
 static void ask_all(struct tag_watch *w);
 
 /* The next tick decides, for all answers at once. */
+static void end_check(struct question *q, struct tag_answer answer)
+{
+    struct tag_watch *w = q->watch;
+
+    fields_deinit(&image_login_type, &q->login);
+    follower_end_check(&w->follower, q->check, answer, clock_mono());
+    ask_all(w);
+    end_call(w);
+}
+
+static void on_described(void *owner, int err, const char *message,
+                         const struct distribution_info *info)
+{
+    if (err == 0 && info->volumes != NULL)
+        end_check(owner, (struct tag_answer){ .digest = info->digest, .volumes = info->volumes });
+    else
+        end_check(owner, (struct tag_answer){
+                             .error = err < 0 ? message
+                                              : "cannot read which volumes its image declares" });
+}
+
 static void on_answer(void *owner, int err, const char *message, const char *digest,
                       uint64_t retry_after_s)
 {
-    const struct question *q = owner;
-    struct tag_watch *w = q->watch;
+    struct question *q = owner;
+    const struct registry_auth auth = login_auth(&q->login);
+    char image[2 * REFERENCE_TEXT_MAX];
 
-    follower_end_check(&w->follower, q->check,
-                       (struct tag_answer){ digest, err < 0 ? message : NULL, retry_after_s },
-                       clock_mono());
-    ask_all(w);
-    end_call(w);
+    if (err < 0 || q->watch->member == NULL || q->check->described == NULL ||
+        strcmp(q->check->described, digest) == 0) {
+        end_check(q, (struct tag_answer){ digest, err < 0 ? message : NULL, retry_after_s, NULL });
+        return;
+    }
+    (void)snprintf(image, sizeof(image), "%s@%s", q->check->name, digest);
+    runtime_image_distribution(q->watch->runtime, image, &auth, on_described, q);
 }
 
 static void ask(struct tag_watch *w, struct tag_check *check)
 {
     struct question *q = &w->questions[check - w->follower.checks];
-    struct image_login login = { 0 };
     struct registry_auth auth;
 
+    *q = (struct question){ .watch = w, .check = check };
     if (check->login.len > 0) /* on an error the registry decides without a login */
-        IGNORE(fields_decode(&image_login_type, check->login, &login, NULL));
-    auth = login_auth(&login);
-    *q = (struct question){ w, check };
+        IGNORE(fields_decode(&image_login_type, check->login, &q->login, NULL));
+    auth = login_auth(&q->login);
     w->calls++;
     runtime_image_digest(w->runtime, check->name, &auth, on_answer, q);
-    fields_deinit(&image_login_type, &login);
 }
 
 static void ask_all(struct tag_watch *w)

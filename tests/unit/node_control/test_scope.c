@@ -274,6 +274,7 @@ TEST(test_each_label_of_a_service_is_listed_or_refused)
 
 TEST(test_names_must_be_those_of_its_stacks_or_listed)
 {
+#define OF_SLOT "{{if ne .Task.Slot \\\"1\\\"}}-{{.Task.Slot}}{{end}}"
     static const struct {
         const char *members, *refusal;
     } cases[] = {
@@ -347,6 +348,15 @@ TEST(test_names_must_be_those_of_its_stacks_or_listed)
         { TASK("'Networks':[{'Target':'front'}],'ContainerSpec':{'Hostname':'db'}"),
           "--host-name db" },
         { BOX("'Hostname':'db'"), NULL },
+        { "'Name':'shop_db'," TASK("'Networks':[{'Target':'front'}],'ContainerSpec':{'Hostname':'"
+                                   "shop-db-{{.Task.Slot}}'}"),
+          NULL },
+        { "'Name':'shop_db'," TASK("'Networks':[{'Target':'front'}],'ContainerSpec':{'Hostname':'"
+                                   "blog-db-{{.Task.Slot}}'}"),
+          "--host-name" },
+        { BOX("'Mounts':[{'Type':'volume','Target':'/a','Source':'shop_a" OF_SLOT "'}]"), NULL },
+        { BOX("'Mounts':[{'Type':'volume','Target':'/a','Source':'blog_a" OF_SLOT "'}]"),
+          "--volume blog_a" },
         { "'Labels':{'" LABEL_HTTPS_HOSTS "':'a.shop.test'}," ON(HTTPS_PROXY, "web"), "--network" },
         { "'Labels':{'" LABEL_HTTPS_HOSTS
           "':'a.shop.test'}," TASK("'Networks':[{'Target':'shop_vpn'}]"),

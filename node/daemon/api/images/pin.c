@@ -1,7 +1,8 @@
 /* node/daemon/api/images/pin.c - Pins a service's image to a digest when the service is created or
- * updated. */
+ * updated. A service that is read as Compose does also gets the volumes that a new image declares. */
 #include "node/daemon/api/images/pin.h"
 
+#include <errno.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <string.h>
@@ -13,12 +14,14 @@
 #include "node/daemon/api/images/auth.h"
 #include "node/daemon/api/images/platforms.h"
 #include "node/manager/control/tasks/followed.h"
+#include "node/manager/control/tasks/kept_volumes.h"
 #include "node/manager/control/tasks/update.h"
 #include "node/shared/object/sidecar.h"
 #include "node/worker/agent/login.h"
 
 #define DIGEST_TEXT_MAX 160
 #define PLATFORMS_MAX   256
+#define VOLUMES_LEN_MAX 8192
 
 /* Kept by the request: a change that lost a race is decided again, with the same digest. */
 struct pin {
@@ -30,6 +33,8 @@ struct pin {
     char names[PLATFORMS_MAX][2][33]; /* architecture and os, for `platforms` */
     bool is_to_survive;               /* the service */
     char image[256];                  /* the name being resolved, for a warning */
+    unsigned next_described; /* as `next`, for the question which volumes an image declares */
+    char volumes[TASK_CONTAINERS_MAX][VOLUMES_LEN_MAX]; /* paths, each with a NUL; then "" */
 };
 
 /* False: there are too many. */
@@ -112,6 +117,36 @@ static void on_resolved(void *owner, int err, const char *why, const struct dist
     request_release(r);
 }
 
+static void on_described(void *owner, UNUSED int err, UNUSED const char *why,
+                         const struct distribution_info *info)
+{
+    struct request *r = owner;
+    struct pin *p = r->state;
+    const struct str_list *paths = info == NULL ? NULL : info->volumes;
+    size_t len = 0, count = 0;
+    char warning[MESSAGE_MAX];
+
+    if (request_is_over(r)) {
+        request_release(r);
+        return;
+    }
+    for (; paths != NULL && count < paths->count &&
+           len + strlen(paths->items[count]) + 1 < VOLUMES_LEN_MAX;
+         count++) {
+        memcpy(p->volumes[p->next_described] + len, paths->items[count],
+               strlen(paths->items[count]) + 1);
+        len += strlen(paths->items[count]) + 1;
+    }
+    p->next_described++;
+    (void)snprintf(warning, sizeof(warning),
+                   "cannot find out which volumes the image %s declares, so a new one would not be "
+                   "kept; run `shoal stack deploy` when the image can be read",
+                   p->image);
+    if ((paths != NULL && count == paths->count) || request_warn(r, warning))
+        request_ready(r);
+    request_release(r);
+}
+
 static int write_digest(const char *digest, char **image)
 {
     char pinned[OBJECT_TEXT_LEN_MAX + 1];
@@ -182,7 +217,7 @@ bool images_keep_login(struct request *r, const struct service *now, struct serv
 }
 
 static void resolve(struct request *r, const struct service_spec *spec, const char *image,
-                    const char *present)
+                    const char *present, api_image_resolved done)
 {
     const struct api_backend *b = &r->api->cfg.backend;
     struct image_login login = { 0 };
@@ -193,7 +228,7 @@ static void resolve(struct request *r, const struct service_spec *spec, const ch
                              NULL)); /* on an error the registry decides without a login */
     auth = login_auth(&login);
     request_hold(r);
-    b->resolve_image(b->ctx, image, present, &auth, on_resolved, r);
+    b->resolve_image(b->ctx, image, present, &auth, done, r);
     fields_deinit(&image_login_type, &login);
 }
 
@@ -287,7 +322,7 @@ static bool advance(struct request *r, struct pin *p, const struct service *now,
         note_present(p, now, image);
         p->is_to_survive = label_is_true(&spec->labels, LABEL_SURVIVE);
         (void)snprintf(p->image, sizeof(p->image), "%s", image);
-        resolve(r, spec, image, p->present);
+        resolve(r, spec, image, p->present, on_resolved);
     } else if (rc == 0 && !keeps_tasks) {
         rc = write_pin(p, &sidecars, &spec->task);
     }
@@ -298,6 +333,81 @@ static bool advance(struct request *r, struct pin *p, const struct service *now,
     sidecars_clear(&sidecars);
     return rc == 0 && image == NULL;
 }
+
+/* --- Volumes that images declare */
+
+static const char *image_of(const struct task_spec *task, const struct sidecar_list *sidecars,
+                            unsigned number)
+{
+    return number == MAIN_CONTAINER ? task->container->image
+                                    : sidecars_get(sidecars, number)->container.image;
+}
+
+/* Copies the next image that the service does not have so far. False: none is left. */
+static bool next_new_image(struct pin *p, const struct service *now, const struct task_spec *task,
+                           char out[OBJECT_TEXT_LEN_MAX + 1])
+{
+    struct sidecar_list sidecars;
+
+    out[0] = '\0';
+    IGNORE(sidecars_read(task, &sidecars, &(struct errmsg){ "" })); /* advance() has read them */
+    for (; p->next_described <= sidecars.count; p->next_described++) {
+        const char *image = image_of(task, &sidecars, p->next_described), *at = strchr(image, '@');
+
+        note_present(p, now, image);
+        if (at != NULL && strcmp(at + 1, p->present) != 0) {
+            (void)snprintf(out, OBJECT_TEXT_LEN_MAX + 1, "%s", image);
+            break;
+        }
+    }
+    sidecars_clear(&sidecars);
+    return out[0] != '\0';
+}
+
+static int name_volumes(struct request *r, const struct pin *p, const struct service *now,
+                        struct service_spec *spec, struct errmsg *why)
+{
+    struct str_list paths[TASK_CONTAINERS_MAX] = { { 0 } };
+    struct image_volumes in = { .now = now == NULL ? NULL : &now->spec };
+    int rc = 0;
+
+    for (size_t i = 0; i < TASK_CONTAINERS_MAX; i++) {
+        for (const char *path = p->volumes[i]; rc == 0 && *path != '\0'; path += strlen(path) + 1)
+            rc = str_list_append(&paths[i], path);
+        in.declared[i] = &paths[i];
+    }
+    if (rc == 0)
+        rc = kept_volumes_name(request_store(r), in, spec, why);
+    for (size_t i = 0; i < TASK_CONTAINERS_MAX; i++)
+        str_list_clear(&paths[i]);
+    return rc;
+}
+
+/* As advance(), for a spec whose images are pinned. */
+static bool keep_volumes(struct request *r, struct pin *p, const struct service *now,
+                         struct service_spec *spec)
+{
+    char image[OBJECT_TEXT_LEN_MAX + 1];
+    struct errmsg why = { "" };
+    int rc;
+
+    if (!service_is_read_as_compose(spec))
+        return true;
+    if (!next_new_image(p, now, &spec->task, image)) {
+        rc = name_volumes(r, p, now, spec, &why);
+    } else if ((rc = scoped_check_image(r, image, IMAGE_TO_RUN)) < 0) {
+        why = r->err;
+    } else {
+        (void)snprintf(p->image, sizeof(p->image), "%.255s", image);
+        resolve(r, spec, image, "", on_described);
+        return false;
+    }
+    if (rc < 0)
+        reply_error(r, rc, why.text[0] != '\0' ? why.text : NULL);
+    return rc == 0;
+}
+
+/* --- Pinning */
 
 /* Once it is pinned, "web@DIGEST" would no longer tell that :latest was meant. */
 static int spell_out_tag(char **image)
@@ -318,7 +428,7 @@ bool images_pin(struct request *r, const struct service *now, struct service_spe
     p = r->state != NULL ? r->state : request_state(r, sizeof(*p));
     if (p != NULL && follow_is_wanted(spec) && spell_out_tag(&spec->task.container->image) < 0)
         reply_error(r, -ENOMEM, NULL);
-    else if (p != NULL && advance(r, p, now, spec))
+    else if (p != NULL && advance(r, p, now, spec) && keep_volumes(r, p, now, spec))
         return true;
     fields_deinit(&service_spec_type, spec);
     return false;

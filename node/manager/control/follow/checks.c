@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "base/outside.h"
 #include "node/manager/control/follow/impl.h"
+#include "node/shared/object/image_volumes.h"
 
 #define BATCH_LEN_MAX (256 * KIB) /* of the statuses in one log entry */
 #define HOLD_MAX_S    (OUTSIDE_WAIT_MAX_NS / NS_PER_S)
@@ -25,18 +26,20 @@ static void forget_services(struct follower *f)
         struct followed_tag *t = omap_value(n);
 
         t->interval = 0;
-        t->is_awaited = t->is_news = false;
+        t->needs_volumes = t->is_awaited = t->is_news = false;
     }
 }
 
 static void drop_unused(struct follower *f)
 {
     for (const struct omap_node *n = omap_first(&f->tags), *next; n != NULL; n = next) {
-        const struct followed_tag *t = omap_value(n);
+        struct followed_tag *t = omap_value(n);
 
         next = omap_next(n);
-        if (t->interval == 0 && !t->is_being_checked)
-            free(omap_remove(&f->tags, omap_key(n)));
+        if (t->interval != 0 || t->is_being_checked)
+            continue;
+        str_list_clear(&t->volumes);
+        free(omap_remove(&f->tags, omap_key(n)));
     }
 }
 
@@ -100,6 +103,7 @@ static int visit(struct follower *f, struct admit *a, const struct service *s, m
         return -ENOMEM;
     t->service = s->id;
     t->spec_version = s->spec_version;
+    t->needs_volumes |= service_is_read_as_compose(&s->spec);
     if (t->interval == 0 || (mono_ns)rule.interval < t->interval)
         t->interval = (mono_ns)rule.interval;
     if (s->follow != NULL)
@@ -177,15 +181,32 @@ struct tag_check *follower_begin_check(struct follower *f, const struct store *s
     first->is_being_checked = true;
     first->index = store_applied(s);
     first->refreshed_for = first->refresh_at;
-    *slot = (struct tag_check){ first, first->name, bytes_slice(login) };
+    *slot = (struct tag_check){ first, first->name, bytes_slice(login),
+                                first->needs_volumes ? first->described.text : NULL };
     return slot;
+}
+
+/* False: there is no memory for them. */
+static bool note_volumes(struct followed_tag *t, const struct str_list *volumes)
+{
+    if (strcmp(t->described.text, t->digest.text) == 0)
+        return true;
+    str_list_clear(&t->volumes);
+    t->described = (struct digest){ "" };
+    for (size_t i = 0; volumes != NULL && i < volumes->count; i++)
+        if (str_list_append(&t->volumes, volumes->items[i]) < 0)
+            return false;
+    if (volumes != NULL)
+        t->described = t->digest;
+    return true;
 }
 
 void follower_end_check(struct follower *f, struct tag_check *check, struct tag_answer answer,
                         mono_ns now)
 {
     struct followed_tag *t = check->tag;
-    bool is_good = digest_parse(slice_of_str(str_or_empty(answer.digest)), &t->digest) == 0;
+    bool is_good = digest_parse(slice_of_str(str_or_empty(answer.digest)), &t->digest) == 0 &&
+                   note_volumes(t, answer.volumes);
 
     *check = (struct tag_check){ 0 };
     t->is_being_checked = t->is_refused = false;

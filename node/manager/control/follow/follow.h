@@ -20,6 +20,9 @@ struct tag_check {
     struct followed_tag *tag; /* NULL: this slot is free */
     const char *name;
     struct slice login; /* encoded; borrowed from the store */
+    /* The digest whose volumes are known, or "". The answer for another digest must have its volumes. NULL: no service
+     * needs them. */
+    const char *described;
 };
 
 struct follower {
@@ -41,6 +44,7 @@ struct tag_check *follower_begin_check(struct follower *f, const struct store *s
 struct tag_answer {
     const char *digest, *error; /* one is NULL */
     uint64_t retry_after_s;
+    const struct str_list *volumes; /* that the image declares; may be NULL */
 };
 void follower_end_check(struct follower *f, struct tag_check *check, struct tag_answer answer,
                         mono_ns now);

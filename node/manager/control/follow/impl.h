@@ -12,6 +12,7 @@ struct followed_tag {
     mono_ns interval;      /* the shortest; 0: none follows it */
     struct id service;     /* one of them, which has the login .. */
     uint64_t spec_version; /* .. in this spec */
+    bool needs_volumes;    /* one of them is read as Compose does */
     bool is_awaited;       /* an update lacks only a fresh answer */
     wall_ns refresh_at;    /* the latest that is due */
 
@@ -24,7 +25,9 @@ struct followed_tag {
     mono_ns ended_at;      /* 0: there was none */
     unsigned percent;      /* of the interval, until the next */
     struct digest digest;
-    unsigned failures; /* in a row */
+    struct digest described; /* the image that declares .. */
+    struct str_list volumes; /* .. these paths */
+    unsigned failures;       /* in a row */
     char error[400];
     mono_ns held_until; /* by its registry */
 };

@@ -135,8 +135,9 @@ static int try_update(struct admit *a, const struct service *s, struct followed_
             now - tag->ended_at > FOLLOW_GAP_NS)
             rc = STALE;
     if (rc == GO && images.count > 0 && a->out->changes.count == 0) { /* else in the next pass */
-        rc = stack_of(&s->spec)[0] == '\0' ? update_service(a, s, images.items[0].value)
-                                           : admit_stack_images(a, stack_of(&s->spec), &images);
+        rc = stack_of(&s->spec)[0] == '\0'
+                 ? update_service(a, s, images.items[0].value)
+                 : admit_stack_images(a, stack_of(&s->spec), &images, &tag->volumes);
         tag->is_refused |= rc < 0;
         if (rc < 0)
             fields_deinit(&transaction_type, a->out);

@@ -28,6 +28,7 @@
 #include "base/text/reference.h"
 #include "node/manager/control/scope/impl.h"
 #include "node/manager/control/volumes/owner.h"
+#include "node/shared/object/image_volumes.h"
 #include "node/shared/object/sidecar.h"
 
 #define SLOT "{{.Task.Slot}}"
@@ -291,7 +292,7 @@ static bool is_claimed_outside(const struct scope_check *sc, const char *name)
 
 /* Checks the source of a volume mount. The only template allowed is the task's slot at the end of
  * the name, because any other template could expand to the name of another stack's volume. */
-int scope_check_volume(const struct scope_check *sc, const char *source)
+static int check_volume(const struct scope_check *sc, const char *source)
 {
     char name[OBJECT_TEXT_LEN_MAX + 1];
     size_t len = strcspn(source, "{");
@@ -333,6 +334,21 @@ int scope_check_volume(const struct scope_check *sc, const char *source)
         is_own = strncmp(name, other, has_slot ? MIN(len, fixed) : fixed) != 0;
     }
     return is_own ? 0 : scope_refuse_unlisted(sc, "volume", source);
+}
+
+/* The volume of an image has a plain name in the first slot, and the slot's number in the others. */
+int scope_check_volume(const struct scope_check *sc, const char *source)
+{
+    const size_t len = strcspn(source, "{");
+    char name[OBJECT_TEXT_LEN_MAX + sizeof("-" SLOT)];
+    int rc;
+
+    if (strcmp(source + len, IMAGE_VOLUME_OF_SLOT) != 0)
+        return check_volume(sc, source);
+    (void)snprintf(name, sizeof(name), "%.*s", (int)len, source);
+    rc = check_volume(sc, name);
+    (void)snprintf(name, sizeof(name), "%.*s-" SLOT, (int)len, source);
+    return rc < 0 ? rc : check_volume(sc, name);
 }
 
 /* --- Collecting the overlapping stacks, and the volumes and images that other services use */

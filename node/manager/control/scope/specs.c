@@ -19,6 +19,7 @@
 #include "node/shared/https/hosts.h"
 #include "node/shared/object/project_files.h"
 #include "node/shared/object/sidecar.h"
+#include "node/shared/object/slot_name.h"
 #include "runtime/spec/caps.h"
 
 /* Returns whether `word` is in the space-separated list `words`. */
@@ -173,9 +174,15 @@ static int check_dns_name(const struct scope_check *sc, const char *name)
     return scope_refuse_unlisted(sc, "host-name", name);
 }
 
+/* Returns the host name that needs a check, or NULL. The usual name of a slot follows from the
+ * service's name and has no dot, and a service of that name would come first in the resolver. */
 static const char *hostname_of(const struct service_spec *s)
 {
-    return s->task.container == NULL ? NULL : s->task.container->hostname;
+    const char *name = s->task.container == NULL ? NULL : s->task.container->hostname;
+    char usual[SLOT_NAME_MAX];
+
+    slot_name_template(str_or_empty(s->name), service_is_global(s), usual);
+    return strcmp(str_or_empty(name), usual) == 0 ? NULL : name;
 }
 
 /* Returns whether `alias` is the service's name without the stack's prefix, and is safe on a shared

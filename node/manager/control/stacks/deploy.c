@@ -48,6 +48,7 @@
 #include "node/manager/control/tasks/periodic.h"
 #include "node/manager/control/tasks/revisions.h"
 #include "node/manager/control/tasks/update.h"
+#include "node/shared/object/image_volumes.h"
 #include "node/shared/object/labels.h"
 
 /* How long a step waits for a port to become free. Then its spec is sent, and may be refused. */
@@ -365,6 +366,24 @@ static bool skips_run(struct run *r, const struct service *live, const struct se
             spec->task.restart->condition != RESTART_ANY && has_completed(r->a->store, live, spec));
 }
 
+/* In a service that is read as Compose does, the mounts depend on the image. */
+static int take_image(const struct service_spec *from, struct service_spec *to)
+{
+    struct task_container *c = to->task.container, copy;
+    const struct mount_list former = c->mounts;
+    int rc = str_set(&c->image, from->task.container->image);
+
+    if (rc < 0 || !service_is_read_as_compose(to))
+        return rc;
+    rc = fields_copy(&task_container_type, from->task.container, &copy);
+    if (rc < 0)
+        return rc;
+    c->mounts = copy.mounts;
+    copy.mounts = former;
+    fields_deinit(&task_container_type, &copy);
+    return 0;
+}
+
 /* Creates the service, or updates the existing service `live`, through admission as for a user. */
 static int put_service(struct run *r, const struct service *live, const struct service_spec *wanted)
 {
@@ -376,7 +395,7 @@ static int put_service(struct run *r, const struct service *live, const struct s
     /* An earlier spec may use objects that were removed since, and are kept only for a rollback. */
     r->a->sees_removed = restores(r);
     if (rc == 0 && is_image)
-        rc = str_set(&spec.task.container->image, wanted->task.container->image);
+        rc = take_image(wanted, &spec);
     else if (rc == 0 && (live == NULL || wanted != &live->spec))
         rc = spec_find_data(r->a, &spec);
     r->a->skips_run = rc == 0 && skips_run(r, live, &spec);

@@ -8,6 +8,7 @@
 #include "node/manager/control/admit/impl.h"
 #include "node/manager/control/stacks/impl.h"
 #include "node/manager/control/tasks/followed.h"
+#include "node/manager/control/tasks/kept_volumes.h"
 #include "node/shared/object/audience.h"
 #include "node/shared/oidc/issuer.h"
 
@@ -217,10 +218,14 @@ int admit_stack_specs(struct admit *a, const char *name, const struct stack_requ
     return rehearse(a, name, r);
 }
 
-static int set_image(struct stack_service *s, const char *image)
+static int set_image(struct admit *a, struct stack_service *s, const char *image,
+                     const struct str_list *volumes)
 {
     if (image != NULL)
-        return str_set(&s->spec->task.container->image, image);
+        return str_set(&s->spec->task.container->image, image) < 0
+                   ? -ENOMEM
+                   : kept_volumes_name(a->store, (struct image_volumes){ .declared = { volumes } },
+                                       s->spec, a->err);
     fields_deinit(&service_spec_type, s->spec);
     free(s->spec);
     s->spec = NULL;
@@ -228,7 +233,8 @@ static int set_image(struct stack_service *s, const char *image)
 }
 
 /* A stack from Docker's client has no history yet, and so no order. */
-int admit_stack_images(struct admit *a, const char *name, const struct str_map *images)
+int admit_stack_images(struct admit *a, const char *name, const struct str_map *images,
+                       const struct str_list *volumes)
 {
     const struct stack fresh = { .name = unconst(name),
                                  .deploy.settings.timeout = TIMEOUT_DEFAULT_NS };
@@ -243,7 +249,8 @@ int admit_stack_images(struct admit *a, const char *name, const struct str_map *
 
     r.services = live.services;
     for (size_t i = 0; rc == 0 && i < r.services.count; i++)
-        rc = set_image(&r.services.items[i], str_map_get(images, r.services.items[i].name));
+        rc = set_image(a, &r.services.items[i], str_map_get(images, r.services.items[i].name),
+                       volumes);
     if (rc == 0)
         rc = admit_stack_deploy(a, name, &r, &revision);
     fields_deinit(&stack_content_type, &live);

@@ -36,8 +36,10 @@ NODISCARD int admit_stack_deploy(struct admit *a, const char *name, const struct
  *   ERR_INVALID */
 NODISCARD int admit_stack_specs(struct admit *a, const char *name, const struct stack_request *r);
 
-/* Deploys the stack as it is, but for the images of some services: service -> image. */
-NODISCARD int admit_stack_images(struct admit *a, const char *name, const struct str_map *images);
+/* Deploys the stack as it is, but for the images of some services: service -> image. They are all one
+ * image, which declares `volumes`. */
+NODISCARD int admit_stack_images(struct admit *a, const char *name, const struct str_map *images,
+                                 const struct str_list *volumes);
 
 /* Ends its deploy and forgets its history. Its services and other parts stay. */
 NODISCARD int admit_stack_remove(struct admit *a, const char *name);
@@ -46,10 +48,11 @@ NODISCARD int admit_stack_remove(struct admit *a, const char *name);
 
 /* Gives a spec from a client that may have ignored the key the label that the key would have given it, and
  * appends a warning. A spec that has the label, with any value, stays as it is.
- *   ERR_INVALID: the spec also replaces a volume by a directory of the host */
+ * A service that is read as Compose does also stays so.
+ *   ERR_INVALID: the spec replaces a volume by a directory of the host, or lacks what that reading has found */
 NODISCARD int stack_keep_key(const struct store *s, struct service_spec *spec,
                              struct str_list *warnings, struct errmsg *why);
-/* Whether the last successful deploy by the managers has given the service that label. */
+/* Whether the last successful deploy by the managers has given the service that label, or Compose's meaning. */
 bool stack_has_deployed_key(const struct store *s, const struct service_spec *spec);
 
 /* --- Reading. Results are borrowed; NULL: none. */

@@ -1,0 +1,23 @@
+/* Names the volumes of a service's images, beside those of the stored services. */
+#include "node/manager/control/tasks/kept_volumes.h"
+
+#include "node/manager/control/plan/plan.h"
+
+int kept_volumes_name(const struct store *store, struct image_volumes in, struct service_spec *spec,
+                      struct errmsg *why)
+{
+    struct str_list taken = { 0 };
+    struct store_iter it;
+    int rc = 0;
+
+    if (!service_is_read_as_compose(spec))
+        return 0;
+    STORE_EACH (&it, store, OBJECT_SERVICE, struct service, other)
+        if (rc == 0 && service_is_read_as_compose(&other->spec))
+            rc = image_volumes_list(&other->spec, &taken);
+    in.taken = &taken;
+    if (rc == 0)
+        rc = image_volumes_name(&in, spec, why);
+    str_list_clear(&taken);
+    return rc;
+}

@@ -1,4 +1,6 @@
 /* Points that the labels no longer ask for are set aside, and a client's silence does not remove the key. */
+#include <jansson.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/err.h"
@@ -243,6 +245,62 @@ TEST(test_a_client_that_ignores_the_key_cannot_replace_a_volume_by_a_directory)
     str_map_clear(&spec.labels);
 }
 
+TEST(test_a_client_that_reads_as_swarm_does_takes_nothing_from_a_stack_with_compose_s_meaning)
+{
+#define ENV(list) "'Env':[" list "]"
+#define KEPT      "'Mounts':[{'Type':'volume','Source':'s_db-a_volume','Target':'/a'}]"
+    static const struct {
+        const char *held, *sent; /* members of the container */
+        const char *name, *loss; /* NULL: it is accepted */
+    } rows[] = {
+        { ENV("'A=1'"), ENV("'A=2','B=$3'"), "s_db", NULL },
+        { KEPT, KEPT, "s_db", NULL },
+        { KEPT, ENV(""), "s_db", "would lose its mount at /a; deploy with shoal 0.15.0" },
+        { KEPT, "'Mounts':[{'Type':'volume','Target':'/a'}]", "s_db", "its mount at /a" },
+        { ENV("'A=secret'"), ENV("'A=secret # for now'"), "s_db", "the value of A;" },
+        { ENV("'A=1'"), ENV(""), "s_db", "the value of A;" },
+        { ENV(""), ENV(""), "s_new", "service s_new would lose" },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        struct service_spec spec = { 0 };
+        struct str_list texts = { 0 };
+        struct errmsg why = { "" };
+        json_auto_t *json = NULL;
+        char text[512];
+
+        begin_plain();
+        (void)snprintf(text, sizeof(text),
+                       IN_STACK("s_db",
+                                ",'" LABEL_STACK_READING
+                                "':'compose'") ",'TaskTemplate':{'RestartPolicy':{'Condition':'on-"
+                                               "failure'},'ContainerSpec':{'Hostname':'kept',%s}}",
+                       rows[i].held);
+        assert_int_equal(create_from(&t.l.w, text, &service), 0);
+        (void)snprintf(
+            text, sizeof(text),
+            "{" IN_STACK("%s", "") ",'TaskTemplate':{'ContainerSpec':{'Image':'web:1',%s}}}",
+            rows[i].name, rows[i].sent);
+        for (char *c = text; (c = strchr(c, '\'')) != NULL;)
+            *c = '"';
+        json = json_loads(text, 0, NULL);
+        assert_int_equal(
+            fields_from_json(&service_spec_type, json, FIELDS_JSON_STRICT, &spec, &why), 0);
+        assert_int_equal(stack_keep_key(t.l.w.store, &spec, &texts, &why),
+                         rows[i].loss == NULL ? 0 : ERR_INVALID);
+        assert_non_null(strstr(why.text, str_or_empty(rows[i].loss)));
+        if (rows[i].loss == NULL) {
+            assert_non_null(str_map_get(&spec.labels, LABEL_STACK_READING));
+            assert_string_equal(spec.task.container->hostname, "kept");
+            assert_int_equal(spec.task.restart->condition, RESTART_ON_FAILURE);
+        }
+        str_list_clear(&texts);
+        fields_deinit(&service_spec_type, &spec);
+        (void)end(NULL);
+    }
+    begin_plain();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -263,6 +321,9 @@ int main(void)
             test_a_spec_without_the_label_gets_it_only_where_the_key_would_have_given_it, end),
         cmocka_unit_test_teardown(
             test_a_client_that_ignores_the_key_cannot_replace_a_volume_by_a_directory, end),
+        cmocka_unit_test_teardown(
+            test_a_client_that_reads_as_swarm_does_takes_nothing_from_a_stack_with_compose_s_meaning,
+            end),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,12 +1,18 @@
 /* Keeps the key `survive` when a stack is deployed by a client that ignores it.
  *
  * The client turns the key into a label of each service. A client that does not know the key sends
- * the same specs as if a user had removed it, so its silence must not count as that decision. */
+ * the same specs as if a user had removed it, so its silence must not count as that decision.
+ *
+ * Such a client also reads the files as Swarm does. A service that was read as Compose does keeps what only that
+ * reading adds by itself. If the service would lose something that the files give it, the deploy is refused. */
+#include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
 #include "node/manager/control/stacks/impl.h"
 #include "node/manager/control/volumes/wanted.h"
+#include "node/shared/object/image_volumes.h"
 
 /* The key gives each service the label, which a service may override with `false`. */
 static bool seems_to_have_key(const struct store *s, const char *stack)
@@ -39,10 +45,128 @@ static const struct mount *find_replaced_volume(const struct task_container *now
     return NULL;
 }
 
-int stack_keep_key(const struct store *s, struct service_spec *spec, struct str_list *warnings,
-                   struct errmsg *why)
+/* --- Compose's meaning */
+
+/* Returns the item of `list` that sets the variable of "NAME=VALUE", or NULL. */
+static const char *find_variable(const struct str_list *list, const char *variable)
 {
-    const struct service *live = service_named(s, str_or_empty(spec->name));
+    const size_t len = strcspn(variable, "=");
+
+    for (size_t i = 0; i < list->count; i++)
+        if (strcspn(list->items[i], "=") == len && strncmp(list->items[i], variable, len) == 0)
+            return list->items[i];
+    return NULL;
+}
+
+/* Whether "NAME=VALUE" may be a line of an `env_file` as it stands. */
+static bool seems_unresolved(const char *variable)
+{
+    const char *value = variable + strcspn(variable, "=");
+
+    return *value != '\0' && value[1] != '\0' &&
+           (strchr("\"' \t", value[1]) != NULL || strchr(" \t", value[strlen(value) - 1]) != NULL ||
+            strchr(value, '$') != NULL || strstr(value, " #") != NULL);
+}
+
+static bool has_mount_like(const struct task_container *c, const struct mount *m)
+{
+    for (size_t i = 0; i < c->mounts.count; i++)
+        if (c->mounts.items[i].type == m->type &&
+            str_is_empty(c->mounts.items[i].source) == str_is_empty(m->source) &&
+            strcmp(str_or_empty(c->mounts.items[i].target), str_or_empty(m->target)) == 0)
+            return true;
+    return false;
+}
+
+static bool has_alias(const struct task_spec *t, const char *alias)
+{
+    for (size_t i = 0; i < t->networks.count; i++)
+        for (size_t k = 0; k < t->networks.items[i].aliases.count; k++)
+            if (strcmp(t->networks.items[i].aliases.items[k], alias) == 0)
+                return true;
+    return false;
+}
+
+/* Describes the first thing that a task of `next` would lack. False: there is none. */
+static bool find_loss(const struct task_spec *now, const struct task_spec *next, struct errmsg *out)
+{
+    const struct task_container *was = now->container, *is = next->container;
+
+    if (str_map_get(&was->labels, LABEL_FILES) != NULL)
+        return errmsg_set(out, 1, "the files of its project");
+    if (strcmp(str_or_empty(str_map_get(&was->labels, LABEL_SIDECARS)),
+               str_or_empty(str_map_get(&is->labels, LABEL_SIDECARS))) != 0)
+        return errmsg_set(out, 1, "settings of its sidecars");
+    for (size_t i = 0; i < was->mounts.count; i++)
+        if (was->mounts.items[i].type != MOUNT_TMPFS && !has_mount_like(is, &was->mounts.items[i]))
+            return errmsg_set(out, 1, "its mount at %.200s", was->mounts.items[i].target);
+    for (size_t i = 0; i < was->env.count; i++) {
+        const char *old = was->env.items[i], *new = find_variable(&is->env, old);
+
+        if (new == NULL || (strcmp(old, new) != 0 && seems_unresolved(new)))
+            return errmsg_set(out, 1, "the value of %.*s", (int)MIN(strcspn(old, "="), 200), old);
+    }
+    for (size_t i = 0; i < now->networks.count; i++)
+        for (size_t k = 0; k < now->networks.items[i].aliases.count; k++)
+            if (!has_alias(next, now->networks.items[i].aliases.items[k]))
+                return errmsg_set(out, 1, "its name %.200s",
+                                  now->networks.items[i].aliases.items[k]);
+    return false;
+}
+
+static bool has_compose_service(const struct store *s, const char *stack)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service)
+        if (is_of_stack(&service->spec.labels, stack) && service_is_read_as_compose(&service->spec))
+            return true;
+    return false;
+}
+
+/* Only the policy that a service without `restart` gets. */
+static int keep_restart(const struct task_spec *now, struct task_spec *next)
+{
+    if (next->restart != NULL || now->restart == NULL ||
+        now->restart->condition != RESTART_ON_FAILURE)
+        return 0;
+    next->restart = calloc(1, sizeof(*next->restart));
+    if (next->restart == NULL)
+        return -ENOMEM;
+    next->restart->condition = RESTART_ON_FAILURE;
+    return 0;
+}
+
+static int keep_reading(const struct store *s, const struct service *live,
+                        struct service_spec *spec, struct errmsg *why)
+{
+    struct task_container *c = spec->task.container;
+    struct errmsg loss = { "the meaning of its keys" };
+    int rc;
+
+    if (service_is_read_as_compose(spec) || c == NULL || stack_of(spec)[0] == '\0' ||
+        !(live != NULL
+              ? service_is_read_as_compose(&live->spec) && live->spec.task.container != NULL
+              : has_compose_service(s, stack_of(spec))))
+        return 0;
+    if (live == NULL || find_loss(&live->spec.task, &spec->task, &loss))
+        return errmsg_set(
+            why, ERR_INVALID,
+            "stack %s is read as Compose does, which this client cannot do, so service %s would "
+            "lose %.250s; deploy with shoal 0.15.0 or later",
+            stack_of(spec), spec->name, loss.text);
+    rc = str_map_set(&spec->labels, LABEL_STACK_READING,
+                     str_map_get(&live->spec.labels, LABEL_STACK_READING));
+    if (rc == 0 && str_is_empty(c->hostname))
+        rc = str_set(&c->hostname, str_or_empty(live->spec.task.container->hostname));
+    return rc < 0 ? rc : keep_restart(&live->spec.task, &spec->task);
+}
+
+/* --- The key */
+
+static int keep_key(const struct store *s, const struct service *live, struct service_spec *spec,
+                    struct str_list *warnings, struct errmsg *why)
+{
     const char *stack = stack_of(spec);
     const struct mount *replaced;
     int rc;
@@ -68,11 +192,21 @@ int stack_keep_key(const struct store *s, struct service_spec *spec, struct str_
                                               "the services the label " LABEL_SURVIVE "=false");
 }
 
+int stack_keep_key(const struct store *s, struct service_spec *spec, struct str_list *warnings,
+                   struct errmsg *why)
+{
+    const struct service *live = service_named(s, str_or_empty(spec->name));
+    const int rc = keep_reading(s, live, spec, why);
+
+    return rc < 0 ? rc : keep_key(s, live, spec, warnings, why);
+}
+
 bool stack_has_deployed_key(const struct store *s, const struct service_spec *spec)
 {
     const struct stack *st = stack_named(s, stack_of(spec));
     const struct stack_service *deployed =
         st == NULL ? NULL : content_find(stack_content_of(s, st, st->good), spec->name);
 
-    return deployed != NULL && deployed->spec != NULL && service_is_to_survive(deployed->spec);
+    return deployed != NULL && deployed->spec != NULL &&
+           (service_is_to_survive(deployed->spec) || service_is_read_as_compose(deployed->spec));
 }

@@ -140,18 +140,17 @@ struct compose_host stack_host_in(const char *dir)
     };
 }
 
-/* Compose would read it. It usually has settings for development, and has never been deployed. */
-static void warn_of_override(const char *usual)
+/* Returns the one that Compose would choose, whatever the name of the main file. NULL: there is none. */
+static const char *find_override(void)
 {
-    static const char *const endings[] = { "yaml", "yml" };
+    static const char *const names[] = { "compose.override.yml", "compose.override.yaml",
+                                         "docker-compose.override.yml",
+                                         "docker-compose.override.yaml" };
 
-    for (size_t i = 0; i < ARRAY_LEN(endings); i++) {
-        struct path file = path_of("%.*s.override.%s", (int)strcspn(usual, "."), usual, endings[i]);
-
-        if (access(file.text, F_OK) == 0)
-            (void)stack_report("warning: %s is read only if it is named: -c %s -c %s", file.text,
-                               usual, file.text);
-    }
+    for (size_t i = 0; i < ARRAY_LEN(names); i++)
+        if (access(names[i], F_OK) == 0)
+            return names[i];
+    return NULL;
 }
 
 /* Returns owned, and so is *out_services, as with stack_reading_read(). */
@@ -163,6 +162,7 @@ static json_t *read_files(struct stack_api *api, const struct args *a, json_t **
     const struct compose_host host = stack_host_in(getcwd(dir, sizeof(dir)));
     struct compose_request request = { .name = a->count > 0 ? a->positional[0] : NULL,
                                        .files = *args_list(a, "compose-file"),
+                                       .override_file = find_override(),
                                        .env_files = *args_list(a, "env-file"),
                                        .profiles = *args_list(a, "profile"),
                                        .environment = environ };
@@ -176,8 +176,6 @@ static json_t *read_files(struct stack_api *api, const struct args *a, json_t **
         return NULL;
     }
     stack = stack_reading_read(api, &host, &request, out_services);
-    if (request.files.count == 0 && request.usual_file != NULL && getenv("COMPOSE_FILE") == NULL)
-        warn_of_override(request.usual_file);
     /* Lines that are appended to a file of the wrong name make a file that hides the real one. */
     for (size_t i = 0; stack == NULL && request.files.count == 0 &&
                        getenv("COMPOSE_FILE") == NULL && i < ARRAY_LEN(usual);

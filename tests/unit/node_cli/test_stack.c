@@ -21,6 +21,8 @@ struct row {
     const char *path, *expected; /* JSON with ' for "; no path: the files are refused */
     const char *message;         /* a part of what is printed; NULL: nothing is */
     bool is_unnamed;             /* no -c; the usual file is a */
+    bool has_override;           /* b is its override file */
+    bool is_compose;             /* it is read as Compose does */
 };
 
 static int read_file(void *ctx, const char *path, struct buf *out)
@@ -73,6 +75,8 @@ static json_t *load(const struct row *row)
         .name = "s",
         .files = { .items = names, .count = row->is_unnamed ? 0 : 1 + (row->b != NULL) },
         .usual_file = "a",
+        .override_file = row->has_override ? "b" : NULL,
+        .reading = row->is_compose ? COMPOSE_AS_COMPOSE : COMPOSE_AS_SWARM,
         .environment = environment
     };
     FILE *errors = stderr;
@@ -529,6 +533,104 @@ TEST(test_a_change_between_a_volume_and_a_bind_is_named)
     }
 }
 
+TEST(test_the_key_gives_compose_s_meaning_where_swarm_has_another)
+{
+#define DB(keys)         "  db:\n    image: db\n    " keys "\n"
+#define POLICY           SPEC "TaskTemplate.RestartPolicy.Condition"
+#define OF_DB            "services.s_db.TaskTemplate.Networks"
+#define ALIASES(aliases) "[{'Target':'s_default','Aliases':[" aliases "]}]"
+    /* Each is read in both ways. */
+    static const struct {
+        struct row as_compose;
+        const char *expected, *message; /* as Swarm; NULL: refused, and silent */
+    } pairs[] = {
+        { .as_compose = { WEB(""), .path = POLICY, "'on-failure'" }, "null" },
+        { .as_compose = { WEB("restart: 'no'"), .path = POLICY, "'none'" }, "'none'" },
+        { .as_compose = { WEB("deploy: {mode: replicated-job}"), .path = POLICY, "null" }, "null" },
+        { .as_compose = { WEB("env_file: sub/other\n    environment: {C: c}"),
+                          .other = "A=a\nexport B='p w' # c\nD=$C$A", CONTAINER "Env",
+                          "['A=a','B=p w','C=c','D=ca']",
+                          "sub/other:2: quotes, variables and comments are resolved as Compose "
+                          "does, so these "
+                          "have other values than "
+                          "with `docker stack deploy`: B, D\n" },
+          NULL,
+          "without blanks in KEY" },
+        { .as_compose = { WEB("env_file: sub/other"), .other = "A=pass$word", CONTAINER "Env",
+                          "['A=pass']", "sub/other:1: a variable in this value is not set" },
+          "['A=pass$word']" },
+        { .as_compose = { WEB("env_file: sub/other"), .other = "A=a#b\nSET", CONTAINER "Env",
+                          "['A=a#b','SET=shell']" },
+          "['A=a#b','SET=shell']" },
+        { .as_compose = { WEB("user: a"), WEB("user: b"), .path = CONTAINER "User", "'b'",
+                          "b is read too, as Compose does", .is_unnamed = true,
+                          .has_override = true },
+          "'a'",
+          "b is read only if it is named: -c a -c b" },
+        { .as_compose = { WEB("user: a"), WEB("user: b"), "COMPOSE_FILE=a",
+                          .path = CONTAINER "User", "'a'", .is_unnamed = true,
+                          .has_override = true },
+          "'a'" },
+        { .as_compose = { WEB("") DB("container_name: pg"), .path = OF_DB, ALIASES("'db','pg'") },
+          ALIASES("'db'"),
+          "container_name: ignored" },
+        { .as_compose = { WEB("network_mode: host\n    container_name: a"),
+                          .path = SPEC "TaskTemplate.Networks", "[{'Target':'host'}]" },
+          "[{'Target':'host'}]",
+          "container_name: ignored" },
+        { .as_compose = { WEB("links: ['db:sql']") DB(""), .path = OF_DB, ALIASES("'db','sql'") },
+          ALIASES("'db'"),
+          "links: ignored" },
+        { .as_compose = { WEB("links: [db]") DB(""), .path = "After.s_web", "{'s_db':true}" },
+          "{}",
+          "links: ignored" },
+        { .as_compose = { WEB("links: ['db:web']") DB(""), .path = OF_DB, ALIASES("'db'"),
+                          "also stands for another" },
+          ALIASES("'db'"),
+          "links: ignored" },
+        { .as_compose = { WEB("links: [gone]"), .path = "After.s_web", "{}", "names no service" },
+          "{}",
+          "links: ignored" },
+        { .as_compose = { WEB("volumes_from: ['db:ro']") DB(""), .path = "VolumesFrom",
+                          "{'s_web':{'s_db':true}}" },
+          "null",
+          "volumes_from: ignored" },
+        { .as_compose = { WEB("volumes_from: ['container:a']"), .path = "VolumesFrom", "{}",
+                          "must name another service" },
+          "null",
+          "volumes_from: ignored" },
+        { .as_compose = { WEB("entrypoint: []\n    command: run it"), .path = CONTAINER "Command",
+                          "['run','it']" },
+          "null",
+          "an empty entrypoint" },
+        { .as_compose = { WEB("environment: ['A={{range .}}', 'B={{.Task.Slot}}']"),
+                          .path = CONTAINER "Env",
+                          "['A={{\\'{{\\'}}range .}}','B={{.Task.Slot}}']" },
+          "['A={{range .}}','B={{.Task.Slot}}']" },
+        { .as_compose = { WEB("") "secrets: {k: {environment: EMPTY}}",
+                          .path = "secrets.s_k.Templating.Name", "'golang'" },
+          NULL,
+          "needs exactly one" },
+        { .as_compose = { WEB("ports: ['127.0.0.1:80:80']"), .path = "Name", "'s'",
+                          "a:4: ports: a port on 127.0.0.1 is out of the floating address's "
+                          "reach" },
+          "'s'" },
+        { .as_compose = { WEB("ports: ['10.0.0.1:80:80']"), .path = "Name", "'s'" }, "'s'" },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(pairs); i++) {
+        struct row row = pairs[i].as_compose;
+
+        row.is_compose = true;
+        check(&row, 1);
+        row.is_compose = false;
+        row.path = pairs[i].expected == NULL ? NULL : row.path;
+        row.expected = pairs[i].expected;
+        row.message = pairs[i].message;
+        check(&row, 1);
+    }
+}
+
 TEST(test_equal_warnings_are_counted)
 {
 #define IGNORED(option) \
@@ -566,6 +668,7 @@ int main(void)
         cmocka_unit_test(test_a_login_is_sent_only_for_its_own_registry),
         cmocka_unit_test(test_files_mean_what_they_mean_to_compose),
         cmocka_unit_test(test_a_change_between_a_volume_and_a_bind_is_named),
+        cmocka_unit_test(test_the_key_gives_compose_s_meaning_where_swarm_has_another),
         cmocka_unit_test(test_equal_warnings_are_counted),
     };
 

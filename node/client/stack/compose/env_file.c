@@ -2,6 +2,7 @@
  * place, in a copy of the file: no escape is shorter than what it stands for. */
 #include "node/client/stack/compose/env_file.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "base/err.h"
@@ -16,6 +17,8 @@ struct reader {
     char *at;
     size_t line;                /* of `at` */
     struct compose_value value; /* the current one */
+    char differing[400];        /* the names that are to be reported */
+    struct compose_origin first_differing;
 };
 
 /* Turns CR LF and CR into LF. */
@@ -42,7 +45,7 @@ static char *take_rest_of_line(struct reader *r)
 
 static int read_quoted(struct reader *r)
 {
-    static const char escapes[] = "nrt\\\"$", meanings[] = "\n\r\t\\\"$";
+    static const char escapes[] = "abfvnrt\\\"$", meanings[] = "\a\b\f\v\n\r\t\\\"$";
     char quote = *r->at++, *out = r->at;
 
     r->value.text = out;
@@ -94,9 +97,39 @@ static void read_raw(struct reader *r)
                      "deploy`; " LONG_FORM);
 }
 
+static void report_differing(struct reader *r)
+{
+    if (r->differing[0] != '\0')
+        compose_warn(
+            r->c, &(struct compose_value){ .origin = r->first_differing, .key = "" },
+            "quotes, variables and comments are resolved as Compose does, so these have other "
+            "values than with `docker stack deploy`: %s",
+            r->differing);
+    r->differing[0] = '\0';
+}
+
+/* Reads a value, and notes its name if it is not simply the rest of the line. The value may be a password. */
+static int read_compared(struct reader *r, struct slice key)
+{
+    const char *raw = compose_copy_text(r->c, r->at, strcspn(r->at, "\n"));
+    int rc = raw == NULL ? ERR_TOO_LARGE : read_dotenv(r);
+    size_t len;
+
+    if (rc < 0 || strcmp(raw, r->value.text) == 0)
+        return rc;
+    if (strlen(r->differing) + key.len + 2 >= sizeof(r->differing))
+        report_differing(r);
+    len = strlen(r->differing);
+    if (len == 0)
+        r->first_differing = r->value.origin;
+    (void)snprintf(r->differing + len, sizeof(r->differing) - len, "%s%.*s", len == 0 ? "" : ", ",
+                   (int)key.len, (const char *)key.ptr);
+    return 0;
+}
+
 static int read_line(struct reader *r)
 {
-    bool is_dotenv = r->format == COMPOSE_ENV_DOTENV;
+    bool is_dotenv = r->format == COMPOSE_ENV_DOTENV || r->format == COMPOSE_ENV_COMPOSE;
     struct slice key;
     int rc = 0;
 
@@ -119,7 +152,9 @@ static int read_line(struct reader *r)
                    : compose_add_text(r->c, r->scope->variables, &r->value, key,
                                       compose_lookup(r->scope, key));
     r->at++;
-    if (is_dotenv)
+    if (r->format == COMPOSE_ENV_COMPOSE)
+        rc = read_compared(r, key);
+    else if (is_dotenv)
         rc = read_dotenv(r);
     else
         read_raw(r);
@@ -142,5 +177,7 @@ int compose_env_parse(struct compose *c, const struct compose_value *file,
     unify_line_ends(r.at);
     while (*r.at != '\0' && rc == 0)
         rc = read_line(&r);
+    if (rc == 0)
+        report_differing(&r);
     return rc;
 }

@@ -9,6 +9,7 @@ enum compose_env_format {
     COMPOSE_ENV_DOTENV, /* Compose's: quotes, escapes, comments after values, variables, `export` */
     COMPOSE_ENV_RAW,    /* the value is the rest of the line */
     COMPOSE_ENV_STACK, /* that of `docker stack deploy`: raw; warns of values that look like DOTENV */
+    COMPOSE_ENV_COMPOSE, /* DOTENV; names the variables to which STACK would give another value */
 };
 
 /* Adds the lines of `file`, a text, to scope->variables. KEY alone copies a variable of the scope.

@@ -305,8 +305,9 @@ static bool is_active(const struct loader *l, const struct compose_value *servic
 
 /* --- Values from files and from the environment */
 
+/* `plain` is the format of an entry that is only a path. */
 static int read_env_entry(struct compose *c, const struct compose_value *entry,
-                          const struct compose_scope *scope)
+                          enum compose_env_format plain, const struct compose_scope *scope)
 {
     static const char *const keys[] = { "path", "required", "format", NULL };
     const struct compose_value *path = compose_get(entry, "path"),
@@ -319,9 +320,7 @@ static int read_env_entry(struct compose *c, const struct compose_value *entry,
     if (rc < 0)
         return rc;
     if (path == NULL)
-        return read_variables(
-            c, entry,
-            strcmp(entry->key, "label_file") == 0 ? COMPOSE_ENV_DOTENV : COMPOSE_ENV_STACK, scope);
+        return read_variables(c, entry, plain, scope);
     if (format != NULL && strcmp(format->text, "raw") != 0)
         return compose_refuse(c, format, "must be raw, or be left out");
     rc = read_variables(c, path, format != NULL ? COMPOSE_ENV_RAW : COMPOSE_ENV_DOTENV, scope);
@@ -332,7 +331,17 @@ static int read_env_entry(struct compose *c, const struct compose_value *entry,
 static int inline_files(struct loader *l, struct compose_value *service,
                         const struct compose_value *files, const char *key)
 {
-    struct compose_scope scope = { .outer = &l->scope };
+    const bool is_of_labels = strcmp(key, "labels") == 0,
+               is_compose = l->reading == COMPOSE_AS_COMPOSE;
+    const enum compose_env_format plain = is_of_labels ? COMPOSE_ENV_DOTENV
+                                          : is_compose ? COMPOSE_ENV_COMPOSE
+                                                       : COMPOSE_ENV_STACK;
+    /* Compose also lets a file refer to the service's own variables. */
+    const struct compose_scope own = { .outer = &l->scope,
+                                       .variables = is_compose && !is_of_labels
+                                                        ? compose_get(service, key)
+                                                        : NULL };
+    struct compose_scope scope = { .outer = &own, .hides_texts = plain == COMPOSE_ENV_COMPOSE };
     int rc = 0;
 
     if (files == NULL)
@@ -342,7 +351,7 @@ static int inline_files(struct loader *l, struct compose_value *service,
         return ERR_TOO_LARGE;
     scope.variables->key = key;
     for (const struct compose_value *v = files->first; v != NULL && rc == 0; v = v->next)
-        rc = read_env_entry(l->c, v, &scope);
+        rc = read_env_entry(l->c, v, plain, &scope);
     if (rc == 0 && compose_get(service, key) != NULL)
         rc = compose_merge(l->c, scope.variables, compose_get(service, key));
     return rc < 0 ? rc : compose_add(l->c, service, scope.variables);
@@ -417,7 +426,8 @@ static int load_variables(struct loader *l)
     int rc = 0;
 
     l->given.variables = compose_new(l->c, COMPOSE_MAP, l->files);
-    l->scope = (struct compose_scope){ &l->given, compose_new(l->c, COMPOSE_MAP, l->files) };
+    l->scope = (struct compose_scope){ .outer = &l->given,
+                                       .variables = compose_new(l->c, COMPOSE_MAP, l->files) };
     if (l->given.variables == NULL || l->scope.variables == NULL)
         return ERR_TOO_LARGE;
     if (l->env_dir != NULL &&
@@ -490,9 +500,12 @@ static int add_environment(struct compose *c, const struct compose_request *requ
 }
 
 /* No file was named: the variables of the working directory may name some. `here` gets those. */
-static int find_files(struct loader *here, const char *usual, struct compose_value *files)
+static int find_files(struct loader *here, const struct compose_request *request,
+                      struct compose_value *files)
 {
+    const char *usual = request->usual_file, *override = request->override_file;
     const char *list, *separator;
+    struct errmsg text;
     int rc;
 
     here->dir = compose_path(here->c, here->c->host.dir, ".");
@@ -514,7 +527,20 @@ static int find_files(struct loader *here, const char *usual, struct compose_val
     if (usual == NULL)
         return errmsg_set(&here->c->why, ERR_INVALID,
                           "no compose.yaml in this directory; name a file with -c");
-    return compose_add_text(here->c, files, files, slice_of_str(""), usual);
+    rc = compose_add_text(here->c, files, files, slice_of_str(""), usual);
+    if (rc < 0 || override == NULL)
+        return rc;
+    /* It often has settings for development, so the user must know either way. */
+    if (request->reading == COMPOSE_AS_SWARM)
+        (void)errmsg_set(&text, 0, "%s is read only if it is named: -c %s -c %s", override, usual,
+                         override);
+    else
+        (void)errmsg_set(&text, 0, "%s is read too, as Compose does; to leave it out, pass -c %s",
+                         override, usual);
+    here->c->host.warn(here->c->host.ctx, text.text);
+    return request->reading == COMPOSE_AS_SWARM
+               ? 0
+               : compose_add_text(here->c, files, files, slice_of_str(""), override);
 }
 
 void compose_companion(const char *first, char *out, size_t cap)
@@ -571,7 +597,7 @@ int compose_load(struct compose *c, const struct compose_request *request,
     if (rc == 0)
         rc = add_paths(c, &request->env_files, &env_files);
     if (rc == 0 && files.count == 0) {
-        rc = find_files(&here, request->usual_file, &files);
+        rc = find_files(&here, request, &files);
         l.given.outer = &here.given;
         l.env_dir = here.dir;
     }

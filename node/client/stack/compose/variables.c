@@ -48,6 +48,12 @@ static int put_variable(struct expansion *e, const char *name, size_t len)
 {
     const char *text = compose_lookup(e->scope, slice_of(name, len));
 
+    if (text == NULL && e->scope->hides_texts && name[-1] != '{') {
+        compose_warn(
+            e->c, e->value,
+            "a variable in this value is not set and counts as empty; a dollar sign is written $$");
+        return 0;
+    }
     if (text == NULL) {
         compose_warn(e->c, e->value,
                      "variable %.*s is not set and counts as empty; a dollar sign is written $$",
@@ -75,7 +81,7 @@ static int expand_braces(struct expansion *e, const char *name, const char *end,
         return compose_refuse(e->c, e->value,
                               "${%.*s} must be ${NAME}, ${NAME:-default}, ${NAME:?error} or "
                               "${NAME:+other}; a dollar sign is written $$",
-                              (int)(end - name), name);
+                              e->scope->hides_texts ? 0 : (int)(end - name), name);
     if (*sign == '+')
         return is_set ? expand(e, sign + 1, end, depth + 1) : 0;
     if (is_set)

@@ -9,6 +9,8 @@
 struct compose_scope {
     const struct compose_scope *outer; /* wins over `variables`; may be NULL */
     struct compose_value *variables;   /* a mapping */
+    bool
+        hides_texts; /* a stray dollar sign may be part of a password, so messages do not quote what follows it */
 };
 
 /* NULL: it is not set. */

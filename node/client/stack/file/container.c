@@ -242,10 +242,12 @@ void stack_file_container(struct stack_reader *r, struct compose_value *service,
         READER_REFUSE(r, service, "needs an `image` or a `build`");
     if (number_at(spec, "TaskTemplate.Resources.Limits.Pids") == -1) /* unlimited */
         spec_put(spec, "TaskTemplate.Resources.Limits.Pids", NULL);
-    check_commands(r, service, container);
     (void)json_object_set_new(spec_object(container, "Labels"), STACK_LABEL,
                               json_string(r->project->name));
     read_environment(r, service, spec_array(container, "Env"));
+    if (r->project->reading == COMPOSE_AS_COMPOSE)
+        stack_file_container_as_compose(service, container);
+    check_commands(r, service, container);
     read_health_test(r, service, container);
     read_capabilities(r, reader_take(r, service, "cap_add", COMPOSE_LIST), NULL, added);
     read_capabilities(r, reader_take(r, service, "cap_drop", COMPOSE_LIST), added,

@@ -107,6 +107,13 @@ static void read_volume(struct stack_reader *r, struct compose_value *v, json_t 
                  json_string(reader_path(r, device, device->text)));
 }
 
+/* A secret or config needs data, but a template may expand to nothing. */
+static void make_empty(json_t *spec)
+{
+    spec_put(spec, "Templating.Name", json_string("golang"));
+    spec_put(spec, "Data", base64_of(slice_of_str("{{\"\"}}")));
+}
+
 static void read_data(struct stack_reader *r, struct compose_value *v, json_t *spec)
 {
     static const struct spec_row rows[] = {
@@ -115,11 +122,14 @@ static void read_data(struct stack_reader *r, struct compose_value *v, json_t *s
     };
     const struct compose_value *file = reader_take(r, v, "file", COMPOSE_TEXT);
     const struct compose_value *content = reader_take(r, v, "content", COMPOSE_TEXT);
+    const bool may_be_empty = r->project->reading == COMPOSE_AS_COMPOSE;
     struct buf data;
     int rc;
 
     reader_rows(r, v, rows, spec);
     check_name(r, v, spec);
+    if (may_be_empty && file == NULL && content == NULL)
+        content = compose_get(v, "content");
     if ((file == NULL) == (content == NULL)) {
         READER_REFUSE(r, v, "needs exactly one of `file`, `content`, `environment` and `external`");
         return;
@@ -133,6 +143,8 @@ static void read_data(struct stack_reader *r, struct compose_value *v, json_t *s
     else if (rc < 0)
         READER_REFUSE(r, v, "cannot read %s: %s", file == NULL ? "its content" : file->text,
                       err_text(rc));
+    else if (data.len == 0 && may_be_empty)
+        make_empty(spec);
     else if (data.len == 0)
         READER_REFUSE(r, v, "must not be empty");
     else
@@ -442,11 +454,17 @@ static json_t *translate(struct compose *c, const struct compose_project *projec
     if (project->reading == COMPOSE_AS_COMPOSE)
         describe_project(&r);
     COMPOSE_EACH (service, services) {
+        if (project->reading == COMPOSE_AS_COMPOSE && !is_sidecar(service))
+            stack_file_imply_order(&r, service);
+    }
+    COMPOSE_EACH (service, services) {
         if (is_sidecar(service))
             check_sidecar(&r, service);
         else
             read_service(&r, service, mains);
     }
+    if (project->reading == COMPOSE_AS_COMPOSE)
+        stack_file_relate(&r);
     if (!r.has_failed)
         check_cycles(&r, dependencies_as_written(services), 0);
     if (!r.has_failed)

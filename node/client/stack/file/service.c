@@ -130,6 +130,9 @@ static void read_restart(struct stack_reader *r, struct compose_value *service, 
     } else if (v == NULL || strcmp(v->text, "no") == 0) {
         if (v != NULL || must_complete(r, service))
             spec_put(spec, RESTART ".Condition", json_string("none"));
+        /* Compose leaves it alone once it has ended. Until then it must outlive its machine. */
+        else if (r->project->reading == COMPOSE_AS_COMPOSE && !stack_is_job(spec))
+            spec_put(spec, RESTART ".Condition", json_string("on-failure"));
     } else if (strcmp(v->text, "always") == 0 || strcmp(v->text, "unless-stopped") == 0) {
         spec_put(spec, RESTART ".Condition", json_string("any"));
     } else if (strcmp(v->text, "on-failure") == 0 || strncmp(v->text, "on-failure:", 11) == 0) {
@@ -190,10 +193,25 @@ static void read_networks(struct stack_reader *r, struct compose_value *service,
 
 /* --- Ports */
 
+static void warn_of_loopback(struct stack_reader *r, const struct compose_value *v,
+                             const json_t *port)
+{
+    const char *address = text_at(port, "HostIP");
+
+    if (r->project->reading == COMPOSE_AS_COMPOSE &&
+        (strncmp(address, "127.", 4) == 0 || strcmp(address, "::1") == 0))
+        compose_warn(
+            r->c, v,
+            "a port on %s is out of the floating address's reach, and a proxy on a host does not "
+            "move with it; to open the port to the network, remove that address",
+            address);
+}
+
 /* A service publishes a port once. Takes `port`. */
 static void add_port(struct stack_reader *r, const struct compose_value *v, json_t *port,
                      json_t *list)
 {
+    warn_of_loopback(r, v, port);
     EACH_ITEM (held, list) {
         if (!spec_port_entry.same(held.value, port))
             continue;

@@ -49,6 +49,15 @@ struct slice stack_mount_target(const json_t *mount)
     return target;
 }
 
+void stack_add_alias(json_t *network, const char *alias)
+{
+    EACH_ITEM (held, at(network, "Aliases")) {
+        if (text_is(held.value, "", alias))
+            return;
+    }
+    (void)json_array_append_new(spec_array(network, "Aliases"), json_string(alias));
+}
+
 void stack_drop_autoscaled(json_t *spec)
 {
     if (stack_get(spec, "Labels", LABEL_AUTOSCALE_MAX) != NULL)

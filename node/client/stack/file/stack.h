@@ -6,9 +6,10 @@
  *       "services": { NAME: SPEC }, "networks": .., "secrets": .., "configs": ..,
  *       "After": { SERVICE: { SERVICE: true } },       each service's dependencies
  *       "RelativeBinds": { PATH: as it was written },  only from files
- *       "Dir": of the project,                         these three only from files that are read as Compose does
+ *       "Dir": of the project,                         these four only from files that are read as Compose does
  *       "PathSettings": { PATH: "data", "settings" or "bind" },
  *       "DeclaredVolumes": { NAME: true },
+ *       "VolumesFrom": { SERVICE: { SERVICE: is read-only } },
  *       "Builds": { SERVICE: BUILD } }                 only from files, and only if there are any
  *
  * A BUILD has "Context" and "Dockerfile" (absolute paths) or "Inline" (its text), "Query" (parameters of
@@ -48,6 +49,9 @@ bool stack_is_job(const json_t *spec);
 
 /* Returns the target of a mount without trailing slashes, borrowed: "/d/" is "/d". */
 struct slice stack_mount_target(const json_t *mount);
+
+/* Adds an alias to an item of a service's networks, unless it has it. */
+void stack_add_alias(json_t *network, const char *alias);
 
 /* Removes the number of replicas from the spec of an autoscaled service: the managers choose it. */
 void stack_drop_autoscaled(json_t *spec);

@@ -209,19 +209,24 @@ static int look_up(struct stack_api *api, const char *image, json_t **out)
     return status;
 }
 
-json_t *stack_api_digest(struct stack_api *api, const char *image)
+json_t *stack_api_describe(struct stack_api *api, const char *image)
 {
     json_auto_t *answer = NULL;
 
-    (void)look_up(api, image, &answer); /* `why` tells */
+    return exit_of(look_up(api, image, &answer)) == EXIT_OK ? json_incref(answer) : NULL;
+}
+
+json_t *stack_api_digest(struct stack_api *api, const char *image)
+{
+    json_auto_t *answer = stack_api_describe(api, image);
+
     return json_incref(spec_at(answer, "Descriptor.digest"));
 }
 
 json_t *stack_api_own_digest(struct stack_api *api, const char *image)
 {
-    json_auto_t *answer = NULL;
+    json_auto_t *answer = stack_api_describe(api, image);
 
-    (void)look_up(api, image, &answer); /* `why` tells */
     return json_is_true(at(answer, "BuiltByOther"))
                ? NULL
                : json_incref(spec_at(answer, "Descriptor.digest"));

@@ -5,6 +5,7 @@
 
 #include "node/client/cli/output/printable.h"
 #include "node/client/stack/plan/diff.h"
+#include "node/client/stack/plan/kept.h"
 #include "node/client/stack/plan/warnings.h"
 #include "node/shared/https/hosts.h"
 #include "node/shared/https/proxy.h"
@@ -270,6 +271,31 @@ static void carry_over(struct stack_api *api, json_t *held, json_t *spec)
     json_decref(held_sidecars);
 }
 
+/* Adds what depends on the cluster to a service, and first to those whose volumes it uses. `done` has the names of
+ * the services that are complete. */
+static bool complete(struct stack_api *api, struct stack_plan *plan, const char *name, json_t *done)
+{
+    json_t *spec = stack_get(plan->wanted, "services", name),
+           *held = stack_get(plan->current, "services", name);
+    json_auto_t *declared = NULL;
+
+    if (json_object_get(done, name) != NULL)
+        return true;
+    if (json_object_set_new(done, name, json_true()) < 0)
+        return stack_report("out of memory");
+    EACH_FIELD (source, stack_get(plan->wanted, "VolumesFrom", name)) {
+        if (!complete(api, plan, source.key, done))
+            return false;
+        stack_share_volumes(stack_get(plan->wanted, "services", source.key),
+                            json_is_true(source.value), spec);
+    }
+    if (held != NULL)
+        carry_over(api, held, spec);
+    stack_keep_names(plan, spec);
+    declared = stack_look_up_volumes(api, plan, spec);
+    return stack_keep_volumes(plan, spec, declared);
+}
+
 static bool plan_service(struct stack_api *api, struct stack_plan *plan, const char *name,
                          json_t *spec)
 {
@@ -284,7 +310,6 @@ static bool plan_service(struct stack_api *api, struct stack_plan *plan, const c
             return stack_report("the mode of %s cannot change; run `shoal service rm %s` first",
                                 name, name);
     }
-    carry_over(api, held, spec);
     lines = stack_diff_service(held, spec);
     if (json_array_size(lines) > 0)
         (void)json_object_set(plan->changed, name, lines);
@@ -305,18 +330,21 @@ static void warn_of_mounts(const struct stack_plan *plan)
 
 bool stack_plan_make(struct stack_api *api, struct stack_plan *plan)
 {
+    json_auto_t *done = json_object();
     bool is_good;
 
     plan->created = json_object();
     plan->changed = json_object();
     plan->removed = json_object();
+    plan->notes = json_array();
     plan->current = stack_api_fetch(api, text_at(plan->wanted, "Name"));
     is_good = plan->current != NULL && plan_objects(api, plan, "networks");
     for (size_t i = 0; i < STACK_DATA_KINDS && is_good; i++)
         is_good = choose_versions(api, plan, &stack_data_kinds[i]) &&
                   plan_objects(api, plan, stack_data_kinds[i].collection);
     EACH_FIELD (s, at(plan->wanted, "services"))
-        is_good = is_good && plan_service(api, plan, s.key, s.value);
+        is_good =
+            is_good && complete(api, plan, s.key, done) && plan_service(api, plan, s.key, s.value);
     EACH_FIELD (s, at(plan->current, "services")) {
         if (stack_get(plan->wanted, "services", s.key) != NULL)
             continue;
@@ -338,6 +366,7 @@ void stack_plan_deinit(struct stack_plan *plan)
     json_decref(plan->created);
     json_decref(plan->changed);
     json_decref(plan->removed);
+    json_decref(plan->notes);
 }
 
 bool stack_plan_is_empty(const struct stack_plan *plan)
@@ -360,6 +389,8 @@ static void print_change(char sign, const char *collection, const char *name, co
 
 void stack_plan_print(const struct stack_plan *plan)
 {
+    EACH_ITEM (note, plan->notes)
+        printable_printf(stdout, "%s\n", text_at(note.value, ""));
     EACH_FIELD (objects, plan->created) {
         EACH_FIELD (m, objects.value)
             print_change('+', objects.key, m.key, NULL);

@@ -71,20 +71,62 @@ static json_t *fetch_services(struct stack_api *api, const char *name)
     return services;
 }
 
+/* Chooses for the stack that the files name. Returns its services, owned. NULL: the error has been printed. */
+static json_t *choose(struct stack_api *api, const json_t *outline, enum compose_reading *out)
+{
+    json_auto_t *services =
+        outline == NULL ? json_object() : fetch_services(api, text_at(outline, "Name"));
+    json_auto_t *status = NULL;
+
+    if (services == NULL ||
+        (json_is_true(at(outline, "Survives")) && json_object_size(services) == 0 &&
+         (status = stack_status(api, text_at(outline, "Name"))) == NULL))
+        return NULL;
+    *out = stack_reading_choose(outline, services, status);
+    return json_incref(services);
+}
+
+/* The override file may have the key, or another name. It has no say about a stack that runs with Swarm's meaning. */
+static json_t *choose_with_override(struct stack_api *api, const struct compose_host *host,
+                                    struct compose_request *request)
+{
+    struct compose_request alone = *request;
+    json_auto_t *outline = NULL, *whole = NULL, *services = NULL, *others = NULL;
+    enum compose_reading reading = COMPOSE_AS_SWARM;
+
+    alone.override_file = NULL;
+    outline = stack_file_outline(host, &alone);
+    services = choose(api, outline, &request->reading);
+    if (services == NULL || request->override_file == NULL ||
+        (json_object_size(services) > 0 && request->reading == COMPOSE_AS_SWARM))
+        return json_incref(services);
+    whole = stack_file_outline(host, request);
+    if (whole == NULL || json_equal(whole, outline))
+        return json_incref(services);
+    others = choose(api, whole, &reading);
+    if (others == NULL)
+        return NULL;
+    if (reading == COMPOSE_AS_COMPOSE) {
+        request->reading = reading;
+        return json_incref(others);
+    }
+    if (request->reading == COMPOSE_AS_COMPOSE &&
+        !text_is(whole, "Name", text_at(outline, "Name"))) {
+        (void)stack_report(
+            "%s names the stack %s, which is not read as Compose does; name the files with -c",
+            request->override_file, text_at(whole, "Name"));
+        return NULL;
+    }
+    return json_incref(services);
+}
+
 json_t *stack_reading_read(struct stack_api *api, const struct compose_host *host,
                            struct compose_request *request, json_t **out_services)
 {
-    json_auto_t *texts = json_object(), *outline = NULL, *status = NULL;
+    json_auto_t *texts = json_object();
     struct memory m = { host, texts };
     const struct compose_host remembering = { host->dir, &m, read_text, read_bytes, warn };
 
-    outline = stack_file_outline(&remembering, request);
-    *out_services = outline == NULL ? json_object() : fetch_services(api, text_at(outline, "Name"));
-    if (*out_services == NULL)
-        return NULL;
-    if (json_is_true(at(outline, "Survives")) && json_object_size(*out_services) == 0 &&
-        (status = stack_status(api, text_at(outline, "Name"))) == NULL)
-        return NULL;
-    request->reading = stack_reading_choose(outline, *out_services, status);
-    return stack_read_counting_warnings(&remembering, request);
+    *out_services = choose_with_override(api, &remembering, request);
+    return *out_services == NULL ? NULL : stack_read_counting_warnings(&remembering, request);
 }

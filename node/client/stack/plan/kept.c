@@ -1,0 +1,310 @@
+/* Gives a service what a container keeps under Compose, although no file names it. */
+#include "node/client/stack/plan/kept.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "node/shared/object/image_volumes.h"
+#include "node/shared/object/slot_name.h"
+
+#define HOSTNAME STACK_CONTAINER ".Hostname"
+
+static bool is_read_as_compose(const json_t *spec)
+{
+    return stack_get(spec, "Labels", LABEL_STACK_READING) != NULL;
+}
+
+static json_t *held_spec(const struct stack_plan *plan, const json_t *spec)
+{
+    return stack_get(plan->current, "services", text_at(spec, "Name"));
+}
+
+/* Returns owned: the containers by their numbers, each with the name that its service has in the stack. */
+static json_t *containers_of(const json_t *spec)
+{
+    json_auto_t *sidecars = stack_get_sidecars(spec);
+    json_t *all = json_object();
+
+    (void)json_object_set_new(all, text_at(spec, "Name"),
+                              json_deep_copy(at(spec, STACK_CONTAINER)));
+    EACH_ITEM (s, sidecars) {
+        json_auto_t *name =
+            json_sprintf("%s_%s", stack_label(spec, STACK_LABEL), text_at(s.value, "Name"));
+
+        (void)json_object_set(all, text_at(name, ""), spec_at(s.value, "ContainerSpec"));
+    }
+    return all;
+}
+
+/* --- Names */
+
+/* Compose names a container STACK-SERVICE-1, which others may have in their settings. The usual host name is that
+ * name already, and leads to the right replica too. */
+static void add_numbered_alias(const struct stack_plan *plan, json_t *spec)
+{
+    const char *stack = stack_label(spec, STACK_LABEL), *name = text_at(spec, "Name");
+    const char *key = name + MIN(strlen(stack) + 1, strlen(name));
+    json_auto_t *alias = json_sprintf("%s-%s-1", stack, key),
+                *usual = json_sprintf("%s-%s-{{.Task.Slot}}", stack, key);
+
+    if (number_at(spec, "Mode.Replicated.Replicas") != 1 || json_equal(at(spec, HOSTNAME), usual) ||
+        stack_get(spec, "Labels", LABEL_AUTOSCALE_MAX) != NULL)
+        return;
+    EACH_ITEM (network, at(spec, "TaskTemplate.Networks")) {
+        if (stack_get(plan->wanted, "networks", text_at(network.value, "Target")) != NULL)
+            stack_add_alias(network.value, text_at(alias, ""));
+    }
+}
+
+void stack_keep_names(const struct stack_plan *plan, json_t *spec)
+{
+    char usual[SLOT_NAME_MAX];
+
+    if (!is_read_as_compose(spec))
+        return;
+    slot_name_template(text_at(spec, "Name"),
+                       at(spec, "Mode.Global") != NULL || at(spec, "Mode.GlobalJob") != NULL,
+                       usual);
+    if (text_is(spec, HOSTNAME, ""))
+        spec_put(spec, HOSTNAME,
+                 json_string(str_or(text_at(held_spec(plan, spec), HOSTNAME), usual)));
+    add_numbered_alias(plan, spec);
+}
+
+/* --- The volumes of other services */
+
+/* Returns the item of `list` that has the same target as `like`, or NULL. */
+static const json_t *find_target(const json_t *list, const json_t *like)
+{
+    EACH_ITEM (m, list) {
+        if (slice_equal(stack_mount_target(m.value), stack_mount_target(like)))
+            return m.value;
+    }
+    return NULL;
+}
+
+static const json_t *mount_at(const json_t *container, const json_t *like)
+{
+    return find_target(at(container, "Mounts"), like);
+}
+
+/* Returns owned: the paths of the project that the container mounts. */
+static json_t *files_of(const json_t *container)
+{
+    json_t *entries = json_loads(stack_label(container, LABEL_FILES), 0, NULL);
+
+    return entries == NULL ? json_array() : entries;
+}
+
+/* As with Compose, the volumes are those of the first replica. */
+static json_t *shared_mount(const json_t *mount, bool is_read_only)
+{
+    const char *source = text_at(mount, "Source"), *slot = strstr(source, IMAGE_VOLUME_OF_SLOT);
+    json_t *copy = json_deep_copy(mount);
+
+    if (slot != NULL)
+        spec_put(copy, "Source", json_stringn(source, (size_t)(slot - source)));
+    if (is_read_only)
+        spec_put(copy, "ReadOnly", json_true());
+    return copy;
+}
+
+void stack_share_volumes(const json_t *source, bool is_read_only, json_t *spec)
+{
+    json_t *container = spec_at(spec, STACK_CONTAINER);
+    json_auto_t *own = files_of(container), *theirs = files_of(at(source, STACK_CONTAINER));
+    json_auto_t *files = json_copy(own);
+    char *text;
+
+    EACH_ITEM (entry, theirs) {
+        if (find_target(own, entry.value) == NULL && mount_at(container, entry.value) == NULL)
+            (void)json_array_append(files, entry.value);
+    }
+    EACH_ITEM (m, at(source, STACK_CONTAINER ".Mounts")) {
+        if (!text_is(m.value, "Type", "tmpfs") && find_target(own, m.value) == NULL &&
+            mount_at(container, m.value) == NULL)
+            (void)json_array_append_new(spec_array(container, "Mounts"),
+                                        shared_mount(m.value, is_read_only));
+    }
+    text = json_array_size(files) == 0 ? NULL : json_dumps(files, JSON_COMPACT);
+    if (text != NULL)
+        (void)json_object_set_new(spec_object(container, "Labels"), LABEL_FILES, json_string(text));
+    free(text);
+}
+
+/* --- The volumes of images */
+
+/* For an image of several platforms, the answer has the volumes only if the question has the digest. */
+static json_t *look_up(struct stack_api *api, const char *image)
+{
+    json_auto_t *answer = stack_api_describe(api, image), *pinned = NULL;
+
+    if (answer == NULL || at(answer, "Volumes") != NULL || strchr(image, '@') != NULL)
+        return json_incref(spec_at(answer, "Volumes"));
+    pinned = json_sprintf("%s@%s", image, text_at(answer, "Descriptor.digest"));
+    return pinned == NULL ? NULL : look_up(api, text_at(pinned, ""));
+}
+
+json_t *stack_look_up_volumes(struct stack_api *api, const struct stack_plan *plan,
+                              const json_t *spec)
+{
+    json_auto_t *containers = is_read_as_compose(spec) ? containers_of(spec) : NULL;
+    json_t *declared = json_array();
+
+    EACH_FIELD (c, containers) {
+        json_t *paths = look_up(api, text_at(c.value, "Image"));
+
+        /* A diff builds nothing, and says so. */
+        if (paths == NULL && stack_get(plan->wanted, "Builds", c.key) == NULL)
+            (void)stack_report(
+                "warning: %s: cannot find out which volumes the image %s declares, so "
+                "a new one would not be kept; deploy again when the image can be read",
+                c.key, text_at(c.value, "Image"));
+        (void)json_array_append_new(declared, paths == NULL ? json_null() : paths);
+    }
+    return declared;
+}
+
+static bool is_unnamed_in_files(const struct stack_plan *plan, const json_t *mount)
+{
+    const char *source = text_at(mount, "Source");
+
+    return text_is(mount, "Type", "volume") && image_volumes_is_name(source) &&
+           stack_get(plan->wanted, "DeclaredVolumes", source) == NULL;
+}
+
+/* While the paths of an image are unknown, the container keeps the volumes that it has. */
+static int list_paths(const struct stack_plan *plan, const json_t *declared, const json_t *held,
+                      struct str_list *out)
+{
+    int rc = 0;
+
+    EACH_ITEM (path, declared)
+        rc = rc < 0 ? rc : str_list_append(out, text_at(path.value, ""));
+    EACH_ITEM (m, json_is_array(declared) ? NULL : at(held, "Mounts")) {
+        if (rc == 0 && is_unnamed_in_files(plan, m.value))
+            rc = str_list_append(out, text_at(m.value, "Target"));
+    }
+    return rc;
+}
+
+/* Appends the volumes of a stack's services, and those that its files declare. */
+static int list_taken(const json_t *stack, struct str_list *out)
+{
+    int rc = 0;
+
+    EACH_FIELD (v, at(stack, "DeclaredVolumes"))
+        rc = rc < 0 ? rc : str_list_append(out, v.key);
+    EACH_FIELD (s, at(stack, "services")) {
+        json_auto_t *containers = containers_of(s.value);
+
+        EACH_FIELD (c, containers) {
+            EACH_ITEM (m, at(c.value, "Mounts"))
+                rc = rc < 0 ? rc : str_list_append(out, text_at(m.value, "Source"));
+        }
+    }
+    return rc;
+}
+
+/* Of a spec, only the container changes. */
+static int rewrite(struct image_volumes in, json_t *held, json_t *spec, struct errmsg *why)
+{
+    struct service_spec now = { 0 }, next = { 0 };
+    json_t *container = NULL;
+    int rc = fields_from_json(&service_spec_type, spec, FIELDS_JSON_STRICT, &next, why);
+
+    if (rc == 0 && held != NULL) {
+        rc = fields_from_json(&service_spec_type, held, FIELDS_JSON_PLAIN, &now, why);
+        in.now = &now;
+    }
+    if (rc == 0)
+        rc = image_volumes_name(&in, &next, why);
+    if (rc == 0)
+        rc = fields_to_json(&task_container_type, next.task.container, FIELDS_JSON_SECRETS,
+                            &container);
+    if (rc == 0)
+        spec_put(spec, STACK_CONTAINER, container);
+    fields_deinit(&service_spec_type, &now);
+    fields_deinit(&service_spec_type, &next);
+    return rc;
+}
+
+static void note_new(struct stack_plan *plan, const char *owner, const json_t *mount,
+                     bool is_of_image)
+{
+    const char *source = text_at(mount, "Source");
+    const size_t len = strcspn(source, "{");
+
+    (void)json_array_append_new(
+        plan->notes,
+        json_sprintf(
+            "+ path %s:%s is %s, and is kept in the volume %.*s%s", owner, text_at(mount, "Target"),
+            is_of_image ? "a volume of the image" : "an anonymous volume", (int)len, source,
+            source[len] == '\0' ? "" : "; further replicas add their number to that name"));
+}
+
+static void note_left(struct stack_plan *plan, const char *owner, const json_t *mount)
+{
+    const char *source = text_at(mount, "Source");
+    const int len = (int)strcspn(source, "{");
+
+    (void)json_array_append_new(
+        plan->notes,
+        json_sprintf(
+            "- path %s:%s is no longer a volume of the image or the files. Its data stays "
+            "in the volume %.*s; to use it, declare a volume with `name: %.*s` and mount that",
+            owner, text_at(mount, "Target"), len, source, len, source));
+}
+
+/* `given`, `held` and `wanted` are a container in the files, in the cluster, and after the deploy. */
+static void note_changes(struct stack_plan *plan, const char *owner, const json_t *given,
+                         const json_t *held, const json_t *wanted)
+{
+    EACH_ITEM (m, at(wanted, "Mounts")) {
+        const json_t *written = mount_at(given, m.value);
+
+        if (text_is(m.value, "Type", "volume") && text_is(written, "Source", "") &&
+            !text_is(mount_at(held, m.value), "Source", text_at(m.value, "Source")))
+            note_new(plan, owner, m.value, written == NULL);
+    }
+    EACH_ITEM (m, at(held, "Mounts")) {
+        if (is_unnamed_in_files(plan, m.value) && mount_at(wanted, m.value) == NULL)
+            note_left(plan, owner, m.value);
+    }
+}
+
+bool stack_keep_volumes(struct stack_plan *plan, json_t *spec, const json_t *declared)
+{
+    json_auto_t *given = NULL, *held = NULL, *wanted = NULL;
+    struct str_list paths[TASK_CONTAINERS_MAX] = { { 0 } }, taken = { 0 };
+    struct image_volumes in = { .taken = &taken };
+    struct errmsg why = { "out of memory" };
+    size_t count = 0;
+    int rc;
+
+    if (!is_read_as_compose(spec))
+        return true;
+    given = containers_of(spec);
+    held = containers_of(held_spec(plan, spec));
+    rc = list_taken(plan->wanted, &taken);
+    if (rc == 0)
+        rc = list_taken(plan->current, &taken);
+    EACH_FIELD (c, given) {
+        if (rc < 0 || count == TASK_CONTAINERS_MAX)
+            continue;
+        in.declared[count] = &paths[count];
+        rc = list_paths(plan, json_array_get(declared, count), json_object_get(held, c.key),
+                        &paths[count]);
+        count++;
+    }
+    if (rc == 0)
+        rc = rewrite(in, held_spec(plan, spec), spec, &why);
+    wanted = rc == 0 ? containers_of(spec) : NULL;
+    EACH_FIELD (c, wanted)
+        note_changes(plan, c.key, json_object_get(given, c.key), json_object_get(held, c.key),
+                     c.value);
+    while (count > 0)
+        str_list_clear(&paths[--count]);
+    str_list_clear(&taken);
+    return rc == 0 || stack_report("%s: %s", text_at(spec, "Name"), why.text);
+}

@@ -106,7 +106,7 @@ static bool list_paths(const json_t *paths, struct str_list *out)
     return true;
 }
 
-/* Only the second reading warns, because the override ends some of the warnings. Returns owned. */
+/* Only the second reading warns. Returns owned. */
 static json_t *read_files(struct import *m)
 {
     struct compose_host host = stack_host_in(text_at(m->project, "Dir"));
@@ -248,8 +248,11 @@ static bool make_plan(struct import *m)
     if (at(m->plan, "Override") != NULL && import_plan_write_override(m->plan, &m->override) < 0)
         return stack_report("out of memory");
     m->stack = read_files(m);
+    if (m->stack == NULL)
+        return false;
+    import_add_identity(m->stack, m->project);
     /* The managers' warnings have to wait for the copies: so far they would be of empty volumes and missing images. */
-    return m->stack != NULL && check_managers(m) && check_names(m) &&
+    return check_managers(m) && check_names(m) &&
            import_files_check_owners(at(m->plan, "Uncopied"), at(m->project, "Owners")) &&
            is_acceptable(m, stack_check_quietly) &&
            import_files_measure(spec_at(m->plan, "Copies"), text_at(m->info, "DockerRootDir"));
@@ -494,6 +497,7 @@ static bool deploy(struct import *m)
     json_auto_t *stack = wanted_stack(m);
     struct stack_settings patient = m->settings;
 
+    spec_put(stack, "ImageVolumes", NULL); /* it asks the cluster, as later deploys will */
     patient.timeout = MAX(patient.timeout, (int64_t)DEPLOY_WAIT_NS);
     return stack_deploy(&m->api, stack, &patient, NULL);
 }

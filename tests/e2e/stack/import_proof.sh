@@ -50,17 +50,18 @@ services:
     user: "33:33"
     stop_signal: KILL
     restart: always
-    ports: ["8080:8000"]
+    ports: ["8080:8000", "127.0.0.1:8081:8000"]
     volumes: ["www:/www", "./uploads:/tmp", "./conf:/conf", "./link.ini:/app.ini", "./serve:/serve:ro", "./key:/key:ro"]
     deploy: {update_config: {monitor: 100ms}}
 volumes: {www: {}}
 YAML
 expect_within 90 on_h1 docker version
-on_h1 docker import "$WORK/image.tar" web:1 >/dev/null
+on_h1 docker import -c 'VOLUME /state' "$WORK/image.tar" web:1 >/dev/null
 expect_exit 0 on_h1 /usr/bin/docker-compose -f site/compose.yaml up -d # Compose 1 records that path as it is
 WWW=$(on_h1 docker volume inspect -f '{{.Mountpoint}}' site_www)
 echo old >"$WWW/index.html"
 chown -R 200033:200033 "$WWW"
+expect_exit 0 on_h1 docker exec -u 0 site_web_1 sh -c 'echo kept >/state/file'
 expect_match_within 30 old page
 
 say "-- another user of a volume, and a file that the stack could not read"
@@ -90,10 +91,11 @@ expect_prints old page
 expect_exit 0 in_web 'echo new >/www/index.html && echo 1 >/tmp/upload'
 expect_prints 1 in_web 'cat /app.ini'
 expect_prints 33:33 in_web 'busybox stat -c %u:%g /tmp'
-expect_prints "$(on_h1 docker inspect -f '{{.Config.Hostname}}' site_web_1)" in_web 'busybox hostname'
 
 say "-- later deploys send the settings, and leave the data alone"
+expect_exit 1 test -e compose.shoal.yaml
 expect_success 'no changes' shoal 1 stack diff
 echo 2 | tee conf/a real.ini >uploads/upload
 expect_exit 0 shoal 1 stack deploy
-expect_prints 2,2,1,new in_web 'cat /conf/a /app.ini /tmp/upload /www/index.html | busybox paste -sd,'
+expect_prints 2,2,1,new,kept in_web 'cat /conf/a /app.ini /tmp/upload /www/index.html /state/file | busybox paste -sd,'
+expect_prints "$(on_h1 docker inspect -f '{{.Config.Hostname}}' site_web_1)" in_web 'busybox hostname'

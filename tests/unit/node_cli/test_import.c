@@ -88,17 +88,21 @@ static const json_t *find(const json_t *plan, const char *path)
     return plan == NULL ? json_null() : plan;
 }
 
+static json_t *read_stack(const char *file)
+{
+    const struct compose_host host = { "/app", unconst(file), read_file, read_file, keep_quiet };
+    char *environment[] = { NULL };
+
+    return stack_file_read(&host, &(struct compose_request){ .name = "s",
+                                                             .usual_file = "compose.yaml",
+                                                             .environment = environment,
+                                                             .reading = COMPOSE_AS_COMPOSE });
+}
+
 /* `members` are added to the container, or replace its own. `others` are the containers outside the project. */
 static void check_beside(const struct row *row, const char *members, const char *others)
 {
-    const struct compose_host host = { "/app", unconst(row->file), read_file, read_file,
-                                       keep_quiet };
-    char *environment[] = { NULL };
-    json_auto_t *stack =
-        stack_file_read(&host, &(struct compose_request){ .name = "s",
-                                                          .usual_file = "compose.yaml",
-                                                          .environment = environment,
-                                                          .reading = COMPOSE_AS_COMPOSE });
+    json_auto_t *stack = read_stack(row->file);
     json_auto_t *project = parse(
         path_of(
             "{'Name':'s','Dir':'/app','Files':['/app/"
@@ -143,10 +147,16 @@ TEST(test_data_is_copied_or_its_service_stays)
           "'/docker/old_db'" },
         { "has its name in the files", WEB("volumes: ['db:/db']"), VOLUME("old_db", "/db"),
           "Copies.0.Volume", "'s_db'" },
-        { "a volume of the image", WEB(""), VOLUME("0a1b", "/db"), "Copies.0.Volume",
+        { "an anonymous volume", WEB("volumes: [/db]"), VOLUME("0a1b", "/db"), "Copies.0.Volume",
           "'s_web-db_volume'" },
-        { "replicas have no anonymous data", WEB("deploy: {replicas: 2}"), VOLUME("0a1b", "/db"),
-          "Copies", "null" },
+        { "needs no file", WEB("volumes: [/db]"), VOLUME("0a1b", "/db"), "Override", "null" },
+        { "a volume of another service",
+          "services: {web: {image: web, volumes_from: [db]}, db: {image: db, volumes: [/db]}}",
+          VOLUME("0a1b", "/db"), "Copies.0.Volume", "'s_db-db_volume'" },
+        { "and its folder",
+          "services: {web: {image: web, volumes_from: [db]}, db: {image: db, volumes: "
+          "['/srv:/s']}}",
+          BIND("/srv", "/s"), TIED },
         { "replicas share a named volume", WEB("deploy: {replicas: 2}, volumes: ['db:/db']"),
           VOLUME("s_db", "/db"), TIED },
         { "a folder with data", WEB("volumes: ['./data:/d']"), BIND("/app/data", "/d"), "Copies",
@@ -212,10 +222,12 @@ TEST(test_a_container_keeps_its_names)
         { "'Name':'/shop',",
           { "an alias of the files", WEB("networks: {default: {aliases: [shop]}}"), "", ALIASES,
             "null" } },
+        { "'Name':'/shop',",
+          { "container_name needs no file", WEB("container_name: shop"), "", "Override", "null" } },
         { "'Config':{'Hostname':'0a1b'},",
-          { "the host name", WEB(""), "", "Override.services.web.hostname", "'0a1b'" } },
+          { "another host name", WEB("hostname: mq"), "", NULL, "`hostname`" } },
         { "'Config':{'Hostname':'mq'},",
-          { "that the files give", WEB("hostname: mq"), "", "Override", "null" } },
+          { "the same host name", WEB("hostname: mq"), "", "Override", "null" } },
         { "'Config':{'Hostname':'0a1b'},",
           { "replicas", WEB("deploy: {replicas: 2}"), "", "Notes",
             "['the replicas of web get new host names']" } },
@@ -223,6 +235,32 @@ TEST(test_a_container_keeps_its_names)
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++)
         check_with_members(&rows[i].row, rows[i].members);
+}
+
+TEST(test_the_stack_gets_the_host_names_and_the_volumes_of_the_images)
+{
+#define CONTAINER(service, id)                                                 \
+    "{'Service':'" service "','Name':'/" service "','Config':{'Hostname':'" id \
+    "'},'ImageConfig':{'Volumes':{'/db':{}}},'Mounts':[" VOLUME(id, "/db") "]}"
+    json_auto_t *project = parse("{'Name':'s','Containers':[" CONTAINER("mq", "a1") "," CONTAINER(
+        "mq", "old") "," CONTAINER("web", "b1") "," CONTAINER("web", "b2") "]}");
+    json_auto_t *stack =
+        read_stack("services: {mq: {image: mq}, web: {image: web, deploy: {replicas: 2}}}");
+    json_auto_t *roots = json_object(), *plan = NULL;
+    struct errmsg why = { "" };
+
+    plan = import_plan_make(
+        &(struct import_facts){ project, stack, roots, "h1", false, seems_written }, &why);
+    assert_string_equal(why.text, "");
+    assert_null(at(plan, "Override"));
+    assert_int_equal(json_array_size(at(plan, "Copies")), 3);
+    assert_string_equal(text_at(find(plan, "Copies.0"), "From"), "/docker/a1");
+    assert_string_equal(text_at(find(plan, "Copies.0"), "Volume"), "s_mq-db_volume");
+    assert_string_equal(text_at(find(plan, "Copies.1"), "Volume"), "s_web-db_volume");
+    assert_string_equal(text_at(find(plan, "Copies.2"), "Volume"), "s_web-db_volume-2");
+    import_add_identity(stack, project);
+    assert_string_equal(text_at(stack, "services.s_mq." STACK_CONTAINER ".Hostname"), "a1");
+    assert_string_equal(text_at(stack, "services.s_web." STACK_CONTAINER ".Hostname"), "");
 }
 
 TEST(test_other_users_of_the_files_are_refused_or_named)
@@ -277,11 +315,13 @@ TEST(test_files_that_do_not_describe_what_runs_are_refused)
           "Docker mounts volume db from :/old" },
         { "options that came after the volume", WITH_DB(NFS), VOLUME("db", "/db"), NULL,
           "Docker has created it without options" },
+        { "a volume that is gone", WEB(""), VOLUME("s_db", "/db"), NULL, "another mount at /db" },
         { "a mount that the container lacks", WEB("volumes: ['db:/db']"), "", NULL,
           "another mount at /db" },
         { "a service that is gone", "services: {db: {image: db}}", "", NULL, "no service web" },
-        { "a plugin", WEB(""), "{'Type':'volume','Driver':'nas','Name':'v','Destination':'/v'}",
-          NULL, "has the driver nas" },
+        { "a plugin", WEB("volumes: [/v]"),
+          "{'Type':'volume','Driver':'nas','Name':'v','Destination':'/v'}", NULL,
+          "has the driver nas" },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++)
@@ -312,6 +352,14 @@ TEST(test_no_setting_of_a_container_is_dropped_unseen)
         { "'Config':{'Cmd':['a']},'ImageConfig':{'Cmd':['a']},",
           { "the image's command", WEB(""), "", PASSES } },
         { "'Config':{'Entrypoint':['']},", { "no entrypoint", WEB(""), "", PASSES } },
+        { "'Config':{'Entrypoint':[],'Cmd':['a']},",
+          { "a command in its place", WEB("entrypoint: [], command: a"), "", PASSES } },
+        { "'Config':{'Entrypoint':[],'Cmd':['b']},",
+          { "another one", WEB("entrypoint: [], command: a"), "", NULL, "`command`" } },
+        { "'Config':{'Env':['K=a{{ b }}{{']},",
+          { "braces", WEB("environment: ['K=a{{ b }}{{']"), "", PASSES } },
+        { "'Config':{'Env':['K=a{{ b }}']},",
+          { "before another text", WEB("environment: ['K=a{{ c }}']"), "", NULL, "value of K " } },
         { "'Config':{'User':'33'},", { "a user", WEB("user: '${OWNER:-0}'"), "", NULL, "`user`" } },
         { PORT, { "another port", WEB("ports: ['${PORT:-80}:80']"), "", NULL, "`ports`" } },
         { PORT, { "another protocol", WEB("ports: ['8080:80/udp']"), "", NULL, "`ports`" } },
@@ -505,6 +553,7 @@ int main(void)
         cmocka_unit_test(test_images_with_the_same_layers_differ_by_their_settings),
         cmocka_unit_test(test_the_last_round_writes_only_the_differences_of_large_files),
         cmocka_unit_test(test_a_container_keeps_its_names),
+        cmocka_unit_test(test_the_stack_gets_the_host_names_and_the_volumes_of_the_images),
         cmocka_unit_test(test_other_users_of_the_files_are_refused_or_named),
         cmocka_unit_test(test_a_bound_link_is_copied_as_its_file),
         cmocka_unit_test(test_files_get_the_owners_that_the_containers_have_seen),

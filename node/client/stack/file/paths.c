@@ -53,7 +53,8 @@ static json_t *relative_to(const char *dir, const char *path)
     return json_sprintf("%s%s", str_or(text_at(up, ""), "."), path + (len > 1 ? len : 0));
 }
 
-json_t *stack_paths_words(const char *path)
+/* Returns owned: a part of a name for `path`. */
+static json_t *words_of(const char *path)
 {
     char words[PATH_WORDS_MAX];
 
@@ -247,8 +248,7 @@ static json_t *numbered(const json_t *name, unsigned number)
 static void name_volume(const struct planner *p, const json_t *bind, bool is_file, json_t *root)
 {
     const char *path = text_at(bind, "Path"), *base = strrchr(path, '/');
-    json_auto_t *words = stack_paths_words(path),
-                *file = json_string(base == NULL ? path : base + 1);
+    json_auto_t *words = words_of(path), *file = json_string(base == NULL ? path : base + 1);
     json_auto_t *plain =
         is_file ? json_sprintf("%s_files", text_at(bind, "Service"))
                 : json_sprintf("%s_%s_dir", text_at(p->in->stack, "Name"), text_at(words, ""));

@@ -49,7 +49,4 @@ void stack_paths_apply(json_t *stack, const json_t *roots);
 /* Returns owned: the line of a plan that says what becomes of a root. */
 json_t *stack_paths_describe(const json_t *root);
 
-/* Returns owned: a part of a name for `path`, such as "wp-uploads" for "./wp/uploads". */
-json_t *stack_paths_words(const char *path);
-
 #endif /* NODE_CLIENT_STACK_FILE_PATHS_H */

@@ -10,6 +10,7 @@
  *       "PathSettings": { PATH: "data", "settings" or "bind" },
  *       "DeclaredVolumes": { NAME: true },
  *       "VolumesFrom": { SERVICE: { SERVICE: is read-only } },
+ *       "ImageVolumes": { SERVICE: [ PATH ] },         only from an import, which knows what its images declare
  *       "Builds": { SERVICE: BUILD } }                 only from files, and only if there are any
  *
  * A BUILD has "Context" and "Dockerfile" (absolute paths) or "Inline" (its text), "Query" (parameters of

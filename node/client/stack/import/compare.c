@@ -28,6 +28,41 @@ static bool is_set(const json_t *v)
 
 /* --- What must be equal */
 
+/* A spec has a template, in which the reader of the files has quoted braces that are meant for the program. */
+static bool is_same_variable(const char *has, const char *wanted)
+{
+    static const char quoted[] = "{{\"{{\"}}";
+
+    while (strcmp(has, wanted) != 0) {
+        const bool is_quoted =
+            strncmp(wanted, quoted, strlen(quoted)) == 0 && strncmp(has, "{{", 2) == 0;
+
+        if (*has != *wanted)
+            return false;
+        has += is_quoted ? 2 : 1;
+        wanted += is_quoted ? strlen(quoted) : 1;
+    }
+    return true;
+}
+
+static bool is_in_container(const json_t *container, const char *wanted)
+{
+    EACH_ITEM (has, at(container, "Config.Env")) {
+        if (is_same_variable(text_at(has.value, ""), wanted))
+            return true;
+    }
+    return false;
+}
+
+static bool is_in_spec(const json_t *spec, const char *has)
+{
+    EACH_ITEM (wanted, at(spec, "Env")) {
+        if (is_same_variable(has, text_at(wanted.value, "")))
+            return true;
+    }
+    return false;
+}
+
 static int check_variables(const struct import_pair *p, struct errmsg *why)
 {
     const json_t *c = p->container;
@@ -35,17 +70,16 @@ static int check_variables(const struct import_pair *p, struct errmsg *why)
     EACH_ITEM (variable, at(p->spec, "Env")) {
         const char *text = text_at(variable.value, "");
 
-        if (strchr(text, '=') != NULL && !has_text(at(c, "Config.Env"), variable.value))
+        if (strchr(text, '=') != NULL && !is_in_container(c, text))
             return errmsg_set(why, ERR_CONFLICT,
                               "the files give service %s another value of %.*s than its container "
-                              "has; " IMPORT_UP_TO_DATE
-                              ". If the value is in quotes in an `env_file`, remove the quotes",
+                              "has; " IMPORT_UP_TO_DATE,
                               text_at(c, "Service"), (int)strcspn(text, "="), text);
     }
     EACH_ITEM (variable, at(c, "ImageConfig") == NULL ? NULL : at(c, "Config.Env")) {
         const char *text = text_at(variable.value, "");
 
-        if (strchr(text, '=') != NULL && !has_text(at(p->spec, "Env"), variable.value) &&
+        if (strchr(text, '=') != NULL && !is_in_spec(p->spec, text) &&
             !has_text(at(c, "ImageConfig.Env"), variable.value))
             return errmsg_set(why, ERR_CONFLICT,
                               "the container of service %s has the variable %.*s, but the files "
@@ -75,11 +109,16 @@ static int check_process(const struct import_pair *p, struct errmsg *why)
         { "user", "User", "User" },
         { "working_dir", "WorkingDir", "Dir" },
     };
-    const json_t *image = at(p->container, "ImageConfig");
+    const json_t *image = at(p->container, "ImageConfig"), *config = at(p->container, "Config");
+    /* With an empty entrypoint, the command is the spec's program. */
+    const bool runs_command = !is_set(at(config, "Entrypoint")) && !is_set(at(p->spec, "Args")) &&
+                              json_equal(at(config, "Cmd"), at(p->spec, "Command"));
 
-    for (size_t i = 0; image != NULL && i < ARRAY_LEN(rows); i++) {
-        const json_t *has = at(at(p->container, "Config"), rows[i].of_docker),
-                     *wanted = at(p->spec, rows[i].of_spec);
+    if (is_set(at(p->spec, "Hostname")) && is_set(at(config, "Hostname")) &&
+        !json_equal(at(config, "Hostname"), at(p->spec, "Hostname")))
+        return refuse(p, "hostname", why);
+    for (size_t i = runs_command ? 2 : 0; image != NULL && i < ARRAY_LEN(rows); i++) {
+        const json_t *has = at(config, rows[i].of_docker), *wanted = at(p->spec, rows[i].of_spec);
 
         if (is_set(has) && !json_equal(has, is_set(wanted) ? wanted : at(image, rows[i].of_docker)))
             return refuse(p, rows[i].key, why);

@@ -17,7 +17,8 @@ struct import_pair {
     const json_t *spec;      /* that of the container there */
 };
 
-/* Checks what the program needs to go on as before: its variables, command, user, directory and ports.  ERR_CONFLICT */
+/* Checks what the program needs to go on as before: its variables, command, user, directory, host name
+ * and ports.  ERR_CONFLICT */
 NODISCARD int import_compare_essentials(const struct import_pair *pair, struct errmsg *why);
 
 /* Names the other settings that the container has and the service lacks. Returns an owned array of texts. */

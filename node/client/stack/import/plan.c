@@ -15,13 +15,16 @@
 #include "node/client/stack/import/compare.h"
 #include "node/client/stack/import/docker.h"
 #include "node/client/stack/import/sharing.h"
+#include "node/client/stack/plan/plan.h"
 #include "node/shared/object/host_access.h"
+#include "node/shared/object/image_volumes.h"
 #include "node/shared/object/sidecar.h"
 
 struct planner {
     const struct import_facts *f;
     json_t *plan;
-    const json_t *moved; /* the stack, with its roots in place of their binds */
+    const json_t *bound; /* the stack as a deploy would complete it, but with all its binds */
+    const json_t *moved; /* the same with its roots in place of their binds */
     json_t *specs;       /* the key of each service that has a container -> its container spec */
     struct errmsg *why;
 };
@@ -83,6 +86,11 @@ json_t *import_container_spec(const json_t *stack, const char *key)
             return json_deep_copy(at(sidecar.value, "ContainerSpec"));
     }
     return json_deep_copy(at(service, STACK_CONTAINER));
+}
+
+static bool has_replicas(const json_t *service)
+{
+    return number_at(service, "Mode.Replicated.Replicas") > 1;
 }
 
 static void tie_to_node(const struct planner *p, const char *key, const char *reason)
@@ -181,7 +189,7 @@ static void keep_name(const struct planner *p, const json_t *c, const json_t *se
     const char *name = text_at(c, "Name") + 1, *key = text_at(c, "Service");
 
     if (strcmp(name, key) == 0 || has_alias(service, name) ||
-        (is_numbered(p, c) && !is_mentioned(p, name)))
+        (is_numbered(p, c) && (has_replicas(service) || !is_mentioned(p, name))))
         return;
     EACH_ITEM (network, at(c, "NetworkKeys"))
         (void)json_array_append_new(spec_array(member(spec_object(override_of(p, key), "networks"),
@@ -191,28 +199,42 @@ static void keep_name(const struct planner *p, const json_t *c, const json_t *se
 }
 
 /* Programs such as RabbitMQ find their data by the host name. A spec has only one for all replicas. */
-static void keep_host_name(const struct planner *p, const json_t *c, const json_t *service)
+static bool can_keep_host_name(const json_t *service)
 {
-    const char *name = text_at(c, "Config.Hostname");
+    return !has_replicas(service) && at(service, "Mode.Global") == NULL;
+}
 
-    if (*name == '\0' || text_is(service, STACK_CONTAINER ".Hostname", name))
-        return;
-    if (number_at(service, "Mode.Replicated.Replicas") > 1 || at(service, "Mode.Global") != NULL)
-        note(p, json_sprintf("the replicas of %s get new host names", text_at(c, "Service")));
-    else
-        spec_put(override_of(p, text_at(c, "Service")), "hostname", json_string(name));
+void import_add_identity(json_t *stack, const json_t *project)
+{
+    EACH_ITEM (c, at(project, "Containers")) {
+        json_auto_t *name = scoped(stack, text_at(c.value, "Service"));
+        json_t *service = stack_get(stack, "services", text_at(name, "")), *paths;
+        const char *host = text_at(c.value, "Config.Hostname");
+
+        if (stack_get(stack, "ImageVolumes", text_at(name, "")) != NULL)
+            continue;
+        if (service != NULL && *host != '\0' && can_keep_host_name(service) &&
+            text_is(service, STACK_CONTAINER ".Hostname", ""))
+            spec_put(service, STACK_CONTAINER ".Hostname", json_string(host));
+        paths = json_array();
+        EACH_FIELD (path, at(c.value, "ImageConfig.Volumes"))
+            (void)json_array_append_new(paths, json_string(path.key));
+        (void)json_object_set_new(spec_object(stack, "ImageVolumes"), text_at(name, ""), paths);
+    }
 }
 
 /* A sidecar has the names of its main service. */
-static void keep_names(const struct planner *p, const json_t *c, bool is_first)
+static void keep_names(const struct planner *p, const json_t *c)
 {
     json_auto_t *own = scoped(p->f->stack, text_at(c, "Service"));
-    const json_t *service = stack_get(p->f->stack, "services", text_at(own, ""));
+    const json_t *service = stack_get(p->moved, "services", text_at(own, ""));
 
-    if (service != NULL)
-        keep_name(p, c, service);
-    if (service != NULL && is_first)
-        keep_host_name(p, c, service);
+    if (service == NULL)
+        return;
+    keep_name(p, c, service);
+    if (!can_keep_host_name(service) &&
+        !text_is(service, STACK_CONTAINER ".Hostname", text_at(c, "Config.Hostname")))
+        note(p, json_sprintf("the replicas of %s get new host names", text_at(c, "Service")));
 }
 
 /* --- Volumes */
@@ -244,24 +266,26 @@ static int copy_volume(const struct planner *p, const json_t *has, json_t *what,
     return 0;
 }
 
-static int copy_anonymous_volume(const struct planner *p, const char *service, const json_t *has)
+/* Each replica has its own. `number` counts the service's containers from 1. */
+static int copy_unnamed_volume(const struct planner *p, const char *key, const json_t *has,
+                               const char *volume, json_int_t number)
 {
-    const char *target = text_at(has, "Destination");
-    json_auto_t *words = stack_paths_words(path_of("%.200s%.1000s", service, target).text);
-    json_auto_t *key = json_sprintf("%s_volume", text_at(words, "")), *name = NULL;
+    const char *target = text_at(has, "Destination"), *slot = strstr(volume, IMAGE_VOLUME_OF_SLOT);
+    const json_int_t slots =
+        slot == NULL ? 1 : number_at(import_service_of(p->moved, key), "Mode.Replicated.Replicas");
+    json_auto_t *name = NULL;
 
-    /* The words have only the end of a long path. */
-    for (unsigned number = 2;
-         stack_get(at(p->plan, "Override"), "volumes", text_at(key, "")) != NULL; number++) {
-        json_decref(key);
-        key = json_sprintf("%s_volume%u", text_at(words, ""), number);
+    if (number > MAX(slots, 1)) {
+        note(p,
+             json_sprintf("the anonymous volumes of further containers of %s at %s are not copied",
+                          key, target));
+        return 0;
     }
-    name = scoped(p->f->stack, text_at(key, ""));
-    (void)member(spec_object(p->plan, "Override.volumes"), text_at(key, ""));
-    (void)json_array_append_new(
-        spec_array(override_of(p, service), "volumes"),
-        json_pack("{s:s, s:O, s:s}", "type", "volume", "source", key, "target", target));
-    return copy_volume(p, has, json_sprintf("the anonymous volume of %s at %s", service, target),
+    name = slot == NULL ? json_string(volume)
+           : number == 1
+               ? json_stringn(volume, (size_t)(slot - volume))
+               : json_sprintf("%.*s-%lld", (int)(slot - volume), volume, (long long)number);
+    return copy_volume(p, has, json_sprintf("the anonymous volume of %s at %s", key, target),
                        text_at(name, ""), false);
 }
 
@@ -306,11 +330,11 @@ static int check_device(const struct planner *p, const json_t *has, const json_t
     return 0;
 }
 
-/* `has` is the container's mount, and `wanted` that of the files, or NULL. */
+/* `has` is the container's mount, and `wanted` that of the stack. */
 static int plan_volume(const struct planner *p, const char *service, const json_t *has,
-                       const json_t *wanted, bool is_first)
+                       const json_t *wanted, json_int_t number)
 {
-    const char *name = text_at(wanted, "Source"), *target = text_at(has, "Destination");
+    const char *name = text_at(wanted, "Source");
     const json_t *options = at(wanted, "VolumeOptions.DriverConfig.Options");
     const bool is_external = at(wanted, "VolumeOptions.Labels") == NULL;
 
@@ -329,18 +353,10 @@ static int plan_volume(const struct planner *p, const char *service, const json_
             tie_to_node(p, service, path_of("it mounts %.1000s", text_at(options, "device")).text);
         return 0;
     }
-    if (*name != '\0')
-        return copy_volume(p, has, json_sprintf("Docker's volume %s", text_at(has, "Name")), name,
-                           is_external);
-    /* An anonymous volume would end with the task, although images keep whole databases in one. Replicas each
-     * have their own, which therefore holds nothing that must last. */
-    if (!is_first ||
-        number_at(import_service_of(p->f->stack, service), "Mode.Replicated.Replicas") > 1) {
-        note(p, json_sprintf("the anonymous volumes of the replicas of %s at %s are not copied",
-                             service, target));
-        return 0;
-    }
-    return copy_anonymous_volume(p, service, has);
+    if (image_volumes_is_name(name) && stack_get(p->moved, "DeclaredVolumes", name) == NULL)
+        return copy_unnamed_volume(p, service, has, name, number);
+    return copy_volume(p, has, json_sprintf("Docker's volume %s", text_at(has, "Name")), name,
+                       is_external);
 }
 
 /* --- Binds */
@@ -444,26 +460,44 @@ static bool delivers_file(const json_t *service, const json_t *bind)
     return false;
 }
 
-static int plan_mounts(const struct planner *p, const json_t *c, const json_t *spec, bool is_first)
+/* Returns owned: the mount that the container of `key` has in a stack, or NULL. A sidecar may have those of its
+ * main service. */
+static json_t *find_mount(const json_t *stack, const char *key, const char *target)
+{
+    json_auto_t *spec = import_container_spec(stack, key);
+    const json_t *own = mount_at(spec, "Target", target);
+
+    return json_deep_copy(own != NULL ? own
+                                      : mount_at(at(import_service_of(stack, key), STACK_CONTAINER),
+                                                 "Target", target));
+}
+
+static int plan_mount(const struct planner *p, const char *key, const json_t *has,
+                      json_int_t number)
+{
+    const char *target = text_at(has, "Destination");
+    const bool is_bind = text_is(has, "Type", "bind"), is_volume = text_is(has, "Type", "volume");
+    json_auto_t *wanted = find_mount(p->moved, key, target),
+                *bound = find_mount(p->bound, key, target);
+    const bool differs =
+        bound == NULL
+            ? is_volume || (is_bind && !delivers_file(import_service_of(p->bound, key), has))
+            : !text_is(bound, "Type", text_at(has, "Type")) ||
+                  (is_bind && !is_same_target(text_at(bound, "Source"), text_at(has, "Source")));
+
+    if (differs)
+        return refuse_mount(p, key, target);
+    return is_volume ? plan_volume(p, key, has, wanted, number) : 0;
+}
+
+static int plan_mounts(const struct planner *p, const json_t *c, const json_t *spec,
+                       json_int_t number)
 {
     const char *service = text_at(c, "Service");
     int rc = 0;
 
-    EACH_ITEM (m, at(c, "Mounts")) {
-        const json_t *wanted = mount_at(spec, "Target", text_at(m.value, "Destination"));
-        const bool is_bind = text_is(m.value, "Type", "bind");
-        const bool differs =
-            wanted == NULL
-                ? is_bind && !delivers_file(import_service_of(p->f->stack, service), m.value)
-                : !text_is(wanted, "Type", text_at(m.value, "Type")) ||
-                      (is_bind &&
-                       !is_same_target(text_at(wanted, "Source"), text_at(m.value, "Source")));
-
-        if (rc == 0 && differs)
-            rc = refuse_mount(p, service, text_at(m.value, "Destination"));
-        if (rc == 0 && text_is(m.value, "Type", "volume"))
-            rc = plan_volume(p, service, m.value, wanted, is_first);
-    }
+    EACH_ITEM (m, at(c, "Mounts"))
+        rc = rc < 0 ? rc : plan_mount(p, service, m.value, number);
     /* The container has those files in its own layer, and the stack would start without them. */
     EACH_ITEM (m, at(spec, "Mounts")) {
         if (rc == 0 && (text_is(m.value, "Type", "volume") || text_is(m.value, "Type", "bind")) &&
@@ -481,11 +515,9 @@ static void keep_replicas_together(const struct planner *p, const char *key, con
 
     EACH_ITEM (m, at(spec, "Mounts"))
         has_data = has_data || copy_into(p, text_at(m.value, "Source")) != NULL;
-    EACH_ITEM (m, at(stack_get(at(p->plan, "Override"), "services", key), "volumes"))
-        has_data = has_data || text_is(m.value, "type", "volume");
     if (has_data && at(service, "Mode.Global") != NULL)
         tie_to_node(p, key, "the volume of a global service cannot move to another node");
-    else if (has_data && number_at(service, "Mode.Replicated.Replicas") > 1 && !p->f->survives &&
+    else if (has_data && has_replicas(service) && !p->f->survives &&
              strcmp(stack_label(service, LABEL_SURVIVE), "true") != 0)
         tie_to_node(
             p, key,
@@ -551,7 +583,7 @@ static void add_to_order(const struct planner *p, json_t *c, json_t *depths)
         (void)json_array_insert(level, 0, c);
 }
 
-static int plan_container(const struct planner *p, json_t *c, bool is_first, json_t *depths)
+static int plan_container(const struct planner *p, json_t *c, json_int_t number, json_t *depths)
 {
     const char *key = text_at(c, "Service");
     const json_t *spec = json_object_get(p->specs, key);
@@ -559,10 +591,10 @@ static int plan_container(const struct planner *p, json_t *c, bool is_first, jso
     int rc = compare_with_files(p, c, spec);
 
     if (rc == 0)
-        rc = plan_mounts(p, c, spec, is_first);
-    if (is_first)
+        rc = plan_mounts(p, c, spec, number);
+    if (number == 1)
         plan_remaining_binds(p, key, moved);
-    keep_names(p, c, is_first);
+    keep_names(p, c);
     keep_replicas_together(p, key, moved);
     if (docker_is_running(c))
         add_to_order(p, c, depths);
@@ -597,9 +629,10 @@ static bool has_key_survive(const json_t *stack)
 
 json_t *import_plan_make(const struct import_facts *facts, struct errmsg *why)
 {
-    json_auto_t *plan = json_object(), *moved = json_deep_copy(facts->stack),
-                *specs = json_object(), *seen = json_object(), *depths = json_object();
-    const struct planner p = { facts, plan, moved, specs, why };
+    json_auto_t *plan = json_object(), *bound = json_deep_copy(facts->stack),
+                *moved = json_deep_copy(facts->stack), *specs = json_object(),
+                *counts = json_object(), *depths = json_object();
+    const struct planner p = { facts, plan, bound, moved, specs, why };
     int rc = read_specs(&p);
 
     if (facts->survives && !has_key_survive(facts->stack))
@@ -608,12 +641,17 @@ json_t *import_plan_make(const struct import_facts *facts, struct errmsg *why)
     EACH_FIELD (root, at(plan, "Roots"))
         plan_root(&p, root.key, root.value);
     stack_paths_apply(moved, at(plan, "Roots"));
+    import_add_identity(bound, facts->project);
+    import_add_identity(moved, facts->project);
+    if (rc == 0 && (!stack_plan_complete_new(bound) || !stack_plan_complete_new(moved)))
+        rc = errmsg_set(why, ERR_INVALID, "the project cannot move until its files are corrected");
     EACH_ITEM (c, at(facts->project, "Containers")) {
         const char *key = text_at(c.value, "Service");
+        const json_int_t number = json_integer_value(json_object_get(counts, key)) + 1;
 
         if (rc == 0 && json_object_get(specs, key) != NULL)
-            rc = plan_container(&p, c.value, json_object_get(seen, key) == NULL, depths);
-        (void)json_object_set_new(seen, key, json_true());
+            rc = plan_container(&p, c.value, number, depths);
+        (void)json_object_set_new(counts, key, json_integer(number));
     }
     return rc < 0 || check_other_users(&p) < 0 ? NULL : json_incref(plan);
 }

@@ -32,6 +32,10 @@ struct import_facts {
 /* Returns owned. NULL: the project cannot move as it is, and `why` says what to do. */
 json_t *import_plan_make(const struct import_facts *facts, struct errmsg *why);
 
+/* Adds what the files do not say: the containers' host names, and "ImageVolumes". Later deploys keep the names and
+ * volumes that a service has. */
+void import_add_identity(json_t *stack, const json_t *project);
+
 /* Appends the plan's "Override" as YAML.  ERR_TOO_LARGE, -ENOMEM */
 NODISCARD int import_plan_write_override(const json_t *plan, struct buf *out);
 

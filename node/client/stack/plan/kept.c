@@ -152,10 +152,12 @@ json_t *stack_look_up_volumes(struct stack_api *api, const struct stack_plan *pl
     json_t *declared = json_array();
 
     EACH_FIELD (c, containers) {
-        json_t *paths = look_up(api, text_at(c.value, "Image"));
+        json_t *paths = json_incref(stack_get(plan->wanted, "ImageVolumes", c.key));
 
+        if (paths == NULL && api != NULL)
+            paths = look_up(api, text_at(c.value, "Image"));
         /* A diff builds nothing, and says so. */
-        if (paths == NULL && stack_get(plan->wanted, "Builds", c.key) == NULL)
+        if (paths == NULL && api != NULL && stack_get(plan->wanted, "Builds", c.key) == NULL)
             (void)stack_report(
                 "warning: %s: cannot find out which volumes the image %s declares, so "
                 "a new one would not be kept; deploy again when the image can be read",

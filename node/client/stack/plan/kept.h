@@ -16,7 +16,7 @@ void stack_share_volumes(const json_t *source, bool is_read_only, json_t *spec);
  * unknown. Adds to plan->notes. False: the error has been printed. */
 bool stack_keep_volumes(struct stack_plan *plan, json_t *spec, const json_t *declared);
 
-/* Asks the cluster for `declared`. Returns owned. */
+/* Asks the cluster for `declared`, unless the stack has "ImageVolumes" for it or `api` is NULL. Returns owned. */
 json_t *stack_look_up_volumes(struct stack_api *api, const struct stack_plan *plan,
                               const json_t *spec);
 

@@ -296,6 +296,18 @@ static bool complete(struct stack_api *api, struct stack_plan *plan, const char 
     return stack_keep_volumes(plan, spec, declared);
 }
 
+bool stack_plan_complete_new(json_t *wanted)
+{
+    json_auto_t *done = json_object(), *notes = json_array();
+    struct stack_plan plan = { .wanted = wanted, .notes = notes };
+
+    EACH_FIELD (s, at(wanted, "services")) {
+        if (!complete(NULL, &plan, s.key, done))
+            return false;
+    }
+    return true;
+}
+
 static bool plan_service(struct stack_api *api, struct stack_plan *plan, const char *name,
                          json_t *spec)
 {

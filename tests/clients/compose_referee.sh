@@ -100,6 +100,9 @@ services:
     ulimits: {nofile: {soft: 500, hard: 600}}
     sysctls: {net.core.somaxconn: 77}
     oom_score_adj: 500
+    mem_limit: 64m
+    pids_limit: 99
+    cpus: 0.5
     extra_hosts: ["mail:192.0.2.7"]
     dns_search: [shop.test]
     dns_opt: ["attempts:3"]
@@ -132,6 +135,8 @@ done
 if [ $(hostname) = fixed ]; then
     $b grep 'open files' /proc/1/limits
     cat /proc/1/oom_score_adj /proc/sys/net/core/somaxconn
+    cd /sys/fs/cgroup
+    if [ -e memory.max ]; then cat memory.max pids.max cpu.max; else cat memory/memory.limit_in_bytes pids/pids.max cpu/cpu.cfs_quota_us; fi
     $b df -k /dev/shm /scratch | $b awk '{print $2, $6}'
     $b grep -Eo 'shop.test|attempts:3' /etc/resolv.conf
     $b awk '/mail/ {print $1, $2}' /etc/hosts

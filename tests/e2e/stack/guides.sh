@@ -144,6 +144,12 @@ cd ..
 guide volumes
 guide_yaml >compose.yaml
 given shoal stack deploy guestbook
+# This file lacks the key. The mirror would stay for its points, and take over in the guide of standby copies.
+ends_mirror() { api 1 GET /cluster/volumes/guestbook_data | holds '.Mirror == null or .Mirror.Points.SetAside != null'; }
+has_no_mirror() { api 1 GET /cluster/volumes/guestbook_data | holds '.Mirror == null'; }
+expect_within 60 ends_mirror
+has_no_mirror || given shoal volume points --free guestbook_data
+expect_within 90 has_no_mirror
 await
 leave_out 4 "needs a lost volume"
 

@@ -73,15 +73,22 @@ static void add_backups(struct listing *t, const json_t *stack)
 /* Also prints each way out, but only once, although several machines may share it. */
 static void print_verdict(const json_t *stack)
 {
+    const char *name = text_at(stack, "Name");
     json_auto_t *texts = json_object();
 
     EACH_ITEM (loss, at(stack, "Losses"))
         (void)json_object_set_new(texts, text_at(loss.value, "Remedy"), json_true());
     (void)json_object_set_new(texts, text_at(stack, "Caveat"), json_true());
     (void)json_object_del(texts, "");
-    printable_printf(stdout, "\n%s %s\n", text_at(stack, "Name"),
-                     survives(stack) ? "survives the loss of any one machine"
-                                     : "depends on a single machine");
+    if (!survives(stack))
+        printable_printf(stdout, "\n%s depends on a single machine\n", name);
+    else if (json_array_size(at(stack, "Unknown")) > 0)
+        printable_printf(
+            stdout, "\nit is not known whether %s would survive the loss of a machine\n", name);
+    else
+        printable_printf(stdout, "\n%s survives the loss of any one machine\n", name);
+    EACH_ITEM (reason, at(stack, "Unknown"))
+        printable_printf(stdout, "    %s\n", text_at(reason.value, ""));
     EACH_FIELD (text, texts)
         printable_printf(stdout, "    %s\n", text.key);
 }

@@ -199,6 +199,37 @@ TEST(test_a_volume_without_a_mirror_holds_back_its_group)
     fields_deinit(&survival_type, &all);
 }
 
+static size_t count_idle(void)
+{
+    struct survival all = rehearse();
+    const size_t count = all.stacks.items[0].unknown.count;
+
+    fields_deinit(&survival_type, &all);
+    return count;
+}
+
+TEST(test_a_service_that_is_not_running_is_named)
+{
+    struct id id;
+
+    stack_begin();
+    id = stack_add_at_once((struct part){ .name = "s" });
+    assert_int_equal(count_idle(), 1);
+    stack_run(1);
+    assert_int_equal(count_idle(), 0);
+    world_report(&t.l.w, world_task(&t.l.w, &id, 1), TASK_FAILED, 1);
+    (void)world_settle(&t.l.w);
+    assert_int_equal(count_idle(), 1);
+    for (int i = 0; i < 20 && world_count(&t.l.w, &id, TASK_RUNNING) == 0; i++)
+        stack_run(1);
+    assert_int_equal(world_count(&t.l.w, &id, TASK_RUNNING), 1);
+    assert_int_equal(count_idle(), 1); /* it may fail again at once */
+    stack_run(6);
+    assert_int_equal(count_idle(), 0);
+    (void)stack_add((struct part){ .name = "nowhere", .task = ON("node.hostname==h9") });
+    assert_int_equal(count_idle(), 1);
+}
+
 TEST(test_plain_volumes_alone_are_no_finding)
 {
     begin_plain();
@@ -476,6 +507,7 @@ int main(void)
         cmocka_unit_test_teardown(test_without_a_quorum_only_what_runs_elsewhere_continues, end),
         cmocka_unit_test_teardown(test_replacements_compete_for_the_room_that_is_left, end),
         cmocka_unit_test_teardown(test_a_volume_without_a_mirror_holds_back_its_group, end),
+        cmocka_unit_test_teardown(test_a_service_that_is_not_running_is_named, end),
         cmocka_unit_test_teardown(test_plain_volumes_alone_are_no_finding, end),
         cmocka_unit_test_teardown(test_a_mirror_that_could_not_take_over_is_an_outage, end),
         cmocka_unit_test_teardown(test_a_rehearsal_without_memory_fails_whole, end),

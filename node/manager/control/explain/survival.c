@@ -34,6 +34,8 @@ FIELDS_DEFINE(stack_survival, STACK_SURVIVAL_FIELDS);
 FIELDS_DEFINE(survival, SURVIVAL_FIELDS);
 
 #define TO_HAVE_QUORUM "have three managers, and bring back those that are down"
+#define STEADY_AFTER \
+    (5 * (wall_ns)NS_PER_S) /* a task of a service that keeps failing runs for a moment too */
 
 /* --- The stacks */
 
@@ -142,6 +144,43 @@ static int compare_backups(const void *a, const void *b)
                   ((const struct stack_backup *)b)->volume);
 }
 
+/* Whether the service should run and has no task that does. The loss of a node seems to cost such a service nothing. */
+static bool is_idle(const struct plan *p, const struct service *s)
+{
+    const struct task *newest = NULL;
+    bool has_failed = false, has_ready = false, has_steady = false;
+    struct store_iter it;
+
+    if (service_is_job(&s->spec) ||
+        (!service_is_global(&s->spec) && service_replicas(&s->spec) == 0))
+        return false;
+    STORE_EACH_OF_SERVICE (&it, p->store, &s->id, t) {
+        const struct node *n = store_node(p->store, &t->node_id);
+        const bool is_ready = task_is_live(t) && task_is_ready(t) && n != NULL && !node_is_down(n);
+
+        has_failed = has_failed || t->status.state == TASK_FAILED;
+        has_ready = has_ready || is_ready;
+        has_steady =
+            has_steady ||
+            (is_ready && p->now.wall - MIN(t->running_since, t->updated_at) >= STEADY_AFTER);
+        if (newest == NULL || t->created_at > newest->created_at)
+            newest = t;
+    }
+    if (newest != NULL && newest->status.state == TASK_COMPLETE)
+        return false; /* it has done its work, and is not to be restarted */
+    return !(has_failed ? has_steady : has_ready);
+}
+
+static void note_idle(struct plan *p, struct stack_survival *stack, const struct service *s)
+{
+    struct errmsg text;
+
+    errmsg_set(&text, 0, "service %s is not running; `shoal service why %s` has the cause",
+               s->spec.name, s->spec.name);
+    if (str_list_append(&stack->unknown, text.text) < 0)
+        p->err = -ENOMEM;
+}
+
 /* Adds what does not depend on the lost node. */
 static void describe_stacks(struct plan *p, struct survival *all)
 {
@@ -156,6 +195,8 @@ static void describe_stacks(struct plan *p, struct survival *all)
         if (exposure_lacks_address(p->store, &s->spec, &caveat) &&
             str_set(&stack->caveat, caveat.text) < 0)
             p->err = -ENOMEM;
+        if (is_idle(p, s))
+            note_idle(p, stack, s);
     }
     STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, v)
         for (size_t i = 0; i < v->services.count && p->err == 0; i++)

@@ -31,13 +31,14 @@ FIELDS_STRUCT(stack_loss, STACK_LOSS_FIELDS);
 FIELDS_STRUCT(stack_backup, STACK_BACKUP_FIELDS);
 
 /* A service outside any stack counts as a stack of its own. */
-#define STACK_SURVIVAL_FIELDS(X, S)                                                               \
-    X(S, 1, STR, ANY, name, "Name", ALWAYS)                                                       \
-    X(S, 2, BOOL, ANY, is_service, "IsService", OPTIONAL)                                         \
-    X(S, 3, BOOL, ANY, is_asked, "Asked", ALWAYS) /* one of its services has the label */         \
-    X(S, 4, LIST, OF(stack_loss, 0), losses, "Losses", ALWAYS)     /* without those of no cost */ \
-    X(S, 5, LIST, OF(stack_backup, 0), backups, "Backups", ALWAYS) /* one for each volume */      \
-    X(S, 6, STR, ANY, caveat, "Caveat", OPTIONAL) /* what the managers cannot judge */
+#define STACK_SURVIVAL_FIELDS(X, S)                                                                \
+    X(S, 1, STR, ANY, name, "Name", ALWAYS)                                                        \
+    X(S, 2, BOOL, ANY, is_service, "IsService", OPTIONAL)                                          \
+    X(S, 3, BOOL, ANY, is_asked, "Asked", ALWAYS) /* one of its services has the label */          \
+    X(S, 4, LIST, OF(stack_loss, 0), losses, "Losses", ALWAYS)     /* without those of no cost */  \
+    X(S, 5, LIST, OF(stack_backup, 0), backups, "Backups", ALWAYS) /* one for each volume */       \
+    X(S, 6, STR, ANY, caveat, "Caveat", OPTIONAL)             /* what the managers cannot judge */ \
+    X(S, 7, LIST_STR, COUNT(0), unknown, "Unknown", OPTIONAL) /* why the rehearsal proves nothing */
 FIELDS_STRUCT(stack_survival, STACK_SURVIVAL_FIELDS);
 
 #define SURVIVAL_FIELDS(X, S)                           \

@@ -46,6 +46,9 @@ json_t *stack_paths_decide(const struct path_planner *p);
 /* Replaces the binds of the roots by their volumes, and lists them with their present "Image" in the label of each container. */
 void stack_paths_apply(json_t *stack, const json_t *roots);
 
+/* Whether files of the project are put into that volume of a stack that has been rewritten. */
+bool stack_paths_fill(const json_t *stack, const char *volume);
+
 /* Returns owned: the line of a plan that says what becomes of a root. */
 json_t *stack_paths_describe(const json_t *root);
 

@@ -105,3 +105,35 @@ void stack_paths_apply(json_t *stack, const json_t *roots)
         stack_put_sidecars(s.value, sidecars);
     }
 }
+
+static bool container_fills(const json_t *container, const char *volume)
+{
+    json_auto_t *entries =
+        json_loads(text_at(stack_get(container, "Labels", LABEL_FILES), ""), 0, NULL);
+
+    EACH_ITEM (m, at(container, "Mounts")) {
+        if (!text_is(m.value, "Source", volume))
+            continue;
+        EACH_ITEM (e, entries) {
+            if (json_equal(at(e.value, "Target"), at(m.value, "Target")) &&
+                at(e.value, "Image") != NULL)
+                return true;
+        }
+    }
+    return false;
+}
+
+bool stack_paths_fill(const json_t *stack, const char *volume)
+{
+    EACH_FIELD (s, at(stack, "services")) {
+        json_auto_t *sidecars = stack_get_sidecars(s.value);
+
+        if (container_fills(at(s.value, STACK_CONTAINER), volume))
+            return true;
+        EACH_ITEM (sidecar, sidecars) {
+            if (container_fills(at(sidecar.value, "ContainerSpec"), volume))
+                return true;
+        }
+    }
+    return false;
+}

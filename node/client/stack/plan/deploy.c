@@ -8,6 +8,7 @@
 #include "base/sys/clock.h"
 #include "node/client/cli/client/wait.h"
 #include "node/client/cli/output/printable.h"
+#include "node/client/stack/file/paths.h"
 #include "node/client/stack/plan/progress.h"
 #include "node/client/stack/plan/warnings.h"
 
@@ -214,6 +215,8 @@ static void print_answer(const struct stack_plan *plan, const json_t *answer, js
         const char *name = text_at(v.value, "Name"), *node = text_at(v.value, "Node");
         const bool is_per_node = json_is_true(at(v.value, "PerNode"));
 
+        if (stack_paths_fill(plan->wanted, name))
+            continue; /* the line of its path has named it */
         printable_printf(stdout, "+ volume %s (new, empty, on %s)\n", name,
                          str_or(node, is_per_node ? "each node that gets a task"
                                                   : "the node that gets its task"));

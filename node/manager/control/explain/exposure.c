@@ -40,6 +40,12 @@ static const char *bound_path(const struct mount *m)
                                                                        : NULL;
 }
 
+/* The client of such a service can send a path's files, and warns of each bind that it leaves. */
+static bool is_read_as_compose(const struct service *s)
+{
+    return str_map_get(&s->spec.labels, LABEL_STACK_READING) != NULL;
+}
+
 /* Returns whether the mount keeps data on the task's node that no mirror can cover, and then describes it. */
 static bool describe_mount(struct plan *p, const struct service *s, const struct mount *m,
                            struct errmsg *reason, struct errmsg *remedy)
@@ -50,7 +56,11 @@ static bool describe_mount(struct plan *p, const struct service *s, const struct
         return false;
     if (path != NULL) {
         errmsg_set(reason, 0, "service %s writes to the host's path %.300s", s->spec.name, path);
-        errmsg_set(remedy, 0, "use a named volume, or add `:ro` if the service only reads there");
+        if (m->type == MOUNT_BIND && is_read_as_compose(s))
+            errmsg_set(remedy, 0, "add `paths: {\"%.300s\": data}` to x-shoal", path);
+        else
+            errmsg_set(remedy, 0,
+                       "use a named volume, or add `:ro` if the service only reads there");
     } else if (m->type == MOUNT_VOLUME && str_is_empty(m->source)) {
         errmsg_set(reason, 0, "service %s has an anonymous volume at %.300s", s->spec.name,
                    str_or_empty(m->target));
@@ -68,8 +78,8 @@ static bool describe_mount(struct plan *p, const struct service *s, const struct
 
 /* Calls describe_mount() for the mounts of all containers, beginning with the mount of number *next, until one
  * keeps such data. Returns false if none is left. */
-static bool describe_next_mount(struct plan *p, const struct service *s, size_t *next,
-                                struct errmsg *reason, struct errmsg *remedy)
+static bool describe_next_mount(struct plan *p, const struct service *s, bool skips_binds,
+                                size_t *next, struct errmsg *reason, struct errmsg *remedy)
 {
     struct sidecar_list sidecars;
     bool is_found = false;
@@ -85,7 +95,8 @@ static bool describe_next_mount(struct plan *p, const struct service *s, size_t 
                                               : &sidecars.items[i - 1].container.mounts;
 
         for (size_t k = 0; k < mounts->count && !is_found; k++)
-            is_found = number++ >= *next && describe_mount(p, s, &mounts->items[k], reason, remedy);
+            is_found = number++ >= *next && !(skips_binds && mounts->items[k].type == MOUNT_BIND) &&
+                       describe_mount(p, s, &mounts->items[k], reason, remedy);
     }
     sidecars_clear(&sidecars);
     *next = number;
@@ -113,7 +124,7 @@ bool exposure_of_task(struct plan *p, const struct service *s, const struct task
         errmsg_set(remedy, 0, "%s", w->is_shared || v == NULL ? TO_MIRROR : TO_JOIN_HOLDER);
         return true;
     }
-    return describe_next_mount(p, s, &(size_t){ 0 }, reason, remedy);
+    return describe_next_mount(p, s, false, &(size_t){ 0 }, reason, remedy);
 }
 
 /* --- Ports */
@@ -352,7 +363,8 @@ int exposure_warn(const struct store *store, const struct service_spec *spec, st
     warn_of_mixup(&p, spec, out);
     if (is_to_survive && service_is_global(spec))
         warn_of_global_readers(&p, &s, out);
-    while (is_to_survive && describe_next_mount(&p, &s, &next, &reason, &remedy))
+    while (is_to_survive &&
+           describe_next_mount(&p, &s, is_read_as_compose(&s), &next, &reason, &remedy))
         warn(&p, out, "data would not survive the loss of its machine: %.500s; %.300s", reason.text,
              remedy.text);
     /* With a single node, the warning about the cluster says it for all services. */

@@ -12,6 +12,7 @@
 #include "base/time/time_text.h"
 
 #define DIGITS    "0123456789"
+#define SPACES    " \t\r\n"
 #define DATE_LEN  10 /* "2026-12-31" */
 #define SECOND_NS ((wall_ns)NS_PER_S)
 #define MINUTE_NS (60 * SECOND_NS)
@@ -200,6 +201,37 @@ static bool read_compact(const char *t, wall_ns *out)
     return time_parse(slice_of_str(text), out) == 0 && *out > 0;
 }
 
+/* "Thu Dec 31 14:06:00 CET 2026" as `date` prints it, also with the day before the month or the year before
+ * the zone, as PostgreSQL and mail headers have them. */
+static bool read_with_names(const char *text, wall_ns *out)
+{
+    static const char months[] = "Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec ";
+    char month[5] = "", day[3] = "", year[5] = "", rest[48] = "", iso[80];
+    const char *at = text + strcspn(text, " "), *found;
+
+    while (*(at += strspn(at, " ")) != '\0') {
+        const size_t len = strcspn(at, " "), digits = strspn(at, DIGITS), used = strlen(rest);
+
+        if (len == digits && len <= 2 && day[0] == '\0')
+            (void)snprintf(day, sizeof(day), "%s%.*s", len == 1 ? "0" : "", (int)len, at);
+        else if (len == digits && len == 4 && year[0] == '\0')
+            (void)snprintf(year, sizeof(year), "%.4s", at);
+        else if (len == 3 && month[0] == '\0')
+            (void)snprintf(month, sizeof(month), "%.3s ", at);
+        else if (used + len + 2 <= sizeof(rest))
+            (void)snprintf(rest + used, sizeof(rest) - used, " %.*s", (int)len, at);
+        else
+            return false;
+        at += len;
+    }
+    if (month[0] == '\0' || rest[0] == '\0' || day[0] == '\0' || year[0] == '\0' ||
+        (found = strstr(months, month)) == NULL)
+        return false;
+    (void)snprintf(iso, sizeof(iso), "%s-%02d-%s%s", year, (int)(found - months) / 4 + 1, day,
+                   rest);
+    return read_date_and_time(iso, out);
+}
+
 /* --- Ages */
 
 /* Reads "1h30m", "2min" or "3 hours", with or without " ago". */
@@ -227,8 +259,24 @@ static bool read_age(const char *text, int64_t *out)
     return false;
 }
 
-bool moment_read(const char *text, wall_ns now, wall_ns *out)
+/* A time that was copied from a table has spaces around it. A text that is too long for any time becomes empty. */
+static struct moment_text trimmed(const char *text)
 {
+    const char *start = text + strspn(text, SPACES);
+    struct moment_text result = { "" };
+    size_t len = strlen(start);
+
+    while (len > 0 && strchr(SPACES, start[len - 1]) != NULL)
+        len--;
+    if (len < sizeof(result.text))
+        memcpy(result.text, start, len);
+    return result;
+}
+
+bool moment_read(const char *given, wall_ns now, wall_ns *out)
+{
+    const struct moment_text plain = trimmed(given);
+    const char *text = plain.text;
     int64_t age;
 
     if (time_parse(slice_of_str(text), out) == 0)
@@ -242,7 +290,8 @@ bool moment_read(const char *text, wall_ns now, wall_ns *out)
     if (strlen(text) > DATE_LEN && text[4] == '-' &&
         (text[DATE_LEN] == ' ' || text[DATE_LEN] == 'T'))
         return read_date_and_time(text, out);
-    return read_compact(text, out) || read_time_of_day(text, now, out);
+    return read_compact(text, out) || read_with_names(text, out) ||
+           read_time_of_day(text, now, out);
 }
 
 struct moment_text moment_for_api(const char *text, wall_ns now)
@@ -255,7 +304,7 @@ struct moment_text moment_for_api(const char *text, wall_ns now)
     /* An age stays one, because the node's clock may differ. */
     if (parse_real(text, 0, 9e9, &seconds) || !moment_read(text, now, &time))
         (void)snprintf(result.text, sizeof(result.text), "%s", text);
-    else if (read_age(text, &age))
+    else if (read_age(trimmed(text).text, &age))
         duration_format(age, result.text);
     else
         time_format(time, result.text);

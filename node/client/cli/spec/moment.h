@@ -11,7 +11,7 @@
 
 /* Reads MOMENT_FORMS, also with decimals, am or pm, and an offset or the name of a zone, as logs have them. A time of
  * day means the last such time up to `now`. */
-bool moment_read(const char *text, wall_ns now, wall_ns *out);
+bool moment_read(const char *given, wall_ns now, wall_ns *out);
 
 /* "2026-12-31 14:06:00 CET" */
 struct moment_text {

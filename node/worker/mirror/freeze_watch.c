@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
+#include <syslog.h>
 
 #include "base/sys/file.h"
 #include "base/text/scan.h"
@@ -78,6 +79,9 @@ void freeze_watch_release(int image, const char *target)
     if (stat(target, &volume) < 0)
         return;
     s.volume = volume.st_dev;
-    if (dir_each("/proc", visit_process, &s) == 0 && s.has_found)
-        (void)ioctl(image, FITHAW, 0); /* fails if that file system is not frozen */
+    /* The thaw fails if that file system is not frozen. This process outlives the daemon, so it has no other log. */
+    if (dir_each("/proc", visit_process, &s) == 0 && s.has_found && ioctl(image, FITHAW, 0) == 0)
+        syslog(LOG_DAEMON | LOG_WARNING,
+               "thawed the disk below %s, because a freeze of that volume was waiting for it",
+               target);
 }

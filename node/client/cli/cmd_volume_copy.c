@@ -495,7 +495,8 @@ const struct command volume_copy_commands[] = {
       .run = run_failover },
     { .name = "volume adopt",
       .usage = "VOLUME",
-      .help = "use a copy that a node has kept as the volume's data; the present data is kept "
+      .help = "use a copy that a node has kept, or what `volume rm` has set aside, as the volume's "
+              "data; the present data is kept "
               "under another name",
       .options = adopt_options,
       .min_args = 1,

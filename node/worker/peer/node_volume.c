@@ -69,7 +69,7 @@ int node_volume_serve(const struct peer_call *call)
 
     if (q->removes) {
         log_info("volumes", "manager %s asks to remove volume %s", call->from->text, q->name);
-        if (kept_name_of(q->name).how == KEPT_NOT)
+        if (kept_name_of(q->name).how != KEPT_REMOVED)
             set_aside(call, q->name);
         else /* it was set aside before */
             runtime_volume_remove(call->server->runtime, q->name, on_removed, call->reply);

@@ -47,7 +47,7 @@ NODISCARD int mirror_discard(struct copy *c);
 /* Whether a user has removed the volume while this copy was mounted. */
 bool mirror_is_removed(const struct copy *c);
 /* As mirror_extract(), for such a copy. The directory in staging gets the file MIRROR_REMOVED too. If the
- * files do not fit on the disk, or could not be copied for a day, the image is only deleted. */
+ * files cannot be copied, the image stays for the next attempt, until a day has passed or the disk is full. */
 NODISCARD int mirror_extract_removed(struct copy *c);
 
 /* mirror_losses.c. Fills in `lost_files`, with a placeholder while a child process looks for the names. */

@@ -462,7 +462,9 @@ int mirror_extract_removed(struct copy *c)
                           FILE_SYNCED);
     if (rc == 0)
         rc = mirror_extract(c, /*is_orphan=*/true);
-    if (rc == 0 || c->job.is_cancelled || (rc != -ENOSPC && !has_removal_expired(c)))
+    if (rc == 0 || c->job.is_cancelled ||
+        (!has_removal_expired(c) &&
+         reserve_has_room(mirror_dir(c).text, 1, &c->copier->cfg.min_free)))
         return rc;
     log_warn("volumes", "the data of the removed volume %s cannot be set aside, and is deleted: %s",
              staging_name(mirror_dir(c).text).text, str_or(c->job.errmsg.text, err_text(rc)));

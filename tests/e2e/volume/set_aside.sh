@@ -105,10 +105,10 @@ expect_exit 0 shoal 1 volume adopt "$aside"
 expect_exit 0 deploy 8
 expect_within 60 table_is last
 
-say "-- if they do not fit on the disk, the image is deleted all the same"
+say "-- if they do not fit on the disk, the image stays until the disk is full"
 leave_free() { # HOST MEGABYTES
     sync -f "$WORK/$1/state"
-    fallocate -l $(($(df -m --output=avail "$WORK/$1/state" | tail -n 1) - $2))M "$WORK/$1/state/filler"
+    fallocate -l $(($(df -m --output=avail "$WORK/$1/state" | tail -n 1) - $2))M "$WORK/$1/state/filler$2"
 }
 expect_exit 0 deploy 9 "$key"
 expect_within 60 in_db 'busybox dd if=/dev/urandom of=/data/large bs=1M count=40 conv=fsync'
@@ -116,10 +116,13 @@ holder=$(holder_of shop_data 1)
 expect_exit 0 shoal 1 stack rm shop
 expect_within 60 is_unused shop_data
 leave_free "$holder" 60
-expect_success 'do not fit' shoal 1 volume rm shop_data
+expect_success 'waits for room' shoal 1 volume rm shop_data
+expect_within 60 grep -q 'stays there: its disk has no room' "$WORK/$holder/log"
+expect_exit 1 has_no_images "$holder"
+leave_free "$holder" 25
 for i in 1 2; do expect_within 60 has_no_images $i; done
 expect_absent shop_data.removed- ls "$(volumes_of "$holder")"
-rm "$WORK/$holder/state/filler"
+rm "$WORK/$holder/state/"filler*
 
 say "-- a volume of another node is set aside with its labels, and a prune spares it"
 make_on_h2() { # NAME

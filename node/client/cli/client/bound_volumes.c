@@ -172,7 +172,7 @@ static void tell_of_aside(struct invocation *in, const char *volume, const char 
     if (a.is_missing)
         (void)fputs(
             "shoal: `shoal volume ls --cluster` will list it once its files are copied, unless it "
-            "has none, or they do not fit on its node's disk\n",
+            "has none. The copy waits for room on its node's disk\n",
             stderr);
 }
 

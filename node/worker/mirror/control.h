@@ -29,11 +29,12 @@ enum { MIRROR_LISTENER_FD = 3, MIRROR_IMAGE_FD, MIRROR_STATE_FD };
     E(MIRROR_MARK, 8, "mark")     /* a point, at the `mark_at` of its command */
 FIELDS_ENUM(mirror_packet_kind, MIRROR_PACKET_KIND_LIST);
 
-#define MIRROR_PACKET_FIELDS(X, S)                           \
-    X(S, 1, ENUM, mirror_packet_kind, kind, NULL, OPTIONAL)  \
-    X(S, 2, STRUCT, mirror_command, command, NULL, OPTIONAL) \
-    X(S, 3, STRUCT, mirror_status, status, NULL, OPTIONAL)   \
-    X(S, 4, BOOL, ANY, is_disk_low, NULL, OPTIONAL) /* with a command */
+#define MIRROR_PACKET_FIELDS(X, S)                                       \
+    X(S, 1, ENUM, mirror_packet_kind, kind, NULL, OPTIONAL)              \
+    X(S, 2, STRUCT, mirror_command, command, NULL, OPTIONAL)             \
+    X(S, 3, STRUCT, mirror_status, status, NULL, OPTIONAL)               \
+    X(S, 4, BOOL, ANY, is_disk_low, NULL, OPTIONAL) /* with a command */ \
+    X(S, 5, STR, LEN(64), release, NULL, OPTIONAL) /* of the process, with a status; since 0.15.0 */
 FIELDS_STRUCT(mirror_packet, MIRROR_PACKET_FIELDS);
 
 /* Starts `shoal-mirror VERB` for the copy in `dir`, with its open image and its socket. */

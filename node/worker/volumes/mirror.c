@@ -22,6 +22,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/sys/clock.h"
+#include "base/version.h"
 #include "node/worker/mirror/control.h"
 #include "node/worker/mirror/ext4.h"
 #include "node/worker/mirror/image.h"
@@ -45,7 +46,7 @@ struct watch {
     struct mirror_status status;
     struct errmsg error, room_error;
     mono_ns retry_at, fetch_at;
-    bool has_mount, has_ended_old_process, has_tried_room;
+    bool has_mount, is_of_other_release, has_ended_old_process, has_tried_room;
 };
 
 static const struct mirror_copy *own_copy(const struct watch *w)
@@ -162,6 +163,7 @@ static int exchange(struct watch *w)
             break;
         is_answer = packet.kind == MIRROR_STATUS;
         w->status = packet.status;
+        w->is_of_other_release = strcmp(str_or_empty(packet.release), shoal_version) != 0;
         fd_close(fd);
         fields_deinit(&mirror_packet_type, &packet);
     }
@@ -238,7 +240,7 @@ static int ask(struct watch *w)
     /* A process outlives the upgrade of its daemon. One without a mount is replaced at once, which
      * the holder sees as a short break of the connection. During a move, a new process would ask for
      * an epoch, and so take the mirror out of the set. */
-    if (w->status.protocol < REPLICA_PROTOCOL && !w->status.is_attached && !w->command->unmounts &&
+    if (w->is_of_other_release && !w->status.is_attached && !w->command->unmounts &&
         !w->has_ended_old_process) {
         w->has_ended_old_process = true;
         return replace_process(w);

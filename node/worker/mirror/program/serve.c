@@ -20,6 +20,8 @@
 #include "base/sys/clock.h"
 #include "base/sys/file.h"
 #include "base/sys/socket.h"
+#include "base/unconst.h"
+#include "base/version.h"
 #include "node/worker/mirror/control.h"
 #include "node/worker/mirror/image.h"
 #include "node/worker/mirror/point_files.h"
@@ -234,8 +236,10 @@ static void inform(struct client *c)
         s.comparison == c->told.comparison && s.points.current == c->told.points.current)
         return;
     IGNORE(mirror_control_send(
-        c->fd, &(struct mirror_packet){ .kind = c->has_asked ? MIRROR_STATUS : MIRROR_CHANGED,
-                                        .status = s })); /* if this fails, the daemon asks again */
+        c->fd, &(struct mirror_packet){
+                   .kind = c->has_asked ? MIRROR_STATUS : MIRROR_CHANGED,
+                   .status = s,
+                   .release = unconst(shoal_version) })); /* if this fails, the daemon asks again */
     *c = (struct client){ .fd = c->fd, .is_watching = c->has_asked, .told = s };
 }
 

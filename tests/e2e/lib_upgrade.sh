@@ -138,12 +138,12 @@ start_ledger() { # HOST NOTES: the folder of the notes, by its path on the hosts
             echo $row >>/data/rows; busybox sync /data/rows /data; echo $row >>/notes/rows; sleep 0.1
         done'
     expect_within 90 has_more_rows_than 0
-    ! is_since_0_14 || take_point
 }
 
 # The file "past" has one text at the time $POINT, and another afterwards.
 write_past() { expect_exit 0 shoal 1 exec ledger.1 sh -c "echo $1 >/data/past; busybox sync /data/past /data"; } # TEXT
 take_point() {
+    is_since_0_14 || return 0
     write_past released
     expect_exit 0 shoal 1 service update --volume-rewind 24h ledger
     expect_match_within 60 'can go back to' shoal 1 volume status ledger
@@ -317,6 +317,7 @@ start_mirrored_ledger() {
     start_ledger 4 /var/lib/shoal/notes
     allow_ledger_on 2
     expect_ledger_mirrored_on 2
+    take_point # only now, or the mirror would lack it
     CONTAINERS=$(sort -u - <(containers 4) <<<"$CONTAINERS")
 }
 
@@ -465,7 +466,10 @@ store_formats_of_0_13() {
     expect_exit 0 shoal 1 service create -d --name once --restart-condition none web:1 sh -c 'exit 7'
     expect_within 60 grep -qa 'exited with 7' "$WORK/1/state/history"
     expect_exit 0 shoal 1 service rm once # so that only the file of the history has the notice
-    if can_mirror; then start_ledger 1 "$WORK/1/state/notes"; fi
+    if can_mirror; then
+        start_ledger 1 "$WORK/1/state/notes"
+        take_point
+    fi
 }
 
 # Checks the signature of a task's token with the public key that the release has published.

@@ -101,8 +101,10 @@ static int digest_file(int path_fd, struct digest_state *state)
     return rc;
 }
 
-/* Sets *out to the digest of a file's content or of a link's target, and to "" for anything else.  -ENOENT */
-static int digest_entry(int dir, const char *name, struct stat *out_st, struct digest *out)
+/* Sets *out to the digest of a file's content or of a link's target, and to "" for anything else. The path counts too,
+ * because the attribute of a file that the application renames moves with it.  -ENOENT */
+static int digest_entry(const struct walk *w, int dir, const char *name, struct stat *out_st,
+                        struct digest *out)
 {
     const int fd = openat(dir, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
     struct digest_state state;
@@ -111,6 +113,7 @@ static int digest_entry(int dir, const char *name, struct stat *out_st, struct d
 
     *out = (struct digest){ "" };
     digest_begin(&state);
+    digest_add_part(&state, slice_of_str(w->path));
     if (rc == 0 && S_ISREG(out_st->st_mode)) {
         rc = digest_file(fd, &state);
         *out = digest_end(&state);
@@ -223,11 +226,11 @@ static int update_file(const struct level *l, const char *from_name, const char 
     const struct digest sent = sent_digest(l->to, to_name);
     struct stat next_st = { 0 }, now_st = { 0 };
     struct digest next, now;
-    int rc = digest_entry(l->from, from_name, &next_st, &next);
+    int rc = digest_entry(l->w, l->from, from_name, &next_st, &next);
 
     if (rc < 0)
         return rc;
-    rc = l->w->is_first ? -ENOENT : digest_entry(l->to, to_name, &now_st, &now);
+    rc = l->w->is_first ? -ENOENT : digest_entry(l->w, l->to, to_name, &now_st, &now);
     if (rc < 0)
         return rc == -ENOENT ? install(l, from_name, to_name, with_new_owner(l->w, next_st), &next)
                              : rc;
@@ -301,9 +304,9 @@ static int check_pristine(const struct level *l, const char *name)
         return 0;
     if (S_ISDIR(st.st_mode))
         return descend(l, name);
-    l->w->is_pristine = sent.text[0] == '\0'
-                            ? st.st_size == 0
-                            : digest_entry(l->to, name, &st, &now) == 0 && is_same(&now, &sent);
+    l->w->is_pristine = sent.text[0] == '\0' ? st.st_size == 0
+                                             : digest_entry(l->w, l->to, name, &st, &now) == 0 &&
+                                                   is_same(&now, &sent);
     return 0;
 }
 

@@ -21,15 +21,17 @@
       "settings") /* each new image updates what the application has not changed */
 FIELDS_ENUM(project_file_use, PROJECT_FILE_USE_LIST);
 
-#define PROJECT_FILE_FIELDS(X, S)                                                      \
-    X(S, 1, STR, LEN(1, OBJECT_TEXT_LEN_MAX), target, "Target", REQUIRED)              \
-    X(S, 2, STR, LEN(1, OBJECT_TEXT_LEN_MAX), path, "Path",                            \
-      REQUIRED) /* in the project, such as "./data" */                                 \
-    X(S, 3, ENUM, project_file_use, use, "Use", ALWAYS)                                \
-    X(S, 4, STR, LEN(OBJECT_TEXT_LEN_MAX), image, "Image", OPTIONAL)                   \
-    X(S, 5, STR, LEN(255), name, "Name",                                               \
-      OPTIONAL) /* of a single file in the volume; "": the path is the whole volume */ \
-    X(S, 6, U64, ANY, bytes, "Bytes", OPTIONAL) /* that the volume must hold at first */
+#define PROJECT_FILE_FIELDS(X, S)                                                        \
+    X(S, 1, STR, LEN(1, OBJECT_TEXT_LEN_MAX), target, "Target", REQUIRED)                \
+    X(S, 2, STR, LEN(1, OBJECT_TEXT_LEN_MAX), path, "Path",                              \
+      REQUIRED) /* in the project, such as "./data" */                                   \
+    X(S, 3, ENUM, project_file_use, use, "Use", ALWAYS)                                  \
+    X(S, 4, STR, LEN(OBJECT_TEXT_LEN_MAX), image, "Image", OPTIONAL)                     \
+    X(S, 5, STR, LEN(255), name, "Name",                                                 \
+      OPTIONAL) /* of a single file in the volume; "": the path is the whole volume */   \
+    X(S, 6, U64, ANY, bytes, "Bytes", OPTIONAL) /* that the volume must hold at first */ \
+    X(S, 7, BOOL, ANY, has_files, "HasFiles",                                            \
+      OPTIONAL) /* the image has any whose name has no leading dot */
 FIELDS_STRUCT(project_file, PROJECT_FILE_FIELDS);
 
 /* The caller owns *out: project_files_clear(). It is empty without the label, and after an error. `c` may be NULL.

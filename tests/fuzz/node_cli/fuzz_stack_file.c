@@ -25,7 +25,7 @@ static void warn(UNUSED void *ctx, const char *text)
           strlen(text) > 600); /* it has a place, unless that was cut */
 }
 
-static struct path_facts look(const char *path)
+static struct path_facts look(const char *path, UNUSED const json_t *skipped)
 {
     return (struct path_facts){ .kind = strchr(path, '.') != NULL ? PATH_FILE : PATH_FOLDER,
                                 .file_count = 1 };

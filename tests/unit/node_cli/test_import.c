@@ -58,7 +58,7 @@ static void keep_quiet(UNUSED void *ctx, UNUSED const char *text)
 {
 }
 
-static struct path_facts look(const char *path)
+static struct path_facts look(const char *path, UNUSED const json_t *skipped)
 {
     if (strcmp(path, "/app/motd") == 0)
         return (struct path_facts){ PATH_FILE, 10, 1, false };
@@ -171,7 +171,7 @@ TEST(test_data_is_copied_or_its_service_stays)
           BIND("/app/up", "/up") "," BIND("/app/up/a", "/a"), "Copies",
           "[{'From':'/app/up','What':'./up','Volume':'s_up_dir'}]" },
         { "settings that can be written", WEB("volumes: ['./motd:/m']"), BIND("/app/motd", "/m"),
-          "Copies", "[{'From':'/app/motd','What':'./motd','Volume':'s_web_files','Name':'motd'}]" },
+          "Copies", "[{'From':'/app/motd','What':'./motd','Volume':'s_files','Name':'motd'}]" },
         { "are sent too", WEB("volumes: ['./motd:/m']"), BIND("/app/motd", "/m"), "Roots.@.Sends",
           "true" },
         { "unless the application has written them", WEB("volumes: ['./keys:/k']"),

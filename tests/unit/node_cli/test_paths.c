@@ -26,7 +26,7 @@ struct row {
 
 static const struct path_facts *all_paths; /* NULL: a path's name says what it is */
 
-static struct path_facts look(const char *path)
+static struct path_facts look(const char *path, const json_t *skipped)
 {
     const char *name = strrchr(path, '/');
 
@@ -41,7 +41,10 @@ static struct path_facts look(const char *path)
                                          : strstr(name, "large") != NULL ? GIB
                                                                          : KIB,
                                 .file_count = strstr(name, "empty") == NULL,
-                                .has_binary = strstr(name, "binary") != NULL };
+                                .has_binary =
+                                    strstr(name, "binary") != NULL ||
+                                    (strcmp(name, "/tree") == 0 &&
+                                     json_object_get(skipped, "/srv/app/tree/binary") == NULL) };
 }
 
 static int read_file(void *text, const char *path, struct buf *out)
@@ -142,21 +145,33 @@ TEST(test_each_path_gets_a_use_at_the_first_deploy)
           "/a=s_binary_dir,data! /b=s_large_dir,data! " },
         { "the name or the target says data",
           .file = WEB("'./my-Uploads:/a', './b:/app/data/', './c:/var/lib/c'"),
-          "/a=s_my-Uploads_dir,data! /app/data/=s_b_dir,data! /var/lib/c=s_c_dir,data! " },
+          "/a=s_my-Uploads-ef59bd_dir,data! /app/data/=s_b_dir,data! /var/lib/c=s_c_dir,data! " },
         { "a part of a word does not", .file = WEB("'./initdb:/a', './data/conf:/login'"),
           "/a=s_initdb_dir,settings! /login=s_data-conf_dir,settings! " },
         { "what is only read needs no volume",
           .file = WEB("'./a.conf:/a:ro', './binary:/b:ro', './missing:/c:ro'"),
           "/a=image,read-only! /b=image,read-only! /c=image,read-only! " },
-        { "a service's files share a volume",
+        { "a folder's files share a volume",
           .file = WEB("'./a.sql:/a', './x/a.sql:/b', './binary.db:/c'"),
-          "/a=s_web_files/a.sql,settings! /b=s_web_files/a.sql2,settings! "
-          "/c=s_web_files/binary.db,data! " },
+          "/a=s_files/a.sql,settings! /b=s_x_files/a.sql,settings! "
+          "/c=s_files/binary.db,data! " },
         { "services share a path", .file = BOTH("'./data:/a:ro'", "'./data/:/b'"),
           "/a=s_data_dir,data,ro! /b=s_data_dir,data! " },
         { "a path inside another shares its files",
           .file = BOTH("'./data/x/y:/a', './data/z.txt:/z:ro'", "'./data:/b'"),
-          "/a=s_data_dir/x/y,data! /z=s_data_dir/z.txt,data,ro! /b=s_data_dir,data! " },
+          "/a=s_data_dir/x/y,data! /z=s_data_dir/z.txt,data,ro! /b=s_data_dir,data! ",
+          "./data/z.txt is a part of the data in ./data" },
+        { "data inside settings is a root, and does not make them data",
+          .file = BOTH("'./tree:/a'", "'./tree/binary:/b'"),
+          "/a=s_tree_dir,settings! /a/binary=s_tree-binary_dir,data! /b=s_tree-binary_dir,data! " },
+        { "also if it comes first", .file = BOTH("'./tree/binary:/b'", "'./tree:/a'"),
+          "/b=s_tree-binary_dir,data! /a=s_tree_dir,settings! /a/binary=s_tree-binary_dir,data! " },
+        { "a folder of scripts is settings", .file = WEB("'./db:/init.d'"),
+          "/init.d=s_db_dir,settings! " },
+        { "two spellings are one path", .file = WEB("'./data:/a', '/srv//app/data/:/b'"),
+          "/a=s_data_dir,data! /b=s_data_dir,data! " },
+        { "a name does not depend on other paths", .file = WEB("'./a-b:/b'"),
+          "/b=s_a-b-fb4f2a_dir,settings! " },
         { "a reader of the outer folder sees the inner volume",
           .file = BOTH("'.:/all:ro'", "'./data:/b'"),
           "/all=image,read-only! /all/data=s_data_dir,data,ro! /b=s_data_dir,data! " },
@@ -164,9 +179,9 @@ TEST(test_each_path_gets_a_use_at_the_first_deploy)
           "/a=s_data_dir,data! /b=s_data2_dir,data! " },
         { "names stay apart",
           .file = WEB("'./a/b:/a', './a-b:/b', './c:/c'") "volumes: {c_dir: {}}",
-          "/a=s_a-b_dir,settings! /b=s_a-b_dir2,settings! /c=s_c_dir2,settings! " },
+          "/a=s_a-b_dir,settings! /b=s_a-b-fb4f2a_dir,settings! /c=s_c_dir2,settings! " },
         { "absolute and parent paths", .file = WEB("'/srv/app/data:/a', '../data:/b'"),
-          "/a=s_data_dir,data! /b=s_data_dir2,data! " },
+          "/a=s_data_dir,data! /b=s_data-603015_dir,data! " },
         { "a sidecar",
           .file = "services: {web: {image: i}, side: {image: i, network_mode: 'service:web', "
                   "volumes: ['./data:/a']}}",
@@ -181,7 +196,8 @@ TEST(test_each_path_gets_a_use_at_the_first_deploy)
         { "settings decide",
           .file = WEB("'/missing:/a', '/media:/b', './c:/c', './data:/d', './e:/e:ro'")
               SETTING("/missing: data, /media: bind, ./c: bind, ./data: settings, ./e: data"),
-          "/a=s_missing_dir,data /d=s_data_dir,settings! /e=s_e_dir,data,ro! /b=bind /c=bind " },
+          "/a=s_missing-1960d6_dir,data /d=s_data_dir,settings! /e=s_e_dir,data,ro! /b=bind "
+          "/c=bind " },
         { "a setting makes an inner root",
           .file = WEB("'./data:/a', './data/conf:/b'") SETTING("./data/conf: settings"),
           "/a=s_data_dir,data! /a/conf=s_data-conf_dir,settings! /b=s_data-conf_dir,settings! " },
@@ -203,10 +219,23 @@ TEST(test_a_later_deploy_keeps_the_data_and_sends_the_settings)
         { "however large it has become", .earlier = WEB("'./data:/a'"), WEB("'./data:/a'"),
           "/a=s_data_dir,data ", .later = { PATH_FOLDER, PATH_BYTES_MAX + 1, 1, true } },
         { "data does not turn into settings", .earlier = WEB("'./missing:/a'"),
-          WEB("'./missing:/a'"), "/a=s_missing_dir,data ", .later = { PATH_FOLDER, 1, 1, false } },
+          WEB("'./missing:/a'"), "/a=s_missing_dir,data ", "it was missing at the first deploy",
+          .later = { PATH_FOLDER, 1, 1, false } },
+        { "a missing path that turns out to be a file is sent", .earlier = WEB("'./missing:/a'"),
+          WEB("'./missing:/a'"), "/a=s_files/missing,settings! ", "no longer sees",
+          .later = { PATH_FILE, 1, 1, false } },
+        { "a checkout with an empty folder keeps the files", .earlier = WEB("'./certs:/a:ro'"),
+          WEB("'./certs:/a:ro'"), "/a=image,read-only ", "./certs is empty here",
+          .later = { PATH_FOLDER, 1, 0, false } },
+        { "a folder that was always empty is no loss", .earlier = WEB("'./empty:/a:ro'"),
+          WEB("'./empty:/a:ro'"), "/a=image,read-only! " },
+        { "a setting takes a file out of data", .earlier = WEB("'./data:/a'"),
+          WEB("'./data:/a', './data/n.conf:/b:ro'") SETTING("./data/n.conf: settings"),
+          "/a=s_data_dir,data /a/n.conf=s_data_files/n.conf,settings! "
+          "/b=s_data_files/n.conf,settings,ro! " },
         { "settings are", .earlier = WEB("'./conf:/a', './b.conf:/b', './c:/c:ro'"),
           WEB("'./conf:/a', './b.conf:/b', './c:/c:ro'"),
-          "/a=s_conf_dir,settings! /b=s_web_files/b.conf,settings! /c=image,read-only! " },
+          "/a=s_conf_dir,settings! /b=s_files/b.conf,settings! /c=image,read-only! " },
         { "unless this checkout lacks them",
           .earlier = WEB("'./conf:/a', './c:/c:ro'"),
           WEB("'./conf:/a', './c:/c:ro'"),
@@ -225,7 +254,7 @@ TEST(test_a_later_deploy_keeps_the_data_and_sends_the_settings)
         { "a file that has become a folder",
           .earlier = WEB("'./a.conf:/a'"),
           WEB("'./a.conf:/a'"),
-          "/a=s_web_files/a.conf,settings ",
+          "/a=s_files/a.conf,settings ",
           "it was a file",
           { PATH_FOLDER, 1, 1, false } },
         { "a volume stays when it is only read", .earlier = WEB("'./data:/a'"),
@@ -233,7 +262,7 @@ TEST(test_a_later_deploy_keeps_the_data_and_sends_the_settings)
         { "a path that is now written gets one", .earlier = WEB("'./conf:/a:ro'"),
           WEB("'./conf:/a'"), "/a=s_conf_dir,settings! " },
         { "a file follows to another service", .earlier = BOTH("'./a.conf:/a'", ""),
-          BOTH("", "'./a.conf:/a'"), "/a=s_web_files/a.conf,settings! " },
+          BOTH("", "'./a.conf:/a'"), "/a=s_files/a.conf,settings! " },
         { "a narrower mount keeps the data", .earlier = WEB("'./data:/a'"), WEB("'./data/x:/a'"),
           "/a=s_data_dir/x,data " },
         { "so does a wider one", .earlier = WEB("'./data/db:/a'"), WEB("'./data:/all'"),
@@ -241,12 +270,13 @@ TEST(test_a_later_deploy_keeps_the_data_and_sends_the_settings)
         { "also one of a parent", .earlier = WEB("'./data:/a'"), WEB("'..:/all:ro'"),
           "/all=image,read-only! /all/app/data=s_data_dir,data,ro " },
         { "a new path gets no old volume", .earlier = WEB("'./a/b:/a'"), WEB("'./a-b:/a'"),
-          "/a=s_a-b_dir2,settings! " },
+          "/a=s_a-b-fb4f2a_dir,settings! ", "no longer sees the files of volume s_a-b_dir at /a" },
         { "the project is not the parent's child", .earlier = WEB("'../../data:/a', '..:/b'"),
-          WEB("'../../data:/a', '..:/b'"), "/a=s_data_dir,data /b=s_project_dir,settings! " },
+          WEB("'../../data:/a', '..:/b'"),
+          "/a=s_data-7dd201_dir,data /b=s_path-2cc3ff_dir,settings! " },
         { "an outside path needs its setting only once",
           .earlier = WEB("'/media:/a'") SETTING("/media: data"), WEB("'/media:/a'"),
-          "/a=s_media_dir,data " },
+          "/a=s_media-f46f55_dir,data " },
     };
 
     check(rows, ARRAY_LEN(rows));

@@ -44,6 +44,7 @@ static bool is_binary(int dir_fd, const char *name)
 struct look {
     struct path_facts facts;
     struct path dir;
+    const json_t *skipped;
     bool is_hidden; /* the folder's name, or that of one above it, begins with a dot */
 };
 
@@ -57,7 +58,8 @@ static int look_at_entry(void *look, int dir_fd, const char *name)
     struct stat st;
     int rc = 0;
 
-    if (fstatat(dir_fd, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
+    if (json_object_get(l->skipped, path_of("%.3000s/%.255s", l->dir.text, name).text) != NULL ||
+        fstatat(dir_fd, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
         return 0;
     l->is_hidden = was_hidden || name[0] == '.';
     l->facts.bytes += ((uint64_t)st.st_size / BLOCK_LEN + 1) * BLOCK_LEN;
@@ -74,9 +76,9 @@ static int look_at_entry(void *look, int dir_fd, const char *name)
     return rc == -EFBIG || l->facts.bytes > PATH_BYTES_MAX ? -EFBIG : 0;
 }
 
-struct path_facts stack_path_look(const char *path)
+struct path_facts stack_path_look(const char *path, const json_t *skipped)
 {
-    struct look l = { .facts.kind = PATH_FOLDER, .dir = path_of("%s", path) };
+    struct look l = { .facts.kind = PATH_FOLDER, .dir = path_of("%s", path), .skipped = skipped };
     struct stat st;
 
     if (stat(path, &st) < 0)

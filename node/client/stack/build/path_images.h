@@ -7,7 +7,7 @@
 #include "node/client/stack/file/paths.h"
 
 /* Examines a path of this computer. */
-struct path_facts stack_path_look(const char *path);
+struct path_facts stack_path_look(const char *path, const json_t *skipped);
 
 /* Gives each root that "Sends" the "Image" of its present files, and builds those that the cluster lacks. A dry
  * run builds none. False: the reason has been printed. */

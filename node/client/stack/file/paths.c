@@ -2,6 +2,7 @@
  *
  * Invariants:
  *   - A root that has a volume keeps it, and keeps its use, until a setting asks for another.
+ *   - The name of a volume follows from its path alone, because the record ends with `stack rm` and the volumes stay.
  *   - Data is sent only for a new root. Settings that the client lacks stay as the cluster has them.
  *   - Where it is not clear whether a folder has data or settings, it counts as data. Updating single files of a
  *     database from a developer's copy would damage it. */
@@ -10,6 +11,7 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "base/hash.h"
 #include "node/client/stack/file/paths_impl.h"
 #include "node/shared/object/host_access.h"
 #include "node/shared/object/image_volumes.h"
@@ -53,13 +55,21 @@ static json_t *relative_to(const char *dir, const char *path)
     return json_sprintf("%s%s", str_or(text_at(up, ""), "."), path + (len > 1 ? len : 0));
 }
 
-/* Returns owned: a part of a name for `path`. */
+/* Returns owned: "db-data_" for "./db/data". A path that its words do not tell from others gets a hash too. */
 static json_t *words_of(const char *path)
 {
+    const char *below = paths_below(path, ".");
+    bool is_plain = below != NULL && strlen(path) < PATH_WORDS_MAX;
     char words[PATH_WORDS_MAX];
 
+    for (; is_plain && *below != '\0'; below++)
+        is_plain = isalnum((unsigned char)*below) || *below == '/';
     path_words(path, words);
-    return json_string(str_or(words, "project"));
+    if (is_plain)
+        return json_sprintf("%s%s", words, *words == '\0' ? "" : "_");
+    return json_sprintf(
+        "%s-%06x_", str_or(words, "path"),
+        (unsigned)(hash_bytes(&(struct hash_seed){ 0 }, slice_of_str(path)) & 0xffffff));
 }
 
 /* --- What the cluster has */
@@ -198,76 +208,65 @@ static bool is_named_as_data(const char *path)
     return false;
 }
 
+/* A target such as /docker-entrypoint-initdb.d has settings, whatever the project calls them. */
+static bool is_meant_for_data(const json_t *bind)
+{
+    const char *target = text_at(bind, "Target"), *ending = str_or_empty(strrchr(target, '.'));
+
+    return strcmp(ending, ".d") != 0 && strcmp(ending, ".d/") != 0 &&
+           (is_named_as_data(text_at(bind, "Path")) || is_named_as_data(target) ||
+            paths_below(target, "/var/lib") != NULL);
+}
+
 static const char *guess_use(const json_t *bind, const struct path_facts *facts)
 {
-    const char *target = text_at(bind, "Target");
-
     if (facts->kind == PATH_MISSING || facts->has_binary || facts->bytes > SETTINGS_BYTES_MAX)
         return "data";
     if (facts->kind == PATH_FOLDER &&
         (facts->file_count == 0 || facts->file_count > SETTINGS_FILES_MAX ||
-         is_named_as_data(text_at(bind, "Path")) || is_named_as_data(target) ||
-         paths_below(target, "/var/lib") != NULL))
+         is_meant_for_data(bind)))
         return "data";
     return "settings";
 }
 
-static bool is_volume_taken(const struct planner *p, const char *volume)
-{
-    const json_t *const lists[] = { p->roots, p->record };
-
-    for (size_t i = 0; i < ARRAY_LEN(lists); i++) {
-        EACH_FIELD (root, lists[i]) {
-            if (text_is(root.value, "Volume", volume) && at(root.value, "Name") == NULL)
-                return true;
-        }
-    }
-    return stack_get(p->in->stack, "DeclaredVolumes", volume) != NULL;
-}
-
-static bool is_file_taken(const struct planner *p, const char *volume, const char *name)
-{
-    const json_t *const lists[] = { p->roots, p->record };
-
-    for (size_t i = 0; i < ARRAY_LEN(lists); i++) {
-        EACH_FIELD (root, lists[i]) {
-            if (text_is(root.value, "Volume", volume) && text_is(root.value, "Name", name))
-                return true;
-        }
-    }
-    return false;
-}
-
-/* Returns owned: `name`, and from the second on "name2", "name3". */
-static json_t *numbered(const json_t *name, unsigned number)
-{
-    return number < 2 ? json_deep_copy(name) : json_sprintf("%s%u", text_at(name, ""), number);
-}
-
-/* A folder gets a volume of its own. The single files of a service share one, because each mirror has a cost. */
+/* A folder gets a volume of its own. The single files of one folder share one, because each mirror has a cost. */
 static void name_volume(const struct planner *p, const json_t *bind, bool is_file, json_t *root)
 {
-    const char *path = text_at(bind, "Path"), *base = strrchr(path, '/');
-    json_auto_t *words = words_of(path), *file = json_string(base == NULL ? path : base + 1);
-    json_auto_t *plain =
-        is_file ? json_sprintf("%s_files", text_at(bind, "Service"))
-                : json_sprintf("%s_%s_dir", text_at(p->in->stack, "Name"), text_at(words, ""));
-    unsigned number = 0;
+    const char *path = text_at(bind, "Path"), *slash = strrchr(path, '/');
+    json_auto_t *folder =
+        is_file && slash != NULL ? json_stringn(path, (size_t)(slash - path)) : json_string(path);
+    json_auto_t *words = words_of(text_at(folder, ""));
+    json_auto_t *name = json_sprintf("%s_%s%s", text_at(p->in->stack, "Name"), text_at(words, ""),
+                                     is_file ? "files" : "dir");
 
-    do
-        spec_put(root, "Volume", numbered(plain, ++number));
-    while (is_volume_taken(p, text_at(root, "Volume")));
-    if (!is_file)
-        return;
-    number = 0;
-    do
-        spec_put(root, "Name", numbered(file, ++number));
-    while (is_file_taken(p, text_at(root, "Volume"), text_at(root, "Name")));
+    spec_put(root, "Volume", json_incref(name));
+    for (unsigned number = 2;
+         stack_get(p->in->stack, "DeclaredVolumes", text_at(root, "Volume")) != NULL; number++)
+        spec_put(root, "Volume", json_sprintf("%s%u", text_at(name, ""), number));
+    if (is_file)
+        spec_put(root, "Name", json_string(slash == NULL ? path : slash + 1));
+}
+
+/* The Compose file may have moved, or the path may have another spelling. */
+static void warn_of_replaced_volume(const struct planner *p, const json_t *bind, const json_t *root)
+{
+    const json_t *service = json_object_get(p->in->services, text_at(bind, "Service"));
+
+    EACH_ITEM (m, at(service, STACK_CONTAINER ".Mounts")) {
+        if (text_is(m.value, "Type", "volume") &&
+            text_is(m.value, "Target", text_at(bind, "Target")) &&
+            !text_is(m.value, "Source", text_at(root, "Volume")))
+            (void)stack_report("warning: %s gets a new volume for %s, and no longer sees the files "
+                               "of volume %s at %s; "
+                               "to keep using those, mount that volume instead, as an external one",
+                               text_at(bind, "Service"), text_at(bind, "Path"),
+                               text_at(m.value, "Source"), text_at(bind, "Target"));
+    }
 }
 
 static void keep_volume(const json_t *held, json_t *root)
 {
-    static const char *const members[] = { "Use", "Volume", "Name", "Image", "Bytes" };
+    static const char *const members[] = { "Use", "Volume", "Name", "Image", "Bytes", "HasFiles" };
 
     for (size_t i = 0; i < ARRAY_LEN(members); i++)
         spec_put(root, members[i], json_deep_copy(at(held, members[i])));
@@ -280,10 +279,12 @@ static bool sends_again(const struct planner *p, const char *source, const json_
     const char *path = text_at(root, "Path");
     const bool was_file = at(root, "Name") != NULL;
 
-    if (facts->kind == PATH_MISSING)
+    /* Git leaves a folder with only a .gitkeep in a checkout that lacks the files. */
+    if (facts->kind == PATH_MISSING ||
+        (facts->file_count == 0 && json_is_true(at(root, "HasFiles"))))
         return stack_report(
-            "warning: %s is missing here, so the services keep the files that were sent last",
-            path);
+            "warning: %s is %s here, so the services keep the files that were sent last", path,
+            facts->kind == PATH_MISSING ? "missing" : "empty");
     if (text_is(root, "Use", "read-only"))
         return true;
     if (was_file != (facts->kind == PATH_FILE))
@@ -311,16 +312,54 @@ static void check_size(struct planner *p, const json_t *root, const struct path_
                                       path, (int)(PATH_BYTES_MAX / GIB), path);
 }
 
+static bool begins_volume(const struct planner *p, const char *source, const json_t *bind);
+
+/* Examines a path without the volumes inside it, whose files say nothing about the rest. */
+static struct path_facts look_at_root(const struct planner *p, const char *source, bool is_new)
+{
+    json_auto_t *inner = json_object();
+
+    EACH_FIELD (b, p->binds) {
+        if (!str_is_empty(paths_below(b.key, source)) &&
+            (recorded_volume(p, b.value) != NULL || json_object_get(p->roots, b.key) != NULL ||
+             (is_new && begins_volume(p, b.key, b.value))))
+            (void)json_object_set_new(inner, b.key, json_true());
+    }
+    return p->in->look(source, inner);
+}
+
+/* A path that the first deploy has missed became an empty folder of data. Returns whether it is a file after all. */
+static bool has_appeared_as_file(const struct planner *p, const char *source, const json_t *bind)
+{
+    const json_t *volume = recorded_volume(p, bind);
+    const char *path = text_at(bind, "Path");
+    struct path_facts facts;
+
+    if (!text_is(volume, "Use", "data") || at(volume, "Image") != NULL ||
+        at(volume, "Name") != NULL)
+        return false;
+    facts = p->in->look(source, NULL);
+    if (facts.kind == PATH_FOLDER && *setting_of(p, source) == '\0' &&
+        strcmp(guess_use(bind, &facts), "settings") == 0)
+        (void)stack_report("warning: %s is not sent, because it was missing at the first deploy, "
+                           "and so counts as data; "
+                           "to send it, add `paths: {\"%s\": settings}` to x-shoal, or else `data`",
+                           path, path);
+    return facts.kind == PATH_FILE;
+}
+
 /* `use` is "read-only", or NULL for a root that gets a volume. */
 static void add_root(struct planner *p, const char *source, const json_t *bind, const char *use)
 {
-    const json_t *held = json_object_get(p->record, text_at(bind, "Path")),
-                 *volume = recorded_volume(p, bind);
+    const bool begins_anew = has_appeared_as_file(p, source, bind);
+    const json_t *held = begins_anew ? NULL : json_object_get(p->record, text_at(bind, "Path")),
+                 *volume = begins_anew ? NULL : recorded_volume(p, bind);
     const char *setting = setting_of(p, source);
     /* The client's copy of data is not even looked at again. */
     const bool is_filled =
         volume != NULL && strcmp(str_or(setting, text_at(volume, "Use")), "data") == 0;
-    const struct path_facts facts = is_filled ? (struct path_facts){ 0 } : p->in->look(source);
+    const struct path_facts facts =
+        is_filled ? (struct path_facts){ 0 } : look_at_root(p, source, volume == NULL);
     json_t *root;
 
     if (facts.kind == PATH_SPECIAL)
@@ -339,11 +378,15 @@ static void add_root(struct planner *p, const char *source, const json_t *bind, 
         spec_put(root, "Use",
                  json_string(use != NULL ? use : str_or(setting, guess_use(bind, &facts))));
         spec_put(root, "Sends", json_boolean(use != NULL || facts.kind != PATH_MISSING));
-        if (use == NULL)
+        if (use == NULL) {
             name_volume(p, bind, facts.kind == PATH_FILE, root);
+            warn_of_replaced_volume(p, bind, root);
+        }
         if (use == NULL && facts.bytes >= MIB)
             spec_put(root, "Bytes", json_integer((json_int_t)(facts.bytes - facts.bytes % MIB)));
     }
+    if (json_is_true(at(root, "Sends")))
+        spec_put(root, "HasFiles", facts.file_count > 0 ? json_true() : NULL);
     check_size(p, root, &facts);
     (void)json_object_set_new(p->roots, source, root);
 }
@@ -367,23 +410,51 @@ static bool needs_volume(const struct planner *p, const char *source, const json
     return json_is_true(at(bind, "IsWritten")) || *setting_of(p, source) != '\0';
 }
 
-/* A path inside another volume is a part of that volume. A setting makes it a root of its own, unless the
- * outer volume has its data already. */
+static bool is_folder_of_data(const struct planner *p, const char *source, const json_t *bind)
+{
+    const struct path_facts facts = p->in->look(source, NULL);
+
+    return facts.kind != PATH_FILE && strcmp(guess_use(bind, &facts), "data") == 0;
+}
+
+/* A path inside another volume is a part of that volume. A setting makes it a root of its own. So does being a folder
+ * of data inside one that may be settings, such as ./data beside `.:/app`. But data stays in a volume that has it already. */
 static bool begins_volume(const struct planner *p, const char *source, const json_t *bind)
 {
     const char *outer = paths_root_of(p->roots, source);
 
-    if (!needs_volume(p, source, bind) ||
-        (outer != NULL && at(json_object_get(p->roots, outer), "IsNew") == NULL))
+    if (!needs_volume(p, source, bind) || json_object_get(p->roots, source) != NULL)
         return false;
+    if (outer != NULL && at(json_object_get(p->roots, outer), "IsNew") == NULL)
+        return strcmp(setting_of(p, source), "settings") == 0;
     if (*setting_of(p, source) != '\0')
         return true;
     EACH_FIELD (other, p->binds) {
         if (!str_is_empty(paths_below(source, other.key)) &&
-            needs_volume(p, other.key, other.value))
+            needs_volume(p, other.key, other.value) &&
+            (is_meant_for_data(other.value) || !is_folder_of_data(p, source, bind)))
             return false;
     }
     return true;
+}
+
+/* Another service may write such a file, so it stays a part of the data. */
+static void warn_of_settings_in_data(const struct planner *p, const char *source,
+                                     const json_t *bind)
+{
+    const char *outer = paths_root_of(p->roots, source), *path = text_at(bind, "Path");
+    const json_t *root = outer == NULL ? NULL : json_object_get(p->roots, outer);
+    struct path_facts facts;
+
+    if (needs_volume(p, source, bind) || !text_is(root, "Use", "data") ||
+        strcmp(outer, source) == 0)
+        return;
+    facts = p->in->look(source, NULL);
+    if (facts.kind == PATH_FILE && !facts.has_binary)
+        (void)stack_report(
+            "warning: %s is a part of the data in %s, so a deploy sends no change of it; "
+            "to send them, add `paths: {\"%s\": settings}` to x-shoal",
+            path, text_at(root, "Path"), path);
 }
 
 /* Returns owned: the absolute path that a recorded path means in this checkout. NULL: no bind shows that. */
@@ -454,6 +525,7 @@ json_t *stack_paths_decide(const struct path_planner *in)
     EACH_FIELD (b, binds) {
         if (!needs_volume(&p, b.key, b.value) && paths_root_of(roots, b.key) == NULL)
             add_root(&p, b.key, b.value, "read-only");
+        warn_of_settings_in_data(&p, b.key, b.value);
     }
     list_hollows(&p);
     return p.has_failed ? NULL : json_incref(roots);
@@ -472,8 +544,8 @@ json_t *stack_paths_describe(const json_t *root)
                             "application has changed; `shoal cp %s .` gets those",
                             path, volume, at_task);
     return json_sprintf(
-        "%s has data, in the volume %s, which %s; `shoal cp` copies files to and from %s", path,
-        volume,
-        json_is_true(at(root, "Sends")) ? "is filled from here only this once" : "starts empty",
+        "%s has data, in the volume %s, which %s if it is new; `shoal cp` copies files to and from "
+        "%s",
+        path, volume, json_is_true(at(root, "Sends")) ? "is filled from here only" : "starts empty",
         at_task);
 }

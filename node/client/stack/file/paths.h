@@ -8,7 +8,7 @@
  *                        "Volume": unless it is read-only, "Name": of a single file in that volume,
  *                        "Sends": true if the client's files must be packed into an image,
  *                        "Hollow": [ folders below it that are roots themselves, and are packed without contents ],
- *                        "Image": the one that the cluster has for it, if any, "Bytes",
+ *                        "Image": the one that the cluster has for it, if any, "Bytes", "HasFiles",
  *                        "IsNew": the cluster has no such root yet, "SeenAt": "SERVICE:TARGET" of one mount } } */
 #ifndef NODE_CLIENT_STACK_FILE_PATHS_H
 #define NODE_CLIENT_STACK_FILE_PATHS_H
@@ -34,7 +34,8 @@ struct path_planner {
     const json_t *stack; /* from the files, read as Compose does */
     const json_t
         *services; /* the specs that the cluster has for that stack, by their names; may be NULL */
-    struct path_facts (*look)(const char *path);
+    struct path_facts (*look)(const char *path,
+                              const json_t *skipped); /* by absolute path; may be NULL */
     /* PATH_BYTES_MAX, unless the caller copies data in a way of its own. */
     uint64_t bytes_max;
 };

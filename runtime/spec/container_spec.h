@@ -76,7 +76,9 @@ FIELDS_ENUM(container_fill, CONTAINER_FILL_ENUM);
     X(S, 23, STR, LEN(255), fill_subpath, NULL,                                                   \
       OPTIONAL) /* the file or folder at the top of that image */                                 \
     X(S, 24, STR, LEN(255), fill_name, NULL,                                                      \
-      OPTIONAL) /* of that file in the volume; "": it is a folder */
+      OPTIONAL) /* of that file in the volume; "": it is a folder */                              \
+    X(S, 25, BOOL, ANY, keeps_owner, NULL,                                                        \
+      OPTIONAL) /* volume: an empty one gets an image's owner only once */
 FIELDS_STRUCT(container_mount, CONTAINER_MOUNT_FIELDS);
 
 /* A secret or a config. Secret bytes live on a tmpfs of their own and are mounted read-only. */

@@ -221,6 +221,7 @@ static int translate_mount(const struct translate_input *in, const struct mount 
             task_volume_find(&in->context.task->volumes, str_or_empty(out->source));
 
         out->must_exist = claim != NULL && claim->must_exist;
+        out->keeps_owner = str_map_get(&in->context.task->labels, LABEL_STACK_READING) != NULL;
     }
     if (rc == 0)
         rc = translate_target(in, m->target, &out->target, err);

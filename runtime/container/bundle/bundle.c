@@ -18,6 +18,7 @@
 #include "runtime/container/bundle/rootfs.h"
 #include "runtime/container/bundle/sharing.h"
 #include "runtime/container/launch.h"
+#include "runtime/host/tree.h"
 
 #define USERDB_BYTES_MAX      (4 * MIB)
 #define HOSTS_BYTES_MAX       (16 * MIB) /* of the host; some list the names to block */
@@ -153,16 +154,35 @@ static int fill_volume(const struct container *c, const struct container_mount *
     return rc;
 }
 
+/* Compose creates all containers before it starts any, so an image's empty folder never takes a volume back from the
+ * owner that another container has given it. */
+static int take_first_owner(int image_fd, const char *volume, struct errmsg *f)
+{
+    const int fd = open(volume, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    struct stat st;
+    int rc = fd < 0 || fstat(fd, &st) < 0 ? -errno : 0;
+
+    if (rc == 0 && st.st_uid == 0 && st.st_gid == 0 && dir_check_empty(volume) == 0)
+        rc = tree_copy(image_fd, fd);
+    fd_close(fd);
+    return rc < 0 ? errmsg_system(f, rc, "%s", volume) : 0;
+}
+
 static int use_volume(struct container *c, const char *name, const struct container_mount *m,
                       const char *target, struct path *out, struct errmsg *f)
 {
     int root = m != NULL && m->no_copy ? -1 : open_root(c);
     int image_fd = root < 0 ? -1 : file_open_in_root(root, target, O_RDONLY | O_DIRECTORY, 0);
     const struct volume_user user = volume_user_of(name, &c->record.spec, m);
+    const bool keeps_owner = image_fd >= 0 && m != NULL && m->keeps_owner &&
+                             m->driver_options.count == 0 && str_is_empty(m->subpath) &&
+                             dir_check_empty(path_of("/proc/self/fd/%d/.", image_fd).text) == 0;
     int rc;
 
-    rc = volume_use(&c->rt->volumes, &user, image_fd < 0 ? -1 : image_fd,
+    rc = volume_use(&c->rt->volumes, &user, image_fd < 0 || keeps_owner ? -1 : image_fd,
                     m == NULL ? NULL : m->subpath, out, f);
+    if (rc == 0 && keeps_owner && (rc = take_first_owner(image_fd, out->text, f)) < 0)
+        volume_unuse(&c->rt->volumes, &user);
     fd_close(image_fd);
     fd_close(root);
     if (rc < 0 || m == NULL)

@@ -69,6 +69,18 @@ expect_app_has 'seed more note 2 own'
 expect_prints 2 inside front 'cat /site/index.html'
 expect_match_within 30 '/etc/own.conf stays as it is, because the application has changed it' shoal 1 service logs shop_app
 
+say "-- an empty volume keeps the owner that one service gives it for another"
+expect_exit 0 shoal 1 stack deploy -c - owners <<'YAML'
+x-shoal: {survive: true}
+x-box: &box {image: "web:1", stop_signal: KILL, volumes: ["db:/tmp"], deploy: {update_config: {monitor: 100ms}}}
+services:
+  prepare: {<<: *box, command: [busybox, chown, "1001", /tmp]}
+  db: {<<: *box, command: [sleep, 1d], depends_on: {prepare: {condition: service_completed_successfully}}}
+volumes: {db: {}}
+YAML
+STACK=owners expect_prints 1001 inside db 'busybox stat -c %u /tmp'
+expect_exit 0 shoal 1 stack rm owners
+
 say "-- a pipeline of another stack cannot read these files"
 files=$(shoal 1 service inspect shop_front | jq -r '.[0].Spec.TaskTemplate.ContainerSpec.Labels["shoal.files"]')
 TOKEN=$(shoal 1 access grant other --role deploy --stack blog --image web --token)

@@ -20,6 +20,7 @@
 #include "node/client/stack/build/path_images.h"
 #include "node/client/stack/file/file.h"
 #include "node/client/stack/plan/apply.h"
+#include "node/client/stack/plan/convert.h"
 #include "node/client/stack/plan/deploy.h"
 #include "node/client/stack/plan/reading.h"
 #include "node/client/stack/plan/record.h"
@@ -59,6 +60,11 @@ static const struct option_def file_options[] = {
     { .name = "no-build",
       .kind = OPTION_FLAG,
       .help = "build nothing; a service that has `build` and `image` runs that image" },
+    { .name = "as-compose",
+      .kind = OPTION_FLAG,
+      .help = "give a running stack with the key `survive` Compose's meaning, and move the files "
+              "of its binds "
+              "into volumes; run it on the node that has them" },
     { .name = "prune",
       .kind = OPTION_FLAG,
       .help = "remove the stack's services that are not in the files" },
@@ -175,7 +181,7 @@ static json_t *read_files(struct stack_api *api, const struct args *a, json_t **
         (void)stack_report("cannot find the working directory; change to one that exists");
         return NULL;
     }
-    stack = stack_reading_read(api, &host, &request, out_services);
+    stack = stack_reading_read(api, &host, &request, args_flag(a, "as-compose"), out_services);
     /* Lines that are appended to a file of the wrong name make a file that hides the real one. */
     for (size_t i = 0; stack == NULL && request.files.count == 0 &&
                        getenv("COMPOSE_FILE") == NULL && i < ARRAY_LEN(usual);
@@ -227,14 +233,17 @@ static bool read_policy(const struct args *a, enum stack_build_policy *out)
     return true;
 }
 
-/* Sends the paths of a project that is read as Compose does, and mounts them in its services. */
+/* Sends the paths of a project that is read as Compose does, and mounts them in its services. `out_writers` is NULL unless
+ * the stack is converted. The caller owns *out_writers, also after a failure: the services that may have been stopped. */
 static bool provide_paths(struct stack_api *api, json_t *wanted, const json_t *services,
-                          bool is_dry)
+                          bool is_dry, json_t **out_writers)
 {
     json_auto_t *roots = NULL;
 
     if (at(wanted, "Dir") == NULL)
-        return true;
+        return out_writers == NULL || stack_report("--as-compose needs `x-shoal: {survive: true}` "
+                                                   "at the top of the file, and version "
+                                                   "0.15.0 on all managers");
     roots = stack_paths_decide(
         &(struct path_planner){ wanted, services, stack_path_look, PATH_BYTES_MAX });
     EACH_FIELD (root, roots) {
@@ -243,19 +252,26 @@ static bool provide_paths(struct stack_api *api, json_t *wanted, const json_t *s
         if (json_is_true(at(root.value, "IsNew")))
             printable_printf(stdout, "+ path %s\n", text_at(line, ""));
     }
+    if (roots != NULL && out_writers != NULL &&
+        ((*out_writers = stack_paths_find_writers(wanted, services, roots)) == NULL ||
+         !stack_convert_check(api, *out_writers, roots) ||
+         (!is_dry && !stack_convert_stop(api, *out_writers))))
+        return false;
     if (roots == NULL || !stack_send_paths(api, text_at(wanted, "Name"), roots, is_dry))
         return false;
     stack_paths_apply(wanted, roots);
     return true;
 }
 
-/* The stack of the files, with the images that are built for it. Returns owned, or NULL. */
-static json_t *read_wanted(struct stack_api *api, const struct args *a, struct stack_builds *builds)
+/* The stack of the files, with the images that are built for it. Returns owned, or NULL. *out_writers is as above. */
+static json_t *read_wanted(struct stack_api *api, const struct args *a, struct stack_builds *builds,
+                           json_t **out_writers)
 {
     json_auto_t *services = NULL, *wanted = read_files(api, a, &services);
 
     return wanted != NULL && read_logins(api, wanted, a) && stack_build(api, wanted, builds) &&
-                   provide_paths(api, wanted, services, builds->is_dry)
+                   provide_paths(api, wanted, services, builds->is_dry,
+                                 args_flag(a, "as-compose") ? out_writers : NULL)
                ? json_incref(wanted)
                : NULL;
 }
@@ -345,15 +361,23 @@ static int run_deploy(struct invocation *in)
     struct stack_settings settings = { .prunes = args_flag(&in->args, "prune"),
                                        .keeps_failure = args_flag(&in->args, "no-rollback") };
     struct stack_builds builds = { 0 };
-    json_auto_t *wanted = NULL;
+    json_auto_t *wanted = NULL, *writers = NULL;
+    bool is_deployed;
 
     if (!read_settings(&in->args, &settings) || !read_policy(&in->args, &builds.policy))
         return EXIT_USAGE;
-    wanted = read_wanted(&api, &in->args, &builds);
-    if (wanted != NULL)
-        return stack_deploy(&api, wanted, &settings, &in->args) ? EXIT_OK : EXIT_ERROR;
-    json_decref(api.logins);
-    return EXIT_ERROR;
+    if (args_flag(&in->args, "as-compose") && (settings.detaches || settings.keeps_failure)) {
+        (void)stack_report("--as-compose cannot be combined with --detach or --no-rollback");
+        return EXIT_USAGE;
+    }
+    wanted = read_wanted(&api, &in->args, &builds, &writers);
+    is_deployed = wanted != NULL && stack_deploy(&api, wanted, &settings, &in->args);
+    if (wanted == NULL)
+        json_decref(api.logins);
+    api.logins = NULL;
+    if (!is_deployed)
+        stack_convert_resume(&api, writers);
+    return is_deployed ? EXIT_OK : EXIT_ERROR;
 }
 
 static int run_diff(struct invocation *in)
@@ -361,12 +385,12 @@ static int run_diff(struct invocation *in)
     struct stack_api api = { .client = in->client };
     struct stack_plan plan = { .prunes = args_flag(&in->args, "prune") };
     struct stack_builds builds = { .is_dry = true };
-    json_auto_t *status = NULL;
+    json_auto_t *status = NULL, *writers = NULL;
     int result;
 
     if (!read_policy(&in->args, &builds.policy))
         return EXIT_USAGE;
-    plan.wanted = read_wanted(&api, &in->args, &builds);
+    plan.wanted = read_wanted(&api, &in->args, &builds, &writers);
     status = plan.wanted == NULL ? NULL : stack_status(&api, text_at(plan.wanted, "Name"));
     result = show_plan(&api, &plan, status, &in->args) ? EXIT_OK : EXIT_ERROR;
     if (result == EXIT_OK && stack_status_is_managed(status) && !stack_plan_is_empty(&plan) &&

@@ -47,6 +47,10 @@ json_t *stack_paths_decide(const struct path_planner *p);
 /* Replaces the binds of the roots by their volumes, and lists them with their present "Image" in the label of each container. */
 void stack_paths_apply(json_t *stack, const json_t *roots);
 
+/* Returns owned: those of `services` that write to a root through a bind, by their names. `stack` has not been rewritten
+ * yet. NULL: a service has its files elsewhere, which has been printed. */
+json_t *stack_paths_find_writers(const json_t *stack, const json_t *services, const json_t *roots);
+
 /* Whether files of the project are put into that volume of a stack that has been rewritten. */
 bool stack_paths_fill(const json_t *stack, const char *volume);
 

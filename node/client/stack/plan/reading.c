@@ -72,38 +72,49 @@ static json_t *fetch_services(struct stack_api *api, const char *name)
 }
 
 /* Chooses for the stack that the files name. Returns its services, owned. NULL: the error has been printed. */
-static json_t *choose(struct stack_api *api, const json_t *outline, enum compose_reading *out)
+static json_t *choose(struct stack_api *api, const json_t *outline, bool converts,
+                      enum compose_reading *out)
 {
     json_auto_t *services =
         outline == NULL ? json_object() : fetch_services(api, text_at(outline, "Name"));
     json_auto_t *status = NULL;
 
     if (services == NULL ||
-        (json_is_true(at(outline, "Survives")) && json_object_size(services) == 0 &&
+        (json_is_true(at(outline, "Survives")) && (converts || json_object_size(services) == 0) &&
          (status = stack_status(api, text_at(outline, "Name"))) == NULL))
         return NULL;
     *out = stack_reading_choose(outline, services, status);
+    if (converts && *out == COMPOSE_AS_SWARM)
+        *out = stack_reading_choose(outline, NULL, status);
     return json_incref(services);
 }
 
 /* The override file may have the key, or another name. It has no say about a stack that runs with Swarm's meaning. */
 static json_t *choose_with_override(struct stack_api *api, const struct compose_host *host,
-                                    struct compose_request *request)
+                                    struct compose_request *request, bool converts)
 {
     struct compose_request alone = *request;
     json_auto_t *outline = NULL, *whole = NULL, *services = NULL, *others = NULL;
     enum compose_reading reading = COMPOSE_AS_SWARM;
+    bool keeps_meaning;
 
     alone.override_file = NULL;
     outline = stack_file_outline(host, &alone);
-    services = choose(api, outline, &request->reading);
-    if (services == NULL || request->override_file == NULL ||
-        (json_object_size(services) > 0 && request->reading == COMPOSE_AS_SWARM))
+    services = choose(api, outline, converts, &request->reading);
+    keeps_meaning =
+        !converts && json_object_size(services) > 0 && request->reading == COMPOSE_AS_SWARM;
+    if (keeps_meaning && json_is_true(at(outline, "Survives")))
+        (void)stack_report(
+            "stack %s keeps its binds, host names and variables; to let the key cover the folders "
+            "of "
+            "the project and the volumes of images too, run `shoal stack deploy --as-compose`",
+            text_at(outline, "Name"));
+    if (services == NULL || request->override_file == NULL || keeps_meaning)
         return json_incref(services);
     whole = stack_file_outline(host, request);
     if (whole == NULL || json_equal(whole, outline))
         return json_incref(services);
-    others = choose(api, whole, &reading);
+    others = choose(api, whole, converts, &reading);
     if (others == NULL)
         return NULL;
     if (reading == COMPOSE_AS_COMPOSE) {
@@ -121,12 +132,12 @@ static json_t *choose_with_override(struct stack_api *api, const struct compose_
 }
 
 json_t *stack_reading_read(struct stack_api *api, const struct compose_host *host,
-                           struct compose_request *request, json_t **out_services)
+                           struct compose_request *request, bool converts, json_t **out_services)
 {
     json_auto_t *texts = json_object();
     struct memory m = { host, texts };
     const struct compose_host remembering = { host->dir, &m, read_text, read_bytes, warn };
 
-    *out_services = choose_with_override(api, &remembering, request);
+    *out_services = choose_with_override(api, &remembering, request, converts);
     return *out_services == NULL ? NULL : stack_read_counting_warnings(&remembering, request);
 }

@@ -14,8 +14,8 @@ enum compose_reading stack_reading_choose(const json_t *outline, const json_t *s
                                           const json_t *status);
 
 /* Asks the cluster, sets request->reading, and reads the files so. Each file is opened only once, since it may be
- * a pipe. Returns owned, and so is *out_services, which is as above. NULL: the errors have been printed. */
+ * a pipe. With `converts`, a running stack is read like a new one. Returns owned, and so is *out_services, which is as above. NULL: the errors have been printed. */
 json_t *stack_reading_read(struct stack_api *api, const struct compose_host *host,
-                           struct compose_request *request, json_t **out_services);
+                           struct compose_request *request, bool converts, json_t **out_services);
 
 #endif /* NODE_CLIENT_STACK_PLAN_READING_H */

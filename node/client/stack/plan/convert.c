@@ -1,0 +1,150 @@
+/* Checks, stops and restarts the services whose binds become volumes. */
+#include "node/client/stack/plan/convert.h"
+
+#include <unistd.h>
+
+#include "node/client/cli/client/wait.h"
+#include "node/client/stack/plan/progress.h"
+
+#define REPLICAS "Mode.Replicated.Replicas"
+
+static json_t *list_tasks(struct stack_api *api, const char *service)
+{
+    return stack_api_filter(api, "tasks", json_pack("{s:[s]}", "service", service));
+}
+
+/* A task that has not ended may write at any moment, whatever it is meant to do. */
+static bool may_write(const json_t *task)
+{
+    static const char *const ended[] = { "complete", "shutdown", "failed",
+                                         "rejected", "remove",   "orphaned" };
+
+    for (size_t i = 0; i < ARRAY_LEN(ended); i++)
+        if (text_is(task, "Status.State", ended[i]))
+            return false;
+    return *text_at(task, "NodeID") != '\0';
+}
+
+static bool check_task_is_here(struct stack_api *api, const char *service, const json_t *task)
+{
+    json_auto_t *node = stack_api_get(api, "nodes", text_at(task, "NodeID"), "");
+    char own[256] = "";
+
+    if (node == NULL)
+        return false;
+    (void)gethostname(own, sizeof(own) - 1);
+    return text_is(node, "Description.Hostname", own) ||
+           stack_report("%s has its files on %s, and this machine is %s; run this command there. "
+                        "Services that "
+                        "write on several nodes need their files, and their tasks, on one first",
+                        service, text_at(node, "Description.Hostname"), own);
+}
+
+static bool check_writer(struct stack_api *api, const char *name, const json_t *spec)
+{
+    json_auto_t *tasks = NULL;
+
+    if (at(spec, "Mode.Replicated") == NULL)
+        return stack_report(
+            "%s writes to a path of the project, and cannot be stopped because it is not "
+            "replicated; remove it with `shoal service rm`, and run this command again",
+            name);
+    if ((tasks = list_tasks(api, name)) == NULL)
+        return false;
+    EACH_ITEM (t, tasks) {
+        if (may_write(t.value) && !check_task_is_here(api, name, t.value))
+            return false;
+    }
+    return true;
+}
+
+/* A volume is filled only once, so one that an earlier attempt has left would have outdated files. */
+static bool check_volume_is_new(struct stack_api *api, const json_t *root)
+{
+    const char *name = text_at(root, "Volume");
+    const int status = stack_api_try(api, "GET", "cluster/volumes", name, "", NULL, NULL);
+
+    return status == HTTP_NOT_FOUND ||
+           (stack_api_check(api, status, name) &&
+            stack_report("volume %s exists already, and would not get the files of %s; run `shoal "
+                         "container prune` on its node, and then "
+                         "`shoal volume rm %s`",
+                         name, text_at(root, "Path"), name));
+}
+
+bool stack_convert_check(struct stack_api *api, const json_t *writers, const json_t *roots)
+{
+    EACH_FIELD (w, writers) {
+        if (!check_writer(api, w.key, w.value))
+            return false;
+    }
+    EACH_FIELD (root, roots) {
+        if (at(root.value, "Volume") != NULL && json_is_true(at(root.value, "IsNew")) &&
+            !check_volume_is_new(api, root.value))
+            return false;
+    }
+    return true;
+}
+
+/* Changes nothing but the number, and leaves a service alone that has been converted. */
+static bool scale(struct stack_api *api, const char *name, json_int_t replicas)
+{
+    int status = HTTP_OUT_OF_SEQUENCE;
+
+    for (int attempt = 0; attempt < 5 && status == HTTP_OUT_OF_SEQUENCE; attempt++) {
+        json_auto_t *service = stack_api_get(api, "services", name, "");
+        json_t *spec = spec_at(service, "Spec");
+
+        if (service == NULL)
+            return false;
+        if (number_at(spec, REPLICAS) == replicas ||
+            stack_get(spec, "Labels", LABEL_STACK_READING) != NULL)
+            return true;
+        spec_put(spec, REPLICAS, json_integer(replicas));
+        status = stack_api_update(api, "services", service, spec);
+    }
+    return stack_api_check(api, status, name);
+}
+
+struct stopping {
+    struct stack_api *api;
+    const char *service;
+};
+
+static int look_for_end(struct waiter *w)
+{
+    const struct stopping *s = w->ctx;
+    json_auto_t *tasks = list_tasks(s->api, s->service);
+
+    EACH_ITEM (t, tasks) {
+        if (may_write(t.value))
+            return WAIT_AGAIN;
+    }
+    return tasks == NULL ? EXIT_ERROR : EXIT_OK;
+}
+
+bool stack_convert_stop(struct stack_api *api, const json_t *writers)
+{
+    EACH_FIELD (w, writers) {
+        stack_say(w.key, "stopping, so that its files can be sent; if this command is interrupted, "
+                         "run it again");
+        if (!scale(api, w.key, 0))
+            return false;
+    }
+    EACH_FIELD (w, writers) {
+        struct stopping s = { api, w.key };
+
+        if (wait_without_id(&(struct waiter){
+                .client = api->client, .look = look_for_end, .ctx = &s }) != EXIT_OK)
+            return false;
+    }
+    return true;
+}
+
+void stack_convert_resume(struct stack_api *api, const json_t *writers)
+{
+    EACH_FIELD (w, writers) {
+        if (!scale(api, w.key, number_at(w.value, REPLICAS)))
+            (void)stack_report("%s is still stopped; start it with `shoal service scale`", w.key);
+    }
+}

@@ -61,7 +61,7 @@ plant 'a crash gives a lost sector a new checksum' $protocol/checksums.c 'is_los
 plant 'a loss is saved before its checksum' $protocol/checksums.c 'r->cfg.io->save_checksums(r->cfg.ctx)' '0'
 plant 'a read fails while the mirror reboots' $protocol/repair.c 'r->now - p->mirror_seen_at < REBOOT_NS' 'false'
 plant 'a repair is not read back' $protocol/substitutes.c '!is_on_disk(r, i)' 'false && is_on_disk(r, i)'
-plant 'a write leaves its substitute' $protocol/repair.c 'substitutes_remove(r, offset, len);' ''
+plant 'a repaired sector gets no substitute' $protocol/repair.c 'substitutes_add(r, offset, sector);' ''
 plant 'a block counts as mended once it is sent' $protocol/compare.c 'count_unmended(r, m->value)' 'count_unmended(r, 0)'
 plant 'a comparison sends a damaged block' $protocol/compare.c 'damaged & ~c->unrepaired' '0'
 

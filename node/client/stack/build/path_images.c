@@ -129,8 +129,9 @@ static bool send_path(struct stack_api *api, const char *repository, const char 
         return stack_report("%s; deploy as a user who may read it", why.text);
     name = json_sprintf("%s:%s", repository, fingerprint.text);
     /* A node that has fetched an image knows it only by its digest. */
-    if (stack_is_same_tag(text_at(root, "Image"), text_at(name, "")) &&
-        (digest = stack_api_own_digest(api, text_at(root, "Image"))) != NULL)
+    if (stack_is_same_tag(text_at(root, "Image"), text_at(name, "")))
+        digest = stack_api_own_digest(api, text_at(root, "Image"));
+    if (digest != NULL)
         return true;
     digest = stack_api_own_digest(api, text_at(name, ""));
     if (digest == NULL && !is_dry) {

@@ -159,7 +159,7 @@ static int fill_volume(const struct container *c, const struct container_mount *
 static int take_first_owner(int image_fd, const char *volume, struct errmsg *f)
 {
     const int fd = open(volume, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    struct stat st;
+    struct stat st = { 0 };
     int rc = fd < 0 || fstat(fd, &st) < 0 ? -errno : 0;
 
     if (rc == 0 && st.st_uid == 0 && st.st_gid == 0 && dir_check_empty(volume) == 0)

@@ -43,6 +43,13 @@ cp compose.yaml ../copy/shop
 expect_success '^\+ path \./data has data' on_machine 1 stack diff --as-compose
 expect_running 1 shop_db 1
 
+say "-- without a task, nothing shows which machine has the files"
+expect_exit 0 shoal 1 service scale -d shop_db=0
+has_no_tasks() { api 1 GET /tasks | holds 'all(.Status.State != "running" and .Status.State != "complete")'; }
+expect_within 60 has_no_tasks
+expect_error 'shop_db has no task that shows' on_machine 2 stack deploy --as-compose
+expect_exit 0 shoal 1 service scale shop_db=1
+
 say "-- after a failure the service runs on its bind again, and the outdated volume is not used"
 export AVOID=none
 FIRST='exit 1' expect_exit 1 on_machine 1 stack deploy --as-compose --timeout 5s

@@ -43,6 +43,7 @@ static bool check_task_is_here(struct stack_api *api, const char *service, const
 static bool check_writer(struct stack_api *api, const char *name, const json_t *spec)
 {
     json_auto_t *tasks = NULL;
+    bool is_here = false;
 
     if (at(spec, "Mode.Replicated") == NULL)
         return stack_report(
@@ -52,10 +53,15 @@ static bool check_writer(struct stack_api *api, const char *name, const json_t *
     if ((tasks = list_tasks(api, name)) == NULL)
         return false;
     EACH_ITEM (t, tasks) {
-        if (may_write(t.value) && !check_task_is_here(api, name, t.value))
+        if (!may_write(t.value) && !text_is(t.value, "Status.State", "complete"))
+            continue;
+        if (!check_task_is_here(api, name, t.value))
             return false;
+        is_here = true;
     }
-    return true;
+    return is_here || stack_report("%s has no task that shows which machine has its files; start "
+                                   "it with `shoal service scale`, and run this command again",
+                                   name);
 }
 
 /* A volume is filled only once, so one that an earlier attempt has left would have outdated files. */
@@ -127,7 +133,7 @@ bool stack_convert_stop(struct stack_api *api, const json_t *writers)
 {
     EACH_FIELD (w, writers) {
         stack_say(w.key, "stopping, so that its files can be sent; if this command is interrupted, "
-                         "run it again");
+                         "start the service with `shoal service scale`");
         if (!scale(api, w.key, 0))
             return false;
     }

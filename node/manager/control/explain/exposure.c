@@ -15,6 +15,7 @@
 #include "node/manager/control/schedule/schedule.h"
 #include "node/manager/control/volumes/claim.h"
 #include "node/shared/object/host_access.h"
+#include "node/shared/object/image_volumes.h"
 #include "node/shared/object/points_wish.h"
 #include "node/shared/object/sidecar.h"
 #include "node/shared/object/volume_mirror.h"
@@ -40,12 +41,6 @@ static const char *bound_path(const struct mount *m)
                                                                        : NULL;
 }
 
-/* The client of such a service can send a path's files, and warns of each bind that it leaves. */
-static bool is_read_as_compose(const struct service *s)
-{
-    return str_map_get(&s->spec.labels, LABEL_STACK_READING) != NULL;
-}
-
 /* Returns whether the mount keeps data on the task's node that no mirror can cover, and then describes it. */
 static bool describe_mount(struct plan *p, const struct service *s, const struct mount *m,
                            struct errmsg *reason, struct errmsg *remedy)
@@ -56,7 +51,7 @@ static bool describe_mount(struct plan *p, const struct service *s, const struct
         return false;
     if (path != NULL) {
         errmsg_set(reason, 0, "service %s writes to the host's path %.300s", s->spec.name, path);
-        if (m->type == MOUNT_BIND && is_read_as_compose(s))
+        if (m->type == MOUNT_BIND && service_is_read_as_compose(&s->spec))
             errmsg_set(remedy, 0, "add `paths: {\"%.300s\": data}` to x-shoal", path);
         else
             errmsg_set(remedy, 0,
@@ -364,7 +359,7 @@ int exposure_warn(const struct store *store, const struct service_spec *spec, st
     if (is_to_survive && service_is_global(spec))
         warn_of_global_readers(&p, &s, out);
     while (is_to_survive &&
-           describe_next_mount(&p, &s, is_read_as_compose(&s), &next, &reason, &remedy))
+           describe_next_mount(&p, &s, service_is_read_as_compose(spec), &next, &reason, &remedy))
         warn(&p, out, "data would not survive the loss of its machine: %.500s; %.300s", reason.text,
              remedy.text);
     /* With a single node, the warning about the cluster says it for all services. */

@@ -475,8 +475,6 @@ struct distribution_info {
     /* The normalized paths that the image declares; NULL: unknown. For an index they cost further requests, which
      * are made only if the reference has a digest. */
     const struct str_list *volumes;
-    const char
-        *only_on;   /* the one node that has it, if no registry does; set by images_resolve() */
     uint64_t namer; /* as in image_info; set by images_resolve() */
 };
 void runtime_image_distribution(struct runtime *rt, const char *reference,
@@ -516,6 +514,8 @@ void runtime_image_inspect(struct runtime *rt, const char *name, runtime_image_d
                            void *owner);
 /* Whether `name` no longer stands for the image `id`. Never waits: false while names are being stored. */
 bool runtime_image_name_has_moved(struct runtime *rt, const char *name, const char *id);
+/* A number that changes whenever an image or a name is added or removed. Never waits. */
+uint64_t runtime_image_generation(struct runtime *rt);
 void runtime_image_list(struct runtime *rt,
                         void (*each)(void *owner, const struct image_info *image),
                         runtime_done done, void *owner);

@@ -6,6 +6,7 @@
 
 #include "base/err.h"
 #include "node/daemon/member/member_grants.h"
+#include "node/daemon/member/member_last_copies.h"
 #include "node/daemon/member/member_report.h"
 #include "node/manager/control/allocate/claims.h"
 #include "node/manager/role/manager.h"
@@ -131,7 +132,10 @@ static void join(void *ctx, const struct join_params *request, api_done done, vo
 
 static void leave(void *ctx, enum api_leave how, api_done done, void *owner)
 {
-    member_leave(ctx, how == API_LEAVE_FORCED ? LEAVE_FORCED : LEAVE_CAREFULLY, done, owner);
+    if (how == API_LEAVE_FORCED)
+        member_leave(ctx, LEAVE_FORCED, done, owner);
+    else
+        member_leave_unless_needed(ctx, done, owner);
 }
 
 static void unlock(void *ctx, const char *key, api_done done, void *owner)

@@ -101,6 +101,7 @@ static bool is_awaited(void *ctx, const struct image_info *image)
 
     if (agent != NULL)
         agent_driver_prepull_images(agent, add_awaited, &set);
+    member_each_kept_image(ctx, add_awaited, &set);
     found = service_images_have(&set, image);
     fields_deinit(&service_images_type, &set);
     return found;

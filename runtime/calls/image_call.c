@@ -38,6 +38,11 @@ bool runtime_image_name_has_moved(struct runtime *rt, const char *name, const ch
 
 /* --- List */
 
+uint64_t runtime_image_generation(struct runtime *rt)
+{
+    return atomic_load(&rt->images.generation);
+}
+
 struct list_job {
     struct job job;
     void (*each)(void *owner, const struct image_info *image);

@@ -62,6 +62,7 @@ int image_store_init(struct image_store *store, const char *state_dir, struct er
 
     store->references_path = path_of("%s/references", state_dir);
     store->references = (struct image_references){ 0 };
+    atomic_init(&store->generation, 0);
     rc = blob_store_init(&store->blobs, state_dir, f);
     if (rc < 0)
         return rc;
@@ -98,6 +99,7 @@ static int store_references(struct image_store *store, struct errmsg *f)
     struct buf bytes;
     int rc;
 
+    atomic_fetch_add(&store->generation, 1);
     buf_init(&bytes, REFERENCES_BYTES_MAX);
     rc = fields_encode(&image_references_type, &store->references, &bytes, &error);
     if (rc == 0)

@@ -391,7 +391,8 @@ void joins_tidy(struct world *w)
         rc = admit_node_update(&a, &n->id, n->version.index,
                                &(struct node_spec){ .role = ROLE_WORKER });
     else
-        rc = admit_node_remove(&a, &n->id, ADMIT_CAREFUL);
+        rc = admit_node_remove(&a, &n->id,
+                               n->status.state == NODE_READY ? ADMIT_CAREFUL : ADMIT_FORCE);
     if (rc == 0)
         manager_propose(manager_of(at), &t, on_tidied, w);
     else

@@ -61,7 +61,7 @@ static const struct option_def leave_options[] = {
     { .name = "force",
       .letter = 'f',
       .kind = OPTION_FLAG,
-      .help = "leave even if this node is a manager" },
+      .help = "leave even if this node is a manager, or has the last copy of a volume or image" },
     OPTIONS_END,
 };
 

@@ -11,7 +11,8 @@ static const struct option_def remove_options[] = {
     { .name = "force",
       .letter = 'f',
       .kind = OPTION_FLAG,
-      .help = "remove nodes even if they are not down" },
+      .help =
+          "remove nodes even if they are not down, or have the last copy of a volume or image" },
     OPTIONS_END,
 };
 static const struct option_def update_options[] = {

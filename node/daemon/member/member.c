@@ -23,6 +23,7 @@ void member_serve(struct member *m)
     m->serving = true;
     (void)problems_describe(m); /* the first HELLO follows */
     volumes_open(m);
+    own_images_open(m);
     agent_driver_start(m->agent);
     m->finder.deadline = 0;
     traffic_turn(m);
@@ -177,6 +178,7 @@ void member_tick(struct member *m)
         task_tokens_tick(m->tokens);
     problems_tick(m);
     volumes_tick(m);
+    own_images_turn(m);
     restore_call_workers(m);
     if (++m->active_ticks == 2) /* everything has been opened by now */
         memory_drop_start_pages();

@@ -5,80 +5,29 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "base/collections/omap_records.h"
 #include "base/err.h"
 #include "node/daemon/member/member_impl.h"
-#include "node/shared/object/project_files.h"
-#include "node/shared/object/sidecar.h"
-#include "node/shared/object/stack.h"
-
-static int add_container(struct service_images *set, const struct task_container *c)
-{
-    struct str_list images = { 0 };
-    int rc = container_list_images(c, &images);
-
-    for (size_t i = 0; rc == 0 && i < images.count; i++)
-        rc = service_images_add(set, images.items[i]);
-    str_list_clear(&images);
-    return rc;
-}
-
-static int add_spec(struct service_images *set, const struct service_spec *spec)
-{
-    struct sidecar_list sidecars;
-    struct errmsg ignored;
-    int rc;
-
-    if (spec == NULL || spec->task.container == NULL)
-        return 0;
-    rc = sidecars_read(&spec->task, &sidecars, &ignored);
-    if (rc == 0)
-        rc = add_container(set, spec->task.container);
-    for (size_t i = 0; rc == 0 && i < sidecars.count; i++)
-        rc = add_container(set, &sidecars.items[i].container);
-    sidecars_clear(&sidecars);
-    return rc;
-}
-
-static int add_revision(struct service_images *set, const struct revision *revision)
-{
-    struct service_spec spec = { 0 };
-    int rc = 0;
-
-    if (revision->spec.len > 0)
-        rc = fields_decode(&service_spec_type, slice_of(revision->spec.ptr, revision->spec.len),
-                           &spec, NULL);
-    if (rc == 0)
-        rc = add_spec(set, &spec);
-    fields_deinit(&service_spec_type, &spec);
-    return rc;
-}
+#include "node/manager/control/copies/image_needs.h"
 
 int member_list_service_images(void *member, struct service_images *out)
 {
     const struct manager *manager = member_manager(member);
-    struct store_iter it;
+    struct omap needs = { 0 };
+    int rc = manager == NULL ? ERR_UNAVAILABLE : image_needs_read(manager_store(manager), &needs);
 
-    if (manager == NULL)
-        return ERR_UNAVAILABLE;
-    STORE_EACH_STORED (&it, manager_store(manager), OBJECT_SERVICE, struct service, s) {
-        int rc = add_spec(out, &s->spec);
+    for (const struct omap_node *e = omap_first(&needs); e != NULL && rc == 0; e = omap_next(e))
+        rc = service_images_add(out, ((const struct needed_image *)omap_value(e))->reference);
+    omap_free_records(&needs);
+    return rc;
+}
 
-        if (rc == 0)
-            rc = add_spec(out, s->previous_spec); /* for a rollback */
-        for (size_t i = 0; rc == 0 && i < s->revisions.count; i++)
-            rc = add_revision(out, &s->revisions.items[i]);
-        if (rc < 0)
-            return rc;
-    }
-    STORE_EACH (&it, manager_store(manager), OBJECT_STACK_CONTENT, struct stack_content, c) {
-        for (size_t i = 0; i < c->services.count; i++) { /* a rollback may bring one back */
-            int rc = add_spec(out, c->services.items[i].spec);
+void member_each_kept_image(void *member, void (*on_image)(void *ctx, const char *image), void *ctx)
+{
+    const struct member *m = member;
 
-            if (rc < 0)
-                return rc;
-        }
-    }
-    return 0;
+    for (size_t i = 0; i < m->record.kept_images.count; i++)
+        on_image(ctx, m->record.kept_images.items[i].reference);
 }
 
 void member_find_service_images(void *member, service_images_found done, void *owner)

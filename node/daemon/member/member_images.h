@@ -1,4 +1,4 @@
-/* node/daemon/member/member_images.h - Gives node/worker/space/built_gc.h what it asks of the cluster. */
+/* node/daemon/member/member_images.h - Gives node/worker/space what it asks of the cluster. */
 #ifndef NODE_DAEMON_MEMBER_MEMBER_IMAGES_H
 #define NODE_DAEMON_MEMBER_MEMBER_IMAGES_H
 
@@ -7,6 +7,10 @@
 /* As member_find_service_images(), but a manager first brings its store up to date, and outside a cluster
  * there is no answer.  ERR_UNAVAILABLE */
 void member_confirm_service_images(void *member, service_images_found done, void *owner);
+
+/* Calls `on_image` for each image that the leader has told this node to keep. */
+void member_each_kept_image(void *member, void (*on_image)(void *ctx, const char *image),
+                            void *ctx);
 
 /* As images_take_announced() of node/worker/peer/images.h. */
 struct service_images member_take_announced_images(void *member);

@@ -88,6 +88,14 @@ struct own_volumes {
     bool is_open, is_outdated;
 };
 
+struct own_images {
+    struct image_call *listing, *fetching; /* in progress; NULL: none */
+    uint64_t generation;                   /* of the runtime, at the last listing */
+    bool is_open, is_outdated;
+    struct u64_list resolved; /* registry keys, the oldest first */
+    struct omap retries;      /* reference -> struct retry, of the kept images that have failed */
+};
+
 /* member_saver.c */
 enum save_scope { SAVE_NOTHING, SAVE_FILE, SAVE_WITH_IDENTITY };
 
@@ -125,6 +133,7 @@ struct member {
     const struct readings *readings;              /* the same */
     const struct crashed_container_list *crashed; /* the same */
     struct own_volumes volumes;
+    struct own_images own_images;
     char listen[LINK_ADDRESS_LEN]; /* resolved, as is file.advertise */
     char data_addr[HOST_ADDRESS_LEN];
     unsigned data_port;
@@ -242,6 +251,15 @@ void volumes_changed(void *member);
 void volumes_commanded(struct member *m, const struct copy_command_list *commands);
 void volumes_tick(struct member *m);
 void volumes_close(struct member *m);
+
+/* member_own_images.c: keeps m->description.images up to date, and fetches m->record.kept_images. */
+void own_images_open(struct member *m);
+void own_images_turn(struct member *m); /* at each tick, and after a new record */
+void own_images_on_registry_answer(void *member, const char *image);
+void own_images_close(struct member *m);
+
+/* member_last_copies.c: the leader's answer to a worker that is about to leave */
+NODISCARD int member_list_last_copies(void *member, const struct id *node, struct peer_text *out);
 
 /* member_problems.c */
 bool problems_describe(struct member *m); /* updates m->description; true: it has changed */

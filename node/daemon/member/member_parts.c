@@ -221,6 +221,7 @@ static void on_cluster(void *ctx, const struct cluster_record *record)
         strcmp(record->overlap, str_or_empty(m->record.overlap)) != 0)
         log_warn("member", "%s", record->overlap);
     role_on_cluster(ctx, record);
+    own_images_turn(m);
     report_answers(ctx);
     join_on_contact(ctx);
 }
@@ -474,6 +475,7 @@ int member_activate(struct member *m)
                                               .self = m->identity.cert.node,
                                               .host_name = host_name_of,
                                               .is_manager = is_listed_manager,
+                                              .on_registry_answer = own_images_on_registry_answer,
                                               .ctx = m },
                      &m->images);
     if (rc < 0)
@@ -488,6 +490,7 @@ int member_activate(struct member *m)
                                            .ports = member_report_ports,
                                            .service_images = member_list_service_images,
                                            .volume_needs = member_list_volume_needs,
+                                           .last_copies = member_list_last_copies,
                                            .read_grant = member_read_grant,
                                            .serve_history = serve_history,
                                            .serve_tokens = member_serve_tokens,
@@ -709,6 +712,7 @@ void member_close_parts(struct member *m)
     (void)uv_timer_stop(&m->renew_timer);
     (void)uv_timer_stop(&m->settle_timer);
     volumes_close(m);
+    own_images_close(m);
     problems_close(m);
     departure_end(m, ERR_CLOSED);
     close_next(m);

@@ -6,6 +6,7 @@
 #include "node/shared/object/common.h"
 #include "node/shared/object/condition.h"
 #include "node/shared/object/floating.h"
+#include "node/shared/object/node_images.h"
 #include "node/shared/object/volume.h"
 
 #define NODE_ROLE_LIST(E)       \
@@ -100,7 +101,8 @@ FIELDS_STRUCT(node_problems, NODE_PROBLEMS_FIELDS);
     /* its host's IPv4 addresses, and routes as CIDR */                                           \
     X(S, 50, LIST_STR, COUNT_LEN(HOST_NETWORKS_MAX, 64), host_networks, NULL, OPTIONAL)           \
     /* free bytes above --disk-min-free, as exact as disk_room_margin() says; 0: unknown */       \
-    X(S, 51, U64, ANY, disk_room, NULL, OPTIONAL)
+    X(S, 51, U64, ANY, disk_room, NULL, OPTIONAL)                                                 \
+    X(S, 60, STRUCT, node_images, images, NULL, OPTIONAL)
 FIELDS_STRUCT(node_description, NODE_DESCRIPTION_FIELDS);
 
 /* Each change of a description is a log entry, so a node reports its room only when it has changed by more. */
@@ -136,7 +138,10 @@ FIELDS_STRUCT(manager_status, MANAGER_STATUS_FIELDS);
     X(S, 12, LIST, OF(attachment_ref, OBJECT_LIST_MAX), gateways, NULL,                        \
       OPTIONAL)                                    /* its address on ingress networks */       \
     X(S, 13, U64, ANY, spec_since, NULL, OPTIONAL) /* `spec` is the same since this version */ \
-    X(S, 20, LIST, OF(claim, CLAIMS_MAX), claims, NULL, OPTIONAL) /* answered */
+    X(S, 20, LIST, OF(claim, CLAIMS_MAX), claims, NULL, OPTIONAL) /* answered */               \
+    X(S, 60, LIST, OF(kept_image, NODE_IMAGES_MAX), kept_images, NULL, OPTIONAL)               \
+    /* on one manager: the keys of the needed images that a registry has answered for */       \
+    X(S, 61, LIST_U64, COUNT(REGISTRY_KEYS_MAX), in_registry, NULL, OPTIONAL)
 
 /* The node's address on an ingress network: it forwards connections to published ports from there. */
 #define ATTACHMENT_REF_FIELDS(X, S)                                  \

@@ -24,6 +24,8 @@ struct images_config {
     struct id self;
     const char *(*host_name)(void *ctx, const struct id *node); /* for messages; never NULL */
     bool (*is_manager)(void *ctx, const struct id *node);
+    /* A registry has resolved a tag. `image` is NAME@DIGEST, borrowed for the call. */
+    void (*on_registry_answer)(void *ctx, const char *image);
     void *ctx;
 };
 

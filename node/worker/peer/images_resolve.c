@@ -56,7 +56,6 @@ struct resolution {
     char own_digest[IMAGES_DIGEST_MAX + 1];
     struct image_answer best; /* `digest` is empty: none */
     struct id best_node;
-    bool has_second_node; /* another node has answered with the same digest */
 };
 
 /* --- Registries that do not answer */
@@ -175,8 +174,6 @@ static void end_with_best(struct resolution *r)
     }
     for (size_t i = 0; i < r->best.platforms.count; i++)
         platforms[i] = r->best.platforms.items[i];
-    if (!r->has_second_node && !r->fallback.is_pulled)
-        info.only_on = r->images->cfg.host_name(r->images->cfg.ctx, &r->best_node);
     describe_best(r, text, sizeof(text));
     end(r, image_fallback_is_allowed(&r->fallback) ? 0 : error_of(r), text, &info);
     free(platforms);
@@ -240,8 +237,6 @@ static void consider(struct resolution *r, const struct id *node, struct image_a
         a->namer = r->best.namer;
     if (is_same)
         move_volumes(is_better(r, node, a) ? &r->best : a, is_better(r, node, a) ? a : &r->best);
-    if (is_same || is_better(r, node, a))
-        r->has_second_node = is_same;
     if (is_better(r, node, a)) {
         r->best_node = *node;
         fields_deinit(&image_answer_type, &r->best);
@@ -271,6 +266,17 @@ static void on_own_answer(void *owner, int err, const struct image_answer *answe
     advance(r);
 }
 
+/* For a digest the runtime may have answered by itself. */
+static void note_resolved(const struct resolution *r, const char *digest)
+{
+    char pinned[sizeof(r->present)];
+
+    if (r->fallback.has_digest)
+        return;
+    (void)snprintf(pinned, sizeof(pinned), "%s@%.*s", r->reference, IMAGES_DIGEST_MAX, digest);
+    r->images->cfg.on_registry_answer(r->images->cfg.ctx, pinned);
+}
+
 static void on_registry(void *owner, int err, const char *message,
                         const struct distribution_info *info)
 {
@@ -288,6 +294,7 @@ static void on_registry(void *owner, int err, const char *message,
     else
         note_answer(im, r->registry);
     if (err == 0) {
+        note_resolved(r, info->digest);
         end(r, 0, "", info);
         return;
     }

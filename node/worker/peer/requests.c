@@ -79,6 +79,19 @@ static int serve_needs(const struct peer_call *call)
     return rc;
 }
 
+static int serve_last_copies(const struct peer_call *call)
+{
+    const struct peer_server *s = call->server;
+    struct peer_text refusal = { 0 };
+    int rc =
+        s->last_copies == NULL ? ERR_UNAVAILABLE : s->last_copies(s->ctx, call->from, &refusal);
+
+    if (rc == 0)
+        peer_reply(call->reply, 0, &refusal);
+    fields_deinit(&peer_text_type, &refusal);
+    return rc;
+}
+
 const struct peer_row peer_rows[PEER_REQUEST_COUNT] = {
     [PEER_IMAGE] = { "image", LINK_BLOBS, false, &peer_text_type, &peer_text_type,
                      images_serve_image },
@@ -119,6 +132,8 @@ const struct peer_row peer_rows[PEER_REQUEST_COUNT] = {
                               service_images_serve },
     [PEER_VOLUME_NEEDS] = { "volume-needs", LINK_BLOBS, false, NULL, &volume_needs_type,
                             serve_needs },
+    [PEER_LAST_COPIES] = { "last-copies", LINK_BLOBS, false, NULL, &peer_text_type,
+                           serve_last_copies },
     [PEER_HISTORY] = { "history", LINK_LOGS, true, &history_type, &history_type, serve_history },
     [PEER_GRANT] = { "grant", LINK_BLOBS, false, &credential_type, &grant_type, grants_serve },
     [PEER_TASK_API] = { "task-api", LINK_BLOBS, false, &task_api_request_type, NULL,

@@ -42,6 +42,7 @@ enum peer_request {
     PEER_TASK_TOKENS,
     PEER_TIMELINE,
     PEER_DOCKER_VOLUMES,
+    PEER_LAST_COPIES,
     PEER_REQUEST_COUNT
 };
 
@@ -128,6 +129,7 @@ struct peer_server {
     int (*service_images)(void *ctx, struct service_images *out);                    /* the same */
     int (*ports)(void *ctx, const struct port_question *q, struct node_report *out); /* the same */
     int (*volume_needs)(void *ctx, const struct id *node, struct volume_needs *out); /* the same */
+    int (*last_copies)(void *ctx, const struct id *node, struct peer_text *out);     /* the same */
     void (*read_grant)(void *ctx,
                        const struct credential *credential, /* node/worker/peer/grants.h */
                        void (*done)(void *owner, int err, const struct grant *grant), void *owner);

@@ -4,9 +4,8 @@
 #include <stdlib.h>
 
 #include "base/err.h"
-#include "base/hash.h"
-#include "base/text/cluster_registry.h"
-#include "base/text/reference.h"
+#include "node/shared/object/image_name.h"
+#include "node/shared/object/node_images.h"
 #include "node/worker/peer/deadline.h"
 
 #define HASH_LEN 8
@@ -18,7 +17,7 @@ FIELDS_DEFINE(service_images, SERVICE_IMAGES_FIELDS);
 
 static void hash_of(const char *text, uint8_t out[HASH_LEN])
 {
-    uint64_t hash = hash_bytes(&(struct hash_seed){ 0 }, slice_of_str(text));
+    uint64_t hash = image_key(text);
 
     for (size_t i = 0; i < HASH_LEN; i++)
         out[i] = (uint8_t)(hash >> (8 * i));
@@ -35,33 +34,21 @@ static bool has(const struct service_images *set, const char *text)
     return false;
 }
 
-static int add(struct service_images *set, const char *text)
+int service_images_add(struct service_images *set, const char *image)
 {
     uint8_t *hashes;
 
-    if (has(set, text))
+    if (has(set, image))
         return 0;
     if (set->hashes.len / HASH_LEN == SERVICE_IMAGES_MAX)
         return ERR_TOO_LARGE;
     hashes = realloc(set->hashes.ptr, set->hashes.len + HASH_LEN);
     if (hashes == NULL)
         return -ENOMEM;
-    hash_of(text, hashes + set->hashes.len);
+    hash_of(image, hashes + set->hashes.len);
     set->hashes.ptr = hashes;
     set->hashes.len += HASH_LEN;
     return 0;
-}
-
-int service_images_add(struct service_images *set, const char *image)
-{
-    char full[REFERENCE_TEXT_MAX];
-    struct reference ref;
-    struct errmsg ignored;
-
-    if (strncmp(image, "sha256:", 7) == 0 || reference_parse(image, &ref, &ignored) < 0)
-        return add(set, image); /* an id */
-    reference_format(&ref, full);
-    return add(set, str_or(ref.digest.text, full));
 }
 
 bool service_images_have(const struct service_images *set, const struct image_info *image)
@@ -70,28 +57,23 @@ bool service_images_have(const struct service_images *set, const struct image_in
         if (has(set, *name))
             return true;
     for (const char *const *name = image->repo_digests; *name != NULL; name++)
-        if (has(set, strchr(*name, '@') + 1))
+        if (has(set, *name))
             return true;
     return has(set, image->id) || has(set, image->manifest_digest) || has(set, image->index_digest);
 }
 
-static bool has_name(const char *const *names, bool is_built)
+static bool has_other_name(const char *const *names)
 {
     for (; *names != NULL; names++)
-        if (slice_equal(reference_registry(*names), slice_of_str(CLUSTER_REGISTRY)) == is_built)
+        if (!image_name_is_built(*names))
             return true;
     return false;
 }
 
-bool image_has_built_name(const struct image_info *image)
-{
-    return has_name(image->names, true) || has_name(image->repo_digests, true);
-}
-
 bool image_is_built(const struct image_info *image)
 {
-    return image_has_built_name(image) && !has_name(image->names, false) &&
-           !has_name(image->repo_digests, false);
+    return (image->names[0] != NULL || image->repo_digests[0] != NULL) &&
+           !has_other_name(image->names) && !has_other_name(image->repo_digests);
 }
 
 /* --- Asking and serving */

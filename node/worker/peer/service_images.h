@@ -9,7 +9,7 @@
 
 #define SERVICE_IMAGES_MAX 7000 /* they fit into one answer */
 
-/* Of digests and full names, 8 bytes each: SipHash-2-4 with a key of zeros, low byte first. */
+/* The keys of node/shared/object/node_images.h, 8 bytes each, low byte first. */
 #define SERVICE_IMAGES_FIELDS(X, S) \
     X(S, 1, BYTES, LEN(8 * SERVICE_IMAGES_MAX), hashes, NULL, OPTIONAL)
 FIELDS_STRUCT(service_images, SERVICE_IMAGES_FIELDS);
@@ -18,8 +18,7 @@ FIELDS_STRUCT(service_images, SERVICE_IMAGES_FIELDS);
 NODISCARD int service_images_add(struct service_images *set, const char *image);
 bool service_images_have(const struct service_images *set, const struct image_info *image);
 
-/* Whether a deploy has named it, below shoal.alt/; and whether it has no other name besides. */
-bool image_has_built_name(const struct image_info *image);
+/* Whether a deploy has named it, below shoal.alt/, and it has no other name. */
 bool image_is_built(const struct image_info *image);
 
 /* `set` is borrowed for the call, and unused after an error. */

@@ -24,7 +24,7 @@ struct image_gc_config { /* all borrowed until image_gc_close() */
     /* As images_find_keeper() of node/worker/peer/images.h. */
     void (*find_keeper)(void *ctx, const char *reference, bool wants_source, image_gc_found done,
                         void *owner);
-    /* It was fetched for an update that has yet to reach this node, and so counts as used. */
+    /* It counts as used: an update has pre-pulled it, or the leader has told this node to keep it. */
     bool (*is_awaited)(void *ctx, const struct image_info *image);
 };
 

@@ -35,7 +35,7 @@ write_file ''
 expect_success 'directory of its own for volume blog_uploads' shoal 1 stack diff blog
 write_file 'x-shoal: {survive: true}' 'old: {<<: *idle, ports: ["80:80"], volumes: ["/srv:/srv", /x], deploy: {placement: {constraints: [node.hostname==h2]}}}'
 expect_exit 0 shoal 1 stack diff blog
-for warning in '/srv is outside the project' 'blog_old:/x is an anonymous volume, and is kept' 'loss of h2' 'no floating address' 'h1, the only node that has it'; do
+for warning in '/srv is outside the project' 'blog_old:/x is an anonymous volume, and is kept' 'loss of h2' 'no floating address'; do
     expect_match "$warning"
 done
 expect_absent blog shoal 1 service ls

@@ -31,7 +31,6 @@ struct pin {
     struct platform platforms[PLATFORMS_MAX]; /* of the main container's image */
     size_t platform_count;
     char names[PLATFORMS_MAX][2][33]; /* architecture and os, for `platforms` */
-    bool is_to_survive;               /* the service */
     char image[256];                  /* the name being resolved, for a warning */
     unsigned next_described; /* as `next`, for the question which volumes an image declares */
     char volumes[TASK_CONTAINERS_MAX][VOLUMES_LEN_MAX]; /* paths, each with a NUL; then "" */
@@ -57,21 +56,6 @@ static bool note_platforms(struct pin *p, const char *const *platforms)
             (struct platform){ .architecture = names[0], .os = names[1] };
     }
     return true;
-}
-
-/* False: answered. */
-static bool warn_of_single_copy(struct request *r, const struct pin *p,
-                                const struct distribution_info *info)
-{
-    char warning[MESSAGE_MAX];
-
-    if (!p->is_to_survive || info == NULL || info->only_on == NULL)
-        return true;
-    (void)snprintf(warning, sizeof(warning),
-                   "image %s may not survive the loss of %.64s, the only node that has it; push it "
-                   "to a registry, load it on a second node, or let the deploy build it",
-                   p->image, info->only_on);
-    return request_warn(r, warning);
 }
 
 static void on_resolved(void *owner, int err, const char *why, const struct distribution_info *info)
@@ -112,7 +96,7 @@ static void on_resolved(void *owner, int err, const char *why, const struct dist
             why);
     }
     p->next++;
-    if ((warning[0] == '\0' || request_warn(r, warning)) && warn_of_single_copy(r, p, info))
+    if (warning[0] == '\0' || request_warn(r, warning))
         request_ready(r);
     request_release(r);
 }
@@ -320,8 +304,6 @@ static bool advance(struct request *r, struct pin *p, const struct service *now,
         why = r->err;
     } else if (image != NULL) {
         note_present(p, now, image);
-        p->is_to_survive = label_is_true(&spec->labels, LABEL_SURVIVE);
-        (void)snprintf(p->image, sizeof(p->image), "%s", image);
         resolve(r, spec, image, p->present, on_resolved);
     } else if (rc == 0 && !keeps_tasks) {
         rc = write_pin(p, &sidecars, &spec->task);

@@ -11,8 +11,8 @@
 #include "node/daemon/api/images/query.h"
 #include "node/daemon/api/json/image.h"
 #include "node/daemon/api/json/list.h"
+#include "node/worker/agent/image_report.h"
 #include "node/worker/peer/service_images.h"
-#include "runtime/build.h"
 
 struct pruning {
     struct filters filters;
@@ -20,8 +20,7 @@ struct pruning {
     wall_ns until;
     struct service_images services;
     bool are_services_unknown;
-    json_t *built_layers; /* for each built image of a service, the array of its layers */
-    json_t *built_inputs; /* as keys, the IDs of the images that their other stages have used */
+    json_t *built; /* the configs of the services' built images */
 
     struct str_list chosen; /* ids of images; spare names of those that containers use */
     json_t *lines;          /* of the answer, by what is chosen */
@@ -104,58 +103,24 @@ static bool may_be_of_service(const struct pruning *p, const struct image_info *
                                    : service_images_have(&p->services, image);
 }
 
-/* Returns owned, or NULL. */
-static json_t *layers_of(const struct image_info *image)
-{
-    json_auto_t *config = json_loads(image->config, 0, NULL);
-
-    return json_incref(json_object_get(json_object_get(config, "rootfs"), "diff_ids"));
-}
-
-static void note_built_inputs(struct pruning *p, const struct image_info *image)
-{
-    json_auto_t *config = json_loads(image->config, 0, NULL);
-
-    EACH_ITEM (id, json_object_get(config, BUILD_INPUTS_MEMBER))
-        if (json_is_string(id.value) &&
-            json_object_set_new(p->built_inputs, json_string_value(id.value), json_true()) < 0)
-            p->err = -ENOMEM;
-}
-
-static void note_built_layers(void *owner, const struct image_info *image)
+static void note_built(void *owner, const struct image_info *image)
 {
     struct pruning *p = ((struct request *)owner)->state;
-    json_auto_t *layers = image_has_built_name(image) && service_images_have(&p->services, image)
-                              ? layers_of(image)
+    json_auto_t *config = image_has_built_name(image) && service_images_have(&p->services, image)
+                              ? json_loads(image->config, 0, NULL)
                               : NULL;
 
-    if (layers != NULL && json_array_append(p->built_layers, layers) < 0)
+    if (config != NULL && json_array_append(p->built, config) < 0)
         p->err = -ENOMEM;
-    if (layers != NULL)
-        note_built_inputs(p, image);
-}
-
-static bool begins_with(const json_t *layers, const json_t *lowest)
-{
-    EACH_ITEM (layer, lowest)
-        if (!json_equal(layer.value, json_array_get(layers, layer.index)))
-            return false;
-    return json_array_size(lowest) > 0;
 }
 
 /* The next deploy builds on it again, and could not fetch it. */
 static bool is_base_of_service(const struct pruning *p, const struct image_info *image)
 {
-    json_auto_t *layers = NULL;
+    json_auto_t *config = image_may_be_base(image) ? json_loads(image->config, 0, NULL) : NULL;
 
-    if (image->origin == IMAGE_FROM_REGISTRY || image_has_built_name(image) ||
-        (image->names[0] == NULL && image->repo_digests[0] == NULL))
-        return false;
-    if (json_object_get(p->built_inputs, image->id) != NULL)
-        return true;
-    layers = layers_of(image);
-    EACH_ITEM (built, p->built_layers)
-        if (begins_with(built.value, layers))
+    EACH_ITEM (built, p->built)
+        if (config != NULL && image_is_built_from(built.value, image->id, config))
             return true;
     return false;
 }
@@ -194,8 +159,7 @@ static void on_pruned(void *owner, int err, const char *message, uint64_t freed_
     str_map_clear(&p->ids);
     str_list_clear(&p->chosen);
     json_decref(p->lines);
-    json_decref(p->built_layers);
-    json_decref(p->built_inputs);
+    json_decref(p->built);
     fields_deinit(&service_images_type, &p->services);
     filters_deinit(&p->filters);
     reply_result_json(r, err < 0 ? err : p->err, message, MHD_HTTP_OK,
@@ -241,7 +205,7 @@ static void on_services(void *owner, int err, const struct service_images *servi
                  "prune: cannot ask a manager which images the services need (%s); only images "
                  "from registries are removed",
                  err_text(err));
-    runtime_image_list(r->api->cfg.runtime, note_built_layers, on_layers_listed, r);
+    runtime_image_list(r->api->cfg.runtime, note_built, on_layers_listed, r);
 }
 
 void handle_image_prune(struct request *r)
@@ -254,8 +218,7 @@ void handle_image_prune(struct request *r)
         return;
     p->takes_named = filters_has(&p->filters, "dangling") && !filters_flag(&p->filters, "dangling");
     p->lines = json_object();
-    p->built_layers = json_array();
-    p->built_inputs = json_object();
+    p->built = json_array();
     p->deleted = json_array();
     request_hold(r);
     if (b->service_images != NULL)

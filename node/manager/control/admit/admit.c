@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "base/slice.h"
 #include "node/manager/control/admit/impl.h"
+#include "node/manager/control/copies/last_copies.h"
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/policy/removed.h"
 
@@ -301,6 +302,9 @@ int admit_node_remove(struct admit *a, const struct id *id, enum admit_force for
         return refuse(a, ERR_INVALID, "node %s is not down and can't be removed", id->text);
     if (check_keeps_majority(a, n, "be removed") < 0)
         return ERR_INVALID;
+    rc = force == ADMIT_CAREFUL ? last_copies_check(a->store, n, "remove it", a->err) : 0;
+    if (rc < 0)
+        return rc;
     rc = transaction_remove(a->out, OBJECT_NODE, node_object(n));
     STORE_EACH_OF_NODE (&it, a->store, id, t) {
         struct task copy;

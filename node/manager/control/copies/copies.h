@@ -32,6 +32,9 @@ NODISCARD int mirror_rehearse_failover(struct plan *p, const struct volume *v, s
 
 /* --- Drains */
 
+/* Whether mirrors, standby copies and last copies are to leave the node. Accepts NULL. */
+bool drain_moves_copies(const struct store *s, const struct node *n);
+
 /* Tells whether the drain of `n` still has to replace a mirror or standby copy of `v`. Unless the answer is
  * "done", `text` says what it waits for, or why it has failed. */
 enum outcome_state drain_judge_copies(struct plan *p, const struct volume *v, const struct node *n,

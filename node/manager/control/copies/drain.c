@@ -40,14 +40,14 @@ static const struct node_step *reboot_step_of(const struct store *s, const struc
 
 /* --- Volumes that the node holds */
 
-/* Returns whether the volume is a cache. The claim does not record that, so the newest task that
- * has mounted the volume on the holder decides. */
-static bool is_cache(const struct plan *p, const struct volume *v)
+/* A claim does not record whether its volume is a cache, so the newest task that has mounted the
+ * volume on the holder decides. */
+bool claim_is_cache(const struct store *s, const struct volume *v)
 {
     const struct task *last = NULL;
     struct store_iter it;
 
-    STORE_EACH_OF_NODE (&it, p->store, &v->node_id, t)
+    STORE_EACH_OF_NODE (&it, s, &v->node_id, t)
         if (task_volume_find(&t->volumes, v->name) != NULL &&
             (last == NULL || t->created_at > last->created_at))
             last = t;
@@ -188,7 +188,8 @@ void drain_volume(struct plan *p, const struct volume *v)
         outdate_error(p, v);
         return;
     }
-    if (stops == DRAIN_FAILED_STOPS_MAX || check_copies(holder, &why) < 0 || is_cache(p, v))
+    if (stops == DRAIN_FAILED_STOPS_MAX || check_copies(holder, &why) < 0 ||
+        claim_is_cache(p->store, v))
         return;
     /* Back off after a failure, because each attempt may interrupt the service. */
     if (move_has_just_failed(&v->last_move) && !plan_is_due(p, retry_at))

@@ -42,6 +42,9 @@ void copy_enter(struct plan *p, struct volume_copy *c, enum copy_phase phase);
 void copies_note_lost_install(struct plan *p, struct volume *v, const struct id *node);
 void copy_set_error(struct plan *p, char **error, const char *text);
 
+/* drain.c */
+bool claim_is_cache(const struct store *s, const struct volume *v);
+
 /* group.c */
 /* The volumes whose refresh or job is in `set`; if that is none, `v` alone. */
 struct group group_by_set(struct plan *p, const struct volume *v, const struct volume_set *set);
@@ -93,8 +96,6 @@ const struct node *standby_choose_node(struct plan *p,
 /* For a standby node that is drained or lost; NULL: the copy has to stay, and `why` says why. */
 const struct node *standby_choose_successor(struct plan *p, const struct volume *v,
                                             struct errmsg *why);
-/* Whether mirrors and standby copies are to leave the node. Accepts NULL. */
-bool drain_moves_copies(const struct store *s, const struct node *n);
 void standby_replace_lost(struct plan *p, const struct volume *v);
 void standby_forget_copy(struct plan *p, struct volume *v, const struct id *copy_id);
 void drain_volume(struct plan *p, const struct volume *v);

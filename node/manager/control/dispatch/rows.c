@@ -515,6 +515,7 @@ static void offer_cluster(const struct derivation *d)
                                  .data_port = c->data_port,
                                  .claims = n->claims,
                                  .floating = c->floating,
+                                 .kept_images = n->kept_images,
                                  .raft_id = n->manager == NULL ? 0 : n->manager->raft_id,
                                  .stopped = n->description.stopped };
     find_overlap(d, n, overlap, sizeof(overlap));

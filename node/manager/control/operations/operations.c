@@ -13,6 +13,7 @@
 #include "base/text/parse.h"
 #include "base/utf8.h"
 #include "node/manager/control/copies/copies.h"
+#include "node/manager/control/copies/last_copies.h"
 #include "node/manager/control/explain/explain.h"
 #include "node/manager/control/explain/health.h"
 #include "node/manager/control/explain/moments.h"
@@ -395,7 +396,39 @@ static int examine_drains(struct walk *w)
 /* A node that could take a copy may still be deleting an earlier one. */
 #define OBSTACLE_COUNTS_AFTER_NS (3 * (int64_t)NS_PER_S)
 
-/* For a node that is empty otherwise. The first failure, or else the first wait, becomes the message. */
+/* The first failure, or else the first wait, becomes the message. */
+static int add_remainder(struct operation *op, enum outcome_state state, const char *text)
+{
+    if (op->state == OUTCOME_DONE || (state == OUTCOME_FAILED && op->state != state))
+        return operation_say(op, state, "%s", text);
+    if (state == OUTCOME_FAILED && op->details.count < OPERATION_DETAILS_MAX)
+        return str_list_append(&op->details, text);
+    return 0;
+}
+
+struct remainders {
+    struct operation *op;
+    int err;
+};
+
+static void add_last_copy(void *ctx, const struct last_copy *copy)
+{
+    struct remainders *r = ctx;
+
+    if (r->err == 0)
+        r->err = add_remainder(r->op, copy->is_being_copied ? OUTCOME_IN_PROGRESS : OUTCOME_FAILED,
+                               copy->text.text);
+}
+
+static int add_last_copies(const struct walk *w, const struct node *n, struct operation *op)
+{
+    struct remainders r = { .op = op };
+    int rc = drain_moves_copies(w->store, n) ? last_copies_find(w->store, n, add_last_copy, &r) : 0;
+
+    return rc < 0 ? rc : r.err;
+}
+
+/* For a node that is empty otherwise. */
 static int add_copies(const struct walk *w, const struct node *n, struct operation *op)
 {
     struct store_iter it;
@@ -418,13 +451,12 @@ static int add_copies(const struct walk *w, const struct node *n, struct operati
                 v->name);
         }
         utf8_repair(text.text);
-        if (op->state == OUTCOME_DONE || (state == OUTCOME_FAILED && op->state != state))
-            rc = operation_say(op, state, "%s", text.text);
-        else if (state == OUTCOME_FAILED && op->details.count < OPERATION_DETAILS_MAX)
-            rc = str_list_append(&op->details, text.text);
+        rc = add_remainder(op, state, text.text);
     }
     rc = p.err < 0 ? p.err : rc;
     plan_deinit(&p);
+    if (rc == 0 && op->state == OUTCOME_DONE)
+        rc = add_last_copies(w, n, op);
     return rc < 0 || op->state == OUTCOME_DONE ? rc : str_set(&op->phase, "moving copies");
 }
 

@@ -17,6 +17,7 @@
 #include "base/text/endpoint.h"
 #include "node/manager/control/allocate/allocate.h"
 #include "node/manager/control/copies/copies.h"
+#include "node/manager/control/copies/image_keepers.h"
 #include "node/manager/control/keys/gossip_key.h"
 #include "node/manager/control/keys/root_key.h"
 #include "node/manager/control/plan/conditions.h"
@@ -78,6 +79,8 @@ struct control {
     bool
         reports_went_last; /* reports have filled the plan, so the services wait for the next plan */
     bool all_dirty, nodes_dirty, networks_dirty, volumes_dirty;
+    bool images_dirty;
+    mono_ns images_due; /* the keepers of images are not decided again before */
     bool started, planning;
     mono_ns started_at;
     mono_ns nodes_due; /* the first pass from then on decides the states and conditions of nodes */
@@ -195,7 +198,7 @@ void control_stop(struct control *c)
 
 static void look_at_everything(struct control *c)
 {
-    c->all_dirty = c->nodes_dirty = c->networks_dirty = true;
+    c->all_dirty = c->nodes_dirty = c->networks_dirty = c->images_dirty = true;
     c->is_queue_complete = false;
     c->stacks.due = 0;
     c->latest = INT64_MAX;
@@ -264,6 +267,7 @@ static void mark_change(struct control *c, const struct store_change *change)
         c->latest = MAX(c->latest, change->after->updated_at);
     stacks_changed(&c->stacks, change);
     slot_caches_changed(&c->slots, change);
+    c->images_dirty = c->images_dirty || image_keepers_may_change(change);
     /* A node of an older release becomes a manager only when the store has nothing that its release
      * would lose. So a change of any object other than a task may affect nodes. */
     if (change->kind != OBJECT_TASK)
@@ -286,7 +290,7 @@ static void mark_change(struct control *c, const struct store_change *change)
             forget_node(c, &any->id);
         if (volumes_only_resized(object_node(change->before), object_node(change->after)))
             c->volumes_dirty = true;
-        else
+        else if (!node_changed_only_images(object_node(change->before), object_node(change->after)))
             c->nodes_dirty = c->networks_dirty = c->all_dirty = true;
         break;
     case OBJECT_CLUSTER:
@@ -471,17 +475,19 @@ static void merge_status(struct control *c, struct plan *p, const struct id *nod
 }
 
 static void merge_description(struct plan *p, const struct id *node,
-                              const struct node_description *description)
+                              const struct node_description *reported)
 {
     const struct node *seen = plan_get_node(p, node);
-    struct node_description copy;
+    struct node_description description = *reported, copy; /* the first borrows */
     const char *addr;
     struct node *n;
 
-    if (seen == NULL || fields_equal(&node_description_type, &seen->description, description))
+    if (seen != NULL && reported->images.listing == IMAGES_PENDING)
+        description.images = seen->description.images;
+    if (seen == NULL || fields_equal(&node_description_type, &seen->description, &description))
         return;
     n = plan_edit_node(p, node);
-    if (n == NULL || fields_copy(&node_description_type, description, &copy) < 0) {
+    if (n == NULL || fields_copy(&node_description_type, &description, &copy) < 0) {
         p->err = -ENOMEM;
         return;
     }
@@ -737,6 +743,10 @@ static void decide(struct control *c, struct plan *p)
         c->all_dirty = true;
     if (c->volumes_dirty || c->all_dirty)
         volumes_follow_nodes(p);
+    if (c->images_dirty && p->now.mono >= c->images_due) {
+        c->images_due = mono_after(p->now.mono, image_keepers_reconcile(p));
+        c->images_dirty = false;
+    }
     remove_unused_networks(p);
     if (c->networks_dirty)
         allocate_networks(c->allocator, p);
@@ -748,7 +758,9 @@ static mono_ns next_pass(const struct control *c)
     if (c->all_dirty || c->nodes_dirty || c->networks_dirty || c->volumes_dirty ||
         !c->is_queue_complete || !list_is_empty(&c->reports))
         return 0;
-    return MIN(MIN(c->deadline, c->policies.deadline), work_queue_deadline(&c->services));
+    return MIN(
+        MIN(c->deadline, c->policies.deadline),
+        MIN(work_queue_deadline(&c->services), c->images_dirty ? c->images_due : MONO_NEVER));
 }
 
 /* The plan was cut or refused, or could not be made. None of its reports is acknowledged, and they come

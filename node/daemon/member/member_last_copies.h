@@ -1,0 +1,11 @@
+/* node/daemon/member/member_last_copies.h - Keeps a worker from leaving with the last copy of a volume or an
+ * image. */
+#ifndef NODE_DAEMON_MEMBER_MEMBER_LAST_COPIES_H
+#define NODE_DAEMON_MEMBER_MEMBER_LAST_COPIES_H
+
+#include "node/daemon/member/member.h"
+
+/* As member_leave() with LEAVE_CAREFULLY.  ERR_IN_USE: the leader knows of a last copy */
+void member_leave_unless_needed(struct member *m, member_done done, void *owner);
+
+#endif /* NODE_DAEMON_MEMBER_MEMBER_LAST_COPIES_H */

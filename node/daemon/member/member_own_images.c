@@ -1,0 +1,277 @@
+/* node/daemon/member/member_own_images.c - Reports this node's images to the managers, and fetches those that
+ * the leader has told it to keep.
+ *
+ *     the runtime's images have changed -> list them -> report the list, if it differs
+ *     the list lacks a kept image       -> fetch it [-> give it its tag] -> list again
+ *
+ * One image is fetched at a time. Nothing is stored: the assignment has the list to keep. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/collections/omap_records.h"
+#include "base/err.h"
+#include "base/log.h"
+#include "base/time/backoff.h"
+#include "base/utf8.h"
+#include "node/daemon/member/member_impl.h"
+#include "node/worker/agent/image_report.h"
+
+#define RESOLVED_MAX       256
+#define RETRY_NS           NS_PER_S
+#define RETRY_NS_MAX       (300 * NS_PER_S)
+#define FAILURES_TO_REPORT 3 /* in a row; a link may be missing for a moment */
+
+struct image_call {
+    struct member *member; /* NULL: it has closed meanwhile */
+    struct image_report report;
+    char reference[KEPT_IMAGE_LEN_MAX + 1];
+};
+
+struct retry {
+    char reference[KEPT_IMAGE_LEN_MAX + 1];
+    uint64_t failures;
+    mono_ns at;
+    char message[IMAGE_FAILURE_LEN_MAX + 1];
+};
+
+static struct image_call *call_new(struct member *m)
+{
+    struct image_call *c = calloc(1, sizeof(*c));
+
+    if (c != NULL)
+        c->member = m;
+    return c;
+}
+
+static bool lists(const struct member *m, uint64_t key)
+{
+    return node_image_find(&m->description.images, key) != NULL;
+}
+
+/* A tag that this node has already stays as it is. */
+static bool is_lacking(const struct member *m, const struct kept_image *kept)
+{
+    return !lists(m, image_key(kept->reference)) ||
+           (kept->takes_tag && !lists(m, image_tag_key(kept->reference)));
+}
+
+/* --- Listing */
+
+static int add_failures(const struct member *m, struct node_images *out)
+{
+    for (const struct omap_node *e = omap_first(&m->own_images.retries); e != NULL;
+         e = omap_next(e)) {
+        const struct retry *retry = omap_value(e);
+        struct image_failure *f;
+
+        if (retry->failures < FAILURES_TO_REPORT || out->failures.count == IMAGE_FAILURES_MAX)
+            continue;
+        f = LIST_ADD(&out->failures);
+        if (f == NULL || str_set(&f->message, retry->message) < 0)
+            return -ENOMEM;
+        f->key = image_key(retry->reference);
+    }
+    return 0;
+}
+
+static int describe(struct member *m, struct image_report *r)
+{
+    const struct node_images before = m->description.images;
+    int rc = image_report_finish(r);
+
+    for (size_t i = 0; rc == 0 && i < m->own_images.resolved.count; i++)
+        rc = image_keys_add(&r->images.in_registry, m->own_images.resolved.items[i]);
+    if (rc == 0)
+        rc = add_failures(m, &r->images);
+    if (rc < 0 || fields_equal(&node_images_type, &before, &r->images))
+        return rc;
+    m->description.images = r->images;
+    r->images = before;
+    traffic_describe(m);
+    return 0;
+}
+
+static void on_image(void *owner, const struct image_info *image)
+{
+    struct image_call *c = owner;
+
+    if (c->member != NULL)
+        image_report_add(&c->report, image, &c->member->record.kept_images);
+}
+
+static void fetch_next(struct member *m);
+
+static void on_listed(void *owner, int err, UNUSED const char *message)
+{
+    struct image_call *c = owner;
+    struct member *m = c->member;
+
+    if (m != NULL) {
+        m->own_images.listing = NULL;
+        if (err < 0 || describe(m, &c->report) < 0)
+            m->own_images.is_outdated = true; /* the next tick tries again */
+        else
+            fetch_next(m);
+    }
+    image_report_deinit(&c->report);
+    free(c);
+}
+
+static bool is_outdated(const struct member *m)
+{
+    return m->own_images.is_outdated ||
+           m->own_images.generation != runtime_image_generation(m->cfg.runtime);
+}
+
+static void list(struct member *m)
+{
+    struct own_images *own = &m->own_images;
+
+    own->listing = call_new(m);
+    if (own->listing == NULL)
+        return;
+    own->is_outdated = false;
+    own->generation = runtime_image_generation(m->cfg.runtime);
+    runtime_image_list(m->cfg.runtime, on_image, on_listed, own->listing);
+}
+
+/* --- Fetching */
+
+/* A success counts as well, until the list shows the image. So nothing is fetched in a tight loop. */
+static void note_attempt(struct member *m, const char *reference, int err, const char *message)
+{
+    struct retry *retry =
+        omap_open_record(&m->own_images.retries, slice_of_str(reference), sizeof(*retry));
+
+    if (retry == NULL)
+        return;
+    retry->failures++;
+    retry->at = uv_hrtime() + backoff_doubling(RETRY_NS, RETRY_NS_MAX, retry->failures);
+    if (retry->failures > FAILURES_TO_REPORT) /* each new text would be a log entry */
+        return;
+    (void)snprintf(retry->reference, sizeof(retry->reference), "%s", reference);
+    (void)snprintf(retry->message, sizeof(retry->message), "%s",
+                   err == 0 ? "it is gone after each fetch" : str_or(message, err_text(err)));
+    utf8_repair(retry->message);
+    if (retry->failures == FAILURES_TO_REPORT)
+        log_warn("images", "cannot keep a copy of %s: %s", reference, retry->message);
+}
+
+static void on_fetched(void *owner, int err, const char *message)
+{
+    struct image_call *c = owner;
+    struct member *m = c->member;
+
+    if (m != NULL) {
+        m->own_images.fetching = NULL;
+        note_attempt(m, c->reference, err, message);
+        m->own_images.is_outdated = true;
+        own_images_turn(m);
+    }
+    free(c);
+}
+
+static void on_tagged(void *owner, int err, const char *message,
+                      UNUSED const struct image_info *image)
+{
+    on_fetched(owner, err, message);
+}
+
+/* Unlike a user's tag, this one has no time, so that any other node's meaning of it wins. */
+static void tag(struct member *m, struct image_call *c)
+{
+    const char *digest = strchr(c->reference, '@');
+    char name[sizeof(c->reference)];
+
+    (void)snprintf(name, sizeof(name), "%.*s", (int)(digest - c->reference), c->reference);
+    runtime_image_register(m->cfg.runtime, name, digest + 1, NULL, on_tagged, c);
+}
+
+static void forget_retries(struct member *m)
+{
+    for (const struct omap_node *e = omap_first(&m->own_images.retries); e != NULL;) {
+        struct retry *retry = omap_value(e);
+        const struct kept_image *kept = kept_image_find(&m->record.kept_images, retry->reference);
+
+        e = omap_next(e);
+        if (kept != NULL && is_lacking(m, kept))
+            continue;
+        m->own_images.is_outdated |= retry->failures >= FAILURES_TO_REPORT;
+        free(omap_remove(&m->own_images.retries, slice_of_str(retry->reference)));
+    }
+}
+
+static void fetch_next(struct member *m)
+{
+    struct own_images *own = &m->own_images;
+
+    if (own->fetching != NULL || is_outdated(m))
+        return;
+    forget_retries(m);
+    for (size_t i = 0; i < m->record.kept_images.count; i++) {
+        const struct kept_image *kept = &m->record.kept_images.items[i];
+        const struct retry *retry = omap_get(&own->retries, slice_of_str(kept->reference));
+
+        if (!is_lacking(m, kept) || (retry != NULL && uv_hrtime() < retry->at))
+            continue;
+        own->fetching = call_new(m);
+        if (own->fetching == NULL)
+            return;
+        (void)snprintf(own->fetching->reference, sizeof(own->fetching->reference), "%s",
+                       kept->reference);
+        if (lists(m, image_key(kept->reference)) && strchr(kept->reference, '@') != NULL)
+            tag(m, own->fetching);
+        else
+            images_fetch(m->images, kept->reference, NULL, NULL, on_fetched, own->fetching);
+        return;
+    }
+}
+
+/* --- Life */
+
+void own_images_turn(struct member *m)
+{
+    if (!m->own_images.is_open || m->own_images.listing != NULL)
+        return;
+    if (is_outdated(m))
+        list(m);
+    else
+        fetch_next(m);
+}
+
+void own_images_on_registry_answer(void *member, const char *image)
+{
+    struct member *m = member;
+    struct u64_list *resolved = &m->own_images.resolved;
+    const uint64_t key = image_registry_key(image);
+
+    if (!m->own_images.is_open || image_keys_have(resolved, key))
+        return;
+    if (resolved->count == RESOLVED_MAX)
+        memmove(resolved->items, resolved->items + 1, --resolved->count * sizeof(key));
+    IGNORE(image_keys_add(resolved, key)); /* the image is then treated as one without a registry */
+    m->own_images.is_outdated = true;
+    own_images_turn(m);
+}
+
+void own_images_open(struct member *m)
+{
+    m->own_images.is_open = m->own_images.is_outdated = true;
+    m->description.images.listing = IMAGES_PENDING;
+    own_images_turn(m);
+}
+
+void own_images_close(struct member *m)
+{
+    struct own_images *own = &m->own_images;
+
+    if (own->listing != NULL)
+        own->listing->member = NULL;
+    if (own->fetching != NULL)
+        own->fetching->member = NULL;
+    free(own->resolved.items);
+    omap_free_records(&own->retries);
+    *own = (struct own_images){ .is_open = false };
+}

@@ -1,0 +1,29 @@
+/* node/manager/control/copies/image_keepers.h - Keeps each needed image that no registry has on two nodes:
+ * docs/reference/images.md. Pure. */
+#ifndef NODE_MANAGER_CONTROL_COPIES_IMAGE_KEEPERS_H
+#define NODE_MANAGER_CONTROL_COPIES_IMAGE_KEEPERS_H
+
+#include "node/manager/control/copies/image_needs.h"
+#include "node/manager/control/plan/plan.h"
+
+/* Writes which images each node is to keep. It reads only the store, and so needs another call after any
+ * change for which image_keepers_may_change() holds. Returns the pause that its effort calls for. */
+mono_ns image_keepers_reconcile(struct plan *p);
+
+bool image_keepers_may_change(const struct store_change *c);
+
+/* Whether a node has changed in nothing but its images. Accepts NULL. */
+bool node_changed_only_images(const struct node *before, const struct node *after);
+
+/* Whether the node can be one of the two: it is up, is not drained, and lists its images. */
+bool node_may_keep_images(const struct node *n);
+
+/* Whether only drained nodes have the tag of the image, and on `n` it means that image. */
+bool image_tag_is_leaving(const struct store *s, const struct needed_image *need,
+                          const struct node *n);
+
+/* Returns a node other than `source` that keeps the image or is about to. NULL: `why` has the obstacle. */
+const struct node *image_next_keeper(const struct store *s, const struct needed_image *need,
+                                     const struct node *source, struct errmsg *why);
+
+#endif /* NODE_MANAGER_CONTROL_COPIES_IMAGE_KEEPERS_H */

@@ -1,0 +1,25 @@
+/* node/manager/control/copies/image_needs.h - Finds the images that the cluster needs. Pure.
+ *
+ * They are those of each service, its sidecars and its project's files; of its previous spec and its kept
+ * revisions; of the stacks' kept revisions; and the bases from which a needed image was built. */
+#ifndef NODE_MANAGER_CONTROL_COPIES_IMAGE_NEEDS_H
+#define NODE_MANAGER_CONTROL_COPIES_IMAGE_NEEDS_H
+
+#include "base/collections/omap.h"
+#include "node/shared/store/store.h"
+
+struct needed_image {
+    uint64_t key;                          /* image_key() */
+    uint64_t base_of;                      /* the key of an image that was built from it; or 0 */
+    char service[OBJECT_NAME_LEN_MAX + 1]; /* one that needs it */
+    char reference[];
+};
+
+/* Fills a zeroed map from references to records, which the caller frees with omap_free_records(), also
+ * after an error.  -ENOMEM */
+NODISCARD int image_needs_read(const struct store *s, struct omap *out);
+
+/* Appends the images that a task needs to start.  -ENOMEM */
+NODISCARD int image_needs_of_task(const struct task_spec *task, struct str_list *out);
+
+#endif /* NODE_MANAGER_CONTROL_COPIES_IMAGE_NEEDS_H */

@@ -1,0 +1,209 @@
+/* Judges from the nodes' reports whether an image would still be available after the loss of a node. */
+#include "node/manager/control/copies/image_sources.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/text/reference.h"
+#include "node/manager/control/plan/nodes.h"
+#include "node/shared/object/image_name.h"
+
+/* --- Facts */
+
+/* A host name matches with and without its domain. */
+static bool is_host(const struct node *n, struct slice host)
+{
+    const char *name = str_or_empty(n->description.hostname);
+    const size_t len = strlen(name);
+
+    if (slice_equal(host, slice_of_str(str_or_empty(n->status.addr))))
+        return true;
+    return len > 0 && host.len >= len && memcmp(host.ptr, name, len) == 0 &&
+           (host.len == len || host.ptr[len] == '.');
+}
+
+static struct slice host_of(const char *registry)
+{
+    return registry[0] == '[' ? slice_of(registry + 1, strcspn(registry + 1, "]"))
+                              : slice_of(registry, strcspn(registry, ":"));
+}
+
+static bool is_registry_outside(const struct store *s, const char *image)
+{
+    struct reference ref;
+    struct store_iter it;
+
+    if (reference_parse(image, &ref, &(struct errmsg){ "" }) < 0 ||
+        reference_is_local(ref.registry))
+        return false;
+    /* Only a port tells a node's own registry from docker.io beside a node named "docker". */
+    if (strchr(ref.registry, ':') != NULL)
+        STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+            if (is_host(n, host_of(ref.registry)))
+                return false;
+    return true;
+}
+
+bool image_is_in_registry(const struct store *s, const char *image)
+{
+    const uint64_t key = image_registry_key(image);
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        if (image_keys_have(&n->in_registry, key) ||
+            image_keys_have(&n->description.images.in_registry, key))
+            return is_registry_outside(s, image);
+    return false;
+}
+
+bool node_has_image(const struct store *s, const struct node *n, uint64_t key)
+{
+    struct store_iter it;
+
+    if (node_images_are_listed(&n->description.images))
+        return node_image_find(&n->description.images, key) != NULL;
+    STORE_EACH_OF_NODE (&it, s, &n->id, t)
+        if (t->status.state == TASK_RUNNING && t->spec.container != NULL &&
+            image_key(str_or_empty(t->spec.container->image)) == key)
+            return true;
+    return false;
+}
+
+bool node_serves_images(const struct node *n)
+{
+    return n->status.state == NODE_READY && !n->description.stopped;
+}
+
+bool image_suits_node(const struct node *from, const struct node *to, uint64_t key)
+{
+    const struct node_image *listed = node_image_find(&from->description.images, key);
+
+    return (listed != NULL && listed->is_portable) ||
+           strcmp(str_or_empty(from->description.platform.architecture),
+                  str_or_empty(to->description.platform.architecture)) == 0;
+}
+
+/* --- The outlook */
+
+/* For each kind of node, one of those that would remain; NULL: there is none. */
+struct findings {
+    const struct node *source;   /* it has the image, and the target can fetch it there */
+    const struct node *absent;   /* it has the image, but is down */
+    const struct node *unlisted; /* it may have the image */
+    const struct node *cut_off;  /* it has the image, but no link to the target */
+    const struct node *unsuited; /* it has the image for another architecture */
+    const struct node *fetching; /* it was told to keep the image .. */
+    const struct node *failing;  /* .. and cannot fetch it */
+};
+
+static bool has_link(const struct image_question *q, const struct node *n)
+{
+    const struct str_list *no_path = &q->target->description.problems.no_path;
+
+    for (size_t i = 0; i < no_path->count; i++)
+        if (strcmp(no_path->items[i], n->id.text) == 0)
+            return false;
+    return q->can_reach == NULL || id_equal(&n->id, &q->target->id) ||
+           q->can_reach(q->ctx, q->target, n);
+}
+
+static void examine(const struct store *s, const struct image_question *q, const struct node *n,
+                    uint64_t key, struct findings *f)
+{
+    const struct node_images *images = &n->description.images;
+
+    if (!node_has_image(s, n, key)) {
+        if (images->listing != IMAGES_COMPLETE)
+            f->unlisted = n;
+        if (!node_serves_images(n) || kept_image_find(&n->kept_images, q->image) == NULL)
+            return;
+        if (image_failure_find(images, key) != NULL)
+            f->failing = n;
+        else
+            f->fetching = n;
+    } else if (!image_suits_node(n, q->target, key)) {
+        f->unsuited = n;
+    } else if (!node_serves_images(n)) {
+        f->absent = n;
+    } else if (!has_link(q, n)) {
+        f->cut_off = n;
+    } else if (f->source == NULL || id_equal(&n->id, &q->target->id)) {
+        f->source = n;
+    }
+}
+
+static enum image_standing judge_missing(const struct store *s, const struct image_question *q,
+                                         const struct findings *f, struct errmsg *why)
+{
+    const uint64_t key = image_key(q->image);
+
+    if (f->cut_off != NULL) {
+        errmsg_set(why, 0, "is on %.64s, which %.64s could not reach; push it to a registry",
+                   node_name(f->cut_off), node_name(q->target));
+    } else if (f->unsuited != NULL) {
+        errmsg_set(why, 0, "is on %.64s only for another architecture; push it to a registry",
+                   node_name(f->unsuited));
+    } else if (q->lost == NULL || !node_has_image(s, q->lost, key)) {
+        const bool is_built = image_name_is_built(q->image);
+
+        errmsg_set(why, 0, "is on no other node%s",
+                   is_built ? "; build it again with `shoal stack deploy --build`"
+                            : ", and no registry has answered for it; pull or load it on a node");
+        return is_built ? IMAGE_MISSING : IMAGE_NOT_KNOWN;
+    } else if (f->fetching != NULL) {
+        errmsg_set(why, 0, "is only on %.64s so far; wait until %.64s has fetched it",
+                   node_name(q->lost), node_name(f->fetching));
+    } else if (f->failing != NULL) {
+        errmsg_set(why, 0, "is only on %.64s, because %.64s cannot fetch it: %s",
+                   node_name(q->lost), node_name(f->failing),
+                   image_failure_find(&f->failing->description.images, key)->message);
+    } else {
+        errmsg_set(why, 0,
+                   "is only on %.64s; it is copied when another node of that architecture is "
+                   "ready and has room, or push it to a registry",
+                   node_name(q->lost));
+    }
+    return IMAGE_MISSING;
+}
+
+static enum image_standing judge(const struct store *s, const struct image_question *q,
+                                 const struct findings *f, struct errmsg *why)
+{
+    if (f->source != NULL) {
+        errmsg_set(why, 0, "is on %.64s", node_name(f->source));
+        return IMAGE_AVAILABLE;
+    }
+    if (image_is_in_registry(s, q->image)) {
+        errmsg_set(why, 0, "is in its registry");
+        return IMAGE_AVAILABLE;
+    }
+    if (f->absent != NULL) {
+        errmsg_set(why, 0, "is on %.64s, which is down; bring that node back",
+                   node_name(f->absent));
+        return IMAGE_NOT_KNOWN;
+    }
+    if (f->unlisted == NULL)
+        return judge_missing(s, q, f, why);
+    errmsg_set(why, 0, "may be on %.64s, which has %s", node_name(f->unlisted),
+               f->unlisted->description.images.listing == IMAGES_PARTIAL
+                   ? "too many images to list them; run `shoal image prune` there"
+                   : "not listed its images; upgrade that node, or wait until it has started");
+    return IMAGE_NOT_KNOWN;
+}
+
+struct image_outlook image_outlook(const struct store *s, const struct image_question *q)
+{
+    const uint64_t key = image_key(q->image);
+    struct image_outlook out = { .is_being_copied = false };
+    struct findings f = { .source = NULL };
+    struct errmsg cause;
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        if (q->lost == NULL || !id_equal(&n->id, &q->lost->id))
+            examine(s, q, n, key, &f);
+    out.standing = judge(s, q, &f, &cause);
+    out.is_being_copied = out.standing == IMAGE_MISSING && f.fetching != NULL;
+    errmsg_set(&out.why, 0, "image %s %.430s", image_short_name(q->image).text, cause.text);
+    return out;
+}

@@ -1,0 +1,199 @@
+/* Decides which other copies count when a node goes.
+ *
+ *                 the node is up                          the node is down
+ *     volume      a mirror that is in sync, and up        any other copy, or a backup
+ *     image       one on a node that is up, not drained   one on a node that is up
+ *
+ * A node that is up can still hand its newest data over, so an older copy is not enough. */
+#include "node/manager/control/copies/last_copies.h"
+
+#include <stdio.h>
+
+#include "base/collections/omap_records.h"
+#include "base/err.h"
+#include "base/utf8.h"
+#include "node/manager/control/copies/image_keepers.h"
+#include "node/manager/control/copies/image_sources.h"
+#include "node/manager/control/copies/impl.h"
+#include "node/shared/object/image_name.h"
+#include "node/shared/object/volume_mirror.h"
+
+/* --- Volumes */
+
+static bool is_up(const struct store *s, const struct id *node)
+{
+    const struct node *n = store_node(s, node);
+
+    return n != NULL && !node_is_down(n);
+}
+
+/* The machine has joined again, as a new node. */
+static bool has_returned(const struct store *s, const struct volume *v)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n) {
+        const struct node_volume *listed = node_copy(n, v->name);
+
+        if (listed != NULL && listed->made_at == v->made_at && !id_equal(&n->id, &v->node_id))
+            return true;
+    }
+    return false;
+}
+
+static bool is_other_member(const struct store *s, const struct node *n, const struct id *other)
+{
+    return !id_equal(other, &n->id) && store_node(s, other) != NULL;
+}
+
+static bool has_last_copy_of(const struct store *s, const struct node *n, const struct volume *v)
+{
+    const struct id none = { "" }, *holder = &v->node_id;
+    const struct id *mirror = volume_is_mirrored(v) ? &v->mirror->set.mirror.node_id : &none;
+    const struct id *standby =
+        v->standby != NULL && v->standby->taken_at != 0 ? &v->standby->copy.node_id : &none;
+    const bool holds = id_equal(holder, &n->id);
+
+    if (holds ? v->state != VOLUME_BOUND || claim_is_cache(s, v)
+              : !id_equal(mirror, &n->id) && !id_equal(standby, &n->id))
+        return false;
+    if (node_is_down(n)) /* only its removal ends a restore or an adoption that waits for it */
+        return !is_other_member(s, n, holder) && !is_other_member(s, n, mirror) &&
+               !is_other_member(s, n, standby) && v->backup.good_at == 0 &&
+               v->backup.restored_from == 0 && v->backup.job == NULL && v->move == NULL &&
+               !has_returned(s, v);
+    if (holds)
+        return !(volume_is_mirrored(v) && v->mirror->set.is_in_sync && is_up(s, mirror));
+    return !is_up(s, holder) && (id_equal(mirror, &n->id) || !is_up(s, mirror));
+}
+
+/* NULL: no service uses the volume. */
+static const char *user_of(const struct store *s, const struct volume *v)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service)
+        if (!service->pending_delete && volume_serves(v, service->spec.name))
+            return service->spec.name;
+    return NULL;
+}
+
+static void describe_volume(const struct node *n, const struct volume *v, struct last_copy *out)
+{
+    const char *way_out = "drain the node first";
+
+    if (node_is_down(n))
+        way_out = "bring the node back and drain it";
+    else if (!id_equal(&v->node_id, &n->id))
+        way_out = "bring its holder back, or run `shoal volume failover`";
+    else if (out->is_being_copied)
+        way_out = "wait until it has moved";
+    else if (n->spec.availability == AVAILABILITY_DRAIN)
+        way_out = "move it with `shoal volume move`";
+    errmsg_set(&out->text, 0, "%.64s has the last copy of volume %.150s, which %.64s uses; %s",
+               node_name(n), v->name, out->service, way_out);
+}
+
+/* --- Images */
+
+static bool has_other_copy(const struct store *s, const struct node *n, uint64_t key)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, other)
+        if (!id_equal(&other->id, &n->id) && !node_is_down(other) &&
+            (node_is_down(n) || !node_is_drained(other)) && node_has_image(s, other, key))
+            return true;
+    return false;
+}
+
+static void describe_image(const struct store *s, const struct node *n,
+                           const struct needed_image *need, struct last_copy *out)
+{
+    struct errmsg next = { "bring the node back, or load the image on another" };
+    const struct node *keeper = node_serves_images(n) ? image_next_keeper(s, need, n, &next) : NULL;
+
+    out->is_being_copied = keeper != NULL;
+    if (keeper != NULL)
+        errmsg_set(&next, 0, "wait until %.64s has fetched it", node_name(keeper));
+    errmsg_set(&out->text, 0, "%.64s has the last copy of %s %s, which %.64s needs; %.330s%s",
+               node_name(n), out->kind == LAST_COPY_OF_TAG ? "the tag of image" : "image",
+               image_short_name(need->reference).text, need->service, next.text,
+               keeper == NULL && node_serves_images(n)
+                   ? "; add a node that can take it, or push it to a registry"
+                   : "");
+    utf8_repair(out->text.text);
+}
+
+static void examine_image(const struct store *s, const struct node *n,
+                          const struct needed_image *need, last_copy_found on_copy, void *ctx)
+{
+    struct last_copy copy = { .name = need->reference, .service = need->service };
+
+    if (node_image_find(&n->description.images, need->key) == NULL ||
+        image_is_in_registry(s, need->reference))
+        return;
+    copy.kind = has_other_copy(s, n, need->key) ? LAST_COPY_OF_TAG : LAST_COPY_OF_IMAGE;
+    if (copy.kind == LAST_COPY_OF_TAG && !image_tag_is_leaving(s, need, n))
+        return;
+    describe_image(s, n, need, &copy);
+    /* No task needs the tag, so one that no node can take holds nothing up. */
+    if (copy.kind == LAST_COPY_OF_IMAGE || copy.is_being_copied)
+        on_copy(ctx, &copy);
+}
+
+/* --- Questions */
+
+int last_copies_find(const struct store *s, const struct node *n, last_copy_found on_copy,
+                     void *ctx)
+{
+    struct omap needs = { 0 };
+    struct store_iter it;
+    int rc;
+
+    STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v) {
+        struct last_copy copy = { .kind = LAST_COPY_OF_VOLUME,
+                                  .name = v->name,
+                                  .service = has_last_copy_of(s, n, v) ? user_of(s, v) : NULL,
+                                  .is_being_copied = v->move != NULL && !node_is_down(n) };
+
+        if (copy.service == NULL)
+            continue;
+        describe_volume(n, v, &copy);
+        on_copy(ctx, &copy);
+    }
+    rc = n->description.images.list.count == 0 ? 0 : image_needs_read(s, &needs);
+    for (const struct omap_node *e = omap_first(&needs); e != NULL && rc == 0; e = omap_next(e))
+        examine_image(s, n, omap_value(e), on_copy, ctx);
+    omap_free_records(&needs);
+    return rc;
+}
+
+struct tally {
+    struct errmsg first;
+    size_t count;
+};
+
+static void count_copy(void *ctx, const struct last_copy *copy)
+{
+    struct tally *t = ctx;
+
+    if (t->count++ == 0)
+        t->first = copy->text;
+}
+
+int last_copies_check(const struct store *s, const struct node *n, const char *action,
+                      struct errmsg *why)
+{
+    struct tally t = { .count = 0 };
+    char more[64] = "";
+    int rc = last_copies_find(s, n, count_copy, &t);
+
+    if (rc < 0 || t.count == 0)
+        return rc;
+    if (t.count > 1)
+        (void)snprintf(more, sizeof(more), " The node has %zu last copies in all.", t.count);
+    errmsg_set(why, 0, "%.500s.%s To %.30s anyway, use --force", t.first.text, more, action);
+    utf8_repair(why->text);
+    return ERR_IN_USE;
+}

@@ -1,0 +1,34 @@
+/* node/manager/control/copies/last_copies.h - Finds the volumes and images that services need, and whose last
+ * copy is on one node. A drain, the removal of a node and its leaving all ask this. Pure. */
+#ifndef NODE_MANAGER_CONTROL_COPIES_LAST_COPIES_H
+#define NODE_MANAGER_CONTROL_COPIES_LAST_COPIES_H
+
+#include "base/errmsg.h"
+#include "node/shared/store/store.h"
+
+enum last_copy_kind {
+    LAST_COPY_OF_VOLUME,
+    LAST_COPY_OF_IMAGE,
+    LAST_COPY_OF_TAG, /* only on a drained node, whose image has another copy */
+};
+
+struct last_copy {
+    enum last_copy_kind kind;
+    const char *name;    /* of the volume, or the image as a spec names it */
+    const char *service; /* one that needs it */
+    bool is_being_copied;
+    struct errmsg text; /* names it, and says what happens next or what a user can do */
+};
+
+/* `copy` is borrowed for the call. */
+typedef void (*last_copy_found)(void *ctx, const struct last_copy *copy);
+
+/* Volumes come first.  -ENOMEM */
+NODISCARD int last_copies_find(const struct store *s, const struct node *n, last_copy_found on_copy,
+                               void *ctx);
+
+/* Refuses to let a node go that has a last copy. `action` is a verb, such as "leave".  ERR_IN_USE, -ENOMEM */
+NODISCARD int last_copies_check(const struct store *s, const struct node *n, const char *action,
+                                struct errmsg *why);
+
+#endif /* NODE_MANAGER_CONTROL_COPIES_LAST_COPIES_H */

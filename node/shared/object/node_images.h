@@ -1,0 +1,81 @@
+/* node/shared/object/node_images.h - A node reports which images it has, and the leader tells it which to
+ * keep: docs/formats/images.md. Pure.
+ *
+ * Images are known by keys, which are hashes of their digests and names. So a report is short, and a
+ * worker learns only the names of the images that it has to fetch. */
+#ifndef NODE_SHARED_OBJECT_NODE_IMAGES_H
+#define NODE_SHARED_OBJECT_NODE_IMAGES_H
+
+#include "base/fields/fields.h"
+
+#define NODE_IMAGES_MAX       1024 /* that a node lists, and that it is told to keep */
+#define NODE_IMAGE_KEYS_MAX   32
+#define NODE_IMAGE_BASES_MAX  8
+#define IMAGE_FAILURES_MAX    16
+#define IMAGE_FAILURE_LEN_MAX 256
+#define REGISTRY_KEYS_MAX     4096
+#define KEPT_IMAGE_LEN_MAX    1024
+
+/* The key of an image as a spec names it: that of its digest, or else of its full name or id. */
+uint64_t image_key(const char *image);
+/* The key of its repository and tag, whatever its digest; 0: it has a digest alone. */
+uint64_t image_tag_key(const char *image);
+/* The key of what a registry is asked for: the repository with the digest, or else with the tag. */
+uint64_t image_registry_key(const char *image);
+
+bool image_keys_have(const struct u64_list *keys, uint64_t key);
+/* Adds a key that the list lacks.  -ENOMEM */
+NODISCARD int image_keys_add(struct u64_list *keys, uint64_t key);
+
+/* --- What a node reports */
+
+#define NODE_IMAGE_FIELDS(X, S)                                                                    \
+    X(S, 1, LIST_U64, COUNT(NODE_IMAGE_KEYS_MAX), keys, NULL, OPTIONAL)                            \
+    X(S, 2, U64, ANY, size, NULL, OPTIONAL)         /* on the disk */                              \
+    X(S, 3, BOOL, ANY, is_portable, NULL, OPTIONAL) /* every architecture can store it */          \
+    /* of a built image: those that it was built from and that were not pulled, NAME:TAG@DIGEST */ \
+    X(S, 4, LIST_STR, COUNT_LEN(NODE_IMAGE_BASES_MAX, KEPT_IMAGE_LEN_MAX), bases, NULL, OPTIONAL)
+FIELDS_STRUCT(node_image, NODE_IMAGE_FIELDS);
+
+/* The node has failed to fetch an image that it is to keep, and tries again. */
+#define IMAGE_FAILURE_FIELDS(X, S)         \
+    X(S, 1, U64, ANY, key, NULL, OPTIONAL) \
+    X(S, 2, STR, LEN(IMAGE_FAILURE_LEN_MAX), message, NULL, OPTIONAL)
+FIELDS_STRUCT(image_failure, IMAGE_FAILURE_FIELDS);
+
+#define IMAGE_LISTING_LIST(E)                                                              \
+    E(IMAGES_UNLISTED, 0, "unlisted") /* by a version before 0.15 */                       \
+    E(IMAGES_PENDING, 1, "pending")   /* it has just started; the last list still holds */ \
+    E(IMAGES_PARTIAL, 2, "partial")                                                        \
+    E(IMAGES_COMPLETE, 3, "complete")
+FIELDS_ENUM(image_listing, IMAGE_LISTING_LIST);
+
+#define NODE_IMAGES_FIELDS(X, S)                                                       \
+    X(S, 1, ENUM, image_listing, listing, NULL, OPTIONAL)                              \
+    X(S, 2, LIST, OF(node_image, NODE_IMAGES_MAX), list, NULL, OPTIONAL)               \
+    /* image_registry_key() of what it has pulled, or lately resolved at a registry */ \
+    X(S, 3, LIST_U64, COUNT(REGISTRY_KEYS_MAX), in_registry, NULL, OPTIONAL)           \
+    X(S, 4, LIST, OF(image_failure, IMAGE_FAILURES_MAX), failures, NULL, OPTIONAL)
+FIELDS_STRUCT(node_images, NODE_IMAGES_FIELDS);
+
+static inline bool node_images_are_listed(const struct node_images *all)
+{
+    return all->listing >= IMAGES_PARTIAL;
+}
+
+/* Both borrow; NULL: none. */
+const struct node_image *node_image_find(const struct node_images *all, uint64_t key);
+const struct image_failure *image_failure_find(const struct node_images *all, uint64_t key);
+
+/* --- What the leader decides */
+
+#define KEPT_IMAGE_FIELDS(X, S)                                                               \
+    X(S, 1, STR, LEN(1, KEPT_IMAGE_LEN_MAX), reference, NULL, REQUIRED)                       \
+    X(S, 2, BOOL, ANY, takes_tag, NULL, OPTIONAL) /* from a drained node, unless it has it */ \
+    X(S, 3, U64, ANY, base_of, NULL, OPTIONAL)    /* the key of the built image that needs it */
+FIELDS_STRUCT(kept_image, KEPT_IMAGE_FIELDS);
+
+/* Borrows; NULL: none. */
+const struct kept_image *kept_image_find(const struct kept_image_list *all, const char *reference);
+
+#endif /* NODE_SHARED_OBJECT_NODE_IMAGES_H */

@@ -436,6 +436,12 @@ int member_describe(const struct member *m, struct node_description *out)
     return rc < 0 ? rc : member_describe_claims(m, out);
 }
 
+/* Without waiting for the next tick: a drain may follow the creation of a service at once. */
+static void report_images(void *ctx)
+{
+    own_images_turn(ctx);
+}
+
 static bool is_listed_manager(void *ctx, const struct id *node)
 {
     const struct member_list *l = &((struct member *)ctx)->members;
@@ -475,6 +481,7 @@ int member_activate(struct member *m)
                                               .self = m->identity.cert.node,
                                               .host_name = host_name_of,
                                               .is_manager = is_listed_manager,
+                                              .on_name_asked = report_images,
                                               .on_registry_answer = own_images_on_registry_answer,
                                               .ctx = m },
                      &m->images);

@@ -336,6 +336,7 @@ static void on_present_answer(void *owner, const struct id *node, int reason, vo
 
 static void ask_self(struct resolution *r, const char *reference)
 {
+    r->images->cfg.on_name_asked(r->images->cfg.ctx);
     r->has_own_answer = image_answer_find(r->images->cfg.runtime, reference, on_own_answer, r) < 0;
     r->calls += !r->has_own_answer;
 }

@@ -37,6 +37,9 @@ static void on_answer(void *owner, int err, const struct image_answer *answer)
 
 int images_serve_resolve(const struct peer_call *call)
 {
+    const struct images_config *cfg = &call->server->images->cfg;
+
+    cfg->on_name_asked(cfg->ctx);
     return image_answer_find(call->server->runtime, subject_of(call), on_answer, call->reply);
 }
 

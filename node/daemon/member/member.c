@@ -177,6 +177,7 @@ void member_tick(struct member *m)
     if (m->serving)
         task_tokens_tick(m->tokens);
     problems_tick(m);
+    observed_tick(m);
     volumes_tick(m);
     own_images_turn(m);
     restore_call_workers(m);

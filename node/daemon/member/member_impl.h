@@ -96,6 +96,13 @@ struct own_images {
     struct omap retries;      /* reference -> struct retry, of the kept images that have failed */
 };
 
+/* member_observed.c */
+struct observations {
+    struct omap ways;    /* by the id of a manager */
+    struct omap sources; /* by name */
+    bool is_of_manager;  /* this node was one when it found those ways */
+};
+
 /* member_saver.c */
 enum save_scope { SAVE_NOTHING, SAVE_FILE, SAVE_WITH_IDENTITY };
 
@@ -127,6 +134,7 @@ struct member {
     bool is_runtime_ready;
     struct node_description description;
     struct problems problems;
+    struct observations observations;
     const struct served *https;                   /* borrowed; may be NULL */
     const struct history *history;                /* the same */
     const struct node_usage *usage;               /* the same */
@@ -265,6 +273,11 @@ NODISCARD int member_list_last_copies(void *member, const struct id *node, struc
 bool problems_describe(struct member *m); /* updates m->description; true: it has changed */
 void problems_tick(struct member *m);
 void problems_close(struct member *m);
+
+/* member_observed.c: keeps m->description.observed up to date. */
+void observed_follow_sources(struct member *m); /* m->record may have new ones */
+void observed_tick(struct member *m);
+void observed_close(struct member *m);
 
 /* member_tokens.c: the handler of PEER_TASK_TOKENS */
 NODISCARD int member_serve_tokens(const struct peer_call *call);

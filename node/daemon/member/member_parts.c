@@ -222,6 +222,8 @@ static void on_cluster(void *ctx, const struct cluster_record *record)
         log_warn("member", "%s", record->overlap);
     role_on_cluster(ctx, record);
     own_images_turn(m);
+    if (!m->is_closing)
+        observed_follow_sources(m);
     report_answers(ctx);
     join_on_contact(ctx);
 }
@@ -721,6 +723,7 @@ void member_close_parts(struct member *m)
     volumes_close(m);
     own_images_close(m);
     problems_close(m);
+    observed_close(m);
     departure_end(m, ERR_CLOSED);
     close_next(m);
 }

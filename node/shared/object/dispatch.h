@@ -98,7 +98,8 @@ FIELDS_STRUCT(peer, PEER_FIELDS);
     X(S, 5, U32, RANGE(0, 65535), data_port, NULL, OPTIONAL)                                     \
     X(S, 6, U64, ANY, raft_id, NULL, OPTIONAL)  /* of that node; 0 = no manager */               \
     X(S, 7, BOOL, ANY, stopped, NULL, OPTIONAL) /* the cluster knows that its daemon stops */    \
-    X(S, 20, LIST, OF(claim, CLAIMS_MAX), claims, NULL, OPTIONAL) /* of that node, answered */   \
+    X(S, 20, LIST, OF(claim, CLAIMS_MAX), claims, NULL, OPTIONAL)   /* of that node, answered */ \
+    X(S, 52, LIST_STR, COUNT(SOURCES_MAX), sources, NULL, OPTIONAL) /* to look for: sources.h */ \
     X(S, 24, LIST, OF(copy_command, COPY_COMMANDS_MAX), copy_commands, NULL, OPTIONAL)           \
     X(S, 25, LIST, OF(floating_address, FLOATING_MAX), floating, NULL, OPTIONAL)                 \
     X(S, 26, LIST, OF(kept_image, NODE_IMAGES_MAX), kept_images, NULL, OPTIONAL)                 \

@@ -83,6 +83,7 @@ struct service_spec;
 #define LABEL_SURVIVE                   "shoal.survive"
 #define LABEL_VOLUME_TWO_WRITERS        "shoal.volume.two-writers"
 #define LABEL_VOLUME_MAX_PAUSE          "shoal.volume.max-pause"
+#define LABEL_WAY_IN                    "shoal.way-in"
 #define LABEL_ZONE                      "shoal.zone"
 
 #define HTTPS_PROXY "shoal-https" /* the name of the proxy's service, network and volume */
@@ -219,6 +220,9 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
       "time that a node must be ready before tasks move to it", LABEL_IS_DELAY) \
     X(LABEL_MIRROR_REPLACE_DELAY, LABEL_ON_CLUSTER, "10m", "mirror-replace-delay", "TIME", \
       "time that a volume's mirror may be down or unfit before another node gets it", LABEL_IS_DELAY) \
+    X(LABEL_WAY_IN, LABEL_ON_CLUSTER, "none", "way-in", "KIND", \
+      "your own means to lead clients past a lost node, which `shoal survival` then counts on", \
+      LABEL_IS_CHOICE("none, balancer, tunnel or dns", "none", "balancer", "tunnel", "dns")) \
     \
     X(LABEL_ZONE, LABEL_ON_NODE, "", "", "", \
       "the rack or site of the node; a volume's mirror is placed in another zone than its holder", \

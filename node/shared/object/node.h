@@ -7,6 +7,7 @@
 #include "node/shared/object/condition.h"
 #include "node/shared/object/floating.h"
 #include "node/shared/object/node_images.h"
+#include "node/shared/object/observed.h"
 #include "node/shared/object/volume.h"
 
 #define NODE_ROLE_LIST(E)       \
@@ -97,6 +98,7 @@ FIELDS_STRUCT(node_problems, NODE_PROBLEMS_FIELDS);
     X(S, 15, BOOL, ANY, is_departing, NULL, OPTIONAL) /* about to leave or shut down */           \
     X(S, 20, LIST, OF(claim, CLAIMS_MAX), claims, NULL, OPTIONAL)                                 \
     X(S, 30, STRUCT, node_volumes, volumes, NULL, OPTIONAL)                                       \
+    X(S, 52, STRUCT, observed, observed, NULL, OPTIONAL)                                          \
     X(S, 44, BOOL, ANY, has_policies, NULL, OPTIONAL) /* only for capability.c */                 \
     /* its host's IPv4 addresses, and routes as CIDR */                                           \
     X(S, 50, LIST_STR, COUNT_LEN(HOST_NETWORKS_MAX, 64), host_networks, NULL, OPTIONAL)           \

@@ -32,11 +32,16 @@
     E(TASK_ORPHANED, 832, "orphaned")
 FIELDS_ENUM(task_state, TASK_STATE_LIST);
 
-#define CONTAINER_STATUS_FIELDS(X, S)                            \
-    X(S, 1, STR, LEN(64), container_id, "ContainerID", OPTIONAL) \
-    X(S, 2, I64, ANY, pid, "PID", OPTIONAL)                      \
-    X(S, 3, I64, ANY, exit_code, "ExitCode", OPTIONAL)           \
-    X(S, 44, BOOL, ANY, has_volumes, NULL, OPTIONAL) /* anonymous ones, also of its image */
+#define STATUS_VOLUMES_MAX 16
+
+#define CONTAINER_STATUS_FIELDS(X, S)                                                        \
+    X(S, 1, STR, LEN(64), container_id, "ContainerID", OPTIONAL)                             \
+    X(S, 2, I64, ANY, pid, "PID", OPTIONAL)                                                  \
+    X(S, 3, I64, ANY, exit_code, "ExitCode", OPTIONAL)                                       \
+    X(S, 44, BOOL, ANY, has_volumes, NULL, OPTIONAL) /* anonymous ones, also of its image */ \
+    X(S, 45, MAP_STR, COUNT(STATUS_VOLUMES_MAX), volumes, NULL,                              \
+      OPTIONAL) /* the first of those, by their paths */                                     \
+    X(S, 46, BOOL, ANY, sidecar_has_volumes, NULL, OPTIONAL)
 FIELDS_STRUCT(container_status, CONTAINER_STATUS_FIELDS);
 
 #define PORT_STATUS_FIELDS(X, S) X(S, 1, LIST, OF(port, OBJECT_LIST_MAX), ports, "Ports", OPTIONAL)

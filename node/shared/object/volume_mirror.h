@@ -42,6 +42,11 @@ FIELDS_STRUCT(mirror_copy, MIRROR_COPY_FIELDS);
     X(S, 7, BOOL, ANY, needs_both, "NeedsBoth", ALWAYS) /* without a mirror, flushes wait */
 FIELDS_STRUCT(mirror_set, MIRROR_SET_FIELDS);
 
+static inline bool mirror_set_waits_for_mirror(const struct mirror_set *s)
+{
+    return s->is_in_sync || s->needs_both;
+}
+
 #define MIRROR_WISH_LIST(E)                                                                 \
     E(WISH_NONE, 0, "none")                                                                 \
     E(WISH_ADD, 1, "add")         /* the mirror has caught up, and flushes wait for it */   \

@@ -587,6 +587,7 @@ static struct link_info info_of(const struct peer *p)
                                .delay = c == NULL ? 0 : conn_delay(c),
                                .since = p->since,
                                .is_relayed = c != NULL && c->tunnel != NULL,
+                               .is_outgoing = c != NULL && c->is_dialler,
                                .bytes_in = c == NULL ? 0 : c->bytes_in,
                                .bytes_out = c == NULL ? 0 : c->bytes_out,
                                .queued = link_mux_queued(&p->mux),

@@ -25,12 +25,16 @@ static bool identify(const struct container_spec *spec, struct id *out_task, uns
     return false;
 }
 
+/* Borrows from `info`. */
 static struct container_status status_of(const struct container_info *info)
 {
+    struct str_map volumes = info->volumes == NULL ? (struct str_map){ 0 } : *info->volumes;
+
+    volumes.count = MIN(volumes.count, (size_t)STATUS_VOLUMES_MAX);
     return (struct container_status){ .container_id = unconst(info->spec->id),
                                       .pid = info->pid,
-                                      .has_volumes =
-                                          info->volumes != NULL && info->volumes->count > 0,
+                                      .has_volumes = volumes.count > 0,
+                                      .volumes = volumes,
                                       .exit_code = info->exit_code };
 }
 

@@ -200,14 +200,10 @@ static void set_exit(struct runner_container *c, int64_t exit_code, bool oom_kil
     c->exited_at = when;
 }
 
-/* The status describes the main container. */
-static void take_container(struct runner *tr, unsigned number, const struct container_status *c)
+static void replace_container_status(struct runner *tr, const struct container_status *c)
 {
-    struct container_status *copy;
+    struct container_status *copy = calloc(1, sizeof(*copy));
 
-    if (c == NULL || number != MAIN_CONTAINER)
-        return;
-    copy = calloc(1, sizeof(*copy));
     if (copy == NULL || fields_copy(&container_status_type, c, copy) < 0) {
         free(copy);
         return; /* only for show */
@@ -216,6 +212,19 @@ static void take_container(struct runner *tr, unsigned number, const struct cont
         fields_deinit(&container_status_type, tr->status.container);
     free(tr->status.container);
     tr->status.container = copy;
+}
+
+/* The status describes the main container, and says of the sidecars only whether they have volumes. */
+static void take_container(struct runner *tr, unsigned number, const struct container_status *c)
+{
+    if (c == NULL)
+        return;
+    tr->containers[number].has_volumes = c->has_volumes;
+    if (number == MAIN_CONTAINER)
+        replace_container_status(tr, c);
+    for (unsigned i = 1; i < TASK_CONTAINERS_MAX && tr->status.container != NULL; i++)
+        if (tr->containers[i].has_volumes)
+            tr->status.container->sidecar_has_volumes = true;
 }
 
 static void operation_failed(struct runner *tr, const struct agent_result *r, mono_ns now)

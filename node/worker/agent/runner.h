@@ -28,6 +28,7 @@ struct runner_container {
     bool started;       /* once; it never is again */
     bool awaits_health; /* started, first health result is due */
     bool unhealthy;
+    bool has_volumes; /* anonymous ones, also of its image */
     bool exited, oom_killed, is_lost;
     int64_t exit_code;
     wall_ns exited_at;

@@ -22,7 +22,7 @@
 
 #define FAR_NS        (50 * NS_PER_MS)
 #define FAR_FACTOR    4
-#define SOURCES_MAX   4               /* nodes that send blobs of one image at once */
+#define SENDERS_MAX   4               /* nodes that send blobs of one image at once */
 #define BLOB_STALL_NS (15 * NS_PER_S) /* without a byte of a blob */
 
 struct waiting {
@@ -63,7 +63,7 @@ struct fetch {
     bool is_pulling;
     bool is_calling;  /* another call of the runtime is in progress ... */
     bool is_outdated; /* ... and a transfer has ended since it began */
-    struct transfer transfers[SOURCES_MAX];
+    struct transfer transfers[SENDERS_MAX];
     size_t transfer_count;
     int err;                 /* ends the use of the present source, once the transfers have ended */
     struct question *source; /* the present one ... */
@@ -299,7 +299,7 @@ static void on_blob(void *owner, int err)
 
 static bool is_arriving(const struct fetch *f, const char *digest)
 {
-    for (size_t i = 0; i < SOURCES_MAX; i++)
+    for (size_t i = 0; i < SENDERS_MAX; i++)
         if (f->transfers[i].blob != NULL && strcmp(f->transfers[i].digest, digest) == 0)
             return true;
     return false;
@@ -307,7 +307,7 @@ static bool is_arriving(const struct fetch *f, const char *digest)
 
 static bool is_sending(const struct fetch *f, const struct question *q)
 {
-    for (size_t i = 0; i < SOURCES_MAX; i++)
+    for (size_t i = 0; i < SENDERS_MAX; i++)
         if (f->transfers[i].blob != NULL && f->transfers[i].source == q)
             return true;
     return false;
@@ -341,7 +341,7 @@ static void start_transfer(struct fetch *f, const struct blob_need *need)
 {
     struct question *source;
 
-    while (f->err == 0 && f->transfer_count < SOURCES_MAX && (source = idle_source(f)) != NULL) {
+    while (f->err == 0 && f->transfer_count < SENDERS_MAX && (source = idle_source(f)) != NULL) {
         struct transfer *t = f->transfers;
         int rc;
 
@@ -512,7 +512,7 @@ void images_fetch_tick(struct images *im)
     LIST_EACH_SAFE (link, &im->fetches) {
         struct fetch *f = CONTAINER_OF(link, struct fetch, link);
 
-        for (size_t i = 0; i < SOURCES_MAX; i++)
+        for (size_t i = 0; i < SENDERS_MAX; i++)
             check_transfer(&f->transfers[i]);
         search(f);
     }

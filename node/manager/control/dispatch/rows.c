@@ -11,6 +11,7 @@
 #include "node/shared/object/capability.h"
 #include "node/shared/object/port_conflict.h"
 #include "node/shared/object/readiness.h"
+#include "node/shared/object/sources.h"
 #include "node/shared/object/stack.h"
 #include "node/shared/object/text/template.h"
 #include "node/shared/object/work.h"
@@ -444,6 +445,9 @@ bool dispatcher_service_differs(const struct service *before, const struct servi
 {
     struct service_spec a, b;
 
+    if (sources_differ(before == NULL ? NULL : &before->spec.task,
+                       after == NULL ? NULL : &after->spec.task))
+        return true;
     if (before == NULL || after == NULL)
         return has_networks(before) || has_networks(after) ||
                (before != NULL && before->spec.image_login.len > 0);
@@ -530,8 +534,12 @@ static void offer_cluster(const struct derivation *d)
     STORE_EACH (&it, d->store, OBJECT_VOLUME, struct volume, v)
         volume_each_command(v, add_command, &commands);
     r.copy_commands = commands.list;
+    STORE_EACH (&it, d->store, OBJECT_SERVICE, struct service, s)
+        commands.has_failed =
+            sources_add_names(&s->spec.task, &r.sources) < 0 || commands.has_failed;
     /* A node deletes a copy for which it has no command. */
     offer(d, commands.has_failed ? NULL : &(struct assigned){ .key = key, .cluster = &r });
+    str_list_clear(&r.sources);
     for (size_t i = 0; i < commands.list.count; i++)
         fields_deinit(&copy_command_type, &commands.list.items[i]);
     free(commands.list.items);

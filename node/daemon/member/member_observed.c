@@ -1,0 +1,223 @@
+/* node/daemon/member/member_observed.c - Keeps the part of this node's description that says what it could do after
+ * the loss of another node: which managers it reaches directly, and which sources of services it has. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/collections/omap_records.h"
+#include "base/err.h"
+#include "node/daemon/member/member_impl.h"
+#include "node/shared/object/sources.h"
+#include "node/worker/host/source_check.h"
+
+#define DIAL_EVERY_NS (300 * NS_PER_S)
+#define RELAY_SETTLES_NS \
+    (4 * NS_PER_S) /* a new link may take a relay because its peer was just starting */
+#define PRESENT_EVERY_NS (300 * NS_PER_S)
+#define ABSENT_EVERY_NS  (10 * NS_PER_S) /* the owner may be about to create it */
+#define CHECK_HANGS_NS   (30 * NS_PER_S)
+#define CHECKS_PER_TICK  64
+
+enum way { WAY_UNKNOWN, WAY_DIRECT, WAY_RELAYED };
+
+struct way_to_manager {
+    enum way way;
+    mono_ns due_at;
+};
+
+struct watched_source {
+    struct source_check *running, *ended; /* each may be NULL */
+    mono_ns due_at, began_at;
+    char name[];
+};
+
+/* --- Managers */
+
+/* Managers dial each other, so a link in either direction will do for them. A worker has to dial a new leader
+ * itself. The link to the present leader counts in any case, because it outlasts the loss of another node. */
+static bool proves_direct_way(const struct member *m, const struct link_info *link)
+{
+    return link->is_outgoing || m->observations.is_of_manager ||
+           id_equal(&link->peer.node, &m->finder.target);
+}
+
+static void follow_way(struct member *m, const struct id *manager, struct way_to_manager *w)
+{
+    const mono_ns now = uv_hrtime();
+    struct link_info link;
+
+    if (link_get_info(m->links, manager, &link) < 0) {
+        if (now >= w->due_at)
+            link_wish(m->links, manager);
+    } else if (link.is_relayed ? now - link.since >= RELAY_SETTLES_NS
+                               : proves_direct_way(m, &link)) {
+        w->way = link.is_relayed ? WAY_RELAYED : WAY_DIRECT;
+        w->due_at = now + DIAL_EVERY_NS;
+    } else if (!link.is_relayed && now >= w->due_at && link.streams == 0 && link.queued == 0) {
+        link_drop(m->links, manager, ERR_CLOSED); /* as an idle link ends; the next tick dials */
+    }
+}
+
+static bool is_manager(const struct member *m, const struct id *node)
+{
+    for (size_t i = 0; i < m->finder.manager_count; i++)
+        if (id_equal(&m->finder.managers[i], node))
+            return true;
+    return false;
+}
+
+static void follow_ways(struct member *m)
+{
+    struct observations *o = &m->observations;
+
+    if (o->is_of_manager != (m->manager != NULL))
+        omap_free_records(&o->ways);
+    o->is_of_manager = m->manager != NULL;
+    for (const struct omap_node *n = omap_first(&o->ways), *next; n != NULL; n = next) {
+        const struct id id = omap_key_id(n);
+
+        next = omap_next(n);
+        if (!is_manager(m, &id))
+            free(omap_remove(&o->ways, omap_key(n)));
+    }
+    for (size_t i = 0; i < m->finder.manager_count; i++) {
+        const struct id *id = &m->finder.managers[i];
+        struct way_to_manager *w = id_equal(id, &m->identity.cert.node)
+                                       ? NULL
+                                       : omap_open_record(&o->ways, id_slice(id), sizeof(*w));
+
+        if (w != NULL)
+            follow_way(m, id, w);
+    }
+}
+
+static int list_ways(const struct member *m, struct observed *out)
+{
+    for (const struct omap_node *n = omap_first(&m->observations.ways); n != NULL;
+         n = omap_next(n)) {
+        const enum way way = ((const struct way_to_manager *)omap_value(n))->way;
+        struct id_list *list = way == WAY_DIRECT ? &out->direct : &out->relayed;
+        struct id *added;
+
+        if (way == WAY_UNKNOWN || list->count == OBSERVED_MANAGERS_MAX)
+            continue;
+        if ((added = LIST_ADD(list)) == NULL)
+            return -ENOMEM;
+        *added = omap_key_id(n);
+    }
+    return 0;
+}
+
+static bool needs_relay(const struct member *m)
+{
+    for (const struct omap_node *n = omap_first(&m->members.rows); n != NULL && m->overlay != NULL;
+         n = omap_next(n)) {
+        const struct id id = omap_key_id(n);
+        struct overlay_peer_status peer;
+
+        if (overlay_peer_status(m->overlay, &id, &peer) == 0 &&
+            (peer.route == OVERLAY_ROUTE_RELAY || peer.route == OVERLAY_ROUTE_CARRIED))
+            return true;
+    }
+    return false;
+}
+
+/* --- Sources */
+
+static void forget_source(struct member *m, struct slice name)
+{
+    struct watched_source *s = omap_remove(&m->observations.sources, name);
+
+    source_check_free(s->running);
+    source_check_free(s->ended);
+    free(s);
+}
+
+static void collect_check(struct watched_source *s, mono_ns now)
+{
+    const struct source_report *r = source_check_result(s->running);
+
+    if (r == NULL && now - s->began_at < CHECK_HANGS_NS)
+        return;
+    source_check_free(
+        s->ended); /* the result of an earlier check says nothing while this one hangs */
+    s->ended = NULL;
+    if (r == NULL)
+        return;
+    s->ended = s->running;
+    s->running = NULL;
+    s->due_at = now + (r->state <= SOURCE_EMPTY ? ABSENT_EVERY_NS : PRESENT_EVERY_NS);
+}
+
+void observed_follow_sources(struct member *m)
+{
+    struct omap *all = &m->observations.sources;
+    const mono_ns now = uv_hrtime();
+    size_t begun = 0;
+
+    for (const struct omap_node *n = omap_first(all), *next; n != NULL; n = next) {
+        const struct watched_source *s = omap_value(n);
+
+        next = omap_next(n);
+        if (!sources_have(&m->record.sources, s->name))
+            forget_source(m, omap_key(n));
+    }
+    for (size_t i = 0; i < m->record.sources.count; i++) {
+        const char *name = m->record.sources.items[i];
+        struct watched_source *s =
+            omap_open_record(all, slice_of_str(name), sizeof(*s) + strlen(name) + 1);
+
+        if (s == NULL)
+            return; /* until the next tick */
+        memcpy(s->name, name, strlen(name) + 1);
+        if (s->running != NULL)
+            collect_check(s, now);
+        if (s->running == NULL && now >= s->due_at && begun++ < CHECKS_PER_TICK) {
+            s->running = source_check_begin(name);
+            s->began_at = now;
+        }
+    }
+}
+
+static int list_sources(const struct member *m, struct source_report_list *out)
+{
+    for (const struct omap_node *n = omap_first(&m->observations.sources); n != NULL;
+         n = omap_next(n)) {
+        const struct watched_source *s = omap_value(n);
+        struct source_report *added;
+
+        if (s->ended != NULL &&
+            ((added = LIST_ADD(out)) == NULL ||
+             fields_copy(&source_report_type, source_check_result(s->ended), added) < 0))
+            return -ENOMEM;
+    }
+    return 0;
+}
+
+/* --- The description */
+
+void observed_tick(struct member *m)
+{
+    struct observed now = { 0 }, was = m->description.observed;
+
+    if (m->links == NULL || m->is_closing)
+        return;
+    follow_ways(m);
+    observed_follow_sources(m);
+    now.needs_relay = needs_relay(m);
+    if (list_ways(m, &now) < 0 || list_sources(m, &now.sources) < 0 ||
+        fields_equal(&observed_type, &now, &was)) {
+        fields_deinit(&observed_type, &now);
+        return;
+    }
+    m->description.observed = now;
+    fields_deinit(&observed_type, &was);
+    traffic_describe(m);
+}
+
+void observed_close(struct member *m)
+{
+    omap_free_records(&m->observations.ways);
+    for (const struct omap_node *n; (n = omap_first(&m->observations.sources)) != NULL;)
+        forget_source(m, omap_key(n));
+}

@@ -1,0 +1,174 @@
+/* Lists the paths, devices and servers that a task needs from its node. */
+#include "node/shared/object/sources.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/utf8.h"
+#include "node/shared/object/host_access.h"
+#include "node/shared/object/sidecar.h"
+
+#define NFS_PORT  "2049"
+#define CIFS_PORT "445"
+
+/* --- One mount */
+
+static const char *driver_option(const struct mount *m, const char *key)
+{
+    const struct driver *d = m->volume_options == NULL ? NULL : m->volume_options->driver_config;
+
+    return d == NULL ? "" : str_or_empty(str_map_get(&d->options, key));
+}
+
+/* Returns what follows `prefix` in one of the words, which commas separate. NULL: no word begins so. */
+static const char *find_word(const char *words, const char *prefix)
+{
+    for (const char *at = words; (at = strstr(at, prefix)) != NULL; at++)
+        if (at == words || at[-1] == ',')
+            return at + strlen(prefix);
+    return NULL;
+}
+
+/* The device is "SERVER:/export" or "//SERVER/share", and an IPv6 address is in brackets there. */
+static void name_server(const char *words, const char *device, const char *port, struct source *out)
+{
+    const char *given = str_or(find_word(words, "addr="), find_word(words, "ip="));
+    const char *host = given != NULL ? given : device + strspn(device, "/\\");
+    const char *own_port = find_word(words, "port=");
+    const char *ends = host[0] == '[' ? "]" : given != NULL ? "," : ":/\\";
+
+    host += host[0] == '[';
+    port = own_port != NULL && own_port[0] != '0' ? own_port : port;
+    out->kind = SOURCE_IS_SERVER;
+    (void)snprintf(out->name, sizeof(out->name), "%.*s %.*s", (int)MIN(strcspn(port, ", "), 5),
+                   port, (int)MIN(strcspn(host, ends), 255), host);
+}
+
+/* A path with a placeholder may differ from task to task. */
+static void name_path(enum source_kind kind, const char *path, struct source *out)
+{
+    const bool is_plain =
+        path[0] == '/' && strstr(path, "{{") == NULL && strlen(path) <= SOURCE_NAME_LEN_MAX;
+
+    out->kind = is_plain ? kind : SOURCE_IS_OTHER;
+    out->keeps_data =
+        out->keeps_data && (kind == SOURCE_IS_DISK || !host_access_is_system_path(path));
+    (void)snprintf(out->name, sizeof(out->name), "%s", path);
+}
+
+bool source_of_mount(const struct mount *m, struct source *out)
+{
+    const char *type = driver_option(m, "type"), *words = driver_option(m, "o"),
+               *device = driver_option(m, "device");
+
+    *out = (struct source){
+        .is_made = m->bind_options != NULL && m->bind_options->create_mountpoint,
+        .keeps_data =
+            !m->read_only && !(m->volume_options != NULL &&
+                               label_is_true(&m->volume_options->labels, LABEL_VOLUME_CACHE)),
+    };
+    if (m->type == MOUNT_BIND)
+        name_path(SOURCE_IS_BIND, str_or_empty(m->source), out);
+    else if (m->type != MOUNT_VOLUME || device[0] == '\0' || strcmp(type, "tmpfs") == 0)
+        return false;
+    else if (find_word(words, "bind") != NULL || find_word(words, "rbind") != NULL)
+        name_path(SOURCE_IS_BIND, device, out);
+    else if (strncmp(type, "nfs", 3) == 0)
+        name_server(words, device, NFS_PORT, out);
+    else if (strcmp(type, "cifs") == 0 || strcmp(type, "smb3") == 0)
+        name_server(words, device, CIFS_PORT, out);
+    else
+        name_path(strncmp(device, "/dev/", 5) == 0 ? SOURCE_IS_DISK : SOURCE_IS_OTHER, device, out);
+    utf8_repair(out->name); /* it may be cut within a character */
+    return true;
+}
+
+/* --- A task */
+
+static void each_of_container(const struct task_container *c,
+                              void (*each)(void *ctx, const struct source *source), void *ctx)
+{
+    const char *at = str_map_get(&c->labels, LABEL_DEVICES);
+    struct device_text device;
+    struct source source;
+
+    for (size_t i = 0; i < c->mounts.count; i++)
+        if (source_of_mount(&c->mounts.items[i], &source))
+            each(ctx, &source);
+    while (host_access_next_device(&at, &device)) {
+        source = (struct source){ .kind = SOURCE_IS_DEVICE };
+        (void)snprintf(source.name, sizeof(source.name), "%.*s",
+                       (int)MIN(device.source.len, DEVICE_NAME_LEN_MAX),
+                       (const char *)device.source.ptr);
+        utf8_repair(source.name);
+        each(ctx, &source);
+    }
+}
+
+int sources_each(const struct task_spec *spec, void (*each)(void *ctx, const struct source *source),
+                 void *ctx)
+{
+    struct sidecar_list sidecars;
+    int rc;
+
+    if (spec->container == NULL)
+        return 0;
+    each_of_container(spec->container, each, ctx);
+    rc = sidecars_read(spec, &sidecars, &(struct errmsg){ "" });
+    for (size_t i = 0; i < sidecars.count; i++)
+        each_of_container(&sidecars.items[i].container, each, ctx);
+    sidecars_clear(&sidecars);
+    return rc == -ENOMEM ? rc : 0; /* no node starts a task with invalid sidecars */
+}
+
+bool sources_have(const struct str_list *names, const char *name)
+{
+    for (size_t i = 0; i < names->count; i++)
+        if (strcmp(names->items[i], name) == 0)
+            return true;
+    return false;
+}
+
+struct naming {
+    struct str_list *names;
+    int err;
+};
+
+static void add_name(void *naming, const struct source *source)
+{
+    struct naming *n = naming;
+
+    if (n->err == 0 && source->kind != SOURCE_IS_OTHER && n->names->count < SOURCES_MAX &&
+        !sources_have(n->names, source->name))
+        n->err = str_list_append(n->names, source->name);
+}
+
+int sources_add_names(const struct task_spec *spec, struct str_list *names)
+{
+    struct naming n = { .names = names };
+    int rc = sources_each(spec, add_name, &n);
+
+    return rc < 0 ? rc : n.err;
+}
+
+bool sources_differ(const struct task_spec *a, const struct task_spec *b)
+{
+    struct str_list x = { 0 }, y = { 0 };
+    bool differ = (a != NULL && sources_add_names(a, &x) < 0) ||
+                  (b != NULL && sources_add_names(b, &y) < 0) || x.count != y.count;
+
+    for (size_t i = 0; i < x.count && !differ; i++)
+        differ = strcmp(x.items[i], y.items[i]) != 0;
+    str_list_clear(&x);
+    str_list_clear(&y);
+    return differ;
+}
+
+const struct source_report *source_on(const struct node *n, const char *name)
+{
+    for (size_t i = 0; n != NULL && i < n->description.observed.sources.count; i++)
+        if (strcmp(str_or_empty(n->description.observed.sources.items[i].name), name) == 0)
+            return &n->description.observed.sources.items[i];
+    return NULL;
+}

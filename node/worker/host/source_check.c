@@ -1,0 +1,166 @@
+/* A check belongs to its thread and to its caller, and the last of the two frees it. */
+#include "node/worker/host/source_check.h"
+
+#include <dirent.h>
+#include <mntent.h>
+#include <netdb.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/sys/file.h"
+#include "runtime/host/cdi.h"
+
+#define CONNECT_S 3
+
+struct source_check {
+    atomic_int owners;
+    struct source_report report; /* borrows the two texts below */
+    char name[SOURCE_NAME_LEN_MAX + 1], server[65];
+};
+
+void source_check_free(struct source_check *c)
+{
+    if (c != NULL && atomic_fetch_sub(&c->owners, 1) == 1)
+        free(c);
+}
+
+/* --- Paths */
+
+static bool has_entries(const char *path)
+{
+    DIR *dir = opendir(path);
+    const struct dirent *e = NULL;
+
+    if (dir == NULL)
+        return false;
+    while ((e = readdir(dir)) != NULL &&
+           (strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0))
+        ;
+    (void)closedir(dir); /* it was only read */
+    return e != NULL;
+}
+
+static bool is_in_folder(const char *path, const char *folder)
+{
+    const size_t len = strlen(folder);
+
+    return strncmp(path, folder, len) == 0 && (len == 1 || path[len] == '\0' || path[len] == '/');
+}
+
+/* NFS and CIFS show the address of their server among their options. The last mount that has the path hides the
+ * earlier ones. */
+static void find_server(struct source_check *c)
+{
+    char *path = realpath(c->name, NULL), line[8192];
+    FILE *mounts = path == NULL ? NULL : setmntent("/proc/self/mounts", "re");
+    struct mntent m;
+
+    while (mounts != NULL && getmntent_r(mounts, &m, line, sizeof(line)) != NULL) {
+        const char *option = hasmntopt(&m, "addr");
+
+        if (!is_in_folder(path, m.mnt_dir))
+            continue;
+        option = option == NULL ? "" : option + strlen("addr=");
+        (void)snprintf(c->server, sizeof(c->server), "%.*s", (int)strcspn(option, ","), option);
+    }
+    if (mounts != NULL)
+        (void)endmntent(mounts); /* always succeeds */
+    free(path);
+}
+
+static enum source_state check_path(struct source_check *c)
+{
+    struct stat st;
+
+    if (stat(c->name, &st) < 0)
+        return SOURCE_MISSING;
+    find_server(c);
+    return !S_ISDIR(st.st_mode) ? SOURCE_FILE : has_entries(c->name) ? SOURCE_FOLDER : SOURCE_EMPTY;
+}
+
+static enum source_state check_cdi_device(const struct source_check *c)
+{
+    struct str_map all = { 0 };
+    bool exists;
+
+    cdi_list(&all);
+    exists = str_map_get(&all, c->name) != NULL;
+    str_map_clear(&all);
+    return exists ? SOURCE_FILE : SOURCE_MISSING;
+}
+
+/* --- Servers */
+
+static bool accepts_connection(const struct addrinfo *a)
+{
+    const struct timeval limit = { .tv_sec = CONNECT_S };
+    int fd = socket(a->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    bool accepts = fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof(limit)) == 0 &&
+                   connect(fd, a->ai_addr, a->ai_addrlen) == 0;
+
+    fd_close(fd);
+    return accepts;
+}
+
+/* It prefers IPv4, as a mount does. */
+static enum source_state check_server(struct source_check *c)
+{
+    const char *host = strchr(c->name, ' ');
+    struct addrinfo *all, *best;
+    bool answers;
+
+    if (host == NULL ||
+        getaddrinfo(host + 1, path_of("%.*s", (int)(host - c->name), c->name).text,
+                    &(struct addrinfo){ .ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV },
+                    &all) != 0)
+        return SOURCE_MISSING;
+    for (best = all; best->ai_family != AF_INET && best->ai_next != NULL;)
+        best = best->ai_next;
+    answers = getnameinfo(best->ai_addr, best->ai_addrlen, c->server, sizeof(c->server), NULL, 0,
+                          NI_NUMERICHOST) == 0 &&
+              accepts_connection(best);
+    freeaddrinfo(all);
+    return answers ? SOURCE_SERVER : SOURCE_MISSING;
+}
+
+/* --- The thread */
+
+static void *run(void *check)
+{
+    struct source_check *c = check;
+
+    c->report.state = c->name[0] == '/'              ? check_path(c)
+                      : strchr(c->name, ' ') != NULL ? check_server(c)
+                                                     : check_cdi_device(c);
+    source_check_free(c);
+    return NULL;
+}
+
+struct source_check *source_check_begin(const char *name)
+{
+    struct source_check *c = calloc(1, sizeof(*c));
+    pthread_t thread;
+
+    if (c == NULL)
+        return NULL;
+    atomic_init(&c->owners, 2);
+    (void)snprintf(c->name, sizeof(c->name), "%s", name);
+    c->report = (struct source_report){ .name = c->name, .server = c->server };
+    if (pthread_create(&thread, NULL, run, c) != 0) {
+        free(c);
+        return NULL;
+    }
+    (void)pthread_detach(thread); /* cannot fail */
+    return c;
+}
+
+const struct source_report *source_check_result(const struct source_check *c)
+{
+    return atomic_load(&c->owners) == 1 ? &c->report : NULL;
+}

@@ -1,0 +1,17 @@
+/* node/worker/host/source_check.h - Finds out what this machine has of one source (node/shared/object/sources.h).
+ *
+ * A path may lie on a disk or a share that hangs, so each check has a thread of its own, which is never joined. */
+#ifndef NODE_WORKER_HOST_SOURCE_CHECK_H
+#define NODE_WORKER_HOST_SOURCE_CHECK_H
+
+#include "node/shared/object/observed.h"
+
+struct source_check;
+
+/* Copies `name`. Returns owned; NULL: there is no memory or no thread for it. */
+struct source_check *source_check_begin(const char *name);
+/* Borrowed from the check; NULL: it has not ended. */
+const struct source_report *source_check_result(const struct source_check *c);
+void source_check_free(struct source_check *c); /* also before its end; accepts NULL */
+
+#endif /* NODE_WORKER_HOST_SOURCE_CHECK_H */

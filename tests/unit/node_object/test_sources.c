@@ -1,0 +1,82 @@
+/* What a mount needs from its node, and the name under which nodes look for it. */
+#include <stdio.h>
+
+#include "base/unconst.h"
+#include "node/shared/object/sources.h"
+#include "tests/support/unit.h"
+
+TEST(test_the_source_of_a_volume_follows_from_its_options)
+{
+    static const struct {
+        const char *type, *device, *words;
+        const char *name; /* NULL: it has no source */
+        enum source_kind kind;
+    } rows[] = {
+        { "nfs", ":/export", "rw,addr=192.0.2.1,soft", "2049 192.0.2.1", SOURCE_IS_SERVER },
+        { "nfs4", "nas.example:/export", "mountaddr=x,mountport=7", "2049 nas.example",
+          SOURCE_IS_SERVER },
+        { "nfs", "[2001:db8::1]:/export", "port=2050", "2050 2001:db8::1", SOURCE_IS_SERVER },
+        { "nfs", ":/export", "addr=2001:db8::1,port=0", "2049 2001:db8::1", SOURCE_IS_SERVER },
+        { "cifs", "//nas/media", "username=u,password=p", "445 nas", SOURCE_IS_SERVER },
+        { "cifs", "//nas/media", "ip=192.0.2.2", "445 192.0.2.2", SOURCE_IS_SERVER },
+        { "none", "/srv/data", "ro,bind", "/srv/data", SOURCE_IS_BIND },
+        { "ext4", "/dev/sdb1", "", "/dev/sdb1", SOURCE_IS_DISK },
+        { "ceph", "mon:/", "", "mon:/", SOURCE_IS_OTHER },
+        { "tmpfs", "tmpfs", "size=1m", NULL, 0 },
+        { "", "", "", NULL, 0 },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        struct str_map_item items[] = { { unconst("device"), unconst(rows[i].device) },
+                                        { unconst("o"), unconst(rows[i].words) },
+                                        { unconst("type"), unconst(rows[i].type) } };
+        struct driver driver = { .options = { items, ARRAY_LEN(items) } };
+        struct volume_options options = { .driver_config = &driver };
+        struct source source;
+
+        assert_int_equal(
+            source_of_mount(&(struct mount){ .type = MOUNT_VOLUME, .volume_options = &options },
+                            &source),
+            rows[i].name != NULL);
+        if (rows[i].name == NULL)
+            continue;
+        assert_string_equal(source.name, rows[i].name);
+        assert_int_equal(source.kind, rows[i].kind);
+        assert_true(source.keeps_data);
+    }
+}
+
+TEST(test_each_name_of_all_containers_is_listed_once)
+{
+    struct mount mounts[] = { { .type = MOUNT_BIND, .source = unconst("/a") },
+                              { .type = MOUNT_BIND, .source = unconst("/a") },
+                              { .type = MOUNT_BIND, .source = unconst("/{{.Task.Slot}}") } };
+    struct task_container c = { .mounts = { mounts, ARRAY_LEN(mounts) } }, plain = { 0 };
+    const struct task_spec spec = { .container = &c };
+    struct str_list names = { 0 };
+
+    assert_int_equal(str_map_set(&c.labels, LABEL_DEVICES, "/dev/x:/dev/y,vendor.com/gpu=0"), 0);
+    assert_int_equal(str_map_set(&c.labels, LABEL_SIDECARS,
+                                 "[{\"Name\":\"s\",\"ContainerSpec\":{\"Image\":\"i\",\"Mounts\":[{"
+                                 "\"Type\":\"bind\",\"Source\":\"/b\",\"Target\":\"/b\"}]}}]"),
+                     0);
+    assert_int_equal(sources_add_names(&spec, &names), 0);
+    assert_int_equal(names.count, 4);
+    assert_true(sources_have(&names, "/a") && sources_have(&names, "/b") &&
+                sources_have(&names, "/dev/x") && sources_have(&names, "vendor.com/gpu=0"));
+    assert_false(sources_differ(&spec, &spec));
+    assert_true(sources_differ(NULL, &spec));
+    assert_false(sources_differ(&(struct task_spec){ .container = &plain }, NULL));
+    str_list_clear(&names);
+    str_map_clear(&c.labels);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_the_source_of_a_volume_follows_from_its_options),
+        cmocka_unit_test(test_each_name_of_all_containers_is_listed_once),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -41,7 +41,9 @@ static void add_losses(struct listing *t, const json_t *stack, const json_t *nod
     const size_t losses = json_array_size(at(stack, "Losses"));
 
     EACH_ITEM (loss, at(stack, "Losses"))
-        add_loss(t, stack, text_at(loss.value, "Node"), text_at(loss.value, "Cost"),
+        add_loss(t, stack, text_at(loss.value, "Node"),
+                 json_is_true(at(loss.value, "Uncertain")) ? "not known"
+                                                           : text_at(loss.value, "Cost"),
                  text_at(loss.value, "Reason"));
     if (json_array_size(nodes) > losses + NAMED_NODES_MAX) {
         add_loss(t, stack, losses == 0 ? "any node" : "any other", "nothing", "");
@@ -70,12 +72,42 @@ static void add_backups(struct listing *t, const json_t *stack)
     }
 }
 
+static void add_entrances(struct listing *t, const json_t *stack)
+{
+    EACH_ITEM (e, at(stack, "Entrances")) {
+        listing_add(t, text_at(e.value, "Service"));
+        listing_add(t, text_at(e.value, "Name"));
+        listing_add(t, text_at(e.value, "Way"));
+    }
+}
+
+/* Prints a table with the items of one list of all stacks, unless there are none. */
+static void print_table(const json_t *stacks, const char *list, const char *const *titles,
+                        void (*add)(struct listing *t, const json_t *stack))
+{
+    struct listing table;
+    size_t rows = 0;
+
+    listing_init(&table, titles);
+    EACH_ITEM (stack, stacks) {
+        add(&table, stack.value);
+        rows += json_array_size(at(stack.value, list));
+    }
+    if (rows > 0) {
+        (void)putchar('\n');
+        listing_print(&table, LISTING_ALIGNED);
+    }
+    listing_deinit(&table);
+}
+
 /* Also prints each way out, but only once, although several machines may share it. */
 static void print_verdict(const json_t *stack)
 {
     const char *name = text_at(stack, "Name");
     json_auto_t *texts = json_object();
 
+    EACH_ITEM (reason, at(stack, "Unknown"))
+        (void)json_object_set_new(texts, text_at(reason.value, ""), json_true());
     EACH_ITEM (loss, at(stack, "Losses"))
         (void)json_object_set_new(texts, text_at(loss.value, "Remedy"), json_true());
     (void)json_object_set_new(texts, text_at(stack, "Caveat"), json_true());
@@ -87,8 +119,6 @@ static void print_verdict(const json_t *stack)
             stdout, "\nit is not known whether %s would survive the loss of a machine\n", name);
     else
         printable_printf(stdout, "\n%s survives the loss of any one machine\n", name);
-    EACH_ITEM (reason, at(stack, "Unknown"))
-        printable_printf(stdout, "    %s\n", text_at(reason.value, ""));
     EACH_FIELD (text, texts)
         printable_printf(stdout, "    %s\n", text.key);
 }
@@ -97,23 +127,17 @@ static void print_report(const json_t *answer)
 {
     static const char *const loss_titles[] = { "STACK", "LOSS OF", "COSTS", "WHY", NULL };
     static const char *const backup_titles[] = { "VOLUME", "LAST BACKUP", "LAST TRIAL", NULL };
-    struct listing losses, backups;
-    bool has_volumes = false;
+    static const char *const entrance_titles[] = { "SERVICE", "REACHED AT", "AFTER A LOSS, THROUGH",
+                                                   NULL };
+    struct listing losses;
 
     listing_init(&losses, loss_titles);
-    listing_init(&backups, backup_titles);
-    EACH_ITEM (stack, at(answer, "Stacks")) {
+    EACH_ITEM (stack, at(answer, "Stacks"))
         add_losses(&losses, stack.value, at(answer, "Nodes"));
-        add_backups(&backups, stack.value);
-        has_volumes = has_volumes || json_array_size(at(stack.value, "Backups")) > 0;
-    }
     listing_print(&losses, LISTING_ALIGNED);
-    if (has_volumes) {
-        (void)putchar('\n');
-        listing_print(&backups, LISTING_ALIGNED);
-    }
     listing_deinit(&losses);
-    listing_deinit(&backups);
+    print_table(at(answer, "Stacks"), "Entrances", entrance_titles, add_entrances);
+    print_table(at(answer, "Stacks"), "Backups", backup_titles, add_backups);
     EACH_ITEM (stack, at(answer, "Stacks"))
         print_verdict(stack.value);
 }

@@ -161,6 +161,7 @@ expect_success 'no changes' shoal 2 stack diff
 db_name=$(on_h1 docker inspect -f '{{.Config.Hostname}}' orders)
 expect_exit 0 api 2 GET /stacks/shop
 expect_json '(.RollbackTo // 0) == 0'
+expect_exit 0 shoal 1 update --way-in dns
 expect_match_within 60 '^shop survives' shoal 1 survival
 service_stop 1 dockerd
 host_kill 1

@@ -45,7 +45,7 @@ write_file ''
 expect_exit 0 shoal 1 stack deploy blog
 write_file 'x-shoal: {survive: true}' 'dump: {<<: *idle, volumes: ["uploads:/uploads:ro", "db:/db:ro"], depends_on: [web, db]}'
 expect_exit 0 shoal 1 stack deploy blog
-expect_success 'blog survives the loss of any one machine' shoal 1 survival blog
+expect_match_within 30 'blog survives the loss of any one machine' shoal 1 survival blog
 expect_error 'stack shop not found' shoal 1 survival shop
 expect_exit 0 shoal 1 exec blog_web.1 sh -c 'echo data >/uploads/photo'
 all_read data || fail "the replicas do not share their uploads"

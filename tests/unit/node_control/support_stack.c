@@ -15,6 +15,19 @@ void stack_begin(void)
     make_all_managers();
 }
 
+void stack_report_all(void)
+{
+    uint64_t key = image_registry_key("web:1");
+
+    for (size_t i = 0; i < NODES; i++) {
+        struct node_description d = description_of(i);
+
+        d.observed.direct = (struct id_list){ t.l.w.nodes, NODES };
+        d.images = (struct node_images){ .listing = IMAGES_COMPLETE, .in_registry = { &key, 1 } };
+        describe_as(i, &d);
+    }
+}
+
 void stack_run(int seconds)
 {
     struct store_iter it;

@@ -23,6 +23,8 @@ struct part {
 };
 
 void stack_begin(void);
+/* Each node reports a direct way to the others, and a registry that has the image. */
+void stack_report_all(void);
 void stack_spec(const struct part *part, char *out, size_t cap);
 struct id stack_add_at_once(struct part part); /* without waiting for its tasks */
 struct id stack_add(struct part part);

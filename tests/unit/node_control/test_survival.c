@@ -9,51 +9,7 @@
 #include "node/manager/control/explain/survival.h"
 #include "tests/support/oom.h"
 #include "tests/support/unit.h"
-#include "tests/unit/node_control/support_stack.h"
-
-#define BIND(path, more) "{'Type':'bind','Source':'" path "','Target':'/x'" more "}"
-#define RESERVES(gb)     "'Resources':{'Reservations':{'MemoryBytes':" #gb "000000000}}" /* of 8.6 */
-#define PUBLISHES        ",'EndpointSpec':{'Ports':[{'TargetPort':80,'PublishedPort':80}]}"
-#define GLOBAL           ",'Mode':{'Global':{}}"
-
-static struct survival rehearse(void)
-{
-    struct survival all = { 0 };
-
-    assert_int_equal(survival_rehearse(t.l.w.store, t.l.w.now.wall, SURVIVAL_OF_ALL, &all), 0);
-    return all;
-}
-
-/* Returns "COST: REASON" for the first stack. */
-static struct errmsg loss_of(size_t node)
-{
-    struct survival all = rehearse();
-    const struct stack_loss_list *losses = &all.stacks.items[0].losses;
-    struct errmsg text = { "nothing" };
-
-    for (size_t i = 0; i < losses->count; i++) {
-        const struct stack_loss *l = &losses->items[i];
-
-        assert_int_equal(str_is_empty(l->remedy), l->cost == COST_SECONDS);
-        if (id_equal(&l->node_id, &t.l.w.nodes[node]))
-            errmsg_set(&text, 0, "%s: %s", enum_text(&loss_cost_names, (int)l->cost), l->reason);
-    }
-    fields_deinit(&survival_type, &all);
-    return text;
-}
-
-static void expect_loss(size_t node, const char *beginning)
-{
-    const struct errmsg text = loss_of(node);
-
-    if (strncmp(text.text, beginning, strlen(beginning)) != 0)
-        fail_msg("h%zu: \"%s\" does not begin with \"%s\"", node + 1, text.text, beginning);
-}
-
-static size_t node_of(const struct id *service)
-{
-    return number_of(&t.l, &world_task(&t.l.w, service, 1)->node_id);
-}
+#include "tests/unit/node_control/support_survival.h"
 
 static enum reachability reach(UNUSED void *ctx, UNUSED const struct id *manager)
 {
@@ -116,17 +72,17 @@ TEST(test_the_cost_of_losing_the_node_of_a_task)
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
         struct id id;
 
-        stack_begin();
+        begin_reported();
         id = stack_add(rows[i].part);
         expect_loss(node_of(&id), rows[i].cost);
         (void)end(NULL);
     }
-    stack_begin();
+    begin_reported();
 }
 
 TEST(test_a_global_service_needs_another_node_and_keeps_its_data_on_each)
 {
-    stack_begin();
+    begin_reported();
     (void)stack_add((struct part){ .name = "all", .more = GLOBAL });
     expect_loss(0, "nothing");
     (void)stack_add(
@@ -138,7 +94,7 @@ TEST(test_a_global_service_needs_another_node_and_keeps_its_data_on_each)
 
 TEST(test_the_mirrors_node_costs_a_pause_and_the_third_nothing)
 {
-    stack_begin();
+    begin_reported();
     (void)stack_add((struct part){ .name = "db", SURVIVES, MOUNTS(MOUNT("a")) });
     expect_loss(mirror_node("a"), "seconds: writes to volume a pause");
     expect_loss(NODES - holder_of("a") - mirror_node("a"), "nothing");
@@ -146,13 +102,14 @@ TEST(test_the_mirrors_node_costs_a_pause_and_the_third_nothing)
     assert_int_equal(ask("a", (struct mirror_request){ .min_copies = 2 }), 0);
     stack_run(3);
     expect_loss(mirror_node("a"), "outage: writes to volume a would wait for a new mirror");
+    expect_loss(holder_of("a"), "outage: writes to volume a would wait for a new mirror");
 }
 
 TEST(test_without_a_quorum_only_what_runs_elsewhere_continues)
 {
     struct id one;
 
-    stack_begin();
+    begin_reported();
     (void)stack_add((struct part){ .name = "db", SURVIVES, MOUNTS(MOUNT("a")) });
     set_down(&t.l, NODES - holder_of("a") - mirror_node("a"), true);
     stack_run(3);
@@ -160,7 +117,7 @@ TEST(test_without_a_quorum_only_what_runs_elsewhere_continues)
     expect_loss(mirror_node("a"), "outage: the managers would have no quorum, so writes");
     assert_true(finds("stack blog would not survive the loss of h"));
     (void)end(NULL);
-    stack_begin();
+    begin_reported();
     set_down(&t.l, 2, true);
     (void)stack_add((struct part){ .name = "two", .replicas = 2 });
     expect_loss(0, "nothing");
@@ -171,7 +128,7 @@ TEST(test_without_a_quorum_only_what_runs_elsewhere_continues)
 
 TEST(test_replacements_compete_for_the_room_that_is_left)
 {
-    stack_begin();
+    begin_reported();
     (void)stack_add(
         (struct part){ .name = "fill", .task = RESERVES(5) "," ON("node.hostname==h2") });
     (void)stack_add(
@@ -212,7 +169,7 @@ TEST(test_a_service_that_is_not_running_is_named)
 {
     struct id id;
 
-    stack_begin();
+    begin_reported();
     id = stack_add_at_once((struct part){ .name = "s" });
     assert_int_equal(count_idle(), 1);
     stack_run(1);
@@ -240,7 +197,7 @@ TEST(test_a_mirror_that_could_not_take_over_is_an_outage)
 {
     struct node_description d;
 
-    stack_begin();
+    begin_reported();
     (void)stack_add((struct part){ .name = "db", SURVIVES, MOUNTS(MOUNT("a")) });
     d = description_of(mirror_node("a"));
     d.problems.disk_full = true;
@@ -256,7 +213,7 @@ TEST(test_a_rehearsal_without_memory_fails_whole)
 {
     int rc = -1;
 
-    stack_begin();
+    begin_reported();
     (void)stack_add((struct part){ .name = "db", SURVIVES, MOUNTS(MOUNT("a")), 2, PUBLISHES });
     (void)stack_add((struct part){ .name = "one", .task = MOUNTS(BIND("/srv", "")) });
     for (unsigned n = 1; rc < 0; n++) {
@@ -340,7 +297,7 @@ TEST(test_a_change_names_what_would_not_survive)
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
         struct errmsg all;
 
-        stack_begin();
+        begin_reported();
         for (size_t k = 0; k < rows[i].workers; k++)
             set_role(NODES - 1 - k, ROLE_WORKER);
         all = warnings_of(rows[i].part);
@@ -349,7 +306,7 @@ TEST(test_a_change_names_what_would_not_survive)
             fail_msg("row %zu: \"%s\"", i, all.text);
         (void)end(NULL);
     }
-    stack_begin();
+    begin_reported();
 }
 
 TEST(test_a_change_that_ends_a_mirror_says_so)
@@ -358,7 +315,7 @@ TEST(test_a_change_that_ends_a_mirror_says_so)
     struct service_spec spec;
     struct id db;
 
-    stack_begin();
+    begin_reported();
     db = stack_add((struct part){ .name = "db", SURVIVES, MOUNTS(MOUNT("a")) });
     spec = store_service(t.l.w.store, &db)->spec; /* borrows */
     assert_int_equal(exposure_warn(t.l.w.store, &spec, &texts), 0);
@@ -374,7 +331,7 @@ TEST(test_doctor_never_advises_to_remove_a_directory_that_a_task_uses)
 {
     struct id web;
 
-    stack_begin();
+    begin_reported();
     (void)stack_add((struct part){ .name = "worker", NULL, MOUNTS(MOUNT("a")) });
     web = stack_add((struct part){ .name = "web", NULL, MOUNTS(MOUNT("a")), 3 });
     for (size_t node = 0; node < NODES; node++) {
@@ -449,7 +406,7 @@ static enum loss_cost lose_in_seed(uint64_t seed)
     int cost;
 
     prng_init(&rng, seed);
-    stack_begin();
+    begin_reported();
     for (size_t i = 0; i < ARRAY_LEN(services); i++)
         ids[i] = stack_add(random_part(&rng, services[i], task));
     stack_run(20);
@@ -494,7 +451,7 @@ TEST(test_the_answer_agrees_with_the_loss_that_follows)
     assert_int_equal(seen, 15);
     (void)lose_in_seed(55001394); /* a move took the room of tasks that were failing over */
     (void)lose_in_seed(66000685); /* a reader took the room, and so blocked a failover */
-    stack_begin();
+    begin_reported();
 }
 
 int main(void)

@@ -226,15 +226,16 @@ function lossesOf(stack, nodes) {
 export function survival({ Stacks, Nodes }) {
   const losses = Stacks.flatMap(stack => lossesOf(stack, Nodes)).filter(l => matches(l.stack.Name, l.Node, l.Cost));
   const backups = Stacks.flatMap(stack => stack.Backups).filter(b => matches(b.Volume));
-  const caveats = Stacks.filter(stack => stack.Caveat && matches(stack.Name));
+  const entrances = Stacks.flatMap(stack => stack.Entrances ?? []).filter(e => matches(e.Service, e.Name));
   const unknown = Stacks.filter(stack => stack.Unknown && matches(stack.Name));
   return [
     section('What the loss of a machine would cost', losses.length,
       table(['Stack', 'Loss of', 'Costs', 'Why', 'Way out'], losses, l => [
-        l.stack.Name, l.Node, badge([COST_TONES[l.Cost] ?? 'idle', l.Cost]), l.Reason ?? '', h('.soft', l.Remedy ?? ''),
+        l.stack.Name, l.Node, badge(l.Uncertain ? ['idle', 'not known'] : [COST_TONES[l.Cost] ?? 'idle', l.Cost]), l.Reason ?? '', h('.soft', l.Remedy ?? ''),
       ], 'No services.')),
     unknown.flatMap(stack => stack.Unknown.map(why => h('p.soft', `${stack.Name}: the cost is not known: ${why}`))),
-    caveats.map(stack => h('p.soft', `${stack.Name}: ${stack.Caveat}`)),
+    section('The way in', entrances.length, table(['Service', 'Reached at', 'After a loss, through'], entrances,
+      e => [e.Service, h('.mono', e.Name), e.Way], 'No published ports or host names.')),
     section('Backups', backups.length, table(['Volume', 'Backup'], backups, b => [
       h('.mono.cut', b.Volume),
       b.BackedUpAt ? backup({ ...b, Trial: b.TriedAt && { EndedAt: b.TriedAt, Passed: !b.TrialFailed } }) : h('.soft', 'none'),

@@ -29,6 +29,8 @@ NODISCARD int mirror_request(struct plan *p, const struct volume *v, const struc
 /* For a plan that is never stored, and in which the holder of the mirrored volume is down. Fails the volume's
  * group over if a report of its mirror would, and counts the volumes as mounted on their new holder. */
 NODISCARD int mirror_rehearse_failover(struct plan *p, const struct volume *v, struct errmsg *why);
+/* Whether flushes would go on once the holder has asked the managers to drop its mirror. */
+bool mirror_rehearse_going_alone(const struct volume *v);
 
 /* --- Drains */
 

@@ -27,6 +27,7 @@
 #include "base/err.h"
 #include "node/manager/control/copies/mirror.h"
 #include "node/manager/control/plan/invariants.h"
+#include "node/manager/control/plan/reach.h"
 #include "node/manager/control/volumes/claim.h"
 #include "node/manager/control/volumes/recovery.h"
 #include "node/shared/object/mirror_writes.h"
@@ -282,6 +283,15 @@ int mirror_rehearse_failover(struct plan *p, const struct volume *v, struct errm
     return 0;
 }
 
+bool mirror_rehearse_going_alone(const struct volume *v)
+{
+    struct mirror_set set = v->mirror->set;
+
+    if (!mirror_is_in_doubt(v->mirror))
+        (void)mirror_set_grant(&set, &(struct mirror_status){ .set = set, .wish = WISH_DROP });
+    return !mirror_set_waits_for_mirror(&set);
+}
+
 int mirror_force_failover(struct plan *p, const struct volume *v, struct id *out_id,
                           struct errmsg *why)
 {
@@ -370,6 +380,10 @@ static int check_quorum(const struct plan *p, const struct volume *v, struct err
                           v->node_name);
     if (nodes_have_quorum_without(p->store, holder))
         return 0;
+    if (reach_without(p->store, holder, REACH_AT_BEST).quorum == QUORUM_UNLINKED)
+        return errmsg_set(why, ERR_CONFLICT,
+                          "the other managers reach each other only through its holder %s",
+                          v->node_name);
     return errmsg_set(
         why, ERR_CONFLICT,
         "while another manager is down, the managers have no quorum without its holder %s",

@@ -14,10 +14,10 @@
 #include "node/manager/control/schedule/constraint.h"
 #include "node/manager/control/schedule/schedule.h"
 #include "node/manager/control/volumes/claim.h"
-#include "node/shared/object/host_access.h"
 #include "node/shared/object/image_volumes.h"
 #include "node/shared/object/points_wish.h"
 #include "node/shared/object/sidecar.h"
+#include "node/shared/object/sources.h"
 #include "node/shared/object/volume_mirror.h"
 
 #define TO_MARK_CACHE \
@@ -25,29 +25,26 @@
 
 /* --- Mounts */
 
-static const char *driver_option(const struct mount *m, const char *key)
+/* `n` may be NULL. */
+static bool is_on_share(const struct node *n, const struct source *source)
 {
-    const struct driver *d = m->volume_options == NULL ? NULL : m->volume_options->driver_config;
+    const struct source_report *found = source_on(n, source->name);
 
-    return d == NULL ? NULL : str_map_get(&d->options, key);
+    return found != NULL && !str_is_empty(found->server);
 }
 
-/* Returns the path of the host that the mount shows, or NULL. A volume can be a bind mount too, by its options. */
-static const char *bound_path(const struct mount *m)
+/* Returns whether the mount keeps data on the task's node that no mirror can cover, and then describes it. `n` is that
+ * node, or NULL before a change. */
+static bool describe_mount(struct plan *p, const struct service *s, const struct node *n,
+                           const struct mount *m, struct errmsg *reason, struct errmsg *remedy)
 {
-    if (m->type == MOUNT_BIND)
-        return str_or_empty(m->source);
-    return strstr(str_or_empty(driver_option(m, "o")), "bind") != NULL ? driver_option(m, "device")
-                                                                       : NULL;
-}
+    struct source source;
+    const char *path = source_of_mount(m, &source) ? source.name : NULL;
 
-/* Returns whether the mount keeps data on the task's node that no mirror can cover, and then describes it. */
-static bool describe_mount(struct plan *p, const struct service *s, const struct mount *m,
-                           struct errmsg *reason, struct errmsg *remedy)
-{
-    const char *path = bound_path(m);
-
-    if (m->read_only || mount_is_cache(m) || (path != NULL && host_access_is_system_path(path)))
+    if (m->read_only || mount_is_cache(m) ||
+        (path != NULL &&
+         (!source.keeps_data || source.kind == SOURCE_IS_SERVER ||
+          (source.kind == SOURCE_IS_OTHER && m->type != MOUNT_BIND) || is_on_share(n, &source))))
         return false;
     if (path != NULL) {
         errmsg_set(reason, 0, "service %s writes to the host's path %.300s", s->spec.name, path);
@@ -73,8 +70,9 @@ static bool describe_mount(struct plan *p, const struct service *s, const struct
 
 /* Calls describe_mount() for the mounts of all containers, beginning with the mount of number *next, until one
  * keeps such data. Returns false if none is left. */
-static bool describe_next_mount(struct plan *p, const struct service *s, bool skips_binds,
-                                size_t *next, struct errmsg *reason, struct errmsg *remedy)
+static bool describe_next_mount(struct plan *p, const struct service *s, const struct node *n,
+                                bool skips_binds, size_t *next, struct errmsg *reason,
+                                struct errmsg *remedy)
 {
     struct sidecar_list sidecars;
     bool is_found = false;
@@ -91,7 +89,7 @@ static bool describe_next_mount(struct plan *p, const struct service *s, bool sk
 
         for (size_t k = 0; k < mounts->count && !is_found; k++)
             is_found = number++ >= *next && !(skips_binds && mounts->items[k].type == MOUNT_BIND) &&
-                       describe_mount(p, s, &mounts->items[k], reason, remedy);
+                       describe_mount(p, s, n, &mounts->items[k], reason, remedy);
     }
     sidecars_clear(&sidecars);
     *next = number;
@@ -101,6 +99,47 @@ static bool describe_next_mount(struct plan *p, const struct service *s, bool sk
 static bool keeps_data_in(const struct plan *p, const struct wanted_volume *w)
 {
     return !w->is_read_only && !w->is_cache && volume_may_be_claimed(p, w->name);
+}
+
+/* `path` is NULL for any path. */
+static bool has_anonymous_mount(const struct task_container *c, const char *path)
+{
+    for (size_t i = 0; c != NULL && i < c->mounts.count; i++) {
+        const struct mount *m = &c->mounts.items[i];
+
+        if (m->type == MOUNT_VOLUME && str_is_empty(m->source) &&
+            (path == NULL || strcmp(m->target, path) == 0))
+            return true;
+    }
+    return false;
+}
+
+/* Returns whether the node has given the task a volume that only an image declares, and then describes it. An older
+ * node does not say where that volume is. */
+static bool describe_declared_volume(const struct service *s, const struct task *t,
+                                     struct errmsg *reason, struct errmsg *remedy)
+{
+    const struct container_status *status = t->status.container;
+    const char *path = NULL;
+
+    if (status == NULL || service_is_job(&s->spec))
+        return false;
+    for (size_t i = 0; i < status->volumes.count && path == NULL; i++)
+        if (!has_anonymous_mount(t->spec.container, status->volumes.items[i].key))
+            path = status->volumes.items[i].key;
+    if (path != NULL)
+        errmsg_set(reason, 0,
+                   "the image of service %s declares a volume at %.300s, which has no mirror",
+                   s->spec.name, path);
+    else if (status->sidecar_has_volumes ||
+             (status->has_volumes && !has_anonymous_mount(t->spec.container, NULL)))
+        errmsg_set(reason, 0, "an image of service %s declares a volume that has no mirror",
+                   s->spec.name);
+    else
+        return false;
+    errmsg_set(remedy, 0,
+               "mount a named volume at that very path, or a tmpfs if its data may be lost");
+    return true;
 }
 
 bool exposure_of_task(struct plan *p, const struct service *s, const struct task *t,
@@ -119,7 +158,9 @@ bool exposure_of_task(struct plan *p, const struct service *s, const struct task
         errmsg_set(remedy, 0, "%s", w->is_shared || v == NULL ? TO_MIRROR : TO_JOIN_HOLDER);
         return true;
     }
-    return describe_next_mount(p, s, false, &(size_t){ 0 }, reason, remedy);
+    return describe_next_mount(p, s, store_node(p->store, &t->node_id), false, &(size_t){ 0 },
+                               reason, remedy) ||
+           describe_declared_volume(s, t, reason, remedy);
 }
 
 /* --- Ports */
@@ -130,19 +171,20 @@ bool exposure_is_public(const struct service_spec *spec)
            !str_is_empty(str_map_get(&spec->labels, LABEL_HTTPS_HOSTS));
 }
 
-bool exposure_lacks_address(const struct store *s, const struct service_spec *spec,
-                            struct errmsg *out)
+const char *exposure_own_way_in(const struct store *s)
+{
+    const struct cluster *c = store_the_cluster(s);
+    const char *way = c == NULL ? NULL : str_map_get(&c->spec.labels, LABEL_WAY_IN);
+
+    return str_is_empty(way) || strcmp(way, "none") == 0 ? NULL : way;
+}
+
+static bool lacks_way_in(const struct store *s, const struct service_spec *spec)
 {
     const struct cluster *c = store_the_cluster(s);
 
-    if (!exposure_is_public(spec) || c == NULL || c->floating.count > 0)
-        return false;
-    errmsg_set(
-        out, 0,
-        "the cluster has no floating address, so clients that use the address of a lost "
-        "machine cannot reach the published ports; run `shoal address create`, unless a load "
-        "balancer is in front of the nodes");
-    return true;
+    return exposure_is_public(spec) && c != NULL && c->floating.count == 0 &&
+           exposure_own_way_in(s) == NULL;
 }
 
 /* --- Warnings */
@@ -358,8 +400,8 @@ int exposure_warn(const struct store *store, const struct service_spec *spec, st
     warn_of_mixup(&p, spec, out);
     if (is_to_survive && service_is_global(spec))
         warn_of_global_readers(&p, &s, out);
-    while (is_to_survive &&
-           describe_next_mount(&p, &s, service_is_read_as_compose(spec), &next, &reason, &remedy))
+    while (is_to_survive && describe_next_mount(&p, &s, NULL, service_is_read_as_compose(spec),
+                                                &next, &reason, &remedy))
         warn(&p, out, "data would not survive the loss of its machine: %.500s; %.300s", reason.text,
              remedy.text);
     /* With a single node, the warning about the cluster says it for all services. */
@@ -403,5 +445,5 @@ int exposure_warn_of_cluster(const struct store *s, const struct service_spec *s
             managers == 2 ? "two" : "one");
         rc = str_list_append(out, text.text);
     }
-    return rc == 0 && exposure_lacks_address(s, spec, &text) ? str_list_append(out, text.text) : rc;
+    return rc == 0 && lacks_way_in(s, spec) ? str_list_append(out, EXPOSURE_NO_ADDRESS) : rc;
 }

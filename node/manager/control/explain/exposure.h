@@ -11,9 +11,16 @@ bool exposure_of_task(struct plan *p, const struct service *s, const struct task
 
 /* Whether clients outside the cluster reach the service, by a published port or through the HTTPS proxy. */
 bool exposure_is_public(const struct service_spec *spec);
-/* Returns whether the service is public although the cluster has no floating address, and then says so. */
-bool exposure_lacks_address(const struct store *s, const struct service_spec *spec,
-                            struct errmsg *out);
+/* Returns "balancer", "tunnel" or "dns" if the owner has declared such a way in, and otherwise NULL. */
+const char *exposure_own_way_in(const struct store *s);
+
+#define TO_DECLARE_WAY_IN                                                                      \
+    "if you have a balancer, a tunnel or DNS of your own for that, say so with `shoal update " \
+    "--way-in`"
+#define EXPOSURE_NO_ADDRESS                                                                   \
+    "the cluster has no floating address, so nothing leads the clients of a lost machine to " \
+    "another; run "                                                                           \
+    "`shoal address create`, or " TO_DECLARE_WAY_IN
 
 /* Appends warnings about a spec that is about to be stored: that its replicas get a directory on each node, and,
  * if the service is to survive, each thing of its own that would not.  -ENOMEM */

@@ -288,6 +288,9 @@
     F(FINDING_WOULD_NOT_SURVIVE, "survival", SEVERITY_WARNING, \
       "A stack is set to survive the loss of any machine, but would not survive it.", \
       "{REMEDY}; `shoal survival` shows the cost for each machine") \
+    F(FINDING_NO_WAY_IN, "survival", SEVERITY_NOTE, \
+      "A stack is set to survive, but nothing is known to lead its clients past a lost machine.", \
+      "`shoal survival` shows the way to each port and host name") \
     F(FINDING_KEPT_COPY, "volume_copy", SEVERITY_NOTE, \
       "A node keeps a copy that may be the last of a volume's data.", \
       "use that data with `shoal volume adopt {VOLUME}`, or delete it with `shoal volume rm " \

@@ -1,7 +1,8 @@
 /* node/manager/control/explain/survival.h - Answers what the loss of each machine would cost each stack. Pure.
  *
  * The answer is a rehearsal. A plan that is never stored marks one node as down. Then the code that fails
- * volumes over, and the scheduler, do in that plan what they would do after a real loss. */
+ * volumes over, and the scheduler, do in that plan what they would do after a real loss. What only a node can know
+ * comes from its reports. Where a report is missing, the answer is "not known", and never "survives". */
 #ifndef NODE_MANAGER_CONTROL_EXPLAIN_SURVIVAL_H
 #define NODE_MANAGER_CONTROL_EXPLAIN_SURVIVAL_H
 
@@ -15,12 +16,13 @@
 FIELDS_ENUM(loss_cost, LOSS_COST_LIST);
 
 /* The worst that the loss of one node would do to one stack. */
-#define STACK_LOSS_FIELDS(X, S)                    \
-    X(S, 1, ID, ANY, node_id, "NodeID", ALWAYS)    \
-    X(S, 2, STR, ANY, node, "Node", ALWAYS)        \
-    X(S, 3, ENUM, loss_cost, cost, "Cost", ALWAYS) \
-    X(S, 4, STR, ANY, reason, "Reason", ALWAYS)    \
-    X(S, 5, STR, ANY, remedy, "Remedy", OPTIONAL) /* of an outage, or of a loss of data */
+#define STACK_LOSS_FIELDS(X, S)                                                            \
+    X(S, 1, ID, ANY, node_id, "NodeID", ALWAYS)                                            \
+    X(S, 2, STR, ANY, node, "Node", ALWAYS)                                                \
+    X(S, 3, ENUM, loss_cost, cost, "Cost", ALWAYS)                                         \
+    X(S, 4, STR, ANY, reason, "Reason", ALWAYS)                                            \
+    X(S, 5, STR, ANY, remedy, "Remedy", OPTIONAL) /* of an outage, or of a loss of data */ \
+    X(S, 6, BOOL, ANY, is_uncertain, "Uncertain", OPTIONAL) /* it may cost more than seconds */
 FIELDS_STRUCT(stack_loss, STACK_LOSS_FIELDS);
 
 #define STACK_BACKUP_FIELDS(X, S)                            \
@@ -30,15 +32,30 @@ FIELDS_STRUCT(stack_loss, STACK_LOSS_FIELDS);
     X(S, 4, BOOL, ANY, has_trial_failed, "TrialFailed", OPTIONAL)
 FIELDS_STRUCT(stack_backup, STACK_BACKUP_FIELDS);
 
+/* How clients reach a published port or a host name after a loss. */
+#define STACK_ENTRANCE_FIELDS(X, S)                                                   \
+    X(S, 1, STR, ANY, service, "Service", ALWAYS)                                     \
+    X(S, 2, STR, ANY, name, "Name", ALWAYS) /* such as "8080/tcp" or "example.org" */ \
+    X(S, 3, STR, ANY, way, "Way", ALWAYS)
+FIELDS_STRUCT(stack_entrance, STACK_ENTRANCE_FIELDS);
+
+#define SURVIVAL_VERDICT_LIST(E)         \
+    E(VERDICT_NOT_KNOWN, 0, "not known") \
+    E(VERDICT_SURVIVES, 1, "survives")   \
+    E(VERDICT_DEPENDS, 2, "depends") /* on a single machine */
+FIELDS_ENUM(survival_verdict, SURVIVAL_VERDICT_LIST);
+
 /* A service outside any stack counts as a stack of its own. */
-#define STACK_SURVIVAL_FIELDS(X, S)                                                                \
-    X(S, 1, STR, ANY, name, "Name", ALWAYS)                                                        \
-    X(S, 2, BOOL, ANY, is_service, "IsService", OPTIONAL)                                          \
-    X(S, 3, BOOL, ANY, is_asked, "Asked", ALWAYS) /* one of its services has the label */          \
-    X(S, 4, LIST, OF(stack_loss, 0), losses, "Losses", ALWAYS)     /* without those of no cost */  \
-    X(S, 5, LIST, OF(stack_backup, 0), backups, "Backups", ALWAYS) /* one for each volume */       \
-    X(S, 6, STR, ANY, caveat, "Caveat", OPTIONAL)             /* what the managers cannot judge */ \
-    X(S, 7, LIST_STR, COUNT(0), unknown, "Unknown", OPTIONAL) /* why the rehearsal proves nothing */
+#define STACK_SURVIVAL_FIELDS(X, S)                                                               \
+    X(S, 1, STR, ANY, name, "Name", ALWAYS)                                                       \
+    X(S, 2, BOOL, ANY, is_service, "IsService", OPTIONAL)                                         \
+    X(S, 3, BOOL, ANY, is_asked, "Asked", ALWAYS) /* one of its services has the label */         \
+    X(S, 4, LIST, OF(stack_loss, 0), losses, "Losses", ALWAYS)     /* without those of no cost */ \
+    X(S, 5, LIST, OF(stack_backup, 0), backups, "Backups", ALWAYS) /* one for each volume */      \
+    X(S, 6, STR, ANY, caveat, "Caveat", OPTIONAL) /* the first of `unknown` about the way in */   \
+    X(S, 7, LIST_STR, COUNT(0), unknown, "Unknown", OPTIONAL) /* and what would settle each */    \
+    X(S, 8, LIST, OF(stack_entrance, 0), entrances, "Entrances", ALWAYS)                          \
+    X(S, 9, ENUM, survival_verdict, verdict, "Verdict", ALWAYS)
 FIELDS_STRUCT(stack_survival, STACK_SURVIVAL_FIELDS);
 
 #define SURVIVAL_FIELDS(X, S)                           \

@@ -33,14 +33,20 @@ static void check_stack(const struct store *s, const struct stack_survival *stac
 {
     const struct stack *record = stack->is_service ? NULL : stack_named(s, stack->name);
     const struct stack_loss *worst = worst_loss(stack);
+    const struct id *subject = record != NULL ? &record->id : subject_of(s, stack);
+    const char *kind = stack->is_service ? "service" : "stack";
 
     /* A deploy reports on the protection itself, when it ends. */
-    if (worst == NULL || worst->cost < COST_OUTAGE || (record != NULL && stack_is_busy(record)))
+    if (record != NULL && stack_is_busy(record))
         return;
-    finding_add_with(
-        out, FINDING_WOULD_NOT_SURVIVE, record != NULL ? &record->id : subject_of(s, stack),
-        PARTICULARS(str_or_empty(worst->remedy)), "%s %s would not survive the loss of %s: %s",
-        stack->is_service ? "service" : "stack", stack->name, worst->node, worst->reason);
+    if (worst != NULL && worst->cost >= COST_OUTAGE)
+        finding_add_with(out, FINDING_WOULD_NOT_SURVIVE, subject,
+                         PARTICULARS(str_or_empty(worst->remedy)),
+                         "%s %s would not survive the loss of %s: %s", kind, stack->name,
+                         worst->node, worst->reason);
+    else if (!str_is_empty(stack->caveat))
+        finding_add(out, FINDING_NO_WAY_IN, subject, "%s %s may be out of reach after a loss: %s",
+                    kind, stack->name, stack->caveat);
 }
 
 static bool has_second_copy(const struct volume *v)

@@ -413,16 +413,6 @@ bool node_holds_quorum(const struct store *s, const struct node *n)
     return n->spec.role == ROLE_MANAGER && nodes_count_managers(s) < 3;
 }
 
-bool nodes_have_quorum_without(const struct store *s, const struct node *lost)
-{
-    struct store_iter it;
-    size_t others = 0;
-
-    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
-        others += n->spec.role == ROLE_MANAGER && !node_is_down(n) && !id_equal(&n->id, &lost->id);
-    return others > nodes_count_managers(s) / 2;
-}
-
 enum disk_room node_room_for(const struct node *n, uint64_t bytes)
 {
     const uint64_t room = n->description.disk_room, margin = disk_room_margin(room);
@@ -430,6 +420,16 @@ enum disk_room node_room_for(const struct node *n, uint64_t bytes)
     if (room == 0 || MAX(room, bytes) - MIN(room, bytes) < margin)
         return ROOM_DOUBTFUL;
     return bytes < room ? ROOM_CERTAIN : ROOM_LACKING;
+}
+
+bool node_has_address(const struct node *n, const char *address)
+{
+    const struct str_list *own = &n->description.host_networks;
+
+    for (size_t i = 0; i < own->count; i++)
+        if (strcmp(own->items[i], address) == 0)
+            return true;
+    return address[0] != '\0' && strcmp(str_or_empty(n->status.addr), address) == 0;
 }
 
 const char *node_name(const struct node *n)

@@ -31,13 +31,13 @@ size_t nodes_count_managers(const struct store *s);
 /* Whether the managers lack a quorum without this node, even while all others are up. */
 bool node_holds_quorum(const struct store *s, const struct node *n);
 
-/* Whether the managers that are up now, other than this node, are a quorum. */
-bool nodes_have_quorum_without(const struct store *s, const struct node *n);
-
 enum disk_room { ROOM_CERTAIN, ROOM_DOUBTFUL, ROOM_LACKING };
 
 /* Whether the node's disk can take so many bytes, by its description. */
 enum disk_room node_room_for(const struct node *n, uint64_t bytes);
+
+/* Whether the address, which has no port, is one of the machine's own, as far as the node has listed them. */
+bool node_has_address(const struct node *n, const char *address);
 
 /* Its host name, or else its id. Borrowed. */
 const char *node_name(const struct node *n);

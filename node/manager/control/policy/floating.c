@@ -81,7 +81,7 @@ static const char *obstacle_of(const struct node *n, const struct floating_addre
  * A new holder must meet stricter conditions than the present holder. It must have reported on the
  * address, or its local obstacles would be unknown. Its daemon must be running and alive, or the
  * address would move to a node that cannot act on the assignment. Among such nodes, the node with
- * the fewest conditions (recorded faults) wins. */
+ * the fewest conditions (recorded faults) wins. Without `l`, every ready node counts as alive. */
 static const struct node *choose(const struct plan *p, const struct liveness *l,
                                  const struct floating_address *a)
 {
@@ -92,7 +92,7 @@ static const struct node *choose(const struct plan *p, const struct liveness *l,
         const struct node *n = plan_get_node(p, &stored->id);
 
         if (n != NULL && obstacle_of(n, a) == NULL && status_of(n, a) != NULL &&
-            !n->description.stopped && liveness_is_alive(l, &n->id) &&
+            !n->description.stopped && (l == NULL || liveness_is_alive(l, &n->id)) &&
             (best == NULL || n->status.conditions.count < best->status.conditions.count))
             best = n;
     }
@@ -178,6 +178,15 @@ bool floating_has_spare(const struct store *s, const struct floating_address *a,
         has_reason = true;
     }
     return false;
+}
+
+const struct node *floating_rehearse_move(const struct plan *p, const struct floating_address *a,
+                                          struct errmsg *why)
+{
+    if (!floating_has_spare(p->store, a, why))
+        return NULL;
+    errmsg_set(why, 0, "no other node that could hold it would be in touch with the managers");
+    return choose(p, NULL, a);
 }
 
 enum outcome_state floating_outcome(const struct store *s, const struct floating_address *a,

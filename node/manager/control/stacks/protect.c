@@ -20,6 +20,7 @@
 
 #include "base/err.h"
 #include "node/manager/control/plan/nodes.h"
+#include "node/manager/control/plan/reach.h"
 #include "node/manager/control/stacks/impl.h"
 #include "node/manager/control/volumes/claim.h"
 #include "node/shared/object/operation.h"

@@ -63,6 +63,14 @@ struct wanted_volume mirror_size_at_first(const struct plan *p, const struct wan
     return sized;
 }
 
+/* Until a change is complete, the percentage is still that of the former size. */
+static bool is_due_to_grow(const struct volume_mirror *m)
+{
+    return m->size == m->set.size && m->growth == GROWTH_NONE && m->is_mounted &&
+           m->used_percent >
+               (m->set.size <= DOUBLES_UP_TO ? SMALL_GROWS_AT_PERCENT : LARGE_GROWS_AT_PERCENT);
+}
+
 uint64_t mirror_size_next(const struct plan *p, const struct volume *v)
 {
     const struct volume_mirror *m = v->mirror;
@@ -71,10 +79,7 @@ uint64_t mirror_size_next(const struct plan *p, const struct volume *v)
                               room_of(plan_get_node(p, &m->set.mirror.node_id)));
     uint64_t step = MAX(MIN(size, DOUBLES_UP_TO), size / 4);
 
-    /* Until a change is complete, the percentage is still that of the former size. */
-    if (m->size != size || m->growth != GROWTH_NONE || !m->is_mounted ||
-        m->used_percent <=
-            (size <= DOUBLES_UP_TO ? SMALL_GROWS_AT_PERCENT : LARGE_GROWS_AT_PERCENT))
+    if (!is_due_to_grow(m))
         return m->size;
     /* Half of the free space stays for the other volumes and for images. */
     step = MIN(step, room / 2);
@@ -82,4 +87,14 @@ uint64_t mirror_size_next(const struct plan *p, const struct volume *v)
     if (m->refused_size > size)
         step = MIN(step, (m->refused_size - size) / 2);
     return MIN(size + step / GRAIN * GRAIN, MIRROR_SIZE_MAX);
+}
+
+const struct node *mirror_size_blocker(const struct plan *p, const struct volume *v)
+{
+    const struct node *holder = plan_get_node(p, &v->node_id),
+                      *mirror = plan_get_node(p, &v->mirror->set.mirror.node_id);
+
+    if (!is_due_to_grow(v->mirror) || mirror_size_next(p, v) > v->mirror->size)
+        return NULL;
+    return room_of(mirror) < room_of(holder) ? mirror : holder;
 }

@@ -15,4 +15,7 @@ struct wanted_volume mirror_size_at_first(const struct plan *p, const struct wan
 /* Returns the size that the mirrored volume should have now, which is its present size or a larger one. */
 uint64_t mirror_size_next(const struct plan *p, const struct volume *v);
 
+/* Returns the node whose disk keeps the mirrored volume from growing although it is due to, or NULL. */
+const struct node *mirror_size_blocker(const struct plan *p, const struct volume *v);
+
 #endif /* NODE_MANAGER_CONTROL_VOLUMES_MIRROR_SIZE_H */

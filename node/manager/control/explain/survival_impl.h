@@ -1,0 +1,76 @@
+/* node/manager/control/explain/survival_impl.h - Declares what the files of the rehearsal share.
+ *
+ *     survival.c          the stacks, and what does not depend on the lost node
+ *     survival_loss.c     the loss of one node
+ *     survival_needs.c    the images, paths, devices and shares that a task needs
+ *     survival_way_in.c   how clients reach a stack */
+#ifndef NODE_MANAGER_CONTROL_EXPLAIN_SURVIVAL_IMPL_H
+#define NODE_MANAGER_CONTROL_EXPLAIN_SURVIVAL_IMPL_H
+
+#include "node/manager/control/explain/survival.h"
+#include "node/manager/control/plan/plan.h"
+#include "node/manager/control/plan/reach.h"
+
+#define TO_HAVE_QUORUM "have three managers, and bring back those that are down"
+
+/* What a loss costs one part of a stack. */
+struct verdict {
+    enum loss_cost cost;
+    bool
+        is_uncertain; /* the cost is then COST_SECONDS, and `reason` also says what would settle it */
+    struct errmsg reason, remedy;
+};
+
+struct rehearsal {
+    struct plan p;
+    struct survival *all;
+    const struct node *lost; /* as the store has it */
+    struct reach reach;
+    struct schedule *schedule; /* NULL until a task is placed */
+};
+
+/* --- survival.c */
+
+/* Returns the row of the service's stack, or NULL if the answer leaves it out. `s` may be NULL. */
+struct stack_survival *survival_row_of(const struct survival *all, const struct service *s);
+/* Returns the service that the claim lists at that index, if it still keeps data in the volume, or NULL. */
+const struct service *survival_user_of(struct plan *p, const struct volume *v, size_t index);
+void survival_note_unknown(struct plan *p, struct stack_survival *stack, const char *format, ...)
+    PRINTF_LIKE(3, 4);
+
+struct verdict verdict_costing(enum loss_cost cost, const char *remedy, const char *format, ...)
+    PRINTF_LIKE(3, 4);
+struct verdict verdict_not_known(const char *format, ...) PRINTF_LIKE(1, 2);
+
+/* A loss that is not known ranks between seconds and an outage. */
+static inline int cost_rank(enum loss_cost cost, bool is_uncertain)
+{
+    return 2 * (int)cost + is_uncertain;
+}
+
+static inline int verdict_rank(const struct verdict *v)
+{
+    return cost_rank(v->cost, v->is_uncertain);
+}
+
+/* --- survival_loss.c: adds the loss to the stacks' rows.  -ENOMEM */
+
+NODISCARD int survival_lose(const struct store *s, wall_ns now, const struct node *lost,
+                            struct survival *all);
+
+/* --- survival_needs.c. COST_NOTHING: the service has what it needs. */
+
+/* For a new task on `to`. `from` runs the service now, and may be NULL. */
+struct verdict needs_on_node(struct rehearsal *r, const struct service *s, const struct node *from,
+                             const struct node *to);
+bool needs_differ_by_node(struct rehearsal *r, const struct service *s); /* apart from its images */
+/* For all of its tasks, wherever they run. */
+struct verdict needs_from_lost_server(struct rehearsal *r, const struct service *s);
+
+/* --- survival_way_in.c */
+
+void way_in_describe(struct plan *p, const struct service *s, struct stack_survival *stack);
+/* The cost of a port that is open only on an address of the lost node. */
+struct verdict way_in_on_lost_node(const struct rehearsal *r, const struct service *s);
+
+#endif /* NODE_MANAGER_CONTROL_EXPLAIN_SURVIVAL_IMPL_H */

@@ -1,0 +1,557 @@
+/* Rehearses the loss of one node, and records what it would cost each stack.
+ *
+ * Terms:
+ *   - The lost node is the node whose loss is being rehearsed.
+ *   - A node is cut off if it reaches the leader only through the lost node. The managers then take it for down too.
+ *   - A service is covered if it has a ready task on a node that stays up. Its other tasks then serve, so
+ *     a replacement would change nothing for its clients.
+ *
+ * A rehearsal follows the order of a real loss: the quorum, the volumes, the addresses, and then the tasks.
+ * Without a quorum the managers change nothing, so only what runs elsewhere continues.
+ *
+ * Where the nodes have not reported all their links, the loss is rehearsed twice: at best and at worst. What goes
+ * wrong only at worst is not known. */
+#include <errno.h>
+#include <string.h>
+
+#include "node/manager/control/copies/copies.h"
+#include "node/manager/control/explain/exposure.h"
+#include "node/manager/control/explain/findings.h"
+#include "node/manager/control/explain/survival_impl.h"
+#include "node/manager/control/policy/floating.h"
+#include "node/manager/control/tasks/periodic.h"
+#include "node/manager/control/tasks/service.h"
+#include "node/manager/control/volumes/claim.h"
+#include "node/shared/object/volume_mirror.h"
+
+#define TO_LINK_MANAGERS \
+    "allow TCP to port 2377 of all managers, from each other and from the workers"
+
+/* Records the verdict for the service's stack, unless the stack already has one that is as bad. */
+static void record(struct rehearsal *r, const struct service *s, struct verdict v)
+{
+    struct stack_survival *stack = survival_row_of(r->all, s);
+    struct stack_loss *loss;
+
+    if (stack == NULL || v.cost == COST_NOTHING)
+        return;
+    if (r->reach.view == REACH_AT_WORST) {
+        if (v.cost < COST_OUTAGE)
+            return;
+        v = (struct verdict){ .cost = COST_SECONDS, .is_uncertain = true };
+        reach_describe_doubt(r->p.store, r->lost, &v.reason);
+    }
+    loss = stack->losses.count == 0 ? NULL : &stack->losses.items[stack->losses.count - 1];
+    if (loss == NULL || !id_equal(&loss->node_id, &r->lost->id))
+        loss = LIST_ADD(&stack->losses);
+    if (loss != NULL && cost_rank(loss->cost, loss->is_uncertain) >= verdict_rank(&v))
+        return;
+    if (loss == NULL || str_set(&loss->node, node_name(r->lost)) < 0 ||
+        str_set(&loss->reason, v.reason.text) < 0 || str_set(&loss->remedy, v.remedy.text) < 0) {
+        r->p.err = -ENOMEM;
+        return;
+    }
+    loss->node_id = r->lost->id;
+    loss->cost = v.cost;
+    loss->is_uncertain = v.is_uncertain;
+}
+
+/* --- Nodes */
+
+static bool has_quorum(const struct rehearsal *r)
+{
+    return r->reach.quorum == QUORUM_HOLDS;
+}
+
+/* The last three arguments form a clause, such as "volume db could not fail over". */
+static struct verdict without_quorum(const struct rehearsal *r, const char *subject,
+                                     const char *name, const char *effect)
+{
+    if (r->reach.quorum == QUORUM_UNLINKED)
+        return verdict_costing(COST_OUTAGE, TO_LINK_MANAGERS,
+                               "the other managers reach each other only through %s, so %s %s %s",
+                               node_name(r->lost), subject, name, effect);
+    return verdict_costing(COST_OUTAGE, TO_HAVE_QUORUM,
+                           "the managers would have no quorum, so %s %s %s", subject, name, effect);
+}
+
+static bool is_cut_off(const struct reach *reach, const struct node *lost, const struct node *n)
+{
+    return reach->quorum == QUORUM_HOLDS && n != lost && !node_is_down(n) && !reach_has(reach, n);
+}
+
+/* Whether the node is the lost one, or is cut off with it. */
+static bool is_gone(const struct rehearsal *r, const struct id *node)
+{
+    const struct node *n = store_node(r->p.store, node);
+
+    return n != NULL && (n == r->lost || is_cut_off(&r->reach, r->lost, n));
+}
+
+/* A node that is cut off keeps its data, so its part in a loss is at most an outage. */
+static struct verdict on_node(const struct rehearsal *r, const struct id *node, struct verdict v)
+{
+    if (id_equal(node, &r->lost->id) || v.cost < COST_OUTAGE)
+        return v;
+    return verdict_costing(
+        COST_OUTAGE, TO_LINK_MANAGERS, "%s reaches the managers only through %s, and %.400s",
+        node_name(store_node(r->p.store, node)), node_name(r->lost), v.reason.text);
+}
+
+/* --- Volumes */
+
+static const char *mirror_name(const struct rehearsal *r, const struct volume *v)
+{
+    const struct node *n = store_node(r->p.store, &v->mirror->set.mirror.node_id);
+
+    return n == NULL ? "its mirror" : node_name(n);
+}
+
+static struct verdict waits_for_new_mirror(const struct volume *v)
+{
+    struct errmsg allow;
+
+    errmsg_set(&allow, 0, "allow one copy with `shoal volume mirror --min-copies 1 %s`", v->name);
+    return verdict_costing(COST_OUTAGE, allow.text,
+                           "writes to volume %s would wait for a new mirror", v->name);
+}
+
+/* `v` is the stored claim. The plan's differs once another volume of its group has failed over. */
+static struct verdict lose_holder(struct rehearsal *r, const struct volume *v)
+{
+    const struct volume *planned = plan_get_volume(&r->p, &v->id);
+    struct errmsg look, why;
+
+    errmsg_set(&look, 0, "`shoal volume status %s` has the details", v->name);
+    if (!volume_is_mirrored(v))
+        return verdict_costing(COST_DATA, v->mirror == NULL ? TO_MIRROR : look.text,
+                               "volume %s has no mirror%s", v->name,
+                               v->standby != NULL ? ", so only its last standby copy would be left"
+                               : v->backup.good_at != 0 ? ", so only its last backup would be left"
+                                                        : ", and no backup");
+    if (!v->mirror->set.is_in_sync)
+        return verdict_costing(COST_DATA, look.text, "the mirror of volume %s is not in sync",
+                               v->name);
+    if (!has_quorum(r))
+        return without_quorum(r, "volume", v->name, "could not fail over");
+    if (id_equal(&planned->node_id, &v->node_id) &&
+        mirror_rehearse_failover(&r->p, planned, &why) < 0)
+        return verdict_costing(COST_OUTAGE, look.text, "volume %s could not fail over: %.400s",
+                               v->name, why.text);
+    /* Which tasks get the room that there is depends on their order, and a task of another volume may even block
+     * the failover. */
+    if (v->mirror->is_hindered)
+        return verdict_costing(COST_OUTAGE, look.text,
+                               "not all tasks of volume %s could restart: %.400s", v->name,
+                               str_or_empty(v->mirror->obstacle));
+    if (!mirror_rehearse_going_alone(plan_get_volume(&r->p, &v->id)))
+        return waits_for_new_mirror(v);
+    return verdict_costing(COST_SECONDS, "", "volume %s fails over to %s", v->name,
+                           mirror_name(r, v));
+}
+
+/* The holder acknowledges no flush until the managers have taken the mirror out of the in-sync set. */
+static struct verdict lose_mirror(const struct rehearsal *r, const struct volume *v)
+{
+    if (!mirror_set_waits_for_mirror(&v->mirror->set))
+        return (struct verdict){ .cost = COST_NOTHING };
+    if (!mirror_rehearse_going_alone(v))
+        return waits_for_new_mirror(v);
+    if (!has_quorum(r))
+        return without_quorum(r, "writes to volume", v->name, "would wait for its mirror");
+    return verdict_costing(
+        COST_SECONDS, "", "writes to volume %s pause until the holder continues without the mirror",
+        v->name);
+}
+
+static void record_for_users(struct rehearsal *r, const struct volume *v, struct verdict verdict)
+{
+    for (size_t i = 0; i < v->services.count; i++)
+        record(r, survival_user_of(&r->p, v, i), verdict);
+}
+
+static void lose_volumes(struct rehearsal *r)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, r->p.store, OBJECT_VOLUME, struct volume, v)
+        if (is_gone(r, &v->node_id))
+            record_for_users(r, v, on_node(r, &v->node_id, lose_holder(r, v)));
+    /* These come second because a failover is the better reason to give for the same cost. */
+    STORE_EACH (&it, r->p.store, OBJECT_VOLUME, struct volume, v)
+        if (volume_is_mirrored(v) && id_equal(&v->mirror->set.mirror.node_id, &r->lost->id))
+            record_for_users(r, v, lose_mirror(r, v));
+}
+
+/* --- Addresses */
+
+static struct verdict lose_address(const struct rehearsal *r, const struct floating_address *a)
+{
+    const struct node *next;
+    struct errmsg why;
+
+    if (!has_quorum(r))
+        return without_quorum(r, "the address", a->address, "could not move");
+    if ((next = floating_rehearse_move(&r->p, a, &why)) == NULL)
+        return verdict_costing(COST_OUTAGE, "add a second node on the address's subnet",
+                               "the address %s could not move: %.400s", a->address, why.text);
+    return verdict_costing(COST_SECONDS, "", "the address %s moves to another node", a->address);
+}
+
+static void lose_addresses(struct rehearsal *r)
+{
+    const struct cluster *c = store_the_cluster(r->p.store);
+    struct store_iter it;
+
+    for (size_t i = 0; c != NULL && i < c->floating.count; i++) {
+        const struct floating_address *a = &c->floating.items[i];
+        struct verdict verdict;
+
+        if (!is_gone(r, &a->node_id))
+            continue;
+        verdict = on_node(r, &a->node_id, lose_address(r, a));
+        STORE_EACH (&it, r->p.store, OBJECT_SERVICE, struct service, s)
+            if (exposure_is_public(&s->spec))
+                record(r, s, verdict);
+    }
+}
+
+/* --- Tasks */
+
+static bool is_covered(const struct rehearsal *r, const struct service *s)
+{
+    struct store_iter it;
+
+    STORE_EACH_OF_SERVICE (&it, r->p.store, &s->id, t) {
+        const struct node *n = plan_get_node(&r->p, &t->node_id);
+
+        if (task_is_live(t) && task_is_ready(t) && n != NULL && !node_is_down(n))
+            return true;
+    }
+    return false;
+}
+
+/* Returns the task's service if the task is meant to run, or NULL. */
+static const struct service *service_of_live(const struct rehearsal *r, const struct task *t)
+{
+    return task_is_live(t) && !task_state_is_terminal(t->status.state)
+               ? store_service(r->p.store, &t->service_id)
+               : NULL;
+}
+
+static bool has_reservations(const struct service *s)
+{
+    return s->spec.task.resources != NULL && s->spec.task.resources->reservations != NULL;
+}
+
+/* Stops the task, and gives its slot a task that waits for a node. A covered service gets one only if that would
+ * take room from others. */
+static void replace(struct rehearsal *r, const struct service *s, const struct task *old)
+{
+    struct task *t;
+
+    if (service_is_global(&s->spec) || service_is_job(&s->spec) ||
+        (!has_reservations(s) && (survival_row_of(r->all, s) == NULL || is_covered(r, s))))
+        return;
+    task_shut(&r->p, &old->id, TASK_SHUTDOWN);
+    t = service_new_task(&r->p, s, &(struct slot){ .number = old->slot }, TASK_RUNNING, 0, 0);
+    if (t != NULL)
+        t->status.state = TASK_PENDING;
+}
+
+/* Gives a scheduled job a task for its next run. */
+static void add_next_run(struct rehearsal *r, const struct service *s)
+{
+    struct task *t = service_new_task(&r->p, s, &(struct slot){ .number = 1 }, TASK_COMPLETE, 0, 0);
+
+    if (t != NULL)
+        t->status.state = TASK_PENDING;
+}
+
+/* Tasks that wait for a node already compete with the replacements, so they count among them. */
+static bool is_replacement(const struct plan *p, const struct task *t)
+{
+    const struct task *stored = store_task(p->store, &t->id);
+
+    return stored == NULL || (task_is_live(stored) && id_is_none(&stored->node_id));
+}
+
+static void schedule_replacements(struct rehearsal *r)
+{
+    struct plan *p = &r->p;
+    struct store_iter it;
+
+    if (omap_first(&p->changed[OBJECT_TASK]) == NULL)
+        return;
+    STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s) {
+        const struct tasks_view tasks = plan_tasks_of_service(p, &s->id);
+
+        for (size_t i = 0; i < tasks.count && p->err == 0; i++) {
+            const struct id id = tasks.items[i]->id;
+
+            if (is_replacement(p, plan_get_task(p, &id)) &&
+                (r->schedule != NULL || (r->schedule = schedule_new(p)) != NULL))
+                schedule_task(r->schedule, p, &id);
+        }
+    }
+}
+
+/* Returns a replacement of the service: one that has found a node, if there is such a one. NULL: none. */
+static const struct task *best_replacement(struct plan *p, const struct service *s)
+{
+    const struct tasks_view tasks = plan_tasks_of_service(p, &s->id);
+    const struct task *best = NULL;
+
+    for (size_t i = 0; i < tasks.count; i++)
+        if (is_replacement(p, tasks.items[i]) && (best == NULL || id_is_none(&best->node_id)))
+            best = tasks.items[i];
+    return best;
+}
+
+/* The scheduler avoids a node on which a task has failed, so the next attempt tries another. */
+static bool is_tried_again(const struct service *s)
+{
+    const struct restart_policy *policy = s->spec.task.restart;
+
+    return !service_is_job(&s->spec) && (policy == NULL || policy->condition != RESTART_NONE) &&
+           restart_attempts_max(s) == 0;
+}
+
+/* Judges the needs of task `t` on *node, which the scheduler has chosen, and on the other nodes that suit the task.
+ * With a slightly different load, the choice would be one of those. Sets *node to where the task would end up. */
+static struct verdict try_nodes(struct rehearsal *r, const struct service *s, const struct task *t,
+                                const struct node *from, const struct node **node)
+{
+    const enum loss_cost lasting =
+        is_tried_again(s) ? COST_DATA : COST_OUTAGE; /* no attempt follows */
+    struct verdict best = needs_on_node(r, s, from, *node), risk = { .cost = COST_NOTHING };
+    struct task next = *t; /* borrows */
+    struct filter_results others;
+
+    if (best.cost >= lasting || volumes_of_task(&r->p, t).count > 0 || !needs_differ_by_node(r, s))
+        return best;
+    next.node_id = (struct id){ "" };
+    others = schedule_filter_results(r->schedule, &r->p, &next);
+    for (size_t i = 0; i < others.count; i++) {
+        struct verdict v;
+
+        if (others.items[i].filter != FILTER_COUNT)
+            continue;
+        v = needs_on_node(r, s, from, others.items[i].node);
+        if (v.cost >= lasting)
+            risk = v;
+        if (best.cost >= COST_OUTAGE && verdict_rank(&v) < verdict_rank(&best)) {
+            best = v;
+            *node = others.items[i].node;
+        }
+    }
+    if (risk.cost == COST_NOTHING || best.cost >= COST_OUTAGE)
+        return risk.cost > best.cost ? risk : best;
+    return verdict_not_known(
+        "depending on the load, %.400s; keep it off that node with a constraint", risk.reason.text);
+}
+
+/* `from` has the service's present task, and is NULL for the next run of a job. */
+static struct verdict start_elsewhere(struct rehearsal *r, const struct service *s,
+                                      const struct node *from)
+{
+    const struct task *t = best_replacement(&r->p, s);
+    const struct node *to = t == NULL ? NULL : plan_get_node(&r->p, &t->node_id);
+    struct verdict v;
+
+    if (to == NULL)
+        return verdict_costing(COST_OUTAGE,
+                               "add a node that suits it, or ease its constraints and reservations",
+                               "service %s could run nowhere else: %.400s", s->spec.name,
+                               t == NULL ? "" : str_or_empty(t->status.err));
+    v = try_nodes(r, s, t, from, &to);
+    if (v.cost != COST_NOTHING || from == NULL)
+        return v;
+    return verdict_costing(COST_SECONDS, "", "service %s restarts on %s", s->spec.name,
+                           node_name(to));
+}
+
+static struct verdict lose_service(struct rehearsal *r, const struct service *s,
+                                   const struct node *from)
+{
+    if (service_is_job(&s->spec) || is_covered(r, s))
+        return (struct verdict){ .cost = COST_NOTHING };
+    if (service_is_global(&s->spec))
+        return verdict_costing(COST_OUTAGE, "let a second node meet its constraints",
+                               "the global service %s runs on no other node", s->spec.name);
+    if (!has_quorum(r))
+        return without_quorum(r, "service", s->spec.name, "would not be restarted");
+    return start_elsewhere(r, s, from);
+}
+
+static bool is_schedule(const struct rehearsal *r, const struct service *s)
+{
+    return periodic_is_wanted(&s->spec) && survival_row_of(r->all, s) != NULL;
+}
+
+static struct verdict lose_schedule(struct rehearsal *r, const struct service *s)
+{
+    if (!has_quorum(r))
+        return without_quorum(r, "the schedule of", s->spec.name, "would start no run");
+    return s->spec.mode.replicated_job == NULL ? (struct verdict){ .cost = COST_NOTHING }
+                                               : start_elsewhere(r, s, NULL);
+}
+
+/* Scheduling costs a walk over all tasks, which only a service that is not covered makes necessary. */
+static bool needs_scheduler(const struct rehearsal *r, struct objects_view gone)
+{
+    const struct service *s;
+    struct store_iter it;
+
+    for (size_t i = 0; i < gone.count; i++)
+        STORE_EACH_OF_NODE (&it, r->p.store, &gone.items[i]->id, t)
+            if ((s = service_of_live(r, t)) != NULL && survival_row_of(r->all, s) != NULL &&
+                !is_covered(r, s))
+                return true;
+    STORE_EACH (&it, r->p.store, OBJECT_SERVICE, struct service, job)
+        if (is_schedule(r, job))
+            return true;
+    return false;
+}
+
+static void place_tasks(struct rehearsal *r, struct objects_view gone)
+{
+    const struct service *s;
+    struct store_iter it;
+
+    for (size_t i = 0; i < gone.count; i++)
+        STORE_EACH_OF_NODE (&it, r->p.store, &gone.items[i]->id, t)
+            if ((s = service_of_live(r, t)) != NULL)
+                replace(r, s, t);
+    schedule_replacements(r);
+    /* Jobs come last, because their runs begin later. */
+    STORE_EACH (&it, r->p.store, OBJECT_SERVICE, struct service, job)
+        if (is_schedule(r, job) && job->spec.mode.replicated_job != NULL)
+            add_next_run(r, job);
+    schedule_replacements(r);
+}
+
+static void lose_tasks_of(struct rehearsal *r, const struct node *n)
+{
+    struct store_iter it;
+
+    STORE_EACH_OF_NODE (&it, r->p.store, &n->id, t) {
+        const struct service *s = service_of_live(r, t);
+        struct errmsg reason, remedy;
+
+        if (s == NULL || survival_row_of(r->all, s) == NULL)
+            continue;
+        record(r, s,
+               on_node(r, &n->id,
+                       exposure_of_task(&r->p, s, t, &reason, &remedy)
+                           ? verdict_costing(COST_DATA, remedy.text, "%s", reason.text)
+                           : lose_service(r, s, n)));
+    }
+}
+
+/* Returns a node other than the lost one that runs the service, and needs a third node for its containers' traffic. */
+static const struct node *find_relayed(const struct rehearsal *r, const struct service *s)
+{
+    struct store_iter it;
+
+    STORE_EACH_OF_SERVICE (&it, r->p.store, &s->id, t) {
+        const struct node *n = store_node(r->p.store, &t->node_id);
+
+        if (task_is_live(t) && t->attachments.count > 0 && n != NULL && n != r->lost &&
+            n->description.observed.needs_relay)
+            return n;
+    }
+    return NULL;
+}
+
+/* Covers what the loss does to a service wherever its tasks are. The leader relays what no other node can, so
+ * traffic between containers is at risk only without a quorum. */
+static void lose_surroundings(struct rehearsal *r, const struct service *s)
+{
+    const struct node *relayed = has_quorum(r) ? NULL : find_relayed(r, s);
+
+    if (is_schedule(r, s))
+        record(r, s, lose_schedule(r, s));
+    record(r, s, needs_from_lost_server(r, s));
+    record(r, s, way_in_on_lost_node(r, s));
+    if (relayed != NULL)
+        record(
+            r, s,
+            verdict_not_known("the containers on %s reach others through a relay, and the managers "
+                              "would have no quorum to replace it; " TO_HAVE_QUORUM,
+                              node_name(relayed)));
+}
+
+/* --- The loss */
+
+/* Marks the lost node, and those that are cut off with it, as down. Returns them as the store has them. */
+static struct objects_view take_down(struct rehearsal *r)
+{
+    struct objects_view nodes = plan_all(&r->p, OBJECT_NODE);
+    size_t count = 0;
+
+    for (size_t i = 0; i < nodes.count; i++) {
+        struct node *n =
+            is_gone(r, &nodes.items[i]->id) ? plan_edit_node(&r->p, &nodes.items[i]->id) : NULL;
+
+        if (n == NULL)
+            continue;
+        n->status.state = NODE_DOWN;
+        nodes.items[count++] = nodes.items[i];
+    }
+    nodes.count = count;
+    return nodes;
+}
+
+static int rehearse(struct rehearsal *r, const struct store *s, wall_ns now)
+{
+    struct objects_view gone;
+    struct store_iter it;
+    struct prng rng;
+    int rc;
+
+    prng_init(&rng, 1); /* for the IDs of the replacements, which nobody sees */
+    plan_init(&r->p, s, (struct control_time){ .wall = now }, &rng);
+    gone = take_down(r);
+    if (r->p.err == 0) {
+        lose_volumes(r);
+        lose_addresses(r);
+    }
+    if (r->p.err == 0 && has_quorum(r) && needs_scheduler(r, gone))
+        place_tasks(r, gone);
+    for (size_t i = 0; i < gone.count && r->p.err == 0; i++)
+        lose_tasks_of(r, object_node(gone.items[i]));
+    STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service)
+        if (r->p.err == 0 && survival_row_of(r->all, service) != NULL)
+            lose_surroundings(r, service);
+    rc = r->p.err;
+    plan_deinit(&r->p);
+    return rc;
+}
+
+static bool views_differ(const struct store *s, const struct node *lost, const struct reach *best,
+                         const struct reach *worst)
+{
+    struct store_iter it;
+
+    if (best->quorum != worst->quorum)
+        return best->quorum == QUORUM_HOLDS;
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        if (is_cut_off(best, lost, n) != is_cut_off(worst, lost, n))
+            return true;
+    return false;
+}
+
+int survival_lose(const struct store *s, wall_ns now, const struct node *lost, struct survival *all)
+{
+    struct rehearsal best = { .all = all,
+                              .lost = lost,
+                              .reach = reach_without(s, lost, REACH_AT_BEST) },
+                     worst = { .all = all,
+                               .lost = lost,
+                               .reach = reach_without(s, lost, REACH_AT_WORST) };
+    const int rc = rehearse(&best, s, now);
+
+    return rc == 0 && views_differ(s, lost, &best.reach, &worst.reach) ? rehearse(&worst, s, now)
+                                                                       : rc;
+}

@@ -1,0 +1,225 @@
+/* Judges whether another node has what a service needs from its machine, by what the nodes have reported. */
+#include <errno.h>
+#include <string.h>
+
+#include "node/manager/control/copies/image_needs.h"
+#include "node/manager/control/copies/image_sources.h"
+#include "node/manager/control/explain/survival_impl.h"
+#include "node/manager/control/plan/nodes.h"
+#include "node/shared/object/sources.h"
+
+struct judgement {
+    struct rehearsal *r;
+    const struct service *s;
+    const struct node *from, *to;
+    struct verdict worst;
+};
+
+static void add(struct judgement *j, struct verdict v)
+{
+    if (verdict_rank(&v) > verdict_rank(&j->worst))
+        j->worst = v;
+}
+
+static struct verdict judge_sources(struct judgement j,
+                                    void (*judge)(void *, const struct source *))
+{
+    if (sources_each(&j.s->spec.task, judge, &j) < 0)
+        j.r->p.err = -ENOMEM;
+    return j.worst;
+}
+
+static const char *shown_name(const struct source *source)
+{
+    return source->kind == SOURCE_IS_SERVER ? strchr(source->name, ' ') + 1 : source->name;
+}
+
+/* --- On another node */
+
+/* Returns the node that has the most of a source, as the model for a job that is not running now. NULL: none has it. */
+static const struct node *find_model(const struct store *s, const struct source *source)
+{
+    const struct node *best = NULL;
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        if (source_on(n, source->name) != NULL &&
+            (best == NULL ||
+             source_on(n, source->name)->state > source_on(best, source->name)->state))
+            best = n;
+    return best;
+}
+
+static struct verdict judge_path(const struct judgement *j, const struct source *source,
+                                 const struct source_report *here,
+                                 const struct source_report *there)
+{
+    const char *service = j->s->spec.name, *to = node_name(j->to);
+    const char *remedy = source->kind == SOURCE_IS_BIND
+                             ? "put it on a second node, or make it a config or a named volume"
+                             : "give a second node that device";
+
+    if (there->state == SOURCE_MISSING && !source->is_made)
+        return verdict_costing(COST_OUTAGE, remedy, "service %s needs %.300s, which %s lacks",
+                               service, source->name, to);
+    /* The task would start there, and miss the files. */
+    if ((here->state > SOURCE_EMPTY && there->state != here->state) ||
+        (source->keeps_data &&
+         strcmp(str_or_empty(here->server), str_or_empty(there->server)) != 0))
+        return verdict_costing(COST_DATA, remedy,
+                               "service %s would start on %s without its files in %.300s", service,
+                               to, source->name);
+    return (struct verdict){ .cost = COST_NOTHING };
+}
+
+static void judge_on_node(void *judgement, const struct source *source)
+{
+    struct judgement *j = judgement;
+    const struct node *from = j->from != NULL ? j->from : find_model(j->r->p.store, source);
+    const struct source_report *here = source_on(from, source->name),
+                               *there = source_on(j->to, source->name);
+
+    if (source->kind == SOURCE_IS_OTHER)
+        add(j, verdict_not_known("service %s mounts %.300s, which Shoal cannot check on %s; use a "
+                                 "named volume, a plain path, NFS or CIFS",
+                                 j->s->spec.name, source->name, node_name(j->to)));
+    else if (here == NULL || there == NULL)
+        add(j, verdict_not_known("%s has not said whether it has %.300s; ask again in a moment, or "
+                                 "upgrade the nodes that are older than this one",
+                                 node_name(there == NULL ? j->to : from), shown_name(source)));
+    else if (source->kind != SOURCE_IS_SERVER)
+        add(j, judge_path(j, source, here, there));
+    else if (there->state == SOURCE_MISSING && here->state == SOURCE_MISSING)
+        add(j, verdict_not_known("the server %.255s of service %s does not answer by TCP; check "
+                                 "it, and the share's options",
+                                 shown_name(source), j->s->spec.name));
+    else if (there->state == SOURCE_MISSING)
+        add(j, verdict_costing(COST_OUTAGE, "let a second node reach that server",
+                               "service %s mounts a share of %.255s, which %s does not reach",
+                               j->s->spec.name, shown_name(source), node_name(j->to)));
+}
+
+/* The options of a volume that `volume create` has made are on its node, and not in the spec. */
+static void judge_volumes_with_options(struct judgement *j)
+{
+    const struct task_container *c = j->s->spec.task.container;
+
+    for (size_t i = 0; c != NULL && j->from != NULL && i < c->mounts.count; i++) {
+        const struct mount *m = &c->mounts.items[i];
+        const struct node_volume *here =
+            mount_is_named_volume(m) ? node_volume_find(&j->from->description.volumes, m->source)
+                                     : NULL;
+        const struct node_volume *there =
+            here == NULL ? NULL : node_volume_find(&j->to->description.volumes, m->source);
+
+        if (here == NULL || !here->has_options ||
+            (m->volume_options != NULL && m->volume_options->driver_config != NULL &&
+             m->volume_options->driver_config->options.count > 0))
+            continue;
+        if (there == NULL || !there->has_options)
+            add(j, verdict_costing(COST_DATA, "give the volume's options in the service",
+                                   "service %s would start on %s with an empty volume %s",
+                                   j->s->spec.name, node_name(j->to), m->source));
+        else
+            add(j,
+                verdict_not_known("only the nodes know where volume %s leads; give its options in "
+                                  "service %s",
+                                  m->source, j->s->spec.name));
+    }
+}
+
+static bool stays_in_touch(void *rehearsal, const struct node *a, const struct node *b)
+{
+    const struct rehearsal *r = rehearsal;
+
+    return reach_has(&r->reach, a) && reach_has(&r->reach, b);
+}
+
+static void judge_images(struct judgement *j)
+{
+    struct str_list images = { 0 };
+
+    if (image_needs_of_task(&j->s->spec.task, &images) < 0)
+        j->r->p.err = -ENOMEM;
+    for (size_t i = 0; i < images.count; i++) {
+        const struct image_outlook outlook =
+            image_outlook(j->r->p.store, &(struct image_question){ images.items[i], j->r->lost,
+                                                                   j->to, stays_in_touch, j->r });
+
+        if (outlook.standing == IMAGE_NOT_KNOWN || outlook.is_being_copied)
+            add(j, verdict_not_known("%s", outlook.why.text));
+        else if (outlook.standing == IMAGE_MISSING)
+            add(j, verdict_costing(COST_OUTAGE, outlook.why.text,
+                                   "%s could not get an image of service %s", node_name(j->to),
+                                   j->s->spec.name));
+    }
+    str_list_clear(&images);
+}
+
+struct verdict needs_on_node(struct rehearsal *r, const struct service *s, const struct node *from,
+                             const struct node *to)
+{
+    struct judgement j = { .r = r, .s = s, .from = from, .to = to };
+
+    judge_images(&j);
+    judge_volumes_with_options(&j);
+    return judge_sources(j, judge_on_node);
+}
+
+static void note_found(void *is_found, UNUSED const struct source *source)
+{
+    *(bool *)is_found = true;
+}
+
+bool needs_differ_by_node(struct rehearsal *r, const struct service *s)
+{
+    bool has_source = false;
+
+    if (sources_each(&s->spec.task, note_found, &has_source) < 0)
+        r->p.err = -ENOMEM;
+    return has_source;
+}
+
+/* --- Shares that the lost node serves */
+
+/* Any node may run the service later, so each one's report counts. *out_is_known says whether there is any. */
+static bool is_served_by_lost(const struct rehearsal *r, const struct source *source,
+                              bool *out_is_known)
+{
+    struct store_iter it;
+
+    *out_is_known = false;
+    STORE_EACH (&it, r->p.store, OBJECT_NODE, struct node, n) {
+        const struct source_report *found = source_on(n, source->name);
+
+        if (found != NULL && node_has_address(r->lost, str_or_empty(found->server)))
+            return true;
+        *out_is_known = *out_is_known || found != NULL;
+    }
+    return false;
+}
+
+static void judge_server(void *judgement, const struct source *source)
+{
+    struct judgement *j = judgement;
+    bool is_known;
+
+    if (source->kind != SOURCE_IS_BIND && source->kind != SOURCE_IS_SERVER)
+        return;
+    if (is_served_by_lost(j->r, source, &is_known))
+        add(j, verdict_costing(
+                   source->keeps_data ? COST_DATA : COST_OUTAGE,
+                   "move those files to a named volume, or to a server outside the cluster",
+                   "service %s mounts %.300s, a share that %s serves", j->s->spec.name,
+                   shown_name(source), node_name(j->r->lost)));
+    else if (!is_known && source->kind == SOURCE_IS_SERVER)
+        add(j,
+            verdict_not_known("the nodes of service %s have not said which machine %.255s is; ask "
+                              "again in a moment, or upgrade them",
+                              j->s->spec.name, shown_name(source)));
+}
+
+struct verdict needs_from_lost_server(struct rehearsal *r, const struct service *s)
+{
+    return judge_sources((struct judgement){ .r = r, .s = s }, judge_server);
+}

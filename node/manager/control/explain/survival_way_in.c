@@ -1,0 +1,221 @@
+/* Says how clients would reach each published port and host name of a stack after the loss of a node.
+ *
+ * A floating address leads them to a node that is up, and its move is rehearsed. The owner's own means, such as a
+ * load balancer, count on the owner's word: the label LABEL_WAY_IN. Without either, the way in is not known. */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "node/manager/control/explain/exposure.h"
+#include "node/manager/control/explain/survival_impl.h"
+#include "node/manager/control/policy/floating.h"
+#include "node/manager/control/tasks/service.h"
+#include "node/shared/https/hosts.h"
+#include "node/shared/https/proxy.h"
+#include "node/shared/object/host_access.h"
+#include "node/shared/object/stack.h"
+
+#define ENTRANCES_MAX 256 /* of one stack; a range of ports may have thousands */
+
+struct describer {
+    struct plan *p;
+    const struct service *s;
+    struct stack_survival *stack;
+    const struct cluster *cluster;
+};
+
+static void add_row(const struct describer *d, const char *name, const char *way)
+{
+    struct stack_entrance *e;
+
+    if (d->stack->entrances.count == ENTRANCES_MAX)
+        return;
+    if ((e = LIST_ADD(&d->stack->entrances)) == NULL || str_set(&e->service, d->s->spec.name) < 0 ||
+        str_set(&e->name, name) < 0 || str_set(&e->way, way) < 0)
+        d->p->err = -ENOMEM;
+}
+
+/* `obstacle` says why no floating address leads to the entrance. */
+static void add_without_address(const struct describer *d, const char *name, const char *obstacle)
+{
+    const char *own = exposure_own_way_in(d->p->store);
+    char way[64];
+
+    if (own != NULL) {
+        (void)snprintf(way, sizeof(way), "your own %s", strcmp(own, "dns") == 0 ? "DNS" : own);
+        add_row(d, name, way);
+        return;
+    }
+    add_row(d, name, "not known");
+    survival_note_unknown(d->p, d->stack, "%s", obstacle);
+    if (str_is_empty(d->stack->caveat) && str_set(&d->stack->caveat, obstacle) < 0)
+        d->p->err = -ENOMEM;
+}
+
+/* Adds an entrance that is open on every node. `address` is the only one on which it is open, or "". */
+static void add_common_entrance(const struct describer *d, const char *name, const char *address)
+{
+    struct errmsg obstacle = { EXPOSURE_NO_ADDRESS }, state;
+
+    for (size_t i = 0; i < d->cluster->floating.count; i++) {
+        const struct floating_address *a = &d->cluster->floating.items[i];
+
+        if (address[0] != '\0' && strcmp(a->address, address) != 0)
+            continue;
+        if (floating_outcome(d->p->store, a, &state) == OUTCOME_DONE) {
+            errmsg_set(&state, 0, "the floating address %s", a->address);
+            add_row(d, name, state.text);
+            return;
+        }
+        errmsg_set(&obstacle, 0, "the floating address %s leads to no node: %.400s", a->address,
+                   state.text);
+    }
+    add_without_address(d, name, obstacle.text);
+}
+
+/* Adds an entrance that is open only on some nodes or addresses. */
+static void add_narrow_entrance(const struct describer *d, const char *name, const char *how)
+{
+    struct errmsg obstacle;
+
+    errmsg_set(&obstacle, 0,
+               "service %s %s, so nothing leads its clients to another node; " TO_DECLARE_WAY_IN,
+               d->s->spec.name, how);
+    add_without_address(d, name, obstacle.text);
+}
+
+/* Whether every node that may get a floating address has a task of the service. */
+static bool runs_everywhere(const struct service *s)
+{
+    const struct placement *placement = s->spec.task.placement;
+
+    return service_is_global(&s->spec) && (placement == NULL || placement->constraints.count == 0);
+}
+
+static bool is_any_address(const char *address)
+{
+    return address[0] == '\0' || strcmp(address, "0.0.0.0") == 0 || strcmp(address, "::") == 0;
+}
+
+static bool is_loopback(const char *address)
+{
+    return strncmp(address, "127.", 4) == 0 || strcmp(address, "::1") == 0 ||
+           strcmp(address, "lo") == 0;
+}
+
+static bool is_floating(const struct cluster *c, const char *address)
+{
+    for (size_t i = 0; i < c->floating.count; i++)
+        if (strcmp(c->floating.items[i].address, address) == 0)
+            return true;
+    return false;
+}
+
+/* Whether a service of the stack has an entrance for clients on other machines. */
+static bool has_outer_entrance(const struct describer *d)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, d->p->store, OBJECT_SERVICE, struct service, s) {
+        if (s != d->s && (d->stack->is_service || strcmp(stack_of(&s->spec), d->stack->name) != 0))
+            continue;
+        if (!str_is_empty(str_map_get(&s->spec.labels, LABEL_HTTPS_HOSTS)))
+            return true;
+        for (size_t i = 0; i < s->endpoint.ports.count; i++)
+            if (!is_loopback(host_access_port_address(&s->spec.task, &s->endpoint.ports.items[i])))
+                return true;
+    }
+    return false;
+}
+
+/* Beside another entrance, a port on the loopback address is for the owner's tools on any node. As the only one, it
+ * is for a proxy on the host, of which Shoal knows nothing. */
+static void describe_port(const struct describer *d, const struct port *port)
+{
+    const char *address = host_access_port_address(&d->s->spec.task, port);
+    char name[128], how[128];
+
+    (void)snprintf(name, sizeof(name), "%.64s%s%u/%s", is_any_address(address) ? "" : address,
+                   is_any_address(address) ? "" : ":",
+                   port->published_port != 0 ? port->published_port : port->target_port,
+                   enum_text(&port_protocol_names, (int)port->protocol));
+    (void)snprintf(how, sizeof(how), "has a port only on %.64s", address);
+    if (is_loopback(address) && has_outer_entrance(d))
+        add_row(d, name, "any node, from that machine itself");
+    else if (port->publish_mode == PUBLISH_HOST &&
+             !(runs_everywhere(d->s) && port->published_port != 0))
+        add_narrow_entrance(d, name, "has a port in host mode");
+    else if (is_any_address(address) || is_floating(d->cluster, address))
+        add_common_entrance(d, name, is_any_address(address) ? "" : address);
+    else
+        add_narrow_entrance(d, name, how);
+}
+
+static const struct service *find_proxy(const struct store *s)
+{
+    const struct service *proxy = object_service(store_find_name(s, OBJECT_SERVICE, HTTPS_PROXY));
+
+    return proxy != NULL && https_is_proxy(&proxy->spec) ? proxy : NULL;
+}
+
+static size_t count_ready(const struct store *s, const struct service *service)
+{
+    struct store_iter it;
+    size_t count = 0;
+
+    STORE_EACH_OF_SERVICE (&it, s, &service->id, t)
+        count += task_is_live(t) && task_is_ready(t);
+    return count;
+}
+
+static void describe_host_name(const struct describer *d, const char *name)
+{
+    const struct service *proxy = find_proxy(d->p->store);
+
+    if (proxy == NULL ||
+        count_ready(d->p->store, proxy) < MIN(store_count(d->p->store, OBJECT_NODE), 2)) {
+        add_row(d, name, "not known");
+        survival_note_unknown(
+            d->p, d->stack,
+            "the HTTPS proxy does not run on two nodes; `shoal service why " HTTPS_PROXY
+            "` has the cause");
+    } else if (runs_everywhere(proxy)) {
+        add_common_entrance(d, name, "");
+    } else {
+        add_narrow_entrance(d, name, "is behind an HTTPS proxy that runs only on some nodes");
+    }
+}
+
+void way_in_describe(struct plan *p, const struct service *s, struct stack_survival *stack)
+{
+    const struct describer d = { p, s, stack, store_the_cluster(p->store) };
+    const char *hosts = str_map_get(&s->spec.labels, LABEL_HTTPS_HOSTS);
+    struct https_host host;
+
+    if (d.cluster == NULL)
+        return;
+    for (size_t i = 0; i < s->endpoint.ports.count; i++)
+        describe_port(&d, &s->endpoint.ports.items[i]);
+    while (https_hosts_next(&hosts, &host, &(struct errmsg){ "" }) > 0)
+        describe_host_name(&d, host.name);
+    if (service_uses_host_network(&s->spec) && !service_is_global(&s->spec) &&
+        !service_is_job(&s->spec))
+        add_narrow_entrance(&d, "the host's network", "uses the network of its host");
+}
+
+struct verdict way_in_on_lost_node(const struct rehearsal *r, const struct service *s)
+{
+    const struct cluster *c = store_the_cluster(r->p.store);
+
+    for (size_t i = 0; c != NULL && i < s->endpoint.ports.count; i++) {
+        const struct port *port = &s->endpoint.ports.items[i];
+        const char *address = host_access_port_address(&s->spec.task, port);
+
+        if (!is_loopback(address) && !is_floating(c, address) && node_has_address(r->lost, address))
+            return verdict_costing(
+                COST_OUTAGE, "publish the port on all addresses, or on a floating address",
+                "port %u of service %s is open only on %s, an address of that node",
+                port->published_port, s->spec.name, address);
+    }
+    return (struct verdict){ .cost = COST_NOTHING };
+}

@@ -1,0 +1,41 @@
+/* node/manager/control/plan/reach.h - Tells which nodes a leader would still reach after the loss of one node. Pure.
+ *
+ * It follows the rules of node/transport/link: two nodes have a link if one can dial the other, or if one manager has
+ * a direct link to both. The nodes report the direct ways that they have tried (observed.h). */
+#ifndef NODE_MANAGER_CONTROL_PLAN_REACH_H
+#define NODE_MANAGER_CONTROL_PLAN_REACH_H
+
+#include "node/shared/store/store.h"
+
+/* What to make of a way that no node has reported, and of a manager that may be away only for a moment. */
+enum reach_view { REACH_AT_BEST, REACH_AT_WORST };
+
+enum quorum {
+    QUORUM_HOLDS,
+    QUORUM_TOO_FEW,
+    QUORUM_UNLINKED, /* enough managers are up, but they lack links to each other */
+};
+
+struct reach { /* borrows from the store */
+    enum reach_view view;
+    enum quorum quorum;
+    const struct node *voters[OBSERVED_MANAGERS_MAX]; /* that would be up */
+    bool may_lead[OBSERVED_MANAGERS_MAX];
+    size_t count;
+};
+
+struct reach reach_without(const struct store *s, const struct node *lost, enum reach_view view);
+
+/* Whether the node would have a link to the leader, whichever manager is elected. */
+bool reach_has(const struct reach *r, const struct node *n);
+
+/* Whether the managers that are up, other than this node, could elect a leader, as far as is known. */
+static inline bool nodes_have_quorum_without(const struct store *s, const struct node *lost)
+{
+    return reach_without(s, lost, REACH_AT_BEST).quorum == QUORUM_HOLDS;
+}
+
+/* Says why the two views differ, and what would settle it. */
+void reach_describe_doubt(const struct store *s, const struct node *lost, struct errmsg *out);
+
+#endif /* NODE_MANAGER_CONTROL_PLAN_REACH_H */

@@ -159,6 +159,8 @@ shoal_add_test(scenario/sim/cluster_recovery 300 ${sim} --once --seed 1 --count 
 shoal_add_test(scenario/sim/cluster_addresses 300 ${sim} --once --seed 1 --count ${count} --set addresses=2)
 shoal_add_test(scenario/sim/cluster_mirrors 300 ${sim} --once --seed 1 --count ${count} --set mirrors=1)
 shoal_add_test(scenario/sim/cluster_receivers 300 ${sim} --once --seed 1 --count ${count} --set receivers=1)
+math(EXPR years "${count} / 4")
+shoal_add_test(scenario/sim/cluster_year 300 ${sim} --once --seed 1 --count ${years} --set year=5)
 # The four seeds restart nobody, the workers, and all daemons in two ways.
 shoal_add_test(scenario/sim/cluster_overload 300 ${sim} --once --seed 1 --count 4 --set overload=1000
   --set computers=20 --set duration_ms=60000)

@@ -19,6 +19,7 @@ node/shared/remote/dial.c          fork      the child relays TLS, or must end w
 chaos/lab/command.c         fork      the child enters the namespaces of a machine
 chaos/lab/container.c       fork      the child enters the namespaces of a container
 chaos/lab/machine.c         fork      the children create and enter namespaces
+chaos/sim/cluster/year_trial.c fork   the child is a copy of the simulated world
 chaos/lab/keeper.c          fork      the children undo faults even if the lab is killed
 chaos/lab/preload/preload.c posix_spawnp  it stands in for that function
 T

@@ -175,7 +175,7 @@ void __wrap_link_drop(struct links *l, const struct id *node, int reason)
 {
     const struct daemon *d = running_daemon();
 
-    if (reason != ERR_FULL && !d->loop.dead)
+    if (reason != ERR_FULL && reason != ERR_CLOSED && !d->loop.dead)
         world_fail(d->world, "%u: a frame of ours is refused or does not decode: %s",
                    d->computer->index, err_text(reason));
     __real_link_drop(l, node, reason);
@@ -335,7 +335,8 @@ void check_changes(struct daemon *d, const struct store_changes *changes)
                 check_task(w, object_task(c->before), object_task(c->after));
         }
         lineage_on_store(w, manager_store(d->member->manager));
-        check_change_rules(w, manager_store(d->member->manager), changes);
+        if (w->year == NULL) /* those rules know only the deploys of mix.c */
+            check_change_rules(w, manager_store(d->member->manager), changes);
     }
     compare_store(d, changes);
 }

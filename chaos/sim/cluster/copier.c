@@ -233,7 +233,7 @@ static int end_work(const struct copier *c, struct job *j)
         return 0;
     }
     if (command->backup != NULL)
-        return command->action == COPY_FETCH ? 0 : mirror_install(c->computer, &command->copy_id);
+        return command->action == COPY_FETCH ? 0 : mirror_install(c->computer, command);
     if (disk_fails(c->computer))
         return -EIO;
     if (command->action == COPY_RECEIVE)

@@ -149,6 +149,8 @@ static void on_tick(void *ctx, UNUSED uint64_t arg)
 
     if (d->is_closing)
         return;
+    if (d->computer->machine.disk != 0)
+        member_set_disk(d->member, /*is_full=*/false, mirrors_room(d->computer));
     member_tick(d->member);
     loop_after(&d->loop, TICK_NS, on_tick, d, 0);
 }

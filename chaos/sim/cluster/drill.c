@@ -31,41 +31,48 @@ static void on_answer(void *world, int err, const struct errmsg *why)
 {
     struct world *w = world;
 
-    w->awaits_answer = false;
+    w->answer.is_open = false;
+    w->answer.err = err;
     if (err < 0)
-        world_fail(w, "a request to a healthy cluster fails: %s", why->text);
+        w->answer.why = *why;
 }
 
-static const char *answer_is_missing(struct world *w)
+bool drill_try(struct world *w, int (*admit)(struct admit *a, const void *ctx), const void *ctx,
+               struct errmsg *why)
 {
-    return w->awaits_answer ? "it has no answer" : NULL;
-}
-
-void drill_request(struct world *w, int (*admit)(struct admit *a, const void *ctx), const void *ctx)
-{
+    const mono_ns limit = w->clock.now + ANSWER_NS;
     struct daemon *at = leading_daemon(w);
     struct transaction t = { 0 };
-    struct errmsg why = { "" };
     struct sim_loop *before;
     struct admit a;
     int rc;
 
-    if (at == NULL)
-        world_fail(w, "a healthy cluster has no leader");
+    errmsg_set(why, 0, "there is no leader");
     if (at == NULL || w->result.failed)
-        return;
-    w->awaits_answer = true;
+        return false;
+    w->answer.is_open = true;
     before = loop_enter(&at->loop);
-    manager_admit(manager_of(at), &a, &t, &why);
+    manager_admit(manager_of(at), &a, &t, why);
     rc = admit(&a, ctx);
     if (rc == 0)
         manager_propose(manager_of(at), &t, on_answer, w);
     else
-        on_answer(w, rc, &why);
+        on_answer(w, rc, why);
     fields_deinit(&transaction_type, &t);
     loop_leave(before);
     loop_poke(&at->loop);
-    world_await(w, answer_is_missing, ANSWER_NS, "a request to a healthy cluster");
+    while (w->answer.is_open && !w->result.failed && w->clock.now < limit)
+        drill_wait(w, 50 * NS_PER_MS);
+    *why = w->answer.is_open ? (struct errmsg){ "it has no answer" } : w->answer.why;
+    return !w->answer.is_open && w->answer.err == 0;
+}
+
+void drill_request(struct world *w, int (*admit)(struct admit *a, const void *ctx), const void *ctx)
+{
+    struct errmsg why;
+
+    if (!drill_try(w, admit, ctx, &why))
+        world_fail(w, "a request to a healthy cluster fails: %s", why.text);
 }
 
 struct availability_request {

@@ -49,11 +49,9 @@ void check_container_started(struct computer *c, struct sim_container *k)
     struct world *w = c->world;
 
     w->result.starts++;
-    if (w->mirrors != NULL)
-        check_mirrored_start(c, k);
-    else
-        check_volumes(c, k);
-    check_one_writer(c, k);
+    check_volumes(c, k);
+    if (w->year == NULL) /* its one-off commands share their services' volumes */
+        check_one_writer(c, k);
     check_runs_once(c, k);
     if (w->clock.now > w->calm_since + CALM_NS)
         check_slot(w, k, c);

@@ -57,7 +57,9 @@ int __wrap_uname(struct utsname *out)
 
 uint64_t uv_get_total_memory(void)
 {
-    return UINT64_C(8) << 30;
+    const uint64_t memory = running_daemon()->computer->machine.memory;
+
+    return memory != 0 ? memory : UINT64_C(8) << 30;
 }
 
 __typeof__(host_address_broadcast) __wrap_host_address_broadcast;
@@ -211,6 +213,7 @@ void images_fetch(UNUSED struct images *im, const char *reference,
     *f = (struct fetch){ .daemon = d, .done = done, .owner = owner };
     f->reference = strdup(reference);
     CHECK(f->reference != NULL);
-    f->fails = !d->world->healing && prng_chance(&d->prng, 0.1);
+    f->fails = (!d->world->healing && prng_chance(&d->prng, 0.1)) ||
+               !image_can_be_fetched(d->computer, reference);
     loop_work(&d->loop, prng_range(&d->prng, 1, 300) * NS_PER_MS, &f->req, fetch_work, fetch_done);
 }

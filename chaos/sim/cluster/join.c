@@ -444,6 +444,11 @@ void joins_begin(struct computer *c, uint64_t within_ms)
         think(&c->world->joins->joiners[c->index], within_ms);
 }
 
+void joins_as(struct computer *c, enum node_role role)
+{
+    c->world->joins->joiners[c->index].role = role;
+}
+
 void joins_deinit(struct world *w)
 {
     omap_deinit(&w->joins->entitled);

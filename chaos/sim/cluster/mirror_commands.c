@@ -12,13 +12,14 @@
 #define DISK_RETRY_NS (10 * NS_PER_S)
 #define KILLED        137
 
-static void kill_users(struct computer *c)
+static void kill_users(const struct sim_image *m)
 {
-    LIST_EACH (link, &c->containers) {
+    LIST_EACH (link, &m->computer->containers) {
         struct sim_container *k = CONTAINER_OF(link, struct sim_container, link);
 
-        if (k->spec.mounts.count > 0)
-            container_exit(c, k, KILLED);
+        for (size_t i = 0; i < k->spec.mounts.count; i++)
+            if (strcmp(k->spec.mounts.items[i].source, m->volume) == 0)
+                container_exit(m->computer, k, KILLED);
     }
 }
 
@@ -26,8 +27,8 @@ static void leave_name(struct sim_image *m)
 {
     if (!m->has_name)
         return;
-    kill_users(m->computer);
-    volume_vacate(m->computer, MIRRORED_VOLUME);
+    kill_users(m);
+    volume_vacate(m->computer, m->volume);
     m->has_name = m->has_mount = false;
 }
 
@@ -35,11 +36,11 @@ static void mount_image(struct sim_image *m)
 {
     struct world *w = m->computer->world;
 
-    kill_users(m->computer);
-    volume_make(m->computer, MIRRORED_VOLUME);
+    kill_users(m);
+    volume_make(m->computer, m->volume);
     m->has_name = m->has_mount = m->is_attached = true;
-    sim_trace_line(&w->trace, w->clock.now, "%u: mounts content %llu in epoch %llu",
-                   m->computer->index, (unsigned long long)m->cache.content,
+    sim_trace_line(&w->trace, w->clock.now, "%u: mounts %s with content %llu in epoch %llu",
+                   m->computer->index, m->volume, (unsigned long long)m->cache.content,
                    (unsigned long long)m->state.set.epoch);
 }
 
@@ -52,10 +53,10 @@ static void follow_status(struct sim_image *m, const struct mirror_command *comm
                         id_equal(&command->set.holder.id, &m->id), m->has_mount);
 
     if (action == ACTION_KILL_AND_UNMOUNT) {
-        kill_users(m->computer);
+        kill_users(m);
         m->has_mount = false;
     } else if (action == ACTION_UNMOUNT) {
-        if (m->flush == 0 && !volume_is_written(m->computer, MIRRORED_VOLUME))
+        if (m->flush == 0 && !volume_is_written(m->computer, m->volume))
             m->has_mount = m->is_attached = false;
     } else if (action == ACTION_LEAVE_NAME) {
         leave_name(m);
@@ -81,29 +82,53 @@ static int ask(struct sim_image *m, const struct mirror_command *command, struct
     return -EIO;
 }
 
+static int allocate(struct sim_image *m, const struct mirror_command *command)
+{
+    const uint64_t wanted = MAX(command->room, command->set.size);
+
+    if (wanted > m->allocated && wanted - m->allocated > mirrors_room(m->computer))
+        return -ENOSPC;
+    m->allocated = wanted;
+    return 0;
+}
+
+static void describe_file_system(const struct sim_image *m, const struct mirror_command *command,
+                                 struct mirror_status *out)
+{
+    struct sim_mirrored *v = mirrored_of(m->computer->world, m->volume);
+
+    if (v->size == 0 || command->grows)
+        v->size = command->set.size;
+    out->has_grown = v->size == command->set.size;
+    out->used_percent = (uint32_t)(MIN(v->files, v->size) * 100 / v->size);
+}
+
 int mirror_round(struct computer *c, const struct copy_command *command, struct mirror_status *out)
 {
     const struct mirror_set *set = &command->mirror->set;
     bool holds = id_equal(&set->holder.id, &command->copy_id);
     struct sim_image *m = image_find(c, &command->copy_id);
-    int rc;
+    int rc, space;
 
     *out = (struct mirror_status){ 0 };
     if (m == NULL && disk_fails(c))
         return -EIO;
     if (m == NULL)
-        m = image_make(c, &command->copy_id);
+        m = image_make(c, command);
+    space = allocate(m, command->mirror);
     if (!mirror_copy_is_made(holds ? &set->holder : &set->mirror)) {
         memcpy(out->key, m->key, sizeof(out->key));
-        return 0;
+        return space;
     }
     rc = ask(m, command->mirror, out);
     if (rc < 0)
         *out = (struct mirror_status){ .wish = WISH_RESIGN };
     out->is_attached = out->is_mounted = m->is_attached;
-    out->room = set->size;
+    out->room = m->allocated;
+    if (m->is_attached)
+        describe_file_system(m, command->mirror, out);
     follow_status(m, command->mirror, out);
-    return rc;
+    return rc < 0 ? rc : space;
 }
 
 void mirrors_release(struct computer *c, const struct copy_command_list *commands)
@@ -120,20 +145,21 @@ void mirrors_release(struct computer *c, const struct copy_command_list *command
             continue;
         image_stop(m);
         leave_name(m);
+        m->allocated = 0;
     }
 }
 
-bool mirror_is_mounted(const struct computer *c)
+bool mirror_is_mounted(const struct computer *c, const char *name)
 {
-    return image_mounted_on(c) != NULL;
+    return image_mounted_on(c, name) != NULL;
 }
 
-int mirror_install(struct computer *c, const struct id *restore)
+int mirror_install(struct computer *c, const struct copy_command *restore)
 {
-    uint64_t number = hash_bytes(&(struct hash_seed){ 0 }, id_slice(restore));
-    struct sim_image *m = image_mounted_on(c);
+    uint64_t number = hash_bytes(&(struct hash_seed){ 0 }, id_slice(&restore->copy_id));
+    struct sim_image *m = image_mounted_on(c, restore->volume);
 
-    if (m == NULL || m->flush != 0 || volume_is_written(c, MIRRORED_VOLUME))
+    if (m == NULL || m->flush != 0 || volume_is_written(c, m->volume))
         return -EINPROGRESS;
     for (size_t i = 0; i < IMAGE_FILES; i++) {
         if (m->cache.files[i] == number)

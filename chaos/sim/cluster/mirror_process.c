@@ -4,12 +4,14 @@
  * The process needs power, but no daemon. A sync and a message each take one step. A cut of the
  * network holds messages back, as TCP does. While a task runs, it writes and flushes now and then. */
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"
 #include "chaos/sim/cluster/mirrors.h"
 
+#define STEP_NS      (25 * NS_PER_MS)
 #define WRITE_CHANCE 0.2 /* in each step */
 
 /* --- The disk */
@@ -162,7 +164,8 @@ static void dial(struct sim_image *m)
 
     while (to != NULL && !(is_peer_of(m, to) && is_peer_of(to, m)))
         to = to->next;
-    if (to == NULL || is_cut(m, to) || to->computer->daemon == NULL)
+    if (to == NULL || is_cut(m, to) || to->computer->daemon == NULL ||
+        !computer_may_dial(m->computer, to->computer))
         return;
     prng_bytes(&all->prng, salt, sizeof(salt));
     replica_greet(m->replica, REPLICA_PROTOCOL, salt, hello);
@@ -262,19 +265,21 @@ void image_write(struct sim_image *m, const uint64_t *file, uint64_t restore)
 
 static void run_application(struct sim_image *m)
 {
+    const struct sim_mirrored *v = mirrored_of(m->computer->world, m->volume);
+
     if (m->flush != 0 && m->flush <= replica_flushed(m->replica)) {
         m->flush = 0;
         check_acknowledged(m);
     }
-    if (!m->is_attached || !volume_is_written(m->computer, MIRRORED_VOLUME))
+    if (!m->is_attached || !volume_is_written(m->computer, m->volume))
         return;
     check_complete(m);
-    if (m->flush == 0 && replica_can_write(m->replica) &&
+    if (m->flush == 0 && v->files <= v->size && replica_can_write(m->replica) &&
         prng_chance(&m->computer->world->mirrors->prng, WRITE_CHANCE))
         image_write(m, NULL, 0);
 }
 
-void images_step(struct world *w)
+static void step_images(struct world *w)
 {
     for (struct sim_image *m = w->mirrors->images; m != NULL; m = m->next) {
         if (m->replica == NULL)
@@ -291,7 +296,7 @@ void images_step(struct world *w)
 
 /* --- The images of a computer */
 
-struct sim_image *image_make(struct computer *c, const struct id *id)
+struct sim_image *image_make(struct computer *c, const struct copy_command *command)
 {
     struct mirrors *all = c->world->mirrors;
     struct sim_image *m = calloc(1, sizeof(*m));
@@ -299,7 +304,8 @@ struct sim_image *image_make(struct computer *c, const struct id *id)
     CHECK(m != NULL);
     m->next = all->images;
     m->computer = c;
-    m->id = *id;
+    m->id = command->copy_id;
+    (void)snprintf(m->volume, sizeof(m->volume), "%s", command->volume);
     m->state = (struct replica_state){ .is_partial = true, .summed_extents = REPLICA_ALL_SUMMED };
     prng_bytes(&all->prng, m->key, sizeof(m->key));
     all->images = m;
@@ -315,13 +321,31 @@ struct sim_image *image_find(const struct computer *c, const struct id *id)
     return m;
 }
 
-struct sim_image *image_mounted_on(const struct computer *c)
+struct sim_image *image_mounted_on(const struct computer *c, const char *volume)
 {
     struct sim_image *m = c->world->mirrors == NULL ? NULL : c->world->mirrors->images;
 
-    while (m != NULL && !(m->computer == c && m->is_attached))
+    while (m != NULL && !(m->computer == c && m->is_attached && strcmp(m->volume, volume) == 0))
         m = m->next;
     return m;
+}
+
+bool volume_is_mirrored_anywhere(const struct world *w, const char *name)
+{
+    const struct sim_image *m = w->mirrors == NULL ? NULL : w->mirrors->images;
+
+    while (m != NULL && strcmp(m->volume, name) != 0)
+        m = m->next;
+    return m != NULL;
+}
+
+uint64_t mirrors_room(const struct computer *c)
+{
+    uint64_t room = c->machine.disk != 0 ? c->machine.disk : UINT64_MAX;
+
+    for (const struct sim_image *m = c->world->mirrors->images; m != NULL; m = m->next)
+        room -= m->computer == c ? m->allocated : 0;
+    return room;
 }
 
 void mirrors_lose_power(struct computer *c)
@@ -334,4 +358,36 @@ void mirrors_lose_power(struct computer *c)
         image_stop(m);
         m->has_mount = false;
     }
+}
+
+/* --- All images */
+
+static void on_step(void *world, UNUSED uint64_t arg)
+{
+    struct world *w = world;
+
+    if (w->over)
+        return;
+    step_images(w);
+    sim_clock_after(&w->clock, STEP_NS, on_step, w, 0);
+}
+
+void mirrors_open(struct world *w)
+{
+    w->mirrors = calloc(1, sizeof(*w->mirrors));
+    CHECK(w->mirrors != NULL);
+    w->mirrors->prng = prng_fork(&w->workload, "mirrors");
+    on_step(w, 0);
+}
+
+void mirrors_deinit(struct world *w)
+{
+    while (w->mirrors != NULL && w->mirrors->images != NULL) {
+        struct sim_image *m = w->mirrors->images;
+
+        w->mirrors->images = m->next;
+        replica_free(m->replica);
+        free(m);
+    }
+    free(w->mirrors);
 }

@@ -1,22 +1,18 @@
 /* chaos/sim/cluster/mirror_user.c - A user with one service on a mirrored volume, who moves the volume
- * and restores it from a backup, but never accepts a loss of data. The rules:
- *   - No task starts on data that lacks an acknowledged write. Only a former holder that has not yet
- *     received the news of a failover may do so, and it can acknowledge no write of its own.
- *   - No task runs on data of which a restore has replaced only a part.
+ * and restores it from a backup, but never accepts a loss of data. The rules, beside those of mirror_rules.c:
  *   - The volume stays mirrored.
  *   - When the holder alone is lost and the mirror is in sync, the task runs on the mirror's computer
  *     within FAILOVER_NS. */
-#include <stdlib.h>
-
 #include "base/check.h"
 #include "base/unconst.h"
 #include "chaos/sim/cluster/mirrors.h"
 #include "node/manager/control/explain/survival.h"
 
-#define STEP_NS     (25 * NS_PER_MS)
-#define FAILOVER_NS (10 * NS_PER_S)
-#define PROTECT_NS  (30 * NS_PER_S)
-#define SECRET_NAME "password"
+#define MIRRORED_VOLUME "v0"
+#define STEP_NS         (25 * NS_PER_MS)
+#define FAILOVER_NS     (10 * NS_PER_S)
+#define PROTECT_NS      (30 * NS_PER_S)
+#define SECRET_NAME     "password"
 
 void mirrors_narrow(struct cluster_options *o)
 {
@@ -39,46 +35,6 @@ static const struct volume *claim(struct world *w)
 
 /* --- The rules */
 
-static bool is_complete(const struct sim_blocks *b)
-{
-    return b->files[0] == b->files[IMAGE_FILES - 1];
-}
-
-void check_complete(const struct sim_image *m)
-{
-    if (!is_complete(&m->cache))
-        world_fail(m->computer->world, "%u: a task runs on a volume that is half restored",
-                   m->computer->index);
-}
-
-void check_acknowledged(const struct sim_image *m)
-{
-    struct world *w = m->computer->world;
-    struct mirrors *all = w->mirrors;
-
-    if (lineage_includes(w, m->cache.content, all->acknowledged)) {
-        all->acknowledged = m->cache.content;
-        all->acknowledged_epoch = m->state.set.epoch;
-        w->result.tallies[TALLY_MIRRORED_WRITES]++;
-    } else if (!lineage_includes(w, all->acknowledged, m->cache.content)) {
-        world_fail(w, "%u: a write is acknowledged on data that is behind", m->computer->index);
-    }
-}
-
-void check_mirrored_start(struct computer *c, const struct sim_container *k)
-{
-    struct world *w = c->world;
-    const struct sim_image *m = image_mounted_on(c);
-
-    CHECK(m != NULL);
-    check_complete(m);
-    if (m->state.set.epoch >= w->mirrors->acknowledged_epoch &&
-        !lineage_includes(w, m->cache.content, w->mirrors->acknowledged))
-        world_fail(w, "%u: task %.6s starts on data that lacks an acknowledged write", c->index,
-                   k->task.text);
-    w->result.volume_starts++;
-}
-
 static void on_step(void *world, UNUSED uint64_t arg)
 {
     struct world *w = world;
@@ -86,7 +42,6 @@ static void on_step(void *world, UNUSED uint64_t arg)
 
     if (w->over)
         return;
-    images_step(w);
     if (v != NULL && v->mirror != NULL && !volume_is_mirrored(v))
         world_fail(w, "the volume is no longer mirrored: %s", str_or_empty(v->mirror->failure));
     sim_clock_after(&w->clock, STEP_NS, on_step, w, 0);
@@ -210,26 +165,12 @@ void mirrors_begin(struct world *w)
 {
     if (w->options.mirrors == 0)
         return;
-    w->mirrors = calloc(1, sizeof(*w->mirrors));
-    CHECK(w->mirrors != NULL);
-    w->mirrors->prng = prng_fork(&w->workload, "mirrors");
+    mirrors_open(w);
     on_step(w, 0);
     drill_request(w, create_secret, NULL);
     drill_request(w, create_service, NULL);
     world_await(w, is_unprotected, PROTECT_NS, "after the service was created");
     sim_clock_after(&w->clock, NS_PER_S, on_thought, w, 0);
-}
-
-void mirrors_deinit(struct world *w)
-{
-    while (w->mirrors != NULL && w->mirrors->images != NULL) {
-        struct sim_image *m = w->mirrors->images;
-
-        w->mirrors->images = m->next;
-        replica_free(m->replica);
-        free(m);
-    }
-    free(w->mirrors);
 }
 
 /* --- Drills */
@@ -281,7 +222,8 @@ static const char *is_not_behind(struct world *w)
     const struct sim_image *m =
         v == NULL ? NULL : image_find(w->mirrors->mirror, &v->mirror->set.mirror.id);
 
-    return m != NULL && !lineage_includes(w, m->cache.content, w->mirrors->acknowledged)
+    return m != NULL && !lineage_includes(w, m->cache.content,
+                                          mirrored_of(w, MIRRORED_VOLUME)->acknowledged)
                ? NULL
                : "the holder does not continue alone";
 }
@@ -298,9 +240,10 @@ static void lose_holder_of_stale_mirror(struct world *w)
 
 static const char *is_not_half_restored(struct world *w)
 {
-    const struct sim_image *m = image_mounted_on(w->mirrors->holder);
+    const struct sim_image *m = image_mounted_on(w->mirrors->holder, MIRRORED_VOLUME);
 
-    return m != NULL && m->flush == 0 && !is_complete(&m->cache) ? NULL : "it does not begin";
+    return m != NULL && m->flush == 0 && !blocks_are_complete(&m->cache) ? NULL
+                                                                         : "it does not begin";
 }
 
 static void lose_holder_during_restore(struct world *w)
@@ -331,7 +274,7 @@ static void run_drill(struct world *w, void (*drill)(struct world *w))
 /* Each seed has one loss of the holder that must cause a failover, and one that must not. */
 void mirrors_drill(struct world *w)
 {
-    if (w->mirrors == NULL)
+    if (w->options.mirrors == 0)
         return;
     run_drill(w, lose_holder);
     run_drill(w,

@@ -1,15 +1,14 @@
-/* chaos/sim/cluster/mirrors.h - Simulates one mirrored volume, whose images have four small blocks.
+/* chaos/sim/cluster/mirrors.h - Simulates mirrored volumes, whose images have four small blocks.
  *
  *     mirror_process.c     the process `shoal-mirror`, around the real protocol
  *     mirror_commands.c    the daemon's part, as in node/worker/volumes/mirror.c
- *     mirror_user.c        the user, the rules and the drills */
+ *     mirror_rules.c       what must hold for each volume
+ *     mirror_user.c        a user of one volume, and the drills */
 #ifndef SIM_CLUSTER_MIRRORS_H
 #define SIM_CLUSTER_MIRRORS_H
 
 #include "chaos/sim/cluster/sim.h"
 #include "node/worker/mirror/protocol/replica.h"
-
-#define MIRRORED_VOLUME "v0"
 
 enum { IMAGE_FILES = 3, IMAGE_INBOX_LEN = 64 };
 
@@ -25,6 +24,8 @@ struct sim_image {
     struct sim_image *next; /* all that were ever made, until the world ends */
     struct computer *computer;
     struct id id;
+    char volume[4];
+    uint64_t allocated; /* bytes of the computer's disk */
 
     /* On disk, or on the way there */
     uint8_t key[MIRROR_KEY_LEN];
@@ -52,26 +53,34 @@ struct sim_image {
     size_t inbox_first, inbox_count;
 };
 
+struct sim_mirrored {
+    uint64_t acknowledged, acknowledged_epoch; /* the last write whose flush has succeeded */
+    mono_ns acknowledged_at;
+    uint64_t size;  /* of its file system */
+    uint64_t files; /* bytes that the application wants to store; it stops if they do not fit */
+};
+
 struct mirrors {
     struct prng prng;
     struct sim_image *images; /* owned */
     uint64_t connections;
-    uint64_t acknowledged, acknowledged_epoch; /* the last write whose flush has succeeded */
-    struct computer *holder, *mirror;          /* at the beginning of the present drill */
+    struct sim_mirrored volumes[VOLUMES_MAX];
+    struct computer *holder, *mirror; /* at the beginning of the present drill */
 };
 
 /* --- mirror_process.c */
-struct sim_image *image_make(struct computer *c, const struct id *id);
-struct sim_image *image_find(const struct computer *c, const struct id *id); /* NULL: none */
-struct sim_image *image_mounted_on(const struct computer *c);                /* the same */
+struct sim_image *image_make(struct computer *c, const struct copy_command *command);
+struct sim_image *image_find(const struct computer *c, const struct id *id);      /* NULL: none */
+struct sim_image *image_mounted_on(const struct computer *c, const char *volume); /* the same */
 void image_command(struct sim_image *m,
                    const struct mirror_command *command); /* starts the process */
 void image_stop(struct sim_image *m); /* ends the process, and loses what was not synced */
 /* Writes a new content and, unless `file` is NULL, that file of `m->cache`. Then it flushes. */
 void image_write(struct sim_image *m, const uint64_t *file, uint64_t restore);
-void images_step(struct world *w);
 
-/* --- mirror_user.c */
+/* --- mirror_rules.c */
+struct sim_mirrored *mirrored_of(const struct world *w, const char *volume);
+bool blocks_are_complete(const struct sim_blocks *b);
 void check_acknowledged(const struct sim_image *m); /* the flush of its content has succeeded */
 void check_complete(const struct sim_image *m);     /* a task uses it */
 

@@ -132,10 +132,16 @@ int overlay_peer_set(UNUSED struct overlay *o, UNUSED const struct overlay_peer 
 }
 
 /* No peer has a path, so gossip's detours take the links. */
-int overlay_peer_status(UNUSED const struct overlay *o, UNUSED const struct id *node_id,
-                        UNUSED struct overlay_peer_status *out)
+/* Only a path through a relay is reported. */
+int overlay_peer_status(const struct overlay *o, const struct id *node_id,
+                        struct overlay_peer_status *out)
 {
-    return ERR_NOT_FOUND;
+    const struct computer *c = o->daemon->computer, *peer = computer_by_id(c->world, node_id);
+
+    if (peer == NULL || computer_may_dial(c, peer) || computer_may_dial(peer, c))
+        return ERR_NOT_FOUND;
+    *out = (struct overlay_peer_status){ .up = true, .route = OVERLAY_ROUTE_RELAY, .cipher = "" };
+    return 0;
 }
 
 bool overlay_is_seen_at(UNUSED const struct overlay *o, UNUSED const struct ip_addr *addr)

@@ -29,6 +29,7 @@ struct op {
     struct container_spec spec;
     char *image;
     int err;
+    const char *message; /* NULL: the text of `err` */
     runtime_done done;
     runtime_image_done image_done;
     void *owner;
@@ -62,8 +63,13 @@ void containers_deinit(struct computer *c)
 
 static const struct container_info *describe(struct runtime *rt, const struct sim_container *k)
 {
+    static char path[] = "/declared", name[] = "0123";
+    static struct str_map_item item = { path, name };
+    static const struct str_map declared = { &item, 1 };
+
     rt->info = (struct container_info){
         .spec = &k->spec,
+        .volumes = strstr(k->spec.image, IMAGE_WITH_VOLUME) != NULL ? &declared : NULL,
         .image_id = "sha256:0",
         .state = k->state,
         .pid = k->state == CONTAINER_RUNNING ? 100 : 0,
@@ -128,7 +134,7 @@ bool runtime_container_listens(struct runtime *rt, const char *id, UNUSED const 
 static void answer(uv_work_t *req, UNUSED int status)
 {
     struct op *op = CONTAINER_OF(req, struct op, req);
-    const char *message = op->err < 0 ? err_text(op->err) : "";
+    const char *message = op->err < 0 ? str_or(op->message, err_text(op->err)) : "";
 
     if (op->image_done != NULL)
         op->image_done(op->owner, op->err, message, NULL);
@@ -246,8 +252,18 @@ static void start(struct op *op)
         op->err = ERR_CONFLICT;
         return;
     }
-    if (c->world->mirrors != NULL && !mirror_is_mounted(c)) {
-        op->err = ERR_UNAVAILABLE; /* as runtime/volume/mirrored.c refuses it */
+    for (size_t i = 0; i < k->spec.mounts.count; i++) {
+        const char *name = volume_of_mount(&k->spec.mounts.items[i]);
+
+        if (name != NULL && volume_is_mirrored_anywhere(c->world, name) &&
+            !mirror_is_mounted(c, name)) {
+            op->err = ERR_UNAVAILABLE; /* as runtime/volume/mirrored.c refuses it */
+            return;
+        }
+    }
+    op->message = machine_obstacle(c, &k->spec);
+    if (op->message != NULL) {
+        op->err = ERR_INVALID;
         return;
     }
     k->state = CONTAINER_RUNNING;

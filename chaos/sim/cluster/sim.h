@@ -48,6 +48,23 @@ struct sim_lan {
     unsigned claimant;      /* the index of its sender */
 };
 
+/* How a computer differs from the others: see machine.c. All zero is an ordinary one. */
+struct sim_machine {
+    uint64_t disk, memory;   /* bytes; 0: as much as anybody needs */
+    unsigned site;           /* computers with the same number, other than 0, share a LAN */
+    bool is_closed;          /* a firewall lets no TCP connection in */
+    bool has_files;          /* the paths of the owner: SIM_FILE and SIM_FOLDER */
+    bool has_device;         /* SIM_DEVICE */
+    bool is_far_from_server; /* it does not reach SIM_SERVER */
+};
+
+#define SIM_FILE               "/srv/settings"
+#define SIM_FOLDER             "/srv/media"
+#define SIM_DEVICE             "/dev/stick"
+#define SIM_SERVER             "10.9.9.9" /* of network shares, outside the cluster */
+#define IMAGE_WITHOUT_REGISTRY "loaded"   /* in the name of an image */
+#define IMAGE_WITH_VOLUME      "declares" /* the same */
+
 struct computer {
     struct world *world;
     unsigned index;
@@ -61,6 +78,7 @@ struct computer {
     mono_ns off_until;           /* nothing switches it on earlier */
     mono_ns network_fails_until; /* it cannot set its firewall rules */
     struct sim_lan lan;
+    struct sim_machine machine;
 
     mono_ns disk_fails_until; /* all writes do */
     struct disk_mem *raft_disk;
@@ -162,7 +180,11 @@ struct world {
     uint64_t slowdown;      /* of every daemon's loop: see uv.h */
     uint64_t elections_max; /* that an overload may bring the total to */
     unsigned last_compared; /* the computer whose assignment was checked last */
-    bool awaits_answer;     /* to the request of a drill */
+    struct {
+        bool is_open;
+        int err;
+        struct errmsg why;
+    } answer; /* to the request of a drill */
     struct {
         const struct computer *holder; /* the last that was the only one; may be NULL */
         const struct computer *former; /* the holder at the beginning of the present drill */
@@ -175,6 +197,7 @@ struct world {
     struct recovery *recovery;     /* the same */
     struct mirrors *mirrors;       /* the same */
     struct sim_receiver *receiver; /* the same */
+    struct year *year;             /* the same */
     struct lineage *lineage;
     struct joins *joins;
     struct operator* operators;
@@ -215,6 +238,13 @@ void udp_deliver(void *ctx, unsigned from, unsigned to, struct slice bytes);
 void sockets_on_process_gone(struct computer *c, bool kernel_lives);
 void sockets_deinit(struct world *w);
 
+/* --- machine.c */
+bool computer_may_dial(const struct computer *from,
+                       const struct computer *to); /* by their places */
+/* Returns why the container cannot start on that computer, or NULL. */
+const char *machine_obstacle(const struct computer *c, const struct container_spec *spec);
+bool image_can_be_fetched(const struct computer *c, const char *image);
+
 /* --- files.c */
 void files_remove(struct computer *c, const char *prefix);
 
@@ -231,6 +261,8 @@ void overlay_end(struct overlay *o);
 void sandboxes_clear(struct computer *c); /* namespaces end with the power */
 
 /* --- volumes.c, copier.c */
+unsigned volume_number(const char *name);
+const char *volume_of_mount(const struct container_mount *m); /* NULL: it mounts no such volume */
 struct sim_volume *volume_on(struct computer *c, const char *name);
 void volume_make(struct computer *c, const char *name);   /* unless it is there */
 void volume_vacate(struct computer *c, const char *name); /* its data has gone elsewhere */
@@ -265,7 +297,10 @@ void recovery_deinit(struct world *w);
 /* --- drill.c: one chosen fault at a time, after the cluster has healed */
 void drill_narrow(struct cluster_options *o);
 void drill_wait(struct world *w, mono_ns time);
-/* Proposes at the leader what `admit` prepares, and demands that it succeeds. */
+/* Proposes at the leader what `admit` prepares. Returns whether it has succeeded, and else the reason in `why`. */
+bool drill_try(struct world *w, int (*admit)(struct admit *a, const void *ctx), const void *ctx,
+               struct errmsg *why);
+/* The same, but demands that it succeeds. */
 void drill_request(struct world *w, int (*admit)(struct admit *a, const void *ctx),
                    const void *ctx);
 void drill_set_availability(struct computer *c, enum availability availability);
@@ -293,11 +328,21 @@ void mirrors_drill(struct world *w);
 void mirrors_deinit(struct world *w);
 void mirrors_lose_power(struct computer *c);
 void mirrors_release(struct computer *c, const struct copy_command_list *commands); /* the others */
-bool mirror_is_mounted(const struct computer *c);
+void mirrors_open(struct world *w); /* without a user */
+bool volume_is_mirrored_anywhere(const struct world *w, const char *name);
+bool mirror_is_mounted(const struct computer *c, const char *name);
+uint64_t mirrors_room(const struct computer *c); /* that they leave on its disk */
 /* One round of a command COPY_MIRROR. It writes the status also after an error.  -EIO */
 int mirror_round(struct computer *c, const struct copy_command *command, struct mirror_status *out);
-int mirror_install(struct computer *c, const struct id *restore); /* one file; -EINPROGRESS */
-void check_mirrored_start(struct computer *c, const struct sim_container *k);
+int mirror_install(struct computer *c,
+                   const struct copy_command *restore); /* one file; -EINPROGRESS */
+void check_mirrored_start(struct computer *c, const struct sim_container *k, const char *name);
+
+/* --- year.h has the rest: an owner's year, and whether "survives" is true */
+void year_narrow(struct cluster_options *o);
+void year_build(struct world *w); /* before the daemons start */
+void year_run(struct world *w);
+void year_deinit(struct world *w);
 
 /* --- receiver.c: a receiver of notifications, and its rules */
 struct notice;
@@ -373,6 +418,7 @@ void operators_verify(struct world *w, struct daemon *d);
 /* --- join.c: users who join computers, and its rules */
 void joins_init(struct world *w);
 void joins_begin(struct computer *c, uint64_t within_ms);
+void joins_as(struct computer *c, enum node_role role); /* from now on */
 void joins_leave(struct computer *c); /* if it can be spared; it joins again later */
 void joins_deinit(struct world *w);
 void joins_tidy(struct world *w); /* one step in removing what failed commands have left */

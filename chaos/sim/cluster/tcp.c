@@ -189,7 +189,7 @@ static void on_dialled(void *ctx, UNUSED uint64_t arg)
     if (s->handle == NULL)
         return;
     if (!computer_reaches(s->here, s->there) || !computer_reaches(s->there, s->here) ||
-        passes_gateway(s->there, s->here)) {
+        !computer_may_dial(s->here, s->there)) {
         loop_after(&s->here->daemon->loop, NS_PER_S, on_dialled, s, 0);
         return;
     }
@@ -244,7 +244,8 @@ void sockets_deinit(struct world *w)
 
 bool passes_gateway(const struct computer *c, const struct computer *peer)
 {
-    return c != peer && c->world->is_behind_nat[c->index];
+    return c != peer && c->world->is_behind_nat[c->index] &&
+           (c->machine.site == 0 || c->machine.site != peer->machine.site);
 }
 
 struct computer *computer_at(struct world *w, const struct sockaddr *address)

@@ -14,15 +14,20 @@
 #define LISTING_NS (2 * NS_PER_MS)
 
 /* Names are "v" and one digit. */
-static unsigned number_of(const char *name)
+unsigned volume_number(const char *name)
 {
     CHECK(name[0] == 'v' && name[1] >= '0' && name[1] < '0' + VOLUMES_MAX);
     return (unsigned)(name[1] - '0');
 }
 
+const char *volume_of_mount(const struct container_mount *m)
+{
+    return m->kind == CONTAINER_MOUNT_VOLUME && m->driver_options.count == 0 ? m->source : NULL;
+}
+
 struct sim_volume *volume_on(struct computer *c, const char *name)
 {
-    return &c->volumes[number_of(name)];
+    return &c->volumes[volume_number(name)];
 }
 
 static bool exists(const struct sim_volume *v)
@@ -122,6 +127,8 @@ int volumes_attach(struct computer *c, const struct container_spec *spec)
     for (size_t i = 0; i < spec->mounts.count; i++) {
         const struct container_mount *m = &spec->mounts.items[i];
 
+        if (volume_of_mount(m) == NULL)
+            continue;
         if (m->must_exist && !exists(volume_on(c, m->source)))
             return ERR_NOT_FOUND;
         volume_make(c, m->source);
@@ -133,7 +140,7 @@ int volumes_attach(struct computer *c, const struct container_spec *spec)
 
 void volumes_unbound(struct world *w, const struct volume *v)
 {
-    struct sim_data *data = &w->data[number_of(v->name)];
+    struct sim_data *data = &w->data[volume_number(v->name)];
 
     data->unbound_epoch = MAX(data->unbound_epoch, v->epoch);
 }
@@ -145,7 +152,7 @@ static bool is_unbound(const struct sim_data *data, uint64_t epoch)
 
 bool volumes_were_unbound(const struct world *w, const char *name, uint64_t epoch)
 {
-    return is_unbound(&w->data[number_of(name)], epoch);
+    return is_unbound(&w->data[volume_number(name)], epoch);
 }
 
 /* The task's node was cut off, and has not heard that others go on without it. */
@@ -156,7 +163,7 @@ static bool is_superseded(const struct sim_data *data, const struct sim_containe
 
 static void write_to(struct computer *c, const char *name, const struct sim_container *k)
 {
-    struct sim_data *data = &c->world->data[number_of(name)];
+    struct sim_data *data = &c->world->data[volume_number(name)];
 
     volume_on(c, name)->content = lineage_write(c->world, volume_on(c, name)->content);
     sim_trace_line(&c->world->trace, c->world->clock.now, "%u: content %llu in %s", c->index,
@@ -181,24 +188,34 @@ int volume_read(struct computer *c, const char *name, uint64_t *content)
     return 0;
 }
 
-void check_volumes(struct computer *c, const struct sim_container *k)
+static void check_plain_start(struct computer *c, const struct sim_container *k, const char *name)
 {
     struct world *w = c->world;
+    const struct sim_data *data = &w->data[volume_number(name)];
+    uint64_t content = volume_on(c, name)->content;
 
+    if (data->at != NULL && content == data->content)
+        w->result.tallies[TALLY_MOVED_STARTS] += data->at != c;
+    else if (data->at != NULL && w->recovery == NULL && !is_superseded(data, k) &&
+             !is_unbound(data, data->epoch))
+        world_fail(w, "%u: task %.6s starts with %s %s, which was last written on %u", c->index,
+                   k->task.text, content == 0 ? "an empty" : "an old copy of", name,
+                   data->at->index);
+    write_to(c, name, k);
+}
+
+void check_volumes(struct computer *c, const struct sim_container *k)
+{
     for (size_t i = 0; i < k->spec.mounts.count; i++) {
-        const char *name = k->spec.mounts.items[i].source;
-        const struct sim_data *data = &w->data[number_of(name)];
-        uint64_t content = volume_on(c, name)->content;
+        const char *name = volume_of_mount(&k->spec.mounts.items[i]);
 
-        if (data->at != NULL && content == data->content)
-            w->result.tallies[TALLY_MOVED_STARTS] += data->at != c;
-        else if (data->at != NULL && w->recovery == NULL && !is_superseded(data, k) &&
-                 !is_unbound(data, data->epoch))
-            world_fail(w, "%u: task %.6s starts with %s %s, which was last written on %u", c->index,
-                       k->task.text, content == 0 ? "an empty" : "an old copy of", name,
-                       data->at->index);
-        write_to(c, name, k);
-        w->result.volume_starts++;
+        if (name == NULL)
+            continue;
+        if (volume_is_mirrored_anywhere(c->world, name))
+            check_mirrored_start(c, k, name);
+        else
+            check_plain_start(c, k, name);
+        c->world->result.volume_starts++;
     }
 }
 

@@ -211,6 +211,7 @@ static struct world *world_new(const struct cluster_options *o)
     receiver_narrow(&w->options);
     recovery_narrow(&w->options);
     overload_narrow(&w->options);
+    year_narrow(&w->options);
     o = &w->options;
     prng_init(&root, o->seed);
     w->adversary = prng_fork(&root, "adversary");
@@ -236,6 +237,7 @@ static struct world *world_new(const struct cluster_options *o)
     joins_init(w);
     lineage_init(w);
     operators_init(w);
+    year_build(w);
     set_log(w);
     return w;
 }
@@ -264,6 +266,7 @@ static void world_free(struct world *w)
     mix_deinit(w);
     recovery_deinit(w);
     mirrors_deinit(w);
+    year_deinit(w);
     receiver_deinit(w);
     lineage_deinit(w);
     change_rules_deinit(w);
@@ -430,6 +433,8 @@ void cluster_world_run(const struct cluster_options *o, struct cluster_result *o
     give_birth(w);
     if (o->overload != 0)
         overload_drill(w);
+    else if (o->year != 0)
+        year_run(w);
     else
         run_faults(w);
     w->result.hash = w->trace.hash;

@@ -1,10 +1,11 @@
 # shellcheck shell=bash
 # Follows a guide: its `shoal` and `docker` commands and those after a `$` are read from the page, and run in their order
-# against host 1. A test must run or leave out each one, so a new command in a guide cannot go unnoticed.
+# against host $AT. A test must run or leave out each one, so a new command in a guide cannot go unnoticed.
 
 TREE=$(realpath "$(dirname "${BASH_SOURCE[0]}")/../..")
 STEPS=() # what is left of the guide: a command, the output that the page shows, the next command ..
 GUIDES_SEEN=
+AT=1
 
 guide_end() { [ ${#STEPS[@]} = 0 ] || fail "$GUIDE: neither run nor left out: ${STEPS[0]}"; }
 guide() { # NAME
@@ -25,8 +26,8 @@ guides_end() {
 guide_yaml() { awk '/^```/ { if (open) exit; open = $0 == "```yaml"; next } open' "$GUIDE"; } # its first such block
 
 as_user() { # LINE: after the sed script $REPLACE
-    host client env PATH="$SHOAL_BUILD:$PATH" HOME="$WORK" SHOAL_HOST="$WORK/1/run/shoal.sock" \
-        DOCKER_HOST="unix://$WORK/1/run/shoal.sock" bash -eo pipefail -c "$(sed "${REPLACE:-}" <<<"$1")" </dev/null
+    host client env PATH="$SHOAL_BUILD:$PATH" HOME="$WORK" SHOAL_HOST="$WORK/$AT/run/shoal.sock" \
+        DOCKER_HOST="unix://$WORK/$AT/run/shoal.sock" bash -eo pipefail -c "$(sed "${REPLACE:-}" <<<"$1")" </dev/null
 }
 
 # Ages, IDs and most other words with a digit differ between runs. The lines of the first pattern do not.

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Runs the commands of the guides on one cluster. Between them stands what a guide assumes, or says in a sentence.
+# Runs the commands of the guides on one cluster, and then on its successor. Between them stands what a guide assumes, or says in a sentence.
 # All images are busybox: e2e/stack/tutorial has the real guestbook.
-# shellcheck disable=SC2034 # the libraries read DAEMON_OPTIONS and REPLACE
+# shellcheck disable=SC2034 # the libraries read AT, DAEMON_OPTIONS and REPLACE
 set -eu
 cd "$(dirname "$0")"
 . ../lib_cluster.sh
@@ -9,8 +9,8 @@ cd "$(dirname "$0")"
 
 need jq python3 docker rsync restic ssh-keygen mkfs.ext4
 DAEMON_OPTIONS=(--node-generic-resource licence=5 --no-cluster-reboot --no-cluster-upgrade) # whatever a guide says
-cluster_up 3
-cluster_join
+cluster_up 6
+HOSTS=3 cluster_join
 cd "$WORK"
 mkdir -p root/{bin,www} site backups shop-backups
 echo 'version 1' | tee root/www/index.html >site/index.html
@@ -22,8 +22,12 @@ SH
 chmod +x root/bin/*
 make_image
 given() { expect_exit 0 as_user "$*"; }
-given "docker import -c 'CMD [\"httpd\", \"-f\", \"-v\", \"-h\", \"/www\"]' -c 'STOPSIGNAL KILL' image.tar web:1"
-for image in web:3 solver:1 postgres:15; do given docker tag web:1 $image; done
+given_images() {
+    given "docker import -c 'CMD [\"httpd\", \"-f\", \"-v\", \"-h\", \"/www\"]' -c 'STOPSIGNAL KILL' image.tar web:1"
+    for image in web:3 solver:1 postgres:15; do given docker tag web:1 $image; done
+}
+given_images
+can_mirror() { [ -c /dev/fuse ] && [ -c /dev/loop-control ]; }
 
 leave_out_guide chaos "starts a cluster of its own"
 leave_out_guide clusters "needs several clusters"
@@ -31,9 +35,6 @@ leave_out_guide deploy-from-ci "from_ci.sh follows it"
 leave_out_guide follow-a-tag "needs a registry"
 leave_out_guide https "needs a certificate authority"
 leave_out_guide registries "needs a registry and Docker's daemon"
-leave_out_guide rewind "needs minutes of past; e2e/volume/rewind has its commands"
-leave_out_guide survive "needs SSH"
-leave_out_guide tools "needs the images of other projects"
 leave_out_guide upgrades "needs a package"
 leave_out_guide web-page "does not end"
 
@@ -120,6 +121,12 @@ guide sidecars
 run 2
 leave_out 1 "needs a proxy"
 
+guide tools
+REPLACE=s/IMAGE/web:1/
+run 1
+leave_out 1 "needs Watchtower"
+given shoal service rm proxy
+
 guide gpus-and-devices
 leave_out 1 "needs a GPU"
 run 2
@@ -163,13 +170,13 @@ leave_out 1 "ran above"
 run 1
 
 guide volume-protection
-head -c 24 /dev/urandom | base64 >backup-password.txt
+head -c 24 /dev/urandom | base64 | tee shop-password.txt >backup-password.txt
 guide_yaml | sed "s|/mnt/backups|$WORK/shop-backups|" >protected.yaml
 given DB_PASSWORD=example shoal stack deploy -c protected.yaml shop
 expect_match_within 90 'standby copy .* was taken' shoal 1 volume status shop_data
 run 2
 expect_exit 0 shoal 1 operation wait trial:shop_data
-leave_out 2 "needs a lost cluster"
+leave_out 2 "runs below, when the cluster is lost"
 
 guide volume-backups
 REPLACE="s|/mnt/backups|$WORK/backups|"
@@ -179,14 +186,14 @@ guide volume-restore
 run 1
 REPLACE="s/af42239d/$(awk 'NR == 2 { print $1 }' <<<"$OUT")/"
 run 3
-leave_out 5 "needs a lost cluster"
+leave_out 5 "needs a second lost cluster; e2e/volume/backup has these commands"
 
 guide drain
 run 2
 leave_out 6 "reboots or removes a machine"
 given shoal volume move guestbook_data h3
 
-if [ -c /dev/fuse ] && [ -c /dev/loop-control ]; then
+if can_mirror; then
     guide volume-mirrors
     REPLACE=s/20G/64M/
     given shoal service create --name app --update-monitor 1s --mount source=app_data,target=/data web:1
@@ -216,5 +223,70 @@ host_kill 2
 expect_match_within 90 no_leader shoal 1 doctor --format json
 run 1
 leave_out 1 "needs a new machine"
+
+# --- Three new machines
+
+host_kill 1
+AT=4
+given shoal init --advertise-addr "$(address 4)"
+for i in 5 6; do
+    expect_exit 0 shoal "$i" join --token "$(shoal 4 token manager -q)" --advertise-addr "$(address "$i")" "$(address 4):2377"
+    expect_within 60 node_is 4 "$i" ready
+done
+given_images
+
+guide volume-protection
+leave_out 2 "ran above"
+cp shop-password.txt backup-password.txt # the guide of backups has made another
+given DB_PASSWORD=example shoal stack deploy -c protected.yaml shop
+await
+run 1
+given shoal stack rm shop
+
+if can_mirror; then
+    guide survive
+    leave_out 1 "needs SSH"
+    REPLACE="s/192.0.2.50/$(address 50)/"
+    run 1
+    { guide_yaml && cat; } >blog.yaml <<'YAML'
+services:
+  db:
+    image: web:1
+    environment: {VERSION: "$VERSION"}
+    volumes: ["db:/db", "uploads:/uploads"]
+    ports: ["8080:80"]
+    deploy: {update_config: {monitor: 1s}, rollback_config: {monitor: 1s}}
+volumes: {db: {}, uploads: {}}
+YAML
+    given VERSION=1 shoal stack deploy -c blog.yaml blog
+    await
+
+    guide rewind
+    in_service() { shoal 4 exec "$1.1" sh -c "$2"; } # SERVICE COMMAND
+    store() { # TEXT
+        expect_within 90 in_service blog_db "busybox mkdir -p /uploads/2026/12 &&
+            echo $1 >/db/table && echo $1 >/uploads/2026/12/photo.jpg && busybox sync -f /db /uploads"
+    }
+    expect_state() { # SERVICE VERSION TEXT
+        expect_match_within 90 "^$2 $3 $3\$" in_service "$1" "echo \$VERSION \$(cat /db/table /uploads/2026/12/photo.jpg)"
+    }
+    store good
+    given VERSION=2 shoal stack deploy -c blog.yaml blog
+    point=$(api 4 GET /stacks/blog | jq -er '.Revisions[-1].PointAt')
+    REPLACE="s/14:06/$point/; s/stack rewind\|stack rollback/& --yes/"
+    store bad
+    run 1
+    expect_state blog_db 2 good
+    store bad
+    run 1
+    expect_state blog_db 1 good
+    store bad
+    run 2
+    expect_prints good cat photo.jpg
+    expect_state blog-old_db 1 good
+    expect_state blog_db 1 bad
+else
+    for page in survive rewind; do leave_out_guide $page "skipped: the kernel lacks FUSE or loop devices"; done
+fi
 guides_end
 say "the guides work, after $SECONDS s"

@@ -1,10 +1,12 @@
 #!/usr/bin/env bash
 # Runs the commands of docs/start/tutorial.md from its second section on; `./dev first-hour` has the first.
-# Only the names of machines, the ACME server and the folder of backups are replaced.
+# Only the names of machines, the floating address, the ACME server and the folder of backups are replaced.
+# shellcheck disable=SC2034 # lib_guides.sh reads GUIDE, STEPS and REPLACE
 set -eu
 cd "$(dirname "$0")"
 . ../lib_cluster.sh
 . ../lib_acme.sh
+. ../lib_guides.sh
 . ../lib_tutorial.sh
 
 need jq openssl pebble pebble-challtestsrv rsync restic apt-get
@@ -29,6 +31,13 @@ follow() { # SECTION
     expect_exit 0 host client env -C guestbook PATH="$WORK/bin:$PATH" HOME="$WORK" SHOAL_HOST="$WORK/1/run/shoal.sock" \
         bash -ex ../commands
 }
+transcript() { # SECTION: the commands whose output it shows become the steps of lib_guides.sh
+    GUIDE=$TUTORIAL/tutorial.md
+    REPLACE="s/192.0.2.50/$(address 50)/; s/^curl/& -fsS -m 10 --noproxy '*'/"
+    tutorial_blocks console "$1" | sed 's/^/    /' >transcript
+    mapfile -d '' STEPS < <(python3 "$TREE/tests/manual/examples.py" list transcript)
+}
+is_in_sync() { prints_match 'its mirror is on h., and in sync' shoal 1 volume status guestbook_data; }
 page() { host client curl -fsS -m 60 --noproxy '*' "http://$(address "$1"):8080/"; }
 secure_page() {
     host client curl -fsS -m 60 --noproxy '*' --cacert trusted.crt --connect-to "::$(address 2):" https://guestbook.example.com/
@@ -36,6 +45,7 @@ secure_page() {
 shows() { [ "$("${@:2}")" = "$1"$'\nHello from h1' ]; } # TITLE COMMAND..
 node_of_db() { rows 1 guestbook_db | cut -d ' ' -f 2; }
 
+expect_exit 0 shoal 1 address create public "$(address 50)"
 follow 2
 expect_match '^Hello from h1$'
 expect_running 1 guestbook_web 3
@@ -53,10 +63,35 @@ read -r good bad <<<"$(load_stop visitors)"
 [ "$good" -gt 0 ] && [ "$bad" = 0 ] || fail "update and rollback lost $bad requests, and answered $good"
 [ "$(rows 1 guestbook_db)" = "$database" ] || fail "the database was restarted"
 
+transcript 6
+await
+lost=$(node_of_db | tr -d h)
+host_kill "$lost"
+await
+guide_end
+ip -n "$CLUSTER-$lost" link set eth0 up
+daemon_start "$lost"
+expect_within 120 is_in_sync
+
 DRAINED=$(node_of_db)
 follow 6
 expect_within 120 shows Guestbook page 1
 [ "$(node_of_db)" != "$DRAINED" ] || fail "the database has not moved"
+
+transcript 7
+expect_within 120 is_in_sync
+minute=$(date +%M)
+is_next_minute() { [ "$(date +%M)" != "$minute" ]; }
+expect_within 120 is_next_minute
+# Each step has a shell of its own, so the variable of the first is passed on.
+before=$(as_user "${STEPS[0]}; echo \$before")
+export before
+step_done run
+await
+run 1
+await
+guide_end
+expect_within 120 shows Guestbook page 1
 
 follow 7
 expect_match '^Thank you'

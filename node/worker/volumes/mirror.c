@@ -153,7 +153,7 @@ static int exchange(struct watch *w)
 
     packet.command.images.count = 0;
     packet.is_disk_low = w->command->points.keep != 0 &&
-                         !reserve_has_room(w->dir.text, 0, &w->copy->copier->cfg.min_free);
+                         !reserve_has_room(w->dir.text, 1, &w->copy->copier->cfg.min_free);
     rc = mirror_control_send(w->control, &packet);
     for (bool is_answer = false; rc == 0 && !is_answer;) {
         rc = await_packet(w, ANSWER_MS);

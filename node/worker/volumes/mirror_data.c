@@ -30,6 +30,8 @@
 #include "runtime/volume/retired.h"
 
 #define NAME_WAIT_MS 10000
+#define BUSY_WAIT_MS 10000
+#define BUSY_POLL_MS 20
 
 /* Unlike mirror_image_open(), it also works while a process has the copy. */
 static int peek(const struct copy *c, struct mirror_image *out)
@@ -121,6 +123,17 @@ static int copy_all_out(struct copy *c, const char *inner)
     return rc < 0 ? rc : file_system_sync(to.text);
 }
 
+/* A program that another thread starts has copies of this thread's descriptors until its exec, and so keeps the mount busy. */
+static int unmount_when_free(const char *dir)
+{
+    for (int waited = 0; umount(dir) < 0; waited += BUSY_POLL_MS) {
+        if (errno != EBUSY || waited >= BUSY_WAIT_MS)
+            return -errno;
+        uv_sleep(BUSY_POLL_MS);
+    }
+    return 0;
+}
+
 /* The thread ends in another mount namespace. */
 static void run_transfer(void *arg)
 {
@@ -131,15 +144,18 @@ static void run_transfer(void *arg)
     struct path name;
     int device = file < 0 ? errmsg_system(why, -errno, "%s/image", dir.text)
                           : ext4_open_device(file, &name, why);
+    int rc;
 
     t->result = device < 0 ? device : ext4_mount(name.text, dir.text, why);
     if (t->result == 0) {
         t->result = t->run(t->copy, inner.text);
         if (t->result == 0)
             t->result = file_system_sync(dir.text);
-        (void)umount(inner.text); /* a mount point only after rounds, which confine rsync to it */
-        if (umount(dir.text) < 0 && t->result == 0)
-            t->result = errmsg_system(why, -errno, "cannot unmount its image");
+        /* It is a mount point only after rounds, which confine rsync to it. */
+        (void)unmount_when_free(inner.text);
+        rc = unmount_when_free(dir.text);
+        if (rc < 0 && t->result == 0)
+            t->result = errmsg_system(why, rc, "cannot unmount its image");
     }
     fd_close(device);
     fd_close(file);

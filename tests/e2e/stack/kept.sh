@@ -59,6 +59,9 @@ expect_exit 0 has_mounts '/data /moved'
 expect_exit 0 shoal 1 service rollback my_shop_db
 expect_exit 0 has_mounts /data
 expect_within 60 has_file 1 /data/my-shop-db-1 one
+expect_success 'cannot find out which volumes the image .*:missing' shoal 1 service update -d my_shop_db --image "$REGISTRY/followed:missing"
+expect_exit 0 has_mounts /data
+expect_exit 0 shoal 1 service rollback my_shop_db
 
 say "-- a followed tag adds one"
 write_file 1 'follow: 1s'

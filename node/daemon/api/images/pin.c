@@ -325,6 +325,21 @@ static const char *image_of(const struct task_spec *task, const struct sidecar_l
                                     : sidecars_get(sidecars, number)->container.image;
 }
 
+static bool has_image(const struct service *s, const char *image)
+{
+    struct sidecar_list sidecars;
+    bool is_found = false;
+
+    if (s->spec.task.container == NULL)
+        return false;
+    IGNORE(
+        sidecars_read(&s->spec.task, &sidecars, &(struct errmsg){ "" })); /* then there are none */
+    for (unsigned i = 0; i <= sidecars.count && !is_found; i++)
+        is_found = strcmp(image_of(&s->spec.task, &sidecars, i), image) == 0;
+    sidecars_clear(&sidecars);
+    return is_found;
+}
+
 /* Copies the next image that the service does not have so far. False: none is left. */
 static bool next_new_image(struct pin *p, const struct service *now, const struct task_spec *task,
                            char out[OBJECT_TEXT_LEN_MAX + 1])
@@ -337,7 +352,7 @@ static bool next_new_image(struct pin *p, const struct service *now, const struc
         const char *image = image_of(task, &sidecars, p->next_described), *at = strchr(image, '@');
 
         note_present(p, now, image);
-        if (at != NULL && strcmp(at + 1, p->present) != 0) {
+        if (at != NULL ? strcmp(at + 1, p->present) != 0 : now != NULL && !has_image(now, image)) {
             (void)snprintf(out, OBJECT_TEXT_LEN_MAX + 1, "%s", image);
             break;
         }

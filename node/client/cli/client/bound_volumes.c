@@ -7,6 +7,7 @@
 #include "base/sys/clock.h"
 #include "node/client/cli/client/wait.h"
 #include "node/client/cli/output/printable.h"
+#include "node/shared/object/deletion.h"
 
 #define SET_ASIDE_WAIT_NS (15 * NS_PER_S)
 
@@ -68,8 +69,7 @@ static bool may_be_claimed(const json_t *volume)
     const char *name = text_at(volume, "Name");
 
     return strspn(name, "0123456789abcdef") != ANONYMOUS_NAME_LEN &&
-           strstr(name, ".moved-") == NULL && strstr(name, ".diverged-") == NULL &&
-           strstr(name, ".removed-") == NULL && text_at(volume, "Options.device")[0] == '\0';
+           kept_name_of(name).how == KEPT_NOT && text_at(volume, "Options.device")[0] == '\0';
 }
 
 static json_t *named_volumes(const json_t *volumes)

@@ -18,6 +18,7 @@
 #include "base/time/time_text.h"
 #include "node/client/cli/client/wait.h"
 #include "node/client/cli/output/printable.h"
+#include "node/client/cli/stack_files.h"
 #include "node/client/cli/stack_steps.h"
 #include "node/client/stack/build/path_images.h"
 #include "node/client/stack/file/file.h"
@@ -232,8 +233,10 @@ static bool make_plan(struct import *m)
     as_written = read_files(m);
     roots = as_written == NULL
                 ? NULL
-                : stack_paths_decide(&(struct path_planner){
-                      .stack = as_written, .look = stack_path_look, .bytes_max = UINT64_MAX });
+                : stack_paths_decide(&(struct path_planner){ .stack = as_written,
+                                                             .look = stack_path_look,
+                                                             .bytes_max = UINT64_MAX,
+                                                             .follow = stack_path_follow });
     if (roots == NULL)
         return false;
     m->plan = import_plan_make(&(struct import_facts){ .project = m->project,
@@ -398,7 +401,7 @@ static bool start_stack(struct import *m)
 static struct import_ports ports_of(struct import *m)
 {
     return (struct import_ports){ &m->api, m->ports, text_at(m->info, "Swarm.NodeAddr"),
-                                  (mono_ns)m->settings.timeout };
+                                  (mono_ns)m->settings.timeout, /*are_tasks_here=*/false };
 }
 
 static bool prove(struct import *m)
@@ -475,6 +478,7 @@ static bool clean(struct import *m)
 static bool open_ports(struct import *m)
 {
     json_auto_t *services = stack_api_list(&m->api, "services", m->name);
+    struct import_ports ports = ports_of(m);
 
     EACH_ITEM (s, services) {
         json_t *spec = spec_at(s.value, "Spec");
@@ -484,7 +488,8 @@ static bool open_ports(struct import *m)
             (void)stack_api_update(&m->api, "services", s.value, spec);
     }
     docker_keep_stopped(m->docker, m->project);
-    if (!import_ports_await_published(ports_of(m)))
+    ports.are_tasks_here = true;
+    if (!import_ports_await_published(ports))
         return false;
     stack_say(m->name, path_of("serves again after %.1f s",
                                (double)(clock_mono() - m->stopped_at) / NS_PER_S)

@@ -3,11 +3,7 @@
 #ifndef NODE_CLIENT_CLI_STACK_STEPS_H
 #define NODE_CLIENT_CLI_STACK_STEPS_H
 
-#include "node/client/stack/compose/project.h"
 #include "node/client/stack/plan/api.h"
-
-/* Reads files of this machine, and prints warnings. Borrows `dir`. */
-struct compose_host stack_host_in(const char *dir);
 
 /* Prints the plan for `wanted`, whose images exist, and follows its deploy to the end. `a` has the
  * options of `stack deploy`, or is NULL. */

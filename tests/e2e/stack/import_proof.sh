@@ -50,7 +50,7 @@ services:
     user: "33:33"
     stop_signal: KILL
     restart: always
-    ports: ["8080:8000", "127.0.0.1:8081:8000"]
+    ports: ["8080:8000", "127.0.0.1:8081:8000", {target: 8000, published: 8082, mode: host}]
     volumes: ["www:/www", "./uploads:/tmp", "./conf:/conf", "./link.ini:/app.ini", "./serve:/serve:ro", "./key:/key:ro"]
     deploy: {update_config: {monitor: 100ms}}
 volumes: {www: {}}

@@ -36,11 +36,11 @@ static void check_paths(json_t *stack)
 {
     json_auto_t *second = json_deep_copy(stack), *again = NULL;
     json_auto_t *roots =
-        stack_paths_decide(&(struct path_planner){ stack, NULL, look, PATH_BYTES_MAX });
+        stack_paths_decide(&(struct path_planner){ stack, NULL, look, PATH_BYTES_MAX, NULL });
 
     stack_paths_apply(stack, roots);
     again = stack_paths_decide(
-        &(struct path_planner){ second, at(stack, "services"), look, PATH_BYTES_MAX });
+        &(struct path_planner){ second, at(stack, "services"), look, PATH_BYTES_MAX, NULL });
     EACH_FIELD (root, roots)
         CHECK(at(json_object_get(again, root.key), "IsNew") != NULL ||
               text_is(json_object_get(again, root.key), "Volume", text_at(root.value, "Volume")));

@@ -47,6 +47,17 @@ static struct path_facts look(const char *path, const json_t *skipped)
                                      json_object_get(skipped, "/srv/app/tree/binary") == NULL) };
 }
 
+/* ./link and ./link2 lead to ./data. */
+static json_t *follow(const char *path, const char *dir)
+{
+    const char *below = paths_below(path, "/srv/app/link");
+
+    if (below == NULL)
+        below = paths_below(path, "/srv/app/link2");
+    return below == NULL ? NULL
+                         : json_sprintf("%s/data%s%s", dir, *below == '\0' ? "" : "/", below);
+}
+
 static int read_file(void *text, const char *path, struct buf *out)
 {
     return strcmp(path, "/srv/app/a") == 0 ? buf_append(out, text, strlen(text) + 1) : -ENOENT;
@@ -70,7 +81,7 @@ static json_t *deploy(const char *text, const json_t *earlier, const char *versi
     json_auto_t *roots =
         stack == NULL ? NULL
                       : stack_paths_decide(&(struct path_planner){ stack, at(earlier, "services"),
-                                                                   look, PATH_BYTES_MAX });
+                                                                   look, PATH_BYTES_MAX, follow });
 
     EACH_FIELD (root, roots) {
         if (json_is_true(at(root.value, "Sends")))
@@ -282,6 +293,30 @@ TEST(test_a_later_deploy_keeps_the_data_and_sends_the_settings)
     check(rows, ARRAY_LEN(rows));
 }
 
+TEST(test_a_link_shares_the_volume_of_the_folder_that_it_leads_to)
+{
+    static const struct row rows[] = {
+        { "the folder is mounted too", .file = BOTH("'./link:/a'", "'./data:/b'"),
+          "/a=s_data_dir,data! /b=s_data_dir,data! " },
+        { "only the link is written", .file = BOTH("'./data:/a:ro'", "'./link:/b'"),
+          "/a=s_data_dir,data,ro! /b=s_data_dir,data! " },
+        { "a path below the link", .file = BOTH("'./link/sub:/a:ro'", "'./data:/b'"),
+          "/a=s_data_dir/sub,data,ro! /b=s_data_dir,data! " },
+        { "two links", .file = BOTH("'./link:/a'", "'./link2:/b'"),
+          "/a=s_data_dir,data! /b=s_data_dir,data! " },
+        { "a later deploy", .earlier = BOTH("'./link:/a'", "'./data:/b'"),
+          BOTH("'./link:/a'", "'./data:/b'"), "/a=s_data_dir,data /b=s_data_dir,data " },
+        { "a link alone keeps its name", .file = WEB("'./link:/a'"), "/a=s_link_dir,settings! " },
+        { "and its volume", .earlier = WEB("'./link:/db'"), BOTH("'./link/sub:/db'", "'./data:/b'"),
+          "/db=s_link_dir/sub,data /b=s_data_dir,data! " },
+        { "a setting keeps it apart",
+          .file = BOTH("'./link:/a'", "'./data:/b'") SETTING("./link: data"),
+          "/a=s_link_dir,data! /b=s_data_dir,data! " },
+    };
+
+    check(rows, ARRAY_LEN(rows));
+}
+
 TEST(test_only_a_new_stack_takes_its_reading_from_the_key)
 {
     static const struct {
@@ -312,6 +347,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_each_path_gets_a_use_at_the_first_deploy),
         cmocka_unit_test(test_a_later_deploy_keeps_the_data_and_sends_the_settings),
+        cmocka_unit_test(test_a_link_shares_the_volume_of_the_folder_that_it_leads_to),
         cmocka_unit_test(test_only_a_new_stack_takes_its_reading_from_the_key),
     };
 

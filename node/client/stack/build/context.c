@@ -28,6 +28,10 @@
 #define RULES_FILE ".dockerignore"
 #define OWN_RULES  RULES_FILE "\n" CONTEXT_DOCKERFILE "\n"
 
+#define TAR_BLOCK_LEN 512
+#define WRAPPING_LEN \
+    (3L * TAR_BLOCK_LEN) /* a short Dockerfile with its header, and the next header */
+
 /* --- The Dockerfile and the rules */
 
 static int read_dockerfile(struct context *c, const char *file, struct errmsg *f)
@@ -167,7 +171,6 @@ struct walk {
     struct archive *tar; /* NULL: only the fingerprint is wanted */
     struct errmsg *f;
     const json_t *hollow; /* NULL: a build's context is read; else a path of the project */
-    int archive_fd;       /* only for context_wrap_archive() */
     bool is_in_git;
     char path[IGNORE_PATH_MAX];
     char piece[64 * KIB]; /* of a file; the target of a link */
@@ -446,36 +449,47 @@ int context_read(const struct context *c, int tar_fd, struct fingerprint *out, s
     return read_all(&(struct walk){ .c = c, .f = f }, put_context, tar_fd, out);
 }
 
+/* --- A context that only unpacks an archive. Unlike COPY, ADD keeps the owners. */
+
+/* Writes the context's beginning into the room that was left before an archive, and its end behind that. */
+static int wrap_archive(int fd, struct errmsg *f)
+{
+    static const uint8_t end[2 * TAR_BLOCK_LEN];
+    struct walk w = { .c = &(struct context){ .dir = "a temporary file" }, .f = f };
+    const off_t len = lseek(fd, 0, SEEK_END);
+    const struct stat st = { .st_mode = S_IFREG | 0644, .st_size = len - WRAPPING_LEN };
+    uint8_t start[WRAPPING_LEN];
+    size_t used = 0;
+    int rc;
+
+    (void)crypto_generichash_init(&w.hash, NULL, 0, crypto_generichash_BYTES); /* it is not read */
+    w.tar = archive_write_new();
+    if (w.tar == NULL)
+        return unreadable(&w, -ENOMEM);
+    rc = archive_write_set_format_gnutar(w.tar) == ARCHIVE_OK &&
+                 archive_write_set_bytes_per_block(w.tar, 0) == ARCHIVE_OK &&
+                 archive_write_open_memory(w.tar, start, sizeof(start), &used) == ARCHIVE_OK
+             ? put_text(&w, CONTEXT_DOCKERFILE, "FROM scratch\nADD files.tar /\n")
+             : unwritable(&w);
+    if (rc == 0)
+        rc = put_header(&w, "files.tar", &st, "");
+    (void)archive_write_free(w.tar); /* it has no room for the contents, which exist already */
+    if (rc == 0 && (len < 0 || pwrite(fd, start, used, 0) != WRAPPING_LEN ||
+                    pwrite(fd, end, sizeof(end), len) != (ssize_t)sizeof(end)))
+        rc = errmsg_set(f, -EIO, "cannot write the context to a temporary file; is its disk full?");
+    return rc;
+}
+
 int context_read_path(const char *path, const json_t *hollow, int tar_fd, struct fingerprint *out,
                       struct errmsg *f)
 {
     struct walk w = { .c = &(struct context){ .dir = path },
                       .f = f,
                       .hollow = hollow != NULL ? hollow : json_null() };
+    int rc;
 
-    return read_all(&w, put_path, tar_fd, out);
-}
-
-/* --- A context that only unpacks an archive */
-
-static int put_unpacking(struct walk *w)
-{
-    struct stat st;
-    int rc = put_text(w, CONTEXT_DOCKERFILE, "FROM scratch\nADD files.tar /\n");
-
-    if (rc == 0)
-        rc = fstat(w->archive_fd, &st) < 0 || lseek(w->archive_fd, 0, SEEK_SET) < 0
-                 ? unreadable(w, err_errno())
-                 : put_header(w, "files.tar", &st, "");
-    return rc < 0 ? rc : put_contents(w, w->archive_fd, st.st_size);
-}
-
-int context_wrap_archive(int archive_fd, int tar_fd, struct errmsg *f)
-{
-    struct walk w = { .c = &(struct context){ .dir = "a temporary file" },
-                      .f = f,
-                      .archive_fd = archive_fd };
-    struct fingerprint unused;
-
-    return read_all(&w, put_unpacking, tar_fd, &unused);
+    if (tar_fd >= 0 && lseek(tar_fd, WRAPPING_LEN, SEEK_SET) < 0)
+        return errmsg_system(f, err_errno(), "cannot write the context to a temporary file");
+    rc = read_all(&w, put_path, tar_fd, out);
+    return rc < 0 || tar_fd < 0 ? rc : wrap_archive(tar_fd, f);
 }

@@ -42,12 +42,9 @@ NODISCARD int context_rename_bases(struct context *c, const json_t *query,
 NODISCARD int context_read(const struct context *c, int tar_fd, struct fingerprint *out,
                            struct errmsg *f);
 
-/* The same for a file or folder that a service mounts, which becomes the entry PROJECT_FILES_ENTRY. Nothing is ignored,
- * and owners are kept. The folders that the array `hollow` names below it are packed empty; it may be NULL. */
+/* The same for a file or folder that a service mounts, and an empty file `tar_fd`. The image of that context
+ * has the path as its entry PROJECT_FILES_ENTRY. Nothing is ignored, and owners are kept. The folders that the array `hollow` names below it are packed empty; it may be NULL. */
 NODISCARD int context_read_path(const char *path, const json_t *hollow, int tar_fd,
                                 struct fingerprint *out, struct errmsg *f);
-
-/* Writes a context whose image has just the contents of an archive. Unlike COPY, that keeps their owners. */
-NODISCARD int context_wrap_archive(int archive_fd, int tar_fd, struct errmsg *f);
 
 #endif /* NODE_CLIENT_STACK_BUILD_CONTEXT_H */

@@ -3,6 +3,8 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -91,19 +93,46 @@ struct path_facts stack_path_look(const char *path, const json_t *skipped)
     return l.facts;
 }
 
+json_t *stack_path_follow(const char *path, const char *dir)
+{
+    char real[PATH_MAX], real_dir[PATH_MAX];
+    const char *below = realpath(path, real) == NULL || realpath(dir, real_dir) == NULL
+                            ? NULL
+                            : paths_below(real, real_dir);
+    json_auto_t *followed =
+        below == NULL ? NULL : json_sprintf("%s%s%s", dir, *below == '\0' ? "" : "/", below);
+
+    return text_is(followed, "", path) ? NULL : json_incref(followed);
+}
+
 /* --- Sending */
+
+/* A path may be larger than the memory, in which many systems keep /tmp. */
+static FILE *open_scratch_file(void)
+{
+    struct path name = path_of("%.3000s/shoal-XXXXXX", str_or(getenv("TMPDIR"), "/var/tmp"));
+    const int fd = mkstemp(name.text);
+    FILE *file;
+
+    if (fd < 0)
+        return tmpfile();
+    (void)unlink(name.text);
+    file = fdopen(fd, "w+");
+    if (file == NULL)
+        fd_close(fd);
+    return file;
+}
 
 static bool build(struct stack_api *api, const char *source, const json_t *root, const char *name)
 {
-    FILE *files = tmpfile(), *context = tmpfile();
+    FILE *context = open_scratch_file();
     struct fingerprint packed;
     struct errmsg why;
     bool is_good = false;
 
-    if (files == NULL || context == NULL)
+    if (context == NULL)
         (void)stack_report("cannot create a temporary file: %s", strerror(errno));
-    else if (context_read_path(source, at(root, "Hollow"), fileno(files), &packed, &why) < 0 ||
-             context_wrap_archive(fileno(files), fileno(context), &why) < 0)
+    else if (context_read_path(source, at(root, "Hollow"), fileno(context), &packed, &why) < 0)
         (void)stack_report("%s", why.text);
     else if (strcmp(packed.text, strrchr(name, ':') + 1) != 0)
         (void)stack_report("%s has changed during the deploy; stop the program that writes to it, "
@@ -111,10 +140,8 @@ static bool build(struct stack_api *api, const char *source, const json_t *root,
                            text_at(root, "Path"));
     else
         is_good = build_request_quietly(api, fileno(context), name);
-    if (files != NULL)
-        (void)fclose(files); /* deletes it */
     if (context != NULL)
-        (void)fclose(context);
+        (void)fclose(context); /* deletes it */
     return is_good;
 }
 

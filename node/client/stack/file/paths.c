@@ -32,11 +32,18 @@ struct planner {
 
 const char *paths_below(const char *path, const char *dir)
 {
-    const size_t len = strlen(dir);
+    size_t len = strlen(dir);
 
-    if (strncmp(path, dir, len) != 0)
+    while (len > 0 && dir[len - 1] == '/')
+        len--;
+    if (*path == '\0' || *dir == '\0' || strncmp(path, dir, len) != 0)
         return NULL;
     return path[len] == '/' ? path + len + 1 : path[len] == '\0' ? "" : NULL;
+}
+
+bool paths_overlap(const char *a, const char *b)
+{
+    return paths_below(a, b) != NULL || paths_below(b, a) != NULL;
 }
 
 /* Returns owned: "./data" or "../data", which are the same in each checkout of the project. */
@@ -179,6 +186,121 @@ static void read_binds(struct planner *p)
         warn_of_outside(b.value);
         (void)json_object_del(p->binds, b.key);
     }
+}
+
+/* Returns owned: the absolute path that a recorded path means in this checkout. NULL: no bind shows that. */
+static json_t *source_of(const struct planner *p, const char *path)
+{
+    size_t len = strlen(p->dir);
+
+    EACH_FIELD (b, p->binds) {
+        if (text_is(b.value, "Path", path))
+            return json_string(b.key);
+    }
+    if (path[0] != '.')
+        return path[0] == '/' ? json_string(path) : NULL;
+    if (paths_below(path, ".") != NULL)
+        path = paths_below(path, ".");
+    for (; paths_below(path, "..") != NULL; path = paths_below(path, ".."))
+        while (len > 0 && p->dir[--len] != '/')
+            continue;
+    return json_sprintf("%.*s%s%s", len == 1 ? 0 : (int)len, p->dir, *path == '\0' ? "" : "/",
+                        path);
+}
+
+/* --- Symbolic links */
+
+/* Returns owned: where each bind leads that has a link in its path. A link stays a path of its own if it has a volume
+ * or a setting already, and so do the binds around it. */
+static json_t *find_links(const struct planner *p)
+{
+    json_auto_t *own = json_object();
+    json_t *links = json_object();
+
+    EACH_FIELD (b, p->in->follow == NULL ? NULL : p->binds) {
+        json_auto_t *real = p->in->follow(b.key, p->dir);
+
+        if (real == NULL)
+            continue;
+        (void)json_object_set(recorded_volume(p, b.value) != NULL ||
+                                      *setting_of(p, b.key) != '\0' ||
+                                      strcmp(setting_of(p, text_at(real, "")), "bind") == 0
+                                  ? own
+                                  : links,
+                              b.key, real);
+    }
+    EACH_FIELD (held, p->record) {
+        json_auto_t *source = at(held.value, "Volume") == NULL ? NULL : source_of(p, held.key);
+
+        if (source != NULL && json_object_size(links) > 0)
+            (void)json_object_set_new(own, text_at(source, ""),
+                                      p->in->follow(text_at(source, ""), p->dir));
+    }
+    EACH_FIELD (kept, own) {
+        EACH_FIELD (link, links) {
+            if (paths_overlap(link.key, kept.key))
+                (void)json_object_del(links, link.key);
+        }
+    }
+    return links;
+}
+
+static bool is_shared(const struct planner *p, const json_t *links, const char *link)
+{
+    const char *real = text_at(json_object_get(links, link), "");
+
+    EACH_FIELD (other, p->binds) {
+        if (strcmp(other.key, link) != 0 &&
+            paths_overlap(real, str_or(text_at(json_object_get(links, other.key), ""), other.key)))
+            return true;
+    }
+    return false;
+}
+
+/* Replaces the bind of a link by one of the path that it leads to, if another bind shows those files too. Any other link
+ * keeps its name, so that it may lead elsewhere at the next deploy. Returns the replaced links, owned. */
+static json_t *follow_links(const struct planner *p)
+{
+    json_auto_t *links = find_links(p);
+    json_t *shared = json_object();
+
+    EACH_FIELD (link, links) {
+        if (is_shared(p, links, link.key))
+            (void)json_object_set_new(shared, link.key, json_string(text_at(link.value, "")));
+    }
+    EACH_FIELD (link, shared) {
+        const char *real = text_at(link.value, "");
+        json_t *bind = json_object_get(p->binds, link.key),
+               *other = json_object_get(p->binds, real);
+
+        spec_put(bind, "Path", relative_to(p->dir, real));
+        if (other == NULL)
+            (void)json_object_set(p->binds, real, bind);
+        else if (json_is_true(at(bind, "IsWritten")))
+            spec_put(other, "IsWritten", json_true());
+        (void)json_object_del(p->binds, link.key);
+    }
+    return shared;
+}
+
+static void note_links(const struct planner *p, const json_t *links)
+{
+    EACH_FIELD (link, links) {
+        const char *root = paths_root_of(p->roots, text_at(link.value, ""));
+
+        if (root != NULL)
+            (void)json_object_set_new(spec_object(json_object_get(p->roots, root), "Links"),
+                                      link.key, json_string(text_at(link.value, "")));
+    }
+}
+
+const char *paths_followed(const json_t *roots, const char *source)
+{
+    EACH_FIELD (root, roots) {
+        if (stack_get(root.value, "Links", source) != NULL)
+            return text_at(stack_get(root.value, "Links", source), "");
+    }
+    return source;
 }
 
 /* --- The use of a root */
@@ -457,26 +579,6 @@ static void warn_of_settings_in_data(const struct planner *p, const char *source
             path, text_at(root, "Path"), path);
 }
 
-/* Returns owned: the absolute path that a recorded path means in this checkout. NULL: no bind shows that. */
-static json_t *source_of(const struct planner *p, const char *path)
-{
-    size_t len = strlen(p->dir);
-
-    EACH_FIELD (b, p->binds) {
-        if (text_is(b.value, "Path", path))
-            return json_string(b.key);
-    }
-    if (path[0] != '.')
-        return path[0] == '/' ? json_string(path) : NULL;
-    if (paths_below(path, ".") != NULL)
-        path = paths_below(path, ".");
-    for (; paths_below(path, "..") != NULL; path = paths_below(path, ".."))
-        while (len > 0 && p->dir[--len] != '/')
-            continue;
-    return json_sprintf("%.*s%s%s", len == 1 ? 0 : (int)len, p->dir, *path == '\0' ? "" : "/",
-                        path);
-}
-
 /* A volume stays a root as long as a bind shows any of its data, also if that bind is narrower or wider now. */
 static void add_recorded_roots(struct planner *p)
 {
@@ -486,8 +588,7 @@ static void add_recorded_roots(struct planner *p)
         const char *text = text_at(source, "");
 
         EACH_FIELD (b, source == NULL ? NULL : p->binds) {
-            if (bind == NULL &&
-                (paths_below(b.key, text) != NULL || paths_below(text, b.key) != NULL))
+            if (bind == NULL && paths_overlap(b.key, text))
                 bind = json_deep_copy(b.value);
         }
         if (bind == NULL || strcmp(setting_of(p, text), "bind") == 0)
@@ -512,11 +613,13 @@ static void list_hollows(const struct planner *p)
 
 json_t *stack_paths_decide(const struct path_planner *in)
 {
-    json_auto_t *record = json_object(), *binds = json_object(), *roots = json_object();
+    json_auto_t *record = json_object(), *binds = json_object(), *roots = json_object(),
+                *links = NULL;
     struct planner p = { in, text_at(in->stack, "Dir"), record, binds, roots, false };
 
     read_record(&p);
     read_binds(&p);
+    links = follow_links(&p);
     add_recorded_roots(&p);
     EACH_FIELD (b, binds) {
         if (begins_volume(&p, b.key, b.value))
@@ -528,6 +631,7 @@ json_t *stack_paths_decide(const struct path_planner *in)
         warn_of_settings_in_data(&p, b.key, b.value);
     }
     list_hollows(&p);
+    note_links(&p, links);
     return p.has_failed ? NULL : json_incref(roots);
 }
 

@@ -8,6 +8,7 @@
  *                        "Volume": unless it is read-only, "Name": of a single file in that volume,
  *                        "Sends": true if the client's files must be packed into an image,
  *                        "Hollow": [ folders below it that are roots themselves, and are packed without contents ],
+ *                        "Links": { a bind's path through a symbolic link: the path in this root that it means },
  *                        "Image": the one that the cluster has for it, if any, "Bytes", "HasFiles",
  *                        "IsNew": the cluster has no such root yet, "SeenAt": "SERVICE:TARGET" of one mount } } */
 #ifndef NODE_CLIENT_STACK_FILE_PATHS_H
@@ -38,7 +39,18 @@ struct path_planner {
                               const json_t *skipped); /* by absolute path; may be NULL */
     /* PATH_BYTES_MAX, unless the caller copies data in a way of its own. */
     uint64_t bytes_max;
+    /* Returns owned: the path below `dir` to which symbolic links lead `path`. NULL: it has none, or they lead elsewhere.
+     * The function may be NULL. */
+    json_t *(*follow)(const char *path, const char *dir);
 };
+
+/* Returns the part of `path` below `dir`, borrowed: "" if the two are equal, and NULL if it lies elsewhere. */
+const char *paths_below(const char *path, const char *dir);
+/* Returns whether two paths are equal, or one is below the other. */
+bool paths_overlap(const char *a, const char *b);
+
+/* Returns the path by which the roots know the source of a bind, borrowed. It differs only for a link. */
+const char *paths_followed(const json_t *roots, const char *source);
 
 /* Returns the roots, owned. It prints a warning for each path that stays a bind although its data would not
  * survive. NULL: the errors have been printed. */

@@ -54,7 +54,8 @@ static void mount_inner_roots(const struct rewrite *w, const json_t *bind)
     const struct slice outer = stack_mount_target(bind);
 
     EACH_FIELD (root, w->roots) {
-        const char *below = paths_below(root.key, text_at(bind, "Source"));
+        const char *below =
+            paths_below(root.key, paths_followed(w->roots, text_at(bind, "Source")));
         json_auto_t *target = NULL;
 
         if (str_is_empty(below) || at(root.value, "Volume") == NULL)
@@ -72,7 +73,7 @@ static void rewrite_container(const json_t *stack, const json_t *roots, json_t *
     char *text;
 
     EACH_ITEM (m, w.given) {
-        const char *source = text_at(m.value, "Source");
+        const char *source = paths_followed(roots, text_at(m.value, "Source"));
         const char *root = text_is(m.value, "Type", "bind") &&
                                    !text_is(stack_get(stack, "PathSettings", source), "", "bind")
                                ? paths_root_of(roots, source)

@@ -4,9 +4,6 @@
 
 #include <jansson.h>
 
-/* Returns the part of `path` below `dir`, borrowed: "" if the two are equal, and NULL if it lies elsewhere. */
-const char *paths_below(const char *path, const char *dir);
-
 /* Returns the absolute path of the root that has the files of `source`, borrowed. NULL: it stays a bind. */
 const char *paths_root_of(const json_t *roots, const char *source);
 

@@ -24,7 +24,7 @@ static json_t *list_binds(const json_t *spec)
 
 static bool gets_volume(const json_t *roots, const json_t *bind)
 {
-    const char *root = paths_root_of(roots, text_at(bind, "Source"));
+    const char *root = paths_root_of(roots, paths_followed(roots, text_at(bind, "Source")));
 
     return root != NULL && at(json_object_get(roots, root), "Volume") != NULL;
 }

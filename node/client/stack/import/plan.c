@@ -371,7 +371,7 @@ static const char *writable_since(const struct planner *p, const char *path)
 
         EACH_ITEM (m, at(c.value, "Mounts")) {
             if (json_is_true(at(m.value, "RW")) &&
-                import_paths_overlap(text_at(m.value, "Source"), path) &&
+                paths_overlap(paths_followed(p->f->roots, text_at(m.value, "Source")), path) &&
                 (*oldest == '\0' || strcmp(created, oldest) < 0))
                 oldest = created;
         }

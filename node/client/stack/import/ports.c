@@ -23,7 +23,7 @@
 #define TABLE_MAX  (256 * MIB)
 #define CONNECT_MS 1000
 
-/* Returns owned: the sockets of a container's network, as a text for each protocol. It is empty if the process
+/* Returns owned: the sockets of a container's network, as a text for each protocol, and one such as "tcp6" with only those of IPv6. It is empty if the process
  * has exited. */
 static json_t *read_sockets(const json_t *container)
 {
@@ -36,9 +36,13 @@ static json_t *read_sockets(const json_t *container)
 
         buf_init(&text, TABLE_MAX);
         if (proc_file_read(pid, path_of("net/%s", protocols[i]).text, &text) == 0) {
+            const size_t ipv4_len = text.len;
+
             /* The kernel may lack IPv6. */
             IGNORE(proc_file_read(pid, path_of("net/%s6", protocols[i]).text, &text));
             spec_put(tables, protocols[i], json_stringn((const char *)text.ptr, text.len));
+            spec_put(tables, path_of("%s6", protocols[i]).text,
+                     json_stringn((const char *)text.ptr + ipv4_len, text.len - ipv4_len));
         }
         buf_deinit(&text);
     }
@@ -54,6 +58,29 @@ static bool listens(const json_t *sockets, const json_t *port, const uint8_t *ip
 
 /* --- The project */
 
+static bool is_one_ipv6(const char *address)
+{
+    return strchr(address, ':') != NULL && strcmp(address, "::") != 0;
+}
+
+/* A program that listens only for IPv4 has answered at an IPv6 address through Docker's proxy. */
+static void note_ipv6(const json_t *sockets, const json_t *bindings, json_t *port)
+{
+    const bool has_ipv6 =
+        proc_has_listener(slice_of_str(text_at(sockets, "tcp6")), /*is_udp=*/false,
+                          (uint16_t)number_at(port, "Port"), NULL);
+
+    spec_put(port, "HasIpv6", json_boolean(has_ipv6));
+    EACH_ITEM (b, has_ipv6 ? NULL : bindings) {
+        if (is_one_ipv6(text_at(b.value, "HostIp")))
+            (void)stack_report(
+                "warning: %s listens on its port %lld only for IPv4, so it will not answer at %s; "
+                "let it listen on [::]",
+                text_at(port, "Service"), (long long)number_at(port, "Port"),
+                text_at(b.value, "HostIp"));
+    }
+}
+
 static void add_ports(const json_t *container, const char *service, json_t *list)
 {
     json_auto_t *sockets = read_sockets(container);
@@ -65,8 +92,12 @@ static void add_ports(const json_t *container, const char *service, json_t *list
             json_pack("{s:s, s:i, s:s}", "Service", service, "Port",
                       (uint16_t)leading_uint(exposed.key), "Protocol", slash ? slash + 1 : "tcp");
 
-        if (listens(sockets, port, NULL))
-            (void)json_array_append(list, port);
+        if (!listens(sockets, port, NULL))
+            continue;
+        if (text_is(port, "Protocol", "tcp"))
+            note_ipv6(sockets,
+                      json_object_get(at(container, "HostConfig.PortBindings"), exposed.key), port);
+        (void)json_array_append(list, port);
     }
 }
 
@@ -96,11 +127,10 @@ struct wait {
     bool has_explained;
 };
 
-static bool is_ingress_of(const json_t *published, const json_t *port)
+static bool leads_to(const json_t *published, const json_t *port)
 {
     return number_at(published, "TargetPort") == number_at(port, "Port") &&
-           text_is(published, "Protocol", text_at(port, "Protocol")) &&
-           !text_is(published, "PublishMode", "host");
+           text_is(published, "Protocol", text_at(port, "Protocol"));
 }
 
 /* Returns whether clients reach the port at the task's address on the ingress network, and sets `out` to that. */
@@ -110,7 +140,8 @@ static bool find_ingress_address(const json_t *service, const json_t *task, cons
     bool is_published = false;
 
     EACH_ITEM (published, at(service, "Endpoint.Ports"))
-        is_published = is_published || is_ingress_of(published.value, port);
+        is_published = is_published || (leads_to(published.value, port) &&
+                                        !text_is(published.value, "PublishMode", "host"));
     EACH_ITEM (a, is_published ? at(task, "NetworksAttachments") : NULL) {
         const char *text = text_at(json_array_get(at(a.value, "Addresses"), 0), "");
 
@@ -169,14 +200,26 @@ static bool accepts(const char *address, json_int_t port)
     return has_accepted;
 }
 
-/* A program that listens only for IPv4 has answered at an IPv6 address through Docker's proxy, so such an address
- * is not tried. */
+/* Returns the address at which a published port should answer, borrowed. NULL: none is known. */
+static const char *address_of(const struct import_ports *p, const json_t *published,
+                              const json_t *port)
+{
+    const char *given = text_at(published, "HostIP");
+    const char *address = *given == '\0' || strcmp(given, "::") == 0 ? p->address : given;
+
+    return number_at(published, "PublishedPort") == 0 ||
+                   (text_is(published, "PublishMode", "host") && !p->are_tasks_here) ||
+                   (strchr(address, ':') != NULL && !json_is_true(at(port, "HasIpv6")))
+               ? NULL
+               : address;
+}
+
 static bool answers_on_node(const struct import_ports *p, const json_t *service, const json_t *port)
 {
     EACH_ITEM (published, text_is(port, "Protocol", "tcp") ? at(service, "Endpoint.Ports") : NULL) {
-        const char *address = str_or(text_at(published.value, "HostIP"), p->address);
+        const char *address = address_of(p, published.value, port);
 
-        if (is_ingress_of(published.value, port) && strchr(address, ':') == NULL &&
+        if (leads_to(published.value, port) && address != NULL &&
             !accepts(address, number_at(published.value, "PublishedPort")))
             return false;
     }

@@ -1,25 +1,9 @@
 /* Compares the mounts of other containers with the sources of the copies, and with the paths that are sent. */
 #include "node/client/stack/import/sharing.h"
 
-#include <string.h>
-
 #include "base/err.h"
+#include "node/client/stack/file/paths.h"
 #include "node/client/stack/import/docker.h"
-
-static bool is_within(const char *path, const char *dir)
-{
-    size_t len = strlen(dir);
-
-    while (len > 0 && dir[len - 1] == '/')
-        len--;
-    return *dir == '/' && strncmp(path, dir, len) == 0 && *path == '/' &&
-           (path[len] == '\0' || path[len] == '/');
-}
-
-bool import_paths_overlap(const char *a, const char *b)
-{
-    return is_within(a, b) || is_within(b, a);
-}
 
 struct source {
     const char *path, *what;
@@ -36,10 +20,10 @@ static int check_source(const struct source *s, const json_t *other, json_t *not
     EACH_ITEM (m, at(other, "Mounts")) {
         const char *mounted = text_at(m.value, "Source");
 
-        if (!import_paths_overlap(mounted, s->path) ||
+        if (!paths_overlap(mounted, s->path) ||
             (!s->is_written && !json_is_true(at(m.value, "RW"))))
             continue;
-        if (!docker_is_running(other) || !is_within(mounted, s->path))
+        if (!docker_is_running(other) || paths_below(mounted, s->path) == NULL)
             (void)json_array_append_new(
                 notes, json_sprintf("the container %s stays with Docker, and will not see the same "
                                     "files as the stack in %s",

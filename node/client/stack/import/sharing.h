@@ -5,9 +5,6 @@
 
 #include "node/client/stack/file/stack.h"
 
-/* Returns whether two absolute paths are equal, or one is below the other. */
-bool import_paths_overlap(const char *a, const char *b);
-
 /* Refuses a running container that mounts such files. Of one that is stopped, or mounts a folder above them, it
  * appends a text to `notes`. `plan`: plan.h; `others`: docker.h.  ERR_CONFLICT */
 NODISCARD int import_check_sharing(const json_t *plan, const json_t *others, json_t *notes,

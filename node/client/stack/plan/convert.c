@@ -147,10 +147,27 @@ bool stack_convert_stop(struct stack_api *api, const json_t *writers)
     return true;
 }
 
+static void resume(struct stack_api *api, const char *name, const json_t *spec)
+{
+    if (!scale(api, name, number_at(spec, REPLICAS)))
+        (void)stack_report("%s is still stopped; start it with `shoal service scale`", name);
+}
+
 void stack_convert_resume(struct stack_api *api, const json_t *writers)
 {
+    EACH_FIELD (w, writers)
+        resume(api, w.key, w.value);
+}
+
+void stack_convert_resume_others(struct stack_api *api, const json_t *writers, const json_t *wanted)
+{
     EACH_FIELD (w, writers) {
-        if (!scale(api, w.key, number_at(w.value, REPLICAS)))
-            (void)stack_report("%s is still stopped; start it with `shoal service scale`", w.key);
+        if (stack_get(wanted, "services", w.key) != NULL)
+            continue;
+        (void)stack_report(
+            "warning: %s is not in the files, so it starts again on its binds, and no longer "
+            "shares their files with the stack; `shoal service rm %s` removes it",
+            w.key, w.key);
+        resume(api, w.key, w.value);
     }
 }

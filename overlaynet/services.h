@@ -99,6 +99,7 @@ struct overlay_backend {
     size_t target_count;
     bool ready;    /* may get new connections */
     bool starting; /* not ready, but found by its own names and by its service's other backends */
+    bool fallback; /* starting, but its service's names lead to it while no backend is ready */
     /* Neither, in a service without roles. The virtual IP and published ports never lead to a replica,
      * nor to any backend while another one is a ready primary. Names of backends ignore both. */
     bool primary, replica;

@@ -145,6 +145,13 @@ static bool means_asker(const struct choice *c, const struct name_entry *e,
     return is_own;
 }
 
+static void choose_fallbacks(struct choice *c, const struct service_group *g)
+{
+    LIST_EACH (it, &g->backends)
+        if (services_table_falls_back(c->table, CONTAINER_OF(it, struct backend, link)))
+            add(c, CONTAINER_OF(it, struct backend, link));
+}
+
 /* Tasks repeat the aliases of their service, so of the backends only standalone containers count.
  * With nothing ready the name still resolves, to a virtual IP that will lead somewhere later. */
 static void choose_services(struct choice *c, const struct name_entry *e)
@@ -170,6 +177,9 @@ static void choose_services(struct choice *c, const struct name_entry *e)
         add_address(c, vip);
     if (vip != NULL && c->count > 0 && count == 1)
         c->ttl_s = RESOLVER_TTL_VIP_S;
+    EACH_OWNER (o, c, e)
+        if (c->count == 0 && o->group != NULL && !has_vip(o->group))
+            choose_fallbacks(c, o->group);
 }
 
 static bool has_service(const struct choice *c, const struct name_entry *e)

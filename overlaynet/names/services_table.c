@@ -386,6 +386,7 @@ static void free_backend(struct backend *b)
     names_free(&b->names);
     list_remove(&b->link);
     g->net->gateway_count -= b->gateway;
+    g->ready_count -= b->ready;
     g->primary_count -= is_ready_primary(b);
     free(b);
     drop_group_if_empty(g);
@@ -396,7 +397,7 @@ static bool backend_equal(const struct backend *a, const struct backend *b)
     return a->group == b->group && id_equal(&a->node_id, &b->node_id) &&
            ip_equal(&a->ip4, &b->ip4) && ip_equal(&a->ip6, &b->ip6) && a->slot == b->slot &&
            a->ready == b->ready && a->starting == b->starting && a->gateway == b->gateway &&
-           a->primary == b->primary && a->replica == b->replica &&
+           a->fallback == b->fallback && a->primary == b->primary && a->replica == b->replica &&
            memcmp(a->mac, b->mac, OVERLAY_MAC_LEN) == 0 && names_equal(&a->names, &b->names) &&
            a->target_count == b->target_count &&
            memcmp(a->targets, b->targets, a->target_count * sizeof(*a->targets)) == 0;
@@ -418,6 +419,7 @@ static int make_backend(struct service_net *net, const struct overlay_backend *i
                            .slot = in->slot,
                            .ready = in->ready,
                            .starting = in->starting,
+                           .fallback = in->fallback,
                            .gateway = in->gateway,
                            .primary = in->primary,
                            .replica = in->replica,
@@ -440,6 +442,7 @@ static int make_backend(struct service_net *net, const struct overlay_backend *i
                        (int)in->service_name.len, (const char *)in->service_name.ptr);
     list_push_back(&b->group->backends, &b->link);
     net->gateway_count += b->gateway;
+    b->group->ready_count += b->ready;
     b->group->primary_count += is_ready_primary(b);
     *out = b;
     return 0;
@@ -508,11 +511,21 @@ uint16_t backend_target(const struct backend *b, const struct overlay_published 
     return port->target_port;
 }
 
-bool services_table_takes(const struct services_table *t, const struct backend *b)
+static bool is_in_reach(const struct services_table *t, const struct backend *b)
 {
-    return b->ready && !b->gateway &&
+    return !b->gateway &&
            (t->unreachable.count == 0 || map_get(&t->unreachable, id_slice(&b->node_id)) == NULL) &&
            (t->cut.count == 0 || map_get(&t->cut, id_slice(&b->node_id)) == NULL);
+}
+
+bool services_table_takes(const struct services_table *t, const struct backend *b)
+{
+    return b->ready && is_in_reach(t, b);
+}
+
+bool services_table_falls_back(const struct services_table *t, const struct backend *b)
+{
+    return b->fallback && b->group->ready_count == 0 && is_in_reach(t, b);
 }
 
 bool services_table_starts(const struct services_table *t, const struct backend *b)
@@ -534,6 +547,8 @@ bool services_table_prefers(const struct services_table *t, const struct backend
 {
     if (backend_is_barred(b))
         return false;
+    if (services_table_falls_back(t, b))
+        return true;
     if (!is_suspect(t, b))
         return services_table_takes(t, b);
     LIST_EACH (link, &b->group->backends) {

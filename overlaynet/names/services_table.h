@@ -47,7 +47,7 @@ struct backend {
     struct id endpoint_id, node_id;
     struct ip_addr ip4, ip6;
     uint64_t slot;
-    bool ready, starting, gateway, primary, replica;
+    bool ready, starting, fallback, gateway, primary, replica;
     uint8_t mac[OVERLAY_MAC_LEN];
     struct names names;
     size_t target_count;
@@ -59,9 +59,10 @@ struct service_group {
     struct id service_id;
     char service_name[OVERLAY_NAME_MAX]; /* as its backends have it; "" = none */
     struct list backends;                /* in the order in which they came */
-    size_t primary_count;                /* of those that are ready */
-    bool is_stated;                      /* the rest is filled */
-    char stack[OVERLAY_NAME_MAX];        /* "" = none */
+    size_t ready_count;
+    size_t primary_count;         /* of those that are ready */
+    bool is_stated;               /* the rest is filled */
+    char stack[OVERLAY_NAME_MAX]; /* "" = none */
     enum overlay_service_mode mode;
     struct ip_addr vip;
     struct overlay_published *ports;
@@ -118,6 +119,8 @@ struct service_net *services_table_net(const struct services_table *t, const str
 bool services_table_takes(const struct services_table *t, const struct backend *b);
 /* Whether it is not ready, but its peers may connect to it. */
 bool services_table_starts(const struct services_table *t, const struct backend *b);
+/* Whether it is not ready, but new connections go to it because no backend of its service is. */
+bool services_table_falls_back(const struct services_table *t, const struct backend *b);
 /* Whether its role forbids connections through the virtual IP and published ports, open ones too. */
 bool backend_is_barred(const struct backend *b);
 /* Whether load balancing chooses it: on a suspect node only if the service has no other. */

@@ -48,7 +48,7 @@ static void add_group(const struct services_table *t, const struct service_group
 
             lead.state = VIP_LEAD_GONE;
             out->has_losses = out->has_losses || (was != NULL && was->state != VIP_LEAD_GONE);
-        } else if (!services_table_takes(t, b)) {
+        } else if (!services_table_takes(t, b) && !services_table_falls_back(t, b)) {
             const struct vip_lead *was = find(before, &lead, compare_leads);
 
             if (was == NULL || was->state == VIP_LEAD_GONE)

@@ -54,7 +54,8 @@ FIELDS_STRUCT(port_target, PORT_TARGET_FIELDS);
     X(S, 16, BOOL, ANY, primary, NULL, OPTIONAL) /* its primary check passes */                 \
     X(S, 17, BOOL, ANY, replica, NULL, OPTIONAL) /* it has one that does not */                 \
     /* instead of `ready`, so that an older node leads no connection to a replica */            \
-    X(S, 18, BOOL, ANY, replica_ready, NULL, OPTIONAL)
+    X(S, 18, BOOL, ANY, replica_ready, NULL, OPTIONAL)                                          \
+    X(S, 19, BOOL, ANY, fallback, NULL, OPTIONAL) /* gets connections while no task is ready */
 FIELDS_STRUCT(endpoint, ENDPOINT_FIELDS);
 
 /* A service as seen from a network. Keyed by service id and network id. */

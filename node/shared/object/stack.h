@@ -41,7 +41,9 @@ FIELDS_STRUCT(stack_part, STACK_PART_FIELDS);
 #define STACK_SERVICE_FIELDS(X, S)                                                     \
     X(S, 1, STR, LEN(1, OBJECT_NAME_LEN_MAX), name, "Name", REQUIRED)                  \
     X(S, 2, OPT, service_spec, spec, "Spec", OPTIONAL) /* absent: it stays as it is */ \
-    X(S, 3, LIST_STR, COUNT(STACK_SERVICES_MAX), after, "After", OPTIONAL)
+    X(S, 3, LIST_STR, COUNT(STACK_SERVICES_MAX), after, "After", OPTIONAL)             \
+    /* those of `after` that only have to run, whatever their health is */             \
+    X(S, 4, LIST_STR, COUNT(STACK_SERVICES_MAX), after_start, "AfterStart", OPTIONAL)
 FIELDS_STRUCT(stack_service, STACK_SERVICE_FIELDS);
 
 #define STACK_CONTENT_FIELDS(X, S)                                                     \

@@ -52,15 +52,20 @@ void steps_include(const struct stack_step_list *steps, struct stack_step *s)
 }
 
 /* A dependency that has failed counts as over: only a rollback goes on after a failure. */
+bool step_is_awaited(const struct stack_step *s)
+{
+    return s->state == STEP_BLOCKED || s->state == STEP_WAITING ||
+           s->state == STEP_AWAITING_PROMOTION;
+}
+
 bool steps_may_start(const struct stack_step_list *steps, const struct stack_step *s)
 {
     if (s->state != STEP_BLOCKED)
         return false;
     for (size_t i = 0; i < s->after.count; i++) {
         uint64_t index = s->after.items[i];
-        enum step_state state = index < steps->count ? steps->items[index].state : STEP_SKIPPED;
 
-        if (state == STEP_BLOCKED || state == STEP_WAITING || state == STEP_AWAITING_PROMOTION)
+        if (index < steps->count && step_is_awaited(&steps->items[index]))
             return false;
     }
     return true;

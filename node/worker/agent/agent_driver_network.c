@@ -127,6 +127,7 @@ static int set_backend(struct agent_driver *d, const struct endpoint *e)
         .target_count = MIN(e->targets.count, ARRAY_LEN(targets)),
         .ready = e->ready || e->replica_ready,
         .starting = e->starting && !e->replica_ready,
+        .fallback = e->fallback,
         .primary = e->primary,
         .replica = e->replica,
         .gateway = e->gateway,

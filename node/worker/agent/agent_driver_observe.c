@@ -108,8 +108,8 @@ void agent_driver_container_found(struct agent_driver *d, const struct container
     if (!identify(info->spec, &o.task_id, &o.number))
         return;
     task = agent_driver_task(d, o.task_id.text);
-    o.awaits_health =
-        info->health == HEALTH_STARTING || (task != NULL && listen_await(d, task, o.number, info));
+    o.awaits_health = info->health == HEALTH_STARTING || info->health == HEALTH_UNHEALTHY ||
+                      (task != NULL && listen_await(d, task, o.number, info));
     if (agent_observe(d->agent, &o, clock_wall()) < 0)
         log_error("agent", "cannot take over container %s: out of memory", info->spec->id);
     pass_event(d, CONTAINER_EVENT_READINESS, info); /* checks also run while a manager is locked */

@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/time/backoff.h"
+#include "node/shared/object/labels.h"
 #include "node/worker/agent/runner_status.h"
 
 #define RETRY_FIRST_NS       (200 * NS_PER_MS)
@@ -330,6 +331,15 @@ void runner_result(struct runner *tr, const struct agent_result *r, mono_ns now,
     status_update(tr, wall);
 }
 
+/* Compose lets a container go on that has failed its check, so files rely on that for a slow start. The first attempt
+ * still ends, which makes a bad update fail early. */
+static bool may_start_slowly(const struct runner *tr, const struct runner_container *c)
+{
+    return c->awaits_health && tr->status.state <= TASK_STARTING && tr->task != NULL &&
+           tr->task->restart_count > 0 &&
+           str_map_get(&tr->task->labels, LABEL_STACK_READING) != NULL;
+}
+
 void runner_event(struct runner *tr, const struct agent_event *e, wall_ns wall)
 {
     struct runner_container *c = &tr->containers[e->container];
@@ -346,7 +356,7 @@ void runner_event(struct runner *tr, const struct agent_event *e, wall_ns wall)
         c->awaits_health = false;
         break;
     case AGENT_UNHEALTHY:
-        c->unhealthy = runner_container_runs(c) && !tr->stopping;
+        c->unhealthy = runner_container_runs(c) && !tr->stopping && !may_start_slowly(tr, c);
         if (c->unhealthy)
             status_note_last_words(tr, "health check", e->output);
         break;

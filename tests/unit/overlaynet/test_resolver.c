@@ -439,6 +439,31 @@ TEST(test_a_task_finds_itself_by_its_service_s_names_until_a_task_is_ready)
     assert_string_equal(ask("plain").first, "10.0.0.25");
 }
 
+TEST(test_a_fallback_gets_clients_only_while_no_backend_is_ready)
+{
+    struct overlay_backend b = { .network_id = services_id("blue"),
+                                 .endpoint_id = services_id("early"),
+                                 .service_id = services_id("plain"),
+                                 .ip4 = services_ip("10.0.0.24"),
+                                 .starting = true };
+    const struct map *backends;
+
+    services_add_service(&table, "blue", "plain", OVERLAY_DNSRR, NULL);
+    assert_int_equal(services_table_set_backend(&table, &b), 1);
+    assert_int_equal(ask("plain").answers, 0);
+    b.fallback = true;
+    assert_int_equal(services_table_set_backend(&table, &b), 1);
+    backends = &services_table_net(&table, &b.network_id)->backends;
+    assert_string_equal(ask("plain").first, "10.0.0.24");
+    assert_true(services_table_prefers(&table, map_get(backends, id_slice(&b.endpoint_id))));
+    services_add_backend(&table, "blue", "plain", 25, true);
+    assert_int_equal(ask("plain").answers, 1);
+    assert_string_equal(ask("plain").first, "10.0.0.25");
+    assert_false(services_table_prefers(&table, map_get(backends, id_slice(&b.endpoint_id))));
+    services_add_backend(&table, "blue", "plain", 25, false);
+    assert_string_equal(ask("plain").first, "10.0.0.24");
+}
+
 int main(void)
 {
 #define CASE(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
@@ -459,6 +484,7 @@ int main(void)
         CASE(test_a_shared_alias_leads_to_all_owners_that_have_ready_backends),
         CASE(test_the_own_stack_wins_even_while_it_has_nothing_ready),
         CASE(test_a_task_finds_itself_by_its_service_s_names_until_a_task_is_ready),
+        CASE(test_a_fallback_gets_clients_only_while_no_backend_is_ready),
     };
 
     return cmocka_run_group_tests_name("resolver", tests, NULL, NULL);

@@ -202,7 +202,8 @@ static void clone_order(const struct stack_clone *c, const json_t *stack, json_t
             json_auto_t *other = stack_clone_name(c, dependency.key);
 
             if (stack_get(clone, "services", text_at(other, "")) != NULL)
-                (void)json_object_set_new(after, text_at(other, ""), json_true());
+                (void)json_object_set_new(after, text_at(other, ""),
+                                          json_boolean(json_is_true(dependency.value)));
         }
         (void)json_object_set_new(spec_at(clone, "After"), text_at(name, ""), after);
     }

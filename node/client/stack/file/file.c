@@ -89,6 +89,16 @@ static void read_network(struct stack_reader *r, struct compose_value *v, json_t
     check_name(r, v, spec);
 }
 
+/* The managers read Shoal's own from the specs. */
+static bool has_foreign_label(const struct compose_value *volume)
+{
+    COMPOSE_EACH (label, compose_get(volume, "labels")) {
+        if (strncmp(label->key, LABEL_PREFIX, strlen(LABEL_PREFIX)) != 0)
+            return true;
+    }
+    return false;
+}
+
 static void read_volume(struct stack_reader *r, struct compose_value *v, json_t *spec)
 {
     static const struct spec_row rows[] = {
@@ -100,6 +110,10 @@ static void read_volume(struct stack_reader *r, struct compose_value *v, json_t 
     const struct compose_value *device = compose_get(options, "device");
 
     reader_rows(r, v, rows, spec);
+    if (r->survives && r->project->reading == COMPOSE_AS_COMPOSE && device == NULL &&
+        has_foreign_label(v))
+        compose_warn(r->c, compose_get(v, "labels"),
+                     "a mirrored volume does not get them, so tools must find it by its name");
     if (device != NULL &&
         strchr("/{", device->text[0]) == NULL && /* not empty, absolute or a template */
         strstr(compose_get_text(options, "o"), "bind") != NULL)
@@ -331,7 +345,11 @@ static void read_dependency(struct stack_reader *r, const struct compose_value *
     if (other != service && strcmp(main_key(other), main_key(service)) == 0)
         return; /* within one task: see add_containers() */
     name = reader_scoped(r, main_key(other));
-    (void)json_object_set_new(after, text_at(name, ""), json_true());
+    (void)json_object_set_new(
+        after, text_at(name, ""),
+        json_boolean(r->project->reading != COMPOSE_AS_COMPOSE ||
+                     strcmp(text, "service_started") != 0 ||
+                     json_is_true(json_object_get(after, text_at(name, "")))));
     json_decref(name);
 }
 

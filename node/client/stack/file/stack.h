@@ -4,7 +4,7 @@
  *
  *     { "Name": STACK,
  *       "services": { NAME: SPEC }, "networks": .., "secrets": .., "configs": ..,
- *       "After": { SERVICE: { SERVICE: true } },       each service's dependencies
+ *       "After": { SERVICE: { SERVICE: true } },       each service's dependencies; false: it only has to run
  *       "RelativeBinds": { PATH: as it was written },  only from files
  *       "Dir": of the project,                         these four only from files that are read as Compose does
  *       "PathSettings": { PATH: "data", "settings" or "bind" },

@@ -96,6 +96,8 @@ json_t *stack_revision_read(struct stack_api *api, const char *name, json_int_t 
 
         EACH_ITEM (dependency, at(s.value, "After"))
             (void)json_object_set_new(after, text_at(dependency.value, ""), json_true());
+        EACH_ITEM (dependency, at(s.value, "AfterStart"))
+            (void)json_object_set_new(after, text_at(dependency.value, ""), json_false());
         (void)json_object_set_new(spec_at(stack, "After"), service, after);
         (void)json_object_set(spec_at(stack, "services"), service, spec_at(s.value, "Spec"));
     }
@@ -134,6 +136,7 @@ static json_t *service_json(struct stack_api *api, const struct stack_plan *plan
                             const json_t *spec, const struct stack_submission *s)
 {
     const char *login = stack_api_login(api, text_at(spec, STACK_CONTAINER ".Image"));
+    json_auto_t *after_start = json_array();
     json_t *resolved = NULL, *after;
     struct json_builder b = { 0 };
 
@@ -150,10 +153,15 @@ static json_t *service_json(struct stack_api *api, const struct stack_plan *plan
             json_put_text(&b, "RegistryAuth", login + strlen(STACK_LOGIN_HEADER));
     }
     after = json_array();
-    EACH_FIELD (dependency, stack_get(plan->wanted, "After", name))
+    EACH_FIELD (dependency, stack_get(plan->wanted, "After", name)) {
         (void)json_array_append_new(after, json_string(dependency.key));
+        if (json_is_false(dependency.value))
+            (void)json_array_append_new(after_start, json_string(dependency.key));
+    }
     json_put_text(&b, "Name", name);
     json_put(&b, "After", after);
+    if (json_array_size(after_start) > 0)
+        json_put(&b, "AfterStart", json_incref(after_start));
     return json_built(&b);
 }
 

@@ -154,6 +154,20 @@ static bool is_starting(const struct derivation *d, const struct task *t)
     return t->desired_state >= TASK_RUNNING && !is_ready(d, t) && is_reachable(d, t);
 }
 
+/* Compose lets a container be reached whatever its health is, and the checks of two services may need each other.
+ * Published ports still wait, and so does a task whose owner has asked for that with a check of Shoal's. */
+static bool is_fallback(const struct derivation *d, const struct task *t, const struct id *network)
+{
+    const struct network *n;
+
+    if (t->status.state != TASK_STARTING || str_map_get(&t->labels, LABEL_STACK_READING) == NULL ||
+        t->spec.container == NULL || !is_starting(d, t) || primary_check_is_used(&t->spec) ||
+        !str_is_empty(str_map_get(&t->spec.container->labels, LABEL_READINESS_CMD)))
+        return false;
+    n = store_network(d->store, network);
+    return n != NULL && !n->spec.ingress;
+}
+
 /* "": the spec has none, or one that its node will refuse. */
 static void find_hostname(const struct derivation *d, const struct task *t,
                           char out[HOSTNAME_TEXT_MAX])
@@ -245,6 +259,7 @@ static void offer_endpoint(const struct derivation *d, const struct task *t,
                           .hostname = hostname,
                           .ready = is_ready(d, t),
                           .starting = is_starting(d, t),
+                          .fallback = is_fallback(d, t, &at->network_id),
                           .primary = t->status.primary,
                           .replica = !t->status.primary && primary_check_is_used(&t->spec),
                           .aliases = at->aliases,

@@ -152,6 +152,8 @@ static int capture_service(const struct store *s, const struct service *service,
 
     for (size_t i = 0; rc == 0 && ordered != NULL && i < ordered->after.count; i++)
         rc = str_list_append(&item->after, ordered->after.items[i]);
+    for (size_t i = 0; rc == 0 && ordered != NULL && i < ordered->after_start.count; i++)
+        rc = str_list_append(&item->after_start, ordered->after_start.items[i]);
     if (rc < 0)
         return rc;
     item->spec = calloc(1, sizeof(*item->spec));

@@ -547,7 +547,8 @@ static int start_next(struct run *r)
 
     for (size_t i = 0; i < steps->count; i++) {
         struct stack_step *s = &steps->items[i];
-        const struct service_spec *spec = steps_may_start(steps, s) ? spec_of(r, s) : NULL;
+        const struct service_spec *spec =
+            order_may_start(r->a, r->wanted, steps, s) ? spec_of(r, s) : NULL;
         const struct service *other;
 
         if (spec == NULL)

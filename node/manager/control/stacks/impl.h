@@ -70,6 +70,12 @@ NODISCARD int handover_release(struct admit *a, const struct service *holder,
 /* A service has given up one of its ports, and the leader has yet to take it back. */
 bool handover_is_pending(const struct store *s, const struct service_spec *spec);
 
+/* --- order.c */
+
+/* As steps_may_start(), but a dependency that only has to run is not always awaited until it is healthy. */
+bool order_may_start(const struct admit *a, const struct stack_content *wanted,
+                     const struct stack_step_list *steps, const struct stack_step *s);
+
 /* --- hopeless.c */
 
 /* A task of the service whose error no retry can mend, or NULL. Only tasks that were created at `since` or later

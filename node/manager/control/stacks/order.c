@@ -1,0 +1,62 @@
+/* Decides how long a service waits for a dependency that only has to run, as with Compose's `service_started`.
+ *
+ * It waits for the dependency's health at first, because many programs fail without it. But that health may need the
+ * waiting service, so the wait has an end. */
+#include <string.h>
+
+#include "node/manager/control/stacks/impl.h"
+#include "node/shared/object/image_volumes.h"
+
+#define HEAD_START_NS (10 * (int64_t)NS_PER_S)
+
+static bool only_has_to_run(const struct stack_service *s, const char *dependency)
+{
+    for (size_t i = 0; s != NULL && i < s->after_start.count; i++)
+        if (strcmp(s->after_start.items[i], dependency) == 0)
+            return true;
+    return false;
+}
+
+/* A job, an update or a service with limited restarts would fail the deploy if it came too early. */
+static bool may_fail_at_first(const struct stack_step *step, const struct service_spec *spec)
+{
+    const struct restart_policy *p = spec == NULL ? NULL : spec->task.restart;
+
+    return step->is_new && !step->is_job &&
+           (p == NULL ||
+            (p->condition != RESTART_NONE && (p->max_attempts == NULL || *p->max_attempts == 0)));
+}
+
+static bool has_had_head_start(const struct admit *a, const struct stack_content *wanted,
+                               const struct stack_step *step, const struct stack_step *dependency)
+{
+    const struct service *service =
+        dependency->state == STEP_WAITING ? service_named(a->store, dependency->name) : NULL;
+    const struct stack_service *s;
+    struct store_iter it;
+
+    if (service == NULL || !service_is_read_as_compose(&service->spec))
+        return false;
+    s = content_find(wanted, step->name);
+    if (!only_has_to_run(s, dependency->name))
+        return false;
+    STORE_EACH_OF_SERVICE (&it, a->store, &service->id, t)
+        if (t->spec_version == service->spec_version && t->status.state == TASK_STARTING &&
+            a->wall - t->status.timestamp >= HEAD_START_NS &&
+            (t->restart_count > 0 || may_fail_at_first(step, s->spec)))
+            return true;
+    return false;
+}
+
+bool order_may_start(const struct admit *a, const struct stack_content *wanted,
+                     const struct stack_step_list *steps, const struct stack_step *s)
+{
+    for (size_t i = 0; s->state == STEP_BLOCKED && i < s->after.count; i++) {
+        const uint64_t index = s->after.items[i];
+
+        if (index < steps->count && step_is_awaited(&steps->items[index]) &&
+            !has_had_head_start(a, wanted, s, &steps->items[index]))
+            return false;
+    }
+    return s->state == STEP_BLOCKED;
+}

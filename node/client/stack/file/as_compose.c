@@ -6,6 +6,7 @@
 #include "node/client/stack/file/reader.h"
 #include "node/shared/object/text/template.h"
 
+#define DIGITS   "0123456789"
 #define NETWORKS "TaskTemplate.Networks"
 
 static struct compose_value *service_named(const struct stack_reader *r, struct slice key)
@@ -91,10 +92,36 @@ static void protect_templates(json_t *variables)
     }
 }
 
-void stack_file_container_as_compose(const struct compose_value *service, json_t *container)
+/* Whether Compose takes a plain scalar for a number or a flag, and spells that in another way: 1.10, 0022, True. */
+static bool is_respelled(const char *text)
+{
+    static const char *const flags[] = { "True", "TRUE", "False", "FALSE" };
+    const char *number = text + (*text == '-' || *text == '+');
+    const size_t whole = strspn(number, DIGITS);
+    const char *end = number + whole;
+
+    for (size_t i = 0; i < ARRAY_LEN(flags); i++)
+        if (strcmp(text, flags[i]) == 0)
+            return true;
+    if (*end == '.')
+        end += 1 + strspn(end + 1, DIGITS);
+    return whole > 0 && *end == '\0' &&
+           (*text == '+' || (whole > 1 && *number == '0') ||
+            (end != number + whole && (end[-1] == '0' || end[-1] == '.')));
+}
+
+void stack_file_container_as_compose(struct stack_reader *r, const struct compose_value *service,
+                                     json_t *container)
 {
     const struct compose_value *entrypoint = compose_get(service, "entrypoint");
 
+    COMPOSE_EACH (v, compose_get(service, "environment")) {
+        if (v->is_plain && is_respelled(v->text))
+            compose_warn(
+                r->c, v,
+                "its value stays as it is written, although Compose would turn 1.10 into 1.1, "
+                "and True into true; put the value that you mean in quotes");
+    }
     protect_templates(spec_at(container, "Env"));
     /* An empty entrypoint removes the image's, so the command is the program. */
     if (entrypoint != NULL && entrypoint->kind != COMPOSE_NULL &&
@@ -176,6 +203,10 @@ static void read_volumes_from(struct stack_reader *r, const json_t *spec, struct
         reader_ignore(r, v, "it must name another service of an active profile, and no sidecar");
         return;
     }
+    if (strcmp(after_colon(v), "ro") == 0)
+        compose_warn(r->c, v,
+                     "the volumes are read-only, although Compose lets them be written; "
+                     "if the service writes to them, remove `:ro`");
     if (json_object_get(all, text_at(spec, "Name")) == NULL)
         (void)json_object_set_new(all, text_at(spec, "Name"), json_object());
     (void)json_object_set_new(json_object_get(all, text_at(spec, "Name")), text_at(source, "Name"),

@@ -187,6 +187,14 @@ static void read_security(struct stack_reader *r, struct compose_value *service,
     }
 }
 
+/* Whether the data of a secret or config begins with "#!". In Base64 that is "IyE" to "IyH". */
+static bool is_script(const json_t *defined)
+{
+    const char *data = text_at(defined, "Data");
+
+    return strncmp(data, "Iy", 2) == 0 && data[2] >= 'E' && data[2] <= 'H';
+}
+
 static void read_references(struct stack_reader *r, struct compose_value *service,
                             const struct stack_data_kind *kind, json_t *list)
 {
@@ -200,12 +208,19 @@ static void read_references(struct stack_reader *r, struct compose_value *servic
         const struct compose_value *source =
             v->kind == COMPOSE_MAP ? reader_any(r, v, "source") : v;
         const char *key = source == NULL ? "" : source->text;
-        const char *name = text_at(reader_defined(r, v, kind->collection, key), "Name");
+        const json_t *defined = reader_defined(r, v, kind->collection, key);
+        const char *name = text_at(defined, "Name");
         json_t *file =
             json_pack("{s:s, s:s, s:s, s:i}", "Name", key, "UID", "0", "GID", "0", "Mode", 0444);
 
         if (v->kind == COMPOSE_MAP)
             reader_rows(r, v, rows, file);
+        if (r->project->reading == COMPOSE_AS_COMPOSE && compose_get(v, "mode") == NULL &&
+            is_script(defined))
+            compose_warn(r->c, v,
+                         "%.100s is a script, but gets the mode 0444; to run it, add `mode: 0o555` "
+                         "beside its `source`",
+                         key);
         reader_replace(
             list, "File.Name",
             json_pack("{s:o, s:s, s:s}", "File", file, kind->id, "unknown", kind->name, name));
@@ -246,7 +261,7 @@ void stack_file_container(struct stack_reader *r, struct compose_value *service,
                               json_string(r->project->name));
     read_environment(r, service, spec_array(container, "Env"));
     if (r->project->reading == COMPOSE_AS_COMPOSE)
-        stack_file_container_as_compose(service, container);
+        stack_file_container_as_compose(r, service, container);
     check_commands(r, service, container);
     read_health_test(r, service, container);
     read_capabilities(r, reader_take(r, service, "cap_add", COMPOSE_LIST), NULL, added);

@@ -76,7 +76,8 @@ void stack_file_settings(struct stack_reader *r, struct compose_value *service, 
 /* as_compose.c, only for a project that is read as Compose does. Call the first for each service but the sidecars before
  * any is read, the second for each container, and the third after all services are read. */
 void stack_file_imply_order(struct stack_reader *r, struct compose_value *service);
-void stack_file_container_as_compose(const struct compose_value *service, json_t *container);
+void stack_file_container_as_compose(struct stack_reader *r, const struct compose_value *service,
+                                     json_t *container);
 void stack_file_relate(struct stack_reader *r);
 
 #endif /* NODE_CLIENT_STACK_FILE_READER_H */

@@ -151,7 +151,6 @@ static void attach(struct stack_reader *r, const struct compose_value *service,
 {
     static const struct spec_row rows[] = {
         { "aliases", OPTION_FIELD, "Aliases" },
-        { "driver_opts", OPTION_PAIR, "DriverOpts" },
         { NULL, OPTION_TEXT, NULL },
     };
     json_t *network = reader_defined(r, v, "networks", v->key);

@@ -10,10 +10,12 @@ import contextlib
 import functools
 import hashlib
 import json
+import math
 import os
 import random
 import re
 import resource
+import select
 import shlex
 import signal
 import subprocess
@@ -25,14 +27,26 @@ from pathlib import Path
 BUILD = Path(os.environ.get("SHOAL_BUILD", "build/ci")).resolve()
 Mutant = collections.namedtuple("Mutant", "file start end new first_line last_line")
 Test = collections.namedtuple("Test", "name program args")
+Run = collections.namedtuple("Run", "failure cpu_s")  # `failure` is one of NOTICED, or None
+NOTICED = ("assertion", "crash", "timeout")
+WALL_S_MAX = 300  # as in ctest; only a test that is blocked gets this far
+RESIDENT_MAX = 4 << 30  # not address space, of which the cluster's simulator reserves more
+LINK_S = 0.2
 
 # Comments and preprocessor lines match without the group, and so are dropped.
 TOKEN = re.compile(r'''/\*.*?\*/|//[^\n]*|^[ \t]*\#(?:\\\n|[^\n])*|
-    ("(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|\w+|->|&&|\|\||<<=?|>>=?|[-+*/%&|^<>=!]=|\S)''', re.S | re.M | re.X)
+    ("(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|\d[\w.]*|\w+|->|\+\+|--|&&|\|\||<<=?|>>=?|[-+*/%&|^<>=!]=|\S)''', re.S | re.M | re.X)
 COMPARISONS = {"==": ["!="], "!=": ["=="], "<": ["<=", ">="], "<=": ["<", ">"], ">": [">=", "<="], ">=": [">", "<"]}
+OPPOSITES = {"+=": "-=", "-=": "+=", "MIN": "MAX", "MAX": "MIN", "true": "false", "false": "true"}
+ARITHMETIC = {"+": "-", "-": "+", "/": "*"}
+ASSIGNMENTS = {"=", "+=", "-=", "*=", "/=", "|=", "&=", "^=", "<<=", ">>=", "++", "--"}
+BEFORE_STATEMENT = {*";{}):", "else"}
 ENDS_TERM = {"&&", "||", "?", ":", ",", ";", "=", "+=", "-=", "|=", "&=", "return", *"(){}[]"}
 ASSERTION = re.compile(r"D?CHECK|PLAN_REQUIRE|UNREACHABLE|static_assert")
-NOT_REMOVED = re.compile(r"return|if|for|while|switch|free|\w+_(free|deinit)")  # only a sanitizer sees a leak
+NOT_REMOVED = re.compile(r"return|if|for|while|switch|free|\w+_(free|deinit|decref)")  # only a sanitizer sees a leak
+# cmocka aborts after a failed assertion, and also after a signal that it has caught.
+FAILED_ASSERTION = re.compile(rb"error: Failure!|check failed")
+CAUGHT_SIGNAL = b"Test failed with exception"
 
 
 def mutants_of(file):
@@ -57,7 +71,43 @@ def mutants_of(file):
             i = partner.get(i + step, i + step)
         return i
 
+    def is_operand(i):
+        return words[i] in ")]" or (re.match(r"[\w']", words[i]) and words[i] not in ("return", "case", "else"))
+
+    def assignment_end(i):  # of the statement that begins at i; None: it is no assignment, or a declaration
+        while words[i] == "*":
+            i += 1
+        if words[i] == "(" and words[i + 1] == "*":
+            i = partner[i]
+        elif not words[i].isidentifier() or not is_operand(i):
+            return None
+        while words[i + 1] in ("->", ".", "["):
+            i = partner.get(i + 1, i + 2)
+        if words[i + 1] not in ASSIGNMENTS:
+            return None
+        while words[i + 1] not in ";)}":
+            i = max(i + 1, partner.get(i + 1, 0))
+        return i if words[i + 1] == ";" else None
+
+    def is_worth_changing(i):  # a number; other mutants cover `< 0` and `return 0`
+        before, after = words[i - 1], words[i + 1]
+        is_buffer_len = before == "[" and words[i - 3].isidentifier() and is_operand(i - 3)
+        is_covered = words[i] == "0" and (before in COMPARISONS or (before, after) in (("return", ";"), ("{", "}")))
+        return not is_buffer_len and not is_covered
+
+    def mutate_value(i):
+        word = words[i]
+        if word in OPPOSITES and (words[i - 1], words[i + 1]) != ("return", ";"):
+            add(i, i, OPPOSITES[word])
+        elif word in ARITHMETIC and is_operand(i - 1):
+            add(i, i, ARITHMETIC[word])
+        elif (number := re.fullmatch(r"(0x[\da-f]+|0|[1-9]\d*)([ul]*)", word, re.I)) and is_worth_changing(i):
+            add(i, i, f"{int(number[1], 0) + 1}{number[2]}")
+
     def mutate(i, returns):
+        mutate_value(i)
+        if words[i - 1] in BEFORE_STATEMENT and (last := assignment_end(i)):
+            add(i, last, "(void)0")
         word, end = words[i], partner.get(i + 1, i)
         for other in COMPARISONS.get(word, []):
             add(i, i, other)
@@ -71,7 +121,7 @@ def mutants_of(file):
             value = text[spans[i + 1][0]:spans[end][1]]
             add(i + 1, end, f"!({' '.join(value.split())})" if "bool" in returns else "-1" if value == "0" else "0")
         elif (word.isidentifier() and words[i + 1] == "(" and words[end + 1] == ";" and
-              words[i - 1] in (*";{}):", "else") and not NOT_REMOVED.fullmatch(word)):
+              words[i - 1] in BEFORE_STATEMENT and not NOT_REMOVED.fullmatch(word)):
             add(i, end, "(void)0")
 
     i = body_end = 0
@@ -90,7 +140,8 @@ def mutants_of(file):
 def describe(m):
     text = Path(m.file).read_text()
     start, old = text.rfind("\n", 0, m.start) + 1, " ".join(text[m.start:m.end].split())
-    context = f" after `{text[start:m.start].strip()[-40:]}`" if old in COMPARISONS else ""
+    is_short = old in (*COMPARISONS, *ARITHMETIC, *OPPOSITES) or old.isdigit()
+    context = f" after `{text[start:m.start].strip()[-40:]}`" if is_short else ""
     return f"{m.file}:{text.count(chr(10), 0, m.start) + 1}: `{old[:90]}` -> `{m.new[:30]}`{context}"
 
 
@@ -106,24 +157,52 @@ def pure_files():
             yield from (str(file) for file in Path(folder).glob(pattern) if file.name != "invariants.c")
 
 
-def list_tests(with_slow):
+def list_tests(wanted, with_slow):
     slow = Path("tests/gate/slow.txt")
     skipped = [] if with_slow or not slow.exists() else re.findall(r"^[^#\s]+", slow.read_text(), re.M)
     for test in json.loads(output_of("ctest", "--show-only=json-v1", "-L", "unit|scenario", cwd=BUILD))["tests"]:
         command = test.get("command", [])
         at = next((i for i, word in enumerate(command) if Path(word).parent == BUILD), None)
-        if at is not None and not any(re.fullmatch(pattern, test["name"]) for pattern in skipped):
+        is_slow = any(re.fullmatch(pattern, test["name"]) for pattern in skipped)
+        if at is not None and re.search(wanted, test["name"]) and not is_slow:
             yield Test(test["name"], Path(command[at]).name, tuple(command[at + 1:]))
+
+
+def watch(pid):
+    """Waits for the process to end, without reaping it. Returns the failure if it has to be stopped."""
+    deadline = time.monotonic() + WALL_S_MAX
+    with open(os.pidfd_open(pid)) as ended:
+        while not select.select([ended], [], [], 0.1)[0]:
+            if int(Path(f"/proc/{pid}/statm").read_text().split()[1]) * resource.getpagesize() > RESIDENT_MAX:
+                return "crash"
+            if time.monotonic() > deadline:
+                return "timeout"
+    return None
+
+
+def failure_of(status, last_output):
+    if status == 0:
+        return None
+    if status == -signal.SIGXCPU:
+        return "timeout"
+    is_assertion = status > 0 or (status == -signal.SIGABRT and FAILED_ASSERTION.search(last_output))
+    return "assertion" if is_assertion and CAUGHT_SIGNAL not in last_output else "crash"
+
+
+def cpu_limit(cpu_s):
+    return round(1 + 3 * cpu_s)
 
 
 class Lab:
     """Compiles, links and runs with the commands of the build, in the directory `work`."""
 
-    def __init__(self, work, files, tests):
-        self.work, self.files, self.tests = work, files, tests
+    def __init__(self, work, files, tests, budget_s):
+        self.work, self.files, self.tests, self.budget_s = work, files, tests, budget_s
         self.steps = json.loads(output_of("ninja", "-t", "compdb", cwd=BUILD))
         self.links = {step["output"]: step["command"] for step in self.steps}
         self.noticed = collections.Counter()  # by file and test
+        self.tried = collections.Counter()
+        self.left_out = []
 
     @functools.cache
     def step_of(self, file):
@@ -148,41 +227,52 @@ class Lab:
     def symbols(self, path):
         return {line.split()[0] for line in output_of("nm", "-Pgp", "--defined-only", BUILD / path).splitlines()}
 
+    @functools.cache
     def is_linked(self, file, test):
         own = self.step_of(file)["output"]
         library = re.search(r"CMakeFiles/(\w+)\.dir", own)[1]
         return f"lib{library}.a" in self.links[test.program] and self.symbols(own) & self.symbols(test.program)
 
-    def run(self, test, objects, cpu_s, wall_s):
-        """Links the test with these objects in front of the libraries. True: it passes within the limits."""
+    def link(self, test, objects):
+        """Returns the test's program with these objects in front of the libraries. It replaces the last one."""
         words = shlex.split(re.search(r"&& (.*) &&", self.links[test.program])[1])
         at = words.index("-o")
-        words[at + 1:at + 2] = [self.work / test.program, "-s", *objects]
+        words[at + 1:at + 2] = [self.work / "program", "-s", *objects]
         subprocess.run(words, cwd=BUILD, check=True)
+        return self.work / "program"
 
+    def run(self, program, test, cpu_s=WALL_S_MAX):
         def limit():
-            resource.setrlimit(resource.RLIMIT_CPU, (int(cpu_s), int(cpu_s)))
-            resource.setrlimit(resource.RLIMIT_DATA, (4 << 30, 4 << 30))
+            resource.setrlimit(resource.RLIMIT_CPU, (cpu_s, cpu_s + 1))
             resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
 
         env = {**os.environ, "CMOCKA_TEST_ABORT": "1", "SHOAL_SOURCE": os.getcwd(), "SHOAL_BUILD": str(BUILD)}
         env.pop("REWRITE", None)  # with it, tests write into the tree
-        child = subprocess.Popen([self.work / test.program, *test.args], cwd=self.work, env=env, preexec_fn=limit,
-                                 stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
-                                 start_new_session=True)
-        try:
-            return child.wait(wall_s) == 0
-        except subprocess.TimeoutExpired:
-            return False
-        finally:
-            with contextlib.suppress(ProcessLookupError):
+        cpu_before = sum(os.times()[2:4])
+        with subprocess.Popen(["tail", "-c", "1000"], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as tail:
+            child = subprocess.Popen([program, *test.args], cwd=self.work, env=env, preexec_fn=limit,
+                                     stdin=subprocess.DEVNULL, stdout=tail.stdin, stderr=tail.stdin,
+                                     start_new_session=True)
+            try:
+                stopped_for = watch(child.pid)
+            finally:
                 os.killpg(child.pid, signal.SIGKILL)
-            child.wait()
-            (self.work / test.program).unlink()
+                child.wait()
+            last_output = tail.communicate()[0]
+        return Run(stopped_for or failure_of(child.returncode, last_output), sum(os.times()[2:4]) - cpu_before)
+
+    def run_mutant(self, test):
+        program, limit_s = self.link(test, [self.work / "mutant.o"]), cpu_limit(self.baseline(test)["cpu_s"])
+        run = self.run(program, test, limit_s)
+        if run.failure == "timeout":  # the stored time may be that of an idle machine
+            present_s = self.run(BUILD / test.program, test).cpu_s
+            if cpu_limit(present_s) > limit_s:
+                return self.run(program, test, cpu_limit(present_s))
+        return run
 
     @functools.cache
     def baseline(self, test):
-        """The lines that the test reaches without a mutant, and its times. They are kept until its program changes."""
+        """The lines that the test reaches without a mutant, and its time. They are kept until its program changes."""
         inputs = [BUILD / test.program, *filter(os.path.isfile, test.args)]
         key = hashlib.sha256(repr(test).encode() + b"".join(Path(path).read_bytes() for path in inputs)).hexdigest()
         kept = BUILD / "mutate" / f"{test.name}.json"
@@ -195,12 +285,11 @@ class Lab:
         for file, path in zip(files, objects):
             self.original(file, "-O0", "--coverage", name=path.name)
             path.with_suffix(".gcda").unlink(missing_ok=True)
-        began, cpu_before = time.monotonic(), sum(os.times()[2:4])
-        passes = self.run(test, [*objects, "--coverage"], 300, 300)
-        known = {"key": key, "cpu_s": sum(os.times()[2:4]) - cpu_before, "wall_s": time.monotonic() - began,
-                 "lines": {file: [] for file in files}}
-        if not passes:
-            print(f"mutate: {test.name} fails or skips without a mutant, and is left out", file=sys.stderr)
+        run = self.run(self.link(test, [*objects, "--coverage"]), test)
+        known = {"key": key, "cpu_s": run.cpu_s, "lines": {file: [] for file in files}}
+        if run.failure:
+            print(f"left out: {test.name} fails or skips without a mutant ({run.failure})", flush=True)
+            self.left_out.append(test)
             return known
         for report in output_of("gcov", "--json-format", "--stdout", *objects, cwd=self.work).splitlines():
             for counted in json.loads(report)["files"]:
@@ -210,27 +299,33 @@ class Lab:
         kept.write_text(json.dumps(known))
         return known
 
-    def nearest_first(self, file):
-        def distance(test):
-            kind, folder, name = (test.name.split("/") + [""])[:3]
-            shared = [sum(word.rstrip("s") in file for word in part.split("_")) for part in (folder, name)]
-            return -self.noticed[file, test], -shared[0], kind != "unit", -shared[1], test.name
+    def likeliest_first(self, m):
+        """The tests that reach the mutant, by their chance to notice it for each second."""
+        lines = {test: self.baseline(test)["lines"][m.file] for test in self.tests if self.is_linked(m.file, test)}
+        most = max(map(len, lines.values()), default=0)
 
-        return (test for test in sorted(self.tests, key=distance) if self.is_linked(file, test))
+        def promise(test):  # a test that runs much of a file is probably about it
+            chance = ((len(lines[test]) / most) ** 4 + self.noticed[m.file, test]) / (2 + self.tried[m.file, test])
+            return chance / (LINK_S + self.baseline(test)["cpu_s"])
+
+        reaching = [test for test in lines if any(m.first_line <= line <= m.last_line for line in lines[test])]
+        return sorted(reaching, key=promise, reverse=True)
 
     def judge(self, m):
-        """Returns "noticed", "survived" or "not reached"; None if the mutant does not count."""
+        """Returns one of NOTICED, or how the mutant has escaped; None if it does not count."""
         if self.compile(m.file, m, "-O0") in (None, self.original(m.file, "-O0")):
             return None
-        verdict = "not reached"
-        for test in self.nearest_first(m.file):
-            known = self.baseline(test)
-            if not any(m.first_line <= line <= m.last_line for line in known["lines"][m.file]):
-                continue
-            if not self.run(test, [self.work / "mutant.o"], 2 + 3 * known["cpu_s"], 30 + 10 * known["wall_s"]):
+        verdict, spent_s = "not reached", 0
+        for test in self.likeliest_first(m):
+            if spent_s >= self.budget_s:
+                verdict = "survived the budget"
+                break
+            run = self.run_mutant(test)
+            self.tried[m.file, test] += 1
+            if run.failure:
                 self.noticed[m.file, test] += 1
-                return "noticed"
-            verdict = "survived"
+                return run.failure
+            verdict, spent_s = "survived", spent_s + LINK_S + run.cpu_s
         # The optimiser proves some survivors to be the same program.
         return None if self.compile(m.file, m, "-O2") == self.original(m.file, "-O2") else verdict
 
@@ -242,6 +337,9 @@ def main():
     parser.add_argument("--seed", type=int, default=1, help="seed that chooses the sample (default: 1)")
     parser.add_argument("--count", type=int, default=40, help="number of mutants (default: 40)")
     parser.add_argument("--minutes", type=float, default=10, help="start no mutant after this time (default: 10)")
+    parser.add_argument("--budget", type=float, default=math.inf, metavar="SECONDS",
+                        help="start no more tests for a mutant after this processor time (default: no limit)")
+    parser.add_argument("--tests", default="", metavar="PATTERN", help="run only the tests whose names match")
     parser.add_argument("--slow", action="store_true", help="also run the tests of tests/gate/slow.txt")
     o = parser.parse_args()
     pure, files = set(pure_files()), set()
@@ -256,19 +354,24 @@ def main():
     mutants = [m for file in sorted(files) for m in mutants_of(file)]
     random.Random(o.seed).shuffle(mutants)
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))  # so that the running test and `work` are removed
-    deadline, verdicts = time.monotonic() + 60 * o.minutes, collections.Counter()
+    verdicts = collections.Counter()
     with tempfile.TemporaryDirectory(prefix="mutate.") as work:
-        lab = Lab(Path(work), sorted(files), list(list_tests(o.slow)))
+        lab = Lab(Path(work), sorted(files), list(list_tests(o.tests, o.slow)), o.budget)
+        for test in lab.tests:
+            if any(lab.is_linked(file, test) for file in files):
+                lab.baseline(test)
+        deadline = time.monotonic() + 60 * o.minutes
         for m in mutants:
             if sum(verdicts.values()) >= o.count or time.monotonic() >= deadline:
                 break
             if verdict := lab.judge(m):
                 verdicts[verdict] += 1
-            if verdict not in (None, "noticed"):
+            if verdict not in (None, "assertion"):
                 print(f"{verdict}: {describe(m)}", flush=True)
-    total = sum(verdicts.values())
-    print(f"noticed {verdicts['noticed']} of {total} mutants (seed {o.seed}, {len(mutants)} candidates)")
-    return 0 if verdicts["noticed"] == total else 1
+    total, noticed = sum(verdicts.values()), sum(verdicts[cause] for cause in NOTICED)
+    causes = ", ".join(f"{verdicts[cause]} by {cause}" for cause in NOTICED)
+    print(f"noticed {noticed} of {total} mutants: {causes} (seed {o.seed}, {len(mutants)} candidates)")
+    return 0 if noticed == total and not lab.left_out else 1
 
 
 if __name__ == "__main__":

@@ -398,25 +398,28 @@ shoal_library(node_api DIR node/daemon/api
 shoal_library(node_release DIR node/shared/release PURE USES base)
 shoal_embed(node/shared/release/installer.c INSTALLER_FILE ${CMAKE_SOURCE_DIR}/packaging/shoal-install)
 
-shoal_library(node_options DIR node/shared/options USES base)
+shoal_library(node_options DIR node/shared/options USES base PURE_FILES args.c suggest.c)
 shoal_library(node_cli_output DIR node/client/cli/output USES base base_sys)
 shoal_library(node_cli_client DIR node/client/cli/client
   USES base base_sys base_web node_object node_remote node_options node_cli_output node_cli_spec
-  LIBS PkgConfig::CURL)
+  LIBS PkgConfig::CURL PURE_FILES json_values.c)
 shoal_library(node_cli_spec DIR node/client/cli/spec
-  USES base base_sys node_object node_https node_options node_cli_output)
+  USES base base_sys node_object node_https node_options node_cli_output
+  PURE_FILES access.c caps.c list.c mounts.c parts.c ports.c texts.c ulimit.c value.c words.c)
 shoal_library(node_stack_compose DIR node/client/stack/compose PURE USES base LIBS PkgConfig::YAML)
 shoal_library(node_stack_file DIR node/client/stack/file
-  USES base node_object node_cli_output node_cli_client node_cli_spec node_stack_compose)
+  USES base node_object node_cli_output node_cli_client node_cli_spec node_stack_compose
+  PURE_FILES as_compose.c build.c clone.c container.c file.c mounts.c paths.c paths_apply.c paths_writers.c reader.c
+             service.c settings.c stack.c)
 shoal_library(node_stack_plan DIR node/client/stack/plan
   USES base base_sys node_object node_https node_cli_output node_cli_client
-       node_stack_compose node_stack_file)
+       node_stack_compose node_stack_file PURE_FILES diff.c kept.c warnings.c)
 shoal_library(node_stack_build DIR node/client/stack/build
   USES base base_sys runtime_dockerfile node_object node_cli_client node_stack_file node_stack_plan
   LIBS PkgConfig::ARCHIVE PURE_FILES ignore.c)
 shoal_library(node_stack_import DIR node/client/stack/import
   USES base base_sys node_object node_cli_client node_stack_file node_stack_plan
-  PURE_FILES proc_text.c steps.c)
+  PURE_FILES compare.c plan.c proc_text.c sharing.c steps.c)
 shoal_library(node_setup DIR node/client/setup
   USES base base_sys base_web node_release node_remote node_cli_output node_cli_client LIBS PkgConfig::CURL
   PURE_FILES checks.c facts.c script.c setup.c)

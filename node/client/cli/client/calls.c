@@ -3,7 +3,6 @@
 #include "base/slice.h"
 #include "base/sys/clock.h"
 
-#include <sodium.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -63,51 +62,6 @@ struct url_part in_url(struct invocation *in, const char *text)
     (void)snprintf(part.text, sizeof(part.text), "%s", str_or_empty(escaped));
     free(escaped);
     return part;
-}
-
-const json_t *at(const json_t *object, const char *path)
-{
-    while (object != NULL && *path != '\0') {
-        size_t len = strcspn(path, ".");
-        char key[64];
-
-        (void)snprintf(key, sizeof(key), "%.*s", (int)len, path);
-        object = json_object_get(object, key);
-        path += len + (path[len] == '.');
-    }
-    return object;
-}
-
-const char *text_at(const json_t *object, const char *path)
-{
-    const char *text = json_string_value(at(object, path));
-
-    return str_or_empty(text);
-}
-
-bool text_is(const json_t *object, const char *path, const char *text)
-{
-    return strcmp(text_at(object, path), text) == 0;
-}
-
-json_int_t number_at(const json_t *object, const char *path)
-{
-    return json_integer_value(at(object, path));
-}
-
-json_t *base64_of(struct slice data)
-{
-    size_t len = sodium_base64_ENCODED_LEN(data.len, sodium_base64_VARIANT_ORIGINAL);
-    char *text = malloc(len);
-    json_t *json = NULL;
-
-    if (text == NULL)
-        return NULL;
-    (void)sodium_bin2base64(text, len, data.ptr, data.len, sodium_base64_VARIANT_ORIGINAL);
-    json = json_string(text);
-    sodium_memzero(text, len);
-    free(text);
-    return json;
 }
 
 json_t *pairs_of(const struct str_list *list)

@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "node/client/cli/spec/text_file.h"
 #include "node/client/cli/spec/words.h"
 #include "node/shared/object/host_access.h"
 
@@ -162,32 +161,4 @@ bool spec_seccomp_profile(const char *text, json_t *container)
     free(compact);
     json_decref(profile);
     return is_good;
-}
-
-static int read_seccomp(const char *path, json_t *container)
-{
-    enum text_encoding encoding;
-    struct buf text;
-    int rc;
-
-    buf_init(&text, TEXT_FILE_LEN_MAX);
-    rc = text_file_read(path, &text, &encoding);
-    if (rc < 0)
-        rc = spec_refuse("seccomp", path, err_text(rc));
-    else if (!spec_seccomp_profile((const char *)text.ptr, container))
-        rc = spec_refuse("seccomp", path, "must be a profile in JSON");
-    buf_deinit(&text);
-    return rc;
-}
-
-int spec_access_apply(const struct args *a, json_t *spec)
-{
-    json_t *container = spec_object(spec, CONTAINER);
-    const char *seccomp = args_text(a, "seccomp", NULL);
-
-    spec_access_fold_container(container);
-    spec_access_fold_ports(spec);
-    return seccomp == NULL || spec_seccomp_mode(seccomp, container)
-               ? 0
-               : read_seccomp(seccomp, container);
 }

@@ -19,8 +19,7 @@ bool spec_seccomp_mode(const char *word, json_t *container);
 /* False: `text` is not a JSON object. */
 bool spec_seccomp_profile(const char *text, json_t *container);
 
-/* Before and after spec_options_apply().  ERR_INVALID: the reason has been printed */
+/* Before spec_options_apply(). The two functions that fold come after it. */
 void spec_access_unfold(const struct args *a, json_t *spec);
-NODISCARD int spec_access_apply(const struct args *a, json_t *spec);
 
 #endif /* NODE_CLIENT_CLI_SPEC_ACCESS_H */

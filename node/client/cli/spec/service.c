@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/err.h"
 #include "node/client/cli/spec/access.h"
 #include "node/client/cli/spec/caps.h"
 #include "node/client/cli/spec/env.h"
@@ -10,8 +11,39 @@
 #include "node/client/cli/spec/labels.h"
 #include "node/client/cli/spec/list_labels.h"
 #include "node/client/cli/spec/sidecars.h"
+#include "node/client/cli/spec/text_file.h"
 
 #define CONTAINER "TaskTemplate.ContainerSpec"
+
+/* --- Access to the host */
+
+static int read_seccomp(const char *path, json_t *container)
+{
+    enum text_encoding encoding;
+    struct buf text;
+    int rc;
+
+    buf_init(&text, TEXT_FILE_LEN_MAX);
+    rc = text_file_read(path, &text, &encoding);
+    if (rc < 0)
+        rc = spec_refuse("seccomp", path, err_text(rc));
+    else if (!spec_seccomp_profile((const char *)text.ptr, container))
+        rc = spec_refuse("seccomp", path, "must be a profile in JSON");
+    buf_deinit(&text);
+    return rc;
+}
+
+static int set_access(const struct args *a, json_t *spec)
+{
+    json_t *container = spec_object(spec, CONTAINER);
+    const char *seccomp = args_text(a, "seccomp", NULL);
+
+    spec_access_fold_container(container);
+    spec_access_fold_ports(spec);
+    return seccomp == NULL || spec_seccomp_mode(seccomp, container)
+               ? 0
+               : read_seccomp(seccomp, container);
+}
 
 /* --- Mode */
 
@@ -104,7 +136,7 @@ static int apply(const struct args *a, const struct spec_names *names, json_t *s
     int rc = spec_options_apply(names, a, spec);
 
     if (rc == 0)
-        rc = spec_access_apply(a, spec);
+        rc = set_access(a, spec);
     if (rc == 0)
         rc = set_replicas(a, spec);
     if (rc == 0)

@@ -57,6 +57,17 @@ static void read_option(struct stack_reader *r, const struct compose_value *v, c
                      option);
 }
 
+/* Returns the text before the separator. `*rest` becomes the text after it, or NULL if there is none. */
+static const char *cut_at(char **rest, char separator)
+{
+    char *part = *rest;
+
+    *rest = part == NULL ? NULL : strchr(part, separator);
+    if (*rest != NULL)
+        *(*rest)++ = '\0';
+    return part;
+}
+
 /* "[SOURCE:]TARGET[:OPTION,..]"; a tmpfs has no source. */
 static void read_short(struct stack_reader *r, const struct compose_value *v, json_t *mount)
 {
@@ -71,11 +82,11 @@ static void read_short(struct stack_reader *r, const struct compose_value *v, js
             READER_REFUSE(r, v, "'%.100s' must have a source before the colon", v->text);
         if (strchr("./~", rest[0]) != NULL)
             spec_put(mount, "Type", json_string("bind"));
-        spec_put(mount, "Source", json_string(strsep(&rest, ":")));
+        spec_put(mount, "Source", json_string(cut_at(&rest, ':')));
     }
-    spec_put(mount, "Target", json_string(strsep(&rest, ":")));
+    spec_put(mount, "Target", json_string(cut_at(&rest, ':')));
     while (rest != NULL)
-        read_option(r, v, strsep(&rest, ","), mount);
+        read_option(r, v, cut_at(&rest, ','), mount);
 }
 
 static void resolve_source(struct stack_reader *r, const struct compose_value *v, json_t *mount)

@@ -10,6 +10,7 @@
 
 #include <ctype.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/hash.h"
 #include "node/client/stack/file/paths_impl.h"

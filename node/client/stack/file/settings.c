@@ -164,12 +164,21 @@ void stack_file_own_settings(struct stack_reader *r)
 
 /* --- Near misses */
 
+static bool has_word_survive(const char *text)
+{
+    static const char stem[] = "surviv";
+
+    while (*text != '\0' && strncasecmp(text, stem, strlen(stem)) != 0)
+        text++;
+    return *text != '\0';
+}
+
 static bool mentions_survival(const struct compose_value *v)
 {
-    bool does = strcasestr(v->text, "surviv") != NULL;
+    bool does = has_word_survive(v->text);
 
     COMPOSE_EACH (entry, v)
-        does = does || strcasestr(entry->key, "surviv") != NULL || mentions_survival(entry);
+        does = does || has_word_survive(entry->key) || mentions_survival(entry);
     return does;
 }
 

@@ -2,12 +2,10 @@
 #include "node/client/stack/file/stack.h"
 
 #include <errno.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/fields/json_builder.h"
-#include "node/client/cli/output/printable.h"
 
 const struct stack_data_kind stack_data_kinds[STACK_DATA_KINDS] = {
     { "secrets", "secret", STACK_CONTAINER ".Secrets", "SecretID", "SecretName" },
@@ -97,19 +95,4 @@ int stack_normalize(const struct fields *type, json_t *spec, struct errmsg *why)
     }
     free(object);
     return rc;
-}
-
-bool stack_report(const char *format, ...)
-{
-    char line[2048];
-    va_list args;
-
-    va_start(args, format);
-    (void)vsnprintf(line, sizeof(line), format, args);
-    va_end(args);
-    (void)fflush(stdout);
-    (void)fputs("shoal: ", stderr);
-    printable_put(line, stderr);
-    (void)fputc('\n', stderr);
-    return false;
 }

@@ -2,10 +2,10 @@
  * of them explains it. Messages show no values, which may be passwords. */
 #include "node/client/stack/import/compare.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "base/err.h"
-#include "base/sys/file.h"
 #include "base/text/parse.h"
 
 static bool has_text(const json_t *array, const json_t *text)
@@ -133,10 +133,12 @@ static bool publishes(const json_t *service, const char *target, const char *pub
     const bool is_fixed = parse_uint(published, 1, UINT16_MAX, &number);
 
     EACH_ITEM (port, at(service, "EndpointSpec.Ports")) {
-        const struct path own = path_of("%lld/%.8s", (long long)number_at(port.value, "TargetPort"),
-                                        str_or(text_at(port.value, "Protocol"), "tcp"));
+        char own[32];
 
-        if (strcmp(own.text, target) == 0 &&
+        (void)snprintf(own, sizeof(own), "%lld/%.8s",
+                       (long long)number_at(port.value, "TargetPort"),
+                       str_or(text_at(port.value, "Protocol"), "tcp"));
+        if (strcmp(own, target) == 0 &&
             (!is_fixed || number_at(port.value, "PublishedPort") == (json_int_t)number))
             return true;
     }

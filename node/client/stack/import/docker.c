@@ -35,11 +35,6 @@ json_t *docker_inspect(struct client *docker, const json_t *container)
     return get(docker, path_of("/containers/%.64s/json", text_at(container, "Id")).text);
 }
 
-bool docker_is_running(const json_t *container)
-{
-    return json_is_true(at(container, "State.Running"));
-}
-
 /* --- Reading */
 
 /* Returns borrowed from `all`, or NULL. */

@@ -24,7 +24,10 @@ json_t *docker_read_project(struct client *docker, const json_t *engine, const c
 /* Returns owned: a container's inspection as it is now. */
 json_t *docker_inspect(struct client *docker, const json_t *container);
 
-bool docker_is_running(const json_t *container);
+static inline bool docker_is_running(const json_t *container)
+{
+    return json_is_true(at(container, "State.Running"));
+}
 
 /* `order` is an array of arrays of containers: each array depends only on those before it. The first function
  * stops them from the last array to the first. The second starts all that it can. */

@@ -5,17 +5,17 @@
  *   - The files must describe what runs. Otherwise the stack would start with other data or passwords. */
 #include "node/client/stack/import/plan.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
-#include "base/sys/file.h"
 #include "base/text/parse.h"
 #include "node/client/stack/file/paths.h"
 #include "node/client/stack/import/compare.h"
 #include "node/client/stack/import/docker.h"
 #include "node/client/stack/import/sharing.h"
-#include "node/client/stack/plan/plan.h"
+#include "node/client/stack/plan/kept.h"
 #include "node/shared/object/host_access.h"
 #include "node/shared/object/image_volumes.h"
 #include "node/shared/object/sidecar.h"
@@ -101,6 +101,14 @@ static void tie_to_node(const struct planner *p, const char *key, const char *re
              "deploy.placement.constraints",
              json_pack("[o]", json_sprintf("node.hostname==%s", p->f->node)));
     note(p, json_sprintf("%s stays on %s, because %s", name, p->f->node, reason));
+}
+
+static void tie_for_mount(const struct planner *p, const char *key, const char *source)
+{
+    char reason[1024];
+
+    (void)snprintf(reason, sizeof(reason), "it mounts %.1000s", source);
+    tie_to_node(p, key, reason);
 }
 
 /* `mount` is the spec's, and `from` its directory on this machine. */
@@ -350,7 +358,7 @@ static int plan_volume(const struct planner *p, const char *service, const json_
         leave_in_place(p, wanted, text_at(has, "Source"));
         if (strstr(text_at(options, "o"), "bind") != NULL ||
             strncmp(text_at(options, "device"), "/dev/", 5) == 0)
-            tie_to_node(p, service, path_of("it mounts %.1000s", text_at(options, "device")).text);
+            tie_for_mount(p, service, text_at(options, "device"));
         return 0;
     }
     if (image_volumes_is_name(name) && stack_get(p->moved, "DeclaredVolumes", name) == NULL)
@@ -424,7 +432,7 @@ static void plan_remaining_binds(const struct planner *p, const char *service, c
             continue;
         leave_in_place(p, m.value, source);
         if (!host_access_is_system_path(source))
-            tie_to_node(p, service, path_of("it mounts %.1000s", source).text);
+            tie_for_mount(p, service, source);
     }
 }
 

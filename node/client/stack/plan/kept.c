@@ -135,18 +135,19 @@ void stack_share_volumes(const json_t *source, bool is_read_only, json_t *spec)
 /* --- The volumes of images */
 
 /* For an image of several platforms, the answer has the volumes only if the question has the digest. */
-static json_t *look_up(struct stack_api *api, const char *image)
+static json_t *look_up(const struct stack_cluster *cluster, const char *image)
 {
-    json_auto_t *answer = stack_api_describe(api, image), *pinned = NULL;
+    json_auto_t *answer = cluster->describe(cluster->api, image), *pinned = NULL;
 
     if (answer == NULL || at(answer, "Volumes") != NULL || strchr(image, '@') != NULL)
         return json_incref(spec_at(answer, "Volumes"));
     pinned = json_sprintf("%s@%s", image, text_at(answer, "Descriptor.digest"));
-    return pinned == NULL ? NULL : look_up(api, text_at(pinned, ""));
+    return pinned == NULL ? NULL : look_up(cluster, text_at(pinned, ""));
 }
 
-json_t *stack_look_up_volumes(struct stack_api *api, const struct stack_plan *plan,
-                              const json_t *spec)
+/* Returns owned: `declared`, from the stack's "ImageVolumes" or else from the cluster. */
+static json_t *look_up_volumes(const struct stack_cluster *cluster, const struct stack_plan *plan,
+                               const json_t *spec)
 {
     json_auto_t *containers = is_read_as_compose(spec) ? containers_of(spec) : NULL;
     json_t *declared = json_array();
@@ -154,10 +155,10 @@ json_t *stack_look_up_volumes(struct stack_api *api, const struct stack_plan *pl
     EACH_FIELD (c, containers) {
         json_t *paths = json_incref(stack_get(plan->wanted, "ImageVolumes", c.key));
 
-        if (paths == NULL && api != NULL)
-            paths = look_up(api, text_at(c.value, "Image"));
+        if (paths == NULL && cluster != NULL)
+            paths = look_up(cluster, text_at(c.value, "Image"));
         /* A diff builds nothing, and says so. */
-        if (paths == NULL && api != NULL && stack_get(plan->wanted, "Builds", c.key) == NULL)
+        if (paths == NULL && cluster != NULL && stack_get(plan->wanted, "Builds", c.key) == NULL)
             (void)stack_report(
                 "warning: %s: cannot find out which volumes the image %s declares, so "
                 "a new one would not be kept; deploy again when the image can be read",
@@ -309,4 +310,42 @@ bool stack_keep_volumes(struct stack_plan *plan, json_t *spec, const json_t *dec
         str_list_clear(&paths[--count]);
     str_list_clear(&taken);
     return rc == 0 || stack_report("%s: %s", text_at(spec, "Name"), why.text);
+}
+
+/* --- All of it */
+
+bool stack_complete(const struct stack_cluster *cluster, struct stack_plan *plan, const char *name,
+                    json_t *done)
+{
+    json_t *spec = stack_get(plan->wanted, "services", name),
+           *held = stack_get(plan->current, "services", name);
+    json_auto_t *declared = NULL;
+
+    if (json_object_get(done, name) != NULL)
+        return true;
+    if (json_object_set_new(done, name, json_true()) < 0)
+        return stack_report("out of memory");
+    EACH_FIELD (source, stack_get(plan->wanted, "VolumesFrom", name)) {
+        if (!stack_complete(cluster, plan, source.key, done))
+            return false;
+        stack_share_volumes(stack_get(plan->wanted, "services", source.key),
+                            json_is_true(source.value), spec);
+    }
+    if (held != NULL && cluster != NULL)
+        cluster->carry_over(cluster->api, held, spec);
+    stack_keep_names(plan, spec);
+    declared = look_up_volumes(cluster, plan, spec);
+    return stack_keep_volumes(plan, spec, declared);
+}
+
+bool stack_plan_complete_new(json_t *wanted)
+{
+    json_auto_t *done = json_object(), *notes = json_array();
+    struct stack_plan plan = { .wanted = wanted, .notes = notes };
+
+    EACH_FIELD (s, at(wanted, "services")) {
+        if (!stack_complete(NULL, &plan, s.key, done))
+            return false;
+    }
+    return true;
 }

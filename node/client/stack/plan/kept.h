@@ -5,7 +5,7 @@
 
 #include "node/client/stack/plan/plan.h"
 
-/* These change `spec`, a service of plan->wanted, only if it is read as Compose does. The first three are pure. */
+/* These change `spec`, a service of plan->wanted, only if it is read as Compose does. */
 
 void stack_keep_names(const struct stack_plan *plan, json_t *spec);
 
@@ -16,8 +16,20 @@ void stack_share_volumes(const json_t *source, bool is_read_only, json_t *spec);
  * unknown. Adds to plan->notes. False: the error has been printed. */
 bool stack_keep_volumes(struct stack_plan *plan, json_t *spec, const json_t *declared);
 
-/* Asks the cluster for `declared`, unless the stack has "ImageVolumes" for it or `api` is NULL. Returns owned. */
-json_t *stack_look_up_volumes(struct stack_api *api, const struct stack_plan *plan,
-                              const json_t *spec);
+/* The steps that make requests. */
+struct stack_cluster {
+    struct stack_api *api;
+    json_t *(*describe)(struct stack_api *api, const char *image);
+    void (*carry_over)(struct stack_api *api, json_t *held, json_t *spec);
+};
+
+/* Does all of the above for a service, and first for those whose volumes it uses. `done` has the names of the
+ * services that are complete. `cluster` may be NULL. False: the reason has been printed. */
+bool stack_complete(const struct stack_cluster *cluster, struct stack_plan *plan, const char *name,
+                    json_t *done);
+
+/* Gives a new stack the names and volumes that stack_plan_make() would, as far as its "ImageVolumes" tell. It makes
+ * no request. False: the reason has been printed. */
+bool stack_plan_complete_new(json_t *wanted);
 
 #endif /* NODE_CLIENT_STACK_PLAN_KEPT_H */

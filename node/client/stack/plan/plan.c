@@ -271,43 +271,6 @@ static void carry_over(struct stack_api *api, json_t *held, json_t *spec)
     json_decref(held_sidecars);
 }
 
-/* Adds what depends on the cluster to a service, and first to those whose volumes it uses. `done` has the names of
- * the services that are complete. */
-static bool complete(struct stack_api *api, struct stack_plan *plan, const char *name, json_t *done)
-{
-    json_t *spec = stack_get(plan->wanted, "services", name),
-           *held = stack_get(plan->current, "services", name);
-    json_auto_t *declared = NULL;
-
-    if (json_object_get(done, name) != NULL)
-        return true;
-    if (json_object_set_new(done, name, json_true()) < 0)
-        return stack_report("out of memory");
-    EACH_FIELD (source, stack_get(plan->wanted, "VolumesFrom", name)) {
-        if (!complete(api, plan, source.key, done))
-            return false;
-        stack_share_volumes(stack_get(plan->wanted, "services", source.key),
-                            json_is_true(source.value), spec);
-    }
-    if (held != NULL)
-        carry_over(api, held, spec);
-    stack_keep_names(plan, spec);
-    declared = stack_look_up_volumes(api, plan, spec);
-    return stack_keep_volumes(plan, spec, declared);
-}
-
-bool stack_plan_complete_new(json_t *wanted)
-{
-    json_auto_t *done = json_object(), *notes = json_array();
-    struct stack_plan plan = { .wanted = wanted, .notes = notes };
-
-    EACH_FIELD (s, at(wanted, "services")) {
-        if (!complete(NULL, &plan, s.key, done))
-            return false;
-    }
-    return true;
-}
-
 static bool plan_service(struct stack_api *api, struct stack_plan *plan, const char *name,
                          json_t *spec)
 {
@@ -342,6 +305,7 @@ static void warn_of_mounts(const struct stack_plan *plan)
 
 bool stack_plan_make(struct stack_api *api, struct stack_plan *plan)
 {
+    const struct stack_cluster cluster = { api, stack_api_describe, carry_over };
     json_auto_t *done = json_object();
     bool is_good;
 
@@ -355,8 +319,8 @@ bool stack_plan_make(struct stack_api *api, struct stack_plan *plan)
         is_good = choose_versions(api, plan, &stack_data_kinds[i]) &&
                   plan_objects(api, plan, stack_data_kinds[i].collection);
     EACH_FIELD (s, at(plan->wanted, "services"))
-        is_good =
-            is_good && complete(api, plan, s.key, done) && plan_service(api, plan, s.key, s.value);
+        is_good = is_good && stack_complete(&cluster, plan, s.key, done) &&
+                  plan_service(api, plan, s.key, s.value);
     EACH_FIELD (s, at(plan->current, "services")) {
         if (stack_get(plan->wanted, "services", s.key) != NULL)
             continue;

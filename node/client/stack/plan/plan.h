@@ -19,10 +19,6 @@ struct stack_plan {
 bool stack_plan_make(struct stack_api *api, struct stack_plan *plan);
 void stack_plan_deinit(struct stack_plan *plan);
 
-/* Gives a new stack the names and volumes that stack_plan_make() would, as far as its "ImageVolumes" tell. It makes
- * no request. False: the reason has been printed. */
-bool stack_plan_complete_new(json_t *wanted);
-
 bool stack_plan_is_empty(const struct stack_plan *plan);
 void stack_plan_print(const struct stack_plan *plan);
 

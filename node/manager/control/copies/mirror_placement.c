@@ -116,6 +116,8 @@ const struct node *mirror_choose_node(struct plan *p, const struct group *g, con
     if (best != NULL)
         return best;
     errmsg_set(why, 0, "the cluster has no other node");
+    if (g->count == 0) /* memory has run out, and the plan is void */
+        return NULL;
     STORE_EACH (&it, p->store, OBJECT_NODE, struct node, stored) {
         const struct node *n = plan_get_node(p, &stored->id);
         struct rank rank;

@@ -1,0 +1,664 @@
+/* Single steps of the managers for a mirrored volume: requests, phases, rewinds, and the place of the mirror. */
+#include "node/manager/control/copies/mirror.h"
+#include "tests/unit/node_control/support_sketch.h"
+
+#define SIZE   "67108864"
+#define LARGER "134217728"
+
+/* v1 is mounted on h1, and in sync on h2. */
+#define MIRRORED                                                                     \
+    "z1 h1.since=-1h h2 v1.made_at=-1h v1.mirror.size=" SIZE " .is_mounted"          \
+    " .compared_at=-1h v1.set.epoch=1 .version=1 .size=" SIZE " .is_in_sync"         \
+    " v1.set.holder.id=x1 .node_id=h1 .key=1 v1.set.mirror.id=x2 .node_id=h2 .key=2" \
+    " v1.of_holder.is_connected .has_checksums .room=" SIZE                          \
+    " v1.of_mirror.is_connected .is_whole .has_checksums .room=" SIZE " .size=" SIZE " "
+
+#define ALONE       " v1.set.is_in_sync= v1.alone_since=-1m "
+#define UNFIT       " v1.unfit_since=-1s "
+#define IN_DOUBT    " v1.of_mirror.is_in_doubt "
+#define UNMADE      " v1.set.holder.key= "
+#define PLAIN       " v1.mirror= "
+#define IN_USE      " s1" MOUNTS(s1, 0, v1) "t1" CLAIMS(t1, v1)
+#define UNMOUNTED   " v1.mirror.phase=unmounting .is_mounted= "
+#define UNMOUNTS    " v1.mirror.phase=unmounting "
+#define HOLDER_ROOM " v1.mirror.size=" LARGER " v1.of_holder.room=" LARGER " "
+#define ROOM        HOLDER_ROOM " v1.of_mirror.room=" LARGER " "
+#define GROWN       " v1.set.size=" LARGER " .version=2 "
+#define RESTORED    BACKUPS JOB " v1.job.step=fetching "
+
+static struct volume *volume(struct plan *p)
+{
+    return plan_edit_volume(p, &sketch_get(p, "v1")->id);
+}
+
+/* --- Phases */
+
+static void reconcile(struct plan *p)
+{
+    mirror_reconcile(p, (struct id[]){ sketch_id("v1") });
+}
+
+TEST(test_a_pass_takes_the_next_step_and_no_other)
+{
+    static const struct sketch_case cases[] = {
+        { "at rest", "", "" },
+        { "a comparison is due after a week", "v1.compared_at=-168h", "v1.is_comparing" },
+        { "not before", "v1.compared_at=-167h59m59s .is_comparing", "v1.is_comparing=" },
+        { "a user asks for one", "v1.is_verifying", "v1.is_comparing" },
+        { "the holder is alone from now", "v1.set.is_in_sync=", "v1.alone_since=+0s" },
+        { "and stays so", ALONE, "" },
+        { "until the mirror is back", "v1.alone_since=-1m", "v1.alone_since=" },
+        { "the mirror's addresses", "h2.link_addrs.0=a v1.addresses.0=b .1=c",
+          "v1.addresses= v1.addresses.0=a" },
+
+        { "growth needs the holder's room", "v1.mirror.size=" LARGER " v1.of_mirror.room=" LARGER,
+          "" },
+        { "and the mirror's", HOLDER_ROOM, "" },
+        { "also of one that catches up", HOLDER_ROOM ALONE, "" },
+        { "growth is announced", ROOM, GROWN "v1.growth=announced" },
+        { "the file system waits for the mirror", ROOM GROWN "v1.growth=announced", "" },
+        { "which knows the size", ROOM GROWN "v1.growth=announced v1.of_mirror.size=" LARGER,
+          "v1.growth=resizing" },
+        { "or is not connected", ROOM "v1.of_holder.is_connected=", GROWN "v1.growth=resizing" },
+        { "an old process must unmount", ROOM "v1.of_holder.has_checksums=", UNMOUNTS },
+        { "and grows in a new epoch", ROOM UNMOUNTED "v1.of_holder.has_checksums=",
+          GROWN "v1.set.epoch=2 .is_in_sync= v1.mirror.phase=on .alone_since=+0s" },
+        { "a remount", "v1.growth=remounting", UNMOUNTS },
+        { "that has failed is not repeated", "v1.growth=remounting .failure=no", "" },
+        { "the next mount grows", UNMOUNTED "v1.growth=remounting", "v1.growth=resizing" },
+
+        { "a check unmounts", "v1.fsck_due=1", UNMOUNTS },
+        { "after the tasks", IN_USE "v1.fsck_due=1", "v1.mirror.phase=stopping" },
+        { "not in doubt", IN_DOUBT "v1.fsck_due=1", "" },
+        { "nor during a restore", RESTORED "v1.fsck_due=1", "" },
+        { "a shutdown unmounts", "h1.is_departing", UNMOUNTS },
+        { "and nothing follows", "h1.is_departing" UNMOUNTED, "" },
+        { "the reason has gone", UNMOUNTS, "v1.mirror.phase=on" },
+        { "the end waits for the unmount", UNMOUNTS "v1.mirror.size=0", "" },
+        { "and then extracts", UNMOUNTED "v1.mirror.size=0",
+          "v1.mirror.phase=extracting .alone_since=+0s v1.set.epoch=2 .version=2 .is_in_sync=" },
+        { "the holder ends a precopy", UNMADE "v1.is_precopying", "" },
+        { "a first image is filled, also in doubt", UNMADE IN_DOUBT "v1.mirror.phase=stopping",
+          "v1.mirror.phase=filling" },
+        { "an old manager drops a check", OLD_MANAGER "v1.fsck_due=1", "v1.fsck_due=0" },
+        { "a growth", OLD_MANAGER "v1.growth=resizing", "v1.growth=none" },
+        { "and a precopy", OLD_MANAGER "v1.is_precopying", "v1.is_precopying=" },
+        { "and synchronous writes", OLD_MANAGER "v1.mirror.syncs_writes", "v1.cannot_sync_writes" },
+
+        { "the former mirror stays", ALONE "v1.mirror.former.id=x5 .node_id=h3 h3", "" },
+        { "another holder ends the mirror", "v1.node_id=h2 .made_at=",
+          PLAIN "v1.mirror.phase=off .failure='its data was abandoned or replaced'" },
+    };
+
+    check_effects(MIRRORED, cases, reconcile);
+}
+
+/* --- Requests */
+
+static struct mirror_request request;
+
+static void ask(struct plan *p)
+{
+    const struct node *on = request.node == NULL ? NULL : object_node(sketch_get(p, request.node));
+    struct errmsg why = { "" };
+
+    if (mirror_request(p, object_volume(sketch_get(p, "v1")), on, &request, &why) < 0)
+        say("%.24s", why.text);
+}
+
+#define REFUSES(change, text, ...)                                        \
+    {                                                                     \
+        { __VA_ARGS__ }, { #__VA_ARGS__ " " change, change, text }, false \
+    }
+#define DOES(change, effect, ...)                                          \
+    {                                                                      \
+        { __VA_ARGS__ }, { #__VA_ARGS__ " " change, change, effect }, true \
+    }
+#define BLOCKED ALONE "v1.needs_both"
+#define BUSY    "it is being moved, resto"
+#define DOUBTED "the cluster was restored"
+
+TEST(test_a_request_is_refused_with_its_reason_or_has_its_effect)
+{
+    static char h1[] = "h1", h2[] = "h2", h3[] = "h3";
+    static const struct {
+        struct mirror_request request;
+        struct sketch_case c;
+        bool is_taken;
+    } rows[] = {
+        DOES("", "", .size = 64 * MIB - MIRROR_EXTENT_LEN + 1),
+        REFUSES("", "it cannot shrink; use --", .size = 64 * MIB - MIRROR_EXTENT_LEN),
+        REFUSES("", "the size must be between", .size = MIRROR_SIZE_MIN - 1),
+        REFUSES("", "the size must be between", .size = MIRROR_SIZE_MAX + 1),
+        DOES("", "v1.mirror.size=8796093022208", .size = MIRROR_SIZE_MAX),
+        REFUSES(PLAIN "v1.size=33554432", "give --size, with room t", .size = MIRROR_SIZE_MIN),
+        REFUSES("v1.state=missing", "this request needs the v", .min_copies = 1),
+        REFUSES(MOVE, BUSY, .min_copies = 1),
+        REFUSES(RESTORED, BUSY, .min_copies = 1),
+        REFUSES("v1.mirror.size=0", BUSY, .min_copies = 1),
+        REFUSES(IN_DOUBT, DOUBTED, .min_copies = 1),
+        DOES("", "", .min_copies = 1),
+        DOES("", "v1.set.needs_both .version=2", .min_copies = 2),
+        DOES("v1.needs_both", "v1.set.needs_both= .version=2", .min_copies = 1),
+        DOES("v1.needs_both", "v1.mirror.syncs_writes", .writes = WRITES_SYNC),
+        DOES("v1.mirror.syncs_writes", "v1.mirror.syncs_writes=", .writes = WRITES_ASYNC),
+        DOES("v1.mirror.syncs_writes h2.plugins=", "", .min_copies = 1),
+        REFUSES("h2.plugins=", "node h2 needs version 0.", .writes = WRITES_SYNC),
+        REFUSES("", "h1 holds it; choose anot", .node = h1),
+        DOES("", "", .node = h2),
+        REFUSES("h3 v1.of_holder.error=a", "its holder has a fault, ", .node = h3),
+        REFUSES("h3 v1.of_holder.error=a .is_behind", "its holder has a fault, ", .node = h3),
+        REFUSES("h3 v1.of_holder.error=a .went_back", "its holder has a fault, ", .node = h3),
+
+#define NEW_MIRROR \
+    " v1.set.mirror.id=* .node_id=h3 .key= v1.set.version=2 .is_in_sync= v1.of_mirror= "
+#define OLD_HOLDER(how) "h3 v1.of_holder.error=a .generation=7 ." how " "
+#define ACCEPTED        NEW_MIRROR "v1.of_holder.error= .generation=0 .went_back= .is_behind="
+        DOES("h3 v1.mirror.obstacle=a .is_hindered .remaining=1" UNFIT,
+             NEW_MIRROR "v1.mirror.former.id=x2 .node_id=h2 .key=2 v1.mirror.obstacle= "
+                        ".is_hindered= .remaining=0 .unfit_since=",
+             .node = h3),
+        DOES(OLD_HOLDER("is_behind") "h2.state=down", ACCEPTED, .node = h3),
+        DOES(OLD_HOLDER("is_behind") "-h2", ACCEPTED, .node = h3),
+        DOES(OLD_HOLDER("is_behind") "v1.is_misplaced", ACCEPTED, .node = h3),
+        DOES(OLD_HOLDER("is_behind") "v1.of_mirror.went_back", ACCEPTED, .node = h3),
+        DOES(OLD_HOLDER("went_back") ALONE, ACCEPTED, .node = h3),
+        DOES(OLD_HOLDER("went_back") "h2.state=down", ACCEPTED, .node = h3),
+        DOES(OLD_HOLDER("went_back") "-h2", ACCEPTED, .node = h3),
+        DOES(OLD_HOLDER("went_back") "v1.is_misplaced", ACCEPTED, .node = h3),
+
+        DOES("v1.failure=a v1.needs_both", "v1.mirror.size=0 .failure=", .is_off = true),
+        DOES(ALONE, "v1.mirror.size=0", .is_off = true),
+        REFUSES(IN_DOUBT, DOUBTED, .is_off = true),
+        REFUSES(BLOCKED, "its writes are blocked u", .is_off = true),
+
+        DOES("v1.failure=a v1.needs_both v1.fsck.number=9000000000000000000",
+             "v1.fsck_due=9000000000000000001 .is_fsck_forced .failure=", .runs_fsck = true,
+             .is_forced = true),
+        REFUSES("", "Force needs Fsck", .is_forced = true),
+        REFUSES("", "a request with Fsck cann", .runs_fsck = true, .verifies = true),
+        REFUSES("", "a request with Fsck cann", .runs_fsck = true, .is_off = true),
+        REFUSES(UNMADE, "it is not mirrored, so i", .runs_fsck = true),
+        REFUSES(PLAIN, "it is not mirrored, so i", .runs_fsck = true),
+        REFUSES(MOVE, BUSY, .runs_fsck = true),
+        REFUSES(BLOCKED, "its writes are blocked u", .runs_fsck = true),
+
+        DOES("", "v1.is_verifying .is_comparing .compared_at=-59m59.999999999s", .verifies = true),
+        DOES("v1.is_verifying", "", .verifies = true),
+        REFUSES("", "a request with Verify ca", .verifies = true, .node = h2),
+        REFUSES("", "a request with Verify ca", .verifies = true, .size = 1),
+        REFUSES("", "a request with Verify ca", .verifies = true, .min_copies = 1),
+        REFUSES("", "a request with Verify ca", .verifies = true, .writes = WRITES_SYNC),
+        REFUSES(PLAIN, "it is not mirrored, so i", .verifies = true),
+        REFUSES(ALONE, "its mirror is not in syn", .verifies = true),
+        REFUSES("v1.of_holder.has_checksums=", "its holder runs a versio", .verifies = true),
+        REFUSES("v1.of_mirror.has_checksums=", "its mirror runs a versio", .verifies = true),
+
+        DOES("v1.aside.keep=1h .budget=1", "v1.aside=", .frees_points = true),
+        REFUSES("", "none of its points are s", .frees_points = true),
+        REFUSES("", "a request with FreePoint", .frees_points = true, .is_off = true),
+        REFUSES("", "a request with FreePoint", .frees_points = true, .verifies = true),
+        REFUSES("", "a request with FreePoint", .frees_points = true, .runs_fsck = true),
+        REFUSES("", "a request with FreePoint", .frees_points = true, .is_forced = true),
+        REFUSES(PLAIN, "it is not mirrored, so i", .frees_points = true),
+        REFUSES("v1.rewind.step=checking", "it is being rewound; try", .frees_points = true),
+    };
+    size_t failures = 0;
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        request = rows[i].request;
+        failures += !sketch_passes(MIRRORED, &rows[i].c, rows[i].is_taken ? ask : NULL, ask);
+    }
+    assert_int_equal(failures, 0);
+}
+
+/* --- The place of the mirror */
+
+static void follow_fitness(struct plan *p)
+{
+    struct volume *v = volume(p);
+
+    if (v == NULL)
+        return;
+    mirror_follow_fitness(p, v);
+    say("h%c%s%s%s", v->mirror->set.mirror.node_id.text[2],
+        v->mirror->unfit_since == 0 ? "" : ", unfit",
+        id_is_none(&v->mirror->former.id) ? "" : ", keeps one",
+        v->leftovers.count == 0 ? "" : ", deletes one");
+}
+
+TEST(test_an_unfit_mirror_is_replaced_and_kept_if_it_may_be_whole)
+{
+#define FAILS " v1.of_mirror.error=a v1.unfit_since=-1h "
+    static const struct sketch_case cases[] = {
+        { "fit again", UNFIT, "h2" },
+        { "it catches up", ALONE, "h2" },
+        { "in sync without a connection", "v1.of_mirror.is_connected=", "h2" },
+        { "neither", ALONE "v1.of_mirror.is_connected=", "h2, unfit" },
+        { "misplaced", "v1.is_misplaced", "h2, unfit" },
+        { "hindered", "v1.is_hindered", "h2, unfit" },
+        { "down", "h2.state=down", "h2, unfit" },
+        { "for long", FAILS, "h3, keeps one" },
+        { "the holder has only just returned", FAILS "h1.since=-1s", "h2, unfit" },
+        { "the holder is down", FAILS "h1.state=down", "h2, unfit" },
+        { "the holder has a fault", FAILS "v1.of_holder.error=a", "h2, unfit" },
+        { "in doubt", FAILS IN_DOUBT, "h2, unfit" },
+        { "no other node", FAILS "-h3", "h2, unfit" },
+        { "partial", FAILS ALONE "v1.of_mirror.is_whole=", "h3, deletes one" },
+        { "whole, but behind", FAILS ALONE, "h3, keeps one" },
+        { "not known to be partial",
+          FAILS ALONE "v1.of_mirror.is_whole= .is_connected=", "h3, keeps one" },
+        { "in sync, so not partial", FAILS "v1.of_mirror.is_whole=", "h3, keeps one" },
+        { "never made", FAILS "v1.set.mirror.key=", "h3, deletes one" },
+        { "an earlier one is kept", FAILS "v1.mirror.former.id=x5 .node_id=h4 h4.state=down",
+          "h3, keeps one, deletes one" },
+        { "drained", "h2.availability=drain", "h3, keeps one" },
+        { "drained, before the mount", "h2.availability=drain v1.is_mounted=", "h2, unfit" },
+        { "drained, and writes need both", "h2.availability=drain v1.needs_both", "h2, unfit" },
+        { "which wait anyway", "h2.availability=drain" BLOCKED, "h3, keeps one" },
+        { "a move takes the mirror along", MOVE "v1.move.copy.node_id=h3 .epoch=1",
+          "h3, keeps one" },
+        { "a move to the mirror", FAILS MOVE "v1.move.copy.epoch=1", "h2, unfit" },
+    };
+
+    check_answers(MIRRORED "h3", cases, follow_fitness);
+}
+
+static void choose_successor(struct plan *p)
+{
+    struct errmsg why = { "" };
+    const struct node *n = mirror_choose_successor(p, object_volume(sketch_get(p, "v1")), &why);
+
+    say("%.24s", n == NULL ? why.text : node_name(n));
+}
+
+TEST(test_a_drain_says_why_the_mirror_stays)
+{
+    static const struct sketch_case cases[] = {
+        { "it can go", "", "h3" },
+        { "to another zone", "h4 h1.spec.labels[" LABEL_ZONE "]=a h3.spec.labels[" LABEL_ZONE "]=a",
+          "h4" },
+        { "the holder", "h1.state=down", "its holder is down or ha" },
+        { "two nodes", "-h3", "the cluster has no third" },
+        { "the third is down", "h3.state=down", "no other node can take i" },
+        { "writes would wait", "v1.needs_both", "with --min-copies 2, wri" },
+    };
+
+    check_answers(MIRRORED "h3", cases, choose_successor);
+}
+
+/* --- Rewinds */
+
+#define KEEPS     " v1.points.keep=24h .kept_since=-48h .oldest=-24h "
+#define STEP(s)   " v1.rewind.id=x7 .size=1 .since=-1m .target=-1h .step=" s " "
+#define ENTERS(s) " v1.rewind.since=+0s .is_done= .step=" s " "
+#define WRITING   STEP("writing") ".origin=-2m v1.is_mirror_mixed "
+
+static wall_ns target;
+
+static void request_rewind(struct plan *p)
+{
+    struct errmsg why = { "" };
+
+    if (rewind_request(p, object_volume(sketch_get(p, "v1")), target,
+                       (struct id[]){ sketch_id("x7") }, 1, &why) < 0)
+        say("%.24s", why.text);
+}
+
+TEST(test_a_rewind_begins_only_at_rest)
+{
+    static const struct sketch_case begins[] = {
+        { "the last one is forgotten", "v1.rewind.error=a .origin=-2h v1.needs_both",
+          "v1.rewind=" STEP("checking") ".since=+0s .target=+1m" },
+        { "without a mirror", ALONE, STEP("checking") ".since=+0s .target=+1m" },
+    };
+    static const struct sketch_case refusals[] = {
+        { "plain", PLAIN, "it keeps no points; to k" },
+        { "no points", "v1.points.keep=0", "it keeps no points; to k" },
+        { "the holder is down", "h1.state=down", "its holder: node h1 is d" },
+        { "an old manager", OLD_MANAGER, "the version of Shoal on " },
+        { "a move", MOVE, BUSY },
+        { "a restore", RESTORED, BUSY },
+        { "the mirror ends", "v1.mirror.size=0", BUSY },
+        { "in doubt", IN_DOUBT, DOUBTED },
+        { "writes wait", BLOCKED, "its writes are blocked u" },
+        { "another rewind", STEP("checking"), "it is being rewound alre" },
+    };
+    static const struct sketch_case wrong_time[] = { { "the time", "",
+                                                       "the time must lie in the" } };
+
+    target = STATE_NOW + POINTS_INTERVAL_NS;
+    check_effects(MIRRORED KEEPS, begins, request_rewind);
+    check_answers(MIRRORED KEEPS, refusals, request_rewind);
+    target++;
+    check_answers(MIRRORED KEEPS, wrong_time, request_rewind);
+    target = 0;
+    check_answers(MIRRORED KEEPS, wrong_time, request_rewind);
+}
+
+static void step_rewind(struct plan *p)
+{
+    struct volume *v = volume(p);
+
+    if (v != NULL)
+        rewind_reconcile(p, v);
+}
+
+TEST(test_a_rewind_goes_from_step_to_step)
+{
+    static const struct sketch_case cases[] = {
+        { "it waits", STEP("checking") ".since=-9m59s", "" },
+        { "not for ever", STEP("checking") ".since=-10m",
+          ENTERS("none") ".error='volume v1 has not finished checking within ten minutes; see "
+                         "`shoal volume status`'" },
+        { "except while it writes", WRITING "v1.rewind.since=-1h" IN_DOUBT, "" },
+        { "checked", STEP("checking") ".is_done", ENTERS("stopping") },
+        { "still mounted", STEP("stopping") UNMOUNTS, "" },
+        { "not yet told to unmount", STEP("stopping") "v1.is_mounted=", "" },
+        { "stopped", STEP("stopping") UNMOUNTED, ENTERS("marking") },
+        { "marked", STEP("marking") ".is_done .origin=-2m",
+          ENTERS("writing") "v1.is_mirror_mixed" },
+        { "written", WRITING "v1.rewind.is_done", ENTERS("none") "v1.undo_to=-2m" },
+        { "an error before the writing", STEP("marking") ".error=a .origin=-2m", ENTERS("none") },
+        { "an error in it", WRITING "v1.rewind.error=a", ENTERS("writing") ".is_returning" },
+        { "the return goes on", WRITING "v1.rewind.error=a .is_returning", "" },
+        { "and leaves nothing to undo", WRITING "v1.rewind.error=a .is_returning .is_done",
+          ENTERS("none") ".is_returning=" },
+        { "a volume has gone", STEP("checking") ".size=2",
+          ENTERS(
+              "none") ".error='another volume of the rewind was removed or abandoned meanwhile'" },
+        { "the mirror is mixed", ALONE "v1.is_mirror_mixed", "" },
+        { "until it is in sync", "v1.is_mirror_mixed", "v1.is_mirror_mixed=" },
+        { "no rewind mixes nothing", ALONE, "" },
+    };
+
+    check_effects(MIRRORED KEEPS, cases, step_rewind);
+}
+
+static struct holder_row {
+    struct mirror_status status;
+    const char *error;
+    struct sketch_case c;
+} const *holder_row;
+
+static void follow_holder(struct plan *p)
+{
+    struct volume *v = volume(p);
+
+    if (v != NULL)
+        rewind_follow_holder(p, v, &holder_row->status, holder_row->error);
+}
+
+TEST(test_the_holder_s_report_ends_a_step)
+{
+#define AGO(minutes) (STATE_NOW - (minutes)*POINTS_INTERVAL_NS)
+#define OLDEST(at)   .is_serving = true, .points.oldest = (at)
+#define SERVES       OLDEST(AGO(24 * 60))
+    static const struct holder_row rows[] = {
+        { { .is_serving = false }, "", { "it does not serve", STEP("checking"), "" } },
+        { { OLDEST(AGO(24 * 60 - 9)) }, "", { "a little later", "v1.is_short", "v1.is_short=" } },
+        { { OLDEST(AGO(24 * 60 - 10)) }, "", { "ten minutes later", "", "v1.oldest=-23h50m" } },
+        { { OLDEST(AGO(24 * 60 - 11)) }, "", { "too short", "", "v1.oldest=-23h49m .is_short" } },
+        { { OLDEST(AGO(24 * 60 + 1)) }, "", { "earlier", "", "v1.oldest=-24h1m" } },
+        { { OLDEST(AGO(60)) },
+          "",
+          { "not asked for earlier", "v1.kept_since=-1h", "v1.oldest=-1h" } },
+        { { OLDEST(0) }, "", { "none", "", "v1.oldest= .is_short" } },
+        { { OLDEST(0) }, "", { "none are wanted", "v1.points.keep=0 .kept_since=", "v1.oldest=" } },
+        { { SERVES, .points.has_target = true },
+          "",
+          { "checked", STEP("checking"), "v1.rewind.is_done" } },
+        { { SERVES, .points.has_target = true, .points.lacks_room = true,
+            .points.rewind_len = 3000000 },
+          "",
+          { "no room", STEP("checking"),
+            "v1.rewind.is_done .error='volume v1: h1 needs 3 MB of free space to keep the present "
+            "state; free some space'" } },
+        { { SERVES, .is_mounted = true },
+          "a",
+          { "busy", STEP("stopping") UNMOUNTS, "v1.rewind.error='volume v1: a'" } },
+        { { SERVES, .is_mounted = true },
+          "a",
+          { "the first error stays", STEP("stopping") ".error=b" UNMOUNTS, "" } },
+        { { SERVES, .is_mounted = true }, "", { "it takes time", STEP("stopping") UNMOUNTS, "" } },
+        { { SERVES, .is_mounted = true }, "a", { "the tasks still stop", STEP("stopping"), "" } },
+        { { SERVES }, "a", { "an error that is no obstacle", STEP("stopping") UNMOUNTS, "" } },
+        { { SERVES }, "", { "no origin yet", STEP("marking") ".is_done", "v1.rewind.is_done=" } },
+        { { SERVES, .points.current = AGO(2), .points.has_target = true },
+          "",
+          { "marked", STEP("marking"), "v1.rewind.is_done .origin=-2m" } },
+        { { SERVES, .points.current = AGO(2), .points.has_target = true,
+            .points.lacks_room = true },
+          "",
+          { "checked again", STEP("marking"),
+            "v1.rewind.is_done .origin=-2m .error='volume v1: h1 needs 0 MB of free space to keep "
+            "the present state; free some space'" } },
+        { { SERVES }, "a", { "it writes", WRITING, "" } },
+        { { SERVES, .points.outcome = REWIND_WRITTEN, .is_attached = true },
+          "",
+          { "attached", WRITING, "" } },
+        { { SERVES, .points.outcome = REWIND_WRITTEN },
+          "",
+          { "written", WRITING, "v1.rewind.is_done" } },
+        { { SERVES, .points.outcome = REWIND_UNREADABLE },
+          "a",
+          { "unreadable", WRITING, "v1.rewind.error='volume v1: a'" } },
+    };
+    size_t failures = 0;
+
+    for (holder_row = rows; holder_row < rows + ARRAY_LEN(rows); holder_row++)
+        failures += !sketch_passes(MIRRORED KEEPS, &holder_row->c, follow_holder, NULL);
+    assert_int_equal(failures, 0);
+}
+
+/* --- Reports */
+
+static const char *reporter; /* the ID of its copy */
+
+/* The node is connected, and has the managers' set. */
+static void report(struct plan *p)
+{
+    const struct volume *v = object_volume(sketch_get(p, "v1"));
+    struct mirror_status s = holder_row->status;
+    const struct copy_report r = { .command = { .copy_id = sketch_id(reporter),
+                                                .mirror = &(struct mirror_command){ .room = 0 } },
+                                   .mirror = &s };
+
+    s.set = v->mirror->set;
+    s.is_connected = true;
+    s.protocol = 2;
+    s.room = 64 * MIB;
+    assert_true(mirror_reported(p, v, &r, holder_row->error));
+}
+
+static void check_reports(const char *copy, const struct holder_row *rows, size_t count)
+{
+    size_t failures = 0;
+
+    reporter = copy;
+    for (holder_row = rows; holder_row < rows + count; holder_row++)
+        failures += !sketch_passes(MIRRORED "v1.of_holder.is_whole .size=" SIZE, &holder_row->c,
+                                   report, NULL);
+    assert_int_equal(failures, 0);
+}
+
+TEST(test_what_the_managers_keep_of_the_holder_s_report)
+{
+#define UP       .is_serving = true, .is_mounted = true
+#define COMPARED .comparison = AGO(60)
+#define WARNED                                                                            \
+    " v1.is_comparing .went_back_on=h1 .not_flushed_on=h1 .undecided=1 .was_fs_repaired " \
+    ".unmended_on=h2 "
+#define REFUSED_CHECK " v1.mirror.failure=a v1.fsck.number=5 .outcome=failed "
+    static const struct holder_row rows[] = {
+        { { UP }, "", { "nothing new", "", "" } },
+        { { UP, .dial_error = 5, .lag_s = 1, .syncs_writes = true },
+          "",
+          { "plain facts", "v1.follows_failed_mount",
+            "v1.dial_error=5 .follows_failed_mount= v1.of_holder.lag_s=1 .syncs_writes" } },
+        { { .used_percent = 50 },
+          "",
+          { "they count only while it is mounted", "v1.of_holder.lag_s=1 v1.repaired=1",
+            "v1.is_mounted=" } },
+        { { .cannot_mount = true },
+          "",
+          { "it cannot mount", "v1.is_mounted=", "v1.resigns v1.of_holder.cannot_mount" } },
+        { { .cannot_mount = true },
+          "",
+          { "nor could the other", "v1.is_mounted= .follows_failed_mount",
+            "v1.of_holder.cannot_mount" } },
+        { { UP, .was_not_flushed = true }, "", { "a hard shutdown", "", "v1.not_flushed_on=h1" } },
+        { { UP, .points.oldest = AGO(1) },
+          "",
+          { "the points that were set aside are gone", "v1.aside.since=-2m v1.oldest=-1m",
+            "v1.of_holder.lacks_points_before=-2m" } },
+        { { UP, .points.oldest = AGO(2) },
+          "",
+          { "they are not", "v1.aside.since=-2m v1.oldest=-2m", "" } },
+
+        { { UP, .repaired = 1, .unrepaired = 1, .lost_files = "/a" },
+          "",
+          { "damage", "", "v1.repaired=1 .unrepaired_on=h1 .lost_files=/a" } },
+        { { UP },
+          "",
+          { "it is over", "v1.repaired=1 .unrepaired_on=h1 .lost_files=/a",
+            "v1.repaired=0 .unrepaired_on= .lost_files=" } },
+        { { UP }, "", { "a comparison runs", WARNED, "" } },
+        { { UP, COMPARED }, "", { "none was asked for", "", "" } },
+        { { UP, COMPARED, .mended = 3, .undecided = 2 },
+          "",
+          { "a weekly one ends", WARNED,
+            "v1.compared_at=+0s .mended=3 .undecided=3 .went_back_on= .unmended_on=" } },
+        { { UP, COMPARED, .unmended = 1 },
+          "",
+          { "a user's ends", WARNED "v1.is_verifying .unmended_on=",
+            "v1.compared_at=+0s .verified_at=+0s .is_verifying= .undecided=0 .went_back_on= "
+            ".not_flushed_on= "
+            ".was_fs_repaired= .unmended_on=h2" } },
+
+        { { UP, .has_grown = true },
+          "",
+          { "grown", "v1.growth=resizing .failure=a", "v1.growth=none .failure=" } },
+        { { UP, .has_grown = true },
+          "",
+          { "by a mount", "v1.growth=remounting", "v1.growth=none" } },
+        { { UP, .has_grown = true, .cannot_grow_mounted = true },
+          "",
+          { "an earlier growth", "v1.growth=announced", "" } },
+        { { UP }, "", { "it grows", "v1.growth=resizing", "" } },
+        { { UP, .cannot_grow_mounted = true },
+          "",
+          { "not while mounted", "v1.growth=resizing", "v1.growth=remounting" } },
+        { { UP, .used_percent = 52 },
+          "",
+          { "a little fuller", "v1.used_percent=50 .refused_size=1", "" } },
+        { { UP, .used_percent = 53 },
+          "",
+          { "fuller", "v1.used_percent=50 .refused_size=1",
+            "v1.used_percent=53 .refused_size=0" } },
+        { { UP, .used_percent = 47 },
+          "",
+          { "emptier", "v1.used_percent=50 .refused_size=1", "v1.used_percent=47" } },
+        { { UP, .used_percent = 53 },
+          "",
+          { "with an old mirror",
+            "v1.refused_size=1 v1.of_mirror.has_checksums=", "v1.used_percent=53" } },
+
+        { { UP, .fsck = { 5, FSCK_REPAIRED } },
+          "",
+          { "its own check", "", "v1.was_fs_repaired v1.fsck.number=5 .outcome=repaired" } },
+        { { UP, .fsck = { 5, FSCK_REPAIRED } },
+          "",
+          { "is noted once", "v1.fsck.number=5 .outcome=repaired", "" } },
+        { { UP, .fsck = { 5, FSCK_CLEAN } },
+          "",
+          { "a clean one", "", "v1.fsck.number=5 .outcome=clean" } },
+        { { UP, .fsck = { 5, FSCK_FAILED } }, "", { "a failed one", "", "" } },
+        { { UP, .fsck = { 5, FSCK_FAILED } },
+          "",
+          { "a user's", "v1.fsck_due=5 .was_fs_repaired",
+            "v1.fsck_due=0 .was_fs_repaired= v1.fsck.number=5 .outcome=failed" } },
+        { { UP }, "", { "no check", "v1.fsck.number=5 .outcome=clean", "" } },
+        { { UP, .fsck = { 4, FSCK_CLEAN } }, "", { "one before a refusal", REFUSED_CHECK, "" } },
+        { { UP, .fsck = { 6, FSCK_CLEAN } },
+          "",
+          { "one after it", REFUSED_CHECK, "v1.fsck.number=6 .outcome=clean" } },
+        { { UP, .fsck = { 4, FSCK_CLEAN } },
+          "",
+          { "the refusal is forgotten",
+            REFUSED_CHECK "v1.mirror.failure=", "v1.fsck.number=4 .outcome=clean" } },
+        { { UP, .fsck = { 4, FSCK_CLEAN } },
+          "",
+          { "another failure", REFUSED_CHECK ".outcome=clean", "v1.fsck.number=4" } },
+
+        { { UP },
+          "a",
+          { "a busy mount fails a check", UNMOUNTS "v1.fsck_due=5",
+            REFUSED_CHECK "v1.of_holder.error=a v1.mirror.phase=on .fsck_due=0" } },
+        { { UP },
+          "a",
+          { "and a remount", UNMOUNTS "v1.growth=remounting",
+            "v1.of_holder.error=a v1.mirror.phase=on .failure=a" } },
+        { { UP }, "a", { "but no shutdown", UNMOUNTS, "v1.of_holder.error=a" } },
+        { { UP },
+          "a",
+          { "nor a check that waits for tasks", "v1.fsck_due=5", "v1.of_holder.error=a" } },
+        { { UP },
+          "a",
+          { "no room to grow", ROOM,
+            "v1.of_holder.error=a .room=" SIZE " v1.of_mirror.room=" SIZE " v1.mirror.size=" SIZE
+            " .refused_size=" LARGER " .failure=a" } },
+    };
+
+    check_reports("x1", rows, ARRAY_LEN(rows));
+}
+
+TEST(test_what_the_managers_keep_of_the_mirror_s_report)
+{
+#define DROPPED " v1.set.is_in_sync= .version=2 "
+    static const struct holder_row rows[] = {
+        { { .is_serving = false },
+          "",
+          { "it is fit again", "v1.mirror.obstacle=a .is_hindered .is_misplaced .images.0=a",
+            "v1.mirror.obstacle= .is_hindered= .is_misplaced= .images=" } },
+        { { .points.has_origin = true }, "", { "it has the origin", "", "v1.mirror_has_origin" } },
+        { { .is_partial = true }, "", { "it catches up", "", "v1.of_mirror.is_whole=" } },
+        { { .was_not_flushed = true }, "", { "a hard shutdown", "", "v1.not_flushed_on=h2" } },
+        { { .is_behind = true }, "", { "it has left", "", DROPPED "v1.of_mirror.is_behind" } },
+        { { .went_back = true },
+          "",
+          { "it has gone back", "", DROPPED "v1.of_mirror.went_back v1.went_back_on=h2" } },
+        { { .has_refused_holder = true },
+          "",
+          { "it refuses a holder that has waited for it", "", "" } },
+        { { .has_refused_holder = true },
+          "",
+          { "or that has not served", ALONE "v1.is_mounted=", "" } },
+        { { .has_refused_holder = true },
+          "",
+          { "both have writes of their own", ALONE,
+            "v1.went_back_on=h1 .of_mirror= v1.set.version=2 v1.set.mirror.id=* .key=" } },
+        { { .is_serving = false },
+          "a",
+          { "its error fails no check", UNMOUNTS "v1.fsck_due=5", "v1.of_mirror.error=a" } },
+    };
+
+    check_reports("x2", rows, ARRAY_LEN(rows));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_pass_takes_the_next_step_and_no_other),
+        cmocka_unit_test(test_a_request_is_refused_with_its_reason_or_has_its_effect),
+        cmocka_unit_test(test_an_unfit_mirror_is_replaced_and_kept_if_it_may_be_whole),
+        cmocka_unit_test(test_a_drain_says_why_the_mirror_stays),
+        cmocka_unit_test(test_a_rewind_begins_only_at_rest),
+        cmocka_unit_test(test_a_rewind_goes_from_step_to_step),
+        cmocka_unit_test(test_the_holder_s_report_ends_a_step),
+        cmocka_unit_test(test_what_the_managers_keep_of_the_holder_s_report),
+        cmocka_unit_test(test_what_the_managers_keep_of_the_mirror_s_report),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

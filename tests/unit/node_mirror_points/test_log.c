@@ -1,0 +1,596 @@
+/* Which points the undo log keeps. The simulator checks that an offered point is right; these tests check that a
+ * promised point is still offered. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "node/worker/mirror/points/log.h"
+#include "tests/support/unit.h"
+
+#define SECTOR_LEN ((size_t)64)
+#define SECTORS    ((size_t)POINT_RECORD_SECTORS)
+#define POINTS_MAX 32
+#define FILES_MAX  48
+#define MINUTE     ((int64_t)60)
+#define FOREVER    (100000 * MINUTE)
+#define POINT_LEN  (POINT_HEADER_LEN + POINT_RECORD_HEAD_LEN + SECTOR_LEN) /* with one sector */
+
+static struct copy {
+    struct point_log *log;
+    uint8_t image[SECTORS * SECTOR_LEN];
+    struct file {
+        bool exists;
+        size_t len;
+        uint8_t bytes[8192];
+        uint8_t image[SECTORS * SECTOR_LEN]; /* as the point must read back */
+    } files[FILES_MAX];
+    size_t disk_len; /* 0: the disk is never full */
+    int write_error; /* of the points' files */
+    bool is_syncing, lists_backwards;
+    uint8_t writes;
+} copy;
+
+static size_t used(void)
+{
+    size_t len = 0;
+
+    for (size_t i = 0; i < FILES_MAX; i++)
+        len += copy.files[i].exists ? copy.files[i].len : 0;
+    return len;
+}
+
+static int list_files(UNUSED void *ctx, int (*each)(void *arg, uint64_t number), void *arg)
+{
+    int rc = 0;
+
+    for (size_t i = 0; i < FILES_MAX && rc == 0; i++) {
+        const size_t number = copy.lists_backwards ? FILES_MAX - 1 - i : i;
+
+        rc = copy.files[number].exists ? each(arg, number) : 0;
+    }
+    return rc;
+}
+
+static int read_file(UNUSED void *ctx, uint64_t number, uint64_t offset, uint8_t *out, size_t len)
+{
+    const struct file *f = &copy.files[number];
+
+    if (!f->exists)
+        return -ENOENT;
+    len = offset >= f->len ? 0 : MIN(len, f->len - offset);
+    memcpy(out, f->bytes + offset, len);
+    return (int)len;
+}
+
+static int write_file(UNUSED void *ctx, uint64_t number, uint64_t offset, struct slice bytes)
+{
+    struct file *f = &copy.files[number];
+    const size_t len = MAX(f->len, offset + bytes.len);
+
+    assert_true(f->exists && len <= sizeof(f->bytes));
+    if (copy.write_error != 0)
+        return copy.write_error;
+    if (copy.disk_len != 0 && used() + len - f->len > copy.disk_len)
+        return -ENOSPC;
+    memcpy(f->bytes + offset, bytes.ptr, bytes.len);
+    f->len = len;
+    return 0;
+}
+
+static int resize_file(UNUSED void *ctx, uint64_t number, uint64_t len)
+{
+    assert_true(number < FILES_MAX);
+    copy.files[number].exists = true;
+    copy.files[number].len = len;
+    return 0;
+}
+
+static int remove_file(UNUSED void *ctx, uint64_t number)
+{
+    copy.files[number].exists = false;
+    return 0;
+}
+
+static int replace_file(void *ctx, uint64_t number)
+{
+    const struct file *draft = &copy.files[POINT_DRAFT];
+
+    memcpy(copy.files[number].bytes, draft->bytes, draft->len);
+    copy.files[number].len = draft->len;
+    return remove_file(ctx, POINT_DRAFT);
+}
+
+static int sync_files(UNUSED void *ctx, UNUSED struct point_sync which)
+{
+    return 0;
+}
+
+static int write_image(UNUSED void *ctx, uint64_t offset, struct slice data)
+{
+    memcpy(copy.image + offset, data.ptr, data.len);
+    return 0;
+}
+
+static void begin_image_sync(UNUSED void *ctx, UNUSED bool with_checksums)
+{
+    copy.is_syncing = true;
+}
+
+static void begin_files_sync(UNUSED void *ctx, UNUSED struct point_sync which)
+{
+    copy.is_syncing = true;
+}
+
+static const struct point_io files_io = { list_files,  read_file,    write_file, resize_file,
+                                          remove_file, replace_file, sync_files };
+static const struct point_log_io log_io = { write_image, begin_image_sync, begin_files_sync };
+static const struct point_log_config config = { .store = { &files_io, NULL, SECTOR_LEN },
+                                                .io = &log_io,
+                                                .interval = MINUTE,
+                                                .points_max = POINTS_MAX,
+                                                .held_len = 4 * SECTOR_LEN,
+                                                .cache_len = 4 };
+
+static int stop(UNUSED void **state)
+{
+    point_log_free(copy.log);
+    memset(&copy, 0, sizeof(copy));
+    return 0;
+}
+
+static void reopen(bool is_trusted)
+{
+    point_log_free(copy.log);
+    copy.log = NULL;
+    assert_int_equal(point_log_open(&config, is_trusted, &copy.log), 0);
+}
+
+static wall_ns time_of(int64_t minute)
+{
+    return (6000 + minute) * MINUTE; /* minute 0 is a full hour */
+}
+
+static void settle(int64_t minute)
+{
+    for (int steps = 0; steps < 1000; steps++) {
+        const int rc = point_log_step(copy.log, time_of(minute));
+
+        assert_true(rc >= 0);
+        if (rc == 0 && !copy.is_syncing)
+            return;
+        if (copy.is_syncing) {
+            copy.is_syncing = false;
+            assert_int_equal(point_log_synced(copy.log, 0), 0);
+        }
+    }
+    fail_msg("the log does not come to rest");
+}
+
+static void take(int64_t minute)
+{
+    assert_true(point_log_take(copy.log, time_of(minute), 1));
+    settle(minute);
+    memcpy(copy.files[point_log_current(copy.log)->number].image, copy.image, sizeof(copy.image));
+}
+
+/* Ends the current point, and gives `count` sectors a new content. */
+static int overwrite(int64_t minute, size_t sector, size_t count)
+{
+    uint8_t data[sizeof(copy.image)];
+    int rc = point_log_end_current(copy.log, time_of(minute));
+
+    memset(data, ++copy.writes, sizeof(data));
+    if (rc == 0)
+        rc = point_log_save(copy.log, sector, point_log_unsaved(copy.log, sector, count),
+                            copy.image + sector * SECTOR_LEN);
+    if (rc == 0)
+        rc = point_log_write(copy.log, sector * SECTOR_LEN, slice_of(data, count * SECTOR_LEN));
+    return rc;
+}
+
+/* Starts a log without a policy. `history` has the minute of each point: "8-12" lasts until minute 12, "8*" is
+ * marked, "8+" is followed by a write to all sectors instead of one, and "8." stays current. */
+static void live_through(const char *history)
+{
+    char *end;
+
+    (void)stop(NULL);
+    memset(copy.image, 0xff, sizeof(copy.image));
+    reopen(true);
+    for (; *history != '\0'; history = end + strcspn(end, " ")) {
+        const int64_t since = strtol(history, &end, 10);
+        const int64_t until = *end == '-' ? strtol(end + 1, &end, 10) : since;
+
+        take(since);
+        if (*end == '*')
+            assert_int_equal(point_log_mark(copy.log), 0);
+        if (*end == '+')
+            assert_int_equal(overwrite(until, 0, SECTORS), 0);
+        else if (*end != '.')
+            assert_int_equal(overwrite(until, copy.writes % 3, 1), 0);
+        point_log_begin_sync(copy.log, false);
+        while (copy.is_syncing) {
+            copy.is_syncing = false;
+            assert_true(point_log_synced(copy.log, 0) >= 0);
+        }
+    }
+}
+
+static void assert_reads_back(const struct point *p)
+{
+    uint8_t buffer[POINT_RECORD_HEAD_LEN + sizeof(copy.image)], image[sizeof(copy.image)];
+    struct point_reader reader = { .store = config.store, .buffer = buffer };
+    bool has_record[SECTORS] = { false };
+    struct point_record r;
+    int rc = point_reader_start(&reader, p->number);
+
+    memcpy(image, copy.image, sizeof(image));
+    (void)point_log_overlay(copy.log, 0, image, sizeof(image));
+    while (rc >= 0 && (rc = point_reader_next(&reader, &r)) > 0) {
+        for (size_t i = 0; i < r.count; i++) {
+            if (!has_record[r.sector + i])
+                memcpy(image + (r.sector + i) * SECTOR_LEN, r.data + i * SECTOR_LEN, SECTOR_LEN);
+            has_record[r.sector + i] = true;
+        }
+    }
+    assert_int_equal(rc, 0);
+    assert_memory_equal(image, copy.files[p->number].image, sizeof(image));
+}
+
+/* The files offer the points of these minutes, each reads back, and no other file takes space. */
+static void assert_offers(const char *rule, const char *minutes)
+{
+    struct point items[POINTS_MAX];
+    struct point_list all = { .items = items, .cap = POINTS_MAX };
+    char text[512] = "";
+    size_t len = 0, files = 0;
+
+    assert_int_equal(points_list(&config.store, &all), 0);
+    for (size_t i = 0; i < all.count; i++) {
+        len += (size_t)snprintf(text + len, sizeof(text) - len, "%s%d%s", i == 0 ? "" : " ",
+                                (int)((items[i].since - time_of(0)) / MINUTE),
+                                items[i].is_marked ? "*" : "");
+        assert_reads_back(&items[i]);
+    }
+    if (strcmp(text, minutes) != 0)
+        fail_msg("%s: the points are \"%s\", not \"%s\"", rule, text, minutes);
+    for (size_t i = 0; i < FILES_MAX; i++)
+        files += copy.files[i].exists;
+    assert_int_equal(files, all.count);
+    assert_int_equal(point_log_points(copy.log)->count, all.count);
+    for (size_t i = 0; i + 1 < all.count; i++) {
+        assert_int_equal(point_log_points(copy.log)->items[i].next, items[i].next);
+        assert_int_equal(point_log_points(copy.log)->items[i].len, copy.files[items[i].number].len);
+    }
+}
+
+TEST(test_thinning_follows_the_guide)
+{
+    static const struct {
+        const char *rule, *history;
+        int64_t now;
+        unsigned percent_used;
+        const char *kept;
+    } rows[] = {
+        { "one in ten minutes", "0 1 9 10 11 20 90+ 91.", 91, 100, "0 10 20 90 91" },
+        { "half of the space is free", "0 1 9 10 11 20 90+ 91.", 91, 50, "0 1 9 10 11 20 90 91" },
+        { "a little less is free", "0 1 10 90+ 91.", 91, 51, "0 10 90 91" },
+        { "a marked point stays", "0 1 3* 4 10 90+ 91.", 91, 100, "0 3* 10 90 91" },
+        { "also after six hours", "0 10 13* 20 60 500+ 501.", 501, 100, "0 13* 60 500 501" },
+        { "a span covers the round time", "0 1 8-12 13 18-20 90+ 91.", 91, 100, "0 8 18 90 91" },
+        { "the oldest point stays", "3 4 10 90+ 91.", 91, 100, "3 10 90 91" },
+        { "the last hour is whole", "0 1 10 11 20 69+ 70.", 70, 100, "0 1 10 11 20 69 70" },
+        { "a minute later", "0 1 10 11 20 69+ 70.", 71, 100, "0 10 11 20 69 70" },
+        { "the last six hours", "0 10 50 60 419+ 420.", 420, 100, "0 10 50 60 419 420" },
+        { "then one in an hour", "0 10 50 60 61 70 419+ 420.", 421, 100, "0 60 70 419 420" },
+        { "a large point is merged", "0 1+ 2 10 90+ 91.", 91, 100, "0 10 90 91" },
+        { "the newest point ends no run", "0 1+ 10.", 91, 100, "0 1 10" },
+        { "half of the list is free", "0 1 2 3 4 5 6 7 8 9 10 91 92 93 94 95.", 95, 1,
+          "0 1 2 3 4 5 6 7 8 9 10 91 92 93 94 95" },
+        { "less of it is free", "0 1 2 3 4 5 6 7 8 9 10 91 92 93 94 95 96.", 96, 1,
+          "0 10 91 92 93 94 95 96" },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        live_through(rows[i].history);
+        point_log_set_policy(
+            copy.log, &(struct point_policy){ .keep = FOREVER,
+                                              .budget = used() * 100 / rows[i].percent_used });
+        settle(rows[i].now);
+        assert_offers(rows[i].rule, rows[i].kept);
+        reopen(true);
+        assert_offers(rows[i].rule, rows[i].kept);
+    }
+}
+
+TEST(test_the_oldest_points_go_for_age_and_space)
+{
+    enum { ALL = 4 * POINT_LEN + POINT_HEADER_LEN, NO_PIN = -1 };
+    static const struct {
+        const char *rule;
+        int64_t keep_minutes, pin;
+        uint64_t budget;
+        bool is_disk_low;
+        const char *kept;
+    } rows[] = {
+        { "all fit", 20, NO_PIN, ALL, false, "0 1 5 10 12" },
+        { "a byte too many", 20, NO_PIN, ALL - 1, false, "1 5 10 12" },
+        { "the current point takes no space", 20, NO_PIN, 1, false, "12" },
+        { "the age of its end counts", 16, NO_PIN, ALL, false, "1 5 10 12" },
+        { "a minute older", 15, NO_PIN, ALL, false, "5 10 12" },
+        { "the current point does not age", 1, NO_PIN, ALL, false, "12" },
+        { "points are turned off", 0, NO_PIN, ALL, false, "" },
+        { "a pin beats age", 1, 4, ALL, false, "1 5 10 12" },
+        { "a pin beats the budget", 20, 5, 1, false, "5 10 12" },
+        { "a low disk gets an eighth", 20, NO_PIN, ALL, true, "1 5 10 12" },
+        { "a low disk does not raise the budget", 20, NO_PIN, ALL / 2, true, "10 12" },
+        { "a pin beats a low disk", 20, 0, ALL, true, "0 1 5 10 12" },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        live_through("0 1-4 5 10 12.");
+        point_log_set_policy(
+            copy.log,
+            &(struct point_policy){ rows[i].keep_minutes * MINUTE, rows[i].budget,
+                                    rows[i].pin == NO_PIN ? 0 : time_of(rows[i].pin), false });
+        if (rows[i].is_disk_low)
+            point_log_shrink(copy.log);
+        settle(20);
+        assert_offers(rows[i].rule, rows[i].kept);
+    }
+}
+
+TEST(test_a_low_disk_costs_points_only_once)
+{
+    live_through("0 1 2 3 4 5 6 7 8 9.");
+    point_log_set_policy(copy.log, &(struct point_policy){ .keep = FOREVER, .budget = MIB });
+    point_log_shrink(copy.log);
+    settle(9);
+    assert_int_equal(overwrite(9, 0, SECTORS), 0);
+    take(10);
+    assert_offers("after the shrinking", "2 3 4 5 6 7 8 9 10");
+}
+
+TEST(test_nothing_is_thinned_before_a_policy_or_with_a_pin)
+{
+    live_through("0 1 10 90+ 91.");
+    settle(91);
+    assert_offers("no policy", "0 1 10 90 91");
+    point_log_set_policy(copy.log, &(struct point_policy){ FOREVER, used(), time_of(90), false });
+    settle(91);
+    assert_offers("a pin", "0 1 10 90 91");
+}
+
+TEST(test_a_pin_cancels_a_thinning_that_has_begun)
+{
+    live_through("0 1+ 2 10 90+ 91.");
+    point_log_set_policy(copy.log, &(struct point_policy){ .keep = FOREVER, .budget = used() });
+    assert_true(point_log_step(copy.log, time_of(91)) >= 0);
+    assert_true(copy.files[POINT_DRAFT].exists);
+    point_log_set_policy(copy.log, &(struct point_policy){ FOREVER, used(), time_of(1), false });
+    settle(91);
+    assert_offers("a pin", "0 1 2 10 90 91");
+}
+
+TEST(test_a_low_disk_cancels_a_thinning_to_free_its_draft)
+{
+    live_through("0 1+ 2 10 90+ 91.");
+    point_log_set_policy(copy.log, &(struct point_policy){ .keep = FOREVER, .budget = used() });
+    assert_true(point_log_step(copy.log, time_of(91)) >= 0);
+    point_log_set_policy(copy.log, &(struct point_policy){ .keep = FOREVER, .budget = MIB });
+    point_log_shrink(copy.log);
+    settle(91);
+    assert_offers("the oldest goes", "2 10 90 91");
+
+    live_through("0+ 10 11+ 12 20 90 91.");
+    point_log_set_policy(copy.log, &(struct point_policy){ .keep = FOREVER, .budget = used() });
+    assert_true(point_log_step(copy.log, time_of(91)) >= 0);
+    point_log_set_policy(copy.log, &(struct point_policy){ .keep = FOREVER, .budget = MIB });
+    point_log_shrink(copy.log);
+    settle(91);
+    assert_offers("another goes", "10 11 12 20 90 91");
+}
+
+TEST(test_a_list_that_is_too_short_has_the_newest_points)
+{
+    struct point items[3];
+    struct point_list all = { .items = items, .cap = ARRAY_LEN(items) };
+
+    live_through("0 1 2 3 4.");
+    for (int order = 0; order < 2; order++) {
+        copy.lists_backwards = order == 1;
+        assert_int_equal(points_list(&config.store, &all), 0);
+        assert_int_equal(all.count, 3);
+        for (size_t i = 0; i < all.count; i++)
+            assert_int_equal(items[i].number, 3 + i);
+    }
+}
+
+TEST(test_a_file_that_is_damaged_is_told_from_one_that_is_unfinished)
+{
+    static const struct {
+        uint64_t next;
+        size_t sector, count, cut, flipped_byte; /* 0: none is flipped */
+        int result;
+    } rows[] = {
+        { 0, 63, 1, 0, 0, 1 },
+        { 3, 0, 2, 0, 0, 1 },
+        { 2, 0, 1, 0, 0, ERR_CORRUPT }, /* the chain does not lead on */
+        { 1, 0, 1, 0, 0, ERR_CORRUPT },
+        { 0, 63, 2, 0, 0, ERR_CORRUPT }, /* the record leaves its group */
+        { 0, 0, 0, 0, 0, ERR_CORRUPT },
+        { 0, 0, 1, 0, 20, ERR_CORRUPT },
+        { 0, 0, 1, 0, POINT_LEN - 1, ERR_CORRUPT },
+        { 0, 0, 1, 1, 0, 0 },
+        { 0, 0, 1, SECTOR_LEN + 1, 0, 0 },
+        { 3, 0, 1, 1, 0, ERR_CORRUPT },
+        { 0, 0, 1, POINT_LEN - POINT_HEADER_LEN + 1, 0, -ENOENT },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        uint8_t buffer[POINT_RECORD_HEAD_LEN + sizeof(copy.image)];
+        struct point_reader reader = { .store = config.store, .buffer = buffer };
+        struct point_record record = { rows[i].sector, rows[i].count, copy.image };
+        struct point p = { .number = 2, .next = rows[i].next, .len = POINT_HEADER_LEN };
+        struct file *f = &copy.files[p.number];
+        int rc;
+
+        f->exists = true;
+        p.len += point_record_encode(&record, SECTOR_LEN, p.number, p.len, f->bytes + p.len);
+        assert_int_equal(point_header_write(&config.store, p.number, &p), 0);
+        f->len = p.len - rows[i].cut;
+        f->bytes[rows[i].flipped_byte] ^= rows[i].flipped_byte != 0;
+        rc = point_reader_start(&reader, p.number);
+        assert_int_equal(rc < 0 ? rc : point_reader_next_in_file(&reader, &record), rows[i].result);
+    }
+}
+
+TEST(test_a_thinning_that_finds_no_space_waits_for_an_hour)
+{
+    live_through("0 1 10 90+ 91.");
+    point_log_set_policy(copy.log, &(struct point_policy){ .keep = FOREVER, .budget = used() });
+    copy.disk_len = used() + POINT_HEADER_LEN;
+    settle(91);
+    copy.disk_len = 0;
+    settle(150);
+    assert_offers("too early", "0 1 10 90 91");
+    settle(151);
+    assert_offers("after an hour", "0 10 90 91");
+}
+
+TEST(test_a_write_fails_for_the_past_only_if_a_rewind_may_need_it)
+{
+    enum policy { NONE, PLAIN, PINNED, REWINDING };
+    static const struct {
+        const char *rule;
+        enum policy policy;
+        size_t sectors;
+        int write_error, result;
+        const char *kept;
+    } rows[] = {
+        { "the oldest point makes room", PLAIN, 1, 0, 0, "1 2 3" },
+        { "as many as are needed", PLAIN, 4, 0, 0, "2 3" },
+        { "all go if that is too little", PLAIN, SECTORS, 0, 0, "" },
+        { "all go if the disk fails", PLAIN, 1, -EIO, 0, "" },
+        { "a pin alone fails no write", PINNED, 1, 0, 0, "" },
+        { "a rewind", REWINDING, 1, 0, -ENOSPC, "0 1 2 3" },
+        { "a rewind and a failed disk", REWINDING, 1, -EIO, -EIO, "0 1 2 3" },
+        { "no policy yet", NONE, 1, 0, -ENOSPC, "0 1 2 3" },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        const enum policy policy = rows[i].policy;
+
+        live_through("0 1 2 3.");
+        if (policy != NONE)
+            point_log_set_policy(copy.log, &(struct point_policy){ FOREVER, MIB,
+                                                                   policy == PLAIN ? 0 : time_of(0),
+                                                                   policy == REWINDING });
+        copy.disk_len = used();
+        copy.write_error = rows[i].write_error;
+        assert_int_equal(overwrite(3, 0, rows[i].sectors), rows[i].result);
+        assert_offers(rows[i].rule, rows[i].kept);
+        assert_int_equal(point_log_step(copy.log, time_of(3)), rows[i].result);
+    }
+}
+
+TEST(test_a_new_point_takes_the_room_of_the_oldest_unless_that_is_pinned)
+{
+    live_through("0 1 2");
+    point_log_set_policy(copy.log, &(struct point_policy){ FOREVER, MIB, time_of(0), false });
+    copy.disk_len = used();
+    assert_false(point_log_take(copy.log, time_of(3), 1));
+    assert_offers("a full disk and a pin", "0 1 2");
+    point_log_set_policy(copy.log, &(struct point_policy){ .keep = FOREVER, .budget = MIB });
+    take(3);
+    assert_offers("a full disk", "1 2 3");
+
+    copy.disk_len = 0;
+    for (int64_t minute = 4; minute <= POINTS_MAX; minute++)
+        take(minute);
+    point_log_set_policy(copy.log, &(struct point_policy){ FOREVER, MIB, time_of(0), false });
+    assert_false(point_log_take(copy.log, time_of(40), 1));
+    point_log_set_policy(copy.log, &(struct point_policy){ .keep = FOREVER, .budget = MIB });
+    take(40);
+    assert_int_equal(point_log_points(copy.log)->count, POINTS_MAX);
+    assert_int_equal(point_log_points(copy.log)->items[0].since, time_of(2));
+}
+
+TEST(test_a_sector_is_saved_once_for_each_point_and_zeros_take_no_space)
+{
+    live_through("0.");
+    assert_int_equal(overwrite(0, 2, 2), 0);
+    assert_int_equal(point_log_unsaved(copy.log, 1, 4), 0x9);
+    settle(0);
+    take(1);
+    assert_int_equal(point_log_unsaved(copy.log, 1, 4), 0xf);
+    memset(copy.image, 0, 3 * SECTOR_LEN);
+    assert_int_equal(overwrite(1, 0, 4), 0);
+    assert_int_equal(copy.files[2].len, POINT_LEN + POINT_RECORD_HEAD_LEN);
+}
+
+TEST(test_a_restart_keeps_the_points_that_it_can_trust)
+{
+    static const struct {
+        const char *rule;
+        bool is_trusted;
+        uint64_t damaged_file; /* in its header; 0: none */
+        const char *kept;
+    } rows[] = {
+        { "nothing has happened", true, 0, "0 1* 2 3" },
+        { "another program may have written", false, 0, "" },
+        { "the chain is broken", true, 2, "2 3" },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        live_through("0 1* 2 3");
+        copy.files[rows[i].damaged_file].bytes[POINT_HEADER_LEN / 2] ^= 1;
+        reopen(rows[i].is_trusted);
+        assert_offers(rows[i].rule, rows[i].kept);
+    }
+}
+
+TEST(test_a_time_finds_the_point_that_covers_it)
+{
+    static const struct {
+        int64_t minute;
+        uint64_t number; /* 0: none */
+    } rows[] = { { 0, 0 }, { 1, 1 }, { 4, 1 }, { 5, 0 }, { 6, 2 }, { 8, 3 }, { 99, 3 } };
+
+    live_through("1-4 6-8 8.");
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        const struct point *p = points_find(point_log_points(copy.log), time_of(rows[i].minute));
+
+        assert_int_equal(p == NULL ? 0 : p->number, rows[i].number);
+    }
+    assert_true(point_log_take(copy.log, time_of(100), 1));
+    assert_null(points_find(point_log_points(copy.log), time_of(100))); /* it is not on disk yet */
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(test_thinning_follows_the_guide, stop),
+        cmocka_unit_test_teardown(test_the_oldest_points_go_for_age_and_space, stop),
+        cmocka_unit_test_teardown(test_a_low_disk_costs_points_only_once, stop),
+        cmocka_unit_test_teardown(test_nothing_is_thinned_before_a_policy_or_with_a_pin, stop),
+        cmocka_unit_test_teardown(test_a_pin_cancels_a_thinning_that_has_begun, stop),
+        cmocka_unit_test_teardown(test_a_low_disk_cancels_a_thinning_to_free_its_draft, stop),
+        cmocka_unit_test_teardown(test_a_list_that_is_too_short_has_the_newest_points, stop),
+        cmocka_unit_test_teardown(test_a_file_that_is_damaged_is_told_from_one_that_is_unfinished,
+                                  stop),
+        cmocka_unit_test_teardown(test_a_thinning_that_finds_no_space_waits_for_an_hour, stop),
+        cmocka_unit_test_teardown(test_a_write_fails_for_the_past_only_if_a_rewind_may_need_it,
+                                  stop),
+        cmocka_unit_test_teardown(
+            test_a_new_point_takes_the_room_of_the_oldest_unless_that_is_pinned, stop),
+        cmocka_unit_test_teardown(
+            test_a_sector_is_saved_once_for_each_point_and_zeros_take_no_space, stop),
+        cmocka_unit_test_teardown(test_a_restart_keeps_the_points_that_it_can_trust, stop),
+        cmocka_unit_test_teardown(test_a_time_finds_the_point_that_covers_it, stop),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

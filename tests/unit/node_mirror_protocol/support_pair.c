@@ -1,0 +1,343 @@
+/* Runs a holder and its mirror in memory. */
+#include "tests/unit/node_mirror_protocol/support_pair.h"
+
+#include <errno.h>
+
+#include "base/byte_order.h"
+
+struct pair pair;
+
+/* --- The files of the points */
+
+static struct pair_file *file_of(struct side *s, uint64_t number)
+{
+    assert_true(number < ARRAY_LEN(s->files));
+    return &s->files[number];
+}
+
+static int list_files(void *side, int (*each)(void *arg, uint64_t number), void *arg)
+{
+    const struct side *s = side;
+    int rc = 0;
+
+    for (size_t i = 0; i < ARRAY_LEN(s->files) && rc == 0; i++)
+        rc = s->files[i].exists ? each(arg, i) : 0;
+    return rc;
+}
+
+static int read_file(void *side, uint64_t number, uint64_t offset, uint8_t *out, size_t len)
+{
+    const struct pair_file *f = file_of(side, number);
+
+    if (!f->exists)
+        return -ENOENT;
+    len = offset >= f->len ? 0 : MIN(len, f->len - offset);
+    memcpy(out, f->bytes + offset, len);
+    return (int)len;
+}
+
+static int write_file(void *side, uint64_t number, uint64_t offset, struct slice bytes)
+{
+    struct pair_file *f = file_of(side, number);
+
+    assert_true(f->exists && offset + bytes.len <= sizeof(f->bytes));
+    memcpy(f->bytes + offset, bytes.ptr, bytes.len);
+    f->len = MAX(f->len, offset + bytes.len);
+    return 0;
+}
+
+static int resize_file(void *side, uint64_t number, uint64_t len)
+{
+    file_of(side, number)->exists = true;
+    file_of(side, number)->len = len;
+    return 0;
+}
+
+static int remove_file(void *side, uint64_t number)
+{
+    file_of(side, number)->exists = false;
+    return 0;
+}
+
+static int sync_files(UNUSED void *side, UNUSED struct point_sync which)
+{
+    return 0;
+}
+
+static void begin_files_sync(void *side, UNUSED struct point_sync which)
+{
+    struct side *s = side;
+
+    s->is_syncing = true;
+    s->costs.files_syncs++;
+}
+
+/* --- The image */
+
+static int read_image(void *side, uint64_t offset, uint8_t *out, size_t len)
+{
+    struct side *s = side;
+
+    assert_true(offset + len <= IMAGE_LEN);
+    memcpy(out, s->image + offset, len);
+    s->costs.reads++;
+    return 0;
+}
+
+static int write_image(void *side, uint64_t offset, struct slice data)
+{
+    struct side *s = side;
+
+    assert_true(offset + data.len <= IMAGE_LEN);
+    if (!s->drops_writes)
+        memcpy(s->image + offset, data.ptr, data.len);
+    return s->write_error;
+}
+
+static void uncache(void *side, uint64_t offset, size_t len)
+{
+    assert_true(offset % EXTENT_LEN == 0 && len == EXTENT_LEN && offset < IMAGE_LEN);
+    ((struct side *)side)->costs.uncached |= (size_t)1 << offset / EXTENT_LEN;
+}
+
+static void begin_sync(void *side, UNUSED bool with_checksums)
+{
+    struct side *s = side;
+
+    s->is_syncing = true;
+    s->costs.syncs++;
+}
+
+static int read_checksums(void *side, uint64_t offset, uint8_t *out, size_t len)
+{
+    const struct side *s = side;
+
+    assert_true(offset + len <= sizeof(s->checksums));
+    memcpy(out, s->checksums + offset, len);
+    return s->checksums_error;
+}
+
+static int write_checksums(void *side, uint64_t offset, struct slice data)
+{
+    struct side *s = side;
+
+    assert_true(offset + data.len <= sizeof(s->checksums));
+    memcpy(s->checksums + offset, data.ptr, data.len);
+    return 0;
+}
+
+static int save_checksums(void *side)
+{
+    ((struct side *)side)->costs.saves++;
+    return 0;
+}
+
+static int save_state(void *side, const struct replica_state *state)
+{
+    struct side *s = side;
+
+    s->state = *state;
+    s->costs.saves++;
+    return 0;
+}
+
+static int save_bits(void *side, enum replica_bitmap which, size_t offset, struct slice bits)
+{
+    struct side *s = side;
+
+    assert_true(offset + bits.len <= sizeof(s->saved_bitmaps[which]));
+    memcpy(s->saved_bitmaps[which] + offset, bits.ptr, bits.len);
+    s->costs.saves++;
+    return 0;
+}
+
+static void keep(void *side, UNUSED uint64_t offset, struct slice data)
+{
+    ((struct side *)side)->costs.kept += data.len;
+}
+
+/* --- The connection */
+
+static void send_message(void *side, const uint8_t head[REPLICA_HEAD_LEN], struct slice data)
+{
+    struct side *s = side, *to = s == &pair.holder ? &pair.mirror : &pair.holder;
+
+    assert_true(head[0] < ARRAY_LEN(s->costs.sent) && to->inbox_count < ARRAY_LEN(to->inbox));
+    s->costs.sent[head[0]]++;
+    if (pair.is_cut || !to->is_connected)
+        return;
+    memcpy(to->inbox[to->inbox_count].bytes, head, REPLICA_HEAD_LEN);
+    if (data.len > 0)
+        memcpy(to->inbox[to->inbox_count].bytes + REPLICA_HEAD_LEN, data.ptr, data.len);
+    to->inbox[to->inbox_count++].len = REPLICA_HEAD_LEN + data.len;
+}
+
+static bool can_send(UNUSED void *side)
+{
+    return !pair.is_congested;
+}
+
+static void disconnect(void *side)
+{
+    struct side *s = side;
+
+    s->is_connected = false;
+    s->inbox_count = 0;
+}
+
+static void detach(UNUSED void *side)
+{
+}
+
+static wall_ns wall_time(UNUSED void *side)
+{
+    return FIRST_TIME + (wall_ns)pair.now;
+}
+
+static void dial(void)
+{
+    uint8_t salt[REPLICA_SALT_LEN] = { 7 }, hello[REPLICA_HELLO_LEN], refusal[REPLICA_HEAD_LEN];
+
+    replica_greet(pair.holder.replica, pair.protocol, salt, hello);
+    if (replica_accept(pair.mirror.replica, pair.protocol, hello, refusal))
+        pair.holder.is_connected = pair.mirror.is_connected = true;
+    else
+        replica_receive(pair.holder.replica, slice_of(refusal, sizeof(refusal)));
+}
+
+void pair_disconnect(void)
+{
+    replica_disconnect(pair.holder.replica);
+    replica_disconnect(pair.mirror.replica);
+}
+
+void pair_deliver(struct side *to, struct message m)
+{
+    uint8_t bytes[sizeof(to->inbox[0].bytes)];
+    uint8_t *data = be_put(be_put(be_put(bytes, m.kind, 1), m.at, 8), m.value, 8);
+
+    if (m.data.len > 0)
+        memcpy(data, m.data.ptr, m.data.len);
+    replica_receive(to->replica, slice_of(bytes, REPLICA_HEAD_LEN + m.data.len));
+}
+
+/* --- Steps */
+
+static void step(struct side *s)
+{
+    for (size_t i = 0; i < s->inbox_count; i++)
+        replica_receive(s->replica, slice_of(s->inbox[i].bytes, s->inbox[i].len));
+    s->inbox_count = 0;
+    if (s->is_syncing && !s->hangs) {
+        s->is_syncing = false;
+        replica_synced(s->replica, 0);
+    }
+    (void)replica_step(s->replica, pair.now);
+}
+
+void pair_run(uint64_t ms)
+{
+    for (uint64_t i = 0; i < ms / TICK_MS; i++) {
+        pair.now += TICK_MS * NS_PER_MS;
+        if (!pair.is_cut && replica_wants_to_dial(pair.holder.replica))
+            dial();
+        for (int round = 0; round < 3; round++) {
+            step(&pair.holder);
+            step(&pair.mirror);
+        }
+    }
+}
+
+void pair_run_until(uint64_t ms)
+{
+    assert_true(ms * NS_PER_MS >= pair.now);
+    pair_run(ms - pair.now / NS_PER_MS);
+}
+
+void pair_command(void)
+{
+    replica_command(pair.holder.replica, &pair.command);
+    replica_command(pair.mirror.replica, &pair.command);
+}
+
+uint64_t pair_write(size_t sector, size_t count, uint8_t byte)
+{
+    uint8_t data[IMAGE_LEN];
+
+    memset(data, byte, sizeof(data));
+    assert_int_equal(
+        replica_write(pair.holder.replica, sector * SECTOR_LEN, slice_of(data, count * SECTOR_LEN)),
+        0);
+    return replica_flush(pair.holder.replica);
+}
+
+static void stop(struct side *s)
+{
+    replica_free(s->replica);
+    point_log_free(s->log);
+    s->replica = NULL;
+    s->log = NULL;
+    s->is_syncing = false;
+    disconnect(s);
+}
+
+void pair_restart(struct side *s)
+{
+    static const struct point_io files = { list_files,  read_file, write_file, resize_file,
+                                           remove_file, NULL,      sync_files };
+    static const struct point_log_io log_io = { write_image, begin_sync, begin_files_sync };
+    static const struct replica_io io = { read_image,     write_image,     uncache,
+                                          read_checksums, write_checksums, begin_sync,
+                                          save_checksums, save_state,      save_bits,
+                                          keep,           send_message,    can_send,
+                                          disconnect,     detach,          wall_time };
+    const struct point_log_config log = { .store = { &files, s, SECTOR_LEN },
+                                          .io = &log_io,
+                                          .ctx = s,
+                                          .interval = POINTS_INTERVAL_NS,
+                                          .points_max = 16,
+                                          .held_len = 16 * SECTOR_LEN,
+                                          .cache_len = 4 };
+    struct replica_config cfg = { .io = &io,
+                                  .ctx = s,
+                                  .key = { s == &pair.holder ? 1 : 2 },
+                                  .sector_len = SECTOR_LEN,
+                                  .block_sectors = BLOCK_LEN / SECTOR_LEN,
+                                  .extent_blocks = EXTENT_LEN / BLOCK_LEN,
+                                  .sync_every = 8 * EXTENT_LEN,
+                                  .state = s->state,
+                                  .bitmaps = { s->bitmaps[BITMAP_MARKS], s->bitmaps[BITMAP_DIRTY] },
+                                  .bitmap_len = sizeof(s->bitmaps[0]) };
+
+    stop(s);
+    memcpy(s->bitmaps, s->saved_bitmaps, sizeof(s->bitmaps));
+    assert_int_equal(point_log_open(&log, /*is_trusted=*/true, &s->log), 0);
+    cfg.points = s->log;
+    assert_int_equal(replica_new(&cfg, &s->replica), 0);
+}
+
+int pair_end(UNUSED void **state)
+{
+    stop(&pair.holder);
+    stop(&pair.mirror);
+    memset(&pair, 0, sizeof(pair));
+    return 0;
+}
+
+void pair_begin(int64_t points_keep)
+{
+    (void)pair_end(NULL);
+    pair.protocol = REPLICA_PROTOCOL;
+    pair.command.set =
+        (struct mirror_set){ 1, 1, IMAGE_LEN, .holder.key = { 1 }, .mirror.key = { 2 } };
+    pair.command.points = (struct points_command){ .keep = points_keep, .budget = MIB };
+    pair.holder.state.summed_extents = pair.mirror.state.summed_extents = REPLICA_ALL_SUMMED;
+    pair_restart(&pair.holder);
+    pair_restart(&pair.mirror);
+    pair_command();
+    pair_run(100);
+    assert_int_equal(HOLDER_STATUS.wish, WISH_ADD);
+    pair.command.set.version++;
+    pair.command.set.is_in_sync = true;
+    pair_command();
+}

@@ -1,0 +1,73 @@
+/* tests/unit/node_mirror_protocol/support_pair.h - A holder and its mirror, whose disks and connection are memory.
+ *
+ * The simulator checks that no data is lost. With this pair, tests check what happens when, and at what cost. */
+#ifndef TESTS_UNIT_NODE_MIRROR_PROTOCOL_SUPPORT_PAIR_H
+#define TESTS_UNIT_NODE_MIRROR_PROTOCOL_SUPPORT_PAIR_H
+
+#include "node/worker/mirror/protocol/impl.h"
+#include "tests/support/unit.h"
+
+#define SECTOR_LEN ((size_t)32)
+#define BLOCK_LEN  (2 * SECTOR_LEN)
+#define EXTENT_LEN (2 * BLOCK_LEN)
+#define EXTENTS    32
+#define IMAGE_LEN  (EXTENTS * EXTENT_LEN)
+#define TICK_MS    10
+#define FIRST_TIME (1000 * POINTS_INTERVAL_NS) /* on the wall clock */
+
+struct side {
+    struct replica *replica;
+    struct point_log *log;
+    uint8_t image[IMAGE_LEN], checksums[IMAGE_LEN / SECTOR_LEN * REPLICA_CHECKSUM_LEN];
+    uint8_t bitmaps[BITMAP_COUNT][EXTENTS / 8], saved_bitmaps[BITMAP_COUNT][EXTENTS / 8];
+    struct replica_state state;
+    struct pair_file {
+        bool exists;
+        size_t len;
+        uint8_t bytes[2 * IMAGE_LEN];
+    } files[16];
+    struct {
+        uint8_t bytes[REPLICA_HEAD_LEN + IMAGE_LEN];
+        size_t len;
+    } inbox[64];
+    size_t inbox_count;
+    bool is_connected, is_syncing;
+
+    bool hangs;          /* no sync ends */
+    bool drops_writes;   /* of the image, without an error */
+    int write_error;     /* of the image */
+    int checksums_error; /* when they are read */
+    struct costs {
+        size_t reads, uncached, syncs, files_syncs, saves, kept, sent[MESSAGE_POINT + 1];
+    } costs;
+};
+
+extern struct pair {
+    struct side holder, mirror;
+    struct mirror_command command;
+    unsigned protocol;
+    bool is_congested; /* nothing more should be sent */
+    bool is_cut;       /* nothing arrives, and no connection is made */
+    mono_ns now;
+} pair;
+
+/* Both copies are new, and in sync after less than a second. */
+void pair_begin(int64_t points_keep);
+int pair_end(void **state);
+
+/* Starts a new process on the side's disk. */
+void pair_restart(struct side *s);
+/* Ends the connection, so that the next one speaks `pair.protocol`. */
+void pair_disconnect(void);
+void pair_command(void); /* gives both `pair.command` */
+void pair_run(uint64_t ms);
+void pair_run_until(uint64_t ms); /* since FIRST_TIME */
+
+/* Fills the sectors with the byte, and asks for a flush. Returns the flush's number. */
+uint64_t pair_write(size_t sector, size_t count, uint8_t byte);
+void pair_deliver(struct side *to, struct message m);
+
+#define HOLDER_STATUS replica_status(pair.holder.replica)
+#define MIRROR_STATUS replica_status(pair.mirror.replica)
+
+#endif /* TESTS_UNIT_NODE_MIRROR_PROTOCOL_SUPPORT_PAIR_H */

@@ -222,6 +222,98 @@ TEST(test_each_path_gets_a_use_at_the_first_deploy)
     check(rows, ARRAY_LEN(rows));
 }
 
+TEST(test_the_limits_and_words_that_tell_data_from_settings)
+{
+#define CONF(kind, ...)                                                \
+    .file = WEB("'./conf:/a'"), .later = { PATH_FOLDER, __VA_ARGS__ }, \
+    .expected = "/a=s_conf_dir," kind "! "
+#define TARGET(path, kind)                                                    \
+    {                                                                         \
+        path, .file = WEB("'./conf:" path "'"), path "=s_conf_dir," kind "! " \
+    }
+    static const struct row rows[] = {
+        { "as large as settings may be", CONF("settings", .bytes = 64 * MIB, .file_count = 4096) },
+        { "a byte more", CONF("data", .bytes = 64 * MIB + 1, .file_count = 1) },
+        { "a file more", CONF("data", .bytes = 1, .file_count = 4097) },
+        { "as much as can be sent", CONF("data", .bytes = PATH_BYTES_MAX, .file_count = 1) },
+        TARGET("/db", "data"),
+        TARGET("/a/LOGS//", "data"),
+        TARGET("/a/b-2.state", "data"),
+        TARGET("/dbx", "settings"),
+        TARGET("/dbss", "settings"),
+        TARGET("/xdb", "settings"),
+        TARGET("/db/a", "settings"),
+        TARGET("/db.d", "settings"),
+        TARGET("/db.d/", "settings"),
+        TARGET("/var/library", "settings"),
+        { "a file is not judged by its name", .file = WEB("'./data.txt:/a'"),
+          "/a=s_files/data.txt,settings! " },
+        { "the project itself", .file = WEB("'.:/a'"), "/a=s_dir,settings! " },
+        { "a third name", .file = WEB("'./c:/c'") "volumes: {c_dir: {}, c_dir2: {}}",
+          "/c=s_c_dir3,settings! " },
+        { "a mount of its own hides an inner root",
+          .file = BOTH("'.:/all:ro', '/etc/localtime:/all/data/'", "'./data:/b'"),
+          "/all=image,read-only! /all/data/=bind /b=s_data_dir,data! " },
+        { "a read-only path has no inner mount", .file = BOTH("'./a:/a:ro'", "'./a/b:/b:ro'"),
+          "/a=image,read-only! /b=image,read-only! " },
+        { "a binary file in data is data",
+          .file = WEB("'./data:/a', './data/binary.db:/b:ro', './data/x:/c:ro'"),
+          "/a=s_data_dir,data! /b=s_data_dir/binary.db,data,ro! /c=s_data_dir/x,data,ro! " },
+        { "a bind needs no mount", .file = WEB("") SETTING("./a: bind"), "" },
+    };
+
+    check(rows, ARRAY_LEN(rows));
+}
+
+TEST(test_a_path_is_below_a_folder_only_by_whole_names)
+{
+    static const char *const rows[][3] = {
+        { "/a/b", "/a", "b" }, { "/a/b", "/a//", "b" }, { "/a", "/a", "" }, { "/a", "/", "a" },
+        { "/ab", "/a", NULL }, { "/a", "/a/b", NULL },  { "", "/", NULL },  { "/a", "", NULL },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        const char *below = paths_below(rows[i][0], rows[i][1]);
+
+        assert_int_equal(below == NULL, rows[i][2] == NULL);
+        assert_string_equal(str_or_empty(below), str_or_empty(rows[i][2]));
+    }
+}
+
+TEST(test_a_volume_is_filled_only_if_files_were_sent_for_it)
+{
+    json_auto_t *stack = NULL;
+
+    all_paths = NULL;
+    stack = deploy("services: {web: {image: i, volumes: ['./missing:/a', './data:/b']},"
+                   " side: {image: i, network_mode: 'service:web', volumes: ['./conf:/a']}}",
+                   NULL, "new");
+    assert_true(stack_paths_fill(stack, "s_data_dir"));
+    assert_true(stack_paths_fill(stack, "s_conf_dir"));
+    assert_false(stack_paths_fill(stack, "s_missing_dir"));
+    assert_false(stack_paths_fill(stack, "other"));
+}
+
+TEST(test_a_root_is_described_by_its_use)
+{
+    static const struct {
+        const char *use;
+        bool sends;
+        const char *text;
+    } rows[] = { { "read-only", true, "p is only read" },
+                 { "settings", true, "p has settings, in the volume v" },
+                 { "data", true, "p has data, in the volume v, which is filled" },
+                 { "data", false, "p has data, in the volume v, which starts empty" } };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        json_auto_t *root = json_pack("{s:s, s:s, s:s, s:b}", "Path", "p", "Volume", "v", "Use",
+                                      rows[i].use, "Sends", rows[i].sends);
+        json_auto_t *text = stack_paths_describe(root);
+
+        assert_non_null(strstr(text_at(text, ""), rows[i].text));
+    }
+}
+
 TEST(test_a_later_deploy_keeps_the_data_and_sends_the_settings)
 {
     static const struct row rows[] = {
@@ -346,6 +438,10 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_each_path_gets_a_use_at_the_first_deploy),
+        cmocka_unit_test(test_the_limits_and_words_that_tell_data_from_settings),
+        cmocka_unit_test(test_a_path_is_below_a_folder_only_by_whole_names),
+        cmocka_unit_test(test_a_volume_is_filled_only_if_files_were_sent_for_it),
+        cmocka_unit_test(test_a_root_is_described_by_its_use),
         cmocka_unit_test(test_a_later_deploy_keeps_the_data_and_sends_the_settings),
         cmocka_unit_test(test_a_link_shares_the_volume_of_the_folder_that_it_leads_to),
         cmocka_unit_test(test_only_a_new_stack_takes_its_reading_from_the_key),

@@ -1,0 +1,261 @@
+/* The single rules behind "survives": the quorum, the state of a stack, its entrances, and its volumes. */
+#include "node/manager/control/explain/survival.h"
+#include "node/manager/control/plan/reach.h"
+#include "node/shared/https/proxy.h"
+#include "tests/unit/node_control/support_sketch.h"
+
+#define MANAGER(h, a, b)  " " #h ".spec.role=manager " #h ".direct.0=" #a " .1=" #b " "
+#define CLUSTER           "z1" MANAGER(h1, h2, h3) MANAGER(h2, h1, h3) MANAGER(h3, h1, h2)
+#define OF_STACK(s, name) " " #s ".spec.labels[com.docker.stack.namespace]=" name " "
+#define SERVED            CLUSTER OF_STACK(s1, "a") "t1 t2.node_id=h2 .slot=2 "
+
+static void tell_quorum(struct plan *p)
+{
+    static const char *const words[] = {
+        [QUORUM_HOLDS] = "holds", [QUORUM_UNLINKED] = "unlinked", [QUORUM_TOO_FEW] = "too few"
+    };
+    const struct node *lost = object_node(sketch_get(p, "h1"));
+    struct errmsg doubt;
+
+    reach_describe_doubt(p->store, lost, &doubt);
+    say("%s, %s: %.14s", words[reach_without(p->store, lost, REACH_AT_BEST).quorum],
+        words[reach_without(p->store, lost, REACH_AT_WORST).quorum], doubt.text);
+}
+
+TEST(test_the_quorum_at_best_and_at_worst)
+{
+#define NO_DOUBT ": it depends on "
+#define UNSTEADY "holds, too few: the manager h3"
+    static const struct sketch_case cases[] = {
+        { "all is well", "", "holds, holds" NO_DOUBT },
+        { "another is down", "h3.state=down h3.direct=", "too few, too few" NO_DOUBT },
+        { "two of four", MANAGER(h4, h2, h3) "h4.state=down", "too few, too few" NO_DOUBT },
+        { "a worker has no vote", "h3.spec.role=worker", "too few, too few" NO_DOUBT },
+        { "a demoted manager still has", "h3.spec.role=worker h3.manager", UNSTEADY },
+        { "not ready", "h3.state=unknown", UNSTEADY },
+        { "stopped", "h3.stopped", UNSTEADY },
+        { "its log lags", "h3.log_lags", UNSTEADY },
+        { "one word is enough", "h2.direct=", "holds, holds" NO_DOUBT },
+        { "from either", "h3.direct=", "holds, holds" NO_DOUBT },
+        { "none is not", "h2.direct= h3.direct=", "holds, unlinked: h2 has not sai" },
+        { "they disagree", "h2.direct= h2.relayed.0=h3", "holds, unlinked: h2 has not sai" },
+        { "one denies it", "h2.direct= h3.direct= h3.relayed.0=h2", "unlinked, unlinked" NO_DOUBT },
+        { "a silent worker", "h4", "holds, holds: h4 has not sai" },
+        { "that is down", "h4.state=down", "holds, holds" NO_DOUBT },
+        { "the lost node's links do not count", "h1.direct= h2.direct.0=h3 h3.direct.0=h2",
+          "holds, holds" NO_DOUBT },
+    };
+
+    check_answers(CLUSTER, cases, tell_quorum);
+}
+
+static void tell(struct plan *p, enum survival_scope scope,
+                 void (*describe)(const struct stack_survival *))
+{
+    struct survival all = { 0 };
+
+    p->err = survival_rehearse(p->store, p->now.wall, scope, &all);
+    for (size_t i = 0; i < all.stacks.count; i++)
+        describe(&all.stacks.items[i]);
+    fields_deinit(&survival_type, &all);
+}
+
+static void describe_state(const struct stack_survival *stack)
+{
+    say("%s%s%s", stack->is_service ? "service " : "", stack->name, stack->is_asked ? "!" : "");
+    for (size_t i = 0; i < stack->backups.count; i++) {
+        const struct stack_backup *b = &stack->backups.items[i];
+
+        say(" %s%s%s%s", b->volume, b->backed_up_at == 0 ? "" : " saved",
+            b->tried_at == 0 ? "" : " tried", b->has_trial_failed ? " in vain" : "");
+    }
+    for (size_t i = 0; i < stack->unknown.count; i++)
+        say(" (%.*s)", (int)strcspn(stack->unknown.items[i], ";"), stack->unknown.items[i]);
+    say(";");
+}
+
+static void tell_states(struct plan *p)
+{
+    tell(p, SURVIVAL_WITHOUT_LOSSES, describe_state);
+}
+
+#define USES(i, v) MOUNTS(s1, i, v) " " #v ".services.0=s1 "
+#define MIRRORED                                                                     \
+    " v1.mirror.size=67108864 .is_mounted v1.set.size=67108864 .epoch=1 .is_in_sync" \
+    " v1.set.holder.id=x1 .node_id=h1 .key=1 v1.set.mirror.id=x2 .node_id=h2 .key=2 "
+
+TEST(test_what_is_known_of_a_stack_before_any_loss)
+{
+#define IDLE   "a (service s1 is not running);"
+#define FAILED " t2.state=failed "
+    static const struct sketch_case cases[] = {
+        { "it runs", "", "a;" },
+        { "stacks by name, then services",
+          "s2.replicas=0 s3=s2 s4=s2 s3.spec.name=s3 s4.spec.name=a" OF_STACK(s2, "0")
+              OF_STACK(s3, "a"),
+          "0;a;service a;" },
+        { "one service asks",
+          "s1.spec.labels[" LABEL_SURVIVE "]=true s2.replicas=0" OF_STACK(s2, "a"), "a!;" },
+        { "a service that goes", "s1.pending_delete", "" },
+        { "or only checks another", "s1.checks=x1", "" },
+        { "no task", "-t1 -t2", IDLE },
+        { "none is wanted", "-t1 -t2 s1.replicas=0", "a;" },
+        { "a global service wants one", "-t1 -t2 s1.replicated= s1.global", IDLE },
+        { "a job needs none", "-t1 -t2 s1.replicated= s1.replicated_job", "a;" },
+        { "not ready", "-t2 t1.state=starting", IDLE },
+        { "told to stop", "-t2 t1.desired_state=shutdown", IDLE },
+        { "its node is down", "-t2 h1.state=down", IDLE },
+        { "its node is removed", "-t2 -h1", IDLE },
+        { "it has just started", "-t2 t1.running_since=+0s .updated_at=+0s", "a;" },
+        { "after a failure", FAILED "t1.running_since=-4s .updated_at=-4s", IDLE },
+        { "and has kept running", FAILED "t1.running_since=-5s .updated_at=+0s", "a;" },
+        { "the newest has done its work",
+          "t1.state=complete t1.created_at=-1s" FAILED "t2.created_at=-2s", "a;" },
+        { "an older one has", "t1.state=complete t1.created_at=-2s" FAILED "t2.created_at=-1s",
+          IDLE },
+        { "only the old version runs", "t1.image=old t1.spec_version=0 t2.state=starting",
+          "a (the newest version of service s1 is not running);" },
+        { "both run", "t1.image=old t1.spec_version=0", "a;" },
+
+        { "volumes by name", USES(0, v1) USES(1, v2) "v1.name=v3 s1.mounts.0.source=v3",
+          "a v2 v3;" },
+        { "each once",
+          USES(0, v1) "v1.services.1=s2 s2.replicas=0" OF_STACK(s2, "a") MOUNTS(s2, 0, v1),
+          "a v1;" },
+        { "with its backup", USES(0, v1) "v1.good_at=-1h v1.trial.ended_at=-1m .error=a",
+          "a v1 saved tried in vain;" },
+        { "no cache", MOUNTS(s1, 0, v1) AS_CACHE "v1.services.0=s1", "a;" },
+        { "unless it is mirrored", MOUNTS(s1, 0, v1) AS_CACHE "v1.services.0=s1" MIRRORED,
+          "a v1;" },
+        { "one that only a task has", "v1.services.0=s1" CLAIMS(t1, v1), "a v1;" },
+        { "as a cache", "v1.services.0=s1" CLAIMS(t1, v1) ".is_cache", "a;" },
+        { "or a former task", "v1.services.0=s1" CLAIMS(t1, v1) "t1.desired_state=shutdown", "a;" },
+        { "nearly full", USES(0, v1) MIRRORED "v1.used_percent=94", "a v1;" },
+        { "full", USES(0, v1) MIRRORED "v1.used_percent=95", "a v1 (volume v1 is full);" },
+    };
+
+    check_answers(SERVED, cases, tell_states);
+}
+
+static void describe_entrances(const struct stack_survival *stack)
+{
+    for (size_t i = 0; i < stack->entrances.count; i++)
+        say("%s: %.9s; ", stack->entrances.items[i].name, stack->entrances.items[i].way);
+    if (!str_is_empty(stack->caveat))
+        say("%.27s",
+            strcmp(stack->caveat, stack->unknown.items[0]) == 0 ? stack->caveat : "another caveat");
+}
+
+static void tell_entrances(struct plan *p)
+{
+    tell(p, SURVIVAL_WITHOUT_LOSSES, describe_entrances);
+}
+
+TEST(test_each_entrance_has_its_way_and_the_first_obstacle_is_the_caveat)
+{
+#define PORT(s, i, n)  " " #s ".endpoint.ports." #i ".target_port=1 .published_port=" #n " "
+#define ON(n, address) " s1.container.labels[shoal.publish." #n ".tcp]=" address " "
+#define OWN(way)       " z1.spec.labels[" LABEL_WAY_IN "]=" way " "
+#define IN_HOST_MODE   " .publish_mode=host "
+#define GLOBAL         " s1.replicated= s1.global "
+#define NO_ADDRESS     "the cluster has no floating"
+#define HOST_MODE      "service s1 has a port in ho"
+#define ONLY_ON        "service s1 has a port only "
+#define PROXY                                                                    \
+    " s1.spec.labels[" LABEL_HTTPS_HOSTS "]=a.example s2.spec.name=" HTTPS_PROXY \
+    " .labels[" LABEL_HTTPS_ACME                                                 \
+    "]=a s2.replicated= s2.global t3.service_id=s2 t4.service_id=s2 .node_id=h2 "
+#define FOR_TOOLS ": any node,; "
+    static const struct sketch_case cases[] = {
+        { "none", "", "" },
+        { "no address", PORT(s1, 0, 80), "80/tcp: not known; " NO_ADDRESS },
+        { "the owner's word", PORT(s1, 0, 80) OWN("dns"), "80/tcp: your own ; " },
+        { "any address", PORT(s1, 0, 80) ON(80, "0.0.0.0"), "80/tcp: not known; " NO_ADDRESS },
+        { "any of IPv6", PORT(s1, 0, 80) ON(80, "::"), "80/tcp: not known; " NO_ADDRESS },
+        { "one address", PORT(s1, 0, 80) ON(80, "10.0.0.1"),
+          "10.0.0.1:80/tcp: not known; " ONLY_ON },
+        { "host mode, and a second obstacle", PORT(s1, 0, 80) IN_HOST_MODE PORT(s1, 1, 81),
+          "80/tcp: not known; 81/tcp: not known; " HOST_MODE },
+        { "on every node", PORT(s1, 0, 80) IN_HOST_MODE GLOBAL, "80/tcp: not known; " NO_ADDRESS },
+        { "without constraints", PORT(s1, 0, 80) IN_HOST_MODE GLOBAL "s1.placement",
+          "80/tcp: not known; " NO_ADDRESS },
+        { "on some", PORT(s1, 0, 80) IN_HOST_MODE GLOBAL "s1.constraints.0=node.role==manager",
+          "80/tcp: not known; " HOST_MODE },
+        { "on ports that differ", PORT(s1, 0, 0) IN_HOST_MODE GLOBAL,
+          "1/tcp: not known; " HOST_MODE },
+        { "loopback alone", PORT(s1, 0, 80) ON(80, "127.0.0.1"),
+          "127.0.0.1:80/tcp: not known; " ONLY_ON },
+        { "beside a public port", PORT(s1, 0, 80) ON(80, "::1") PORT(s1, 1, 81) OWN("dns"),
+          "::1:80/tcp" FOR_TOOLS "81/tcp: your own ; " },
+        { "of the stack", PORT(s1, 0, 80) ON(80, "lo") OF_STACK(s2, "a") PORT(s2, 0, 81) OWN("dns"),
+          "lo:80/tcp" FOR_TOOLS "81/tcp: your own ; " },
+        { "of another stack",
+          PORT(s1, 0, 80) ON(80, "lo") OF_STACK(s2, "b") PORT(s2, 0, 81) OWN("dns"),
+          "lo:80/tcp: your own ; 81/tcp: your own ; " },
+        { "beside a host name, which needs the proxy",
+          PORT(s1, 0, 80) ON(80, "lo") "s1.spec.labels[" LABEL_HTTPS_HOSTS "]=a.example" OWN("dns"),
+          "lo:80/tcp" FOR_TOOLS "a.example: not known; " },
+        { "the proxy", PROXY, "a.example: not known; " NO_ADDRESS },
+        { "on some nodes", PROXY "s2.constraints.0=node.role==manager",
+          "a.example: not known; service s1 is behind an HTT" },
+        { "on one", PROXY "t4.state=starting", "a.example: not known; " },
+        { "which is all", PROXY "-t4 -t2 -h2 -h3", "a.example: not known; " NO_ADDRESS },
+    };
+
+    check_answers(SERVED, cases, tell_entrances);
+}
+
+static void describe_losses(const struct stack_survival *stack)
+{
+    for (size_t i = 0; i < stack->losses.count; i++) {
+        const struct stack_loss *loss = &stack->losses.items[i];
+
+        say("%s %s: %.50s; ", loss->node,
+            loss->is_uncertain ? "not known" : enum_text(&loss_cost_names, (int)loss->cost),
+            loss->reason);
+    }
+}
+
+static void tell_losses(struct plan *p)
+{
+    tell(p, SURVIVAL_OF_ALL, describe_losses);
+}
+
+TEST(test_what_a_volume_adds_to_a_loss)
+{
+#define WITH_V1 USES(0, v1) "-t1 -t2 " /* so that the tasks add nothing */
+    static const struct sketch_case cases[] = {
+        { "two tasks cover each other", "", "" },
+        { "no copy", WITH_V1, "h1 data: volume v1 has no mirror, and no backup; " },
+        { "a backup", WITH_V1 "v1.good_at=-1h",
+          "h1 data: volume v1 has no mirror, so only its last backup w; " },
+        { "a standby copy", WITH_V1 STANDBY,
+          "h1 data: volume v1 has no mirror, so only its last standby ; " },
+        { "a mirror that is behind",
+          WITH_V1 MIRRORED "v1.is_in_sync=", "h1 data: the mirror of volume v1 is not in sync; " },
+        { "no quorum", WITH_V1 MIRRORED "h3.state=down",
+          "h1 outage: the managers would have no quorum, so volume v1 co; "
+          "h2 outage: the managers would have no quorum, so writes to vo; " },
+        { "a holder that is cut off keeps its data",
+          WITH_V1 "v1.node_id=h4 h4.direct.0=h1 h4.relayed.0=h2 .1=h3",
+          "h1 outage: h4 reaches the managers only through h1, and volum; "
+          "h4 data: volume v1 has no mirror, and no backup; " },
+        { "one that may be", WITH_V1 "v1.node_id=h4 h4.direct.0=h1",
+          "h1 not known: h4 has not said whether it reaches h2 directly; as; "
+          "h4 data: volume v1 has no mirror, and no backup; " },
+    };
+
+    check_answers(SERVED, cases, tell_losses);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_the_quorum_at_best_and_at_worst),
+        cmocka_unit_test(test_what_is_known_of_a_stack_before_any_loss),
+        cmocka_unit_test(test_each_entrance_has_its_way_and_the_first_obstacle_is_the_caveat),
+        cmocka_unit_test(test_what_a_volume_adds_to_a_loss),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -118,9 +118,7 @@ static int copy_all_out(struct copy *c, const char *inner)
         return errmsg_set(
             &c->job.errmsg, -ENOSPC,
             "its disk has no room to copy the files out of the mirror's image; free some space");
-    if (rc == 0)
-        rc = rsync_clone(&c->job, inner, to.text, min_free);
-    return rc < 0 ? rc : file_system_sync(to.text);
+    return rc < 0 ? rc : rsync_clone(&c->job, inner, to.text, min_free);
 }
 
 /* A program that another thread starts has copies of this thread's descriptors until its exec, and so keeps the mount busy. */

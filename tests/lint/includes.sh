@@ -97,7 +97,7 @@ END {
             if (header ~ /^(tests\/support|chaos)\// || (header ~ /^tests\// && split(header, other, "/") == 4 && other[3] == lib)) continue
             delete seen
             if (lib in uses) reach(lib)
-            if (to == "base" && part[2] == "support") continue
+            if (to ~ /^base(_sys)?$/ && part[2] == "support") continue
             # The fixtures that the subfolders of node/manager/control share also serve the libraries above them.
             if (header ~ /^tests\/unit\/node_control\/support_/ && "node_control_plan" in seen) continue
             if (!(to in seen)) print where "tests of " lib " may include only what it links"

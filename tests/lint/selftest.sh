@@ -125,6 +125,17 @@ for call in strtoul atoi rename fork posix_spawnp popen; do
     catches floor "runtime/drive.c:9: calls $call" "$call outside base/"
 done
 
+fresh && mkdir -p tests/mutation && : >tests/mutation/flushes.txt
+passes flushes
+printf 'int save(int fd)\n{\n    return fdatasync(fd);\n}\n' >>runtime/drive.c
+catches flushes 'runtime/drive.c:11: fdatasync in save' "a flush without a row"
+printf 'runtime/drive.c\n    save fdatasync unit/raft/raft\n' >tests/mutation/flushes.txt
+passes flushes
+sed -i 's|raft/raft|raft/absent|' tests/mutation/flushes.txt
+catches flushes 'no test unit/raft/absent' "a row without a test"
+sed -i '/fdatasync/d' runtime/drive.c
+catches flushes 'no such flush' "a row without a flush"
+
 fresh && printf 'const char *s = "/run/shoal/shoal.sock";\n' >>runtime/drive.c
 passes labels
 fresh && printf 'const char *s = "raise shoal.new-one";\n' >>runtime/drive.c

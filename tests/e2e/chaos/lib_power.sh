@@ -1,6 +1,5 @@
 # shellcheck shell=bash
 # Shared by the tests in which the lab cuts the power of nodes, whose disks then lose all that was not flushed.
-# tests/mutation/flushes.sh removes one flush at a time, and checks that these tests fail.
 : "${SHOAL_BUILD:?build directory}" "${SHOAL_SOURCE:?source directory}"
 . "$SHOAL_SOURCE/tests/e2e/lib_verdict.sh"
 PATH=$PATH:/usr/sbin:/sbin

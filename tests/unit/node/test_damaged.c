@@ -12,7 +12,7 @@
 #include "base/sys/state_file.h"
 #include "node/daemon/member/member_impl.h"
 #include "support_hosts.h"
-#include "tests/support/unit.h"
+#include "tests/support/flushes.h"
 
 static struct hosts hosts;
 
@@ -260,8 +260,11 @@ TEST(test_managers_that_all_gave_up_sound_files_take_them_back)
         fields_deinit(&member_file_type, &stopped.file);
     }
     for (struct host_node *n = all; n < all + 3; n++) {
+        flushes_watch();
         host_node_start(n);
         assert_non_null(host_manager(n));
+        expect_flush("rename */raft.damaged *", path_of("flush %s", n->state_dir).text,
+                     path_of("rename * %s/member/member", n->state_dir).text);
     }
     HOSTS_UNTIL(&hosts, hosts_leader(&hosts) != NULL);
     assert_int_equal(host_count_managers(hosts_leader(&hosts)), 3);

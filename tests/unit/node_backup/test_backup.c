@@ -10,7 +10,7 @@
 #include "node/shared/backup/backup_dir.h"
 #include "node/shared/backup/backup_file.h"
 #include "node/shared/backup/restore.h"
-#include "tests/support/unit.h"
+#include "tests/support/flushes.h"
 
 #define HOUR (INT64_C(3600) * 1000000000)
 #define NOW  (500000 * HOUR) /* 2027-01-15T08:00:00Z */
@@ -153,7 +153,10 @@ TEST(test_a_restore_ends_an_upgrade_or_reboot)
 static void add_at(const char *dir, wall_ns time)
 {
     draft.record.created_at = time;
+    flushes_watch();
     assert_int_equal(backup_dir_add(dir, &draft, 2, &why), 0);
+    expect_flush("write *", path_of("flush %s/*", dir).text, "rename *");
+    expect_flush("rename *", path_of("flush %s", dir).text, NULL);
 }
 
 TEST(test_retention_removes_only_the_oldest_backups_of_this_node)

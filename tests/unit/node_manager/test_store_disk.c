@@ -9,7 +9,7 @@
 #include "base/prng.h"
 #include "base/sys/file.h"
 #include "node/shared/store/store_disk.h"
-#include "tests/support/unit.h"
+#include "tests/support/flushes.h"
 
 static const uint8_t key[STORE_DISK_KEY_LEN] = { 1 };
 static struct path dir, data;
@@ -120,8 +120,11 @@ TEST(test_a_file_that_ends_before_its_last_free_page_opens_and_is_lengthened)
             written -= page;
         short_files += written < file.len;
         assert_int_equal(truncate(data.text, (off_t)written), 0); /* as LMDB alone leaves it */
+        flushes_watch();
         assert_true(opens());
         assert_int_equal(length_on_disk(), file.len);
+        if (written < file.len)
+            expect_flush("write */data.mdb", "flush */data.mdb", NULL);
     }
     assert_true(short_files > 0);
 }

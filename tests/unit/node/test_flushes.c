@@ -1,0 +1,97 @@
+/* A member's files are on disk before it relies on them, also while its keys change. */
+#include <unistd.h>
+
+#include "node/daemon/member/member_rekey.h"
+#include "support_hosts.h"
+#include "tests/support/flushes.h"
+
+static const uint8_t unlock_key[UNLOCK_KEY_LEN] = { 1 };
+static struct hosts hosts;
+
+static int open_one(UNUSED void **state)
+{
+    hosts_open(&hosts, 1);
+    return 0;
+}
+
+static int close_hosts(UNUSED void **state)
+{
+    hosts_close(&hosts);
+    return 0;
+}
+
+static void turn_on_auto_lock(struct host_node *n)
+{
+    struct cluster_spec spec = { .encryption = { .auto_lock = true } };
+    const struct cluster_change change = { .spec = &spec,
+                                           .unlock_key = slice_of(unlock_key, sizeof(unlock_key)) };
+    struct manager *m = host_manager(n);
+    struct transaction t = { 0 };
+    struct errmsg why = { "" };
+    struct admit admit;
+
+    manager_admit(m, &admit, &t, &why);
+    assert_int_equal(
+        admit_cluster_change(&admit, store_the_cluster(manager_store(m))->version.index, &change),
+        0);
+    host_propose(n, &t);
+}
+
+/* As a crash during the locking leaves it. */
+static void leave_data_key(const struct host_node *n)
+{
+    assert_int_equal(
+        file_write(path_of("%s/member/data-key", n->state_dir).text, slice_of_str(""), 0600), 0);
+    flushes_watch();
+}
+
+TEST(test_each_key_is_on_disk_before_the_former_one_is_removed)
+{
+    struct host_node *n = &hosts.nodes[0];
+    const struct path flush_state = path_of("flush %s", n->state_dir);
+
+    flushes_watch();
+    assert_int_equal(host_init(n), 0);
+    turn_on_auto_lock(n);
+    HOSTS_UNTIL(&hosts, n->member->has_unlock_key);
+    expect_flush("remove */data-key", "flush */member", NULL);
+    HOSTS_UNTIL(&hosts, access(path_of("%s/agent/assignment", n->state_dir).text, F_OK) == 0);
+    host_node_stop(n);
+    expect_saved("node", "membership");
+    expect_saved("member", "member");
+    expect_saved("member", "data-key");
+    expect_saved("member", "rekey-due");
+    expect_saved("agent", "assignment");
+
+    leave_data_key(n);
+    host_node_start(n);
+    expect_flush(NULL, "flush */node", "remove */data-key");
+    expect_flush("remove */data-key", "flush */member", NULL);
+
+    leave_data_key(n);
+    assert_int_equal(member_read_file(n->member), 0);
+    assert_int_equal(rekey_run(n->member, unlock_key), 0);
+    expect_flush("write */rekey/store/*", "flush */rekey/store", "rename * */key-hash");
+    expect_flush("create */rekey", flush_state.text, "rename * */key-hash");
+    expect_saved("rekey", "key-hash");
+    expect_flush("rename */rekey/store *", flush_state.text, "remove */rekey-due");
+    expect_flush("rename */rekey/agent/assignment */agent/assignment", "flush */agent",
+                 "remove */rekey-due");
+    expect_flush("remove */data-key", "flush */member", "remove */rekey-due");
+    expect_flush("remove */rekey-due", "flush */member", NULL);
+
+    assert_int_equal(
+        identity_save_membership(path_of("%s/node", n->state_dir).text, &(struct identity){ 0 }),
+        0);
+    expect_flush("remove */membership", "flush */node", NULL);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_each_key_is_on_disk_before_the_former_one_is_removed,
+                                        open_one, close_hosts),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -255,6 +255,10 @@ if("e2e/daemon/quarantine" MATCHES "^(${wanted})$")
     -Wl,--wrap=policies_reconcile,--wrap=runtime_container_create,--wrap=image_platforms_hide)
 endif()
 
+# For slow_disk() of tests/e2e/lib_volume.sh.
+add_executable(slow_disk tests/support/slow_disk.c)
+shoal_test_settings(slow_disk chaos_lab)
+
 # The program's option parser alone, for lint/examples.
 if("lint/examples" MATCHES "^(${wanted})$")
   add_executable(shoal_parse_only tests/unit/node_main/parse_only.c)

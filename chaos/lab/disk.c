@@ -22,10 +22,14 @@
 
 enum { WITHOUT_JOURNAL_FLUSH = 2, DEVICE_TRIES = 100, FORMAT_MS = 120000 };
 
-/* Returns the open device.  -EBUSY: another program has taken it meanwhile */
-static int take_device(struct lab_disk *d, int control, int memory)
+static bool is_slow(struct disk_speed speed)
 {
-    struct loop_config config = { .fd = (uint32_t)memory, .info.lo_flags = LO_FLAGS_AUTOCLEAR };
+    return speed.latency != 0 || speed.bandwidth != 0;
+}
+
+/* Returns the open device.  -EBUSY: another program has taken it meanwhile */
+static int take_device(struct lab_disk *d, int control, const struct loop_config *config)
+{
     int number = ioctl(control, LOOP_CTL_GET_FREE), fd, rc;
     struct stat st;
 
@@ -34,8 +38,8 @@ static int take_device(struct lab_disk *d, int control, int memory)
     (void)snprintf(d->device, sizeof(d->device), "/dev/loop%d", number);
     fd = open(d->device, O_RDWR | O_CLOEXEC);
     if (fd < 0)
-        return errno == ENXIO ? -EBUSY : err_errno(); /* its last user is just leaving */
-    if (fstat(fd, &st) == 0 && ioctl(fd, LOOP_CONFIGURE, &config) == 0) {
+        return errno == ENXIO || errno == ENOENT ? -EBUSY : err_errno(); /* it was just removed */
+    if (fstat(fd, &st) == 0 && ioctl(fd, LOOP_CONFIGURE, config) == 0) {
         d->number = st.st_rdev;
         return fd;
     }
@@ -44,18 +48,33 @@ static int take_device(struct lab_disk *d, int control, int memory)
     return rc;
 }
 
-static int make_device(struct lab_disk *d, uint64_t bytes)
+/* Returns the owned descriptor of the file that the device shows. */
+static int make_content(const struct lab_disk *d, uint64_t bytes, struct disk_speed speed)
 {
-    int memory = memfd_create(d->folder, MFD_CLOEXEC), control, rc;
+    const int memory = memfd_create(d->folder, MFD_CLOEXEC);
+    int rc = memory < 0 || ftruncate(memory, (off_t)bytes) < 0 ? err_errno() : 0;
 
-    if (memory < 0)
-        return err_errno();
-    control = open("/dev/loop-control", O_RDWR | O_CLOEXEC);
-    rc = control < 0 || ftruncate(memory, (off_t)bytes) < 0 ? err_errno() : -EBUSY;
+    if (rc == 0 && !is_slow(speed))
+        return memory;
+    if (rc == 0)
+        rc = slow_file_open(memory, speed);
+    fd_close(memory);
+    return rc;
+}
+
+static int make_device(struct lab_disk *d, int content, struct disk_speed speed)
+{
+    /* Without direct I/O, a loop device passes on one request at a time. */
+    const struct loop_config config = {
+        .fd = (uint32_t)content,
+        .info.lo_flags = LO_FLAGS_AUTOCLEAR | (is_slow(speed) ? LO_FLAGS_DIRECT_IO : 0)
+    };
+    const int control = open("/dev/loop-control", O_RDWR | O_CLOEXEC);
+    int rc = control < 0 ? err_errno() : -EBUSY;
+
     for (int i = 0; i < DEVICE_TRIES && rc == -EBUSY; i++)
-        rc = take_device(d, control, memory);
-    fd_close(control);   /* a handle only */
-    (void)close(memory); /* the device holds it */
+        rc = take_device(d, control, &config);
+    fd_close(control); /* a handle only */
     return MIN(rc, 0);
 }
 
@@ -92,10 +111,16 @@ static int mount_disk(const struct lab_disk *d)
     return rc;
 }
 
-int lab_disk_make(struct lab_disk *d, uint64_t bytes, struct errmsg *why)
+int lab_disk_make(struct lab_disk *d, uint64_t bytes, struct disk_speed speed, struct errmsg *why)
 {
-    int rc = make_device(d, bytes);
+    const int content = make_content(d, bytes, speed);
+    int rc;
 
+    if (content < 0)
+        return errmsg_system(why, content, "cannot make a node's disk%s",
+                             is_slow(speed) ? ", which needs FUSE to be slow" : "");
+    rc = make_device(d, content, speed);
+    (void)close(content); /* the device holds it */
     if (rc < 0)
         return errmsg_system(why, rc, "cannot get a loop device for a node's disk");
     rc = format(d, why);

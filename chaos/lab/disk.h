@@ -13,6 +13,7 @@
 
 #include "base/attr.h"
 #include "base/errmsg.h"
+#include "chaos/lab/slow_file.h"
 
 struct lab_disk { /* shared by the keeper and its guards */
     char folder[160], device[32];
@@ -20,8 +21,10 @@ struct lab_disk { /* shared by the keeper and its guards */
     _Atomic bool is_down; /* since its power failed, until lab_disk_restart() */
 };
 
-/* Makes and mounts it at d->folder. The caller's process keeps the device open. */
-NODISCARD int lab_disk_make(struct lab_disk *d, uint64_t bytes, struct errmsg *why);
+/* Makes and mounts it at d->folder. The caller's process keeps the device open. With a speed of all zeros it is as
+ * fast as memory; otherwise see slow_file_open(). */
+NODISCARD int lab_disk_make(struct lab_disk *d, uint64_t bytes, struct disk_speed speed,
+                            struct errmsg *why);
 
 /* A descriptor of its top folder, never of what lies below the mount.  -ENODEV: not mounted */
 NODISCARD int lab_disk_open(const struct lab_disk *d);

@@ -77,7 +77,7 @@ static int make_disk(const struct keeping *k, size_t node, struct errmsg *why)
     if (rc < 0)
         return errmsg_system(why, rc, "cannot make %s", path);
     (void)lab_path(&k->config.dir, node, "state", disk->folder, sizeof(disk->folder));
-    return lab_disk_make(disk, k->config.disk, why);
+    return lab_disk_make(disk, k->config.disk, k->config.disk_speed, why);
 }
 
 static int open_notify(struct keeping *k, size_t node)
@@ -351,6 +351,8 @@ static void run(struct keeping *k)
         report(k, EVENT_FAILED, NULL, 0, why.text);
         return;
     }
+    /* Only now: the keeper waits for all its children, and the server of a slow disk exits after the keeper. */
+    (void)prctl(PR_SET_CHILD_SUBREAPER, 1);
     while (inputs[1].revents == 0) {
         reap(k);
         if (!k->config.attached) {
@@ -368,7 +370,6 @@ NORETURN static void keep(struct keeping *k)
 {
     (void)setsid(); /* a terminal's Ctrl-C is for the lab */
     (void)signal(SIGPIPE, SIG_IGN);
-    (void)prctl(PR_SET_CHILD_SUBREAPER, 1);
     run(k);
     end_all(k);
     _exit(0);

@@ -40,8 +40,9 @@ struct keeper_config {
     struct lab_dir dir;
     bool attached; /* no machines of its own: only faults */
     char addresses[CLUSTER_NODES_MAX][48];
-    size_t nodes;      /* without the clients' machine, which comes after them */
-    uint64_t disk;     /* bytes */
+    size_t nodes;  /* without the clients' machine, which comes after them */
+    uint64_t disk; /* bytes */
+    struct disk_speed disk_speed;
     char program[256]; /* shoal */
     bool preload;      /* for faults of clocks and disks: preload.h */
     struct arguments daemon_options;

@@ -132,7 +132,9 @@ static int find_program(const char *given, char *out, size_t len, struct errmsg 
 
 static int start_machines(struct lab *lab, struct errmsg *why)
 {
-    struct keeper_config config = { .disk = lab->scenario->disk };
+    struct keeper_config config = { .disk = lab->scenario->disk,
+                                    .disk_speed = { lab->scenario->disk_latency,
+                                                    lab->scenario->disk_bandwidth } };
     int rc = find_program(lab->options->program, config.program, sizeof(config.program), why);
 
     if (rc == 0)

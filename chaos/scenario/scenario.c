@@ -18,6 +18,8 @@ static int parse_cluster(struct scenario *s, struct words *w, struct errmsg *why
         { "managers", VALUE_NUMBER, 1, 7, &managers },
         { "workers", VALUE_NUMBER, 0, 25, &workers },
         { "disk", VALUE_BYTES, 64 * MIB, 64 * GIB, &s->disk },
+        { "disk-latency", VALUE_DURATION, 0, (int64_t)NS_PER_S, &s->disk_latency },
+        { "disk-bandwidth", VALUE_BYTES, MIB, 64 * GIB, &s->disk_bandwidth },
     };
 
     if (values_parse(w, defs, ARRAY_LEN(defs), why) < 0)

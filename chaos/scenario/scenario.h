@@ -183,7 +183,9 @@ struct scenario_probe {
 struct scenario {
     char title[SCENARIO_LINE_MAX]; /* the first comment; "" = none */
     unsigned managers, workers;
-    uint64_t disk; /* bytes for a node's state */
+    uint64_t disk;           /* bytes for a node's state */
+    mono_ns disk_latency;    /* of each request to that disk */
+    uint64_t disk_bandwidth; /* bytes per second; 0: no limit */
     struct topology topology;
     struct scenario_service services[SCENARIO_SERVICES_MAX];
     struct scenario_probe probes[SCENARIO_PROBES_MAX];

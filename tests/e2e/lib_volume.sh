@@ -70,13 +70,34 @@ P
 
 # Before cluster_up: a file system of its own.
 disk() { # DIRECTORY SIZE TYPE
-    local image PATH=$PATH:/usr/sbin:/sbin
+    local image device try PATH=$PATH:/usr/sbin:/sbin
     need "mkfs.$3"
     image=$(mktemp "$WORK/disk.XXXXXX")
     mkdir -p "$1"
     truncate -s "$2" "$image"
     expect_exit 0 "mkfs.$3" -q "$image"
-    mount -o loop "$image" "$1" || skip "the kernel lacks $3 or loop devices"
+    [ -c /dev/loop-control ] || skip "the kernel lacks loop devices"
+    # The kernel names a free device without reserving it. `mount -o loop` gives up if another program removes or
+    # clears that device before it is opened, as mirrored volumes do.
+    for try in {1..10}; do
+        device=$(losetup --find --show "$image") && break
+        [ "$try" -lt 10 ] || fail "cannot get a loop device"
+    done
+    mount -t "$3" "$device" "$1" || true
+    losetup --detach "$device" # takes effect when it is unmounted
+    mountpoint -q "$1" && return
+    grep -qw "$3" /proc/filesystems || skip "the kernel lacks $3"
+    fail "cannot mount $3 on $1"
+}
+
+# The same with ext4, in memory, on a disk like a cloud volume: each request takes that long, and many can be under way.
+slow_disk() { # DIRECTORY SIZE MICROSECONDS MIB_PER_SECOND
+    local PATH=$PATH:/usr/sbin:/sbin
+    need mke2fs "$SHOAL_BUILD/slow_disk"
+    [ -c /dev/fuse ] && [ -c /dev/loop-control ] || skip "the kernel lacks FUSE or loop devices"
+    mkdir -p "$1"
+    # A relative name, because the guard kills what has $WORK on its command line, and the disk must outlast its mount.
+    expect_exit 0 env -C "$(dirname "$1")" "$SHOAL_BUILD/slow_disk" "$(basename "$1")" "$(numfmt --from=iec "$2")" "$3" $(($4 << 20))
 }
 
 # Mirrored volumes. A mount is seen only in the namespace of its host.

@@ -12,7 +12,8 @@ cd "$(dirname "$0")"
 : "${SHOAL_BUILD:?build directory}"
 
 PROGRAMS="bash busybox awk sed grep find xargs env timeout date sort stat dd rm cp cat ls ldd tar curl jq ip nft sysctl
-    nsenter unshare setpriv setsid mount umount modprobe crun conmon tini-static rsync mkfs.ext4 e2fsck resize2fs fsfreeze"
+    nsenter unshare setpriv setsid mount umount modprobe crun conmon tini-static rsync mkfs.ext4 e2fsck resize2fs fsfreeze
+    mke2fs numfmt"
 
 skip() { echo "skipped: $*" && exit 77; }
 [ "$(uname -m)" = x86_64 ] || skip "the kernel lacks the processor x86-64, whose programs the guest needs"
@@ -42,7 +43,7 @@ make_root() {
     ln -s bin "$root/sbin"
     # shellcheck disable=SC2046,SC2086 # lists of words
     add_programs /bin $(type -P $PROGRAMS)
-    add_programs /build "$SHOAL_BUILD"/shoal{,-mirror}
+    add_programs /build "$SHOAL_BUILD"/{shoal,shoal-mirror,slow_disk}
     if [ -x "$SHOAL_BUILD/client/shoal" ]; then cp "$SHOAL_BUILD/client/shoal" "$root/build/client"; else ln -s shoal "$root/build/client"; fi
     for applet in $(busybox --list); do [ -e "$root/bin/$applet" ] || ln -s busybox "$root/bin/$applet"; done
     mkdir -p "$root"/usr "$root/tests/e2e" && ln -s ../bin "$root/usr/bin"

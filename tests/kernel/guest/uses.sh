@@ -27,6 +27,12 @@ for i in 1 2; do expect_exit 0 whole_shoal "$i" image import "$WORK/image.tar" w
 expect_absent 'module|mirror' whole_shoal 1 doctor
 expect_success '^VmLck:\s+[1-9]' cat "/proc/$(cat "$WORK/1/pid")/status"
 
+say "-- a slow disk of the lab"
+slow_disk "$WORK/slow" 16M 1000 250
+expect_exit 0 dd if=/bin/busybox of="$WORK/slow/file" bs=1M oflag=direct count=1
+expect_exit 0 umount "$WORK/slow"
+rmdir "$WORK/slow" # and with it any copy of the mount
+
 say "-- a mirrored volume: conversion, a freeze, growth under a mount, checksums, write-back, e2fsck and a failover"
 expect_exit 0 shoal 2 volume create data
 echo before >"$(data_on 2)/plain"

@@ -34,23 +34,26 @@ static const struct scenario *parse(const char *text)
 
 TEST(test_a_whole_scenario)
 {
-    const struct scenario *s = parse("# The leader loses power.\n"
-                                     "cluster managers=5 workers=4 disk=256m\n"
-                                     "service web replicas=6 port=8080 command=sh -c \"echo a=b\"\n"
-                                     "probe http web every=50ms\n"
-                                     "load register clients=3\n"
-                                     "at 2s  power leader for 5s\n"
-                                     "at 3s  link 2 workers loss=20% delay=50ms for 1m # slow\n"
-                                     "then   cut leader and h4 from others flap=1s for 8s\n"
-                                     "random 60s every=4s\n"
-                                     "    3 kill node for 3s\n"
-                                     "    1 kill-task web\n"
-                                     "expect recovery=20s lost=0.5%\n");
+    const struct scenario *s =
+        parse("# The leader loses power.\n"
+              "cluster managers=5 workers=4 disk=256m disk-latency=1ms disk-bandwidth=250m\n"
+              "service web replicas=6 port=8080 command=sh -c \"echo a=b\"\n"
+              "probe http web every=50ms\n"
+              "load register clients=3\n"
+              "at 2s  power leader for 5s\n"
+              "at 3s  link 2 workers loss=20% delay=50ms for 1m # slow\n"
+              "then   cut leader and h4 from others flap=1s for 8s\n"
+              "random 60s every=4s\n"
+              "    3 kill node for 3s\n"
+              "    1 kill-task web\n"
+              "expect recovery=20s lost=0.5%\n");
 
     assert_string_equal(s->title, "The leader loses power.");
     assert_int_equal(s->managers, 5);
     assert_int_equal(s->workers, 4);
     assert_int_equal(s->disk, 256 * MIB);
+    assert_int_equal(s->disk_latency, NS_PER_MS);
+    assert_int_equal(s->disk_bandwidth, 250 * MIB);
     assert_string_equal(s->services[0].command, "sh -c \"echo a=b\"");
     assert_int_equal(s->services[0].replicas, 6);
     assert_int_equal(s->probes[0].every, 50 * NS_PER_MS);
@@ -133,6 +136,8 @@ TEST(test_mistakes_are_explained_with_their_line)
         { "service a\nat 5s kill-task b", "there is no service 'b'" },
         { "service a\nprobe http b", "there is no service 'b'" },
         { "cluster managers=0", "out of its range" },
+        { "cluster disk-latency=2s", "out of its range" },
+        { "cluster disk-bandwidth=1k", "out of its range" },
         { "cluster nodes=3", "there are: managers=, workers=, disk=" },
         { "3 kill leader", "a weight belongs below" },
         { "random 5s", "random faults are missing" },

@@ -187,6 +187,8 @@ static inline void sketch_set_value(const struct field *f, void *at, const char 
         assert_int_equal(str_set(at, text[0] == '@' ? sketch_id(text + 1).text : text), 0);
     } else if (f->kind == FIELD_ID) {
         *(struct id *)at = text[0] == '*' ? (struct id){ "*" } : sketch_id(text);
+    } else if (f->kind == FIELD_FIXED) {
+        *(uint8_t *)at = (uint8_t)leading_uint(text); /* the first byte */
     } else if (f->kind == FIELD_ENUM) {
         if (enum_parse(f->names, text, at) < 0)
             fail_msg("%s cannot be %s", f->name, text);

@@ -259,6 +259,9 @@ TEST(test_the_limits_and_words_that_tell_data_from_settings)
         { "a binary file in data is data",
           .file = WEB("'./data:/a', './data/binary.db:/b:ro', './data/x:/c:ro'"),
           "/a=s_data_dir,data! /b=s_data_dir/binary.db,data,ro! /c=s_data_dir/x,data,ro! " },
+        { "a setting ends the warning about a missed path", .earlier = WEB("'./missing:/a'"),
+          WEB("'./missing:/a'") SETTING("./missing: data"), "/a=s_missing_dir,data ",
+          .later = { PATH_FOLDER, .bytes = 1, .file_count = 1 } },
         { "a bind needs no mount", .file = WEB("") SETTING("./a: bind"), "" },
     };
 
@@ -292,6 +295,34 @@ TEST(test_a_volume_is_filled_only_if_files_were_sent_for_it)
     assert_true(stack_paths_fill(stack, "s_conf_dir"));
     assert_false(stack_paths_fill(stack, "s_missing_dir"));
     assert_false(stack_paths_fill(stack, "other"));
+}
+
+TEST(test_the_services_that_write_to_a_path_which_gets_a_volume_are_found)
+{
+    static const struct {
+        const char *source, *target; /* of the running service's bind */
+        bool is_read_only;
+        int writers; /* -1: the deploy is refused */
+    } rows[] = {
+        { "/app/data/x", "/b", false, 1 }, { "/app/data", "/a", true, 0 },
+        { "/other", "/b", false, 0 },      { "/app/conf", "/c", false, 0 },
+        { "/other", "/a", false, -1 },
+    };
+    json_auto_t *roots = json_pack("{s:{s:s}, s:{}}", "/app/data", "Volume", "v", "/app/conf");
+    json_auto_t *stack =
+        json_pack("{s:{s:{s:{s:{s:[{s:s,s:s,s:s},{s:s,s:s,s:s}]}}}}}", "services", "web",
+                  "TaskTemplate", "ContainerSpec", "Mounts", "Type", "bind", "Source", "/app/data",
+                  "Target", "/a", "Type", "bind", "Source", "/app/conf", "Target", "/c");
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        json_auto_t *running =
+            json_pack("{s:{s:{s:{s:[{s:s,s:s,s:s,s:b}]}}}}", "web", "TaskTemplate", "ContainerSpec",
+                      "Mounts", "Type", "bind", "Source", rows[i].source, "Target", rows[i].target,
+                      "ReadOnly", rows[i].is_read_only);
+        json_auto_t *writers = stack_paths_find_writers(stack, running, roots);
+
+        assert_int_equal(writers == NULL ? -1 : (int)json_object_size(writers), rows[i].writers);
+    }
 }
 
 TEST(test_a_root_is_described_by_its_use)
@@ -441,6 +472,7 @@ int main(void)
         cmocka_unit_test(test_the_limits_and_words_that_tell_data_from_settings),
         cmocka_unit_test(test_a_path_is_below_a_folder_only_by_whole_names),
         cmocka_unit_test(test_a_volume_is_filled_only_if_files_were_sent_for_it),
+        cmocka_unit_test(test_the_services_that_write_to_a_path_which_gets_a_volume_are_found),
         cmocka_unit_test(test_a_root_is_described_by_its_use),
         cmocka_unit_test(test_a_later_deploy_keeps_the_data_and_sends_the_settings),
         cmocka_unit_test(test_a_link_shares_the_volume_of_the_folder_that_it_leads_to),

@@ -1,5 +1,6 @@
 /* Single steps of the managers for a mirrored volume: requests, phases, rewinds, and the place of the mirror. */
 #include "node/manager/control/copies/mirror.h"
+#include "node/manager/control/copies/protection.h"
 #include "tests/unit/node_control/support_sketch.h"
 
 #define SIZE   "67108864"
@@ -212,6 +213,26 @@ TEST(test_a_request_is_refused_with_its_reason_or_has_its_effect)
     assert_int_equal(failures, 0);
 }
 
+static void tell_write_mode(struct plan *p)
+{
+    say("%s", enum_text(&write_mode_names,
+                        (int)protection_write_mode(p, object_volume(sketch_get(p, "v1")))));
+}
+
+TEST(test_the_write_mode_is_the_strictest_of_the_volume_s_own_mounts)
+{
+#define WRITES(mode) " .labels[" LABEL_VOLUME_MIRROR_WRITES "]=" mode " "
+    static const struct sketch_case cases[] = {
+        { "no label", MOUNTS(s1, 0, v1), "" },
+        { "its own", MOUNTS(s1, 0, v2) MOUNTS(s1, 1, v1) WRITES("async"), "async" },
+        { "that of another volume", MOUNTS(s1, 0, v2) WRITES("sync") MOUNTS(s1, 1, v1), "" },
+        { "two services", MOUNTS(s1, 0, v1) WRITES("sync") MOUNTS(s2, 0, v1) WRITES("async"),
+          "sync" },
+    };
+
+    check_answers(MIRRORED "v1.services.0=s1 .1=s2", cases, tell_write_mode);
+}
+
 /* --- The place of the mirror */
 
 static void follow_fitness(struct plan *p)
@@ -281,6 +302,10 @@ TEST(test_a_drain_says_why_the_mirror_stays)
         { "the holder", "h1.state=down", "its holder is down or ha" },
         { "two nodes", "-h3", "the cluster has no third" },
         { "the third is down", "h3.state=down", "no other node can take i" },
+        { "the task has a plain volume too",
+          IN_USE MOUNTS(
+              s1, 1, v2) "t1.volumes.1.id=v2 .name=v2 .epoch=1 v1.services.0=s1 v2.services.0=s1",
+          "h3" },
         { "writes would wait", "v1.needs_both", "with --min-copies 2, wri" },
     };
 
@@ -455,7 +480,7 @@ TEST(test_the_holder_s_report_ends_a_step)
 
 static const char *reporter; /* the ID of its copy */
 
-/* The node is connected, and has the managers' set. */
+/* The node is connected, and has the managers' set. A row's `set.version` says by how many versions it lags. */
 static void report(struct plan *p)
 {
     const struct volume *v = object_volume(sketch_get(p, "v1"));
@@ -465,6 +490,7 @@ static void report(struct plan *p)
                                    .mirror = &s };
 
     s.set = v->mirror->set;
+    s.set.version -= holder_row->status.set.version;
     s.is_connected = true;
     s.protocol = 2;
     s.room = 64 * MIB;
@@ -628,6 +654,9 @@ TEST(test_what_the_managers_keep_of_the_mirror_s_report)
         { { .went_back = true },
           "",
           { "it has gone back", "", DROPPED "v1.of_mirror.went_back v1.went_back_on=h2" } },
+        { { .has_refused_holder = true, .set.version = 1 },
+          "",
+          { "it has refused under an earlier set", ALONE "v1.set.version=2", "" } },
         { { .has_refused_holder = true },
           "",
           { "it refuses a holder that has waited for it", "", "" } },
@@ -651,6 +680,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_pass_takes_the_next_step_and_no_other),
         cmocka_unit_test(test_a_request_is_refused_with_its_reason_or_has_its_effect),
+        cmocka_unit_test(test_the_write_mode_is_the_strictest_of_the_volume_s_own_mounts),
         cmocka_unit_test(test_an_unfit_mirror_is_replaced_and_kept_if_it_may_be_whole),
         cmocka_unit_test(test_a_drain_says_why_the_mirror_stays),
         cmocka_unit_test(test_a_rewind_begins_only_at_rest),

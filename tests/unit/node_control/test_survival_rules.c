@@ -165,6 +165,7 @@ TEST(test_each_entrance_has_its_way_and_the_first_obstacle_is_the_caveat)
     " s1.spec.labels[" LABEL_HTTPS_HOSTS "]=a.example s2.spec.name=" HTTPS_PROXY \
     " .labels[" LABEL_HTTPS_ACME                                                 \
     "]=a s2.replicated= s2.global t3.service_id=s2 t4.service_id=s2 .node_id=h2 "
+#define ON_HOST   " s1.spec.task.networks.0.target=host "
 #define FOR_TOOLS ": any node,; "
     static const struct sketch_case cases[] = {
         { "none", "", "" },
@@ -195,6 +196,10 @@ TEST(test_each_entrance_has_its_way_and_the_first_obstacle_is_the_caveat)
         { "beside a host name, which needs the proxy",
           PORT(s1, 0, 80) ON(80, "lo") "s1.spec.labels[" LABEL_HTTPS_HOSTS "]=a.example" OWN("dns"),
           "lo:80/tcp" FOR_TOOLS "a.example: not known; " },
+        { "the host's network", ON_HOST,
+          "the host's network: not known; service s1 uses the network" },
+        { "on every node", ON_HOST GLOBAL, "" },
+        { "of a job", ON_HOST "s1.replicated= s1.replicated_job", "" },
         { "the proxy", PROXY, "a.example: not known; " NO_ADDRESS },
         { "on some nodes", PROXY "s2.constraints.0=node.role==manager",
           "a.example: not known; service s1 is behind an HTT" },
@@ -226,6 +231,7 @@ TEST(test_what_a_volume_adds_to_a_loss)
 #define WITH_V1 USES(0, v1) "-t1 -t2 " /* so that the tasks add nothing */
     static const struct sketch_case cases[] = {
         { "two tasks cover each other", "", "" },
+        { "no cluster yet", "-z1", "" },
         { "no copy", WITH_V1, "h1 data: volume v1 has no mirror, and no backup; " },
         { "a backup", WITH_V1 "v1.good_at=-1h",
           "h1 data: volume v1 has no mirror, so only its last backup w; " },
@@ -248,6 +254,67 @@ TEST(test_what_a_volume_adds_to_a_loss)
     check_answers(SERVED, cases, tell_losses);
 }
 
+TEST(test_traffic_through_a_relay_needs_a_quorum)
+{
+#define RELAYED " h3.state=down t2.attachments.0.network_id=x1 h2.needs_relay "
+    static const struct sketch_case cases[] = {
+        { "without one", RELAYED,
+          "h1 not known: the containers on h2 reach others through a relay,; " },
+        { "with one", RELAYED "h3.state=ready", "" },
+        { "no network", RELAYED "t2.attachments=", "" },
+        { "no relay", RELAYED "h2.needs_relay=", "" },
+    };
+
+    check_answers(SERVED, cases, tell_losses);
+}
+
+/* The tasks of s1 prove that the nodes have the image of s2. */
+TEST(test_what_a_service_needs_from_other_nodes)
+{
+#define ON_H1         " t4.service_id=s2 "
+#define NOT_H3        " s2.constraints.0=node.hostname!=h3 "
+#define SCHEDULED     " s2.replicated= s2.replicated_job s2.spec.labels[" LABEL_SCHEDULE "]=@daily "
+#define READS_F       " s2.mounts.0.type=bind .source=/f .target=/f .read_only "
+#define LACKS_F(h)    " " #h ".sources.0.name=/f "
+#define HAS_F(h)      LACKS_F(h) ".state=2 "
+#define OPTIONS_ON(h) LISTS(h, o) ".has_options "
+#define RESTARTS      "h1 seconds: service s2 restarts on h2; "
+    static const struct sketch_case cases[] = {
+        { "nothing", ON_H1 NOT_H3, RESTARTS },
+        { "the image from a third node", ON_H1 NOT_H3 "-t2", RESTARTS },
+        { "that is cut off",
+          ON_H1 NOT_H3
+          "-t2 t3.node_id=h4 h4.direct.0=h1 h4.relayed.0=h2 .1=h3 h4.availability=pause",
+          "h1 not known: image web may be on h3, which has not listed its i; " },
+        { "its own node", ON_H1 "s2.constraints.0=node.hostname==h1",
+          "h1 outage: service s2 could run nowhere else: no suitable nod; " },
+        { "a global service", ON_H1 "s2.replicated= s2.global",
+          "h1 outage: the global service s2 runs on no other node; " },
+        { "a job needs nothing", ON_H1 "s2.replicated= s2.replicated_job", "" },
+        { "nor a task that has ended", ON_H1 "t4.state=complete", "" },
+        { "a quorum", ON_H1 "h3.state=down",
+          "h1 outage: the managers would have no quorum, so service s2 w; " },
+        { "a volume with options", ON_H1 NOT_H3 MOUNTS(s2, 0, o) OPTIONS_ON(h1),
+          "h1 data: service s2 would start on h2 with an empty volume ; " },
+        { "on both", ON_H1 NOT_H3 MOUNTS(s2, 0, o) OPTIONS_ON(h1) OPTIONS_ON(h2),
+          "h1 not known: only the nodes know where volume o leads; give its; " },
+        { "plain on the other", ON_H1 NOT_H3 MOUNTS(s2, 0, o) OPTIONS_ON(h1) LISTS(h2, o),
+          "h1 data: service s2 would start on h2 with an empty volume ; " },
+        { "a schedule runs anywhere", SCHEDULED, "" },
+        { "also on every node", SCHEDULED "s2.replicated_job= s2.global_job", "" },
+        { "all nodes have its files", SCHEDULED READS_F HAS_F(h1) HAS_F(h2) HAS_F(h3), "" },
+        { "the other has an empty folder",
+          SCHEDULED NOT_H3 READS_F HAS_F(h2) LACKS_F(h1) ".state=1",
+          "h2 data: service s2 would start on h1 without its files in ; h3 data: service s2 would "
+          "start on h1 without its files in ; " },
+        { "or none", SCHEDULED NOT_H3 READS_F HAS_F(h1) LACKS_F(h2),
+          "h1 outage: service s2 needs /f, which h2 lacks; h3 not known: depending on the load, "
+          "service s2 needs /f, which ; " },
+    };
+
+    check_answers(SERVED "t3.node_id=h3 .slot=3" OF_STACK(s2, "a"), cases, tell_losses);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -255,6 +322,8 @@ int main(void)
         cmocka_unit_test(test_what_is_known_of_a_stack_before_any_loss),
         cmocka_unit_test(test_each_entrance_has_its_way_and_the_first_obstacle_is_the_caveat),
         cmocka_unit_test(test_what_a_volume_adds_to_a_loss),
+        cmocka_unit_test(test_traffic_through_a_relay_needs_a_quorum),
+        cmocka_unit_test(test_what_a_service_needs_from_other_nodes),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -569,6 +569,16 @@ TEST(test_a_time_finds_the_point_that_covers_it)
     assert_null(points_find(point_log_points(copy.log), time_of(100))); /* it is not on disk yet */
 }
 
+TEST(test_a_log_that_has_failed_takes_no_point)
+{
+    live_through("0 1.");
+    copy.write_error = -EIO;
+    assert_int_equal(overwrite(1, 0, 1), -EIO);
+    copy.write_error = 0;
+    assert_false(point_log_take(copy.log, time_of(2), 1));
+    assert_offers("after the failure", "0 1");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -590,6 +600,7 @@ int main(void)
             test_a_sector_is_saved_once_for_each_point_and_zeros_take_no_space, stop),
         cmocka_unit_test_teardown(test_a_restart_keeps_the_points_that_it_can_trust, stop),
         cmocka_unit_test_teardown(test_a_time_finds_the_point_that_covers_it, stop),
+        cmocka_unit_test_teardown(test_a_log_that_has_failed_takes_no_point, stop),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -81,7 +81,7 @@ static int read_image(void *side, uint64_t offset, uint8_t *out, size_t len)
     assert_true(offset + len <= IMAGE_LEN);
     memcpy(out, s->image + offset, len);
     s->costs.reads++;
-    return 0;
+    return s->read_error;
 }
 
 static int write_image(void *side, uint64_t offset, struct slice data)
@@ -191,7 +191,7 @@ static void detach(UNUSED void *side)
 
 static wall_ns wall_time(UNUSED void *side)
 {
-    return FIRST_TIME + (wall_ns)pair.now;
+    return FIRST_TIME + (wall_ns)pair.now - pair.set_back;
 }
 
 static void dial(void)

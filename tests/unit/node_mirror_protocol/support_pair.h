@@ -35,6 +35,7 @@ struct side {
 
     bool hangs;          /* no sync ends */
     bool drops_writes;   /* of the image, without an error */
+    int read_error;      /* of the image, which has the right bytes all the same */
     int write_error;     /* of the image */
     int checksums_error; /* when they are read */
     struct costs {
@@ -49,6 +50,7 @@ extern struct pair {
     bool is_congested; /* nothing more should be sent */
     bool is_cut;       /* nothing arrives, and no connection is made */
     mono_ns now;
+    int64_t set_back; /* the wall clock, by so much */
 } pair;
 
 /* Both copies are new, and in sync after less than a second. */

@@ -40,6 +40,8 @@ static void act(char letter, int64_t number)
         points->keep = number * (int64_t)NS_PER_S;
     else if (letter == 'c')
         pair.is_cut = number != 0;
+    else if (letter == 't')
+        pair.set_back = number * (int64_t)NS_PER_S;
     else if (letter == 'b')
         pair_restart(&pair.mirror);
     pair_command();
@@ -47,7 +49,8 @@ static void act(char letter, int64_t number)
 
 /* A word of the story is a second, a letter, and perhaps a number: w writes, r writes the marker of a rewind with
  * that origin, m asks for a mark at that second, s begins that step of a rewind, k keeps points for so many seconds,
- * c1 cuts the connection and c0 mends it, b reboots the mirror, and a full stop only waits. */
+ * c1 cuts the connection and c0 mends it, b reboots the mirror, t sets the clock back by so many seconds,
+ * and a full stop only waits. */
 static void tell(const char *story)
 {
     pair_begin(POINTS_OF_SURVIVOR_NS);
@@ -96,6 +99,7 @@ TEST(test_both_copies_take_the_promised_points)
         { "a late mark begins after the last write", "15w 20m10", "0-15 15-*", NULL },
         { "a mark of a minute ago was served", "5w 70m10", "0-5 60-", NULL },
         { "a mark is served once", "6m10 20w 30.", "0-20*", NULL },
+        { "the clock is set back", "130w 131t100 161.", "0-130 60-", NULL },
         { "points are turned off", "5w 6k0 61.", "", NULL },
         { "old points go", "5w 6k100 70w 121.", "60-70 120-", NULL },
         { "a mirror learns when its point ended", "10c1 20w 30c0 61.", "0-20 60-", NULL },

@@ -243,6 +243,8 @@ TEST(test_an_image_without_checksums_gets_them_in_the_background)
     pair.mirror.state.summed_extents = 0;
     pair.is_cut = true;
     pair_restart(&pair.mirror);
+    assert_int_equal(replica_step(pair.mirror.replica, pair.now + TICK_MS * NS_PER_MS),
+                     pair.now + TICK_MS * NS_PER_MS + EXTENT_PAUSE_NS);
     pair_run(400);
     assert_int_equal(pair.mirror.costs.uncached, 0x3ff); /* one extent in 40 ms */
     assert_int_equal(replica_step(pair.mirror.replica, pair.now), pair.now + TICK_MS * NS_PER_MS);
@@ -348,7 +350,9 @@ TEST(test_a_read_of_a_damaged_sector_waits_five_minutes_for_the_mirror)
     /* Later reads try again, and wait only for a connection that is being made. */
     pair_run(450);
     assert_int_equal(read_sector(3, 1), -EAGAIN);
-    pair_run(1900);
+    pair_run(100);
+    assert_int_equal(read_sector(3, 1), -EAGAIN);
+    pair_run(1800);
     assert_int_equal(read_sector(3, 1), -EAGAIN);
     pair_run(200);
     assert_int_equal(read_sector(3, 1), -EIO);
@@ -359,6 +363,64 @@ TEST(test_a_read_of_a_damaged_sector_waits_five_minutes_for_the_mirror)
     assert_int_equal(HOLDER_STATUS.repaired, SECTOR_LEN);
     assert_true(mirror_losses_are_none(&pair.holder.state.losses));
     assert_int_equal(read_sector(3, 1), 0);
+}
+
+TEST(test_an_intact_extent_takes_one_read_and_a_failed_read_is_damage)
+{
+    uint8_t data[EXTENT_LEN];
+
+    begin_idle(4);
+    assert_int_equal(replica_read(pair.holder.replica, 0, data, sizeof(data)), 0);
+    assert_int_equal(pair.holder.costs.reads, 1);
+    pair.holder.read_error = -EIO;
+    assert_int_equal(read_sector(0, 1), -EAGAIN);
+}
+
+TEST(test_a_write_during_a_repair_wins_and_spoils_no_later_repair)
+{
+    begin_idle(4);
+    pair.holder.image[0] ^= 1;
+    assert_int_equal(read_sector(0, 1), -EAGAIN);
+    (void)replica_step(pair.holder.replica, pair.now); /* which asks the mirror */
+    (void)pair_write(0, 1, 2);
+    pair_run(50);
+    assert_int_equal(read_sector(0, 2), 0);
+    pair.holder.image[BLOCK_LEN] ^= 1;
+    assert_int_equal(read_sector(2, 1), -EAGAIN);
+    pair_run(50);
+    assert_int_equal(read_sector(2, 1), 0);
+    assert_int_equal(HOLDER_STATUS.repaired, SECTOR_LEN);
+}
+
+TEST(test_only_checksums_of_zeros_make_an_extent_blank)
+{
+    static const struct {
+        size_t offset, len; /* of checksums that are set, in the second extent */
+        uint64_t run;
+    } rows[] = { { 0, 0, 3 }, { 0, 1, 1 }, { 15, 1, 1 }, { 0, 16, 1 }, { 16, 1, 2 } };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        pair_begin(0);
+        memset(pair.mirror.checksums + 16 + rows[i].offset, 0xff, rows[i].len);
+        assert_int_equal(checksums_blank_run(pair.mirror.replica, 0, 3), rows[i].run);
+    }
+}
+
+TEST(test_a_mirror_is_partial_from_its_first_block_until_it_has_flushed_the_last)
+{
+    begin_idle(1);
+    pair.is_cut = true;
+    pair_disconnect();
+    (void)pair_write(0, 8, 2);
+    pair.is_cut = false;
+    pair.mirror.hangs = true;
+    pair_run(100);
+    assert_true(pair.mirror.state.is_partial && MIRROR_STATUS.is_partial);
+    pair.mirror.hangs = false;
+    pair_run(100);
+    (void)pair_write(0, 1, 3);
+    pair_run(100);
+    assert_false(pair.mirror.state.is_partial);
 }
 
 TEST(test_a_write_ends_the_loss_of_a_sector)
@@ -584,6 +646,13 @@ int main(void)
         cmocka_unit_test_teardown(test_a_comparison_counts_each_kind_of_difference, pair_end),
         cmocka_unit_test_teardown(test_a_read_of_a_damaged_sector_waits_five_minutes_for_the_mirror,
                                   pair_end),
+        cmocka_unit_test_teardown(test_an_intact_extent_takes_one_read_and_a_failed_read_is_damage,
+                                  pair_end),
+        cmocka_unit_test_teardown(test_a_write_during_a_repair_wins_and_spoils_no_later_repair,
+                                  pair_end),
+        cmocka_unit_test_teardown(test_only_checksums_of_zeros_make_an_extent_blank, pair_end),
+        cmocka_unit_test_teardown(
+            test_a_mirror_is_partial_from_its_first_block_until_it_has_flushed_the_last, pair_end),
         cmocka_unit_test_teardown(test_a_write_ends_the_loss_of_a_sector, pair_end),
         cmocka_unit_test_teardown(test_a_disk_that_stores_no_repair_fails_when_memory_is_full,
                                   pair_end),

@@ -26,6 +26,7 @@ extern char **environ;
 #endif
 
 #include "base/check.h"
+#include "base/time/timer_scale.h"
 #include "base/units.h"
 
 #define FDS_MAX      16
@@ -199,13 +200,14 @@ static int spawn(struct launch l, const char *const argv[], const char *const *v
                  const struct process_fds *fds, size_t fd_count, pid_t *out)
 {
     char path[4096];
-    const char *env[2 + PROCESS_VARIABLES_MAX + 1] = { path, "LC_ALL=C" };
+    const char *env[3 + PROCESS_VARIABLES_MAX + 1] = { path, "LC_ALL=C", timer_scale_variable() };
+    const size_t fixed = env[2] == NULL ? 2 : 3;
     int rc = 0;
 
     CHECK(fd_count <= FDS_MAX);
     for (size_t i = 0; variables != NULL && variables[i] != NULL; i++) {
         CHECK(i < PROCESS_VARIABLES_MAX);
-        env[2 + i] = variables[i];
+        env[fixed + i] = variables[i];
     }
     l.search_path = getenv("PATH");
     if (l.search_path == NULL)

@@ -18,6 +18,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "base/time/timer_scale.h"
 #include "node/daemon/backend.h"
 #include "node/daemon/daemon_config.h"
 #include "node/daemon/daemon_options.h"
@@ -607,6 +608,10 @@ int daemon_main(int argc, char **argv, const char *commit)
         help_version(commit, stdout);
     if (rc != 0)
         return rc > 0 ? 0 : 2;
+    if (!timer_scale_set(getenv(TIMER_SCALE_VARIABLE))) {
+        (void)fputs("shoal: " TIMER_SCALE_VARIABLE " must be a number from 1 to 100\n", stderr);
+        return 2;
+    }
     d->commit = commit;
     if (sodium_init() < 0 || uv_loop_init(&d->loop) < 0) {
         (void)fputs("shoal: no source of randomness, or out of memory\n", stderr);

@@ -4,11 +4,12 @@
 #include <errno.h>
 
 #include "base/sys/clock.h"
+#include "base/time/timer_scale.h"
 #include "node/daemon/member/member_report.h"
 #include "node/manager/role/manager.h"
 
-#define INTERVAL_NS        (20 * NS_PER_S)
-#define URGENT_INTERVAL_NS (6 * NS_PER_S)
+#define INTERVAL_NS        timer_scaled(20 * NS_PER_S)
+#define URGENT_INTERVAL_NS timer_scaled(6 * NS_PER_S)
 #define NODES_PER_INTERVAL \
     50 /* a larger cluster is asked less often, so that the leader's work stays the same */
 

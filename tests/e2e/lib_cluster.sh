@@ -11,6 +11,9 @@
 SHOAL=$SHOAL_BUILD/shoal
 DAEMON_OPTIONS=() # of every daemon
 
+# Before cluster_up: the daemons' pauses take only this share of their time (base/time/timer_scale.h).
+scale_timers() { export SHOAL_TEST_TIMER_PERCENT=$1; } # PERCENT
+
 say() { printf '%s\n' "$*"; }
 skip() { say "skipped: $*"; exit 77; }
 fail() {
@@ -121,6 +124,36 @@ expect_ready() { # MANAGER HOST..
     for i in "${@:2}"; do
         within 25 node_is "$1" "$i" ready || { shoal "$1" node ls >&2; fail "host $i is not ready"; }
     done
+}
+
+# Waits until every node whose daemon runs has applied the cluster's present state and has nothing left to do:
+# each task runs or has ended, names and ports are in force, and no operation is in progress.
+# What follows may then be asked once, of any node.
+expect_settled() { # [SECONDS]
+    within "${1:-60}" is_settled || fail "the cluster does not settle: $(backlog)"
+}
+# The daemons are not asked at the same instant, so two rounds must find the same state.
+is_settled() { local first; first=$(backlog) && [[ $first = settled* ]] && [ "$(backlog)" = "$first" ]; }
+backlog() { # prints "settled" or what is left, and the figures that tell one state from the next
+    local i requests=()
+    for i in $(seq 1 "$HOSTS"); do
+        ended "$(cat "$WORK/$i/pid")" || requests+=(--next -s -m 5 --unix-socket "$WORK/$i/run/shoal.sock" http://shoal/metrics)
+    done
+    curl "${requests[@]:1}" | awk -v asked=$((${#requests[@]} / 7)) '
+        $1 ~ /^shoal_(member|leader|test_.*)$/ { sum[$1] += $2; count[$1]++ }
+        $1 == "shoal_raft_applied_index" { if (!($2 in seen)) indexes++; seen[$2]; applied = $2 }
+        $1 == "shoal_nodes_ready" { ready = $2 }
+        /^shoal_operation\{.*state="in_progress"/ { operation = $1 }
+        END {
+            if (count["shoal_test_backlog"] != asked) left = "a daemon does not answer, or is no test build"
+            else if (sum["shoal_leader"] != 1) left = "there is not one leader"
+            else if (indexes != 1) left = "a manager is behind"
+            else if (ready != sum["shoal_member"]) left = "the ready nodes are not those that run"
+            else if (sum["shoal_test_version_held"] != sum["shoal_test_versions_sent"]) left = "an assignment is on its way"
+            else if (sum["shoal_test_backlog"] > 0) left = "a task or a daemon has work left"
+            else if (operation != "") left = operation
+            print (left == "" ? "settled" : left), applied, sum["shoal_test_version_held"]
+        }'
 }
 
 # --- Questions about the cluster, asked of manager $1

@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/sys/clock.h"
+#include "base/time/timer_scale.h"
 #include "node/daemon/member/member_impl.h"
 #include "node/shared/object/work.h"
 #include "node/worker/floating/floating.h"
@@ -15,8 +16,8 @@
 #include "node/worker/task_tokens/task_tokens.h"
 #include "node/worker/volumes/mirror_support.h"
 
-#define LAG_CHECK_NS   (10 * NS_PER_S)
-#define HOST_CHECK_NS  (30 * NS_PER_S)
+#define LAG_CHECK_NS   timer_scaled(10 * NS_PER_S)
+#define HOST_CHECK_NS  timer_scaled(30 * NS_PER_S)
 #define HAND_OVER_NS   (300 * NS_PER_S) /* the next leader may have a bad disk too */
 #define CLOCK_CHECK_NS (300 * NS_PER_S)
 #define CLOCK_STEP_NS  (10 * (wall_ns)NS_PER_S)

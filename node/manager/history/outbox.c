@@ -13,14 +13,15 @@
 #include "node/manager/history/outbox.h"
 
 #include "base/time/backoff.h"
+#include "base/time/timer_scale.h"
 #include "node/manager/history/observer.h"
 
-#define QUIET_NS  (7 * NS_PER_S)
-#define GATHER_NS (20 * NS_PER_S)
-#define RETRY_NS  (5 * NS_PER_S) /* multiplied by the number of failures */
+#define QUIET_NS  timer_scaled(7 * NS_PER_S)
+#define GATHER_NS timer_scaled(20 * NS_PER_S)
+#define RETRY_NS  timer_scaled(5 * NS_PER_S) /* multiplied by the number of failures */
 /* The longest wait before a retry. It is also the interval between heartbeats, because the services that
  * watch for heartbeats expect one each minute. */
-#define RETRY_MAX_NS (50 * NS_PER_S)
+#define RETRY_MAX_NS timer_scaled(50 * NS_PER_S)
 
 size_t outbox_take(struct outbox *o, const struct history *h, uint64_t receiver,
                    const struct id *self, bool leads, mono_ns now,

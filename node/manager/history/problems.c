@@ -18,6 +18,7 @@
 #include <string.h>
 
 #include "base/collections/omap_records.h"
+#include "base/time/timer_scale.h"
 #include "node/manager/control/explain/outage.h"
 #include "node/manager/control/maintenance/request.h"
 #include "node/manager/control/plan/nodes.h"
@@ -25,7 +26,7 @@
 #include "node/shared/object/volume_mirror.h"
 
 #define RECURS_NS   MINUTES(15) /* a recurring problem ends only after it has been gone this long */
-#define REPORTED_NS SECONDS(20) /* several reports must agree */
+#define REPORTED_NS ((int64_t)timer_scaled(20 * NS_PER_S)) /* several reports must agree */
 #define RESTART_NS  SECONDS(45) /* a service that was stopped on purpose may be away this long */
 #define ISSUING_NS  MINUTES(3)  /* a new HTTPS certificate may take this long */
 

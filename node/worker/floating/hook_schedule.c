@@ -2,8 +2,9 @@
 #include "node/worker/floating/hook_schedule.h"
 
 #include "base/time/backoff.h"
+#include "base/time/timer_scale.h"
 
-#define REPEAT_NS    (60 * NS_PER_S)
+#define REPEAT_NS    timer_scaled(60 * NS_PER_S)
 #define RETRY_NS     NS_PER_S
 #define RETRY_MAX_NS (8 * NS_PER_S) /* while clients wait for the address */
 #define UNFIT_NS     (300 * NS_PER_S)

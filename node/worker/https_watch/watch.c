@@ -11,10 +11,11 @@
 #include <uv.h>
 
 #include "base/check.h"
+#include "base/time/timer_scale.h"
 #include "node/shared/https/proxy.h"
 #include "node/worker/https_watch/handshake.h"
 
-#define PERIOD_NS         (60 * NS_PER_S)
+#define PERIOD_NS         timer_scaled(60 * NS_PER_S)
 #define PERIOD_MISSING_NS (3 * NS_PER_S)
 #define TEXT_LEN_MAX      (32 * KIB) /* of all names and issuers: a node's report has 64 KiB */
 

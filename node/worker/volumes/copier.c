@@ -23,6 +23,7 @@
 #include "base/log.h"
 #include "base/sys/clock.h"
 #include "base/text/parse.h"
+#include "base/time/timer_scale.h"
 #include "node/worker/mirror/control.h"
 #include "node/worker/mirror/image.h"
 #include "node/worker/volumes/btrfs.h"
@@ -38,9 +39,9 @@
 
 #define COPIES_DIR     VOLUMES_DIR "/.copies"
 #define TICK_MS        1000
-#define RETRY_NS       (30 * NS_PER_S)
+#define RETRY_NS       timer_scaled(30 * NS_PER_S)
 #define ORPHAN_NS      (30 * NS_PER_S) /* restored managers may yet learn of a mirrored copy */
-#define EXPIRE_TICK_NS (600 * NS_PER_S)
+#define EXPIRE_TICK_NS timer_scaled(600 * NS_PER_S)
 #define IDLE_TICK_NS   (5 * NS_PER_S) /* a full disk is noticed that soon */
 
 struct path copy_data_dir(const struct copy *c, const char *volume)

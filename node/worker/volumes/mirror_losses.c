@@ -7,12 +7,13 @@
 #include <sys/stat.h>
 
 #include "base/sys/clock.h"
+#include "base/time/timer_scale.h"
 #include "node/worker/mirror/control.h"
 #include "node/worker/mirror/image.h"
 #include "node/worker/volumes/mirror.h"
 
 #define CHECKPOINT_S 60 /* by then, ext4 has written what was only in its journal */
-#define RETRY_NS     (10 * NS_PER_S)
+#define RETRY_NS     timer_scaled(10 * NS_PER_S)
 #define LIST_LEN     (MIRROR_LOSSES_MAX * sizeof("4294967295,"))
 
 static void list_sectors(const struct mirror_losses *losses, char out[LIST_LEN])

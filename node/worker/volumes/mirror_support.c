@@ -9,11 +9,12 @@
 
 #include "base/log.h"
 #include "base/sys/clock.h"
+#include "base/time/timer_scale.h"
 #include "node/worker/mirror/control.h"
 
 #define AWAIT_NS (20 * NS_PER_S)
 #define POLL_MS  2
-#define RETRY_NS (60 * NS_PER_S)
+#define RETRY_NS timer_scaled(60 * NS_PER_S)
 
 static struct path passed_file(const struct mirror_support *s)
 {

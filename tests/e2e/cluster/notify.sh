@@ -35,6 +35,7 @@ socketserver.ThreadingTCPServer(("10.99.0.100", 80), Web).serve_forever()
 P
 mkdir "$WORK/got"
 DAEMON_OPTIONS+=(--metrics-listen 127.0.0.1:9323)
+scale_timers 25
 cluster_up 3
 ip netns exec "$CLUSTER-client" /usr/bin/python3 "$WORK/receive.py" "$WORK/got" 2>/dev/null &
 disown

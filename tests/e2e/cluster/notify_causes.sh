@@ -4,6 +4,7 @@ set -eu
 cd "$(dirname "$0")"
 . ../lib_cluster.sh
 
+scale_timers 25
 cluster_up 2
 make_image
 cluster_join 1

@@ -8,6 +8,7 @@ faketime=$(echo /usr/lib/*/faketime/libfaketimeMT.so.1)
 [ -e "$faketime" ] || skip "libfaketime is not installed"
 # shellcheck disable=SC2034 # of lib_cluster.sh
 DAEMON_OPTIONS=(--metrics-listen 127.0.0.1:9323)
+scale_timers 25
 cluster_up 4
 cluster_join 2
 

@@ -35,6 +35,7 @@ cat >"$WORK/hook" <<T
 T
 chmod +x "$WORK/hook"
 DAEMON_OPTIONS+=(--address-hook "$WORK/hook" --address-hook-timeout 9s)
+scale_timers 25
 cluster_up 3
 wire other 10.99.0.60
 for i in 1:1 2:2 3:3 client:100 other:60; do

@@ -33,13 +33,14 @@
 
 #include "base/err.h"
 #include "base/time/cron.h"
+#include "base/time/timer_scale.h"
 #include "node/manager/control/copies/impl.h"
 #include "node/manager/control/copies/protection.h"
 #include "node/manager/control/plan/invariants.h"
 #include "node/manager/control/volumes/claim.h"
 #include "node/shared/object/volume_mirror.h"
 
-#define RETRY_NS (300 * (int64_t)NS_PER_S)
+#define RETRY_NS ((int64_t)timer_scaled(300 * NS_PER_S))
 /* How long a claim that was created only for a job outlasts the job, so that the client can read
  * the result from it. */
 #define RESULT_KEPT_NS (15 * (int64_t)NS_PER_S)

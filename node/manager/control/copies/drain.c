@@ -179,8 +179,8 @@ void drain_volume(struct plan *p, const struct volume *v)
 {
     const struct node *holder = plan_get_node(p, &v->node_id), *target;
     uint32_t stops = MIN(v->last_move.failed_stops, (uint32_t)DRAIN_FAILED_STOPS_MAX);
-    wall_ns retry_at =
-        v->last_move.ended_at + (int64_t)backoff_doubling(COPY_RETRY_NS, MONO_NEVER, stops);
+    wall_ns retry_at = v->last_move.ended_at +
+                       (int64_t)backoff_doubling((mono_ns)COPY_RETRY_NS, MONO_NEVER, stops);
     struct errmsg why = { "" };
     struct group g;
 

@@ -3,6 +3,7 @@
 #ifndef NODE_MANAGER_CONTROL_COPIES_IMPL_H
 #define NODE_MANAGER_CONTROL_COPIES_IMPL_H
 
+#include "base/time/timer_scale.h"
 #include "node/manager/control/copies/copies.h"
 #include "node/manager/control/plan/due.h"
 #include "node/manager/control/plan/nodes.h"
@@ -10,7 +11,7 @@
 #include "node/manager/control/volumes/claim.h"
 #include "node/manager/control/volumes/task_group.h"
 
-#define COPY_RETRY_NS          (60 * (int64_t)NS_PER_S)
+#define COPY_RETRY_NS          ((int64_t)timer_scaled(60 * NS_PER_S))
 #define GIVE_WAY_NS            (300 * (int64_t)NS_PER_S) /* a copy or backup that waits longer has failed */
 #define DRAIN_FAILED_STOPS_MAX 5
 

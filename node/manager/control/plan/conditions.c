@@ -5,9 +5,10 @@
 #include <stdlib.h>
 
 #include "base/collections/omap_records.h"
+#include "base/time/timer_scale.h"
 
 #define LINK_WAIT_NS (10 * NS_PER_S)
-#define GOOD_NS      (60 * NS_PER_S)
+#define GOOD_NS      timer_scaled(60 * NS_PER_S)
 /* Each relapse doubles GOOD_NS, the time without evidence that ends a condition, but at most this
  * many times. */
 #define RELAPSES_MAX       5

@@ -1,5 +1,6 @@
 /* Starts the program `shoal-mirror`, which only the daemon runs. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
@@ -7,6 +8,7 @@
 #include "base/err.h"
 #include "base/sys/process.h"
 #include "base/text/parse.h"
+#include "base/time/timer_scale.h"
 #include "node/worker/mirror/control.h"
 #include "node/worker/mirror/program/commands.h"
 #include "node/worker/mirror/write_back.h"
@@ -54,6 +56,7 @@ int main(int argc, char **argv)
     uint64_t number, other;
     int rc = -1;
 
+    IGNORE(timer_scale_set(getenv(TIMER_SCALE_VARIABLE))); /* the daemon has checked it */
     if (argc == 3 && strcmp(argv[1], "serve") == 0)
         rc = serve_copy(argv[2], &why);
     else if (argc == 3 && strcmp(argv[1], "serve-test") == 0 && process_end_with_parent() == 0)

@@ -20,6 +20,7 @@
 #include "base/sys/clock.h"
 #include "base/sys/file.h"
 #include "base/sys/socket.h"
+#include "base/time/timer_scale.h"
 #include "base/unconst.h"
 #include "base/version.h"
 #include "node/worker/mirror/control.h"
@@ -335,7 +336,7 @@ static int open_points(void)
     const struct point_log_config cfg = { .store = point_files_open(&server.point_files,
                                                                     server.image.dir_fd),
                                           .io = &io,
-                                          .interval = POINTS_INTERVAL_NS,
+                                          .interval = (int64_t)timer_scaled(POINTS_INTERVAL_NS),
                                           .points_max = POINTS_MAX,
                                           .held_len = HELD_LEN,
                                           .cache_len = SAVED_GROUPS };

@@ -225,6 +225,7 @@ void backend_init(struct api_backend *out, struct member *m)
                                  .unlock = unlock,
                                  .history = member_history,
                                  .readings = member_readings,
+                                 .backlog = member_backlog,
                                  .draft_backup = draft_backup,
                                  .restore = restore,
                                  .logs_open = logs_open,

@@ -37,6 +37,7 @@
 
 struct admit;
 struct api;
+struct backlog;
 struct files_call;
 struct local;
 struct node_report;
@@ -116,8 +117,9 @@ struct api_backend {
     void (*leave)(void *ctx, enum api_leave how, api_done done, void *owner);
     /* ERR_UNAUTHENTICATED: a wrong key. NULL: nodes of this program never lock. */
     void (*unlock)(void *ctx, const char *key, api_done done, void *owner);
-    const struct history *(*history)(void *ctx);   /* either may be NULL */
-    const struct readings *(*readings)(void *ctx); /* the same */
+    const struct history *(*history)(void *ctx);     /* either may be NULL */
+    const struct readings *(*readings)(void *ctx);   /* the same */
+    void (*backlog)(void *ctx, struct backlog *out); /* may be NULL */
     int (*draft_backup)(void *ctx, struct backup_draft *out, struct errmsg *why); /* manager */
     /* Changes `backup`. `advertise` may be NULL or "": chosen. */
     void (*restore)(void *ctx, struct backup *backup, const char *advertise, api_done done,

@@ -314,6 +314,17 @@ static int read_misdirected(const struct member *m, struct node_report *out)
     return 0;
 }
 
+void member_backlog(void *member, struct backlog *out)
+{
+    const struct member *m = member;
+
+    *out = (struct backlog){ .agent_is_busy = m->state != MEMBER_NONE };
+    if (member_agent(m) != NULL)
+        agent_driver_backlog(member_agent(m), out);
+    if (member_manager(m) != NULL)
+        manager_backlog(member_manager(m), out);
+}
+
 int member_report_ports(void *member, const struct port_question *q, struct node_report *out)
 {
     const struct member *m = member;

@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "node/manager/role/manager_impl.h"
 #include "node/manager/role/membership.h"
+#include "node/shared/report/backlog.h"
 
 #define SYNC_RETRY_NS   (1 * NS_PER_S)
 #define QUEUES_POLL_NS  (5 * NS_PER_MS)
@@ -277,6 +278,17 @@ void leader_on_pump(uv_prepare_t *pump)
     if (deadline != MONO_NEVER)
         (void)uv_timer_start(&m->timer, leader_on_timer,
                              deadline <= now ? 0 : (deadline - now) / NS_PER_MS + 1, 0);
+}
+
+void manager_backlog(struct manager *m, struct backlog *out)
+{
+    if (!m->leading)
+        return;
+    out->leader_is_busy = m->awake || m->planning || m->changing ||
+                          dispatcher_is_due(m->dispatcher) ||
+                          dispatcher_awaits_queues(m->dispatcher) ||
+                          dispatcher_routed(m->dispatcher, m->store) < store_applied(m->store);
+    out->versions_sent = dispatcher_versions_sent(m->dispatcher);
 }
 
 /* --- Events from the daemon */

@@ -276,6 +276,18 @@ bool agent_awaits_answer(const struct agent *a)
     return !a->started; /* containers may yet be found */
 }
 
+bool agent_is_idle(const struct agent *a)
+{
+    for (const struct omap_node *n = omap_first(&a->runners); n != NULL; n = omap_next(n)) {
+        const struct runner *tr = omap_value(n);
+
+        if (tr->task == NULL || tr->dirty || !tr->acknowledged)
+            return false;
+    }
+    return a->connected && a->is_answered && a->tokens.count == 0 && list_is_empty(&a->queued) &&
+           a->routed >= a->asked && !a->owes_routed;
+}
+
 uint64_t agent_version(const struct agent *a)
 {
     return a->rows.version;

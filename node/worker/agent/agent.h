@@ -130,6 +130,10 @@ NODISCARD int agent_assign(struct agent *a, const struct assign *rows);
  * the last run left. */
 bool agent_awaits_answer(const struct agent *a);
 
+/* True if the managers' assignment is carried out, and they have acknowledged every report. A task that
+ * waits for its health check does not count as work. */
+bool agent_is_idle(const struct agent *a);
+
 /* The version to send in HELLO, and all rows, for the driver to save. */
 uint64_t agent_version(const struct agent *a);
 const struct assigned *agent_row(const struct agent *a, const char *key);

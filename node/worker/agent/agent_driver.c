@@ -16,6 +16,7 @@
 #include "base/log.h"
 #include "node/shared/object/capability.h"
 #include "node/shared/object/work.h"
+#include "node/shared/report/backlog.h"
 #include "node/worker/agent/agent_driver_impl.h"
 #include "node/worker/agent/data.h"
 
@@ -273,6 +274,13 @@ void agent_driver_shut_down(struct agent_driver *d)
         d->phase = AGENT_SHUTTING_DOWN;
     agent_shut_down(d->agent);
     wake(d);
+}
+
+void agent_driver_backlog(const struct agent_driver *d, struct backlog *out)
+{
+    out->agent_is_busy = d->awake || d->writing || !list_is_empty(&d->operations) ||
+                         !list_is_empty(&d->listen_waits) || !agent_is_idle(d->agent);
+    out->version_held = agent_version(d->agent);
 }
 
 const struct task *agent_driver_task(const struct agent_driver *d, const char *task_id)

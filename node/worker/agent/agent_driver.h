@@ -26,6 +26,7 @@
 #define AGENT_FILE_KEY_LEN 32
 
 struct agent_driver;
+struct backlog;
 
 typedef void (*agent_image_done)(void *owner, int err, const char *message);
 
@@ -76,6 +77,9 @@ void agent_driver_shut_down(struct agent_driver *d);
 /* The description has changed: reports it. */
 void agent_driver_described(struct agent_driver *d);
 void agent_driver_reachable(struct agent_driver *d, const struct id *node, bool reachable);
+
+void agent_driver_backlog(const struct agent_driver *d,
+                          struct backlog *out); /* sets the agent's part */
 
 /* The task's row; NULL if this node does not have it. */
 const struct task *agent_driver_task(const struct agent_driver *d, const char *task_id);

@@ -11,7 +11,6 @@ CONNECTIONS_MAX=2 # one for the certificate, and its link
 
 entries() { api 1 GET /metrics 2>/dev/null | awk '$1 == "shoal_raft_applied_index" { print $2 }'; }
 connections() { host 1 awk '/^Tcp: [0-9]/ { print $6 + $7 }' /proc/net/snmp; } # opened and accepted
-is_at_rest() { local before; before=$(entries); sleep 1; [ "$(entries)" = "$before" ]; }
 expect_cost() { # WHAT COUNT MAX
     say "$JOINS joins: $2 $1"
     (($2 >= JOINS && $2 <= JOINS * $3)) || fail "a join may cost 1 to $3 $1"
@@ -21,12 +20,12 @@ need
 cluster_up $((JOINS + 1))
 HOSTS=1 cluster_join
 token=$(shoal 1 token worker -q)
-expect_within 30 is_at_rest
+expect_settled
 first_entry=$(entries) first_connection=$(connections)
 for i in $(seq 2 "$HOSTS"); do
     expect_exit 0 shoal "$i" join --token "$token" --advertise-addr "$(address "$i")" "$(address 1):2377"
     expect_ready 1 "$i"
 done
-expect_within 30 is_at_rest
+expect_settled
 expect_cost "log entries" $(($(entries) - first_entry)) $ENTRIES_MAX
 expect_cost "connections of the manager" $(($(connections) - first_connection)) $CONNECTIONS_MAX

@@ -17,6 +17,7 @@
 #include "node/manager/control/operations/operations.h"
 #include "node/manager/control/tasks/periodic.h"
 #include "node/manager/history/history.h"
+#include "node/shared/report/backlog.h"
 #include "node/shared/report/readings.h"
 
 #define METRICS_LEN_MAX (16 * MIB)
@@ -416,6 +417,41 @@ static int print_operations(struct metrics *m, const struct store *s)
     return rc;
 }
 
+/* --- For tests: is_settled in tests/e2e/lib_cluster.sh reads these */
+
+#ifdef SHOAL_DCHECK
+/* A task whose node is down stays as it is until the node returns. */
+static bool is_under_way(const struct store *s, const struct task *t)
+{
+    const struct node *n = store_node(s, &t->node_id);
+    const enum task_state state = t->status.state;
+
+    if (n != NULL && node_is_down(n))
+        return false;
+    return !task_state_is_terminal(state) &&
+           (state != TASK_RUNNING || t->desired_state != TASK_RUNNING);
+}
+
+static void print_backlog(struct metrics *m, const struct api_backend *b, const struct store *s)
+{
+    struct backlog backlog;
+    struct store_iter it;
+    uint64_t tasks = 0;
+
+    if (b->backlog == NULL)
+        return;
+    b->backlog(b->ctx, &backlog);
+    if (s != NULL)
+        STORE_EACH (&it, s, OBJECT_TASK, struct task, t)
+            tasks += is_under_way(s, t);
+    gauge(m, "shoal_test_backlog", "Parts of the daemon and tasks that have work left.",
+          tasks + backlog.agent_is_busy + backlog.leader_is_busy);
+    gauge(m, "shoal_test_version_held", "Version of the node's assignment.", backlog.version_held);
+    gauge(m, "shoal_test_versions_sent", "Sum of the versions that this leader has sent.",
+          backlog.versions_sent);
+}
+#endif
+
 void handle_metrics(struct request *r)
 {
     const struct api_backend *b = &r->api->cfg.backend;
@@ -442,6 +478,9 @@ void handle_metrics(struct request *r)
             print_counts(&m, &r->api->events, request_history(r));
             rc = print_operations(&m, store);
         }
+#ifdef SHOAL_DCHECK
+        print_backlog(&m, b, store);
+#endif
         buf_put_byte(&m.text, '\0');
         rc = rc < 0 ? rc : buf_error(&m.text);
     }

@@ -364,6 +364,18 @@ void dispatcher_reachable(struct dispatcher *d, const struct id *node, enum cont
 
 /* --- Reconcile passes */
 
+uint64_t dispatcher_versions_sent(const struct dispatcher *d)
+{
+    uint64_t sum = 0;
+
+    for (const struct omap_node *n = omap_first(&d->feeds); n != NULL; n = omap_next(n)) {
+        const struct feed *f = omap_value(n);
+
+        sum += f->connected ? f->version : 0;
+    }
+    return sum;
+}
+
 bool dispatcher_is_due(const struct dispatcher *d)
 {
     return d->dirty || d->is_due || !shared_is_current(&d->shared);

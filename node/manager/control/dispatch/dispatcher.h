@@ -65,6 +65,9 @@ bool dispatcher_confirmed(struct dispatcher *d, const struct id *node, uint64_t 
 uint64_t dispatcher_routed(struct dispatcher *d, const struct store *s);
 uint64_t dispatcher_routed_by(const struct dispatcher *d, const struct id *node); /* by that one */
 
+/* The sum of the versions that the connected nodes hold once they have received all frames. */
+uint64_t dispatcher_versions_sent(const struct dispatcher *d);
+
 /* Whether a pass has work to do now, and whether it will have when queues have become shorter. */
 bool dispatcher_is_due(const struct dispatcher *d);
 bool dispatcher_awaits_queues(const struct dispatcher *d);

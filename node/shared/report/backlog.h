@@ -1,0 +1,20 @@
+/* node/shared/report/backlog.h - Describes the work that a daemon has yet to do for the cluster's present
+ * state. Test builds show it in GET /metrics, so that a test can wait until a cluster has settled. */
+#ifndef NODE_SHARED_REPORT_BACKLOG_H
+#define NODE_SHARED_REPORT_BACKLOG_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* No node holds a later version of its assignment than it was sent. So every node has its present
+ * assignment when the versions that the nodes hold add up to `versions_sent`. */
+struct backlog {
+    bool agent_is_busy;
+    uint64_t version_held;
+
+    /* On the leader */
+    bool leader_is_busy;
+    uint64_t versions_sent; /* the sum over the connected nodes */
+};
+
+#endif /* NODE_SHARED_REPORT_BACKLOG_H */

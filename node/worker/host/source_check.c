@@ -32,6 +32,7 @@ void source_check_free(struct source_check *c)
 
 /* --- Paths */
 
+/* A new file system has only "lost+found". */
 static bool has_entries(const char *path)
 {
     DIR *dir = opendir(path);
@@ -40,7 +41,8 @@ static bool has_entries(const char *path)
     if (dir == NULL)
         return false;
     while ((e = readdir(dir)) != NULL &&
-           (strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0))
+           (strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0 ||
+            strcmp(e->d_name, "lost+found") == 0))
         ;
     (void)closedir(dir); /* it was only read */
     return e != NULL;

@@ -68,10 +68,19 @@ static bool describe_mount(struct plan *p, const struct service *s, const struct
     return true;
 }
 
+enum skipped_mounts { SKIP_NONE, SKIP_BINDS, SKIP_ANONYMOUS };
+
+static bool is_skipped(const struct mount *m, enum skipped_mounts skipped)
+{
+    return skipped == SKIP_BINDS
+               ? m->type == MOUNT_BIND
+               : skipped == SKIP_ANONYMOUS && m->type == MOUNT_VOLUME && str_is_empty(m->source);
+}
+
 /* Calls describe_mount() for the mounts of all containers, beginning with the mount of number *next, until one
  * keeps such data. Returns false if none is left. */
 static bool describe_next_mount(struct plan *p, const struct service *s, const struct node *n,
-                                bool skips_binds, size_t *next, struct errmsg *reason,
+                                enum skipped_mounts skipped, size_t *next, struct errmsg *reason,
                                 struct errmsg *remedy)
 {
     struct sidecar_list sidecars;
@@ -88,7 +97,7 @@ static bool describe_next_mount(struct plan *p, const struct service *s, const s
                                               : &sidecars.items[i - 1].container.mounts;
 
         for (size_t k = 0; k < mounts->count && !is_found; k++)
-            is_found = number++ >= *next && !(skips_binds && mounts->items[k].type == MOUNT_BIND) &&
+            is_found = number++ >= *next && !is_skipped(&mounts->items[k], skipped) &&
                        describe_mount(p, s, n, &mounts->items[k], reason, remedy);
     }
     sidecars_clear(&sidecars);
@@ -158,9 +167,15 @@ bool exposure_of_task(struct plan *p, const struct service *s, const struct task
         errmsg_set(remedy, 0, "%s", w->is_shared || v == NULL ? TO_MIRROR : TO_JOIN_HOLDER);
         return true;
     }
-    return describe_next_mount(p, s, store_node(p->store, &t->node_id), false, &(size_t){ 0 },
+    return describe_next_mount(p, s, store_node(p->store, &t->node_id), SKIP_NONE, &(size_t){ 0 },
                                reason, remedy) ||
            describe_declared_volume(s, t, reason, remedy);
+}
+
+bool exposure_of_runs(struct plan *p, const struct service *s, const struct node *n,
+                      struct errmsg *reason, struct errmsg *remedy)
+{
+    return describe_next_mount(p, s, n, SKIP_ANONYMOUS, &(size_t){ 0 }, reason, remedy);
 }
 
 /* --- Ports */
@@ -189,17 +204,23 @@ static bool lacks_way_in(const struct store *s, const struct service_spec *spec)
 
 /* --- Warnings */
 
+bool exposure_allows_node(const struct service_spec *spec, const struct node *n)
+{
+    const struct placement *placement = spec->task.placement;
+
+    return placement == NULL ||
+           (constraints_hold(&placement->constraints, n) && node_has_platform(n, placement));
+}
+
 /* Counts the nodes that the service's placement allows, and returns one of them in *out_one. */
 static size_t count_allowed_nodes(const struct store *s, const struct service_spec *spec,
                                   const struct node **out_one)
 {
-    const struct placement *placement = spec->task.placement;
     struct store_iter it;
     size_t count = 0;
 
     STORE_EACH (&it, s, OBJECT_NODE, struct node, n) {
-        if (placement != NULL &&
-            !(constraints_hold(&placement->constraints, n) && node_has_platform(n, placement)))
+        if (!exposure_allows_node(spec, n))
             continue;
         *out_one = n;
         count++;
@@ -400,8 +421,10 @@ int exposure_warn(const struct store *store, const struct service_spec *spec, st
     warn_of_mixup(&p, spec, out);
     if (is_to_survive && service_is_global(spec))
         warn_of_global_readers(&p, &s, out);
-    while (is_to_survive && describe_next_mount(&p, &s, NULL, service_is_read_as_compose(spec),
-                                                &next, &reason, &remedy))
+    while (is_to_survive &&
+           describe_next_mount(&p, &s, NULL,
+                               service_is_read_as_compose(spec) ? SKIP_BINDS : SKIP_NONE, &next,
+                               &reason, &remedy))
         warn(&p, out, "data would not survive the loss of its machine: %.500s; %.300s", reason.text,
              remedy.text);
     /* With a single node, the warning about the cluster says it for all services. */

@@ -9,6 +9,12 @@
 bool exposure_of_task(struct plan *p, const struct service *s, const struct task *t,
                       struct errmsg *reason, struct errmsg *remedy);
 
+/* The same for the data that the runs of a job leave on node `n`. An anonymous volume serves only one run. */
+bool exposure_of_runs(struct plan *p, const struct service *s, const struct node *n,
+                      struct errmsg *reason, struct errmsg *remedy);
+bool exposure_allows_node(const struct service_spec *spec,
+                          const struct node *n); /* by constraints and platform */
+
 /* Whether clients outside the cluster reach the service, by a published port or through the HTTPS proxy. */
 bool exposure_is_public(const struct service_spec *spec);
 /* Returns "balancer", "tunnel" or "dns" if the owner has declared such a way in, and otherwise NULL. */

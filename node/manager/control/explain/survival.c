@@ -7,7 +7,9 @@
 
 #include "base/unconst.h"
 #include "base/utf8.h"
+#include "node/manager/control/explain/exposure.h"
 #include "node/manager/control/explain/survival_impl.h"
+#include "node/manager/control/tasks/periodic.h"
 #include "node/manager/control/tasks/service.h"
 #include "node/manager/control/volumes/claim.h"
 #include "node/manager/control/volumes/mirror_size.h"
@@ -206,7 +208,7 @@ static bool is_idle(const struct plan *p, const struct service *s)
         if (newest == NULL || t->created_at > newest->created_at)
             newest = t;
     }
-    if (newest != NULL && newest->status.state == TASK_COMPLETE)
+    if (newest != NULL && newest->status.state == TASK_COMPLETE && !exposure_is_public(&s->spec))
         return false; /* it has done its work, and is not to be restarted */
     return !(has_failed ? has_steady : has_ready);
 }
@@ -233,6 +235,10 @@ static void check_service(struct plan *p, const struct service *s, struct stack_
     if (is_idle(p, s))
         survival_note_unknown(p, stack,
                               "service %s is not running; `shoal service why %s` has the cause",
+                              s->spec.name, s->spec.name);
+    else if (s->schedule != NULL && periodic_summarize(s->schedule).has_failed)
+        survival_note_unknown(p, stack,
+                              "the last run of %s has failed; `shoal service why %s` has the cause",
                               s->spec.name, s->spec.name);
     else if (is_untried(p, s))
         survival_note_unknown(
@@ -309,6 +315,10 @@ static void draw_verdict(struct plan *p, struct stack_survival *stack)
     stack->verdict = depends                    ? VERDICT_DEPENDS
                      : stack->unknown.count > 0 ? VERDICT_NOT_KNOWN
                                                 : VERDICT_SURVIVES;
+    /* A client of 0.14.0 has no third answer, and shows only the caveat. */
+    if (stack->verdict == VERDICT_NOT_KNOWN && str_is_empty(stack->caveat) &&
+        str_set(&stack->caveat, stack->unknown.items[0]) < 0)
+        p->err = -ENOMEM;
 }
 
 static int compare_nodes(const void *a, const void *b)

@@ -18,6 +18,7 @@ struct verdict {
     enum loss_cost cost;
     bool
         is_uncertain; /* the cost is then COST_SECONDS, and `reason` also says what would settle it */
+    bool may_repeat; /* the scheduler may choose the same node for the next attempts */
     struct errmsg reason, remedy;
 };
 
@@ -70,6 +71,9 @@ struct verdict needs_from_lost_server(struct rehearsal *r, const struct service 
 /* --- survival_way_in.c */
 
 void way_in_describe(struct plan *p, const struct service *s, struct stack_survival *stack);
+/* What it costs the service that a floating address is lost at the cost `v`. */
+struct verdict way_in_by_address(const struct rehearsal *r, const struct service *s,
+                                 const struct floating_address *a, struct verdict v);
 /* The cost of a port that is open only on an address of the lost node. */
 struct verdict way_in_on_lost_node(const struct rehearsal *r, const struct service *s);
 

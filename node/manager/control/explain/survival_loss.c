@@ -212,7 +212,7 @@ static void lose_addresses(struct rehearsal *r)
         verdict = on_node(r, &a->node_id, lose_address(r, a));
         STORE_EACH (&it, r->p.store, OBJECT_SERVICE, struct service, s)
             if (exposure_is_public(&s->spec))
-                record(r, s, verdict);
+                record(r, s, way_in_by_address(r, s, a, verdict));
     }
 }
 
@@ -308,7 +308,7 @@ static const struct task *best_replacement(struct plan *p, const struct service 
     return best;
 }
 
-/* The scheduler avoids a node on which a task has failed, so the next attempt tries another. */
+/* Whether a task that fails to start gets further attempts, which may go to other nodes. */
 static bool is_tried_again(const struct service *s)
 {
     const struct restart_policy *policy = s->spec.task.restart;
@@ -330,6 +330,8 @@ static struct verdict try_nodes(struct rehearsal *r, const struct service *s, co
 
     if (best.cost >= lasting || volumes_of_task(&r->p, t).count > 0 || !needs_differ_by_node(r, s))
         return best;
+    if (best.may_repeat)
+        risk = best;
     next.node_id = (struct id){ "" };
     others = schedule_filter_results(r->schedule, &r->p, &next);
     for (size_t i = 0; i < others.count; i++) {
@@ -338,7 +340,7 @@ static struct verdict try_nodes(struct rehearsal *r, const struct service *s, co
         if (others.items[i].filter != FILTER_COUNT)
             continue;
         v = needs_on_node(r, s, from, others.items[i].node);
-        if (v.cost >= lasting)
+        if (v.cost >= lasting || (v.may_repeat && risk.cost == COST_NOTHING))
             risk = v;
         if (best.cost >= COST_OUTAGE && verdict_rank(&v) < verdict_rank(&best)) {
             best = v;
@@ -389,11 +391,41 @@ static bool is_schedule(const struct rehearsal *r, const struct service *s)
     return periodic_is_wanted(&s->spec) && survival_row_of(r->all, s) != NULL;
 }
 
+/* Before the first run, any node that suits the job may be the one that gets its data. */
+static bool may_have_run_on_lost(const struct rehearsal *r, const struct service *s)
+{
+    bool has_run = false;
+    struct store_iter it;
+
+    STORE_EACH_OF_SERVICE (&it, r->p.store, &s->id, t) {
+        if (id_equal(&t->node_id, &r->lost->id))
+            return true;
+        has_run = has_run || !id_is_none(&t->node_id);
+    }
+    return !has_run && exposure_allows_node(&s->spec, r->lost);
+}
+
+static struct verdict lose_global_job(const struct rehearsal *r, const struct service *s)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, r->p.store, OBJECT_NODE, struct node, n)
+        if (!is_gone(r, &n->id) && !node_is_down(n) &&
+            n->spec.availability == AVAILABILITY_ACTIVE && exposure_allows_node(&s->spec, n))
+            return (struct verdict){ .cost = COST_NOTHING };
+    return verdict_costing(COST_OUTAGE, "let a second node meet its constraints",
+                           "the global job %s could run on no other node", s->spec.name);
+}
+
 static struct verdict lose_schedule(struct rehearsal *r, const struct service *s)
 {
+    struct errmsg reason, remedy;
+
+    if (may_have_run_on_lost(r, s) && exposure_of_runs(&r->p, s, r->lost, &reason, &remedy))
+        return verdict_costing(COST_DATA, remedy.text, "%s", reason.text);
     if (!has_quorum(r))
         return without_quorum(r, "the schedule of", s->spec.name, "would start no run");
-    return s->spec.mode.replicated_job == NULL ? (struct verdict){ .cost = COST_NOTHING }
+    return s->spec.mode.replicated_job == NULL ? lose_global_job(r, s)
                                                : start_elsewhere(r, s, NULL);
 }
 

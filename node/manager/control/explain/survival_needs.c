@@ -17,8 +17,15 @@ struct judgement {
 
 static void add(struct judgement *j, struct verdict v)
 {
-    if (verdict_rank(&v) > verdict_rank(&j->worst))
+    if (verdict_rank(&v) + v.may_repeat > verdict_rank(&j->worst) + j->worst.may_repeat)
         j->worst = v;
+}
+
+/* The scheduler avoids a node at once only if it lacks an image or the source of a bind. */
+static struct verdict repeating(struct verdict v)
+{
+    v.may_repeat = v.cost == COST_OUTAGE;
+    return v;
 }
 
 static struct verdict judge_sources(struct judgement j,
@@ -87,16 +94,19 @@ static void judge_on_node(void *judgement, const struct source *source)
         add(j, verdict_not_known("%s has not said whether it has %.300s; ask again in a moment, or "
                                  "upgrade the nodes that are older than this one",
                                  node_name(there == NULL ? j->to : from), shown_name(source)));
-    else if (source->kind != SOURCE_IS_SERVER)
+    else if (source->kind == SOURCE_IS_BIND)
         add(j, judge_path(j, source, here, there));
+    else if (source->kind != SOURCE_IS_SERVER)
+        add(j, repeating(judge_path(j, source, here, there)));
     else if (there->state == SOURCE_MISSING && here->state == SOURCE_MISSING)
         add(j, verdict_not_known("the server %.255s of service %s does not answer by TCP; check "
                                  "it, and the share's options",
                                  shown_name(source), j->s->spec.name));
     else if (there->state == SOURCE_MISSING)
-        add(j, verdict_costing(COST_OUTAGE, "let a second node reach that server",
-                               "service %s mounts a share of %.255s, which %s does not reach",
-                               j->s->spec.name, shown_name(source), node_name(j->to)));
+        add(j, repeating(
+                   verdict_costing(COST_OUTAGE, "let a second node reach that server",
+                                   "service %s mounts a share of %.255s, which %s does not reach",
+                                   j->s->spec.name, shown_name(source), node_name(j->to))));
 }
 
 /* The options of a volume that `volume create` has made are on its node, and not in the spec. */

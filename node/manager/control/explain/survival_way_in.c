@@ -9,11 +9,13 @@
 #include "node/manager/control/explain/exposure.h"
 #include "node/manager/control/explain/survival_impl.h"
 #include "node/manager/control/policy/floating.h"
+#include "node/manager/control/schedule/constraint.h"
 #include "node/manager/control/tasks/service.h"
 #include "node/shared/https/hosts.h"
 #include "node/shared/https/proxy.h"
 #include "node/shared/object/host_access.h"
 #include "node/shared/object/stack.h"
+#include "overlaynet/address/ip.h"
 
 #define ENTRANCES_MAX 256 /* of one stack; a range of ports may have thousands */
 
@@ -84,12 +86,37 @@ static void add_narrow_entrance(const struct describer *d, const char *name, con
     add_without_address(d, name, obstacle.text);
 }
 
-/* Whether every node that may get a floating address has a task of the service. */
-static bool runs_everywhere(const struct service *s)
+static bool may_get_address(const struct cluster *c, const struct node *n)
 {
-    const struct placement *placement = s->spec.task.placement;
+    bool is_allowed = c->floating.count == 0;
 
-    return service_is_global(&s->spec) && (placement == NULL || placement->constraints.count == 0);
+    if (n == NULL || node_is_down(n) || node_is_drained(n))
+        return false;
+    for (size_t i = 0; i < c->floating.count; i++)
+        is_allowed = is_allowed || constraints_hold(&c->floating.items[i].constraints, n);
+    return is_allowed;
+}
+
+/* Whether every node that may get a floating address has a ready task of the service. A paused node has none. */
+static bool runs_everywhere(const struct describer *d, const struct service *s)
+{
+    size_t nodes = 0, tasks = 0;
+    struct store_iter it;
+
+    if (!service_is_global(&s->spec))
+        return false;
+    STORE_EACH (&it, d->p->store, OBJECT_NODE, struct node, n)
+        nodes += may_get_address(d->cluster, n);
+    STORE_EACH_OF_SERVICE (&it, d->p->store, &s->id, t)
+        tasks += task_is_live(t) && task_is_ready(t) &&
+                 may_get_address(d->cluster, store_node(d->p->store, &t->node_id));
+    return tasks >= nodes;
+}
+
+/* A port may also be tied to an interface or a subnet. */
+static bool is_literal(const char *address)
+{
+    return ip_parse(slice_of_str(address), &(struct ip_addr){ 0 }) == 0;
 }
 
 static bool is_any_address(const char *address)
@@ -109,6 +136,27 @@ static bool is_floating(const struct cluster *c, const char *address)
         if (strcmp(c->floating.items[i].address, address) == 0)
             return true;
     return false;
+}
+
+static bool is_of_a_node(const struct store *s, const char *address)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        if (node_has_address(n, address))
+            return true;
+    return false;
+}
+
+/* Nodes report only their IPv4 addresses. The owner's word does not help, since the address may go with a node. */
+static void add_unowned_entrance(const struct describer *d, const char *name, const char *address)
+{
+    add_row(d, name, "not known");
+    survival_note_unknown(
+        d->p, d->stack,
+        "service %s has a port only on %.64s, which may be the address of one machine; "
+        "publish the port on all addresses, or on a floating address",
+        d->s->spec.name, address);
 }
 
 /* Whether a service of the stack has an entrance for clients on other machines. */
@@ -143,10 +191,12 @@ static void describe_port(const struct describer *d, const struct port *port)
     if (is_loopback(address) && has_outer_entrance(d))
         add_row(d, name, "any node, from that machine itself");
     else if (port->publish_mode == PUBLISH_HOST &&
-             !(runs_everywhere(d->s) && port->published_port != 0))
+             !(runs_everywhere(d, d->s) && port->published_port != 0))
         add_narrow_entrance(d, name, "has a port in host mode");
     else if (is_any_address(address) || is_floating(d->cluster, address))
         add_common_entrance(d, name, is_any_address(address) ? "" : address);
+    else if (is_literal(address) && !is_loopback(address) && !is_of_a_node(d->p->store, address))
+        add_unowned_entrance(d, name, address);
     else
         add_narrow_entrance(d, name, how);
 }
@@ -179,7 +229,7 @@ static void describe_host_name(const struct describer *d, const char *name)
             d->p, d->stack,
             "the HTTPS proxy does not run on two nodes; `shoal service why " HTTPS_PROXY
             "` has the cause");
-    } else if (runs_everywhere(proxy)) {
+    } else if (runs_everywhere(d, proxy)) {
         add_common_entrance(d, name, "");
     } else {
         add_narrow_entrance(d, name, "is behind an HTTPS proxy that runs only on some nodes");
@@ -198,9 +248,39 @@ void way_in_describe(struct plan *p, const struct service *s, struct stack_survi
         describe_port(&d, &s->endpoint.ports.items[i]);
     while (https_hosts_next(&hosts, &host, &(struct errmsg){ "" }) > 0)
         describe_host_name(&d, host.name);
-    if (service_uses_host_network(&s->spec) && !service_is_global(&s->spec) &&
-        !service_is_job(&s->spec))
+    if (!service_uses_host_network(&s->spec) || service_is_job(&s->spec))
+        return;
+    if (runs_everywhere(&d, s))
+        add_common_entrance(&d, "the host's network", "");
+    else
         add_narrow_entrance(&d, "the host's network", "uses the network of its host");
+}
+
+/* The table names the first address that works. Nobody has said whether clients use a further one. */
+struct verdict way_in_by_address(const struct rehearsal *r, const struct service *s,
+                                 const struct floating_address *a, struct verdict v)
+{
+    const struct floating_address *first = store_the_cluster(r->p.store)->floating.items;
+    bool is_open_on_all = !str_is_empty(str_map_get(&s->spec.labels, LABEL_HTTPS_HOSTS)) ||
+                          s->endpoint.ports.count == 0;
+
+    for (size_t i = 0; i < s->endpoint.ports.count; i++) {
+        const char *address = host_access_port_address(&s->spec.task, &s->endpoint.ports.items[i]);
+
+        if (strcmp(address, a->address) == 0)
+            return v;
+        is_open_on_all = is_open_on_all || !is_literal(address) || is_any_address(address);
+    }
+    if (!is_open_on_all)
+        return (struct verdict){ .cost = COST_NOTHING };
+    while (first != a &&
+           floating_outcome(r->p.store, first, &(struct errmsg){ "" }) != OUTCOME_DONE)
+        first++;
+    return first == a || v.cost < COST_OUTAGE
+               ? v
+               : verdict_not_known(
+                     "clients that use the address %s would be cut off: %.400s; %.200s", a->address,
+                     v.reason.text, v.remedy.text);
 }
 
 struct verdict way_in_on_lost_node(const struct rehearsal *r, const struct service *s)

@@ -285,7 +285,7 @@ shoal_library(node_control_tasks DIR node/manager/control/tasks PURE
 shoal_library(node_control_policy DIR node/manager/control/policy PURE
   USES base node_object node_control_plan node_control_schedule node_control_tasks)
 shoal_library(node_control_copies DIR node/manager/control/copies PURE
-  USES base node_object node_store node_control_plan node_control_volumes node_control_schedule)
+  USES base node_object node_store node_https node_control_plan node_control_volumes node_control_schedule)
 shoal_library(node_control_keys DIR node/manager/control/keys PURE USES node_control_plan)
 shoal_library(node_control_scope DIR node/manager/control/scope PURE
   USES base node_object node_store node_https node_control_plan node_control_policy node_control_volumes runtime_spec)

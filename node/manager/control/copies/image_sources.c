@@ -4,22 +4,22 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/text/parse.h"
 #include "base/text/reference.h"
 #include "node/manager/control/plan/nodes.h"
+#include "node/shared/https/hosts.h"
+#include "node/shared/https/proxy.h"
 #include "node/shared/object/image_name.h"
 
 /* --- Facts */
 
 /* A host name matches with and without its domain. */
-static bool is_host(const struct node *n, struct slice host)
+static bool is_named(const struct node *n, const char *host)
 {
     const char *name = str_or_empty(n->description.hostname);
     const size_t len = strlen(name);
 
-    if (slice_equal(host, slice_of_str(str_or_empty(n->status.addr))))
-        return true;
-    return len > 0 && host.len >= len && memcmp(host.ptr, name, len) == 0 &&
-           (host.len == len || host.ptr[len] == '.');
+    return len > 0 && strncmp(host, name, len) == 0 && (host[len] == '\0' || host[len] == '.');
 }
 
 static struct slice host_of(const char *registry)
@@ -28,20 +28,62 @@ static struct slice host_of(const char *registry)
                               : slice_of(registry, strcspn(registry, ":"));
 }
 
+static bool is_address_of_cluster(const struct store *s, const char *host)
+{
+    const struct cluster *c = store_the_cluster(s);
+    struct store_iter it;
+
+    for (size_t i = 0; c != NULL && i < c->floating.count; i++)
+        if (strcmp(c->floating.items[i].address, host) == 0)
+            return true;
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        if (node_has_address(n, host))
+            return true;
+    return false;
+}
+
+/* Any name may lead to a published port. A wrong guess only costs a second copy of an image. */
+static bool may_be_service(const struct store *s, const char *host, uint64_t port)
+{
+    struct https_host served;
+    struct store_iter it;
+
+    if (port == 0 && store_find_name(s, OBJECT_SERVICE, HTTPS_PROXY) == NULL)
+        return false;
+    STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service) {
+        const char *names = str_map_get(&service->spec.labels, LABEL_HTTPS_HOSTS);
+
+        for (size_t i = 0; port != 0 && i < service->endpoint.ports.count; i++)
+            if (service->endpoint.ports.items[i].published_port == port)
+                return true;
+        while (https_hosts_next(&names, &served, &(struct errmsg){ "" }) > 0)
+            if (strcmp(served.name, host) == 0)
+                return true;
+    }
+    return false;
+}
+
 static bool is_registry_outside(const struct store *s, const char *image)
 {
     struct reference ref;
     struct store_iter it;
+    struct slice part;
+    char host[sizeof(ref.registry)];
+    const char *port;
 
     if (reference_parse(image, &ref, &(struct errmsg){ "" }) < 0 ||
         reference_is_local(ref.registry))
         return false;
+    part = host_of(ref.registry);
+    (void)snprintf(host, sizeof(host), "%.*s", (int)part.len, (const char *)part.ptr);
+    port = strchr((const char *)part.ptr + part.len, ':');
     /* Only a port tells a node's own registry from docker.io beside a node named "docker". */
-    if (strchr(ref.registry, ':') != NULL)
+    if (port != NULL)
         STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
-            if (is_host(n, host_of(ref.registry)))
+            if (is_named(n, host))
                 return false;
-    return true;
+    return !is_address_of_cluster(s, host) &&
+           !may_be_service(s, host, port == NULL ? 0 : leading_uint(port + 1));
 }
 
 bool image_is_in_registry(const struct store *s, const char *image)

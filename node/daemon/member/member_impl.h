@@ -103,6 +103,13 @@ struct observations {
     bool is_of_manager;  /* this node was one when it found those ways */
 };
 
+/* member_last_copies.c: the nodes that this leader has lately allowed to leave */
+struct permitted_leaves {
+    struct id nodes[64]; /* the newest replaces the oldest */
+    size_t count;
+    mono_ns until;
+};
+
 /* member_saver.c */
 enum save_scope { SAVE_NOTHING, SAVE_FILE, SAVE_WITH_IDENTITY };
 
@@ -135,6 +142,7 @@ struct member {
     struct node_description description;
     struct problems problems;
     struct observations observations;
+    struct permitted_leaves permitted_leaves;
     const struct served *https;                   /* borrowed; may be NULL */
     const struct history *history;                /* the same */
     const struct node_usage *usage;               /* the same */
@@ -275,7 +283,7 @@ void problems_tick(struct member *m);
 void problems_close(struct member *m);
 
 /* member_observed.c: keeps m->description.observed up to date. */
-void observed_follow_sources(struct member *m); /* m->record may have new ones */
+void observed_update(struct member *m); /* m->record may have new managers or sources */
 void observed_tick(struct member *m);
 void observed_close(struct member *m);
 

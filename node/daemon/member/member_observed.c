@@ -6,15 +6,16 @@
 
 #include "base/collections/omap_records.h"
 #include "base/err.h"
+#include "base/time/timer_scale.h"
 #include "node/daemon/member/member_impl.h"
 #include "node/shared/object/sources.h"
 #include "node/worker/host/source_check.h"
 
-#define DIAL_EVERY_NS (300 * NS_PER_S)
+#define DIAL_EVERY_NS timer_scaled(300 * NS_PER_S)
 #define RELAY_SETTLES_NS \
     (4 * NS_PER_S) /* a new link may take a relay because its peer was just starting */
-#define PRESENT_EVERY_NS (300 * NS_PER_S)
-#define ABSENT_EVERY_NS  (10 * NS_PER_S) /* the owner may be about to create it */
+#define PRESENT_EVERY_NS timer_scaled(300 * NS_PER_S)
+#define ABSENT_EVERY_NS  timer_scaled(10 * NS_PER_S) /* the owner may be about to create it */
 #define CHECK_HANGS_NS   (30 * NS_PER_S)
 #define CHECKS_PER_TICK  64
 
@@ -41,21 +42,26 @@ static bool proves_direct_way(const struct member *m, const struct link_info *li
            id_equal(&link->peer.node, &m->finder.target);
 }
 
-static void follow_way(struct member *m, const struct id *manager, struct way_to_manager *w)
+static void note_way(const struct member *m, const struct id *manager, struct way_to_manager *w)
 {
     const mono_ns now = uv_hrtime();
     struct link_info link;
 
-    if (link_get_info(m->links, manager, &link) < 0) {
-        if (now >= w->due_at)
-            link_wish(m->links, manager);
-    } else if (link.is_relayed ? now - link.since >= RELAY_SETTLES_NS
-                               : proves_direct_way(m, &link)) {
+    if (link_get_info(m->links, manager, &link) == 0 &&
+        (link.is_relayed ? now - link.since >= RELAY_SETTLES_NS : proves_direct_way(m, &link))) {
         w->way = link.is_relayed ? WAY_RELAYED : WAY_DIRECT;
         w->due_at = now + DIAL_EVERY_NS;
-    } else if (!link.is_relayed && now >= w->due_at && link.streams == 0 && link.queued == 0) {
-        link_drop(m->links, manager, ERR_CLOSED); /* as an idle link ends; the next tick dials */
     }
+}
+
+static void try_way(struct member *m, const struct id *manager)
+{
+    struct link_info link;
+
+    if (link_get_info(m->links, manager, &link) < 0)
+        link_wish(m->links, manager);
+    else if (!link.is_relayed && link.streams == 0 && link.queued == 0)
+        link_drop(m->links, manager, ERR_CLOSED); /* as an idle link ends; the next tick dials */
 }
 
 static bool is_manager(const struct member *m, const struct id *node)
@@ -87,7 +93,7 @@ static void follow_ways(struct member *m)
                                        : omap_open_record(&o->ways, id_slice(id), sizeof(*w));
 
         if (w != NULL)
-            follow_way(m, id, w);
+            note_way(m, id, w);
     }
 }
 
@@ -149,7 +155,7 @@ static void collect_check(struct watched_source *s, mono_ns now)
     s->due_at = now + (r->state <= SOURCE_EMPTY ? ABSENT_EVERY_NS : PRESENT_EVERY_NS);
 }
 
-void observed_follow_sources(struct member *m)
+static void follow_sources(struct member *m)
 {
     struct omap *all = &m->observations.sources;
     const mono_ns now = uv_hrtime();
@@ -196,14 +202,14 @@ static int list_sources(const struct member *m, struct source_report_list *out)
 
 /* --- The description */
 
-void observed_tick(struct member *m)
+void observed_update(struct member *m)
 {
     struct observed now = { 0 }, was = m->description.observed;
 
     if (m->links == NULL || m->is_closing)
         return;
     follow_ways(m);
-    observed_follow_sources(m);
+    follow_sources(m);
     now.needs_relay = needs_relay(m);
     if (list_ways(m, &now) < 0 || list_sources(m, &now.sources) < 0 ||
         fields_equal(&observed_type, &now, &was)) {
@@ -213,6 +219,18 @@ void observed_tick(struct member *m)
     m->description.observed = now;
     fields_deinit(&observed_type, &was);
     traffic_describe(m);
+}
+
+void observed_tick(struct member *m)
+{
+    observed_update(m);
+    for (size_t i = 0; m->links != NULL && !m->is_closing && i < m->finder.manager_count; i++) {
+        const struct id id = m->finder.managers[i];
+        const struct way_to_manager *w = omap_get(&m->observations.ways, id_slice(&id));
+
+        if (w != NULL && uv_hrtime() >= w->due_at)
+            try_way(m, &id);
+    }
 }
 
 void observed_close(struct member *m)

@@ -222,8 +222,7 @@ static void on_cluster(void *ctx, const struct cluster_record *record)
         log_warn("member", "%s", record->overlap);
     role_on_cluster(ctx, record);
     own_images_turn(m);
-    if (!m->is_closing)
-        observed_follow_sources(m);
+    observed_update(m);
     report_answers(ctx);
     join_on_contact(ctx);
 }

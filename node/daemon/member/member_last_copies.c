@@ -7,16 +7,35 @@
 #include "node/manager/control/copies/last_copies.h"
 #include "node/worker/peer/deadline.h"
 
-#define WAIT_MS 5000
+#define WAIT_MS    5000
+#define LEAVING_NS (90 * NS_PER_S) /* longer than a node takes to stop its tasks */
+
+/* A node counts as up until it has stopped its tasks. Without this record, the holder of a volume and its
+ * mirror could both leave at once, each because of the other's copy. */
+static void note_leaving(struct permitted_leaves *p, const struct id *node)
+{
+    p->nodes[p->count % ARRAY_LEN(p->nodes)] = *node;
+    p->count++;
+    p->until = uv_hrtime() + LEAVING_NS;
+}
 
 int member_list_last_copies(void *member, const struct id *node, struct peer_text *out)
 {
+    struct permitted_leaves *p = &((struct member *)member)->permitted_leaves;
     const struct manager *manager = member_manager(member);
     const struct node *n = manager == NULL ? NULL : store_node(manager_store(manager), node);
     struct errmsg why = { "" };
-    int rc =
-        n == NULL ? ERR_UNAVAILABLE : last_copies_check(manager_store(manager), n, "leave", &why);
+    int rc;
 
+    if (n == NULL)
+        return ERR_UNAVAILABLE;
+    if (uv_hrtime() >= p->until)
+        p->count = 0;
+    rc = last_copies_check(manager_store(manager), n,
+                           &(struct id_list){ p->nodes, MIN(p->count, ARRAY_LEN(p->nodes)) },
+                           "leave", &why);
+    if (rc == 0)
+        note_leaving(p, node);
     return rc == ERR_IN_USE ? str_set(&out->text, why.text) : rc;
 }
 

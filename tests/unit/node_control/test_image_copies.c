@@ -13,15 +13,17 @@
 #define OLD       "app:1" DIGEST("b")
 #define BUILT     "shoal.alt/app:1" DIGEST("c")
 #define INSIDE    "h3:5000/app:1" DIGEST("a")
+#define BEHIND    "192.0.2.7:5000/app:1" DIGEST("a")
 #define SHORT     "app:1@sha256:aaaaaaaaaaaa"
 
 /* A sketch has these small numbers in place of keys. */
-static const char *const images[] = { NULL, APP, OLD, BUILT, "app:1", INSIDE };
+static const char *const images[] = { NULL, APP, OLD, BUILT, "app:1", INSIDE, BEHIND };
 #define IS_APP    "1"
 #define IS_OLD    "2"
 #define IS_BUILT  "3"
 #define IS_TAG    "4"
 #define IS_INSIDE "5"
+#define IS_BEHIND "6"
 
 #define HAS(h, image)    " " #h ".images.list.0.keys.0=" image " "
 #define KEEPS(h, image)  " " #h ".kept_images.0.reference=" image " "
@@ -192,6 +194,13 @@ TEST(test_only_needed_images_without_a_registry_are_kept)
           "h1.in_registry.0=" IS_APP " h1.spec.role=worker h2.spec.role=manager", "h2? " },
         { "until nothing needs it", "h1.in_registry.0=" IS_APP " -s1", "" },
         { "another registry has answered", PULLED(h3, IS_INSIDE), "h1a h2a " },
+        { "a registry outside", "s1.image=" BEHIND PULLED(h2, IS_BEHIND), "h1? " },
+        { "at a further address of a node",
+          "s1.image=" BEHIND PULLED(h2, IS_BEHIND) "h3.host_networks.0=192.0.2.7", "h1a h2a " },
+        { "at a port that a service publishes",
+          "s1.image=" BEHIND PULLED(
+              h2, IS_BEHIND) "s1.endpoint.ports.0.published_port=5000 .target_port=80",
+          "h1a h2a " },
         { "the registry is on a node", "s1.image=" INSIDE PULLED(h2, IS_INSIDE), "h1a h2a " },
     };
 
@@ -350,11 +359,29 @@ TEST(test_a_refusal_names_the_copy_and_the_way_out)
     struct store *s = store_of(BASELINE, "h1.state=down");
     struct errmsg why = { "" };
 
-    assert_int_equal(last_copies_check(s, node_of(s, "h1"), "remove it", &why), ERR_IN_USE);
+    assert_int_equal(last_copies_check(s, node_of(s, "h1"), NULL, "remove it", &why), ERR_IN_USE);
     assert_string_equal(
         why.text, "h1 has the last copy of image " SHORT ", which s1 needs; bring the "
                   "node back, or load the image on another. To remove it anyway, use --force");
-    assert_int_equal(last_copies_check(s, node_of(s, "h2"), "leave", &why), 0);
+    assert_int_equal(last_copies_check(s, node_of(s, "h2"), NULL, "leave", &why), 0);
+    store_free(s);
+}
+
+TEST(test_two_nodes_cannot_leave_on_each_others_copy)
+{
+    struct store *s = store_of("h1 h2 s1 v1.services.0=s1", MIRRORED(h1, h2) IN_SYNC);
+    struct id ids[] = { node_of(s, "h1")->id, node_of(s, "h2")->id };
+    struct errmsg why = { "" };
+
+    for (size_t i = 0; i < 2; i++) {
+        const struct node *n = store_node(s, &ids[i]);
+
+        assert_int_equal(last_copies_check(s, n, &(struct id_list){ &ids[i], 1 }, "leave", &why),
+                         0);
+        assert_int_equal(
+            last_copies_check(s, n, &(struct id_list){ &ids[1 - i], 1 }, "leave", &why),
+            ERR_IN_USE);
+    }
     store_free(s);
 }
 
@@ -527,6 +554,7 @@ int main(void)
         cmocka_unit_test(test_an_image_is_available_only_on_evidence),
         cmocka_unit_test(test_the_last_copy_of_an_image_is_found),
         cmocka_unit_test(test_the_last_copy_of_a_volume_is_found),
+        cmocka_unit_test(test_two_nodes_cannot_leave_on_each_others_copy),
         cmocka_unit_test(test_a_refusal_names_the_copy_and_the_way_out),
         cmocka_unit_test(test_any_series_of_events_ends_with_two_copies),
     };

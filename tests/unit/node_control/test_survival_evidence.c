@@ -1,17 +1,20 @@
 /* "Survives" needs evidence from the nodes: of links, sources, images, room, and the way in. */
 #include <stdio.h>
 
+#include "base/err.h"
 #include "base/unconst.h"
 #include "node/manager/control/admit/admit.h"
+#include "node/manager/control/copies/last_copies.h"
 #include "tests/unit/node_control/support_survival.h"
 
 #define NOT_H3 ON("node.hostname!=h3")
 #define SHARE(options)                          \
     "{'Type':'volume','Source':'n','Target':'/" \
     "n','VolumeOptions':{'DriverConfig':{'Options':{" options "}}}}"
-#define NFS  SHARE("'type':'nfs','device':':/x','o':'addr=nas'")
-#define MADE ",'BindOptions':{'CreateMountpoint':true}"
-#define RO   ",'ReadOnly':true"
+#define NFS     SHARE("'type':'nfs','device':':/x','o':'addr=nas'")
+#define MADE    ",'BindOptions':{'CreateMountpoint':true}"
+#define NIGHTLY ",'" LABEL_SCHEDULE "':'0 3 1 6 *'"
+#define RO      ",'ReadOnly':true"
 
 enum { SILENT = -1 }; /* in place of a source's state */
 
@@ -179,6 +182,14 @@ TEST(test_another_node_must_have_the_sources)
           "outage: service s mounts a share of nas" },
         { MOUNTS(NFS),
           "2049 nas",
+          { SOURCE_SERVER, SOURCE_MISSING, SOURCE_SERVER },
+          "not known: depending on the load" },
+        { MOUNTS(NFS),
+          "2049 nas",
+          { SOURCE_SERVER, SOURCE_SERVER, SOURCE_MISSING },
+          "not known: depending on the load" },
+        { MOUNTS(NFS),
+          "2049 nas",
           { SOURCE_MISSING, SOURCE_MISSING, SOURCE_MISSING },
           "not known: the server nas" },
         { MOUNTS(SHARE("'type':'ext4','device':'/dev/sdb'")),
@@ -286,13 +297,54 @@ TEST(test_a_schedule_needs_a_quorum_and_another_node)
 {
     begin_reported();
     (void)stack_add((struct part){ .name = "nightly",
-                                   ",'" LABEL_SCHEDULE "':'0 3 1 6 *'",
+                                   NIGHTLY,
                                    ON("node.hostname==h2"),
                                    .more = ",'Mode':{'ReplicatedJob':{}}" });
     expect_loss(0, "nothing");
     expect_loss(1, "outage: service nightly could run nowhere else");
     set_down(&t.l, 2, true);
     expect_loss(0, "outage: the managers would have no quorum, so the schedule of nightly");
+}
+
+TEST(test_a_global_schedule_needs_another_node)
+{
+    begin_reported();
+    (void)stack_add((struct part){
+        .name = "nightly", NIGHTLY, ON("node.hostname==h2"), .more = ",'Mode':{'GlobalJob':{}}" });
+    expect_loss(0, "nothing");
+    expect_loss(1, "outage: the global job nightly could run on no other node");
+}
+
+TEST(test_what_a_schedule_writes_to_its_host_counts_between_runs)
+{
+    begin_reported();
+    (void)stack_add((struct part){ .name = "dump",
+                                   NIGHTLY,
+                                   MOUNTS(BIND("/dumps", "")),
+                                   .more = ",'Mode':{'ReplicatedJob':{}}" });
+    expect_loss(1, "data: service dump writes to the host's path /dumps");
+}
+
+static void set_availability(size_t node, enum availability availability)
+{
+    set_node(&t.l.w, node, availability);
+    stack_run(20);
+}
+
+TEST(test_a_node_keeps_an_unnamed_volume_of_a_service_that_is_to_survive)
+{
+    const struct node *n;
+    struct errmsg why = { "" };
+    struct id id;
+
+    begin_reported();
+    id = add_on_first((struct part){ .name = "s", SURVIVES });
+    n = store_node(t.l.w.store, &t.l.w.nodes[0]);
+    assert_int_equal(last_copies_check(t.l.w.store, n, NULL, "leave", &why), 0);
+    report_container(&id, (struct container_status){ .has_volumes = true });
+    n = store_node(t.l.w.store, &t.l.w.nodes[0]);
+    assert_int_equal(last_copies_check(t.l.w.store, n, NULL, "leave", &why), ERR_IN_USE);
+    assert_non_null(strstr(why.text, "in a volume without a name"));
 }
 
 /* --- Room */
@@ -418,6 +470,21 @@ TEST(test_clients_need_a_way_past_the_lost_node)
           "dns",
           "192.0.2.1:80/tcp: your own DNS",
           "depends" },
+        { { "s", .task = ONLY_ON("2001:db8::1"), .more = PUBLISHES },
+          true,
+          "dns",
+          "2001:db8::1:80/tcp: not known",
+          "not known: service s has a port only on 2001:db8::1, which may" },
+        { { "s", .task = "'Networks':[{'Target':'host'}]", .more = GLOBAL },
+          false,
+          "none",
+          "the host's network: not known",
+          "not known: the cluster has no floating" },
+        { { "s", .task = "'Networks':[{'Target':'host'}]", .more = GLOBAL },
+          true,
+          "none",
+          "the host's network: the floating address 192.0.2.7",
+          "survives" },
         { { "s", .task = "'Networks':[{'Target':'host'}]" },
           true,
           "none",
@@ -450,6 +517,36 @@ TEST(test_a_loopback_port_beside_a_public_one_needs_no_way)
     expect_verdict("survives");
 }
 
+TEST(test_an_address_may_move_to_a_paused_node_that_has_no_global_task)
+{
+    begin_reported();
+    hold_address(0);
+    set_availability(2, AVAILABILITY_PAUSE);
+    (void)stack_add((struct part){ "s", .more = IN_HOST_MODE GLOBAL });
+    expect_verdict("not known: service s has a port in host mode");
+    set_availability(2, AVAILABILITY_ACTIVE);
+    expect_verdict("survives");
+}
+
+TEST(test_only_an_address_that_clients_are_known_to_use_costs_an_outage)
+{
+    struct cluster c;
+    struct floating_address both[2];
+
+    begin_reported();
+    hold_address(0);
+    (void)stack_add((struct part){ "s", .task = NOT_H3, .more = PUBLISHES });
+    c = *store_the_cluster(t.l.w.store); /* borrows */
+    both[0] = c.floating.items[0];
+    both[1] = (struct floating_address){ .name = unconst("back"),
+                                         .address = unconst("192.0.2.8"),
+                                         .node_id = t.l.w.nodes[2],
+                                         .epoch = 1 };
+    c.floating = (struct floating_address_list){ both, 2 };
+    store_as(OBJECT_CLUSTER, cluster_object(&c));
+    expect_loss(2, "not known: clients that use the address 192.0.2.8 would be cut off");
+}
+
 TEST(test_an_address_moves_only_to_a_node_that_has_reported_on_it)
 {
     begin_reported();
@@ -476,9 +573,17 @@ int main(void)
         cmocka_unit_test_teardown(test_an_image_that_no_node_has_reported_is_not_known, end),
         cmocka_unit_test_teardown(test_a_version_that_has_never_run_is_not_known, end),
         cmocka_unit_test_teardown(test_a_schedule_needs_a_quorum_and_another_node, end),
+        cmocka_unit_test_teardown(test_a_global_schedule_needs_another_node, end),
+        cmocka_unit_test_teardown(test_what_a_schedule_writes_to_its_host_counts_between_runs, end),
+        cmocka_unit_test_teardown(
+            test_a_node_keeps_an_unnamed_volume_of_a_service_that_is_to_survive, end),
         cmocka_unit_test_teardown(test_a_volume_that_cannot_grow_is_not_known, end),
         cmocka_unit_test_teardown(test_clients_need_a_way_past_the_lost_node, end),
         cmocka_unit_test_teardown(test_a_loopback_port_beside_a_public_one_needs_no_way, end),
+        cmocka_unit_test_teardown(test_an_address_may_move_to_a_paused_node_that_has_no_global_task,
+                                  end),
+        cmocka_unit_test_teardown(
+            test_only_an_address_that_clients_are_known_to_use_costs_an_outage, end),
         cmocka_unit_test_teardown(test_an_address_moves_only_to_a_node_that_has_reported_on_it,
                                   end),
     };

@@ -18,14 +18,25 @@
 #include "node/shared/object/image_name.h"
 #include "node/shared/object/volume_mirror.h"
 
-/* --- Volumes */
+struct search {
+    const struct store *store;
+    const struct node *node;
+    const struct id_list *leaving; /* may be NULL */
+    last_copy_found on_copy;
+    void *ctx;
+};
 
-static bool is_up(const struct store *s, const struct id *node)
+static bool stays_up(const struct search *q, const struct id *node)
 {
-    const struct node *n = store_node(s, node);
+    const struct node *n = store_node(q->store, node);
 
+    for (size_t i = 0; q->leaving != NULL && i < q->leaving->count; i++)
+        if (id_equal(&q->leaving->items[i], node))
+            return false;
     return n != NULL && !node_is_down(n);
 }
+
+/* --- Volumes */
 
 /* The machine has joined again, as a new node. */
 static bool has_returned(const struct store *s, const struct volume *v)
@@ -46,8 +57,10 @@ static bool is_other_member(const struct store *s, const struct node *n, const s
     return !id_equal(other, &n->id) && store_node(s, other) != NULL;
 }
 
-static bool has_last_copy_of(const struct store *s, const struct node *n, const struct volume *v)
+static bool has_last_copy_of(const struct search *q, const struct volume *v)
 {
+    const struct store *s = q->store;
+    const struct node *n = q->node;
     const struct id none = { "" }, *holder = &v->node_id;
     const struct id *mirror = volume_is_mirrored(v) ? &v->mirror->set.mirror.node_id : &none;
     const struct id *standby =
@@ -63,8 +76,8 @@ static bool has_last_copy_of(const struct store *s, const struct node *n, const 
                v->backup.restored_from == 0 && v->backup.job == NULL && v->move == NULL &&
                !has_returned(s, v);
     if (holds)
-        return !(volume_is_mirrored(v) && v->mirror->set.is_in_sync && is_up(s, mirror));
-    return !is_up(s, holder) && (id_equal(mirror, &n->id) || !is_up(s, mirror));
+        return !(volume_is_mirrored(v) && v->mirror->set.is_in_sync && stays_up(q, mirror));
+    return !stays_up(q, holder) && (id_equal(mirror, &n->id) || !stays_up(q, mirror));
 }
 
 /* NULL: no service uses the volume. */
@@ -85,7 +98,8 @@ static void describe_volume(const struct node *n, const struct volume *v, struct
     if (node_is_down(n))
         way_out = "bring the node back and drain it";
     else if (!id_equal(&v->node_id, &n->id))
-        way_out = "bring its holder back, or run `shoal volume failover`";
+        way_out =
+            "its holder is down or leaves; bring that node back, or run `shoal volume failover`";
     else if (out->is_being_copied)
         way_out = "wait until it has moved";
     else if (n->spec.availability == AVAILABILITY_DRAIN)
@@ -94,15 +108,79 @@ static void describe_volume(const struct node *n, const struct volume *v, struct
                node_name(n), v->name, out->service, way_out);
 }
 
-/* --- Images */
+/* --- Volumes without a name, such as those that an image declares */
 
-static bool has_other_copy(const struct store *s, const struct node *n, uint64_t key)
+/* An update gives such a volume up in any case. A drain leaves it on the node, with the stopped container. */
+static bool has_present_data(const struct node *n, const struct service *s, const struct task *t)
+{
+    if (s == NULL || s->pending_delete || !service_is_to_survive(&s->spec) ||
+        service_is_job(&s->spec) || service_is_global(&s->spec) || t->status.container == NULL ||
+        t->spec.container == NULL || s->spec.task.container == NULL)
+        return false;
+    return t->status.state == TASK_RUNNING ||
+           (t->status.state == TASK_SHUTDOWN && node_is_drained(n) &&
+            t->spec.force_update == s->spec.task.force_update &&
+            fields_equal(&task_container_type, t->spec.container, s->spec.task.container));
+}
+
+static bool is_cache_at(const struct mount_list *mounts, const char *path)
+{
+    for (size_t i = 0; i < mounts->count; i++)
+        if (strcmp(str_or_empty(mounts->items[i].target), path) == 0)
+            return mounts->items[i].read_only || mount_is_cache(&mounts->items[i]);
+    return false;
+}
+
+/* NULL: the task has no such volume. An older node does not say where it is. */
+static const char *unnamed_path(const struct task *t)
+{
+    const struct container_status *status = t->status.container;
+
+    for (size_t i = 0; i < status->volumes.count; i++)
+        if (!is_cache_at(&t->spec.container->mounts, status->volumes.items[i].key))
+            return status->volumes.items[i].key;
+    return status->sidecar_has_volumes || (status->has_volumes && status->volumes.count == 0)
+               ? "a path that its image declares"
+               : NULL;
+}
+
+static void find_unnamed_volumes(const struct search *q)
 {
     struct store_iter it;
 
-    STORE_EACH (&it, s, OBJECT_NODE, struct node, other)
-        if (!id_equal(&other->id, &n->id) && !node_is_down(other) &&
-            (node_is_down(n) || !node_is_drained(other)) && node_has_image(s, other, key))
+    if (node_is_down(q->node))
+        return;
+    STORE_EACH_OF_NODE (&it, q->store, &q->node->id, t) {
+        const struct service *s = store_service(q->store, &t->service_id);
+        struct last_copy copy = { .kind = LAST_COPY_OF_VOLUME,
+                                  .name =
+                                      has_present_data(q->node, s, t) ? unnamed_path(t) : NULL };
+
+        if (copy.name == NULL)
+            continue;
+        copy.service = s->spec.name;
+        errmsg_set(
+            &copy.text, 0,
+            "%.64s has the last copy of what %.64s wrote to %.150s, in a volume without a name; "
+            "save "
+            "the files of container %.12s there if you need them, and then mount a named volume or "
+            "a tmpfs at that path",
+            node_name(q->node), copy.service, copy.name, t->id.text);
+        utf8_repair(copy.text.text);
+        q->on_copy(q->ctx, &copy);
+    }
+}
+
+/* --- Images */
+
+static bool has_other_copy(const struct search *q, uint64_t key)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, q->store, OBJECT_NODE, struct node, other)
+        if (!id_equal(&other->id, &q->node->id) && stays_up(q, &other->id) &&
+            (node_is_down(q->node) || !node_is_drained(other)) &&
+            node_has_image(q->store, other, key))
             return true;
     return false;
 }
@@ -125,28 +203,30 @@ static void describe_image(const struct store *s, const struct node *n,
     utf8_repair(out->text.text);
 }
 
-static void examine_image(const struct store *s, const struct node *n,
-                          const struct needed_image *need, last_copy_found on_copy, void *ctx)
+static void examine_image(const struct search *q, const struct needed_image *need)
 {
+    const struct store *s = q->store;
+    const struct node *n = q->node;
     struct last_copy copy = { .name = need->reference, .service = need->service };
 
     if (node_image_find(&n->description.images, need->key) == NULL ||
         image_is_in_registry(s, need->reference))
         return;
-    copy.kind = has_other_copy(s, n, need->key) ? LAST_COPY_OF_TAG : LAST_COPY_OF_IMAGE;
+    copy.kind = has_other_copy(q, need->key) ? LAST_COPY_OF_TAG : LAST_COPY_OF_IMAGE;
     if (copy.kind == LAST_COPY_OF_TAG && !image_tag_is_leaving(s, need, n))
         return;
     describe_image(s, n, need, &copy);
     /* No task needs the tag, so one that no node can take holds nothing up. */
     if (copy.kind == LAST_COPY_OF_IMAGE || copy.is_being_copied)
-        on_copy(ctx, &copy);
+        q->on_copy(q->ctx, &copy);
 }
 
 /* --- Questions */
 
-int last_copies_find(const struct store *s, const struct node *n, last_copy_found on_copy,
-                     void *ctx)
+static int find(const struct search *q)
 {
+    const struct store *s = q->store;
+    const struct node *n = q->node;
     struct omap needs = { 0 };
     struct store_iter it;
     int rc;
@@ -154,19 +234,26 @@ int last_copies_find(const struct store *s, const struct node *n, last_copy_foun
     STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v) {
         struct last_copy copy = { .kind = LAST_COPY_OF_VOLUME,
                                   .name = v->name,
-                                  .service = has_last_copy_of(s, n, v) ? user_of(s, v) : NULL,
+                                  .service = has_last_copy_of(q, v) ? user_of(s, v) : NULL,
                                   .is_being_copied = v->move != NULL && !node_is_down(n) };
 
         if (copy.service == NULL)
             continue;
         describe_volume(n, v, &copy);
-        on_copy(ctx, &copy);
+        q->on_copy(q->ctx, &copy);
     }
+    find_unnamed_volumes(q);
     rc = n->description.images.list.count == 0 ? 0 : image_needs_read(s, &needs);
     for (const struct omap_node *e = omap_first(&needs); e != NULL && rc == 0; e = omap_next(e))
-        examine_image(s, n, omap_value(e), on_copy, ctx);
+        examine_image(q, omap_value(e));
     omap_free_records(&needs);
     return rc;
+}
+
+int last_copies_find(const struct store *s, const struct node *n, last_copy_found on_copy,
+                     void *ctx)
+{
+    return find(&(struct search){ s, n, NULL, on_copy, ctx });
 }
 
 struct tally {
@@ -182,12 +269,12 @@ static void count_copy(void *ctx, const struct last_copy *copy)
         t->first = copy->text;
 }
 
-int last_copies_check(const struct store *s, const struct node *n, const char *action,
-                      struct errmsg *why)
+int last_copies_check(const struct store *s, const struct node *n, const struct id_list *leaving,
+                      const char *action, struct errmsg *why)
 {
     struct tally t = { .count = 0 };
     char more[64] = "";
-    int rc = last_copies_find(s, n, count_copy, &t);
+    int rc = find(&(struct search){ s, n, leaving, count_copy, &t });
 
     if (rc < 0 || t.count == 0)
         return rc;

@@ -27,8 +27,10 @@ typedef void (*last_copy_found)(void *ctx, const struct last_copy *copy);
 NODISCARD int last_copies_find(const struct store *s, const struct node *n, last_copy_found on_copy,
                                void *ctx);
 
-/* Refuses to let a node go that has a last copy. `action` is a verb, such as "leave".  ERR_IN_USE, -ENOMEM */
-NODISCARD int last_copies_check(const struct store *s, const struct node *n, const char *action,
+/* Refuses to let a node go that has a last copy. The copies on the nodes in `leaving` do not count; it may
+ * be NULL. `action` is a verb, such as "leave".  ERR_IN_USE, -ENOMEM */
+NODISCARD int last_copies_check(const struct store *s, const struct node *n,
+                                const struct id_list *leaving, const char *action,
                                 struct errmsg *why);
 
 #endif /* NODE_MANAGER_CONTROL_COPIES_LAST_COPIES_H */

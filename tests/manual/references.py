@@ -146,7 +146,7 @@ def compose(_):
 
 def metrics(_):
     text, rows = source("node/daemon/api/system/metrics.c"), []
-    for name in sorted(set(re.findall(r'"((?:shoal|process)_\w+)"', text))):
+    for name in sorted(set(re.findall(r'"((?:shoal|process)_(?!test_)\w+)"', text))):
         call, meaning = re.search(rf'(\w+\(m,|\{{|=)\s+"{name}".*?"([A-Z1][^"]* [^"]*)"', text, re.S).groups()
         # The labels are in the formats that print a series, which begins with its name or with %s.
         start = re.search(rf'"{name}[{{ ]|"%s\{{\w+=", "{name}"', text) or re.search(f'"{name}"', text)

@@ -10,6 +10,7 @@ import sys
 from pathlib import Path
 
 MARK = " -->\n"
+SHARED_OPTIONS_MIN = 6
 
 
 def shoal(*words):
@@ -57,8 +58,21 @@ def options(text):
     return [(" or ".join(map(code, form.split("|"))), prose(meaning)) for form, meaning in rows]
 
 
+def option_table(rows, earlier):
+    """Only names the options that an earlier command explains alike, if there are many."""
+    model = max(earlier, key=lambda name: len(set(rows) & set(earlier[name])), default=None)
+    shared = [row for row in rows if row in earlier.get(model, ())]
+    shared = shared if len(shared) >= SHARED_OPTIONS_MIN else []
+    own = [row for row in rows if row not in shared]
+    text = table(("option", "meaning"), own) if own else ""
+    if shared:
+        names = code(*(re.search(r"--[\w-]+|-\w", form)[0] for form, _ in shared))
+        text += f"\nAs in [`shoal {model}`](#shoal-{model.replace(' ', '-')}): {names}.\n"
+    return text, own
+
+
 def commands(_):
-    text, groups = "", {}
+    text, groups, earlier = "", {}, {}
     for name in re.findall(r"^\.SS shoal (.*)", re.sub(r"\\&?", "", shoal("help", "--roff")), re.M):
         groups.setdefault(name.split()[0] if " " in name else "", []).append(name)
     for group, names in sorted(groups.items()):
@@ -67,7 +81,8 @@ def commands(_):
             usage, _, summary, rest = shoal("help", *name.split()).split("\n", 3)
             text += f"\n### shoal {name}\n\n    {usage.removeprefix('usage: ').strip()}\n\n"
             text += prose(summary[0].upper() + summary[1:]) + ".\n"
-            text += table(("option", "meaning"), options(rest)) if options(rest) else ""
+            part, earlier[name] = option_table(options(rest), earlier)
+            text += part
     return text
 
 

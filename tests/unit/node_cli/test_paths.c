@@ -2,7 +2,10 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
+#include "base/sys/file.h"
+#include "node/client/stack/build/path_images.h"
 #include "node/client/stack/file/paths.h"
 #include "node/client/stack/plan/reading.h"
 #include "tests/support/unit.h"
@@ -429,6 +432,8 @@ TEST(test_a_link_shares_the_volume_of_the_folder_that_it_leads_to)
           "/a=s_data_dir,data! /b=s_data_dir,data! " },
         { "a later deploy", .earlier = BOTH("'./link:/a'", "'./data:/b'"),
           BOTH("'./link:/a'", "'./data:/b'"), "/a=s_data_dir,data /b=s_data_dir,data " },
+        { "the other mount has gone", .earlier = BOTH("'./link/db:/a'", "'./data:/b:ro'"),
+          WEB("'./link/db:/a'"), "/a=s_data-db_dir,data " },
         { "a link alone keeps its name", .file = WEB("'./link:/a'"), "/a=s_link_dir,settings! " },
         { "and its volume", .earlier = WEB("'./link:/db'"), BOTH("'./link/sub:/db'", "'./data:/b'"),
           "/db=s_link_dir/sub,data /b=s_data_dir,data! " },
@@ -438,6 +443,31 @@ TEST(test_a_link_shares_the_volume_of_the_folder_that_it_leads_to)
     };
 
     check(rows, ARRAY_LEN(rows));
+}
+
+TEST(test_a_link_is_followed_in_a_checkout_that_lacks_its_data)
+{
+    static const char *const rows[][3] = {
+        /* a link, where it leads, and what the path "a/file" then means */
+        { "a", "storage/uploads/", "/storage/uploads/file" },
+        { "b", "storage", "" },
+        { "a", "./b/uploads", "/b/uploads/file" },
+        { "a", "a", "" },
+        { "a", "../elsewhere", "" },
+    };
+    char dir[] = "/tmp/shoal-paths.XXXXXX";
+
+    assert_non_null(mkdtemp(dir));
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        const struct path link = path_of("%s/%s", dir, rows[i][0]);
+        json_auto_t *real = NULL;
+
+        assert_int_equal(symlink(rows[i][1], link.text), 0);
+        real = stack_path_follow(path_of("%s/a/file", dir).text, dir);
+        assert_int_equal(unlink(link.text), 0);
+        assert_string_equal(real == NULL ? "" : json_string_value(real) + strlen(dir), rows[i][2]);
+    }
+    assert_int_equal(rmdir(dir), 0);
 }
 
 TEST(test_only_a_new_stack_takes_its_reading_from_the_key)
@@ -476,6 +506,7 @@ int main(void)
         cmocka_unit_test(test_a_root_is_described_by_its_use),
         cmocka_unit_test(test_a_later_deploy_keeps_the_data_and_sends_the_settings),
         cmocka_unit_test(test_a_link_shares_the_volume_of_the_folder_that_it_leads_to),
+        cmocka_unit_test(test_a_link_is_followed_in_a_checkout_that_lacks_its_data),
         cmocka_unit_test(test_only_a_new_stack_takes_its_reading_from_the_key),
     };
 

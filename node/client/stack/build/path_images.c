@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -15,7 +16,8 @@
 #include "node/client/stack/plan/diff.h"
 #include "node/client/stack/plan/progress.h"
 
-#define BLOCK_LEN 4096
+#define BLOCK_LEN         4096
+#define RESOLVE_STEPS_MAX 40
 
 /* --- Looking */
 
@@ -93,12 +95,38 @@ struct path_facts stack_path_look(const char *path, const json_t *skipped)
     return l.facts;
 }
 
+/* As realpath(), but parts of the path may be missing, as the data is in a fresh checkout. `steps` bounds the
+ * work, because links may form a loop. */
+static bool resolve(const char *path, char out[PATH_MAX], unsigned *steps)
+{
+    const char *slash = strrchr(path, '/');
+    char parent[PATH_MAX], target[PATH_MAX];
+    ssize_t len;
+
+    if (realpath(path, out) != NULL)
+        return true;
+    if (errno != ENOENT || slash == NULL || (*steps)-- == 0 ||
+        !resolve(slash == path ? "/" : path_of("%.*s", (int)(slash - path), path).text, parent,
+                 steps))
+        return false;
+    if (slash[1] == '\0' || strcmp(slash, "/.") == 0)
+        slash = "";
+    if (strcmp(slash, "/..") == 0 ||
+        (size_t)snprintf(out, PATH_MAX, "%s%s", parent[1] == '\0' ? "" : parent, slash) >= PATH_MAX)
+        return false;
+    if ((len = readlink(out, target, sizeof(target) - 1)) < 0)
+        return true;
+    target[len] = '\0';
+    return resolve(target[0] == '/' ? target : path_of("%s/%s", parent, target).text, out, steps);
+}
+
 json_t *stack_path_follow(const char *path, const char *dir)
 {
     char real[PATH_MAX], real_dir[PATH_MAX];
-    const char *below = realpath(path, real) == NULL || realpath(dir, real_dir) == NULL
-                            ? NULL
-                            : paths_below(real, real_dir);
+    const char *below =
+        !resolve(path, real, &(unsigned){ RESOLVE_STEPS_MAX }) || realpath(dir, real_dir) == NULL
+            ? NULL
+            : paths_below(real, real_dir);
     json_auto_t *followed =
         below == NULL ? NULL : json_sprintf("%s%s%s", dir, *below == '\0' ? "" : "/", below);
 

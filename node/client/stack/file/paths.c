@@ -255,10 +255,16 @@ static bool is_shared(const struct planner *p, const json_t *links, const char *
             paths_overlap(real, str_or(text_at(json_object_get(links, other.key), ""), other.key)))
             return true;
     }
+    EACH_FIELD (held, p->record) {
+        json_auto_t *source = at(held.value, "Volume") == NULL ? NULL : source_of(p, held.key);
+
+        if (source != NULL && paths_overlap(real, text_at(source, "")))
+            return true;
+    }
     return false;
 }
 
-/* Replaces the bind of a link by one of the path that it leads to, if another bind shows those files too. Any other link
+/* Replaces the bind of a link by one of the path that it leads to, if another bind or a volume has those files too. Any other link
  * keeps its name, so that it may lead elsewhere at the next deploy. Returns the replaced links, owned. */
 static json_t *follow_links(const struct planner *p)
 {
@@ -461,7 +467,7 @@ static bool has_appeared_as_file(const struct planner *p, const char *source, co
     if (!text_is(volume, "Use", "data") || at(volume, "Image") != NULL ||
         at(volume, "Name") != NULL)
         return false;
-    facts = p->in->look(source, NULL);
+    facts = look_at_root(p, source, /*is_new=*/false);
     if (facts.kind == PATH_FOLDER && *setting_of(p, source) == '\0' &&
         strcmp(guess_use(bind, &facts), "settings") == 0)
         (void)stack_report("warning: %s is not sent, because it was missing at the first deploy, "

@@ -679,6 +679,8 @@ static int step_runners(struct agent *a, mono_ns now, wall_ns wall, mono_ns *dea
             *deadline = MIN(*deadline, tr->prepull.retry_at);
         if (tr->token == 0 && tr->retry_at > now)
             *deadline = MIN(*deadline, tr->retry_at);
+        if (tr->late_until > now)
+            *deadline = MIN(*deadline, tr->late_until);
         *deadline = MIN(*deadline, cut_off_at(a, tr));
         if (a->stops_at > now)
             *deadline = MIN(*deadline, a->stops_at);

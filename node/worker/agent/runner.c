@@ -14,6 +14,8 @@
 
 #define RETRY_FIRST_NS       (200 * NS_PER_MS)
 #define RETRY_AFTER_MAX_NS   (300 * NS_PER_S) /* half the default deadline of an update */
+#define LATE_FIRST_NS        (300 * NS_PER_S)
+#define LATE_MAX_NS          (3600 * NS_PER_S)
 #define RETRY_MAX_NS         (30 * NS_PER_S)
 #define PREPARE_ATTEMPTS_MAX 10 /* then a temporary error counts as permanent */
 
@@ -141,10 +143,26 @@ static bool settle(struct runner *tr, wall_ns wall)
     return true;
 }
 
+/* A start that is slow cannot be told from one that hangs, so each attempt gets twice the time of the last. */
+static void limit_late_start(struct runner *tr, mono_ns now)
+{
+    for (unsigned i = 0; i < TASK_CONTAINERS_MAX && tr->task != NULL; i++) {
+        struct runner_container *c = &tr->containers[i];
+
+        if (!c->is_late || !c->awaits_health || !runner_container_runs(c) || tr->stopping)
+            continue;
+        if (tr->late_until == 0)
+            tr->late_until = mono_after(
+                now, backoff_doubling(LATE_FIRST_NS, LATE_MAX_NS, tr->task->restart_count));
+        c->unhealthy = now >= tr->late_until;
+    }
+}
+
 int runner_next(struct runner *tr, mono_ns now, wall_ns wall)
 {
     bool unwanted = is_unwanted(tr);
 
+    limit_late_start(tr, now);
     if (!tr->settled && tr->task != NULL && !settle(tr, wall))
         tr->retry_at = mono_after(now, RETRY_FIRST_NS);
     if (tr->token != 0) {
@@ -356,7 +374,8 @@ void runner_event(struct runner *tr, const struct agent_event *e, wall_ns wall)
         c->awaits_health = false;
         break;
     case AGENT_UNHEALTHY:
-        c->unhealthy = runner_container_runs(c) && !tr->stopping && !may_start_slowly(tr, c);
+        c->is_late = may_start_slowly(tr, c);
+        c->unhealthy = runner_container_runs(c) && !tr->stopping && !c->is_late;
         if (c->unhealthy)
             status_note_last_words(tr, "health check", e->output);
         break;

@@ -28,6 +28,8 @@ struct runner_container {
     bool started;       /* once; it never is again */
     bool awaits_health; /* started, first health result is due */
     bool unhealthy;
+    bool
+        is_late; /* it has failed its check before it ever passed, and may go on until `late_until` */
     bool has_volumes; /* anonymous ones, also of its image */
     bool exited, oom_killed, is_lost;
     int64_t exit_code;
@@ -86,8 +88,9 @@ struct runner {
     bool stopping;        /* stopped by this node: an exit is no failure */
     const char *cut_off;  /* why this node stops it without the managers; NULL = it does not */
 
-    unsigned attempts; /* failed attempts of the present operation */
-    mono_ns retry_at;  /* not before */
+    unsigned attempts;  /* failed attempts of the present operation */
+    mono_ns retry_at;   /* not before */
+    mono_ns late_until; /* 0: no container has been late */
 
     struct runner_prepull prepull;
 };

@@ -134,6 +134,36 @@ TEST(test_with_a_health_check_running_means_healthy)
     bench_close(&b);
 }
 
+TEST(test_a_replacement_that_is_read_as_compose_may_start_slowly_but_not_for_ever)
+{
+    const struct agent_event sick = { .kind = AGENT_UNHEALTHY, .task_id = id_of(1) };
+    struct assign f = { 0 };
+    struct task *t = frame_task(&f, 1, TASK_RUNNING);
+    struct bench b;
+
+    t->restart_count = 2;
+    assert_int_equal(str_map_set(&t->labels, LABEL_STACK_READING, "compose"), 0);
+    bench_open(&b);
+    assert_int_equal(bench_assign_all(&b, &f), 0);
+    for (int step = 0; step < 3; step++) {
+        bench_pass(&b);
+        bench_answer(&b, 0, 0);
+    }
+    bench_pass(&b);
+    agent_result(b.agent, &(struct agent_result){ .token = b.seen[0].token, .awaits_health = true },
+                 b.now, b.wall);
+    agent_event(b.agent, &sick, b.now, b.wall);
+    bench_pass(&b);
+    b.now += 599 * NS_PER_S;
+    bench_pass(&b);
+    assert_int_equal(b.count, 0);
+    assert_in_range(b.deadline, b.now, b.now + NS_PER_S);
+    b.now += NS_PER_S;
+    bench_pass(&b);
+    assert_int_equal(b.seen[0].kind, AGENT_CONTAINER_STOP);
+    bench_close(&b);
+}
+
 /* --- The end */
 
 TEST(test_how_it_ended_is_told)
@@ -912,6 +942,8 @@ int main(void)
         cmocka_unit_test(test_networks_come_before_tasks),
         cmocka_unit_test(test_so_many_are_prepared_at_once),
         cmocka_unit_test(test_with_a_health_check_running_means_healthy),
+        cmocka_unit_test(
+            test_a_replacement_that_is_read_as_compose_may_start_slowly_but_not_for_ever),
         cmocka_unit_test(test_how_it_ended_is_told),
         cmocka_unit_test(test_a_task_stops_after_its_host_has_stopped_routing_to_it),
         cmocka_unit_test(test_a_stop_does_not_wait_for_later_changes_of_the_routing),

@@ -41,6 +41,7 @@ expect_error 'shop_db has its files on h1, and this machine is h2' on_machine 2 
 cp compose.yaml ../copy/shop
 (cd ../copy/shop && expect_error "keeps its files in $WORK/shop/data" on_machine 1 stack deploy --as-compose)
 expect_success '^\+ path \./data has data' on_machine 1 stack diff --as-compose
+expect_absent 'nothing is copied' echo "$OUT$ERR"
 expect_running 1 shop_db 1
 
 say "-- without a task, nothing shows which machine has the files"

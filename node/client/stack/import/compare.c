@@ -73,8 +73,11 @@ static int check_variables(const struct import_pair *p, struct errmsg *why)
         if (strchr(text, '=') != NULL && !is_in_container(c, text))
             return errmsg_set(why, ERR_CONFLICT,
                               "the files give service %s another value of %.*s than its container "
-                              "has; " IMPORT_UP_TO_DATE,
-                              text_at(c, "Service"), (int)strcspn(text, "="), text);
+                              "has; %s" IMPORT_UP_TO_DATE,
+                              text_at(c, "Service"), (int)strcspn(text, "="), text,
+                              strspn(strchr(text, '=') + 1, "0123456789") > 0
+                                  ? "put the number in quotes if it has none, and "
+                                  : "");
     }
     EACH_ITEM (variable, at(c, "ImageConfig") == NULL ? NULL : at(c, "Config.Env")) {
         const char *text = text_at(variable.value, "");

@@ -1,6 +1,7 @@
 /* Shows how two specs differ.
  * Each spec becomes a set of lines, one for each setting; the difference of the sets is the result. */
 #include "node/client/stack/plan/diff.h"
+#include "node/client/stack/file/paths.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -233,15 +234,18 @@ static const char *kind_of_data(const json_t *mount)
     return text_is(mount, "Type", "volume") && *text_at(mount, "Source") != '\0' ? "volume" : NULL;
 }
 
-static void compare_mounts(const char *service, const json_t *before, const json_t *after,
-                           json_t *warnings)
+/* `stack` has the service as `after`. A deploy copies the files of a project's path into its volume. */
+static void compare_mounts(const json_t *stack, const char *service, const json_t *before,
+                           const json_t *after, json_t *warnings)
 {
     EACH_ITEM (old, at(before, "ContainerSpec.Mounts")) {
         EACH_ITEM (m, at(after, "ContainerSpec.Mounts")) {
             const char *was = kind_of_data(old.value), *is = kind_of_data(m.value);
 
             if (was == NULL || is == NULL || strcmp(was, is) == 0 ||
-                !slice_equal(stack_mount_target(old.value), stack_mount_target(m.value)))
+                !slice_equal(stack_mount_target(old.value), stack_mount_target(m.value)) ||
+                (text_is(m.value, "Type", "volume") &&
+                 stack_paths_fill(stack, text_at(m.value, "Source"))))
                 continue;
             (void)json_array_append_new(
                 warnings,
@@ -262,11 +266,12 @@ json_t *stack_diff_binds(const json_t *before, const json_t *after)
         json_auto_t *sidecars = stack_get_sidecars(s.value),
                     *held_sidecars = stack_get_sidecars(held);
 
-        compare_mounts(s.key, at(held, "TaskTemplate"), at(s.value, "TaskTemplate"), warnings);
+        compare_mounts(after, s.key, at(held, "TaskTemplate"), at(s.value, "TaskTemplate"),
+                       warnings);
         EACH_ITEM (sidecar, sidecars) {
             EACH_ITEM (other, held_sidecars) {
                 if (text_is(sidecar.value, "Name", text_at(other.value, "Name")))
-                    compare_mounts(s.key, other.value, sidecar.value, warnings);
+                    compare_mounts(after, s.key, other.value, sidecar.value, warnings);
             }
         }
     }

@@ -4,7 +4,7 @@
 #define NODE_DAEMON_MEMBER_MEMBER_REPORT_H
 
 #include "node/manager/control/explain/node_report.h"
-#include "node/shared/report/backlog.h"
+#include "node/shared/object/backlog.h"
 
 /* `member` is a struct member, in any state. */
 NODISCARD int member_report(void *member, struct node_report *out);

@@ -5,7 +5,7 @@
 #include "base/log.h"
 #include "node/manager/role/manager_impl.h"
 #include "node/manager/role/membership.h"
-#include "node/shared/report/backlog.h"
+#include "node/shared/object/backlog.h"
 
 #define SYNC_RETRY_NS   (1 * NS_PER_S)
 #define QUEUES_POLL_NS  (5 * NS_PER_MS)

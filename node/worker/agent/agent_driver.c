@@ -14,9 +14,9 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "node/shared/object/backlog.h"
 #include "node/shared/object/capability.h"
 #include "node/shared/object/work.h"
-#include "node/shared/report/backlog.h"
 #include "node/worker/agent/agent_driver_impl.h"
 #include "node/worker/agent/data.h"
 

@@ -17,7 +17,7 @@
 #include "node/manager/control/operations/operations.h"
 #include "node/manager/control/tasks/periodic.h"
 #include "node/manager/history/history.h"
-#include "node/shared/report/backlog.h"
+#include "node/shared/object/backlog.h"
 #include "node/shared/report/readings.h"
 
 #define METRICS_LEN_MAX (16 * MIB)

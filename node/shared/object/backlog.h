@@ -1,7 +1,7 @@
-/* node/shared/report/backlog.h - Describes the work that a daemon has yet to do for the cluster's present
+/* node/shared/object/backlog.h - Describes the work that a daemon has yet to do for the cluster's present
  * state. Test builds show it in GET /metrics, so that a test can wait until a cluster has settled. */
-#ifndef NODE_SHARED_REPORT_BACKLOG_H
-#define NODE_SHARED_REPORT_BACKLOG_H
+#ifndef NODE_SHARED_OBJECT_BACKLOG_H
+#define NODE_SHARED_OBJECT_BACKLOG_H
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -17,4 +17,4 @@ struct backlog {
     uint64_t versions_sent; /* the sum over the connected nodes */
 };
 
-#endif /* NODE_SHARED_REPORT_BACKLOG_H */
+#endif /* NODE_SHARED_OBJECT_BACKLOG_H */

@@ -37,21 +37,26 @@ static void add_row(const struct describer *d, const char *name, const char *way
         d->p->err = -ENOMEM;
 }
 
+static void add_unknown(const struct describer *d, const char *name, const char *obstacle)
+{
+    add_row(d, name, "not known");
+    survival_note_unknown(d->p, d->stack, "%s", obstacle);
+    if (str_is_empty(d->stack->caveat) && str_set(&d->stack->caveat, obstacle) < 0)
+        d->p->err = -ENOMEM;
+}
+
 /* `obstacle` says why no floating address leads to the entrance. */
 static void add_without_address(const struct describer *d, const char *name, const char *obstacle)
 {
     const char *own = exposure_own_way_in(d->p->store);
     char way[64];
 
-    if (own != NULL) {
-        (void)snprintf(way, sizeof(way), "your own %s", strcmp(own, "dns") == 0 ? "DNS" : own);
-        add_row(d, name, way);
+    if (own == NULL) {
+        add_unknown(d, name, obstacle);
         return;
     }
-    add_row(d, name, "not known");
-    survival_note_unknown(d->p, d->stack, "%s", obstacle);
-    if (str_is_empty(d->stack->caveat) && str_set(&d->stack->caveat, obstacle) < 0)
-        d->p->err = -ENOMEM;
+    (void)snprintf(way, sizeof(way), "your own %s", strcmp(own, "dns") == 0 ? "DNS" : own);
+    add_row(d, name, way);
 }
 
 /* Adds an entrance that is open on every node. `address` is the only one on which it is open, or "". */
@@ -151,12 +156,13 @@ static bool is_of_a_node(const struct store *s, const char *address)
 /* Nodes report only their IPv4 addresses. The owner's word does not help, since the address may go with a node. */
 static void add_unowned_entrance(const struct describer *d, const char *name, const char *address)
 {
-    add_row(d, name, "not known");
-    survival_note_unknown(
-        d->p, d->stack,
-        "service %s has a port only on %.64s, which may be the address of one machine; "
-        "publish the port on all addresses, or on a floating address",
-        d->s->spec.name, address);
+    struct errmsg obstacle;
+
+    errmsg_set(&obstacle, 0,
+               "service %s has a port only on %.64s, which may be the address of one machine; "
+               "publish the port on all addresses, or on a floating address",
+               d->s->spec.name, address);
+    add_unknown(d, name, obstacle.text);
 }
 
 /* Whether a service of the stack has an entrance for clients on other machines. */

@@ -271,6 +271,15 @@ static void check_room(struct plan *p, const struct service *s, const struct vol
                               v->name, v->name);
 }
 
+static void check_writes(struct plan *p, const struct volume *v, struct stack_survival *stack)
+{
+    if (volume_is_mirrored(v) && v->mirror->set.needs_both && !v->mirror->set.is_in_sync)
+        survival_note_unknown(
+            p, stack,
+            "writes to volume %s wait for its mirror; `shoal volume status %s` has the details",
+            v->name, v->name);
+}
+
 /* --- The answer */
 
 /* Adds what does not depend on the lost node. */
@@ -294,6 +303,7 @@ static void describe_stacks(struct plan *p, struct survival *all)
                 continue;
             add_backup(p, stack, v);
             check_room(p, s, v, stack);
+            check_writes(p, v, stack);
         }
     for (size_t i = 0; i < all->stacks.count && p->err == 0; i++)
         if (all->stacks.items[i].backups.count > 1)

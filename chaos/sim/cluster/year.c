@@ -22,6 +22,11 @@
 
 /* --- The machines */
 
+enum year_theme year_theme(const struct cluster_options *o)
+{
+    return o->seed % 6 == 2 ? THEME_OWN_SITES : o->seed % 6 == 0 ? THEME_SMALL_DISKS : THEME_NONE;
+}
+
 void year_narrow(struct cluster_options *o)
 {
     static const uint64_t sizes[] = { 1, 2, 3, 3, 3, 3, 4, 4, 4, 5, 5 };
@@ -33,6 +38,8 @@ void year_narrow(struct cluster_options *o)
     prng_init(&root, o->seed);
     p = prng_fork(&root, "year");
     machines = sizes[prng_below(&p, ARRAY_LEN(sizes))];
+    if (year_theme(o) != THEME_NONE)
+        machines = 3;
     *o = (struct cluster_options){ .seed = o->seed,
                                    .text = o->text,
                                    .year = o->year,
@@ -58,6 +65,10 @@ static void draw_place(struct computer *c)
 
     w->is_behind_nat[c->index] = year_chance(w, 0.45);
     c->machine.site = w->is_behind_nat[c->index] ? (unsigned)prng_range(&w->year->prng, 1, 2) : 0;
+    if (year_theme(&w->options) == THEME_OWN_SITES) {
+        w->is_behind_nat[c->index] = true;
+        c->machine.site = c->index;
+    }
     c->machine.is_closed = !w->is_behind_nat[c->index] && year_chance(w, 0.3);
     if (w->is_behind_nat[c->index])
         c->lan.no_carrier_until = MONO_NEVER; /* it is not on the LAN of the floating address */
@@ -70,6 +81,8 @@ static void draw_machine(struct computer *c)
 
     c->machine.disk = year_chance(w, 0.2) ? prng_range(&y->prng, 400, 1500) * MIB
                                           : prng_range(&y->prng, 10, 80) * GIB;
+    if (year_theme(&w->options) == THEME_SMALL_DISKS)
+        c->machine.disk = prng_range(&y->prng, 400, 700) * MIB;
     c->machine.memory = year_chance(w, 0.2) ? GIB : prng_range(&y->prng, 4, 8) * GIB;
     c->machine.has_files = c->index == 0 || year_chance(w, 0.5);
     c->machine.has_device = c->index == 0 || year_chance(w, 0.5);
@@ -92,7 +105,7 @@ void year_build(struct world *w)
                         .device = SIM_DEVICE,
                         .device_item = y->device,
                         .devices = { &y->device_item, 1 } };
-    is_scattered = year_chance(w, 0.4);
+    is_scattered = year_chance(w, 0.4) || year_theme(&w->options) == THEME_OWN_SITES;
     for (unsigned i = 0; i < w->computer_count; i++) {
         draw_machine(&w->computers[i]);
         if (is_scattered && i > 0 && i < w->founder_count)

@@ -58,6 +58,11 @@ struct year {
 };
 
 /* --- year.c */
+
+/* Some situations need several rare draws at once, so each third seed has one of them for certain. */
+enum year_theme { THEME_NONE, THEME_OWN_SITES, THEME_SMALL_DISKS };
+enum year_theme year_theme(const struct cluster_options *o);
+
 bool year_chance(struct world *w, double chance);
 struct computer *year_any_machine(struct world *w); /* of the cluster */
 /* Runs the world until `is_met` holds, and returns false if that takes too long. */

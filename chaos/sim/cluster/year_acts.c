@@ -372,6 +372,10 @@ void year_act(struct world *w, judge_fn *judge)
     uint64_t sum = 0, drawn;
     size_t i = 0;
 
+    if (year_theme(&w->options) == THEME_SMALL_DISKS && year_chance(w, 0.5)) {
+        grow(w, judge);
+        return;
+    }
     for (size_t k = 0; k < ARRAY_LEN(acts); k++)
         sum += acts[k].weight;
     for (drawn = prng_below(&w->year->prng, sum); drawn >= acts[i].weight; i++)

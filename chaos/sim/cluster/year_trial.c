@@ -46,7 +46,8 @@ struct watch {
 
 static void note_container(const struct watch *t, struct duty *d, const struct sim_container *k)
 {
-    d->has_lost_data = d->has_lost_data || strstr(k->spec.image, IMAGE_WITH_VOLUME) != NULL;
+    d->has_lost_data =
+        d->has_lost_data || (!d->is_schedule && strstr(k->spec.image, IMAGE_WITH_VOLUME) != NULL);
     for (size_t i = 0; i < k->spec.mounts.count; i++) {
         const struct container_mount *m = &k->spec.mounts.items[i];
 
@@ -73,7 +74,8 @@ static void list_duties(struct watch *t, const struct store *store)
                             .has_port = s->endpoint.ports.count > 0 };
         (void)snprintf(d->name, sizeof(d->name), "%s", s->spec.name);
         EACH_CONTAINER(k, t->lost)
-        if (k->state == CONTAINER_RUNNING && id_equal(&k->service, &s->id) && !d->is_schedule)
+        if (id_equal(&k->service, &s->id) &&
+            (d->is_schedule ? k->started != 0 : k->state == CONTAINER_RUNNING))
             note_container(t, d, k);
     }
 }

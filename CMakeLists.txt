@@ -385,7 +385,7 @@ shoal_library(node_api_cluster DIR node/daemon/api/cluster
        node_api_http node_api_images node_api_containers node_control_stacks node_https node_peer
        node_control_maintenance node_control_policy node_control_follow node_package_cache)
 shoal_library(node_api_system DIR node/daemon/api/system
-  USES base base_sys overlaynet_address runtime runtime_image node_control_tasks node_control_explain node_api_json node_api_http
+  USES base node_object base_sys overlaynet_address runtime runtime_image node_control_tasks node_control_explain node_api_json node_api_http
        node_api_containers node_api_cluster node_control_stacks node_control_operations node_history node_notify
        node_report node_https)
 shoal_library(node_api_routes DIR node/daemon/api/routes

@@ -187,12 +187,11 @@ static void lose_volumes(struct rehearsal *r)
 
 static struct verdict lose_address(const struct rehearsal *r, const struct floating_address *a)
 {
-    const struct node *next;
     struct errmsg why;
 
     if (!has_quorum(r))
         return without_quorum(r, "the address", a->address, "could not move");
-    if ((next = floating_rehearse_move(&r->p, a, &why)) == NULL)
+    if (floating_rehearse_move(&r->p, a, &why) == NULL)
         return verdict_costing(COST_OUTAGE, "add a second node on the address's subnet",
                                "the address %s could not move: %.400s", a->address, why.text);
     return verdict_costing(COST_SECONDS, "", "the address %s moves to another node", a->address);

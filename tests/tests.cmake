@@ -116,6 +116,8 @@ target_include_directories(test_oom PRIVATE ${CMAKE_SOURCE_DIR})
 set(watch_flushes "unit/(.*/flushes|node/damaged|node_backup/backup|node_manager/store_disk)")
 add_library(test_flushes OBJECT tests/support/flushes.c tests/support/call_log.c)
 shoal_test_settings(test_flushes base)
+# A sanitizer calls mkdir() for its reports before it can run instrumented code.
+set_source_files_properties(tests/support/call_log.c PROPERTIES COMPILE_OPTIONS -fno-sanitize=all)
 if("e2e/flushes/" MATCHES "^(${wanted})$")
   add_library(call_log MODULE tests/support/call_log.c)
   target_compile_definitions(call_log PRIVATE _GNU_SOURCE)

@@ -71,7 +71,7 @@ static bool parse(const struct label_def *d, const char *text, struct value *out
     case LABEL_TEXT:
         return true;
     case LABEL_CHOICE:
-        while (d->words[out->number] != NULL)
+        while (out->number < (int64_t)ARRAY_LEN(d->words) && d->words[out->number] != NULL)
             if (strcmp(text, d->words[out->number++]) == 0)
                 return true;
         return false;

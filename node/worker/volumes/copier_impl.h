@@ -72,6 +72,7 @@ struct copy {
 
     /* A mirrored copy */
     struct process_child server, mounter, loss_finder, write_back;
+    bool remounts_sync; /* what the last remount was to achieve */
     mono_ns find_losses_at;
     mono_ns restart_at; /* of its process, after an error of the disk */
     struct mounting mounting;

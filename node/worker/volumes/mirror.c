@@ -324,8 +324,8 @@ static int start_action(struct watch *w, enum mount_action action)
                       : mirror_start_mounter(c, w->command->syncs_writes ? "mount-sync" : "mount",
                                              volume);
     case ACTION_REMOUNT:
-        return mirror_start_mounter(c, w->command->syncs_writes ? "remount-sync" : "remount",
-                                    volume);
+        c->remounts_sync = w->command->syncs_writes;
+        return mirror_start_mounter(c, c->remounts_sync ? "remount-sync" : "remount", volume);
     case ACTION_REWIND:
         return start_rewind(w);
     case ACTION_GROW:
@@ -476,16 +476,28 @@ static int pause_ms(const struct watch *w)
     return misses_holder(w) ? URGENT_MS : ROUND_MS;
 }
 
+/* A remount that has succeeded without an effect counts as failed. Otherwise it would be repeated at once. */
+static int check_remount(struct watch *w)
+{
+    if (!w->status.is_mounted || w->status.syncs_writes == w->copy->remounts_sync)
+        return 0;
+    return errmsg_set(&w->copy->job.errmsg, -EIO, "a remount has not made its writes %s",
+                      w->copy->remounts_sync ? "sync" : "async");
+}
+
 /* The status is read after await_action(), so that it includes the result of a mount or check
  * that has just ended. */
 static void run_round(struct watch *w)
 {
     struct background_job *bg = &w->copy->job;
+    const bool was_remounting = w->copy->mounting.running == ACTION_REMOUNT;
     int rc = await_action(w);
 
     refresh(w);
     if (bg->is_cancelled)
         return;
+    if (rc == 0 && was_remounting)
+        rc = check_remount(w);
     (void)background_job_call(bg, publish, w);
     if (rc == 0 && clock_mono() >= w->retry_at) {
         rc = follow_status(w);

@@ -114,6 +114,15 @@ if(MHD_FOUND AND MHD_VERSION VERSION_LESS 0.9.74) # as in RHEL 9: the former nam
   target_compile_definitions(PkgConfig::MHD INTERFACE MHD_HTTP_CONTENT_TOO_LARGE=MHD_HTTP_PAYLOAD_TOO_LARGE
     MHD_RF_HTTP_1_0_COMPATIBLE_STRICT=MHD_RF_HTTP_VERSION_1_0_ONLY)
 endif()
+# The shared libarchive loads libxml2, ICU and libstdc++ for formats that Shoal does not use, which is a fifth of
+# the time of a short command. Tests run tens of thousands of commands, so their `shoal` has the static one.
+find_library(STATIC_ARCHIVE libarchive.a)
+if(SHOAL_QUICK AND STATIC_ARCHIVE)
+  set(is_shoal $<STREQUAL:$<TARGET_PROPERTY:NAME>,shoal>)
+  get_target_property(shared PkgConfig::ARCHIVE INTERFACE_LINK_LIBRARIES)
+  set_property(TARGET PkgConfig::ARCHIVE PROPERTY INTERFACE_LINK_LIBRARIES "$<$<NOT:${is_shoal}>:${shared}>"
+    "$<${is_shoal}:${STATIC_ARCHIVE};-Wl,--gc-sections;-lzstd;-l:liblzma.so.5;-l:libbz2.so.1;-l:libz.so.1>")
+endif()
 find_library(IPSEC_MB IPSec_MB) # x86 only; the data path falls back to libsodium without it
 if(NOT IPSEC_MB)
   set(IPSEC_MB "")

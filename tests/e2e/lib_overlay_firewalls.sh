@@ -11,10 +11,17 @@ packages_fetch() {
     local name
     command -v apt-get >/dev/null && command -v dpkg-deb >/dev/null || skip "needs Debian's packages"
     for name in "$@"; do
-        compgen -G "$DEBS/${name}_*.deb" >/dev/null && continue
-        (cd "$DEBS" && { apt-get download -qq "$name" || { apt-get update -qq && apt-get download -qq "$name"; }; }) \
-            >"$WORK/apt.log" 2>&1 || fail "package $name cannot be fetched: $(tail -n 1 "$WORK/apt.log")"
+        (flock 9 && cd "$DEBS" && package_fetch "$name") 9>"$DEBS/$name.lock" >"$WORK/apt.log" 2>&1 ||
+            fail "package $name cannot be fetched: $(tail -n 1 "$WORK/apt.log")"
     done
+}
+
+# Leaves its files in NAME.tar, without compression: undoing that takes ten seconds for Docker.
+package_fetch() { # NAME
+    [ ! -e "$1.tar" ] || return 0
+    rm -f "$1"_*.deb
+    { apt-get download -qq "$1" || { apt-get update -qq && apt-get download -qq "$1"; }; } &&
+        dpkg-deb --fsys-tarfile "$1"_*.deb >"$1.part" && mv "$1.part" "$1.tar" && rm "$1"_*.deb
 }
 
 on_machine() { local i=$1; shift; nsenter -t "$(cat "$WORK/$i/mounts.pid")" -m -u -n "$@"; }
@@ -24,8 +31,9 @@ packages_install() { # HOST NAME..
     shift
     mkdir -p "$root"
     on_machine "$i" mount -t tmpfs none "$root"
+    on_machine "$i" mkdir "$root/new"
     for name in "$@"; do
-        on_machine "$i" dpkg-deb -x "$(compgen -G "$DEBS/${name}_*.deb" | tail -n 1)" "$root/new"
+        on_machine "$i" tar -C "$root/new" -x <"$DEBS/$name.tar"
     done
     for folder in lib bin sbin; do # links into /usr
         on_machine "$i" sh -c "[ ! -d '$root/new/$folder' ] ||

@@ -22,7 +22,7 @@ unpack_peer() {
     [ ! -d "$PEER" ] || return 0
     DEBS=$WORK/debs
     mkdir "$DEBS" && packages_fetch docker.io containerd runc || return
-    for name in "$DEBS"/*.deb; do dpkg-deb -x "$name" "$DEBS" || return; done
+    for name in "$DEBS"/*.tar; do tar -C "$DEBS" -xf "$name" || return; done
     mkdir -p "$PEER.new" &&
         find "$DEBS"/usr/{,s}bin -type f -regex '.*/\(dockerd\|docker-proxy\|containerd\|.*runc-v2\|runc\)' \
             -exec cp -t "$PEER.new" {} + &&

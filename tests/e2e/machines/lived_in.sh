@@ -13,7 +13,7 @@ unpack() { # I PACKAGE..
     local name
     packages_fetch "${@:2}"
     for name in "${@:2}"; do
-        dpkg-deb --fsys-tarfile "$(compgen -G "$DEBS/${name}_*.deb" | tail -n 1)" | machine "$1" tar -x --keep-directory-symlink -C /
+        machine "$1" tar -x --keep-directory-symlink -C / <"$DEBS/$name.tar"
     done
 }
 user() { laptop env SHOAL_RELEASES=/tmp shoal "$@"; }

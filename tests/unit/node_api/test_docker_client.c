@@ -240,10 +240,12 @@ TEST(test_container_commands)
     assert_says(&w, script, "3000000");
     (void)snprintf(script, sizeof(script), "docker stats --no-stream %s", task.text);
     assert_says(&w, script, "PIDS");
-    (void)snprintf(script, sizeof(script),
-                   "docker exec -d %s sh -c 'while :; do :; done' && docker stats --no-stream "
-                   "--format '{{.CPUPerc}}' %s | grep -E '^[0-9]{2}' && echo busy",
-                   task.text, task.text);
+    (void)snprintf(
+        script, sizeof(script),
+        "docker exec -d %s sh -c 'until [ -e /idle ]; do :; done' && docker stats --no-stream "
+        "--format '{{.CPUPerc}}' %s | grep -E '^[0-9]{2}' && "
+        "docker exec %s sh -c ': >/idle' && echo busy",
+        task.text, task.text, task.text);
     assert_says(&w, script, "busy");
     /* One container that goes on, and one that ends, which its stream does too. */
     (void)snprintf(script, sizeof(script),

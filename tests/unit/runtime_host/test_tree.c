@@ -15,12 +15,19 @@
 #include "tests/support/skip.h"
 #include "tests/support/unit.h"
 
-#define LEVELS 100000
+/* Code that recursed for each level would overflow this stack. */
+#define LEVELS    10000
+#define STACK_LEN (512 * 1024)
 
 static char dir[64];
 
 static int set_up(UNUSED void **state)
 {
+    struct rlimit stack;
+
+    if (getrlimit(RLIMIT_STACK, &stack) < 0 ||
+        setrlimit(RLIMIT_STACK, &(struct rlimit){ STACK_LEN, stack.rlim_max }) < 0)
+        return -1;
     /* In memory if possible: a disk takes minutes for so many directories. */
     (void)snprintf(dir, sizeof(dir), "%s/shoal-tree-%d",
                    access("/dev/shm", W_OK) == 0 ? "/dev/shm" : "/tmp", (int)getpid());

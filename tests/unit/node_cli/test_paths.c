@@ -186,6 +186,10 @@ TEST(test_each_path_gets_a_use_at_the_first_deploy)
           "/a=s_data_dir,data! /b=s_data_dir,data! " },
         { "a name does not depend on other paths", .file = WEB("'./a-b:/b'"),
           "/b=s_a-b-fb4f2a_dir,settings! " },
+        { "a path that is cut gets a hash",
+          .file = WEB("'./abcdefghijklmnopqrstuv:/a', './abcdefghijklmnopqrstuvw:/b'"),
+          "/a=s_abcdefghijklmnopqrstuv_dir,settings! "
+          "/b=s_abcdefghijklmnopqrstuvw-6181c8_dir,settings! " },
         { "a reader of the outer folder sees the inner volume",
           .file = BOTH("'.:/all:ro'", "'./data:/b'"),
           "/all=image,read-only! /all/data=s_data_dir,data,ro! /b=s_data_dir,data! " },

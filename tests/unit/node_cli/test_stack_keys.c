@@ -387,6 +387,7 @@ TEST(test_the_keys_of_a_build)
         { WEB("build: ."), BUILD("Image", "'web'") },
         { WEB("build: ."), BUILD("Problem", "null") },
         { BUILT("dockerfile: /D"), BUILD("Dockerfile", "'/D'") },
+        { BUILT("network: default, target: t"), BUILD("Query", "{'target':'t'}") },
         { BUILT("network: default, target: '', platforms: [], tags: []"), BUILD("Query", "{}") },
         { BUILT("extra_hosts: {a: 1.2.3.4}"), BUILD("Query.extrahosts", "['a:1.2.3.4']") },
         { BUILT("extra_hosts: [a]"), REFUSED("a name and one address") },

@@ -153,6 +153,8 @@ TEST(test_a_volume_without_a_mirror_holds_back_its_group)
     assert_true(all.stacks.items[0].is_service && !all.stacks.items[0].is_asked);
     assert_int_equal(all.stacks.items[0].backups.count, 2);
     assert_int_equal(all.nodes.count, NODES);
+    for (size_t i = 1; i < NODES; i++)
+        assert_true(strcmp(all.nodes.items[i - 1], all.nodes.items[i]) < 0);
     fields_deinit(&survival_type, &all);
 }
 

@@ -4,6 +4,7 @@ set -eu
 cd "$(dirname "$0")"
 . ../lib_cluster.sh
 . ../lib_volume.sh
+. ../flushes/lib_flushes.sh
 needs_mirrors
 need iptables runc docker-compose
 . ../lib_overlay_firewalls.sh
@@ -136,8 +137,9 @@ expect_exit 1 test -e compose.shoal.yaml
 say "-- the move"
 rm "$DB/refuse"
 expect_within 90 prints_no shop shoal 1 volume ls --cluster
-expect_success 'serves again after' import --survive
+expect_success 'serves again after' watched import --survive
 say "$OUT"
+expect_saved shop compose.shoal.yaml
 stopped=$(cat "$DB/orders" "$DB/table" | sha256sum)
 expect_within 30 order
 load_stop orders >/dev/null
@@ -162,7 +164,7 @@ db_name=$(on_h1 docker inspect -f '{{.Config.Hostname}}' orders)
 expect_exit 0 api 2 GET /stacks/shop
 expect_json '(.RollbackTo // 0) == 0'
 expect_exit 0 shoal 1 update --way-in dns
-expect_match_within 60 '^shop survives' shoal 1 survival
+expect_within 60 survives 1 shop
 service_stop 1 dockerd
 host_kill 1
 expect_match_within 90 thanks host client curl -sf -m 2 "http://$(address 2):8080/cgi-bin/order?last"

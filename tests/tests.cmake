@@ -297,11 +297,13 @@ shoal_add_test(mutation/selftest 300 bash ${CMAKE_SOURCE_DIR}/tests/mutation/sel
 shoal_add_test(mutation/gossip 3000 bash ${CMAKE_SOURCE_DIR}/tests/mutation/gossip.sh)
 shoal_add_test(mutation/mirror 3000 bash ${CMAKE_SOURCE_DIR}/tests/mutation/mirror.sh)
 
-# The longest scripts start first, so that none runs alone at the end.
-foreach(name e2e/stack/tutorial e2e/stack/guides e2e/stack/import e2e/stack/import_proof e2e/overlay/migrate e2e/chaos/smoke e2e/overlay/firewalls e2e/overlay/reach
-    e2e/release/installer e2e/upgrade/cluster_47a59ab2 e2e/upgrade/cluster_b12904fa e2e/upgrade/cluster_e2fb048c
-    e2e/upgrade/cluster_5dd916d5 e2e/upgrade/command e2e/upgrade/reboot lint/tidy kernel/stock)
-  if(TEST ${name})
-    set_tests_properties(${name} PROPERTIES COST 1000)
-  endif()
-endforeach()
+# Long scripts start early, so that none runs alone at the end.
+string(JOIN "|" long "lint/tidy" "kernel/stock" "e2e/stack/(tutorial|guides|import|import_proof)"
+  "e2e/overlay/(migrate|firewalls|floating|reach)" "e2e/chaos/smoke" "e2e/release/installer"
+  "e2e/upgrade/(cluster_.*|command|reboot)" "e2e/machines/(add|faults|lived_in|releases)"
+  "e2e/volume/(disks|mirror_faults|mirror_heals|rewind|rot_below|set_aside|sets)")
+get_directory_property(tests TESTS)
+list(FILTER tests INCLUDE REGEX "^(${long})$")
+if(tests)
+  set_tests_properties(${tests} PROPERTIES COST 1000)
+endif()

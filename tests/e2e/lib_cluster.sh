@@ -60,7 +60,7 @@ within() {
     until "$@" >/dev/null 2>&1; do
         [ $((SECONDS - start)) -lt "$limit" ] || return 1
         tries=$((tries + 1))
-        if [ $tries -le 3 ]; then sleep 0.05; elif [ $tries -le 8 ]; then sleep 0.15; else sleep 0.3; fi
+        sleep "0.$((tries <= 2 ? 1 : tries <= 5 ? 2 : tries <= 12 ? 3 : 6))"
     done
 }
 
@@ -171,6 +171,9 @@ leads() { node_is "$1" "$2" leader; }                                       # MA
 leader() { # the host that leads, as MANAGER sees it
     shoal "$1" node ls --format json | jq -r 'select(.["MANAGER STATUS"] == "leader") | .HOSTNAME[1:]'
 }
+# These two do without jq too. Both commands also print their answer when they exit with an error.
+finds() { prints_match "\"Code\": *\"$2\"" shoal "$1" doctor --format json; }                 # MANAGER CODE
+survives() { prints_match '"Verdict": *"survives"' shoal "$1" survival --format json "$2"; } # MANAGER STACK
 # runs_command HOST WORDS: a process in a container of that host has them on its command line
 runs_command() {
     group_pids "/$GROUP/h$1/*" | sed 's|.*|/proc/&/cmdline|' | xargs -r cat 2>/dev/null |
@@ -322,7 +325,7 @@ cluster_join() { # [MANAGERS]: all hosts, the first so many (3) as managers
 # names through glibc; curl, with its libraries, can.
 make_image() { make_small_image curl "$@"; } # [PROGRAM..]
 
-# The same without curl, whose libraries are nine tenths of what each host has to unpack and hash.
+# The same without curl, whose libraries cost each host half a second to unpack and hash. Prefer this one.
 make_small_image() { # [PROGRAM..]
     local root=$WORK/root applet program
     mkdir -p "$root"/{bin,etc,proc,sys,dev,tmp,run}

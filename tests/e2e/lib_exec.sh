@@ -6,7 +6,7 @@ exec_up() { # HOSTS MANAGERS
     need jq script
     cluster_up "$1"
     cluster_join "$2"
-    make_image
+    make_small_image
     shoal 1 image import "$WORK/image.tar" web:1 >/dev/null
     shoal 1 service create -d --name web --replicas "$1" --stop-grace-period 0s web:1 sleep 1d >/dev/null
     expect_running 1 web "$1"

@@ -110,6 +110,7 @@ mounted_on() { echo "/proc/$(cat "$WORK/$1/mounts.pid")/root$(data_on "$1")"; }
 mirror_pid() { pgrep -f "shoal-mirror serve $WORK/$1/"; }
 has_no_images() { [ -z "$(ls -A "$(volumes_of "$1")/.mirrors" 2>/dev/null)" ]; }
 holder_of() { shoal "$2" volume status "$1" | sed -n '1s/.* held on h//p'; } # VOLUME MANAGER
+has_points() { prints_match '"Oldest": *"2' shoal 1 volume status --format json "$1"; } # VOLUME
 expect_mirror_on() { expect_match_within 60 "its mirror is on h$1, and in sync" shoal "${2:-1}" volume status data; }
 
 # PostgreSQL runs as the user 70, from this host's /usr.

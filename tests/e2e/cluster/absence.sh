@@ -35,7 +35,7 @@ expect_reason() { # HOST PATTERN
 }
 
 cluster_up 2
-make_image
+make_small_image
 cluster_join 1
 db_create 2 'sleep 1d'
 echo kept >"$(data_on 2)/rows"

@@ -17,7 +17,7 @@ cluster_up 4
 shoal 1 init --advertise-addr "$(address 1)" >/dev/null
 shoal 4 init --advertise-addr "$(address 4)" >/dev/null # another cluster
 token=$(shoal 1 token worker -q)
-make_image
+make_small_image
 shoal 1 image import "$WORK/image.tar" web:1 >/dev/null
 
 say "-- who may join"

@@ -6,7 +6,7 @@ cd "$(dirname "$0")"
 
 need jq
 cluster_up 1
-make_image
+make_small_image
 cluster_join 1
 IMAGE=127.0.0.1:9/web:1 # a registry that refuses at once
 shoal 1 image import "$WORK/image.tar" $IMAGE >/dev/null

@@ -39,7 +39,7 @@ scale_timers 25
 cluster_up 3
 ip netns exec "$CLUSTER-client" /usr/bin/python3 "$WORK/receive.py" "$WORK/got" 2>/dev/null &
 disown
-make_image
+make_small_image
 cluster_join
 
 say "-- receivers"

@@ -6,7 +6,7 @@ cd "$(dirname "$0")"
 
 scale_timers 25
 cluster_up 2
-make_image
+make_small_image
 cluster_join 1
 for n in 1 2; do expect_exit 0 shoal "$n" image import "$WORK/image.tar" web:1; done
 

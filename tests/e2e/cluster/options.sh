@@ -15,7 +15,7 @@ spec() { shoal 1 service inspect web | jq -c ".[0].Spec.TaskTemplate.ContainerSp
 update() { shoal 1 service update "$@" web >/dev/null || fail "update $*"; expect_running 1 web 1; }
 
 cluster_up 1
-make_image
+make_small_image
 cluster_join 1
 shoal 1 image import "$WORK/image.tar" web:1 >/dev/null
 printf '# of the test\nFROM_FILE=yes\nBOTH=file\nFROM_HERE\n' >"$WORK/env"

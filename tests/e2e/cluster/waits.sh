@@ -6,7 +6,7 @@ cd "$(dirname "$0")"
 
 need jq
 cluster_up 3
-make_image
+make_small_image
 cluster_join 2
 expect_exit 0 shoal 1 image import "$WORK/image.tar" web:1
 cd "$WORK"

@@ -8,7 +8,7 @@ cd "$(dirname "$0")"
 
 need jq script
 cluster_up 1
-make_image
+make_small_image
 shoal 1 image import "$WORK/image.tar" web:1 >/dev/null
 
 none_left() { prints_no . shoal 1 container ps -aq; }

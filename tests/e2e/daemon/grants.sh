@@ -23,7 +23,7 @@ for i in 1 2 3; do
     daemon_start $i --tls-listen 0.0.0.0:2376 --tls-dir "$WORK/nodes" --tls-allow-tokens
 done
 cluster_join 2
-make_image
+make_small_image
 
 by() { SHOAL_CERT_PATH=$WORK/$1 host client "$SHOAL" --host "tcp://$(address "$2"):2376" "${@:3}"; } # CERTIFICATE HOST ARGUMENT..
 with() { SHOAL_ACCESS_TOKEN=$1 by guest "${@:2}"; }                                                  # TOKEN HOST ARGUMENT..

@@ -57,10 +57,9 @@ last() { grep -E "^fluentd .*\"log\": \"count [0-9]+\"" "$WORK/collected" | tail
 got '^fluentd .*"log": "count 5"'
 kill "$collector"
 wait "$collector" 2>/dev/null || true
-sleep 2
+within 30 grep -q 'sys.*does not answer: Connection refused' "$WORK/1/log" || fail "the log does not say why lines wait"
 printed() { shoal 1 service logs fluent 2>&1 | grep -q 'count 25$'; }
 within 20 printed || fail "a container waits for its collector"
-grep -q 'sys.*does not answer: Connection refused' "$WORK/1/log" || fail "the log does not say why lines wait"
 collector_start
 got '^fluentd .*"log": "count 25"'
 run nowhere --log-driver syslog --log-opt syslog-address=udp://logs.example:514

@@ -10,7 +10,7 @@ need jq python3
     skip "the kernel lacks /proc/self/io, or extended attributes in /tmp"
 cluster_up 1
 cluster_join 1
-make_image
+make_small_image
 shoal 1 image import "$WORK/image.tar" web:1 >/dev/null
 
 bytes_read() { awk '/^rchar/ { print $2 }' "/proc/$(cat "$WORK/1/pid")/io"; }

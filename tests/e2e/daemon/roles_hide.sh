@@ -8,7 +8,7 @@ cd "$(dirname "$0")"
 need jq restic
 cluster_up 2
 cluster_join 1
-make_image
+make_small_image
 
 HIDDEN=hidden0marker PRINTED=printed0marker
 PRINT='echo printed0"marker"' # so that the command is not the text

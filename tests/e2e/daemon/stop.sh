@@ -70,9 +70,11 @@ start 1
 within 5 ping_from tool || fail "the container does not reach the API after a restart"
 
 say "-- a container in its grace period"
-shoal 1 container run -d --name stubborn --stop-timeout 60 web:1 sh -c 'trap "" TERM; while :; do sleep 1; done' >/dev/null
+shoal 1 container run -d --name stubborn --stop-timeout 60 web:1 \
+    sh -c 'trap "echo signalled" TERM; echo begun; while :; do sleep 1; done' >/dev/null
+expect_match_within 30 begun shoal 1 container logs stubborn
 shoal 1 container stop stubborn >/dev/null 2>&1 &
-sleep 1 # the stop signal is on its way
+expect_match_within 30 signalled shoal 1 container logs stubborn
 stop 1 "a container has a minute to stop"
 start 1
 

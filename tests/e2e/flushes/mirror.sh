@@ -39,7 +39,7 @@ forget_calls
 expect_exit 0 shoal 1 volume mirror --size 32M data h2
 expect_flush '' 'syncfs */1/*/.mirrors/+([a-z0-9])' 'unmount */1/*/.mirrors/+([a-z0-9])'
 expect_exit 0 shoal 1 service update --volume-rewind 1h db
-expect_match_within 60 'it can go back' shoal 1 volume status data
+expect_within 60 has_points data
 
 say "-- a write that is synced reaches the points and the image"
 forget_calls

@@ -35,7 +35,7 @@ expect_prints two ask 3
 push latest bad
 expect_history service web 'done,rolled_back'
 expect_why web 'is not tried again'
-expect_match_within 30 tag_not_followed shoal 1 doctor --format json
+expect_within 30 finds 1 tag_not_followed
 read -r good bad < <(load_stop web)
 [[ $good -gt 0 && $bad = 0 ]] || fail "$bad requests were lost, and $good answered"
 say "$good requests, none lost"

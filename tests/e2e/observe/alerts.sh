@@ -8,7 +8,7 @@ cd "$(dirname "$0")"
 need jq promtool
 sed -n '/^groups:/,/^```/p' ../../../docs/guides/operations.md | sed '$d' >"$WORK/rules.yml"
 cluster_up 1
-make_image
+make_small_image
 cluster_join 1
 expect_exit 0 shoal 1 image import "$WORK/image.tar" web:1
 cd "$WORK"

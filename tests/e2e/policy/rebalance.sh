@@ -12,7 +12,7 @@ has_converged() { shoal 1 service why web --format json | grep -q '"AsDesired": 
 request() { host client curl -sf -m 20 "http://$(address 1):8080/"; }
 
 cluster_up 2
-make_image
+make_small_image
 cluster_join 1
 expect_exit 0 shoal 1 image import "$WORK/image.tar" web:1
 expect_error 'must be a time' shoal 1 update --rebalance-delay soon

@@ -10,7 +10,7 @@ need jq
 has_ticked_twice() { [ "$(shoal 1 service logs often | grep -c tick)" -ge 2 ]; }
 
 cluster_up 1
-make_image
+make_small_image
 cluster_join 1
 expect_exit 0 shoal 1 image import "$WORK/image.tar" web:1
 expect_error 'the hour must be 0 to 23' shoal 1 service create --schedule '0 24 * * *' web:1

@@ -8,7 +8,7 @@ need jq
 cluster_up 5
 HOSTS=3 cluster_join 3
 shoal 4 join --token "$(shoal 1 token worker -q)" "$(address 1):2377" >/dev/null # with its only address
-make_image
+make_small_image
 shoal 1 image import "$WORK/image.tar" web:1 >/dev/null
 shoal 1 service create -d --name web --constraint node.hostname==h4 -p 8080:80 --stop-grace-period 0s web:1 \
     sh -c "$(web_server v1)" >/dev/null

@@ -74,7 +74,7 @@ comes_and_goes() { # MACHINE KIND
 system=$(sh "$SHOAL_SOURCE/packaging/shoal-install" system | sed -n 's/^system=//p')
 machines_up 2
 make_files
-make_image
+make_small_image
 for file in image.tar deb-{1,2,3} archive-3; do send 1 "$file"; done
 for file in image.tar deb-1 archive-{1,3}; do send 2 "$file"; done
 

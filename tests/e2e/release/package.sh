@@ -60,7 +60,7 @@ switch_up
 wire 1 "$(address 1)"
 wire client 10.99.0.100
 host_start 1
-make_image
+make_small_image
 make_root
 debian sh -c 'mkdir -p /etc/shoal && echo "hostname = configured" >/etc/shoal/daemon.conf'
 before=$(written)

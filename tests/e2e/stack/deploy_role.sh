@@ -9,7 +9,7 @@ need jq docker
 ROUTES=$PWD/../../../node/daemon/api/routes/routes.c
 cluster_up 2
 cluster_join 1
-make_image
+make_small_image
 cd "$WORK"
 mkdir app docker
 for image in base private; do expect_exit 0 shoal 1 image import image.tar $image:1; done

@@ -78,7 +78,7 @@ write 2 /data/my-shop-db-2 three
 expect_prints my-shop-db-2 in_db 2 'ls /data'
 
 say "-- all of it outlives a machine"
-expect_match_within 120 '^my_shop survives' shoal 1 survival
+expect_within 120 survives 1 my_shop
 lost=$(holder_of my_shop_db-data_volume 1)
 host_kill "$lost"
 at=$((lost % 3 + 1))

@@ -94,7 +94,7 @@ expect_prints 1 inside front 'cat /site/index.html'
 
 say "-- all of it survives the loss of the holder"
 expect_exit 0 inside app 'busybox sync /data/seed /fresh/note /fresh /etc/own.conf'
-expect_match_within 90 '^shop survives' shoal 1 survival
+expect_within 90 survives 1 shop
 lost=$(holder_of shop_data_dir 1)
 host_kill "$lost"
 at=$((lost % 3 + 1))

@@ -14,7 +14,7 @@ for i in 1 2 3; do # each host sees a folder of its own at $WORK/settings
     nsenter -t "$(cat "$WORK/$i/mounts.pid")" -m mount --bind "$WORK/$i/settings" "$WORK/settings"
     daemon_start $i
 done
-make_image
+make_small_image
 cluster_join
 expect_exit 0 shoal 1 image import "$WORK/image.tar" web:1
 mkdir "$WORK/db"

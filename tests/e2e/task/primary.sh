@@ -31,7 +31,7 @@ expect_exit 0 shoal 1 service create --name db --mode global --network back -p 8
     web:1 sh -c 'echo $ME >/tmp/index.html; busybox nc -ll -p 82 -e cat & exec httpd -f -h /tmp'
 expect_match_within 30 '^2$' names
 expect_serving 7
-expect_match_within 30 'try the check with' shoal 1 doctor
+expect_within 30 finds 1 no_primary
 
 say "-- one primary, whose connections outlast a restart of its daemon"
 touch "$WORK/primary/h2"
@@ -56,7 +56,7 @@ expect_connections closed
 say "-- two primaries get no connections"
 touch "$WORK/primary/h2"
 expect_serving 7
-expect_match_within 30 'demote all but one' shoal 1 doctor
+expect_within 30 finds 1 several_primaries
 
 say "-- without the check all tasks serve"
 expect_exit 0 shoal 1 service update --primary-cmd '' db

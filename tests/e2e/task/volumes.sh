@@ -14,7 +14,7 @@ scale_to_0() { expect_exit 0 shoal 1 service scale -d db=0; expect_within 30 is_
 events() { api 1 GET "/events?since=1&until=$(($(date +%s) + 1))" | jq -r 'select(.Type == "volume") | .Action'; }
 
 cluster_up 2
-make_image
+make_small_image
 cluster_join 1
 expect_exit 0 shoal 1 image import "$WORK/image.tar" web:1
 

@@ -24,7 +24,7 @@ stop_looking() { # HOST
 
 rsync_holds_if "ls $WORK/2/run/frozen 2>/dev/null | grep -q ."
 cluster_up 2
-make_image
+make_small_image
 cluster_join 1
 db_create 2 'sleep 1d'
 

@@ -12,7 +12,7 @@ counts_up() { awk '$1 != NR { exit 1 } END { exit NR == 0 }' "$1/count"; }
 
 rsync_holds_if "$SHOAL --socket $WORK/1/run/shoal.sock volume status data </dev/null | grep -q 'last pass'"
 cluster_up 3
-make_image
+make_small_image
 cluster_join 1
 db_create 2 'n=$(sed -n "\$=" /data/count); while :; do n=$((n + 1)); echo $n >>/data/count; sleep 0.05; done'
 tree_fill "$(data_on 2)"

@@ -29,7 +29,7 @@ in_db() { shoal 1 exec blog_db.1 sh -c "$1"; }
 
 for days in 1 2 3; do # each deploy takes a point
     DAYS=$days expect_exit 0 shoal 1 stack deploy blog
-    expect_match_within 60 'it can go back to' shoal 1 volume status blog_db
+    expect_within 60 has_points blog_db
     expect_within 60 in_db "echo $days >/db/table; busybox sync /db/table"
 done
 holder=$(holder_of blog_db 1)

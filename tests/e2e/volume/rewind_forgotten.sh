@@ -9,7 +9,7 @@ needs_mirrors
 need strace
 DAEMON_OPTIONS+=(--disk-min-free 10m)
 cluster_up 3
-make_image
+make_small_image
 cluster_join 1
 cd "$WORK"
 expect_exit 0 shoal 1 image import image.tar web:1
@@ -45,7 +45,7 @@ is_between_points() {
 }
 
 deploy 1
-expect_match_within 60 'it can go back to' shoal 1 volume status blog_db
+expect_within 60 has_points blog_db
 expect_match_within 60 'and in sync' shoal 1 volume status blog_db
 holder=$(shoal 1 volume status blog_db | sed -n '1s/.* held on h//p')
 copy=$(echo "$(volumes_of "$holder")"/.mirrors/*)

@@ -9,7 +9,7 @@ needs_mirrors
 for i in 1 2; do disk "$WORK/$i/state" 1G ext4; done
 DAEMON_OPTIONS+=(--disk-min-free 10m)
 cluster_up 2
-make_image
+make_small_image
 cluster_join
 cd "$WORK"
 expect_exit 0 shoal 1 image import image.tar web:1

@@ -11,7 +11,7 @@ need docker
 for i in 1 2; do disk "$WORK/$i/state" 1G ext4; done # small, so that the volumes begin small
 DAEMON_OPTIONS+=(--disk-min-free 50m)
 cluster_up 2
-make_image
+make_small_image
 cluster_join 1
 cd "$WORK"
 for i in 1 2; do expect_exit 0 shoal $i image import image.tar web:1; done
@@ -40,7 +40,7 @@ key='x-shoal: {survive: true}'
 
 say "-- a deploy without the key sets the points aside, and they return with the key"
 expect_exit 0 deploy 1 "$key"
-expect_match_within 60 'it can go back to' shoal 1 volume status shop_data
+expect_within 60 has_points shop_data
 set_table good
 expect_success 'points are set aside for 24h.*`shoal volume points --free shop_data`' deploy 2
 before=$(api 1 GET /stacks/shop | jq -er '.Revisions[-1].PointAt')

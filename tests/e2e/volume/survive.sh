@@ -9,7 +9,7 @@ needs_mirrors
 for i in 1 2 3; do disk "$WORK/$i/state" 1G ext4; done # small, so that the volumes begin small
 DAEMON_OPTIONS+=(--disk-min-free 10m)
 cluster_up 3
-make_image
+make_small_image
 cluster_join
 cd "$WORK"
 

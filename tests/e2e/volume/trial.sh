@@ -20,7 +20,7 @@ mkfifo "$WORK/pipes/deep/orders"
 python3 -c 'import socket, sys; socket.socket(socket.AF_UNIX).bind(sys.argv[1])' "$WORK/sockets/db"
 for name in programs pipes sockets; do READ_ONLY+=(--mount "type=bind,source=$WORK/$name,target=/$name,readonly"); done
 cluster_up 2
-make_image
+make_small_image
 cluster_join 1
 expect_exit 0 shoal 1 node update --availability pause h2
 expect_exit 0 shoal 1 image import "$WORK/image.tar" web:1

@@ -330,6 +330,11 @@ static void print_writes(const json_t *m)
     else if (number_at(m, "OfHolder.LagSeconds") > 0 && json_is_true(at(m, "Set.InSync")))
         (void)printf("unsynced writes reach the mirror within %.0f s\n",
                      (double)number_at(m, "OfHolder.LagSeconds"));
+    if (number_at(m, "OfHolder.LagSeconds") > 0 &&
+        number_at(m, "OfHolder.LagSeconds") < number_at(m, "WriteDelaySeconds"))
+        (void)printf("its write delay of %.0f s is not in effect yet; if that lasts, upgrade its "
+                     "nodes to 0.15.0, and then move it\n",
+                     (double)number_at(m, "WriteDelaySeconds"));
     if (text_at(m, "Missing")[0] != '\0')
         printable_printf(stdout, "its last failover may have lost %s\n", text_at(m, "Missing"));
 }

@@ -112,6 +112,7 @@ static const struct {
     [CAPABILITY_AUXILIARY] = { .name = "auxiliary-addresses" },
     [CAPABILITY_POINTS] = { .name = "points" },
     [CAPABILITY_COMPOSE] = { .name = "compose-reading" },
+    [CAPABILITY_WRITE_DELAY] = { .name = "write-delay" },
     [CAPABILITY_PREPULL] = { .name = "fetch-ahead" },
 };
 

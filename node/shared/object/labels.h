@@ -80,6 +80,7 @@ struct service_spec;
 #define LABEL_VOLUME_EXPIRES            "shoal.volume.expires"
 #define LABEL_VOLUME_REWIND             "shoal.volume.rewind"
 #define LABEL_VOLUME_REWIND_SPACE       "shoal.volume.rewind-space"
+#define LABEL_VOLUME_WRITE_DELAY        "shoal.volume.write-delay"
 #define LABEL_SURVIVE                   "shoal.survive"
 #define LABEL_VOLUME_TWO_WRITERS        "shoal.volume.two-writers"
 #define LABEL_VOLUME_MAX_PAUSE          "shoal.volume.max-pause"
@@ -341,6 +342,11 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
     X(LABEL_VOLUME_REWIND_SPACE, LABEL_ON_SERVICE, "", "volume-rewind-space", "SIZE", \
       "disk space for the past of each copy of those volumes; without it, as much as the volume's size", \
       LABEL_IS_MIRROR, LABEL_NEEDS_POINTS) \
+    X(LABEL_VOLUME_WRITE_DELAY, LABEL_ON_SERVICE, "", "volume-write-delay", "TIME", \
+      "time within which unsynced writes to its mirrored volumes reach the disks, instead of 1s; " \
+      "a longer one spares SD cards, and a failover may lose that much", \
+      LABEL_IS_TIME("a time from 1s to 1m", 1e9, 60e9), \
+      LABEL_NEEDS(PROTECTION) | UINT64_C(1) << CAPABILITY_WRITE_DELAY) \
     \
     X(LABEL_READINESS_CMD, LABEL_ON_CONTAINER, "", "ready-cmd", "COMMAND", \
       "readiness check: while it fails, the task runs but receives no connections (empty = none)", \

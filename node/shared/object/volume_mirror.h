@@ -71,20 +71,21 @@ FIELDS_STRUCT(fsck_result, FSCK_RESULT_FIELDS);
 
 /* A node without CAPABILITY_ONLINE_MIRRORS must get none of the tags from 9 on: its report would lack them, and
  * so not match the command. */
-#define MIRROR_COMMAND_FIELDS(X, S)                                                               \
-    X(S, 1, STRUCT, mirror_set, set, NULL, OPTIONAL)                                              \
-    X(S, 2, LIST_STR, COUNT_LEN(8, 64), addresses, NULL, OPTIONAL) /* of the mirror */            \
-    X(S, 3, U64, RANGE(0, MIRROR_SIZE_MAX), room, NULL, OPTIONAL)  /* bytes to allocate */        \
-    X(S, 4, U64, ANY, comparison, NULL, OPTIONAL) /* the number of one that is due, or 0 */       \
-    X(S, 5, BOOL, ANY, unmounts, NULL, OPTIONAL)                                                  \
-    X(S, 8, BOOL, ANY, knows_of_lost_flush, NULL, OPTIONAL)  /* of this copy */                   \
-    X(S, 7, BOOL, ANY, is_comparison_urgent, NULL, OPTIONAL) /* a user waits for it */            \
-    X(S, 9, BOOL, ANY, precopies, NULL, OPTIONAL) /* fills the first image while the tasks run */ \
-    X(S, 10, BOOL, ANY, grows, NULL, OPTIONAL)    /* the file system, to the set's size */        \
-    X(S, 11, U64, ANY, fsck, NULL, OPTIONAL)      /* the number of a check that is due, or 0 */   \
-    X(S, 12, BOOL, ANY, is_fsck_forced, NULL, OPTIONAL) /* its repairs may drop files */          \
-    X(S, 13, BOOL, ANY, syncs_writes, NULL, OPTIONAL)   /* each waits for both disks */           \
-    X(S, 14, STRUCT, points_command, points, NULL, OPTIONAL)                                      \
+#define MIRROR_COMMAND_FIELDS(X, S)                                                                \
+    X(S, 1, STRUCT, mirror_set, set, NULL, OPTIONAL)                                               \
+    X(S, 2, LIST_STR, COUNT_LEN(8, 64), addresses, NULL, OPTIONAL) /* of the mirror */             \
+    X(S, 3, U64, RANGE(0, MIRROR_SIZE_MAX), room, NULL, OPTIONAL)  /* bytes to allocate */         \
+    X(S, 4, U64, ANY, comparison, NULL, OPTIONAL) /* the number of one that is due, or 0 */        \
+    X(S, 5, BOOL, ANY, unmounts, NULL, OPTIONAL)                                                   \
+    X(S, 8, BOOL, ANY, knows_of_lost_flush, NULL, OPTIONAL)  /* of this copy */                    \
+    X(S, 7, BOOL, ANY, is_comparison_urgent, NULL, OPTIONAL) /* a user waits for it */             \
+    X(S, 9, BOOL, ANY, precopies, NULL, OPTIONAL) /* fills the first image while the tasks run */  \
+    X(S, 10, BOOL, ANY, grows, NULL, OPTIONAL)    /* the file system, to the set's size */         \
+    X(S, 11, U64, ANY, fsck, NULL, OPTIONAL)      /* the number of a check that is due, or 0 */    \
+    X(S, 12, BOOL, ANY, is_fsck_forced, NULL, OPTIONAL) /* its repairs may drop files */           \
+    X(S, 13, BOOL, ANY, syncs_writes, NULL, OPTIONAL)   /* each waits for both disks */            \
+    X(S, 15, U32, ANY, write_delay_s, NULL, OPTIONAL)   /* needs CAPABILITY_WRITE_DELAY; 0: 1 s */ \
+    X(S, 14, STRUCT, points_command, points, NULL, OPTIONAL)                                       \
     X(S, 6, LIST_STR, COUNT(MIRROR_IMAGES_MAX), images, NULL, OPTIONAL) /* to fetch in advance */
 FIELDS_STRUCT(mirror_command, MIRROR_COMMAND_FIELDS);
 
@@ -232,6 +233,8 @@ FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
     X(S, 39, BOOL, ANY, cannot_sync_writes, "CannotSyncWrites", OPTIONAL) /* a node is too old */  \
     X(S, 40, STR, LEN(COPY_ERROR_MAX), missing, "Missing", OPTIONAL) /* since the last failover */ \
     X(S, 41, STRUCT, volume_points, points, "Points", OPTIONAL)                                    \
+    X(S, 42, U32, ANY, write_delay_s, "WriteDelaySeconds", OPTIONAL) /* wanted; 0: 1 s */          \
+    X(S, 43, BOOL, ANY, cannot_delay_writes, NULL, OPTIONAL)         /* a node is too old */       \
     X(S, 50, ID, ANY, unrepaired_on, "UnrepairedOn",                                               \
       OPTIONAL) /* a holder whose disk refuses repairs */                                          \
     X(S, 51, ID, ANY, unmended_on, "UnmendedOn",                                                   \

@@ -27,7 +27,9 @@
 /* The limit on a volume's unwritten data. One round of write-back may have to send twice as
  * much. */
 #define DIRTY_BYTES "16777216"
-#define TOOL_MS     (UINT64_C(6) * 3600 * 1000)
+/* The journal commits by itself this long after the write delay, which gives ext4's default for a delay of 1 s. */
+#define COMMIT_MARGIN_S 4
+#define TOOL_MS         (UINT64_C(6) * 3600 * 1000)
 
 /* The first number of a loop device to try, far from the numbers that people and other programs
  * choose. */
@@ -178,8 +180,7 @@ int ext4_mount(const char *name, const char *target, struct errmsg *why)
     return mount_device(name, target, why);
 }
 
-/* Returns the name of the device below a mount, such as "loop7000", or "". */
-static struct path device_of(const char *target)
+struct path ext4_device_of(const char *target)
 {
     char link[256] = "";
     struct stat st;
@@ -197,20 +198,70 @@ static struct path device_of(const char *target)
 /* The kernel converts the byte limit into a share of the host's dirty limit. The host's limit
  * changes, so the caller repeats this call. The kernel refuses a value above the host's limit.
  * Before Linux 6.2 neither of the two files exists. */
-void ext4_limit_dirty_data(const char *target)
+bool ext4_limit_dirty_data(const char *target)
 {
-    const struct path bdi = path_of("/sys/block/%s/bdi", device_of(target).text);
+    const struct path bdi = path_of("/sys/block/%s/bdi", ext4_device_of(target).text);
 
-    if (file_write(path_of("%s/max_bytes", bdi.text).text, slice_of_str(DIRTY_BYTES), 0) == 0)
-        IGNORE(file_write(path_of("%s/strict_limit", bdi.text).text, slice_of_str("1"), 0));
+    return file_write(path_of("%s/max_bytes", bdi.text).text, slice_of_str(DIRTY_BYTES), 0) == 0 &&
+           file_write(path_of("%s/strict_limit", bdi.text).text, slice_of_str("1"), 0) == 0;
+}
+
+/* MS_RELATIME removes the mark of a throttle, which the kernel does after it has changed MS_SYNCHRONOUS. */
+static int remount(const char *target, bool syncs_writes, const char *options)
+{
+    return mount(NULL, target, NULL, MS_REMOUNT | MS_RELATIME | (syncs_writes ? MS_SYNCHRONOUS : 0),
+                 options);
 }
 
 int ext4_set_sync(const char *target, bool syncs_writes, struct errmsg *why)
 {
-    return mount(NULL, target, NULL, MS_REMOUNT | (syncs_writes ? MS_SYNCHRONOUS : 0), OPTIONS) < 0
+    return remount(target, syncs_writes, OPTIONS) < 0
                ? errmsg_system(why, -errno, "cannot make its writes %s",
                                syncs_writes ? "sync" : "async")
                : 0;
+}
+
+/* The flag nodiratime of this one mount, which no task uses, marks a throttle. It is set before writes begin to
+ * wait and is removed afterwards, so a killed process leaves nothing that looks like the user's choice. */
+void ext4_throttle(const char *target)
+{
+    const struct ext4_state fs = ext4_examine(target);
+
+    if (fs.syncs_writes || fs.has_errors)
+        return;
+    /* Otherwise the kernel would log a few remounts each second. Errors have a limit of their own. */
+    IGNORE(file_write(
+        path_of("/sys/fs/ext4/%s/msg_ratelimit_interval_ms", ext4_device_of(target).text).text,
+        slice_of_str("3600000"), 0));
+    if (mount(NULL, target, NULL, MS_REMOUNT | MS_BIND | MS_RELATIME | MS_NODIRATIME, NULL) == 0)
+        (void)mount(NULL, target, NULL, MS_REMOUNT | MS_SYNCHRONOUS, OPTIONS);
+}
+
+bool ext4_end_throttle(const char *target)
+{
+    return !ext4_examine(target).is_throttled || remount(target, false, OPTIONS) == 0;
+}
+
+int ext4_set_write_delay(const char *target, uint32_t delay_s, struct errmsg *why)
+{
+    const struct path options = path_of(OPTIONS ",commit=%u", (unsigned)delay_s + COMMIT_MARGIN_S);
+
+    return remount(target, ext4_examine(target).syncs_writes, options.text) < 0
+               ? errmsg_system(why, -errno, "cannot set its write delay")
+               : 0;
+}
+
+static uint32_t write_delay_of(const char *device)
+{
+    char options[2048];
+    const char *commit;
+    uint32_t commit_s = 0;
+
+    if (file_read_text(path_of("/proc/fs/ext4/%s/options", device).text, options,
+                       sizeof(options)) >= 0 &&
+        (commit = strstr(options, "\ncommit=")) != NULL)
+        commit_s = (uint32_t)leading_uint(commit + strlen("\ncommit="));
+    return commit_s > COMMIT_MARGIN_S ? commit_s - COMMIT_MARGIN_S : 1;
 }
 
 /* --- Growing */
@@ -264,7 +315,7 @@ static int grow_device(int device, uint64_t size)
 
 int ext4_grow_mounted(const char *target, uint64_t size, struct errmsg *why)
 {
-    const struct path name = path_of("/dev/%s", device_of(target).text);
+    const struct path name = path_of("/dev/%s", ext4_device_of(target).text);
     int device = open(name.text, O_RDWR | O_CLOEXEC);
     int rc = device < 0 ? -errno : grow_device(device, size);
 
@@ -283,19 +334,20 @@ static unsigned percent_used(uint64_t free_count, uint64_t count)
 
 struct ext4_state ext4_examine(const char *target)
 {
-    struct ext4_state state = { 0 };
+    const struct path device = ext4_device_of(target);
+    struct ext4_state state = { .write_delay_s = write_delay_of(device.text) };
     struct statvfs fs;
     char count[24];
 
-    state.has_errors =
-        file_read_text(path_of("/sys/fs/ext4/%s/errors_count", device_of(target).text).text, count,
-                       sizeof(count)) >= 0 &&
-        leading_uint(count) > 0;
+    state.has_errors = file_read_text(path_of("/sys/fs/ext4/%s/errors_count", device.text).text,
+                                      count, sizeof(count)) >= 0 &&
+                       leading_uint(count) > 0;
     if (statvfs(target, &fs) < 0)
         return state;
     state.used_percent =
         MAX(percent_used(fs.f_bavail, fs.f_blocks), percent_used(fs.f_favail, fs.f_files));
-    state.syncs_writes = (fs.f_flag & ST_SYNCHRONOUS) != 0;
+    state.is_throttled = (fs.f_flag & ST_NODIRATIME) != 0;
+    state.syncs_writes = !state.is_throttled && (fs.f_flag & ST_SYNCHRONOUS) != 0;
     return state;
 }
 

@@ -32,16 +32,28 @@ NODISCARD int ext4_fill_device(int device, const char *name, const char *target,
 /* Grows the loop device below a mount that is in use, and then the file system. That needs CAP_SYS_RESOURCE. */
 NODISCARD int ext4_grow_mounted(const char *target, uint64_t size, struct errmsg *why);
 
-/* Makes programs wait that write faster than the device, if the kernel can. */
-void ext4_limit_dirty_data(const char *target);
+/* Returns the name of the device below a mount, such as "loop7000", or "". */
+struct path ext4_device_of(const char *target);
+
+/* Makes programs wait that write faster than the device. False: the kernel cannot. */
+bool ext4_limit_dirty_data(const char *target);
+
+/* For such a kernel: makes each write wait until it is flushed, in a way that ext4_examine() tells from
+ * ext4_set_sync(). The second ends that if it is in effect, and returns false if it has to be repeated. */
+void ext4_throttle(const char *target);
+bool ext4_end_throttle(const char *target);
+
+/* Records the write delay in the mount, and lets the journal wait a little longer than that. */
+NODISCARD int ext4_set_write_delay(const char *target, uint32_t delay_s, struct errmsg *why);
 
 /* Sets whether each write returns only after a flush. That also holds for files that are open. */
 NODISCARD int ext4_set_sync(const char *target, bool syncs_writes, struct errmsg *why);
 
 struct ext4_state {
-    bool syncs_writes;
-    bool has_errors;       /* since the last e2fsck; the kernel refuses writes after one */
-    unsigned used_percent; /* of the blocks or of the inodes, whichever is more */
+    bool syncs_writes, is_throttled;
+    uint32_t write_delay_s; /* at least 1 */
+    bool has_errors;        /* since the last e2fsck; the kernel refuses writes after one */
+    unsigned used_percent;  /* of the blocks or of the inodes, whichever is more */
 };
 
 /* Does no I/O on the file system, so it does not wait for a flush. */

@@ -1,13 +1,11 @@
 /* Flushes a mounted volume in rounds, so that writes without fsync also reach the mirror soon.
- *
- * A write that just misses a round is flushed by the end of the next round. That takes at most a
- * second if no round takes more than half a second, which is why the amount of dirty data is
- * limited too.
+ * protocol/rounds.h decides when. The mount itself records its write delay (ext4.h), so this process
+ * looks again whenever the table of mounts changes.
  *
  * The process publishes its progress as an advisory lock on the image. The lock covers one byte
  * for each millisecond of the monotonic clock up to which everything is flushed. This lock also
  * keeps a second process out, can be read by any daemon without I/O, and disappears with its
- * owner.
+ * owner. A lock on the directory covers one byte for each second of the delay that it keeps.
  *
  * A second thread notices a round that does not end, because a freeze may be the cause (freeze_watch.h). */
 #include "node/worker/mirror/write_back.h"
@@ -16,24 +14,41 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <pthread.h>
-#include <stdatomic.h>
 #include <sys/file.h>
+#include <sys/timerfd.h>
 #include <unistd.h>
 
 #include "node/worker/mirror/ext4.h"
 #include "node/worker/mirror/freeze_watch.h"
+#include "node/worker/mirror/gauges.h"
 
-#define ROUND_NS (400 * NS_PER_MS) /* from one start to the next */
 /* An existing file is locked, because a new file could not be created on a full disk. */
 #define LOCK_FILE "image"
-#define WATCH_MS  1000 /* well above the pause between two rounds */
+#define STALL_S   1 /* after which a freeze is looked for */
+/* The kernel's limit on dirty data is a share of the host's, which changes with the free memory. */
+#define LIMIT_LASTS_NS (10 * NS_PER_S)
+/* Between two looks at a backlog that the kernel does not limit: after a write, and if writes cannot be watched. */
+#define LOOK_MS       10
+#define BLIND_LOOK_NS (100 * NS_PER_MS)
 
-/* What the two threads share. It lasts until the process exits, because the second thread is never joined. */
-static struct {
-    int image;
+/* The second thread uses only the first three members, which never change. */
+struct write_back {
     const char *target;
-    atomic_uint rounds; /* that have ended */
-} shared;
+    int image;
+    int alarm; /* a timer that expires only if the first thread is stuck */
+    int dir, mounts;
+    struct gauges gauges;
+    struct rounds rounds;
+    uint32_t delay_s, announced_delay_s;
+    bool is_limited; /* by the kernel */
+    bool is_throttled;
+    mono_ns limited_at;
+    uint64_t written;          /* at the end of the last round */
+    struct device_counts seen; /* at the last look for a stall */
+    mono_ns seen_at;
+};
+
+/* --- What the process publishes */
 
 static int announce(int file, mono_ns flushed_until)
 {
@@ -42,15 +57,43 @@ static int announce(int file, mono_ns flushed_until)
     return fcntl(file, F_OFD_SETLK, &range) < 0 ? -errno : 0;
 }
 
-mono_ns write_back_progress(const char *dir)
+static void announce_delay(struct write_back *w)
 {
-    const int file = open(path_of("%s/" LOCK_FILE, dir).text, O_RDONLY | O_CLOEXEC);
-    struct flock range = { .l_type = F_RDLCK };
-    const bool runs = file >= 0 && fcntl(file, F_OFD_GETLK, &range) == 0 && range.l_type != F_UNLCK;
+    struct flock own = { .l_type = F_RDLCK, .l_len = w->delay_s };
+    struct flock rest = { .l_type = F_UNLCK, .l_start = w->delay_s };
+
+    if (w->delay_s != w->announced_delay_s && fcntl(w->dir, F_OFD_SETLK, &own) == 0 &&
+        fcntl(w->dir, F_OFD_SETLK, &rest) == 0)
+        w->announced_delay_s = w->delay_s;
+}
+
+/* Returns 0 if the file has no lock. */
+static uint64_t locked_len(const char *path)
+{
+    const int file = open(path, O_RDONLY | O_CLOEXEC);
+    struct flock range = { .l_type = F_WRLCK };
+    const bool is_locked =
+        file >= 0 && fcntl(file, F_OFD_GETLK, &range) == 0 && range.l_type != F_UNLCK;
 
     fd_close(file);
-    return runs ? (mono_ns)(range.l_len - 1) * NS_PER_MS : MONO_NEVER;
+    return is_locked ? (uint64_t)range.l_len : 0;
 }
+
+mono_ns write_back_progress(const char *dir)
+{
+    const uint64_t len = locked_len(path_of("%s/" LOCK_FILE, dir).text);
+
+    return len == 0 ? MONO_NEVER : (len - 1) * NS_PER_MS;
+}
+
+uint32_t write_back_delay(const char *dir)
+{
+    const uint32_t len = (uint32_t)locked_len(dir);
+
+    return MAX(len, 1);
+}
+
+/* --- Rounds */
 
 /* The volume is open only during a round, so that this process does not keep it alive after it is unmounted. If
  * nothing was written, the flush ends at the holder, and reaches neither a disk nor the network. */
@@ -63,53 +106,149 @@ static bool flush(const char *target)
     return is_flushed;
 }
 
-/* Each round locks the copy's directory, as mounting and unmounting do. So they never overlap with
- * a round, and a write-back process that finds no mount exits before the next mount. */
-static void run_rounds(int dir, int file, const char *target)
+static void limit_dirty_data(struct write_back *w)
 {
-    while (flock(dir, LOCK_SH) == 0 && dir_is_mount_point(target)) {
-        const mono_ns began = clock_mono();
-        mono_ns took;
+    w->limited_at = clock_mono();
+    w->is_limited = ext4_limit_dirty_data(w->target);
+    if (!w->is_limited)
+        gauges_watch_writes(&w->gauges, w->target);
+}
 
-        ext4_limit_dirty_data(target);
-        if (flush(target))
-            IGNORE(announce(file, began)); /* on failure, the daemon reports a longer lag */
-        (void)flock(dir, LOCK_UN);
-        atomic_fetch_add(&shared.rounds, 1);
-        took = clock_mono() - began;
-        /* Even after a long round there is a pause, or a process that waits for the lock might never get it. */
-        (void)poll(NULL, 0, (int)MAX((ROUND_NS - MIN(took, ROUND_NS)) / NS_PER_MS, 2));
+/* A process that was killed in a round may have left the writers throttled. The next round ends that. */
+static void follow_mount(struct write_back *w)
+{
+    const struct ext4_state fs = ext4_examine(w->target);
+
+    w->delay_s = fs.write_delay_s;
+    w->is_throttled = fs.is_throttled;
+    gauges_follow(&w->gauges, w->target);
+    limit_dirty_data(w);
+}
+
+/* Each round locks the copy's directory, as mounting and unmounting do. So they never overlap with
+ * a round. Returns false if nothing is mounted. */
+static bool run_round(struct write_back *w, bool throttles)
+{
+    struct round round = { .has_throttled = throttles };
+    uint64_t written;
+
+    if (flock(w->dir, LOCK_SH) < 0 || !dir_is_mount_point(w->target))
+        return false;
+    /* This comes first, because a remount would wait for the end of the flush. */
+    if (throttles) {
+        ext4_throttle(w->target);
+        w->is_throttled = true;
+    }
+    round.began = clock_mono();
+    if (flush(w->target))
+        IGNORE(announce(w->image, round.began)); /* on failure, the daemon reports a longer lag */
+    announce_delay(w);
+    written = gauges_of_device(&w->gauges).written;
+    round.written = written - MIN(w->written, written);
+    w->written = written;
+    if (!w->is_limited)
+        round.dirty_of_host = gauges_backlog(&w->gauges).of_host;
+    if (w->is_throttled)
+        w->is_throttled = !ext4_end_throttle(w->target);
+    (void)flock(w->dir, LOCK_UN);
+    round.ended = clock_mono();
+    rounds_end(&w->rounds, round);
+    if (round.written > 0 || round.ended >= w->limited_at + LIMIT_LASTS_NS)
+        limit_dirty_data(w);
+    return true;
+}
+
+/* --- Between rounds */
+
+/* A freeze that waits for the image's disk is noticed only in a round, so a long delay must not put that off. */
+static bool has_stalled(struct write_back *w, mono_ns now)
+{
+    const struct device_counts before = w->seen;
+
+    if (w->delay_s == 1 || now < w->seen_at + STALL_S * NS_PER_S)
+        return false;
+    w->seen = gauges_of_device(&w->gauges);
+    w->seen_at = now;
+    return before.has_requests && w->seen.has_requests && before.written == w->seen.written;
+}
+
+/* Waits until the time `due` at most. Returns false if the mount has gone. */
+static bool await_event(struct write_back *w, mono_ns due)
+{
+    struct pollfd polls[] = { { w->mounts, POLLPRI, 0 }, { w->gauges.writes, POLLIN, 0 } };
+    const bool is_blind = !w->is_limited && w->gauges.writes < 0;
+    const mono_ns now = clock_mono(), longest = is_blind ? BLIND_LOOK_NS : STALL_S * NS_PER_S;
+    const mono_ns pause = MIN(due - MIN(now, due), longest);
+    const struct itimerspec alarm = {
+        .it_value = { (time_t)(pause / NS_PER_S) + STALL_S, (long)(pause % NS_PER_S) },
+        .it_interval = { .tv_sec = STALL_S },
+    };
+
+    (void)timerfd_settime(w->alarm, 0, &alarm, NULL);
+    if (poll(polls, ARRAY_LEN(polls), (int)((pause + NS_PER_MS - 1) / NS_PER_MS)) <= 0)
+        return true;
+    if (polls[1].revents != 0) {
+        (void)poll(NULL, 0, LOOK_MS);
+        gauges_clear_writes(&w->gauges);
+    }
+    if (polls[0].revents == 0)
+        return true;
+    if (!dir_is_mount_point(w->target))
+        return false;
+    follow_mount(w);
+    return true;
+}
+
+static void run_rounds(struct write_back *w)
+{
+    bool is_mounted = dir_is_mount_point(w->target);
+
+    if (is_mounted)
+        follow_mount(w);
+    while (is_mounted && await_event(w, rounds_due(&w->rounds, w->delay_s))) {
+        const mono_ns now = clock_mono();
+        const bool throttles =
+            !w->is_limited && rounds_must_throttle(&w->rounds, gauges_backlog(&w->gauges), now);
+
+        if (throttles || now >= rounds_due(&w->rounds, w->delay_s) ||
+            w->delay_s != w->announced_delay_s || has_stalled(w, now))
+            is_mounted = run_round(w, throttles);
     }
 }
 
-static void *watch_rounds(UNUSED void *arg)
+static void *watch_rounds(void *write_back)
 {
-    for (;;) {
-        const unsigned before = atomic_load(&shared.rounds);
+    const struct write_back *w = write_back;
+    uint64_t expirations;
 
-        (void)poll(NULL, 0, WATCH_MS);
-        if (atomic_load(&shared.rounds) == before)
-            freeze_watch_release(shared.image, shared.target);
-    }
+    while (read(w->alarm, &expirations, sizeof(expirations)) >= 0 || errno == EINTR)
+        freeze_watch_release(w->image, w->target);
     return NULL;
 }
 
 int write_back_run(const char *dir, const char *target, struct errmsg *why)
 {
-    const int dir_fd = open(dir, O_RDONLY | O_CLOEXEC);
+    /* It lasts until the process exits, because the second thread is never joined. */
+    static struct write_back w = { .gauges = GAUGES_NONE };
+    const struct itimerspec alarm = { { .tv_sec = STALL_S }, { .tv_sec = STALL_S } };
     pthread_t watcher;
     int rc;
 
-    shared.target = target;
-    shared.image = dir_fd < 0 ? -1 : openat(dir_fd, LOCK_FILE, O_WRONLY | O_CLOEXEC);
-    rc = shared.image < 0 ? -errno : announce(shared.image, clock_mono());
+    w.target = target;
+    w.dir = open(dir, O_RDONLY | O_CLOEXEC);
+    w.image = w.dir < 0 ? -1 : openat(w.dir, LOCK_FILE, O_WRONLY | O_CLOEXEC);
+    rc = w.image < 0 ? -errno : announce(w.image, clock_mono());
     if (rc == -EAGAIN)
         return 0;
     if (rc < 0)
         return errmsg_system(why, rc, "%s/" LOCK_FILE, dir);
-    rc = -pthread_create(&watcher, NULL, watch_rounds, NULL);
+    w.mounts = open("/proc/self/mountinfo", O_RDONLY | O_CLOEXEC);
+    w.alarm = w.mounts < 0 ? -1 : timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC);
+    if (w.alarm < 0 || timerfd_settime(w.alarm, 0, &alarm, NULL) < 0)
+        return errmsg_system(why, -errno, "cannot watch the mount on %s", target);
+    rc = -pthread_create(&watcher, NULL, watch_rounds, &w);
     if (rc < 0)
         return errmsg_system(why, rc, "cannot start a thread");
-    run_rounds(dir_fd, shared.image, target);
+    run_rounds(&w);
     return 0;
 }

@@ -1,4 +1,4 @@
-/* node/worker/mirror/write_back.h - Writes a mounted volume back several times a second, so that the mirror
+/* node/worker/mirror/write_back.h - Writes a mounted volume back within its write delay, so that the mirror
  * also gets what no program syncs, whatever the host's settings for dirty pages are.
  *
  * Each mount has a process for this. It cannot be the copy's process, which would wait for itself, nor the
@@ -16,5 +16,8 @@ NODISCARD int write_back_run(const char *dir, const char *target, struct errmsg 
 /* Returns the time before which all writes are flushed; MONO_NEVER: the copy has no such process. It does not
  * wait for the volume. */
 mono_ns write_back_progress(const char *dir);
+
+/* Returns the write delay that this process keeps, in seconds. One of 0.14.0 keeps 1, whatever the mount says. */
+uint32_t write_back_delay(const char *dir);
 
 #endif /* NODE_WORKER_MIRROR_WRITE_BACK_H */

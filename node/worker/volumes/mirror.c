@@ -26,6 +26,7 @@
 #include "node/worker/mirror/control.h"
 #include "node/worker/mirror/ext4.h"
 #include "node/worker/mirror/image.h"
+#include "node/worker/mirror/write_back.h"
 #include "node/worker/peer/images.h"
 #include "node/worker/volumes/reserve.h"
 #include "runtime/volume/mirrored.h"
@@ -286,6 +287,16 @@ static int start_helper(struct watch *w, const char *verb, const char *place, ui
                                NULL, 0, &w->copy->job.errmsg);
 }
 
+static int start_setting_delay(struct watch *w)
+{
+    return process_child_start(
+        &w->copy->mounter,
+        (const char *[]){ process_companion(MIRROR_PROGRAM).text, "set-delay", w->dir.text,
+                          w->data_dir.text,
+                          path_of("%" PRIu32, w->copy->mounting.wanted_delay_s).text, NULL },
+        NULL, 0, &w->copy->job.errmsg);
+}
+
 static int start_rewind(struct watch *w)
 {
     const struct points_command *points = &w->command->points;
@@ -326,6 +337,8 @@ static int start_action(struct watch *w, enum mount_action action)
     case ACTION_REMOUNT:
         c->remounts_sync = w->command->syncs_writes;
         return mirror_start_mounter(c, c->remounts_sync ? "remount-sync" : "remount", volume);
+    case ACTION_SET_DELAY:
+        return start_setting_delay(w);
     case ACTION_REWIND:
         return start_rewind(w);
     case ACTION_GROW:
@@ -424,10 +437,13 @@ static void refresh(struct watch *w)
 
     w->has_mount = has_mount(w);
     if (w->has_mount) {
+        /* It is read first, because a shorter delay is announced after the progress that it needs. */
+        const uint32_t delay_s = write_back_delay(w->dir.text);
         const mono_ns flushed_until = mirror_keep_writing_back(w->copy, w->data_dir.text);
 
-        mounting_note_write_back(&w->copy->mounting, flushed_until, clock_mono());
+        mounting_note_write_back(&w->copy->mounting, delay_s, flushed_until, clock_mono());
         fs = ext4_examine(w->data_dir.text);
+        mounting_note_delay(&w->copy->mounting, fs.write_delay_s, w->command, clock_wall_exact());
     } else {
         IGNORE(process_child_poll(&w->copy->write_back,
                                   &(struct errmsg){ "" })); /* it ends by itself */
@@ -477,9 +493,15 @@ static int pause_ms(const struct watch *w)
 }
 
 /* A remount that has succeeded without an effect counts as failed. Otherwise it would be repeated at once. */
-static int check_remount(struct watch *w)
+static int check_remount(struct watch *w, enum mount_action action)
 {
-    if (!w->status.is_mounted || w->status.syncs_writes == w->copy->remounts_sync)
+    const struct mounting *m = &w->copy->mounting;
+
+    if (!w->status.is_mounted)
+        return 0;
+    if (action == ACTION_SET_DELAY && m->delay_s != m->running_for)
+        return errmsg_set(&w->copy->job.errmsg, -EIO, "a remount has not changed its write delay");
+    if (action != ACTION_REMOUNT || w->status.syncs_writes == w->copy->remounts_sync)
         return 0;
     return errmsg_set(&w->copy->job.errmsg, -EIO, "a remount has not made its writes %s",
                       w->copy->remounts_sync ? "sync" : "async");
@@ -490,14 +512,14 @@ static int check_remount(struct watch *w)
 static void run_round(struct watch *w)
 {
     struct background_job *bg = &w->copy->job;
-    const bool was_remounting = w->copy->mounting.running == ACTION_REMOUNT;
+    const enum mount_action action = w->copy->mounting.running;
     int rc = await_action(w);
 
     refresh(w);
     if (bg->is_cancelled)
         return;
-    if (rc == 0 && was_remounting)
-        rc = check_remount(w);
+    if (rc == 0)
+        rc = check_remount(w, action);
     (void)background_job_call(bg, publish, w);
     if (rc == 0 && clock_mono() >= w->retry_at) {
         rc = follow_status(w);

@@ -14,14 +14,23 @@ at_mirror() { # HOST FILE..
     e2fsck -p -E journal_only "$WORK/snapshot" >/dev/null 2>&1 || true
     for file in "${@:2}"; do debugfs -R "cat /data/$file" "$WORK/snapshot" 2>/dev/null; done | tr -d '\n'
 }
-sectors_written() { awk '{ print $7 }' "/sys/dev/block/$(stat -c %Hd:%Ld "$(mounted_on "$1")")/stat"; }
-flushes() { awk '{ print $16 }' "/sys/dev/block/$(stat -c %Hd:%Ld "$(mounted_on "$1")")/stat"; }
-has_flushes() { [ "$(flushes "$1")" -ge "$2" ]; }
+device() { basename "$(readlink "/sys/dev/block/$(stat -c %Hd:%Ld "$(mounted_on "$1")")")"; }
+sectors_written() { awk '{ print $7 }' "/sys/block/$(device "$1")/stat"; }
 image_time() { stat -c %y "$(volumes_of "$1")"/.mirrors/*/image; }
 write_back_pid() { pgrep -f "shoal-mirror write-back $WORK/$1/"; }
 has_no_write_back() { ! write_back_pid "$1"; }
-# A round that finds nothing to write still sends the device one flush, and a round that writes sends at most three.
-await_rounds() { expect_within 20 has_flushes "$1" $(($(flushes "$1") + 7)); }
+mounts_of() { grep " $(data_on "$1") " "/proc/$(cat "$WORK/$1/mounts.pid")/mountinfo"; }
+in_mounts_of() { nsenter -m -t "$(cat "$WORK/$1/mounts.pid")" "${@:2}"; }
+monotonic_ms() { python3 -c 'import time; print(time.monotonic_ns() // 1000000)'; }
+# The process that writes back publishes this time as the length of a lock. Without one, it is 0.
+flushed_until() { # HOST
+    python3 -c 'import fcntl, struct, sys
+asked = struct.pack("hhqqi4x", fcntl.F_RDLCK, 0, 0, 0, 0)
+print(struct.unpack("hhqqi4x", fcntl.fcntl(open(sys.argv[1]), fcntl.F_OFD_GETLK, asked))[3])' "$(volumes_of "$1")"/.mirrors/*/image
+}
+has_flushed() { [ "$(flushed_until "$1")" -gt $(($2 + 1)) ]; } # HOST TIME
+await_round() { expect_within 30 has_flushed "$1" "$(monotonic_ms)"; }
+has_paused_rounds() { ! has_flushed "$1" $(($(monotonic_ms) - 3000)); }
 
 cluster_up 3
 make_image
@@ -45,27 +54,50 @@ view[:] = b"map"
 print(flush=True)
 input()' "$(mounted_on 2)"
 read -r <&"${COPROC[0]}"
-await_rounds 2
+await_round 2
 expect_prints closedrenamedoldermap at_mirror 3 closed renamed appended mapped
 echo >&"${COPROC[1]}"
 for i in 3 2 1; do daemon_start "$i"; done
 expect_mirror_on 3
 
 say "-- an idle volume writes to neither disk"
-await_rounds 2
-before="$(sectors_written 2) $(image_time 3)"
-await_rounds 2
-expect_prints "$before" echo "$(sectors_written 2) $(image_time 3)"
+# The daemons that have just started measure the volume, which may change times of access once.
+rounds_write_nothing() {
+    local before
+    before="$(sectors_written 2) $(image_time 3)"
+    for _ in 1 2 3 4; do await_round 2; done
+    [ "$before" = "$(sectors_written 2) $(image_time 3)" ]
+}
+expect_within 60 rounds_write_nothing
 
-say "-- the process that writes back is replaced when it dies"
+say "-- the process that writes back is replaced when it dies, also while it makes writers wait"
 first=$(write_back_pid 2)
+kill -STOP "$first"
+expect_exit 0 in_mounts_of 2 mount -o remount,bind,nodiratime "$(data_on 2)"
+expect_exit 0 in_mounts_of 2 mount -o remount,sync "$(data_on 2)"
+expect_match_within 30 'unsynced writes reach the mirror within ([2-9]|[0-9]{2,}) s' shoal 1 volume status data
+expect_success 'nodiratime.* rw,sync,' mounts_of 2
 kill -KILL "$first"
+expect_within 30 prints_no 'nodiratime|rw,sync' mounts_of 2
 echo again >"$(mounted_on 2)/again"
-await_rounds 2
+await_round 2
 expect_prints again at_mirror 3 again
 
-say "-- with sync, a write has arrived when it returns, also to a file that was open before"
+say "-- a label lengthens the delay of the mounted volume, and the verdict says so"
 task=$(rows 1 db)
+expect_error 'from 1s to 1m' shoal 1 service update -d --volume-write-delay 2m db
+expect_exit 0 shoal 1 service update -d --volume-write-delay 1m db
+expect_match_within 90 'unsynced writes reach the mirror within 60 s' shoal 1 volume status data
+expect_success 'commit=64' mounts_of 2
+expect_within 30 has_paused_rounds 2
+expect_match_within 30 'h2 .* may lose the unsynced writes of the last 60 s' shoal 1 survival
+echo delayed >"$(mounted_on 2)/delayed"
+expect_exit 0 shoal 1 service update -d --label-rm shoal.volume.write-delay db
+await_round 2
+expect_prints delayed at_mirror 3 delayed
+expect_within 30 prints_no 'commit=' mounts_of 2
+
+say "-- with sync, a write has arrived when it returns, also to a file that was open before"
 exec {early}>"$(mounted_on 2)/early"
 expect_error 'sync or async' shoal 1 volume mirror --writes always data
 expect_exit 0 shoal 1 volume mirror --writes sync data

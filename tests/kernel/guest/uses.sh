@@ -55,6 +55,15 @@ expect_exit 0 shoal 1 volume mirror --writes async data
 expect_match_within 30 'unsynced writes reach the mirror within' shoal 1 volume status data
 device=/sys/dev/block/$(stat -c %Hd:%Ld "$(mounted_on 2)")
 [ ! -e "$device/bdi/strict_limit" ] || expect_prints 1 cat "$device/bdi/strict_limit" # since Linux 6.2
+is_throttled_after_burst() {
+    dd if=/dev/zero of="$(mounted_on 2)/burst" bs=1M count=20 && rm "$(mounted_on 2)/burst" &&
+        grep -qx 3600000 /sys/fs/ext4/loop*/msg_ratelimit_interval_ms && grep -qs '^fanotify sdev' /proc/[0-9]*/fdinfo/*
+}
+[ -e "$device/bdi/strict_limit" ] || expect_within 30 is_throttled_after_burst
+expect_within 30 prints_no 'nodiratime| rw,sync,' cat "/proc/$(cat "$WORK/2/mounts.pid")/mountinfo"
+expect_exit 0 shoal 1 service update -d --volume-write-delay 50s db
+expect_match_within 90 'reach the mirror within (50|100) s' shoal 1 volume status data
+expect_exit 0 shoal 1 service update -d --label-rm shoal.volume.write-delay db
 expect_prints $'20\n256' cat "$device"/queue/{nr_requests,max_sectors_kb}
 echo planted >"$(echo /sys/fs/ext4/loop*)/trigger_fs_error"
 expect_match_within 30 '"Outcome": *"(clean|repaired)"' shoal 1 volume status --format json data

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "node/shared/object/capability.h"
 #include "node/shared/object/operation.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_mirrors.h"
@@ -11,6 +12,11 @@
     ":'/a'},{'Type':'volume','Source':'c','Target':'/"                                             \
     "c','VolumeOptions':{'Labels':{'" LABEL_VOLUME_MIRROR "':'1G','" LABEL_VOLUME_MIRROR_WRITES    \
     "':'" mode "'}}}]}}"
+
+#define DELAYED(name, labels)                                                                     \
+    "'Name':'" name "','Labels':{" labels "},'TaskTemplate':{'ContainerSpec':{'Mounts':[{'Type':" \
+    "'volume','Source':'a','Target':'/a'}]}}"
+#define DELAY(time) "'" LABEL_VOLUME_WRITE_DELAY "':'" time "'"
 
 static int ask_for(enum write_mode mode)
 {
@@ -104,6 +110,79 @@ TEST(test_the_label_is_refused_while_a_manager_is_older)
     assert_int_equal(create_from(&t.l.w, SPEC("async"), &id), 0);
 }
 
+static void note_delay(void *out, UNUSED const struct id *node, const struct copy_command *command)
+{
+    if (command->mirror != NULL)
+        *(uint32_t *)out += command->mirror->write_delay_s;
+}
+
+static uint32_t commanded_delay(void)
+{
+    uint32_t delay_s = 0;
+
+    run(2);
+    volume_each_command(claim_of(&t.l.w, "a"), note_delay, &delay_s);
+    return delay_s;
+}
+
+static bool has_problem(const char *text)
+{
+    return strstr(str_or_empty(claim_of(&t.l.w, "a")->protection.problem), text) != NULL;
+}
+
+static void take_write_delay_from(size_t node)
+{
+    struct node_description d = description_of(node);
+    const struct engine_plugin_list all = d.engine.plugins;
+    struct engine_plugin kept[CAPABILITY_COUNT];
+
+    d.engine.plugins = (struct engine_plugin_list){ .items = kept };
+    for (size_t i = 0; i < all.count; i++)
+        if (strcmp(all.items[i].name, capability_name(CAPABILITY_WRITE_DELAY)) != 0)
+            kept[d.engine.plugins.count++] = all.items[i];
+    describe_as(node, &d);
+}
+
+TEST(test_the_shortest_write_delay_of_the_labels_reaches_the_holder_and_ends_with_them)
+{
+    struct id task, x, y;
+
+    begin(2);
+    task = db_task();
+    assert_int_equal(create_from(&t.l.w, DELAYED("x", DELAY("999ms")), &x), ERR_INVALID);
+    assert_int_equal(create_from(&t.l.w, DELAYED("x", DELAY("61s")), &x), ERR_INVALID);
+    assert_int_equal(create_from(&t.l.w, DELAYED("x", DELAY("1m")), &x), 0);
+    assert_int_equal(commanded_delay(), 60);
+    assert_int_equal(create_from(&t.l.w, DELAYED("y", DELAY("10.9s")), &y), 0);
+    assert_int_equal(commanded_delay(), 10);
+    assert_int_equal(update_from(&t.l.w, &y, "'Labels':null"), 0);
+    assert_int_equal(commanded_delay(), 60);
+    assert_int_equal(update_from(&t.l.w, &x, "'Labels':null"), 0);
+    assert_int_equal(commanded_delay(), 0);
+    assert_true(db_still_runs(task));
+}
+
+TEST(test_a_write_delay_that_cannot_apply_is_refused_or_explained)
+{
+    struct id id;
+
+    begin_plain();
+    assert_int_equal(create_from(&t.l.w, DELAYED("x", DELAY("30s")), &id), 0);
+    run(2);
+    assert_true(has_problem("only a mirrored volume has a write delay"));
+    for (int is_holder = 0; is_holder <= 1; is_holder++) {
+        end(NULL);
+        begin(2);
+        assert_int_equal(create_from(&t.l.w, DELAYED("x", DELAY("30s")), &id), 0);
+        take_write_delay_from(is_holder ? t.holder : t.mirror);
+        assert_int_equal(commanded_delay(), 0);
+        assert_true(has_problem("needs version 0.15.0 for " LABEL_VOLUME_WRITE_DELAY));
+    }
+    take_write_delay_from(0);
+    assert_int_equal(create_from(&t.l.w, DELAYED("y", DELAY("30s")), &id), ERR_INVALID);
+    assert_non_null(strstr(world_error.text, "upgrade all managers"));
+}
+
 TEST(test_a_failover_says_what_may_be_missing)
 {
     static const struct {
@@ -156,6 +235,10 @@ int main(void)
         cmocka_unit_test_teardown(test_a_label_sets_only_its_own_volume_and_no_command_overrides_it,
                                   end),
         cmocka_unit_test_teardown(test_the_label_is_refused_while_a_manager_is_older, end),
+        cmocka_unit_test_teardown(
+            test_the_shortest_write_delay_of_the_labels_reaches_the_holder_and_ends_with_them, end),
+        cmocka_unit_test_teardown(test_a_write_delay_that_cannot_apply_is_refused_or_explained,
+                                  end),
         cmocka_unit_test_teardown(test_a_failover_says_what_may_be_missing, end),
         cmocka_unit_test_teardown(test_nothing_is_missing_after_a_shutdown_that_has_unmounted, end),
     };

@@ -92,6 +92,29 @@ TEST(test_a_global_service_needs_another_node_and_keeps_its_data_on_each)
     expect_loss(0, "data: service data has a volume a of its own");
 }
 
+TEST(test_the_verdict_states_the_longest_write_delay_of_the_lost_volumes)
+{
+    static const char *const delays[][2] = { { "5s", "30s" }, { "30s", "5s" } };
+
+    for (size_t i = 0; i < ARRAY_LEN(delays); i++) {
+        struct errmsg labels[2];
+
+        if (i > 0)
+            (void)end(NULL);
+        for (size_t k = 0; k < 2; k++)
+            errmsg_set(&labels[k], 0,
+                       ",'" LABEL_SURVIVE "':'true','" LABEL_VOLUME_WRITE_DELAY "':'%s'",
+                       delays[i][k]);
+        begin_reported();
+        (void)stack_add((struct part){ .name = "x", labels[0].text, MOUNTS(MOUNT("a")) });
+        (void)stack_add((struct part){ .name = "y", labels[1].text, MOUNTS(MOUNT("b")) });
+        (void)stack_add(
+            (struct part){ .name = "both", SURVIVES, MOUNTS(MOUNT("a") "," MOUNT("b")) });
+        assert_int_equal(holder_of("a"), holder_of("b"));
+        assert_non_null(strstr(loss_of(holder_of("a")).text, "unsynced writes of the last 30 s"));
+    }
+}
+
 TEST(test_the_mirrors_node_costs_a_pause_and_the_third_nothing)
 {
     begin_reported();
@@ -459,6 +482,8 @@ TEST(test_the_answer_agrees_with_the_loss_that_follows)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(
+            test_the_verdict_states_the_longest_write_delay_of_the_lost_volumes, end),
         cmocka_unit_test_teardown(test_the_cost_of_losing_the_node_of_a_task, end),
         cmocka_unit_test_teardown(
             test_a_global_service_needs_another_node_and_keeps_its_data_on_each, end),

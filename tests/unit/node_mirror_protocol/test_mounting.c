@@ -183,14 +183,45 @@ TEST(test_the_lag_rises_at_once_and_falls_after_a_while)
     struct mounting m = { 0 };
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
-        mounting_note_write_back(&m, rows[i].flushed_until_ms * NS_PER_MS,
+        mounting_note_write_back(&m, 1, rows[i].flushed_until_ms * NS_PER_MS,
                                  rows[i].now_ms * NS_PER_MS);
         mounting_describe(&m, &(struct mirror_command){ 0 }, true, &s);
         assert_int_equal(s.lag_s, rows[i].lag_s);
     }
-    mounting_note_write_back(&m, MONO_NEVER, 38 * NS_PER_S);
+    mounting_note_write_back(&m, 1, MONO_NEVER, 38 * NS_PER_S);
     mounting_describe(&m, &(struct mirror_command){ 0 }, true, &s);
     assert_int_equal(s.lag_s, 0);
+}
+
+TEST(test_the_lag_is_never_below_the_write_delay)
+{
+    struct mounting m = { 0 };
+
+    mounting_note_write_back(&m, 30, NS_PER_S, NS_PER_S);
+    assert_int_equal(m.lag_s, 30);
+    mounting_note_write_back(&m, 30, NS_PER_S, 32 * NS_PER_S);
+    assert_int_equal(m.lag_s, 60);
+}
+
+TEST(test_the_mount_gets_the_write_delay_except_around_a_point_that_is_asked_for)
+{
+    static const struct {
+        uint32_t has_s, asked_s, wanted_s;
+        int64_t mark_at_s;
+    } rows[] = { { 1, 0, 1, 0 },     { 1, 30, 30, 0 }, { 30, 30, 30, 0 }, { 30, 0, 1, 0 },
+                 { 30, 30, 1, 101 }, { 1, 30, 1, 96 }, { 1, 30, 30, 95 } };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        const struct mirror_command command = { .write_delay_s = rows[i].asked_s,
+                                                .points.mark_at =
+                                                    rows[i].mark_at_s * (int64_t)NS_PER_S };
+        struct mounting m = { 0 };
+
+        mounting_note_delay(&m, rows[i].has_s, &command, 100 * (int64_t)NS_PER_S);
+        assert_int_equal(m.wanted_delay_s, rows[i].wanted_s);
+        assert_int_equal(decide(&m, &command, (struct mirror_status){ ATTACHED }, MOUNTED),
+                         rows[i].has_s == rows[i].wanted_s ? ACTION_NONE : ACTION_SET_DELAY);
+    }
 }
 
 int main(void)
@@ -203,6 +234,9 @@ int main(void)
         cmocka_unit_test(test_a_copy_that_becomes_the_mirror_forgets_its_errors),
         cmocka_unit_test(test_a_mount_does_the_growth_that_has_failed),
         cmocka_unit_test(test_the_lag_rises_at_once_and_falls_after_a_while),
+        cmocka_unit_test(test_the_lag_is_never_below_the_write_delay),
+        cmocka_unit_test(
+            test_the_mount_gets_the_write_delay_except_around_a_point_that_is_asked_for),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -40,6 +40,7 @@ struct wish {
     bool has_mirror_label;
     struct wanted_volume mirror; /* the mount that asks for the largest size */
     struct points_wish points;
+    int64_t write_delay; /* the shortest that a label asks for, or 0 */
     struct errmsg problem;
 };
 
@@ -119,6 +120,7 @@ static void add_service(struct plan *p, struct wish *w, const struct service *s,
                         const struct wanted_volume *mount)
 {
     const struct str_map *labels = &s->spec.labels;
+    const int64_t write_delay = label_number(labels, LABEL_VOLUME_WRITE_DELAY);
 
     if (protection_is_asked(&s->spec) && labels_first_of(labels, LABEL_BACKUP_PREFIX) != NULL) {
         const struct backup_settings others = w->settings;
@@ -136,6 +138,8 @@ static void add_service(struct plan *p, struct wish *w, const struct service *s,
     if (str_map_get(labels, LABEL_VOLUME_MIRROR) != NULL || service_is_to_survive(&s->spec))
         w->has_mirror_label = true;
     w->points = points_wish_merge(w->points, points_wish_of(labels));
+    if (write_delay != 0 && (w->write_delay == 0 || write_delay < w->write_delay))
+        w->write_delay = write_delay;
     /* The largest size wins. But a size that a user has given always replaces a size that Shoal has
      * chosen, which also ends the automatic growth. */
     if (mount->mirror_size > w->mirror.mirror_size ||
@@ -331,6 +335,42 @@ static void follow_points(struct plan *p, struct volume *v, struct wish *w)
         points->aside = (struct points_aside){ 0 };
 }
 
+/* The mirror's node counts too, because it may become the holder at any time. */
+static const struct node *node_without_write_delay(const struct plan *p, const struct volume *v)
+{
+    const struct node *nodes[] = { plan_get_node(p, &v->node_id),
+                                   plan_get_node(p, &v->mirror->set.mirror.node_id) };
+
+    for (size_t i = 0; i < ARRAY_LEN(nodes); i++)
+        if (nodes[i] != NULL && !node_has(&nodes[i]->description, CAPABILITY_WRITE_DELAY))
+            return nodes[i];
+    return manager_lacking(p->store, CAPABILITY_WRITE_DELAY);
+}
+
+/* Sets the time within which unsynced writes reach both copies. A fraction of a second is dropped. */
+static void follow_write_delay(const struct plan *p, struct volume *v, struct wish *w)
+{
+    const uint32_t delay_s = (uint32_t)(w->write_delay / (int64_t)NS_PER_S);
+    const struct node *old;
+
+    if (!volume_is_mirrored(v)) {
+        if (delay_s != 0 && w->mirror.mirror_size == 0)
+            errmsg_set(
+                &w->problem, 0,
+                "only a mirrored volume has a write delay; add the label " LABEL_VOLUME_MIRROR
+                ", or remove " LABEL_VOLUME_WRITE_DELAY);
+        return;
+    }
+    v->mirror->write_delay_s = delay_s > 1 ? delay_s : 0;
+    old = delay_s > 1 ? node_without_write_delay(p, v) : NULL;
+    v->mirror->cannot_delay_writes = old != NULL;
+    if (old != NULL)
+        errmsg_set(&w->problem, 0,
+                   "node %s needs version 0.15.0 for " LABEL_VOLUME_WRITE_DELAY
+                   ", so the delay is 1 s; upgrade it",
+                   node_name(old));
+}
+
 /* Returns whether labels affect the volume now, or have left a state that may need clearing. A
  * temporary claim (`drop_at`) gets no protection. */
 static bool is_concerned(struct plan *p, const struct volume *v, const struct group *asking)
@@ -338,7 +378,8 @@ static bool is_concerned(struct plan *p, const struct volume *v, const struct gr
     const struct volume_protection *own = &v->protection;
     bool is = own->backups != ORIGIN_NONE || own->standby != ORIGIN_NONE ||
               own->mirror != ORIGIN_NONE || !str_is_empty(own->problem) ||
-              (volume_is_mirrored(v) && points_are_kept(&v->mirror->points));
+              (volume_is_mirrored(v) &&
+               (points_are_kept(&v->mirror->points) || v->mirror->write_delay_s != 0));
 
     for (size_t i = 0; i < asking->service_count && !is; i++)
         is = mount_of(p, store_service(p->store, &asking->services[i]), v) != NULL;
@@ -373,6 +414,7 @@ void protection_reconcile(struct plan *p)
         follow_standby(p, v, &w);
         begin_mirror(p, v, &w);
         follow_points(p, v, &w);
+        follow_write_delay(p, v, &w);
         end_mirror(p, v, &w);
         /* Only one problem is stored. An unreadable repository is the most serious, so it wins. */
         if (!str_is_empty(v->protection.look_error))

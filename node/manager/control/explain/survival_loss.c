@@ -116,6 +116,12 @@ static struct verdict waits_for_new_mirror(const struct volume *v)
                            "writes to volume %s would wait for a new mirror", v->name);
 }
 
+/* Returns the write delay that a label has lengthened, or 0. */
+static uint32_t long_delay_s(const struct volume *v)
+{
+    return volume_is_mirrored(v) && !v->mirror->cannot_delay_writes ? v->mirror->write_delay_s : 0;
+}
+
 /* `v` is the stored claim. The plan's differs once another volume of its group has failed over. */
 static struct verdict lose_holder(struct rehearsal *r, const struct volume *v)
 {
@@ -146,6 +152,11 @@ static struct verdict lose_holder(struct rehearsal *r, const struct volume *v)
                                str_or_empty(v->mirror->obstacle));
     if (!mirror_rehearse_going_alone(plan_get_volume(&r->p, &v->id)))
         return waits_for_new_mirror(v);
+    if (long_delay_s(v) != 0)
+        return verdict_costing(
+            COST_SECONDS, "",
+            "volume %s fails over to %s, and may lose the unsynced writes of the last %u s",
+            v->name, mirror_name(r, v), (unsigned)MAX(long_delay_s(v), v->mirror->of_holder.lag_s));
     return verdict_costing(COST_SECONDS, "", "volume %s fails over to %s", v->name,
                            mirror_name(r, v));
 }
@@ -170,13 +181,32 @@ static void record_for_users(struct rehearsal *r, const struct volume *v, struct
         record(r, survival_user_of(&r->p, v, i), verdict);
 }
 
+/* Loses the held volumes that have this write delay. Returns the next shorter delay among them, or -1. */
+static int64_t lose_holders(struct rehearsal *r, int64_t delay_s)
+{
+    struct store_iter it;
+    int64_t next = -1;
+
+    STORE_EACH (&it, r->p.store, OBJECT_VOLUME, struct volume, v) {
+        const int64_t own = long_delay_s(v);
+
+        if (own > delay_s || !is_gone(r, &v->node_id))
+            continue;
+        if (own == delay_s)
+            record_for_users(r, v, on_node(r, &v->node_id, lose_holder(r, v)));
+        else
+            next = MAX(next, own);
+    }
+    return next;
+}
+
 static void lose_volumes(struct rehearsal *r)
 {
     struct store_iter it;
 
-    STORE_EACH (&it, r->p.store, OBJECT_VOLUME, struct volume, v)
-        if (is_gone(r, &v->node_id))
-            record_for_users(r, v, on_node(r, &v->node_id, lose_holder(r, v)));
+    /* Of equal costs the first is kept, which must be the one that states the longest loss. */
+    for (int64_t delay_s = INT64_MAX; delay_s >= 0;)
+        delay_s = lose_holders(r, delay_s);
     /* These come second because a failover is the better reason to give for the same cost. */
     STORE_EACH (&it, r->p.store, OBJECT_VOLUME, struct volume, v)
         if (volume_is_mirrored(v) && id_equal(&v->mirror->set.mirror.node_id, &r->lost->id))

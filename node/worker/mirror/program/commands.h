@@ -17,6 +17,8 @@ NODISCARD int mount_copy(const char *dir, const char *target, const char *namesp
                          bool syncs_writes, struct errmsg *why);
 NODISCARD int remount_copy(const char *dir, const char *target, bool syncs_writes,
                            struct errmsg *why);
+NODISCARD int set_write_delay(const char *dir, const char *target, uint32_t delay_s,
+                              struct errmsg *why);
 NODISCARD int unmount_copy(const char *dir, const char *target, const char *namespace,
                            struct errmsg *why);
 /* Checks the file system of a copy that is not mounted. Returns what ext4_check() does. */

@@ -71,6 +71,9 @@ int main(int argc, char **argv)
         rc = remount_copy(argv[2], argv[3], /*syncs_writes=*/false, &why);
     else if (argc == 5 && strcmp(argv[1], "remount-sync") == 0)
         rc = remount_copy(argv[2], argv[3], /*syncs_writes=*/true, &why);
+    else if (argc == 5 && strcmp(argv[1], "set-delay") == 0 &&
+             parse_uint(argv[4], 1, UINT16_MAX, &number))
+        rc = set_write_delay(argv[2], argv[3], (uint32_t)number, &why);
     else if (argc == 4 && strcmp(argv[1], "write-back") == 0)
         rc = write_back(argv[2], argv[3], &why);
     else if (argc == 5 && strcmp(argv[1], "unmount") == 0)

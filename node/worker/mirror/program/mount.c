@@ -144,6 +144,13 @@ int remount_copy(const char *dir, const char *target, bool syncs_writes, struct 
     return rc < 0 ? rc : ext4_set_sync(target, syncs_writes, why);
 }
 
+int set_write_delay(const char *dir, const char *target, uint32_t delay_s, struct errmsg *why)
+{
+    int namespaces[NAMESPACES], rc = begin(dir, "", namespaces, why);
+
+    return rc < 0 ? rc : ext4_set_write_delay(target, delay_s, why);
+}
+
 /* The repairs go through the served file, so the mirror receives them like any other writes. */
 int check_copy(const char *dir, enum ext4_check how, struct errmsg *why)
 {

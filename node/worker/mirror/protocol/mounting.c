@@ -5,6 +5,8 @@
 #define FAILURES_MAX 2
 /* A lag stays in the report for this long, because each change costs the managers a log entry. */
 #define LAG_COUNTS_NS (30 * NS_PER_S)
+/* A point that was asked for shortens the write delay until this long after its time. */
+#define AFTER_POINT_NS (5 * (int64_t)NS_PER_S)
 
 static bool is_fsck_due(const struct mounting *m, const struct mirror_command *command)
 {
@@ -51,6 +53,8 @@ enum mount_action mounting_decide(const struct mounting *m, const struct mirror_
         return ACTION_UNMOUNT;
     if (status->is_mounted && status->syncs_writes != command->syncs_writes)
         return ACTION_REMOUNT;
+    if (status->is_mounted && m->delay_s != m->wanted_delay_s)
+        return ACTION_SET_DELAY;
     if (status->is_mounted)
         return command->grows && !status->has_grown && !m->cannot_grow ? ACTION_GROW : ACTION_NONE;
     /* A container's namespace may still have the previous mount. Detach its device first, or two
@@ -73,7 +77,9 @@ void mounting_begin(struct mounting *m, enum mount_action action,
     if (action == ACTION_REWIND)
         *m = (struct mounting){ .rewound = command->points, .fsck.number = m->fsck.number };
     m->running = action;
-    if (action < ACTION_FSCK_IF_FLAGGED)
+    if (action == ACTION_SET_DELAY)
+        m->running_for = m->wanted_delay_s;
+    else if (action < ACTION_FSCK_IF_FLAGGED)
         m->running_for = command->set.size;
     else
         m->running_for = is_fsck_due(m, command) ? command->fsck : (uint64_t)now;
@@ -120,11 +126,22 @@ void mounting_end(struct mounting *m, enum fsck_outcome outcome)
     m->running = ACTION_NONE;
 }
 
-/* The reported lag is the longest of the last LAG_COUNTS_NS, rounded up to a power of two
- * seconds. */
-void mounting_note_write_back(struct mounting *m, mono_ns flushed_until, mono_ns now)
+/* A deploy asks for its point shortly ahead. That point has only what is flushed by then. */
+void mounting_note_delay(struct mounting *m, uint32_t delay_s, const struct mirror_command *command,
+                         wall_ns now)
 {
-    uint32_t lag_s = 1;
+    const bool awaits_point = command->points.mark_at > now - AFTER_POINT_NS;
+
+    m->delay_s = delay_s;
+    m->wanted_delay_s = awaits_point ? 1 : MAX(command->write_delay_s, 1);
+}
+
+/* The reported lag is the longest of the last LAG_COUNTS_NS, rounded up to the write delay times a
+ * power of two. */
+void mounting_note_write_back(struct mounting *m, uint32_t delay_s, mono_ns flushed_until,
+                              mono_ns now)
+{
+    uint32_t lag_s = MAX(delay_s, 1);
 
     if (flushed_until == MONO_NEVER) {
         m->lag_s = 0;

@@ -21,7 +21,8 @@ enum mount_action {
     ACTION_DETACH,
     ACTION_LEAVE_NAME,
     ACTION_MOUNT,
-    ACTION_REMOUNT, /* to change whether each write waits */
+    ACTION_REMOUNT,   /* to change whether each write waits */
+    ACTION_SET_DELAY, /* to `wanted_delay_s` */
     ACTION_REWIND,
     ACTION_GROW,
     ACTION_FSCK_IF_FLAGGED, /* checks only if the superblock asks for it */
@@ -32,13 +33,14 @@ enum mount_action {
 /* What a copy remembers from one command to the next. It starts as zeros. */
 struct mounting {
     enum mount_action running;
-    uint64_t running_for; /* the size or the number of the request */
+    uint64_t running_for; /* the size, the delay or the number of the request */
     unsigned failures;    /* since the last mount */
     bool has_errors, must_look_for_flag, cannot_grow;
     uint64_t grown_to;
     struct fsck_result fsck;
     struct points_command rewound; /* the command of the last rewind */
     enum rewind_outcome rewind_outcome;
+    uint32_t delay_s, wanted_delay_s; /* the mount's write delay */
     uint32_t lag_s;
     mono_ns lag_counts_until;
 };
@@ -55,8 +57,14 @@ void mounting_begin(struct mounting *m, enum mount_action action,
  * rewind has FSCK_DAMAGED if it cannot read its target. */
 void mounting_end(struct mounting *m, enum fsck_outcome outcome);
 
-/* Takes the time before which all writes of the mount are flushed; MONO_NEVER: nothing writes it back. */
-void mounting_note_write_back(struct mounting *m, mono_ns flushed_until, mono_ns now);
+/* Takes the write delay that the mount has. */
+void mounting_note_delay(struct mounting *m, uint32_t delay_s, const struct mirror_command *command,
+                         wall_ns now);
+
+/* Takes the write delay that is kept, and the time before which all writes of the mount are flushed; MONO_NEVER:
+ * nothing writes it back. */
+void mounting_note_write_back(struct mounting *m, uint32_t delay_s, mono_ns flushed_until,
+                              mono_ns now);
 
 /* Completes a status that has `is_attached`. */
 void mounting_describe(const struct mounting *m, const struct mirror_command *command,

@@ -1,0 +1,34 @@
+/* node/worker/mirror/gauges.h - Reads what the kernel counts of the writes to a mounted volume. No call waits
+ * for the volume, or keeps it mounted. What cannot be read counts as 0. */
+#ifndef NODE_WORKER_MIRROR_GAUGES_H
+#define NODE_WORKER_MIRROR_GAUGES_H
+
+#include "base/sys/file.h"
+#include "node/worker/mirror/protocol/rounds.h"
+
+struct gauges {
+    struct path device; /* such as "loop7000" */
+    int counters;
+    int writes; /* readable after a write() to the volume; -1: writes are not watched */
+};
+#define GAUGES_NONE                  \
+    {                                \
+        .counters = -1, .writes = -1 \
+    }
+
+/* Directs the gauges to what is now mounted on `target`. */
+void gauges_follow(struct gauges *g, const char *target);
+
+/* Sets `writes`, if the kernel allows that. Call it again after gauges_follow(). */
+void gauges_watch_writes(struct gauges *g, const char *target);
+void gauges_clear_writes(const struct gauges *g);
+
+struct device_counts {
+    uint64_t written; /* bytes */
+    bool has_requests;
+};
+struct device_counts gauges_of_device(const struct gauges *g);
+
+struct backlog gauges_backlog(const struct gauges *g);
+
+#endif /* NODE_WORKER_MIRROR_GAUGES_H */

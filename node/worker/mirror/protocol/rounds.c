@@ -1,0 +1,45 @@
+/* Decides when a mounted volume is written back.
+ *
+ * A write that just misses a round is flushed by the end of the next round. That takes at most a
+ * second if no round takes more than half a second, which is why the amount of dirty data is
+ * limited too. */
+#include "node/worker/mirror/protocol/rounds.h"
+
+#include "base/attr.h"
+
+#define BUSY_PERIOD_NS (400 * NS_PER_MS) /* from one start to the next */
+#define IDLE_PERIOD_NS (500 * NS_PER_MS)
+/* Even after a long round there is a pause, or a process that waits for the mount might never get it. */
+#define PAUSE_NS (2 * NS_PER_MS)
+/* Half of the limit that newer kernels keep, because writers continue until they are noticed. */
+#define BACKLOG_MAX     (8 * MIB)
+#define IGNORES_HOST_NS (5 * NS_PER_S)
+
+mono_ns rounds_due(const struct rounds *r, uint32_t delay_s)
+{
+    /* A longer delay is meant for slow disks, so it leaves a quarter for the round itself. */
+    const mono_ns period = delay_s > 1   ? delay_s * NS_PER_S / 4 * 3
+                           : r->was_idle ? IDLE_PERIOD_NS
+                                         : BUSY_PERIOD_NS;
+
+    return MAX(r->began + period, r->ended + PAUSE_NS);
+}
+
+/* The kernel counts overwrites only for the whole host, so any growth there may be this volume's. */
+bool rounds_must_throttle(struct rounds *r, struct backlog b, mono_ns now)
+{
+    r->least_of_host = MIN(r->least_of_host, b.of_host);
+    return b.unallocated >= BACKLOG_MAX ||
+           (now >= r->ignores_host_until && b.of_host - r->least_of_host >= BACKLOG_MAX);
+}
+
+void rounds_end(struct rounds *r, struct round last)
+{
+    r->began = last.began;
+    r->ended = last.ended;
+    r->was_idle = last.written == 0;
+    r->least_of_host = last.dirty_of_host;
+    /* The growth was another file system's, whose writer must not keep slowing this volume down. */
+    if (last.has_throttled && last.written < BACKLOG_MAX / 4)
+        r->ignores_host_until = last.ended + IGNORES_HOST_NS;
+}

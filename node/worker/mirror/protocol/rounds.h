@@ -1,0 +1,41 @@
+/* node/worker/mirror/protocol/rounds.h - Decides when a mounted volume is written back, and whether its
+ * writers must wait meanwhile. Pure.
+ *
+ * A round flushes all that was written before it began. The volume's write delay is the time within which
+ * each write has to be flushed. */
+#ifndef NODE_WORKER_MIRROR_PROTOCOL_ROUNDS_H
+#define NODE_WORKER_MIRROR_PROTOCOL_ROUNDS_H
+
+#include <stdbool.h>
+
+#include "base/units.h"
+
+/* What is known of a volume's dirty data, in bytes, where the kernel does not limit it. */
+struct backlog {
+    uint64_t unallocated; /* exact, but without overwrites */
+    uint64_t of_host;     /* of all file systems */
+};
+
+/* It starts as zeros. */
+struct rounds {
+    mono_ns began, ended; /* the last round */
+    bool was_idle;
+    uint64_t least_of_host; /* since then */
+    mono_ns ignores_host_until;
+};
+
+/* Returns when the next round has to begin. */
+mono_ns rounds_due(const struct rounds *r, uint32_t delay_s);
+
+/* Returns whether a round has to begin now, during which writers wait. */
+bool rounds_must_throttle(struct rounds *r, struct backlog b, mono_ns now);
+
+struct round {
+    mono_ns began, ended;
+    bool has_throttled;
+    uint64_t written;       /* bytes, since the end of the previous round */
+    uint64_t dirty_of_host; /* at its end */
+};
+void rounds_end(struct rounds *r, struct round last);
+
+#endif /* NODE_WORKER_MIRROR_PROTOCOL_ROUNDS_H */

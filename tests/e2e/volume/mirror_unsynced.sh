@@ -97,6 +97,25 @@ await_round 2
 expect_prints delayed at_mirror 3 delayed
 expect_within 30 prints_no 'commit=' mounts_of 2
 
+say "-- where the kernel cannot limit dirty data, writers wait during a round that has much to flush"
+bdi=/sys/block/$(device 2)/bdi
+if [ -e "$bdi/max_bytes" ]; then # since Linux 6.2
+    expect_exit 0 in_mounts_of 2 mount --bind -o ro "$bdi" "$bdi"
+    echo 0 >"$bdi/strict_limit"
+fi
+while [ ! -e "$WORK/seen" ]; do
+    dd if=/dev/zero of="$(mounted_on 2)/burst" bs=1M count=10 status=none
+    sleep 0.05
+    rm "$(mounted_on 2)/burst"
+done &
+writer=$!
+expect_match_within 60 'nodiratime.* rw,sync,' mounts_of 2
+: >"$WORK/seen"
+wait "$writer"
+expect_within 30 prints_no 'nodiratime|rw,sync' mounts_of 2
+[ ! -e "$bdi/max_bytes" ] || expect_exit 0 in_mounts_of 2 umount "$bdi"
+expect_mirror_on 3
+
 say "-- with sync, a write has arrived when it returns, also to a file that was open before"
 exec {early}>"$(mounted_on 2)/early"
 expect_error 'sync or async' shoal 1 volume mirror --writes always data

@@ -169,7 +169,7 @@ running_off() { [ "$(rows "$1" "$2" | grep -vcw "h$4")" -eq "$3" ]; }        # .
 node_is() { shoal "$1" node ls --format json | grep "\"HOSTNAME\":\"h$2\"" | grep -q "\"$3\""; }
 leads() { node_is "$1" "$2" leader; }                                       # MANAGER HOST
 leader() { # the host that leads, as MANAGER sees it
-    shoal "$1" node ls --format json | jq -r 'select(.["MANAGER STATUS"] == "leader") | .HOSTNAME[1:]'
+    shoal "$1" node ls --format json | sed -n '/"MANAGER STATUS":"leader"/s/.*"HOSTNAME":".\([^"]*\)".*/\1/p'
 }
 # These two do without jq too. Both commands also print their answer when they exit with an error.
 finds() { prints_match "\"Code\": *\"$2\"" shoal "$1" doctor --format json; }                 # MANAGER CODE

@@ -7,7 +7,7 @@ host_up() { # [PROGRAM..]: what else the test needs
     type -P docker >/dev/null || skip "docker is not installed"
     need jq "$@"
     cluster_up 1
-    make_image
+    make_small_image
     shoal 1 image import "$WORK/image.tar" web:1 >/dev/null
 }
 

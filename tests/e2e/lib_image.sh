@@ -38,7 +38,7 @@ add_blob() { # MEDIA-TYPE <BYTES
     printf '{"mediaType":"%s","digest":"sha256:%s","size":%d}' "$1" "$hex" "$(stat -c %s "$file")"
     mv "$file" "$LAYOUT/blobs/sha256/$hex"
 }
-digest_of() { jq -r .digest <<<"$1"; } # DESCRIPTOR
+digest_of() { [[ $1 =~ \"digest\":\ *\"([^\"]*) ]] && echo "${BASH_REMATCH[1]}"; } # DESCRIPTOR
 
 file_layer() { # NAME <BYTES
     local dir

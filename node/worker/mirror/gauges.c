@@ -62,10 +62,10 @@ struct device_counts gauges_of_device(const struct gauges *g)
                                    number_in_column(line, IN_FLIGHT) > 0 };
 }
 
-struct backlog gauges_backlog(const struct gauges *g)
+struct dirty_data gauges_dirty_data(const struct gauges *g)
 {
     const struct path blocks = path_of("/sys/fs/ext4/%s/delayed_allocation_blocks", g->device.text);
-    struct backlog b = { 0 };
+    struct dirty_data b = { 0 };
     const char *dirty;
     char text[4096];
 

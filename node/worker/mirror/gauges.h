@@ -29,6 +29,6 @@ struct device_counts {
 };
 struct device_counts gauges_of_device(const struct gauges *g);
 
-struct backlog gauges_backlog(const struct gauges *g);
+struct dirty_data gauges_dirty_data(const struct gauges *g);
 
 #endif /* NODE_WORKER_MIRROR_GAUGES_H */

@@ -27,9 +27,9 @@
 #define STALL_S   1 /* after which a freeze is looked for */
 /* The kernel's limit on dirty data is a share of the host's, which changes with the free memory. */
 #define LIMIT_LASTS_NS (10 * NS_PER_S)
-/* Between two looks at a backlog that the kernel does not limit: after a write, and if writes cannot be watched. */
-#define LOOK_MS       10
-#define BLIND_LOOK_NS (100 * NS_PER_MS)
+/* Between two checks of dirty data that the kernel does not limit: after a write, and if writes cannot be watched. */
+#define CHECK_MS       10
+#define BLIND_CHECK_NS (100 * NS_PER_MS)
 
 /* The second thread uses only the first three members, which never change. */
 struct write_back {
@@ -44,7 +44,7 @@ struct write_back {
     bool is_throttled;
     mono_ns limited_at;
     uint64_t written;          /* at the end of the last round */
-    struct device_counts seen; /* at the last look for a stall */
+    struct device_counts seen; /* at the last check for a stall */
     mono_ns seen_at;
 };
 
@@ -147,7 +147,7 @@ static bool run_round(struct write_back *w, bool throttles)
     round.written = written - MIN(w->written, written);
     w->written = written;
     if (!w->is_limited)
-        round.dirty_of_host = gauges_backlog(&w->gauges).of_host;
+        round.dirty_of_host = gauges_dirty_data(&w->gauges).of_host;
     if (w->is_throttled)
         w->is_throttled = !ext4_end_throttle(w->target);
     (void)flock(w->dir, LOCK_UN);
@@ -177,7 +177,7 @@ static bool await_event(struct write_back *w, mono_ns due)
 {
     struct pollfd polls[] = { { w->mounts, POLLPRI, 0 }, { w->gauges.writes, POLLIN, 0 } };
     const bool is_blind = !w->is_limited && w->gauges.writes < 0;
-    const mono_ns now = clock_mono(), longest = is_blind ? BLIND_LOOK_NS : STALL_S * NS_PER_S;
+    const mono_ns now = clock_mono(), longest = is_blind ? BLIND_CHECK_NS : STALL_S * NS_PER_S;
     const mono_ns pause = MIN(due - MIN(now, due), longest);
     const struct itimerspec alarm = {
         .it_value = { (time_t)(pause / NS_PER_S) + STALL_S, (long)(pause % NS_PER_S) },
@@ -188,7 +188,7 @@ static bool await_event(struct write_back *w, mono_ns due)
     if (poll(polls, ARRAY_LEN(polls), (int)((pause + NS_PER_MS - 1) / NS_PER_MS)) <= 0)
         return true;
     if (polls[1].revents != 0) {
-        (void)poll(NULL, 0, LOOK_MS);
+        (void)poll(NULL, 0, CHECK_MS);
         gauges_clear_writes(&w->gauges);
     }
     if (polls[0].revents == 0)
@@ -208,7 +208,7 @@ static void run_rounds(struct write_back *w)
     while (is_mounted && await_event(w, rounds_due(&w->rounds, w->delay_s))) {
         const mono_ns now = clock_mono();
         const bool throttles =
-            !w->is_limited && rounds_must_throttle(&w->rounds, gauges_backlog(&w->gauges), now);
+            !w->is_limited && rounds_must_throttle(&w->rounds, gauges_dirty_data(&w->gauges), now);
 
         if (throttles || now >= rounds_due(&w->rounds, w->delay_s) ||
             w->delay_s != w->announced_delay_s || has_stalled(w, now))

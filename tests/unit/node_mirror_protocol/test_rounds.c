@@ -25,16 +25,16 @@ TEST(test_writers_wait_when_new_data_or_the_host_s_dirty_data_has_grown)
     struct rounds r = { 0 };
 
     rounds_end(&r, (struct round){ .dirty_of_host = 100 * MIB });
-    assert_false(rounds_must_throttle(&r, (struct backlog){ 8 * MIB - 1, 108 * MIB - 1 }, 0));
-    assert_true(rounds_must_throttle(&r, (struct backlog){ 8 * MIB, 100 * MIB }, 0));
-    assert_true(rounds_must_throttle(&r, (struct backlog){ 0, 108 * MIB }, 0));
-    assert_false(rounds_must_throttle(&r, (struct backlog){ 0, 20 * MIB }, 0));
-    assert_true(rounds_must_throttle(&r, (struct backlog){ 0, 28 * MIB }, 0));
+    assert_false(rounds_must_throttle(&r, (struct dirty_data){ 8 * MIB - 1, 108 * MIB - 1 }, 0));
+    assert_true(rounds_must_throttle(&r, (struct dirty_data){ 8 * MIB, 100 * MIB }, 0));
+    assert_true(rounds_must_throttle(&r, (struct dirty_data){ 0, 108 * MIB }, 0));
+    assert_false(rounds_must_throttle(&r, (struct dirty_data){ 0, 20 * MIB }, 0));
+    assert_true(rounds_must_throttle(&r, (struct dirty_data){ 0, 28 * MIB }, 0));
 }
 
 TEST(test_a_writer_of_another_file_system_is_ignored_for_a_while)
 {
-    const struct backlog grown = { .of_host = 50 * MIB };
+    const struct dirty_data grown = { .of_host = 50 * MIB };
     struct rounds r = { 0 };
 
     rounds_end(&r, (struct round){ .written = 4096 });
@@ -43,7 +43,7 @@ TEST(test_a_writer_of_another_file_system_is_ignored_for_a_while)
     assert_true(rounds_must_throttle(&r, grown, 0));
     rounds_end(&r, (struct round){ .ended = NS_PER_S, .has_throttled = true, .written = 4096 });
     assert_false(rounds_must_throttle(&r, grown, 6 * NS_PER_S - 1));
-    assert_true(rounds_must_throttle(&r, (struct backlog){ .unallocated = 8 * MIB }, NS_PER_S));
+    assert_true(rounds_must_throttle(&r, (struct dirty_data){ .unallocated = 8 * MIB }, NS_PER_S));
     assert_true(rounds_must_throttle(&r, grown, 6 * NS_PER_S));
 }
 

@@ -12,7 +12,7 @@
 /* Even after a long round there is a pause, or a process that waits for the mount might never get it. */
 #define PAUSE_NS (2 * NS_PER_MS)
 /* Half of the limit that newer kernels keep, because writers continue until they are noticed. */
-#define BACKLOG_MAX     (8 * MIB)
+#define DIRTY_MAX       (8 * MIB)
 #define IGNORES_HOST_NS (5 * NS_PER_S)
 
 mono_ns rounds_due(const struct rounds *r, uint32_t delay_s)
@@ -26,11 +26,11 @@ mono_ns rounds_due(const struct rounds *r, uint32_t delay_s)
 }
 
 /* The kernel counts overwrites only for the whole host, so any growth there may be this volume's. */
-bool rounds_must_throttle(struct rounds *r, struct backlog b, mono_ns now)
+bool rounds_must_throttle(struct rounds *r, struct dirty_data b, mono_ns now)
 {
     r->least_of_host = MIN(r->least_of_host, b.of_host);
-    return b.unallocated >= BACKLOG_MAX ||
-           (now >= r->ignores_host_until && b.of_host - r->least_of_host >= BACKLOG_MAX);
+    return b.unallocated >= DIRTY_MAX ||
+           (now >= r->ignores_host_until && b.of_host - r->least_of_host >= DIRTY_MAX);
 }
 
 void rounds_end(struct rounds *r, struct round last)
@@ -40,6 +40,6 @@ void rounds_end(struct rounds *r, struct round last)
     r->was_idle = last.written == 0;
     r->least_of_host = last.dirty_of_host;
     /* The growth was another file system's, whose writer must not keep slowing this volume down. */
-    if (last.has_throttled && last.written < BACKLOG_MAX / 4)
+    if (last.has_throttled && last.written < DIRTY_MAX / 4)
         r->ignores_host_until = last.ended + IGNORES_HOST_NS;
 }

@@ -11,7 +11,7 @@
 #include "base/units.h"
 
 /* What is known of a volume's dirty data, in bytes, where the kernel does not limit it. */
-struct backlog {
+struct dirty_data {
     uint64_t unallocated; /* exact, but without overwrites */
     uint64_t of_host;     /* of all file systems */
 };
@@ -28,7 +28,7 @@ struct rounds {
 mono_ns rounds_due(const struct rounds *r, uint32_t delay_s);
 
 /* Returns whether a round has to begin now, during which writers wait. */
-bool rounds_must_throttle(struct rounds *r, struct backlog b, mono_ns now);
+bool rounds_must_throttle(struct rounds *r, struct dirty_data b, mono_ns now);
 
 struct round {
     mono_ns began, ended;

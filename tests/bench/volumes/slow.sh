@@ -105,6 +105,7 @@ expect_match_within 60 'and is mounted' shoal 1 volume status data
 expect_within 60 for_both in_task true
 expect_exit 0 shoal 1 node update --availability active h3
 
+! wants idle || sleep 11 # the processes give their buffers back within five seconds
 ! wants idle || say "memory of an idle volume: $(private_kib 1) KiB on the holder, $(private_kib 2) KiB on the mirror"
 if wants wear; then
     wear 'on a plain volume' plain 40

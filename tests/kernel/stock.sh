@@ -13,7 +13,7 @@ cd "$(dirname "$0")"
 
 PROGRAMS="bash busybox awk sed grep find xargs env timeout date sort stat dd rm cp cat ls ldd tar curl jq ip nft sysctl
     nsenter unshare setpriv setsid mount umount modprobe crun conmon tini-static rsync mkfs.ext4 e2fsck resize2fs fsfreeze
-    mke2fs numfmt"
+    mke2fs numfmt pgrep"
 
 skip() { echo "skipped: $*" && exit 77; }
 [ "$(uname -m)" = x86_64 ] || skip "the kernel lacks the processor x86-64, whose programs the guest needs"

@@ -6,6 +6,8 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <linux/aio_abi.h>
+#include <stdarg.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -24,6 +26,7 @@ enum { FIRST_FD = 900 }; /* programs put their own descriptors at fixed low numb
 
 /* Both stay open, because the process of a mirror gives up its root directory. */
 static atomic_int log_fd = -1, proc_fd = -1, next_error;
+static atomic_bool refuses_aio;
 
 struct name {
     char text[PATH_MAX];
@@ -56,6 +59,11 @@ __attribute__((constructor)) static void open_named_log(void)
 void call_log_fail_next_write(int error)
 {
     next_error = error;
+}
+
+void call_log_refuse_aio(bool refuses)
+{
+    refuses_aio = refuses;
 }
 
 /* The absolute name of `path` in that directory, or with NULL of the descriptor itself. */
@@ -223,6 +231,35 @@ int removexattr(const char *path, const char *name)
 int umount(const char *path)
 {
     return logged(REAL(umount)(path), "unmount", AT_FDCWD, path);
+}
+
+/* A write through AIO is logged when it is submitted. */
+static void log_submitted(struct iocb *const *blocks, long count)
+{
+    for (long i = 0; i < count; i++)
+        if (blocks[i]->aio_lio_opcode == IOCB_CMD_PWRITE)
+            (void)logged_write(1, (int)blocks[i]->aio_fildes,
+                               (blocks[i]->aio_rw_flags & RWF_DSYNC) != 0);
+}
+
+long syscall(long number, ...)
+{
+    va_list list;
+    void *a[6];
+    long rc;
+
+    va_start(list, number);
+    for (size_t i = 0; i < sizeof(a) / sizeof(*a); i++)
+        a[i] = va_arg(list, void *);
+    va_end(list);
+    if (number == SYS_io_setup && refuses_aio) {
+        errno = ENOSYS;
+        return -1;
+    }
+    rc = REAL(syscall)(number, a[0], a[1], a[2], a[3], a[4], a[5]);
+    if (number == SYS_io_submit)
+        log_submitted(a[2], rc);
+    return rc;
 }
 
 /* NOLINTEND(readability-inconsistent-declaration-parameter-name) */

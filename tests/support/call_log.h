@@ -9,9 +9,12 @@
 #ifndef TESTS_SUPPORT_CALL_LOG_H
 #define TESTS_SUPPORT_CALL_LOG_H
 
+#include <stdbool.h>
+
 /* Once in a process. Without this call, the log is the file that $SHOAL_CALL_LOG names, if any. */
 void call_log_open(const char *path);
 
 void call_log_fail_next_write(int error); /* write() to a file; a positive errno */
+void call_log_refuse_aio(bool refuses);   /* io_setup() fails */
 
 #endif /* TESTS_SUPPORT_CALL_LOG_H */

@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <spawn.h>
+#include <stdarg.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -14,6 +15,7 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/time.h>
 #include <sys/uio.h>
 #include <time.h>
@@ -134,11 +136,10 @@ static bool flush_fails(int fd)
     return fails(fd);
 }
 
-/* Every 61st sector of an image is bad until it is written, as with a disk that has spare sectors. Only the
- * server's own thread reads and writes the image. */
+/* Every 61st sector of an image is bad until it is written, as with a disk that has spare sectors. */
 enum { IMAGE_FD = 4, SECTOR_LEN = 4096, BAD_SECTOR_EVERY = 61, MENDED_MAX = 1 << 16 };
 
-static uint64_t mended_in[MENDED_MAX]; /* the value of `bad_sectors` at the last write */
+static _Atomic uint64_t mended_in[MENDED_MAX]; /* the value of `bad_sectors` at the last write */
 
 static bool has_bad_sector(int fd, size_t len, off_t at, bool mends)
 {
@@ -148,12 +149,13 @@ static bool has_bad_sector(int fd, size_t len, off_t at, bool mends)
     if (fault == 0 || fd != IMAGE_FD || strcmp(program_invocation_short_name, "shoal-mirror") != 0)
         return false;
     for (uint64_t i = (uint64_t)at / SECTOR_LEN; i * SECTOR_LEN < (uint64_t)at + len; i++) {
-        uint64_t *mended = &mended_in[i / BAD_SECTOR_EVERY % MENDED_MAX];
+        _Atomic uint64_t *mended = &mended_in[i / BAD_SECTOR_EVERY % MENDED_MAX];
 
         if (i % BAD_SECTOR_EVERY != fault % BAD_SECTOR_EVERY)
             continue;
         is_bad = is_bad || *mended != fault;
-        *mended = mends ? fault : *mended;
+        if (mends)
+            *mended = fault;
     }
     return is_bad;
 }
@@ -165,6 +167,25 @@ ssize_t pread(int fd, void *bytes, size_t len, off_t at)
         return next(fd, bytes, len, at);
     errno = EIO;
     return -1;
+}
+
+/* While the disk has a fault, AIO is refused. The server of a mirrored volume then makes the calls that are seen here. */
+long syscall(long number, ...)
+{
+    NEXT(syscall);
+    va_list list;
+    long a[6];
+
+    if (number == SYS_io_submit && (control->hangs != 0 || control->write_error != 0 ||
+                                    control->bad_sectors != 0 || control->flush_ns != 0)) {
+        errno = EAGAIN;
+        return -1;
+    }
+    va_start(list, number);
+    for (size_t i = 0; i < sizeof(a) / sizeof(*a); i++)
+        a[i] = va_arg(list, long);
+    va_end(list);
+    return next(number, a[0], a[1], a[2], a[3], a[4], a[5]);
 }
 
 int fsync(int fd)

@@ -21,24 +21,9 @@ static int disk_error(const struct sim_image *m)
     return disk_fails(m->computer) ? -EIO : 0;
 }
 
-static int read_image(void *image, uint64_t offset, uint8_t *out, size_t len)
+static bool has_cached_checksums(UNUSED void *image, UNUSED uint64_t offset, UNUSED size_t len)
 {
-    const struct sim_image *m = image;
-
-    memcpy(out, (const uint8_t *)&m->cache + offset, len);
-    return 0;
-}
-
-static int write_image(void *image, uint64_t offset, struct slice data)
-{
-    struct sim_image *m = image;
-
-    memcpy((uint8_t *)&m->cache + offset, data.ptr, data.len);
-    return 0;
-}
-
-static void ignore_range(UNUSED void *image, UNUSED uint64_t offset, UNUSED size_t len)
-{
+    return true;
 }
 
 static void ignore_block(UNUSED void *image, UNUSED uint64_t offset, UNUSED struct slice data)
@@ -67,22 +52,6 @@ static int write_checksums(void *image, uint64_t offset, struct slice checksums)
     return 0;
 }
 
-static void begin_sync(void *image, UNUSED bool with_checksums)
-{
-    struct sim_image *m = image;
-
-    m->is_syncing = true;
-    m->syncing = m->cache;
-}
-
-static void end_sync(struct sim_image *m)
-{
-    m->is_syncing = false;
-    if (disk_error(m) == 0)
-        m->disk = m->syncing;
-    replica_synced(m->replica, disk_error(m));
-}
-
 static int save_state(void *image, const struct replica_state *state)
 {
     struct sim_image *m = image;
@@ -100,6 +69,51 @@ static int save_bits(void *image, enum replica_bitmap which, UNUSED size_t offse
     if (disk_error(m) == 0)
         m->saved_bitmaps[which] = bits.ptr[0];
     return disk_error(m);
+}
+
+/* All requests take effect at once. Only the end of a sync waits for the next step. */
+static void submit(void *image, struct disk_request *q)
+{
+    struct sim_image *m = image;
+
+    q->result = 0;
+    if (q->verb == VERB_READ && q->data != NULL)
+        memcpy(q->data, (const uint8_t *)&m->cache + q->offset, q->len);
+    else if (q->verb == VERB_WRITE)
+        memcpy((uint8_t *)&m->cache + q->offset, q->data, q->len);
+    else if (q->verb == VERB_SAVE_BITS)
+        q->result = save_bits(m, q->bitmap, q->offset, slice_of(q->data, q->len));
+    else if (q->verb == VERB_SAVE_STATE)
+        q->result = save_state(m, q->state);
+    if (q->verb != VERB_SYNC) {
+        list_push_back(&m->ended, &q->link);
+        return;
+    }
+    m->sync = q;
+    m->syncing = m->cache;
+}
+
+static void end_sync(struct sim_image *m)
+{
+    struct disk_request *sync = m->sync;
+
+    m->sync = NULL;
+    if (disk_error(m) == 0)
+        m->disk = m->syncing;
+    replica_end_request(m->replica, sync, disk_error(m));
+}
+
+static void run_replica(struct sim_image *m)
+{
+    do {
+        while (!list_is_empty(&m->ended)) {
+            struct disk_request *q =
+                CONTAINER_OF(list_pop_front(&m->ended), struct disk_request, link);
+
+            replica_end_request(m->replica, q, q->result);
+        }
+        (void)replica_step(m->replica, m->computer->world->clock.now);
+    } while (!list_is_empty(&m->ended));
 }
 
 /* --- The connection. An end that closes it does not notify the other end. */
@@ -180,7 +194,7 @@ static void dial(struct sim_image *m)
 
 static void receive_all(struct sim_image *m)
 {
-    while (m->inbox_count > 0 && !is_cut(m, m->peer)) {
+    while (m->inbox_count > 0 && !is_cut(m, m->peer) && replica_can_receive(m->replica)) {
         size_t at = m->inbox_first;
 
         m->inbox_first = (at + 1) % IMAGE_INBOX_LEN;
@@ -201,13 +215,11 @@ static void detach(void *image)
 
 static void start(struct sim_image *m)
 {
-    static const struct replica_io io = { .read = read_image,
-                                          .write = write_image,
-                                          .uncache = ignore_range,
+    static const struct replica_io io = { .submit = submit,
+                                          .has_cached_checksums = has_cached_checksums,
                                           .read_checksums = read_checksums,
                                           .write_checksums = write_checksums,
                                           .save_checksums = save_checksums,
-                                          .begin_sync = begin_sync,
                                           .save_state = save_state,
                                           .save_bits = save_bits,
                                           .keep = ignore_block,
@@ -221,11 +233,15 @@ static void start(struct sim_image *m)
                                   .block_sectors = 1,
                                   .extent_blocks = 1,
                                   .sync_every = 4 * sizeof(struct sim_blocks),
+                                  .write_len_max = 16,
+                                  .queue_depth = 16,
+                                  .queue_len = 256,
                                   .state = m->state,
                                   .bitmaps = { &m->bitmaps[BITMAP_MARKS],
                                                &m->bitmaps[BITMAP_DIRTY] },
                                   .bitmap_len = 1 };
 
+    list_init(&m->ended);
     memcpy(m->bitmaps, m->saved_bitmaps, sizeof(m->bitmaps));
     memcpy(cfg.key, m->key, sizeof(cfg.key));
     CHECK(replica_new(&cfg, &m->replica) == 0);
@@ -245,7 +261,7 @@ void image_stop(struct sim_image *m)
 {
     replica_free(m->replica);
     m->replica = NULL;
-    m->is_syncing = false;
+    m->sync = NULL;
     m->cache = m->disk;
     disconnect(m);
     detach(m);
@@ -257,10 +273,11 @@ void image_write(struct sim_image *m, const uint64_t *file, uint64_t restore)
 
     if (file != NULL &&
         replica_write(m->replica, (uint64_t)((const uint8_t *)file - (const uint8_t *)&m->cache),
-                      slice_of(&restore, sizeof(restore))) < 0)
+                      slice_of(&restore, sizeof(restore))) == 0)
         return;
-    if (replica_write(m->replica, 0, slice_of(&content, sizeof(content))) == 0)
-        m->flush = replica_flush(m->replica);
+    m->flush = replica_write(m->replica, 0, slice_of(&content, sizeof(content)));
+    replica_flush(m->replica);
+    run_replica(m);
 }
 
 static void run_application(struct sim_image *m)
@@ -284,12 +301,12 @@ static void step_images(struct world *w)
     for (struct sim_image *m = w->mirrors->images; m != NULL; m = m->next) {
         if (m->replica == NULL)
             continue;
-        if (m->is_syncing)
+        if (m->sync != NULL)
             end_sync(m);
         receive_all(m);
         if (replica_wants_to_dial(m->replica))
             dial(m);
-        (void)replica_step(m->replica, w->clock.now);
+        run_replica(m);
         run_application(m);
     }
 }

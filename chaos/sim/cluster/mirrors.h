@@ -39,9 +39,10 @@ struct sim_image {
     struct replica *replica; /* NULL: it does not run */
     mono_ns restart_at;      /* after an error of its disk */
     uint8_t bitmaps[BITMAP_COUNT];
-    bool is_syncing;
+    struct disk_request *sync;   /* that runs */
+    struct list ended;           /* requests */
     bool is_attached, has_mount; /* a mount that is not attached has died */
-    uint64_t flush; /* the number of the flush that the application waits for; 0: none */
+    uint64_t flush; /* the number of the write that the application waits for; 0: none */
 
     /* The connection */
     struct sim_image *peer;

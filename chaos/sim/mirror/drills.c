@@ -30,22 +30,29 @@ static void damage(struct host *h, size_t sector)
 static int read_sector(struct mirror_world *w, size_t sector)
 {
     struct host *h = holder_of(w);
-    uint32_t found = 0;
-    int rc = -EAGAIN;
+    struct replica_read read = { .offset = sector * SECTOR_LEN, .len = SECTOR_LEN };
+    struct slice found;
 
-    for (int i = 0; rc == -EAGAIN && i < DRILL_STEPS && h->replica != NULL; i++) {
-        rc = replica_read(h->replica, sector * SECTOR_LEN, (uint8_t *)&found, SECTOR_LEN);
+    for (int i = 0; i < DRILL_STEPS && h->replica != NULL; i++) {
+        const int rc = h->write_count > 0 ? -EAGAIN : replica_read(h->replica, &read, &found);
+
+        if (rc != -EAGAIN)
+            return rc == 0 && memcmp(found.ptr, &h->view.sectors[sector], SECTOR_LEN) != 0
+                       ? -EBADMSG
+                       : rc;
         world_run_steps(w, 1);
     }
-    return rc == 0 && found != h->view.sectors[sector] ? -EBADMSG : rc;
+    if (h->replica != NULL)
+        replica_cancel_read(h->replica, &read);
+    return -EAGAIN;
 }
 
 static bool is_healthy(struct mirror_world *w)
 {
     const struct host *holder = holder_of(w), *mirror = mirror_of(w);
 
-    return holder->epoch != 0 && w->command.set.is_in_sync && !has_damage(holder, 0, SECTORS) &&
-           !has_damage(mirror, 0, SECTORS) &&
+    return holder->epoch != 0 && holder->write_count == 0 && w->command.set.is_in_sync &&
+           !has_damage(holder, 0, SECTORS) && !has_damage(mirror, 0, SECTORS) &&
            memcmp(&holder->view, &holder->disk.files.image, sizeof(holder->view)) == 0 &&
            memcmp(&holder->view, &mirror->disk.files.image, sizeof(holder->view)) == 0;
 }
@@ -74,11 +81,15 @@ static void compare_in_full(struct mirror_world *w)
 static void drill_read(struct mirror_world *w)
 {
     const size_t sector = any_sector(w);
+    const uint64_t repaired = replica_status(holder_of(w)->replica).repaired;
 
     damage(holder_of(w), sector);
     world_demand(w, read_sector(w, sector) == 0,
                  "a read does not get a damaged sector from the mirror");
     await_health(w, "a read does not repair a damaged sector");
+    world_run_steps(w, 100);
+    world_demand(w, replica_status(holder_of(w)->replica).repaired == repaired + SECTOR_LEN,
+                 "a repaired sector is not read back");
 }
 
 /* The two damaged sectors may be in one block. */
@@ -249,10 +260,11 @@ static void drill_exit(struct mirror_world *w)
     world_write(holder_of(w), any_sector(w), 1, /*flushes=*/true);
     world_run_steps(w, 200);
     replica_close(h->replica);
-    /* With points, each sync takes two, and may have to wait for two of the log's own. */
-    for (int i = 0; i < (h->log == NULL ? 3 : 12); i++) {
-        (void)replica_step(h->replica, w->now);
-        host_end_sync(h);
+    for (int i = 0; i < 12; i++) {
+        world_step_replica(h);
+        if (replica_is_closed(h->replica))
+            break;
+        host_finish_requests(h);
     }
     for (size_t i = 0; i < MARKS_LEN; i++)
         world_demand(w, replica_is_closed(h->replica) && h->disk.bitmaps[BITMAP_DIRTY][i] == 0,
@@ -308,7 +320,8 @@ static void drill_shutdown(struct mirror_world *w)
     mirror->is_stalled[STALL_NETWORK] = true;
     world_write(holder, any_sector(w), 1, /*flushes=*/true);
     world_run_steps(w, 300);
-    world_demand(w, holder->flush_count == 0, "a flush waits for a mirror that has shut down");
+    world_demand(w, holder->flush_count + holder->write_count == 0,
+                 "a flush waits for a mirror that has shut down");
     host_stop_replica(holder, /*loses_power=*/true);
     /* The managers may promote the mirror, since they have not heard that it has left. */
     if (prng_chance(&w->random, 0.5))

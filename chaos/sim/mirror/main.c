@@ -10,10 +10,11 @@
     }
 
 static const struct sim_column columns[] = {
-    COLUMN(steps),   COLUMN(needs_both), COLUMN(interval_ms), COLUMN(budget), COLUMN(writes),
-    COLUMN(power),   COLUMN(kill),       COLUMN(disk_error),  COLUMN(stall),  COLUMN(reset),
-    COLUMN(promote), COLUMN(replace),    COLUMN(leap),        COLUMN(damage), COLUMN(snapshot),
-    COLUMN(depart),  COLUMN(grow),       COLUMN(full),        COLUMN(mark),   { NULL, 0 },
+    COLUMN(steps),  COLUMN(needs_both), COLUMN(interval_ms), COLUMN(budget),  COLUMN(disk_pace),
+    COLUMN(cold),   COLUMN(writes),     COLUMN(power),       COLUMN(kill),    COLUMN(disk_error),
+    COLUMN(stall),  COLUMN(reset),      COLUMN(promote),     COLUMN(replace), COLUMN(leap),
+    COLUMN(damage), COLUMN(snapshot),   COLUMN(depart),      COLUMN(grow),    COLUMN(full),
+    COLUMN(mark),   { NULL, 0 },
 };
 
 static struct mirror_options options, drawn;
@@ -30,10 +31,12 @@ static void draw(uint64_t seed)
     options.steps = STEPS_MAX;
     options.needs_both = prng_chance(&p, 0.2);
     options.writes = UINT64_C(10) << prng_below(&p, 9);
-    for (const struct sim_column *c = columns + 5; c->name != NULL; c++)
+    for (const struct sim_column *c = columns + 7; c->name != NULL; c++)
         *sim_column_in(&options, c) = sim_maybe(&p, 0.6, 1, UINT64_C(2) << prng_below(&p, 6));
     options.interval_ms = prng_chance(&p, 0.3) ? 0 : UINT64_C(20) << prng_below(&p, 8);
     options.budget = UINT64_C(512) << prng_below(&p, 8);
+    options.disk_pace = UINT64_C(100) >> prng_below(&p, 4);
+    options.cold = sim_maybe(&p, 0.5, 1, 50);
     options.stall *= 4;
     options.leap *= 4;
     drawn = options;

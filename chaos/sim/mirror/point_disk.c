@@ -45,6 +45,17 @@ static int read_file(void *host, uint64_t number, uint64_t offset, uint8_t *out,
     return (int)len;
 }
 
+/* A record that replaces padding is no safer than one that is appended. */
+static void forget_durability(struct host *h, struct point_inode *f, size_t from)
+{
+    f->durable_len = MIN(f->durable_len, from);
+    for (size_t i = 0; i < ARRAY_LEN(h->syncing_points); i++) {
+        struct synced_inode *s = &h->syncing_points[i][f - h->disk.points];
+
+        s->len = MIN(s->len, from);
+    }
+}
+
 /* A full disk takes a part of a record. */
 static int write_file(void *host, uint64_t number, uint64_t offset, struct slice bytes)
 {
@@ -57,6 +68,8 @@ static int write_file(void *host, uint64_t number, uint64_t offset, struct slice
     if (offset + len > POINT_FILE_LEN || (h->is_disk_full && offset + len > f->len))
         len = offset == 0 ? 0 : MIN(len / 2, POINT_FILE_LEN - offset);
     memcpy(f->bytes + offset, bytes.ptr, len);
+    if (offset > 0)
+        forget_durability(h, f, offset);
     f->len = MAX(f->len, offset + len);
     return len == bytes.len ? 0 : -ENOSPC;
 }
@@ -69,7 +82,8 @@ static int resize_file(void *host, uint64_t number, uint64_t len)
     EACH_INODE(h, f)
     {
         if (file != NULL || f->name != 0 || f->durable_name != 0 ||
-            h->syncing_points[f - h->disk.points].name != 0)
+            h->syncing_points[0][f - h->disk.points].name != 0 ||
+            h->syncing_points[1][f - h->disk.points].name != 0)
             continue;
         file = f;
         file->name = number + 1;
@@ -136,35 +150,38 @@ static int apply_sync(struct host *h, const struct synced_inode *synced)
     return err;
 }
 
-void point_disk_begin_sync(void *host, struct point_sync which)
+static struct synced_inode *running_sync(struct host *h, struct point_sync which)
 {
-    struct host *h = host;
-
-    CHECK(!h->is_syncing);
-    h->is_syncing = h->is_syncing_points = true;
-    note_sync(h, which, h->syncing_points);
+    return h->syncing_points[which.first == POINT_DRAFT];
 }
 
-int point_disk_end_sync(struct host *h)
+void point_disk_begin_sync(struct host *h, struct point_sync which)
 {
-    const int err = apply_sync(h, h->syncing_points);
+    note_sync(h, which, running_sync(h, which));
+}
 
-    memset(h->syncing_points, 0, sizeof(h->syncing_points));
-    h->is_syncing_points = false;
+int point_disk_end_sync(struct host *h, struct point_sync which)
+{
+    const int err = apply_sync(h, running_sync(h, which));
+
+    memset(running_sync(h, which), 0, sizeof(h->syncing_points[0]));
     return err;
 }
 
 static int sync_files(void *host, struct point_sync which)
 {
     struct host *h = host;
-    struct synced_inode synced[ARRAY_LEN(h->syncing_points)];
+    struct synced_inode synced[ARRAY_LEN(h->disk.points)];
 
     note_sync(h, which, synced);
-    /* The sync that runs in the background must not bring back what this one replaces. */
-    for (size_t i = 0; i < ARRAY_LEN(synced); i++) {
-        h->syncing_points[i].has_name = h->syncing_points[i].has_name && !synced[i].has_name;
-        h->syncing_points[i].has_content =
-            h->syncing_points[i].has_content && !synced[i].has_content;
+    /* A sync that runs in the background must not bring back what this one replaces. */
+    for (size_t n = 0; n < ARRAY_LEN(h->syncing_points); n++) {
+        for (size_t i = 0; i < ARRAY_LEN(synced); i++) {
+            struct synced_inode *s = &h->syncing_points[n][i];
+
+            s->has_name = s->has_name && !synced[i].has_name;
+            s->has_content = s->has_content && !synced[i].has_content;
+        }
     }
     return apply_sync(h, synced);
 }

@@ -84,41 +84,82 @@ static void mount(struct host *h, uint64_t epoch)
 void world_write(struct host *h, size_t at, size_t count, bool flushes)
 {
     struct mirror_world *w = h->world;
-    uint32_t *sectors = &h->view.sectors[at];
+    const uint32_t content = w->next_write++,
+                   sectors[WRITE_SECTORS] = { content, content, content };
+    const uint64_t number =
+        replica_write(h->replica, at * SECTOR_LEN, slice_of(sectors, count * SECTOR_LEN));
 
-    for (size_t i = 0; i < count; i++)
-        sectors[i] = w->next_write;
-    /* If this write never reached a mirror whose sector is damaged, neither copy would have the
-     * former content. Such a loss is for the drills, so here the damage ends. */
-    for (struct host *other = w->hosts; other < w->hosts + HOSTS; other++)
-        for (size_t i = 0; i < count && other != h; i++)
-            other->disk.damage[at + i] = DAMAGE_NONE;
-    w->is_forked[w->next_write++] = h->has_successor;
-    points_note_state(h);
-    if (replica_write(h->replica, at * SECTOR_LEN, slice_of(sectors, count * SECTOR_LEN)) == 0 &&
-        h->flush_count < ARRAY_LEN(h->flushes) && flushes)
-        h->flushes[h->flush_count++] =
-            (struct flush){ replica_flush(h->replica), h->view, w->next_write };
+    w->is_forked[content] = h->has_successor;
+    if (number == 0)
+        return;
+    h->writes[h->write_count++] = (struct open_write){ number, at, count, content, flushes };
+    if (flushes)
+        replica_flush(h->replica);
 }
 
+static void note_applied(struct host *h, const struct open_write *write)
+{
+    struct mirror_world *w = h->world;
+
+    for (size_t i = write->at; i < write->at + write->count; i++) {
+        h->view.sectors[i] = write->content;
+        /* If this write never reached a mirror whose sector is damaged, neither copy would have the
+         * former content. Such a loss is for the drills, so here the damage ends. */
+        for (struct host *other = w->hosts; other < w->hosts + HOSTS; other++)
+            if (other != h)
+                other->disk.damage[i] = DAMAGE_NONE;
+    }
+    w->is_forked[write->content] = h->has_successor;
+    points_note_state(h);
+    if (write->flushes && h->flush_count < ARRAY_LEN(h->flushes))
+        h->flushes[h->flush_count++] = (struct flush){ write->number, h->view, write->content + 1 };
+}
+
+static void note_applied_writes(struct host *h)
+{
+    while (h->write_count > 0 && h->writes[0].number <= replica_applied(h->replica)) {
+        note_applied(h, &h->writes[0]);
+        memmove(h->writes, h->writes + 1, --h->write_count * sizeof(*h->writes));
+    }
+}
+
+/* Now and then a read is given up, so that one which waits for a repair does not keep its place for long. */
+static void continue_read(struct host *h, struct replica_read *read)
+{
+    struct mirror_world *w = h->world;
+    const size_t at = read->offset / SECTOR_LEN, count = read->len / SECTOR_LEN;
+    struct slice found;
+    const int rc = replica_read(h->replica, read, &found);
+
+    if (rc == 0)
+        world_demand(w, memcmp(found.ptr, &h->view.sectors[at], found.len) == 0,
+                     "a read does not return the last write");
+    else if (rc != -EAGAIN && h->epoch != 0)
+        world_demand(w, has_damage(h, at, count), "a read fails although no sector is damaged");
+    if (rc == -EAGAIN && !prng_chance(&w->random, 0.02))
+        return;
+    replica_cancel_read(h->replica, read);
+    *read = (struct replica_read){ 0 };
+}
+
+/* Writes often continue or overlap the previous one. */
 static void use_volume(struct host *h)
 {
     struct mirror_world *w = h->world;
     /* As after a mount, the holder uses a new size even if the mirror has not learnt of it. */
     const size_t sectors = h->disk.state.set.size / SECTOR_LEN;
-    size_t count = prng_range(&w->random, 1, 3), at = prng_below(&w->random, sectors - count + 1);
-    uint8_t found[3 * SECTOR_LEN];
-    int rc = replica_read(h->replica, at * SECTOR_LEN, found, count * SECTOR_LEN);
+    const size_t count = prng_range(&w->random, 1, WRITE_SECTORS);
+    const size_t near = h->last_end - MIN(h->last_end, prng_below(&w->random, 3));
+    const size_t at = prng_chance(&w->random, 0.5) ? MIN(near, sectors - count)
+                                                   : prng_below(&w->random, sectors - count + 1);
+    struct replica_read *read = &h->reads[prng_below(&w->random, ARRAY_LEN(h->reads))];
 
-    if (h->epoch == 0)
-        return; /* its disk has failed */
-    if (rc == 0)
-        world_demand(w, memcmp(found, &h->view.sectors[at], count * SECTOR_LEN) == 0,
-                     "a read does not return the last write");
-    else if (rc != -EAGAIN)
-        world_demand(w, has_damage(h, at, count), "a read fails although no sector is damaged");
-    if (rc == 0 || prng_chance(&w->random, 0.2))
-        world_write(h, at, count, prng_chance(&w->random, 0.4));
+    if (read->len == 0)
+        *read = (struct replica_read){ .offset = at * SECTOR_LEN, .len = count * SECTOR_LEN };
+    if (prng_chance(&w->random, 0.2))
+        return;
+    h->last_end = at + count;
+    world_write(h, at, count, prng_chance(&w->random, 0.4));
 }
 
 static void end_flushes(struct host *h)
@@ -268,23 +309,40 @@ static void add_faults(struct mirror_world *w, struct host *h)
         w->now += prng_below(&w->random, 1500 * NS_PER_MS);
 }
 
-static void step_host(struct mirror_world *w, struct host *h)
+void world_step_replica(struct host *h)
 {
-    static void (*const events[])(
-        struct host * h) = { host_use_network, host_use_network, host_use_network, host_use_network,
-                             host_end_sync,    host_write_back,  command,          report };
     struct mirror_status status;
 
-    events[prng_below(&w->random, ARRAY_LEN(events))](h);
-    if (h->epoch != 0 && replica_can_write(h->replica) && world_happens(h, w->options.writes, NULL))
-        use_volume(h);
-    if (prng_chance(&w->random, 0.3))
-        return; /* more events come in this batch */
-    (void)replica_step(h->replica, w->now);
+    (void)replica_step(h->replica, h->world->now);
+    note_applied_writes(h);
+    for (size_t i = 0; i < ARRAY_LEN(h->reads); i++)
+        if (h->reads[i].len > 0)
+            continue_read(h, &h->reads[i]);
     status = replica_status(h->replica);
     if (status.is_serving && h->epoch == 0)
         mount(h, status.set.epoch);
     end_flushes(h);
+}
+
+static void step_host(struct mirror_world *w, struct host *h)
+{
+    static void (*const events[])(struct host * h) = { host_use_network,
+                                                       host_use_network,
+                                                       host_use_network,
+                                                       host_use_network,
+                                                       host_write_back,
+                                                       command,
+                                                       report };
+    struct mirror_status status;
+
+    events[prng_below(&w->random, ARRAY_LEN(events))](h);
+    host_advance_disk(h);
+    if (h->epoch != 0 && replica_can_write(h->replica) && world_happens(h, w->options.writes, NULL))
+        use_volume(h);
+    if (prng_chance(&w->random, 0.3))
+        return; /* more events come in this batch */
+    world_step_replica(h);
+    status = replica_status(h->replica);
     if (h->log != NULL && status.disk_error == 0 && world_happens(h, 50, NULL))
         points_check(h);
     if (status.disk_error < 0 || (h->is_departing && world_happens(h, 200, "has shut down")))
@@ -317,7 +375,7 @@ static void check_settled(struct mirror_world *w)
         world_demand(w, false, "the volume is not mounted and in sync after the faults");
         return;
     }
-    world_demand(w, holder->flush_count == 0, "a flush waits for ever");
+    world_demand(w, holder->flush_count + holder->write_count == 0, "a flush waits for ever");
     world_demand(w, memcmp(&holder->view, &mirror->disk.files.image, sizeof(holder->view)) == 0,
                  "the copies differ");
     for (size_t i = 0; i < MARKS_LEN; i++) {
@@ -355,7 +413,9 @@ void mirror_world_run(struct mirror_world *w, uint64_t seed, FILE *text)
     w->commands[0] = w->command;
     mirror_set_replace(&w->command.set, &w->hosts[1].copy);
     world_run_steps(w, MIN(w->options.steps, STEPS_MAX));
-    w->options = (struct mirror_options){ .interval_ms = w->options.interval_ms };
+    w->options = (struct mirror_options){ .interval_ms = w->options.interval_ms,
+                                          .disk_pace = 100,
+                                          .cold = w->options.cold };
     if (w->command.set.size < FULL_SIZE)
         mirror_set_grow(&w->command.set, FULL_SIZE);
     for (size_t i = 0; i < HOSTS; i++) {

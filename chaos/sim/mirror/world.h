@@ -1,5 +1,5 @@
 /* chaos/sim/mirror/world.h - Simulates a mirrored volume: real replicas on three hosts, disks that lose any
- * part of what was not synced, connections that stall and break, and managers that suspect at random.
+ * part of what was not synced and end their requests in any order, connections that stall and break, and managers that suspect at random.
  *
  * Sectors rot or become unreadable, disks go back to a snapshot, mirrors shut down, and the volume grows.
  *
@@ -28,11 +28,16 @@
 #define STEPS_MAX      20000
 #define POINTS_MAX     24
 #define POINT_FILE_LEN 8192
+#define WRITE_SECTORS  3 /* at most */
+#define QUEUE_DEPTH    6
+#define REQUESTS_MAX   128
 
 /* From `writes` on, they are chances in 10000 steps. */
 struct mirror_options {
     uint64_t steps, needs_both;
     uint64_t interval_ms, budget; /* of points; without an interval there are none */
+    uint64_t disk_pace,
+        cold; /* percent: of its turns that the disk works, of checksums that are not cached */
     uint64_t writes, power, kill, disk_error, stall, reset, promote, replace, leap;
     uint64_t damage, snapshot, depart, grow, full, mark;
 };
@@ -46,7 +51,7 @@ struct files {
     struct image image, checksums;
 };
 
-/* A point's file. Beside its header it only grows, so the disk has a beginning of what the cache has. */
+/* A point's file. Beside its header it is written in order, so the disk has a beginning of what the cache has. */
 struct point_inode {
     uint64_t name, durable_name; /* its number plus one; 0: none */
     size_t len, durable_len;
@@ -68,6 +73,21 @@ struct flush {
     uint64_t number;
     struct image view;
     uint32_t next_write;
+};
+
+/* A write of the file system that the replica has accepted. */
+struct open_write {
+    uint64_t number;
+    size_t at, count;
+    uint32_t content;
+    bool flushes;
+};
+
+/* A request first has its effect, and ends at some later time. */
+struct open_request {
+    struct disk_request *request;
+    bool has_had_effect;
+    int result;
 };
 
 struct wire {
@@ -95,16 +115,18 @@ struct host {
     struct disk disk;
     struct files cache, syncing;
     uint8_t bitmaps[BITMAP_COUNT][MARKS_LEN];
-    bool is_syncing, syncs_checksums, is_departing;
+    struct open_request requests[REQUESTS_MAX]; /* oldest first */
+    size_t request_count;
+    bool is_departing;
     struct point_log *log;
-    bool is_syncing_points, is_disk_full;
-    /* What the running sync of points covers, by the index of the inode */
+    bool is_disk_full;
+    /* What the running syncs of the records and of the draft cover, by the index of the inode */
     struct synced_inode {
         uint64_t name;
         size_t len;
         bool has_content, has_name;
         uint8_t header[POINT_HEADER_LEN];
-    } syncing_points[2 * POINTS_MAX];
+    } syncing_points[2][2 * POINTS_MAX];
     wall_ns began_at;         /* its epoch */
     struct past_state *state; /* the last of this mount */
     uint64_t kept_count;      /* calls of `keep` */
@@ -126,8 +148,10 @@ struct host {
     uint64_t epoch; /* 0: it is not mounted */
     struct image view, of_successor;
     bool has_successor;
+    struct open_write writes[QUEUE_DEPTH]; /* that are not applied yet */
     struct flush flushes[4];
-    size_t flush_count;
+    size_t write_count, flush_count, last_end;
+    struct replica_read reads[3]; /* the length of an unused one is 0 */
 };
 
 struct mirror_world {
@@ -161,6 +185,7 @@ void world_note(struct host *h, const char *what);
 bool world_happens(struct host *h, uint64_t chance, const char *what); /* `what` may be NULL */
 void world_run_steps(struct mirror_world *w, uint64_t count);
 bool world_is_current(const struct mirror_world *w, const struct image *image);
+void world_step_replica(struct host *h);
 void world_write(struct host *h, size_t at, size_t count, bool flushes);
 
 /* disk_faults.c */
@@ -171,8 +196,8 @@ void restore_snapshot(struct host *h);
 
 /* point_disk.c */
 extern const struct point_io point_disk_io;
-void point_disk_begin_sync(void *host, struct point_sync which);
-int point_disk_end_sync(struct host *h);
+void point_disk_begin_sync(struct host *h, struct point_sync which);
+int point_disk_end_sync(struct host *h, struct point_sync which);
 void point_disk_lose_power(struct host *h);
 
 /* points.c */
@@ -184,13 +209,18 @@ void points_check_settled(struct host *holder, struct host *mirror);
 /* drills.c */
 void run_drills(struct mirror_world *w);
 
-/* host.c */
+/* disk.c */
+void disk_fill_io(struct replica_io *io);
 int host_use_disk(struct host *h);
-struct image host_image(const struct host *h); /* with the writes that its log holds back */
+void host_advance_disk(struct host *h);
+void host_finish_requests(struct host *h);
+void host_abandon_requests(struct host *h);
+void host_write_back(struct host *h);
+
+/* host.c */
+struct image host_image(const struct host *h); /* with the writes that wait in its queue */
 void host_start_replica(struct host *h);
 void host_stop_replica(struct host *h, bool loses_power);
-void host_write_back(struct host *h);
-void host_end_sync(struct host *h);
 void host_use_network(struct host *h);
 struct host *host_with(struct mirror_world *w, const struct mirror_copy *c); /* NULL: none */
 

@@ -101,11 +101,19 @@ static void tune_device(int number)
         { "bdi/max_ratio", 10 },
         { "queue/nr_requests", EXT4_REQUESTS_MAX },
         { "queue/max_sectors_kb", EXT4_REQUEST_KIB },
+        { "queue/read_ahead_kb", 1024 }, /* no layer below reads ahead */
+        { "queue/wbt_lat_usec", 0 }, /* the kernel would take the time of a commit for congestion */
     };
 
     for (size_t i = 0; i < ARRAY_LEN(settings); i++)
         IGNORE(file_write(path_of("/sys/block/loop%d/%s", number, settings[i].file).text,
                           slice_of_str(path_of("%d", settings[i].value).text), 0));
+}
+
+void ext4_drop_flushes(const char *name)
+{
+    IGNORE(file_write(path_of("/sys/block/%s/queue/write_cache", name + strlen("/dev/")).text,
+                      slice_of_str("write through"), 0));
 }
 
 static int take_any_device(int file, struct path *out_name, struct errmsg *why)

@@ -8,8 +8,8 @@
 #define EXT4_DATA_DIR \
     "data" /* not the root, where lost+found would keep a database from starting */
 
-/* The queue of a loop device is so short that the copy's process can take all its writes, and get to the reads. */
-#define EXT4_REQUESTS_MAX 20
+/* The queue of a loop device. */
+#define EXT4_REQUESTS_MAX 128
 #define EXT4_REQUEST_KIB  256
 
 /* The file must be all zeros. The file system gets a copy of the directory `contents`; NULL: it is empty. */
@@ -21,6 +21,9 @@ NODISCARD int ext4_mount_fuse_file(const char *target, struct errmsg *why);
 
 /* Returns a new loop device for the file, which it borrows. The device ends with its last use. */
 NODISCARD int ext4_open_device(int file, struct path *out_name, struct errmsg *why);
+
+/* Only for a device whose file answers each write when it is durable. If the setting fails, flushes cost some time. */
+void ext4_drop_flushes(const char *name);
 
 /* Moves the calling thread into a mount namespace of its own, and mounts the device there. */
 NODISCARD int ext4_mount(const char *name, const char *target, struct errmsg *why);

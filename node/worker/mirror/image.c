@@ -45,6 +45,20 @@ static int read_at(int fd, uint64_t offset, uint8_t *out, size_t len)
     return result_of(pread(fd, out, len, (off_t)offset), len);
 }
 
+/* Leaves the pages of `zeros` untouched that get no bit, so that they need no memory. */
+static int read_bitmap(int fd, uint64_t offset, uint8_t *zeros)
+{
+    static const uint8_t empty[MIRROR_SECTOR_LEN];
+    uint8_t page[sizeof(empty)];
+    int rc = 0;
+
+    for (size_t at = 0; at < MIRROR_MARKS_LEN && rc == 0; at += sizeof(page))
+        if ((rc = read_at(fd, offset + at, page, sizeof(page))) == 0 &&
+            memcmp(page, empty, sizeof(page)) != 0)
+            memcpy(zeros + at, page, sizeof(page));
+    return rc;
+}
+
 /* --- The header: a checksum of the rest, the length of the record, the record, zeros */
 
 static void sum_header(const uint8_t sector[HEADER_LEN], uint8_t out[SUM_LEN])
@@ -82,7 +96,7 @@ int mirror_image_load(struct mirror_image *m, uint8_t *out_marks)
                       &m->header, &(struct errmsg){ "" }) < 0 ||
         crypto_scalarmult_base(m->key, m->header.secret) < 0)
         return ERR_CORRUPT;
-    return out_marks == NULL ? 0 : read_at(m->state_fd, MARKS_AT, out_marks, MIRROR_MARKS_LEN);
+    return out_marks == NULL ? 0 : read_bitmap(m->state_fd, MARKS_AT, out_marks);
 }
 
 /* --- Making */
@@ -211,34 +225,22 @@ void mirror_image_close(struct mirror_image *m)
     sodium_memzero(m->header.secret, sizeof(m->header.secret));
 }
 
-/* Reads one sector without the page cache. The flag changes nothing for the thread that syncs the image. */
-static int read_sector_directly(int fd, uint64_t offset, uint8_t *out)
+/* Some file systems take the flag, and then refuse requests of this size. */
+void mirror_image_bypass_cache(struct mirror_image *m)
 {
     _Alignas(MIRROR_SECTOR_LEN) uint8_t sector[MIRROR_SECTOR_LEN];
-    const int flags = fcntl(fd, F_GETFL);
-    int rc;
+    const int flags = fcntl(m->image_fd, F_GETFL);
 
-    if (flags < 0 || fcntl(fd, F_SETFL, flags | O_DIRECT) < 0)
-        return -EIO;
-    rc = read_at(fd, offset, sector, sizeof(sector));
-    CHECK(fcntl(fd, F_SETFL, flags) == 0);
-    if (rc == 0)
-        memcpy(out, sector, sizeof(sector));
-    return rc;
+    if (flags >= 0 && fcntl(m->image_fd, F_SETFL, flags | O_DIRECT) == 0) {
+        m->is_direct = read_at(m->image_fd, sizeof(sector), sector, sizeof(sector)) != -EINVAL;
+        CHECK(m->is_direct || fcntl(m->image_fd, F_SETFL, flags) == 0);
+    }
+    (void)posix_fadvise(m->image_fd, 0, 0, POSIX_FADV_RANDOM); /* a hint: no read-ahead */
 }
 
-/* The cache reads in pages of up to several MiB, and fails a whole page for one bad sector. So only a direct
- * read shows whether a single sector is bad. */
 int mirror_image_read(const struct mirror_image *m, uint64_t offset, uint8_t *out, size_t len)
 {
-    int rc = read_at(m->image_fd, offset, out, len);
-
-    if (rc != -EIO || len % MIRROR_SECTOR_LEN != 0)
-        return rc;
-    for (size_t at = 0; at < len; at += MIRROR_SECTOR_LEN)
-        if (read_sector_directly(m->image_fd, offset + at, out + at) < 0)
-            return rc;
-    return 0;
+    return read_at(m->image_fd, offset, out, len);
 }
 
 int mirror_image_write(const struct mirror_image *m, uint64_t offset, struct slice data)
@@ -271,7 +273,9 @@ int mirror_image_save_bits(const struct mirror_image *m, enum replica_bitmap whi
 
 void mirror_image_uncache(const struct mirror_image *m, uint64_t offset, size_t len)
 {
-    (void)posix_fadvise(m->image_fd, (off_t)offset, (off_t)len, POSIX_FADV_DONTNEED); /* a hint */
+    if (!m->is_direct)
+        (void)posix_fadvise(m->image_fd, (off_t)offset, (off_t)len,
+                            POSIX_FADV_DONTNEED); /* a hint */
 }
 
 /* If the block cannot be saved, as on a full disk, it is replaced anyway: the copies must become
@@ -324,14 +328,13 @@ int mirror_image_open_checksums(struct mirror_image *m, const char *dir, uint8_t
     if (rc == -ENOSPC || rc == -EDQUOT) {
         fd_close(m->checksums_fd);
         m->checksums_fd = -1;
-        memset(out_dirty, 0, MIRROR_MARKS_LEN);
         return forget_checksums(m);
     }
     if (rc == 0 && fsync(m->dir_fd) < 0)
         rc = -errno;
     /* After a failed write, the cache may have checksums that the disk lacks. */
     (void)posix_fadvise(m->checksums_fd, 0, 0, POSIX_FADV_DONTNEED);
-    return rc < 0 ? rc : read_at(m->checksums_fd, 0, out_dirty, MIRROR_MARKS_LEN);
+    return rc < 0 ? rc : read_bitmap(m->checksums_fd, 0, out_dirty);
 }
 
 int mirror_image_read_checksums(const struct mirror_image *m, uint64_t offset, uint8_t *out,
@@ -341,6 +344,33 @@ int mirror_image_read_checksums(const struct mirror_image *m, uint64_t offset, u
         return read_at(m->checksums_fd, CHECKSUMS_AT + offset, out, len);
     memset(out, 0, len);
     return 0;
+}
+
+/* Reads the checksums of a range of the image, and discards them. */
+static int touch_checksums(const struct mirror_image *m, uint64_t offset, size_t len, int flags)
+{
+    const uint64_t end = checksums_len(offset + len);
+    uint8_t scratch[4 * MIRROR_SECTOR_LEN];
+
+    for (uint64_t at = checksums_len(offset); at < end && m->checksums_fd >= 0;
+         at += sizeof(scratch)) {
+        const struct iovec part = { scratch, MIN(end - at, sizeof(scratch)) };
+        const ssize_t done = preadv2(m->checksums_fd, &part, 1, (off_t)at, flags);
+
+        if (done != (ssize_t)part.iov_len)
+            return done < 0 ? -errno : -EAGAIN;
+    }
+    return 0;
+}
+
+bool mirror_image_has_cached_checksums(const struct mirror_image *m, uint64_t offset, size_t len)
+{
+    return touch_checksums(m, offset, len, RWF_NOWAIT) != -EAGAIN;
+}
+
+void mirror_image_cache_checksums(const struct mirror_image *m, uint64_t offset, size_t len)
+{
+    (void)touch_checksums(m, offset, len, 0); /* whoever reads them gets the error */
 }
 
 int mirror_image_write_checksums(const struct mirror_image *m, uint64_t offset,
@@ -367,6 +397,37 @@ int mirror_image_open_to_read(const char *dir, struct mirror_image *out)
     return out->state_fd < 0 ? -errno : mirror_image_load(out, NULL);
 }
 
+/* Reads one sector without the page cache. */
+static int read_sector_directly(int fd, uint64_t offset, uint8_t *out)
+{
+    _Alignas(MIRROR_SECTOR_LEN) uint8_t sector[MIRROR_SECTOR_LEN];
+    const int flags = fcntl(fd, F_GETFL);
+    int rc;
+
+    if (flags < 0 || fcntl(fd, F_SETFL, flags | O_DIRECT) < 0)
+        return -EIO;
+    rc = read_at(fd, offset, sector, sizeof(sector));
+    CHECK(fcntl(fd, F_SETFL, flags) == 0);
+    if (rc == 0)
+        memcpy(out, sector, sizeof(sector));
+    return rc;
+}
+
+/* The cache reads in pages of up to several MiB, and fails a whole page for one bad sector. So only a direct
+ * read shows whether a single sector is bad. */
+static int read_through_cache(const struct mirror_image *m, uint64_t offset, uint8_t *out,
+                              size_t len)
+{
+    int rc = read_at(m->image_fd, offset, out, len);
+
+    if (rc != -EIO || len % MIRROR_SECTOR_LEN != 0)
+        return rc;
+    for (size_t at = 0; at < len; at += MIRROR_SECTOR_LEN)
+        if (read_sector_directly(m->image_fd, offset + at, out + at) < 0)
+            return rc;
+    return 0;
+}
+
 static bool has_trusted_checksums(const struct mirror_image *m, uint64_t offset)
 {
     const uint64_t extent = offset / MIRROR_EXTENT_LEN;
@@ -385,7 +446,7 @@ int mirror_image_read_checked(const struct mirror_image *m, uint64_t offset, uin
     const bool checks =
         has_trusted_checksums(m, offset) && has_trusted_checksums(m, offset + len - 1);
     uint8_t entries[64 * REPLICA_CHECKSUM_LEN];
-    int rc = mirror_image_read(m, offset, out, len);
+    int rc = read_through_cache(m, offset, out, len);
 
     *out_damaged = 0;
     if (rc == 0 && checks)

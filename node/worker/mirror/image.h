@@ -29,6 +29,7 @@ FIELDS_STRUCT(mirror_header, MIRROR_HEADER_FIELDS);
 struct mirror_image {
     int image_fd, state_fd;
     int dir_fd, checksums_fd; /* only for the process that serves the copy */
+    bool is_direct;           /* reads and writes of the image bypass the page cache */
     struct mirror_header header;
     uint8_t key[MIRROR_KEY_LEN]; /* public */
 };
@@ -46,10 +47,10 @@ NODISCARD int mirror_image_complete(const char *dir);
 NODISCARD int mirror_image_open(const char *dir, struct mirror_image *out);
 void mirror_image_close(struct mirror_image *m);
 
-/* Reads the header through `state_fd`, and MIRROR_MARKS_LEN bytes of marks unless that is NULL. */
+/* Reads the header through `state_fd`, and the marks into MIRROR_MARKS_LEN zeros unless that is NULL. */
 NODISCARD int mirror_image_load(struct mirror_image *m, uint8_t *out_marks);
 
-/* After mirror_image_load(). Creates the file if it is missing, and reads MIRROR_MARKS_LEN bytes of dirty bits.
+/* After mirror_image_load(). Creates the file if it is missing, and reads the dirty bits into MIRROR_MARKS_LEN zeros.
  * If the disk has no room for it, `checksums_fd` is -1. */
 NODISCARD int mirror_image_open_checksums(struct mirror_image *m, const char *dir,
                                           uint8_t *out_dirty);
@@ -64,6 +65,15 @@ NODISCARD int mirror_image_open_to_read(const char *dir, struct mirror_image *ou
 NODISCARD int mirror_image_read_checked(const struct mirror_image *m, uint64_t offset, uint8_t *out,
                                         size_t count, uint64_t *out_damaged);
 
+/* Sets `is_direct` if the file system allows it. Buffers must then be aligned to a sector. */
+void mirror_image_bypass_cache(struct mirror_image *m);
+/* Without `is_direct`, drops a range from the cache; with a length of 0, all. */
+void mirror_image_uncache(const struct mirror_image *m, uint64_t offset, size_t len);
+
+/* Both take a range of the image. If the file system cannot tell, its checksums count as cached. */
+bool mirror_image_has_cached_checksums(const struct mirror_image *m, uint64_t offset, size_t len);
+void mirror_image_cache_checksums(const struct mirror_image *m, uint64_t offset, size_t len);
+
 /* As in struct replica_io. */
 NODISCARD int mirror_image_read(const struct mirror_image *m, uint64_t offset, uint8_t *out,
                                 size_t len);
@@ -76,7 +86,6 @@ NODISCARD int mirror_image_read_checksums(const struct mirror_image *m, uint64_t
 NODISCARD int mirror_image_write_checksums(const struct mirror_image *m, uint64_t offset,
                                            struct slice checksums);
 NODISCARD int mirror_image_save_checksums(const struct mirror_image *m);
-void mirror_image_uncache(const struct mirror_image *m, uint64_t offset, size_t len);
 void mirror_image_keep(const struct mirror_image *m, uint64_t offset, struct slice data);
 
 #endif /* NODE_WORKER_MIRROR_IMAGE_H */

@@ -134,6 +134,16 @@ static int replace_file(void *files, uint64_t number)
                : 0;
 }
 
+/* Records are seldom read again. The header and the end of the file stay cached, because they will be written again. */
+static void uncache_synced_records(int fd)
+{
+    const off_t len = lseek(fd, 0, SEEK_END);
+
+    if (len > (off_t)(2 * MIB))
+        (void)posix_fadvise(fd, MIRROR_SECTOR_LEN, len - (off_t)MIB,
+                            POSIX_FADV_DONTNEED); /* a hint */
+}
+
 int point_files_sync(int dir_fd, struct point_sync which)
 {
     int rc = 0;
@@ -143,6 +153,8 @@ int point_files_sync(int dir_fd, struct point_sync which)
 
         if (fd < 0 ? errno != ENOENT : fdatasync(fd) < 0)
             rc = -errno;
+        else if (fd >= 0)
+            uncache_synced_records(fd);
         fd_close(fd);
     }
     return rc == 0 && which.with_names && fsync(dir_fd) < 0 ? -errno : rc;

@@ -8,19 +8,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 
 static uint8_t image[160], checksums[160], bitmaps[BITMAP_COUNT][2];
 
-static int read_image(UNUSED void *ctx, uint64_t offset, uint8_t *out, size_t len)
-{
-    CHECK(offset < sizeof(image) && len <= sizeof(image) - offset);
-    memcpy(out, image + offset, len);
-    return 0;
-}
-
-static int write_image(UNUSED void *ctx, uint64_t offset, struct slice data)
-{
-    CHECK(offset < sizeof(image) && data.len <= sizeof(image) - offset);
-    memcpy(image + offset, data.ptr, data.len);
-    return 0;
-}
+static struct list requests;
 
 static int save_state(UNUSED void *ctx, UNUSED const struct replica_state *state)
 {
@@ -52,18 +40,39 @@ static int save_bits(UNUSED void *ctx, enum replica_bitmap which, size_t offset,
     return 0;
 }
 
-static void uncache(UNUSED void *ctx, uint64_t offset, size_t len)
+static void keep(UNUSED void *ctx, uint64_t offset, struct slice data)
 {
-    CHECK(offset < sizeof(image) && len <= sizeof(image) - offset);
+    CHECK(offset < sizeof(image) && data.len <= sizeof(image) - offset);
 }
 
-static void keep(void *ctx, uint64_t offset, struct slice data)
+static bool has_cached_checksums(void *ctx, uint64_t offset, size_t len)
 {
-    uncache(ctx, offset, data.len);
+    keep(ctx, offset, slice_of(image, len));
+    return true;
 }
 
-static void begin_sync(UNUSED void *ctx, UNUSED bool with_checksums)
+static void submit(void *ctx, struct disk_request *q)
 {
+    if (q->verb == VERB_READ || q->verb == VERB_WRITE)
+        keep(ctx, q->offset, slice_of(image, q->len));
+    if (q->verb == VERB_READ)
+        memcpy(q->data, image + q->offset, q->len);
+    else if (q->verb == VERB_WRITE)
+        memcpy(image + q->offset, q->data, q->len);
+    else if (q->verb == VERB_SAVE_BITS)
+        CHECK(save_bits(ctx, q->bitmap, q->offset, slice_of(q->data, q->len)) == 0);
+    list_push_back(&requests, &q->link);
+}
+
+static void run(struct replica *r, struct replica_read *read, mono_ns now)
+{
+    for (int round = 0; round < 4; round++) {
+        while (!list_is_empty(&requests))
+            replica_end_request(
+                r, CONTAINER_OF(list_pop_front(&requests), struct disk_request, link), 0);
+        IGNORE(replica_read(r, read, &(struct slice){ 0 }));
+        (void)replica_step(r, now);
+    }
 }
 
 static void send(UNUSED void *ctx, UNUSED const uint8_t head[REPLICA_HEAD_LEN], struct slice data)
@@ -83,13 +92,11 @@ static void ignore(UNUSED void *ctx)
 /* Each message follows a byte with its length. */
 static void feed(uint8_t key, const uint8_t *data, size_t len)
 {
-    static const struct replica_io io = { .read = read_image,
-                                          .write = write_image,
-                                          .uncache = uncache,
+    static const struct replica_io io = { .submit = submit,
+                                          .has_cached_checksums = has_cached_checksums,
                                           .read_checksums = read_checksums,
                                           .write_checksums = write_checksums,
                                           .save_checksums = save_checksums,
-                                          .begin_sync = begin_sync,
                                           .save_state = save_state,
                                           .save_bits = save_bits,
                                           .keep = keep,
@@ -103,14 +110,19 @@ static void feed(uint8_t key, const uint8_t *data, size_t len)
                                         .block_sectors = 2,
                                         .extent_blocks = 2,
                                         .sync_every = 64,
+                                        .write_len_max = 128,
+                                        .queue_depth = 4,
+                                        .queue_len = 512,
                                         .state.summed_extents = REPLICA_ALL_SUMMED,
                                         .bitmaps = { bitmaps[BITMAP_MARKS], bitmaps[BITMAP_DIRTY] },
                                         .bitmap_len = sizeof(bitmaps[0]) };
     const struct mirror_command command = { .set = { 1, 1, sizeof(image), .holder.key = { 1 },
                                                      .mirror.key = { 2 } } };
     uint8_t hello[REPLICA_HELLO_LEN] = { [7] = 1 }, other[REPLICA_HEAD_LEN] = { 0 };
+    struct replica_read read = { .offset = 20, .len = 4 };
     struct replica *r;
 
+    list_init(&requests);
     memset(image, 0, sizeof(image));
     memset(checksums, 0, sizeof(checksums));
     memset(bitmaps, 0, sizeof(bitmaps));
@@ -122,13 +134,10 @@ static void feed(uint8_t key, const uint8_t *data, size_t len)
     else
         CHECK(replica_accept(r, REPLICA_PROTOCOL, hello, other));
     for (size_t at = 0; at < len && data[at] < len - at; at += 1u + data[at]) {
-        uint8_t sector[4];
-
-        IGNORE(replica_read(r, 20, sector, sizeof(sector)));
-        (void)replica_step(r, at);
-        replica_synced(r, 0);
+        run(r, &read, at);
         replica_receive(r, slice_of(data + at + 1, data[at]));
     }
+    run(r, &read, len);
     replica_free(r);
 }
 

@@ -64,7 +64,16 @@ expect_within 30 prints_no 'nodiratime| rw,sync,' cat "/proc/$(cat "$WORK/2/moun
 expect_exit 0 shoal 1 service update -d --volume-write-delay 50s db
 expect_match_within 90 'reach the mirror within (50|100) s' shoal 1 volume status data
 expect_exit 0 shoal 1 service update -d --label-rm shoal.volume.write-delay db
-expect_prints $'20\n256' cat "$device"/queue/{nr_requests,max_sectors_kb}
+expect_prints $'128\n256\n1024\nwrite through\n1' cat "$device"/{queue/{nr_requests,max_sectors_kb,read_ahead_kb,write_cache},loop/dio}
+# The holder uses AIO and direct I/O. The mirror, which takes over in the end, gets no AIO from now on, and uses threads.
+uses_aio() { grep -q '/\[aio\]' "/proc/$(mirror_pid "$1")/maps"; }
+uses_threads() { grep -qE '^Threads:.([2-9]|[1-9][0-9])$' "/proc/$(mirror_pid "$1")/status" && ! uses_aio "$1"; }
+expect_exit 0 uses_aio 2
+expect_success 'flags:.*[4-7][0-7]{4}$' grep flags "/proc/$(mirror_pid 2)/fdinfo/4"
+echo 0 >/proc/sys/fs/aio-max-nr
+kill -KILL "$(mirror_pid 1)"
+expect_within 60 uses_threads 1
+expect_match_within 90 'both copies of volume data are intact$' shoal 1 volume verify data
 echo planted >"$(echo /sys/fs/ext4/loop*)/trigger_fs_error"
 expect_match_within 30 '"Outcome": *"(clean|repaired)"' shoal 1 volume status --format json data
 

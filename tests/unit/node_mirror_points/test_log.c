@@ -28,7 +28,7 @@ static struct copy {
     } files[FILES_MAX];
     size_t disk_len; /* 0: the disk is never full */
     int write_error; /* of the points' files */
-    bool is_syncing, lists_backwards;
+    bool lists_backwards;
     uint8_t writes;
 } copy;
 
@@ -107,30 +107,12 @@ static int sync_files(UNUSED void *ctx, UNUSED struct point_sync which)
     return 0;
 }
 
-static int write_image(UNUSED void *ctx, uint64_t offset, struct slice data)
-{
-    memcpy(copy.image + offset, data.ptr, data.len);
-    return 0;
-}
-
-static void begin_image_sync(UNUSED void *ctx, UNUSED bool with_checksums)
-{
-    copy.is_syncing = true;
-}
-
-static void begin_files_sync(UNUSED void *ctx, UNUSED struct point_sync which)
-{
-    copy.is_syncing = true;
-}
-
 static const struct point_io files_io = { list_files,  read_file,    write_file, resize_file,
                                           remove_file, replace_file, sync_files };
-static const struct point_log_io log_io = { write_image, begin_image_sync, begin_files_sync };
 static const struct point_log_config config = { .store = { &files_io, NULL, SECTOR_LEN },
-                                                .io = &log_io,
                                                 .interval = MINUTE,
                                                 .points_max = POINTS_MAX,
-                                                .held_len = 4 * SECTOR_LEN,
+                                                .draft_sync_len = 4 * SECTOR_LEN,
                                                 .cache_len = 4 };
 
 static int stop(UNUSED void **state)
@@ -152,18 +134,31 @@ static wall_ns time_of(int64_t minute)
     return (6000 + minute) * MINUTE; /* minute 0 is a full hour */
 }
 
+/* Carries out the syncs that the log wants now, and returns whether there were any. */
+static bool run_syncs(void)
+{
+    const bool syncs_image = point_log_wants_image_sync(copy.log);
+    struct point_sync which;
+    bool syncs_files;
+
+    if (syncs_image) {
+        point_log_image_sync_begins(copy.log);
+        assert_int_equal(point_log_image_synced(copy.log), 0);
+    }
+    syncs_files = point_log_next_sync(copy.log, &which);
+    if (syncs_files)
+        assert_int_equal(point_log_synced(copy.log, which, 0), 0);
+    return syncs_image || syncs_files;
+}
+
 static void settle(int64_t minute)
 {
     for (int steps = 0; steps < 1000; steps++) {
         const int rc = point_log_step(copy.log, time_of(minute));
 
         assert_true(rc >= 0);
-        if (rc == 0 && !copy.is_syncing)
+        if (!run_syncs() && rc == 0)
             return;
-        if (copy.is_syncing) {
-            copy.is_syncing = false;
-            assert_int_equal(point_log_synced(copy.log, 0), 0);
-        }
     }
     fail_msg("the log does not come to rest");
 }
@@ -178,15 +173,13 @@ static void take(int64_t minute)
 /* Ends the current point, and gives `count` sectors a new content. */
 static int overwrite(int64_t minute, size_t sector, size_t count)
 {
-    uint8_t data[sizeof(copy.image)];
     int rc = point_log_end_current(copy.log, time_of(minute));
 
-    memset(data, ++copy.writes, sizeof(data));
     if (rc == 0)
         rc = point_log_save(copy.log, sector, point_log_unsaved(copy.log, sector, count),
                             copy.image + sector * SECTOR_LEN);
     if (rc == 0)
-        rc = point_log_write(copy.log, sector * SECTOR_LEN, slice_of(data, count * SECTOR_LEN));
+        memset(copy.image + sector * SECTOR_LEN, ++copy.writes, count * SECTOR_LEN);
     return rc;
 }
 
@@ -210,11 +203,8 @@ static void live_through(const char *history)
             assert_int_equal(overwrite(until, 0, SECTORS), 0);
         else if (*end != '.')
             assert_int_equal(overwrite(until, copy.writes % 3, 1), 0);
-        point_log_begin_sync(copy.log, false);
-        while (copy.is_syncing) {
-            copy.is_syncing = false;
-            assert_true(point_log_synced(copy.log, 0) >= 0);
-        }
+        while (run_syncs())
+            continue;
     }
 }
 
@@ -227,7 +217,6 @@ static void assert_reads_back(const struct point *p)
     int rc = point_reader_start(&reader, p->number);
 
     memcpy(image, copy.image, sizeof(image));
-    (void)point_log_overlay(copy.log, 0, image, sizeof(image));
     while (rc >= 0 && (rc = point_reader_next(&reader, &r)) > 0) {
         for (size_t i = 0; i < r.count; i++) {
             if (!has_record[r.sector + i])

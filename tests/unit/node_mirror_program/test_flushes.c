@@ -1,5 +1,6 @@
 /* The files of a mirrored volume's copy reach the disk before anything relies on them. */
 #include <fcntl.h>
+#include <poll.h>
 #include <sched.h>
 #include <signal.h>
 #include <sys/mount.h>
@@ -13,6 +14,7 @@
 #include "node/worker/mirror/image.h"
 #include "node/worker/mirror/point_files.h"
 #include "node/worker/mirror/program/commands.h"
+#include "node/worker/mirror/program/disk.h"
 #include "node/worker/mirror/program/switch.h"
 #include "node/worker/mirror/write_back.h"
 #include "tests/support/flushes.h"
@@ -84,6 +86,49 @@ TEST(test_a_block_is_kept_on_disk_before_it_is_replaced)
     mirror_image_keep(&image, 0, slice_of(sector, sizeof(sector)));
     expect_flush("write */replaced", "flush */replaced", NULL);
     expect_flush("write */replaced", "flush */top", NULL);
+    close_image();
+}
+
+static void carry_out(struct disk_request request)
+{
+    struct list ended;
+
+    list_init(&ended);
+    disk_add(&request);
+    disk_submit();
+    while (list_is_empty(&ended)) {
+        assert_int_equal(poll(&(struct pollfd){ disk_fd(), POLLIN, 0 }, 1, -1), 1);
+        disk_collect(&ended);
+    }
+    assert_ptr_equal(list_first(&ended), &request.link);
+    assert_int_equal(request.result, 0);
+}
+
+/* The second write of each kind goes to space that the host has recorded, which the kernel takes without a thread. */
+TEST(test_writes_become_durable_with_aio_and_with_threads)
+{
+    static _Alignas(MIRROR_SECTOR_LEN) uint8_t written[MIRROR_SECTOR_LEN], found[MIRROR_SECTOR_LEN];
+    struct disk_request write = { .verb = VERB_WRITE, .len = sizeof(written), .data = written };
+
+    open_image();
+    for (int i = 0; i < 4; i++) {
+        call_log_refuse_aio(i >= 2);
+        if (i % 2 == 0)
+            assert_int_equal(disk_open(&image), 0);
+        written[0]++;
+        flushes_watch();
+        write.is_durable = false;
+        carry_out(write);
+        carry_out((struct disk_request){ .verb = VERB_SYNC });
+        expect_flush("write */image", "flush */image", NULL);
+        flushes_watch();
+        write.is_durable = true;
+        carry_out(write);
+        expect_flush("write */image", "flush */image", NULL);
+        carry_out((struct disk_request){ .verb = VERB_READ, .len = sizeof(found), .data = found });
+        assert_memory_equal(found, written, sizeof(found));
+    }
+    call_log_refuse_aio(false);
     close_image();
 }
 
@@ -193,6 +238,7 @@ int main(void)
         FLUSH_TEST(test_a_copy_starts_from_what_the_disk_has),
         FLUSH_TEST(test_the_state_the_bitmaps_and_the_checksums_are_on_disk_when_they_are_saved),
         FLUSH_TEST(test_a_block_is_kept_on_disk_before_it_is_replaced),
+        FLUSH_TEST(test_writes_become_durable_with_aio_and_with_threads),
         FLUSH_TEST(test_a_sync_of_points_reaches_each_file_and_their_names),
         FLUSH_TEST(test_a_rewind_puts_its_marker_on_disk_first_and_the_superblock_last),
         FLUSH_TEST(test_the_names_of_lost_files_outlast_a_crash),

@@ -64,48 +64,42 @@ static int sync_files(UNUSED void *side, UNUSED struct point_sync which)
     return 0;
 }
 
-static void begin_files_sync(void *side, UNUSED struct point_sync which)
+struct point_store pair_store(struct side *s)
 {
-    struct side *s = side;
+    static const struct point_io files = { list_files,  read_file, write_file, resize_file,
+                                           remove_file, NULL,      sync_files };
 
-    s->is_syncing = true;
-    s->costs.files_syncs++;
+    return (struct point_store){ &files, s, SECTOR_LEN };
 }
 
 /* --- The image */
 
-static int read_image(void *side, uint64_t offset, uint8_t *out, size_t len)
+static int read_image(struct side *s, const struct disk_request *q)
 {
-    struct side *s = side;
-
-    assert_true(offset + len <= IMAGE_LEN);
-    memcpy(out, s->image + offset, len);
+    assert_true(q->offset + q->len <= IMAGE_LEN);
+    if (q->data == NULL)
+        return 0;
+    memcpy(q->data, s->image + q->offset, q->len);
     s->costs.reads++;
+    s->costs.read_extents |= (size_t)1 << q->offset / EXTENT_LEN;
+    if (s->bad_sector != 0 && s->bad_sector * SECTOR_LEN - q->offset < q->len)
+        return -EIO;
     return s->read_error;
 }
 
-static int write_image(void *side, uint64_t offset, struct slice data)
+static int write_image(struct side *s, const struct disk_request *q)
 {
-    struct side *s = side;
-
-    assert_true(offset + data.len <= IMAGE_LEN);
+    assert_true(q->offset + q->len <= IMAGE_LEN);
     if (!s->drops_writes)
-        memcpy(s->image + offset, data.ptr, data.len);
+        memcpy(s->image + q->offset, q->data, q->len);
+    s->costs.writes++;
+    s->costs.written += q->len;
     return s->write_error;
 }
 
-static void uncache(void *side, uint64_t offset, size_t len)
+static bool has_cached_checksums(void *side, UNUSED uint64_t offset, UNUSED size_t len)
 {
-    assert_true(offset % EXTENT_LEN == 0 && len == EXTENT_LEN && offset < IMAGE_LEN);
-    ((struct side *)side)->costs.uncached |= (size_t)1 << offset / EXTENT_LEN;
-}
-
-static void begin_sync(void *side, UNUSED bool with_checksums)
-{
-    struct side *s = side;
-
-    s->is_syncing = true;
-    s->costs.syncs++;
+    return !((const struct side *)side)->has_cold_checksums;
 }
 
 static int read_checksums(void *side, uint64_t offset, uint8_t *out, size_t len)
@@ -156,6 +150,79 @@ static void keep(void *side, UNUSED uint64_t offset, struct slice data)
     ((struct side *)side)->costs.kept += data.len;
 }
 
+/* --- Requests. Each takes effect when it ends. */
+
+#define REQUEST_AT(it) CONTAINER_OF(it, struct disk_request, link)
+
+static void submit(void *side, struct disk_request *q)
+{
+    struct side *s = side;
+
+    s->costs.syncs += q->verb == VERB_SYNC;
+    s->costs.files_syncs += q->verb == VERB_SYNC_POINTS;
+    list_push_back(&s->requests, &q->link);
+}
+
+static void end_request(struct side *s, struct disk_request *q)
+{
+    int err = 0;
+
+    list_remove(&q->link);
+    if (q->verb == VERB_READ)
+        err = read_image(s, q);
+    else if (q->verb == VERB_WRITE)
+        err = write_image(s, q);
+    else if (q->verb == VERB_SAVE_BITS)
+        err = save_bits(s, q->bitmap, q->offset, slice_of(q->data, q->len));
+    else if (q->verb == VERB_SAVE_STATE)
+        err = save_state(s, q->state);
+    replica_end_request(s->replica, q, err);
+}
+
+/* Returns whether any has ended. */
+static bool end_requests(struct side *s, bool ends_syncs)
+{
+    bool has_ended = false;
+
+    LIST_EACH_SAFE (it, &s->requests) {
+        const enum disk_verb verb = REQUEST_AT(it)->verb;
+
+        if ((s->stuck_verbs >> verb & 1) != 0 ||
+            (!ends_syncs && (verb == VERB_SYNC || verb == VERB_SYNC_POINTS)))
+            continue;
+        end_request(s, REQUEST_AT(it));
+        has_ended = true;
+    }
+    return has_ended;
+}
+
+size_t pair_count_requests(const struct side *s, enum disk_verb verb)
+{
+    size_t count = 0;
+
+    LIST_EACH (it, &s->requests)
+        count += REQUEST_AT(it)->verb == verb;
+    return count;
+}
+
+void pair_end_first(struct side *s, enum disk_verb verb)
+{
+    LIST_EACH (it, &s->requests) {
+        if (REQUEST_AT(it)->verb == verb) {
+            end_request(s, REQUEST_AT(it));
+            return;
+        }
+    }
+    fail_msg("no such request is under way");
+}
+
+void pair_settle(struct side *s)
+{
+    do
+        (void)replica_step(s->replica, pair.now);
+    while (end_requests(s, /*ends_syncs=*/false));
+}
+
 /* --- The connection */
 
 static void send_message(void *side, const uint8_t head[REPLICA_HEAD_LEN], struct slice data)
@@ -187,6 +254,11 @@ static void disconnect(void *side)
 
 static void detach(UNUSED void *side)
 {
+}
+
+static void release(void *side, UNUSED struct slice memory)
+{
+    ((struct side *)side)->releases++;
 }
 
 static wall_ns wall_time(UNUSED void *side)
@@ -225,14 +297,14 @@ void pair_deliver(struct side *to, struct message m)
 
 static void step(struct side *s)
 {
-    for (size_t i = 0; i < s->inbox_count; i++)
-        replica_receive(s->replica, slice_of(s->inbox[i].bytes, s->inbox[i].len));
-    s->inbox_count = 0;
-    if (s->is_syncing && !s->hangs) {
-        s->is_syncing = false;
-        replica_synced(s->replica, 0);
-    }
-    (void)replica_step(s->replica, pair.now);
+    size_t taken = 0;
+
+    for (; taken < s->inbox_count && replica_can_receive(s->replica); taken++)
+        replica_receive(s->replica, slice_of(s->inbox[taken].bytes, s->inbox[taken].len));
+    s->inbox_count -= MIN(taken, s->inbox_count);
+    memmove(s->inbox, s->inbox + taken, s->inbox_count * sizeof(*s->inbox));
+    (void)end_requests(s, /*ends_syncs=*/!s->hangs);
+    pair_settle(s);
 }
 
 void pair_run(uint64_t ms)
@@ -260,15 +332,40 @@ void pair_command(void)
     replica_command(pair.mirror.replica, &pair.command);
 }
 
-uint64_t pair_write(size_t sector, size_t count, uint8_t byte)
+uint64_t pair_begin_write(size_t sector, size_t count, uint8_t byte)
 {
     uint8_t data[IMAGE_LEN];
+    uint64_t number;
 
     memset(data, byte, sizeof(data));
-    assert_int_equal(
-        replica_write(pair.holder.replica, sector * SECTOR_LEN, slice_of(data, count * SECTOR_LEN)),
-        0);
-    return replica_flush(pair.holder.replica);
+    number =
+        replica_write(pair.holder.replica, sector * SECTOR_LEN, slice_of(data, count * SECTOR_LEN));
+    assert_int_not_equal(number, 0);
+    replica_flush(pair.holder.replica);
+    return number;
+}
+
+uint64_t pair_write(size_t sector, size_t count, uint8_t byte)
+{
+    const uint64_t number = pair_begin_write(sector, count, byte);
+
+    pair_settle(&pair.holder);
+    return number;
+}
+
+int pair_read(size_t sector, size_t count, uint8_t *out)
+{
+    struct replica_read read = { .offset = sector * SECTOR_LEN, .len = count * SECTOR_LEN };
+    struct slice data;
+    int rc;
+
+    while ((rc = replica_read(pair.holder.replica, &read, &data)) == -EAGAIN &&
+           end_requests(&pair.holder, /*ends_syncs=*/false))
+        continue;
+    if (rc == 0)
+        memcpy(out, data.ptr, data.len);
+    replica_cancel_read(pair.holder.replica, &read);
+    return rc;
 }
 
 static void stop(struct side *s)
@@ -277,26 +374,24 @@ static void stop(struct side *s)
     point_log_free(s->log);
     s->replica = NULL;
     s->log = NULL;
-    s->is_syncing = false;
+    list_init(&s->requests);
     disconnect(s);
 }
 
 void pair_restart(struct side *s)
 {
-    static const struct point_io files = { list_files,  read_file, write_file, resize_file,
-                                           remove_file, NULL,      sync_files };
-    static const struct point_log_io log_io = { write_image, begin_sync, begin_files_sync };
-    static const struct replica_io io = { read_image,     write_image,     uncache,
-                                          read_checksums, write_checksums, begin_sync,
-                                          save_checksums, save_state,      save_bits,
-                                          keep,           send_message,    can_send,
-                                          disconnect,     detach,          wall_time };
-    const struct point_log_config log = { .store = { &files, s, SECTOR_LEN },
-                                          .io = &log_io,
-                                          .ctx = s,
+    static const struct replica_io io = { submit,         has_cached_checksums,
+                                          read_checksums, write_checksums,
+                                          save_checksums, save_state,
+                                          save_bits,      keep,
+                                          send_message,   can_send,
+                                          disconnect,     detach,
+                                          wall_time,      release };
+    const struct point_log_config log = { .store = pair_store(s),
                                           .interval = POINTS_INTERVAL_NS,
                                           .points_max = 16,
-                                          .held_len = 16 * SECTOR_LEN,
+                                          .draft_sync_len = 16 * SECTOR_LEN,
+                                          .padding_len = pair.padding_len,
                                           .cache_len = 4 };
     struct replica_config cfg = { .io = &io,
                                   .ctx = s,
@@ -305,6 +400,10 @@ void pair_restart(struct side *s)
                                   .block_sectors = BLOCK_LEN / SECTOR_LEN,
                                   .extent_blocks = EXTENT_LEN / BLOCK_LEN,
                                   .sync_every = 8 * EXTENT_LEN,
+                                  .write_len_max = IMAGE_LEN,
+                                  .queue_depth = QUEUE_DEPTH,
+                                  .joins_syncs = pair.joins_syncs,
+                                  .queue_len = 4 * IMAGE_LEN,
                                   .state = s->state,
                                   .bitmaps = { s->bitmaps[BITMAP_MARKS], s->bitmaps[BITMAP_DIRTY] },
                                   .bitmap_len = sizeof(s->bitmaps[0]) };

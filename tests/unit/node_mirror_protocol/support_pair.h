@@ -7,13 +7,14 @@
 #include "node/worker/mirror/protocol/impl.h"
 #include "tests/support/unit.h"
 
-#define SECTOR_LEN ((size_t)32)
-#define BLOCK_LEN  (2 * SECTOR_LEN)
-#define EXTENT_LEN (2 * BLOCK_LEN)
-#define EXTENTS    32
-#define IMAGE_LEN  (EXTENTS * EXTENT_LEN)
-#define TICK_MS    10
-#define FIRST_TIME (1000 * POINTS_INTERVAL_NS) /* on the wall clock */
+#define SECTOR_LEN  ((size_t)32)
+#define BLOCK_LEN   (2 * SECTOR_LEN)
+#define EXTENT_LEN  (2 * BLOCK_LEN)
+#define EXTENTS     32
+#define IMAGE_LEN   (EXTENTS * EXTENT_LEN)
+#define QUEUE_DEPTH 32
+#define TICK_MS     10
+#define FIRST_TIME  (1000 * POINTS_INTERVAL_NS) /* on the wall clock */
 
 struct side {
     struct replica *replica;
@@ -31,22 +32,30 @@ struct side {
         size_t len;
     } inbox[64];
     size_t inbox_count;
-    bool is_connected, is_syncing;
+    bool is_connected;
+    struct list requests; /* that are under way */
 
-    bool hangs;          /* no sync ends */
+    unsigned stuck_verbs; /* a bit for each kind of request that does not end */
+    bool hangs;           /* no sync ends */
+    bool has_cold_checksums;
     bool drops_writes;   /* of the image, without an error */
     int read_error;      /* of the image, which has the right bytes all the same */
+    size_t bad_sector;   /* cannot be read; 0: none */
     int write_error;     /* of the image */
     int checksums_error; /* when they are read */
     struct costs {
-        size_t reads, uncached, syncs, files_syncs, saves, kept, sent[MESSAGE_POINT + 1];
+        size_t read_extents; /* a bit for each */
+        size_t reads, writes, written, syncs, files_syncs, saves, kept, sent[MESSAGE_POINT + 1];
     } costs;
+    size_t releases; /* of memory */
 };
 
 extern struct pair {
     struct side holder, mirror;
     struct mirror_command command;
     unsigned protocol;
+    size_t padding_len; /* these two for the processes that start from now on */
+    bool joins_syncs;
     bool is_congested; /* nothing more should be sent */
     bool is_cut;       /* nothing arrives, and no connection is made */
     mono_ns now;
@@ -57,6 +66,7 @@ extern struct pair {
 void pair_begin(int64_t points_keep);
 int pair_end(void **state);
 
+struct point_store pair_store(struct side *s);
 /* Starts a new process on the side's disk. */
 void pair_restart(struct side *s);
 /* Ends the connection, so that the next one speaks `pair.protocol`. */
@@ -65,8 +75,17 @@ void pair_command(void); /* gives both `pair.command` */
 void pair_run(uint64_t ms);
 void pair_run_until(uint64_t ms); /* since FIRST_TIME */
 
-/* Fills the sectors with the byte, and asks for a flush. Returns the flush's number. */
+/* Steps the replica, and ends its requests other than syncs, until it has no more. No time passes. */
+void pair_settle(struct side *s);
+size_t pair_count_requests(const struct side *s, enum disk_verb verb); /* that are under way */
+void pair_end_first(struct side *s, enum disk_verb verb);              /* even if it is stuck */
+
+/* Fills the sectors with the byte, asks for a flush, and returns the write's number. */
+uint64_t pair_begin_write(size_t sector, size_t count, uint8_t byte);
+/* The same, and settles the holder. */
 uint64_t pair_write(size_t sector, size_t count, uint8_t byte);
+/* -EAGAIN: it needs more than the holder's disk, and is cancelled. */
+int pair_read(size_t sector, size_t count, uint8_t *out);
 void pair_deliver(struct side *to, struct message m);
 
 #define HOLDER_STATUS replica_status(pair.holder.replica)

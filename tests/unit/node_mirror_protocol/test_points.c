@@ -20,8 +20,10 @@ static void write_marker(wall_ns origin)
     uint8_t sector[SECTOR_LEN] = { 0 };
 
     rewind_marker_write(sector, origin);
-    assert_int_equal(replica_write(pair.holder.replica, 0, slice_of(sector, sizeof(sector))), 0);
-    (void)replica_flush(pair.holder.replica);
+    assert_int_not_equal(replica_write(pair.holder.replica, 0, slice_of(sector, sizeof(sector))),
+                         0);
+    replica_flush(pair.holder.replica);
+    pair_settle(&pair.holder);
 }
 
 static void act(char letter, int64_t number)
@@ -192,6 +194,8 @@ TEST(test_only_sequential_writes_are_saved_ahead)
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
         tell("1.");
+        (void)pair_write(0, 128, 9);
+        pair_run_until(61000);
         pair.holder.costs.files_syncs = 0;
         for (int n = 0; n < 12; n++) {
             for (size_t stream = 0; stream < rows[i].streams; stream++) {

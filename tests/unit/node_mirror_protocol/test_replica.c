@@ -20,7 +20,7 @@ static void begin_idle(size_t sectors)
 static int read_sector(size_t sector, uint8_t expected)
 {
     uint8_t data[SECTOR_LEN];
-    const int rc = replica_read(pair.holder.replica, sector * SECTOR_LEN, data, sizeof(data));
+    const int rc = pair_read(sector, 1, data);
 
     if (rc == 0)
         assert_int_equal(data[SECTOR_LEN - 1], expected);
@@ -64,7 +64,7 @@ TEST(test_each_trouble_leads_to_its_wish_after_its_time)
         enum mirror_wish wish;
     } rows[] = {
         { &pair.is_cut, 1700, 2050, WISH_DROP },
-        { &pair.mirror.hangs, 4950, 5050, WISH_DROP },
+        { &pair.mirror.hangs, 4950, 5300, WISH_DROP },
         { &pair.holder.hangs, 7950, 8050, WISH_RESIGN },
     };
 
@@ -143,7 +143,7 @@ TEST(test_an_idle_volume_only_pings)
     const struct costs pings = { .sent[MESSAGE_PING] = 4 * 70 };
 
     begin_idle(1);
-    assert_int_equal(replica_flush(pair.holder.replica), replica_flushed(pair.holder.replica));
+    replica_flush(pair.holder.replica);
     pair_run(70000);
     assert_memory_equal(&pair.holder.costs, &pings, sizeof(pings));
     assert_memory_equal(&pair.mirror.costs, &pings, sizeof(pings));
@@ -181,30 +181,37 @@ TEST(test_writes_mark_their_extents_and_sequential_ones_the_next_too)
 
 TEST(test_writers_wait_for_the_slower_disk)
 {
-    uint8_t data[EXTENT_LEN] = { 1 };
-    size_t count = 0;
+    const uint8_t data[EXTENT_LEN] = { 1 };
+    uint64_t first, last = 0;
 
     begin_idle(1);
+    first = replica_applied(pair.holder.replica);
     pair.mirror.hangs = true;
-    for (; count < EXTENTS && replica_can_write(pair.holder.replica); count++) {
-        assert_int_equal(replica_write(pair.holder.replica, 0, slice_of(data, sizeof(data))), 0);
+    while (replica_can_write(pair.holder.replica)) {
+        last = replica_write(pair.holder.replica, 0, slice_of(data, sizeof(data)));
         pair_run(TICK_MS);
     }
-    assert_int_equal(count, 16); /* twice `sync_every` */
+    assert_int_equal(replica_applied(pair.holder.replica), first + 16); /* twice `sync_every` */
+    assert_int_equal(last, first + 16 + QUEUE_DEPTH);
     pair.mirror.hangs = false;
-    pair_run(50);
-    assert_true(replica_can_write(pair.holder.replica));
+    pair_run(100);
+    assert_int_equal(replica_applied(pair.holder.replica), last);
 }
 
 TEST(test_a_congested_connection_gets_no_writes_and_no_pings)
 {
+    uint64_t write;
+
     begin_idle(1);
     pair.is_congested = true;
-    assert_false(replica_can_write(pair.holder.replica));
+    write = pair_write(0, 1, 2);
     pair_run(1000);
+    assert_true(replica_applied(pair.holder.replica) < write);
     assert_int_equal(pair.holder.costs.sent[MESSAGE_PING], 0);
+    assert_int_equal(read_sector(0, 1), 0);
     pair_disconnect();
-    assert_true(replica_can_write(pair.holder.replica));
+    pair_settle(&pair.holder);
+    assert_int_equal(replica_applied(pair.holder.replica), write);
 }
 
 TEST(test_a_new_mirror_gets_the_blocks_with_data_and_nobody_reads_the_rest)
@@ -222,15 +229,17 @@ TEST(test_a_new_mirror_gets_the_blocks_with_data_and_nobody_reads_the_rest)
     pair_command();
     forget_costs();
     pair.is_cut = false;
-    pair_run(TICK_MS);
-    assert_in_range(HOLDER_STATUS.remaining, IMAGE_LEN - EXTENT_LEN, IMAGE_LEN);
+    pair.holder.stuck_verbs = 1 << VERB_READ;
+    pair_run(50);
+    assert_int_equal(HOLDER_STATUS.remaining, 2 * EXTENT_LEN);
+    pair.holder.stuck_verbs = 0;
     pair_run(200);
     assert_int_equal(HOLDER_STATUS.remaining, 0);
     assert_memory_equal(pair.mirror.image, pair.holder.image, IMAGE_LEN);
     assert_int_equal(pair.holder.costs.sent[MESSAGE_COMPARE], 2);
     assert_int_equal(pair.holder.costs.sent[MESSAGE_BLANK], 2);
     assert_int_equal(pair.holder.costs.sent[MESSAGE_WRITE], 2);
-    assert_int_equal(pair.mirror.costs.kept + pair.mirror.costs.uncached, 0);
+    assert_int_equal(pair.mirror.costs.kept + pair.mirror.costs.read_extents, 0);
 }
 
 TEST(test_an_image_without_checksums_gets_them_in_the_background)
@@ -243,10 +252,10 @@ TEST(test_an_image_without_checksums_gets_them_in_the_background)
     pair.mirror.state.summed_extents = 0;
     pair.is_cut = true;
     pair_restart(&pair.mirror);
-    assert_int_equal(replica_step(pair.mirror.replica, pair.now + TICK_MS * NS_PER_MS),
-                     pair.now + TICK_MS * NS_PER_MS + EXTENT_PAUSE_NS);
-    pair_run(400);
-    assert_int_equal(pair.mirror.costs.uncached, 0x3ff); /* one extent in 40 ms */
+    pair_run(TICK_MS);
+    assert_int_equal(replica_step(pair.mirror.replica, pair.now), pair.now + EXTENT_PAUSE_NS);
+    pair_run(400 - TICK_MS);
+    assert_int_equal(pair.mirror.costs.read_extents, 0x3ff); /* one extent in 40 ms */
     assert_int_equal(replica_step(pair.mirror.replica, pair.now), pair.now + TICK_MS * NS_PER_MS);
     pair_run(1000);
     assert_memory_equal(pair.mirror.checksums, checksums, sizeof(checksums));
@@ -266,8 +275,8 @@ TEST(test_a_comparison_reads_the_disks_and_pauses_unless_a_user_waits)
     assert_int_equal(replica_step(pair.holder.replica, pair.now), pair.now + TICK_MS * NS_PER_MS);
     pair_run(1000);
     assert_int_equal(HOLDER_STATUS.comparison, 1);
-    assert_int_equal(pair.holder.costs.uncached, UINT32_MAX);
-    assert_int_equal(pair.mirror.costs.uncached, UINT32_MAX);
+    assert_int_equal(pair.holder.costs.read_extents, UINT32_MAX);
+    assert_int_equal(pair.mirror.costs.read_extents, UINT32_MAX);
     compare(/*is_urgent=*/true);
     pair_run(200);
     assert_int_equal(HOLDER_STATUS.comparison, 2);
@@ -286,7 +295,7 @@ TEST(test_an_interrupted_comparison_continues_with_its_counts)
     pair_run(1000);
     assert_int_equal(HOLDER_STATUS.comparison, 1);
     assert_int_equal(HOLDER_STATUS.mended, BLOCK_LEN);
-    assert_int_equal(pair.holder.costs.uncached & 0xffff, 0);
+    assert_int_equal(pair.holder.costs.read_extents & 0xffff, 1); /* the first is marked */
 }
 
 TEST(test_a_comparison_counts_each_kind_of_difference)
@@ -370,7 +379,7 @@ TEST(test_an_intact_extent_takes_one_read_and_a_failed_read_is_damage)
     uint8_t data[EXTENT_LEN];
 
     begin_idle(4);
-    assert_int_equal(replica_read(pair.holder.replica, 0, data, sizeof(data)), 0);
+    assert_int_equal(pair_read(0, EXTENT_LEN / SECTOR_LEN, data), 0);
     assert_int_equal(pair.holder.costs.reads, 1);
     pair.holder.read_error = -EIO;
     assert_int_equal(read_sector(0, 1), -EAGAIN);
@@ -450,7 +459,7 @@ TEST(test_a_disk_that_stores_no_repair_fails_when_memory_is_full)
         assert_int_equal(read_sector(i + 1, 1), 0);
     }
     assert_int_equal(HOLDER_STATUS.unrepaired, most * SECTOR_LEN);
-    assert_int_equal(pair.holder.costs.uncached, 0xf);
+    assert_int_equal(pair.holder.costs.read_extents, 0xf);
     assert_int_equal(read_sector(most, 1), -EAGAIN);
     pair_run(50);
     assert_int_equal(HOLDER_STATUS.disk_error, -EIO);
@@ -459,7 +468,7 @@ TEST(test_a_disk_that_stores_no_repair_fails_when_memory_is_full)
 
 TEST(test_a_failed_disk_stops_its_copy)
 {
-    const uint8_t data[SECTOR_LEN] = { 0 };
+    uint64_t write;
 
     begin_idle(1);
     pair.holder.checksums_error = -EIO;
@@ -468,13 +477,15 @@ TEST(test_a_failed_disk_stops_its_copy)
 
     begin_idle(1);
     pair.holder.write_error = -ENOSPC;
-    assert_int_equal(replica_write(pair.holder.replica, 0, slice_of(data, sizeof(data))), -EIO);
+    write = pair_write(0, 1, 2);
+    assert_false(HOLDER_STATUS.is_serving);
     assert_int_equal(HOLDER_STATUS.disk_error, -ENOSPC);
     assert_int_equal(saved_bits(&pair.holder, BITMAP_MARKS), UINT32_MAX);
     assert_true(replica_is_closed(pair.holder.replica));
     forget_costs();
     pair_run(61000);
     assert_memory_equal(&pair.holder.costs, &(struct costs){ 0 }, sizeof(struct costs));
+    assert_true(replica_flushed(pair.holder.replica) < write);
 }
 
 /* --- Older releases, and input that is wrong */
@@ -567,7 +578,8 @@ TEST(test_a_message_that_no_honest_peer_sends_ends_the_connection)
         { GREETED_HOLDER, MESSAGE_REFUSED, 1, 0, 0, false },
         { COMPARING_HOLDER, MESSAGE_DIFFER, 0, 3, 0, true },
         { COMPARING_HOLDER, MESSAGE_DIFFER, 0, 4, 0, false },
-        { COMPARING_HOLDER, MESSAGE_DIFFER, 1, 0, 0, false },
+        { COMPARING_HOLDER, MESSAGE_DIFFER, COMPARE_WINDOW - 1, 0, 0, true },
+        { COMPARING_HOLDER, MESSAGE_DIFFER, COMPARE_WINDOW, 0, 0, false },
         { COMPARING_HOLDER, MESSAGE_BLANK, 0, 0, 0, false },
         { FETCHING_HOLDER, MESSAGE_BLOCK, 0, 0, BLOCK_LEN, true },
         { FETCHING_HOLDER, MESSAGE_BLOCK, BLOCK_LEN, 0, BLOCK_LEN, false },
@@ -589,7 +601,7 @@ TEST(test_a_message_that_no_honest_peer_sends_ends_the_connection)
             to->image[0] = 1;
             assert_int_equal(read_sector(0, 0), -EAGAIN);
         }
-        pair_run(TICK_MS);
+        pair_run(2 * TICK_MS);
         pair_deliver(to, (struct message){ rows[i].kind, rows[i].at, rows[i].value,
                                            slice_of(zeros, rows[i].len) });
         if (to->is_connected != rows[i].is_taken || !HOLDER_STATUS.is_serving)

@@ -4,37 +4,26 @@
 
 #include "node/worker/mirror/points/log.h"
 
-#define HELD_WRITES_MAX 256
-
-/* Writes that have not been applied to the image, in their order. */
-struct held_writes {
-    struct held_write {
-        uint64_t offset;
-        size_t len;
-    } writes[HELD_WRITES_MAX];
-    size_t count, len;
-    uint8_t *data;
-};
-
 /* A file that gets records, with the sectors that it has. The set may forget a sector. The file then
  * gets a second record of it, which readers ignore. */
 struct record_writer {
     uint64_t file;
+    uint64_t padded_len; /* of the file, if that is more than its records take */
     struct saved_group {
         uint64_t group, sectors;
     } * saved;
 };
 
-enum sync_job { JOB_NONE, JOB_RECORDS, JOB_IMAGE, JOB_DRAFT };
-
-/* One round of syncs: first the records, and then the image if `reaches_image`. */
-struct round {
-    bool reaches_image, is_requested, with_checksums;
-    uint64_t newest, newest_len; /* of the newest point when the round began */
+/* The syncs of the points' files are numbered, and one runs at a time. */
+struct files_syncs {
+    uint64_t begun, ended, awaited;
+    uint64_t first_file;         /* of the running sync; 0: none runs */
+    uint64_t newest, newest_len; /* of the newest point when the last sync began */
+    uint64_t newest_synced;      /* the same point, once that sync has ended */
 };
 
 struct thinning {
-    bool is_running, has_read_all;
+    bool is_running, has_read_all, is_syncing;
     struct point draft; /* replaces the point of its number, and all before `draft.next` */
     wall_ns retry_at;
     struct point_reader reader;
@@ -54,14 +43,11 @@ struct point_log {
     struct record_writer writer;
     uint8_t *record; /* room for one */
 
-    /* `waiting` has the held writes that the running sync of records covers, and `filling` the later ones. */
-    struct held_writes waiting, filling;
     uint64_t first_unsynced; /* the oldest file that has changed since a sync began; 0: none */
-    uint64_t first_syncing;  /* the same for the running sync */
-    bool has_unsynced_names;
-    bool is_requested, wants_checksums;
-    enum sync_job job;
-    struct round round;
+    bool has_unsynced_names, has_unsynced_removals;
+    struct files_syncs syncs;
+    uint64_t newest_in_image_sync,
+        newest_on_image; /* points whose earlier writes that sync covers */
 
     struct thinning thinning;
 };
@@ -83,11 +69,9 @@ void log_rewrite_header(struct point_log *l, const struct point *p);
 void writer_reset(const struct point_log *l, struct record_writer *w, uint64_t file);
 uint64_t writer_unsaved(const struct point_log *l, const struct record_writer *w, uint64_t sector,
                         size_t count);
+void writer_pad(struct point_log *l, struct record_writer *w, const struct point *p);
 NODISCARD int writer_append(struct point_log *l, struct record_writer *w, struct point *p,
                             const struct point_record *r);
-
-/* syncs.c */
-void syncs_advance(struct point_log *l);
 
 /* recover.c */
 NODISCARD int log_recover(struct point_log *l, bool is_trusted);

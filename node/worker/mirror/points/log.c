@@ -1,7 +1,8 @@
-/* Takes points, appends records to the newest, and drops the oldest. syncs.c orders the writes.
+/* Takes points, appends records to the newest, and drops the oldest. syncs.c orders the syncs.
  *
  * Invariants:
- *   - Points are dropped from the oldest on, each durably, so each remaining point has its whole chain.
+ *   - Points are dropped from the oldest on, so each remaining point has its whole chain. No dropped point can come back
+ *     after a crash without a later one that is confirmed.
  *   - If a record cannot be kept, all points are durably dropped before the write is applied. A point
  *     that lacked the record would read back wrong.
  *   - A file in which a header or a record has changed counts as unsynced. */
@@ -14,9 +15,9 @@
 int point_log_open(const struct point_log_config *cfg, bool is_trusted, struct point_log **out)
 {
     const size_t record_len = point_record_len_max(cfg->store.sector_len);
-    struct point_log *l = calloc(1, sizeof(*l) + cfg->points_max * sizeof(struct point) +
-                                        2 * cfg->cache_len * sizeof(struct saved_group) +
-                                        2 * cfg->held_len + 2 * record_len);
+    struct point_log *l =
+        calloc(1, sizeof(*l) + cfg->points_max * sizeof(struct point) +
+                      2 * cfg->cache_len * sizeof(struct saved_group) + 2 * record_len);
     int rc;
 
     if (l == NULL)
@@ -25,9 +26,7 @@ int point_log_open(const struct point_log_config *cfg, bool is_trusted, struct p
     l->all = (struct point_list){ .items = (struct point *)(l + 1), .cap = cfg->points_max };
     l->writer.saved = (struct saved_group *)(l->all.items + cfg->points_max);
     l->thinning.writer.saved = l->writer.saved + cfg->cache_len;
-    l->waiting.data = (uint8_t *)(l->thinning.writer.saved + cfg->cache_len);
-    l->filling.data = l->waiting.data + cfg->held_len;
-    l->record = l->filling.data + cfg->held_len;
+    l->record = (uint8_t *)(l->thinning.writer.saved + cfg->cache_len);
     l->thinning.reader =
         (struct point_reader){ .store = cfg->store, .buffer = l->record + record_len };
     rc = log_recover(l, is_trusted);
@@ -87,20 +86,40 @@ void log_drop_at(struct point_log *l, size_t index)
     memmove(p, p + 1, (--l->all.count - index) * sizeof(*p));
 }
 
-static void drop_oldest(struct point_log *l)
+static void sync_removals(struct point_log *l)
 {
     const struct point_store *s = &l->cfg.store;
 
-    if (l->thinning.draft.number == l->all.items[0].number)
-        thinning_cancel(l);
-    log_drop_at(l, 0);
-    if (l->all.count == 0)
-        l->first_unconfirmed = 0;
-    /* Make the removal durable now. If a crash brought the file back without its successors, it
-     * would be taken for the newest. */
-    if (l->error == 0)
+    if (l->error == 0 && l->has_unsynced_removals)
         log_note_error(l,
                        s->io->sync(s->ctx, (struct point_sync){ .first = 1, .with_names = true }));
+    l->has_unsynced_removals = false;
+}
+
+static bool is_confirmed_on_disk(const struct point_log *l, const struct point *p)
+{
+    return p->is_confirmed && (l->first_unsynced == 0 || p->number < l->first_unsynced) &&
+           (l->syncs.first_file == 0 || p->number < l->syncs.first_file);
+}
+
+/* If a crash brought a file back without any confirmed successor, it would be taken for the newest. So only the last
+ * confirmed points wait for the disk when they go. */
+static void drop_oldest(struct point_log *l)
+{
+    const bool has_successor = l->all.count > 1 && is_confirmed_on_disk(l, &l->all.items[1]);
+
+    if (l->thinning.draft.number == l->all.items[0].number)
+        thinning_cancel(l);
+    if (!has_successor)
+        sync_removals(l);
+    if (l->error < 0)
+        return;
+    log_drop_at(l, 0);
+    l->has_unsynced_removals = true;
+    if (l->all.count == 0)
+        l->first_unconfirmed = 0;
+    if (!has_successor)
+        sync_removals(l);
 }
 
 /* The current point takes no space, and so is never dropped here. Neither is a point that ends at
@@ -168,7 +187,7 @@ static bool must_drop_oldest(const struct point_log *l, wall_ns now)
            (log_used(l) > budget || l->all.items[0].until < now - l->policy.keep);
 }
 
-/* A step drops at most one point, because each drop waits for the disk. */
+/* A step drops at most one point, because the removal of a large file takes time. */
 int point_log_step(struct point_log *l, wall_ns now)
 {
     bool has_work = must_drop_oldest(l, now);
@@ -181,7 +200,6 @@ int point_log_step(struct point_log *l, wall_ns now)
         l->shrinks_to = 0;
     else if (l->policy.pin == 0 && l->error == 0)
         has_work = thinning_step(l, now);
-    syncs_advance(l);
     return l->error < 0 ? l->error : has_work;
 }
 
@@ -216,6 +234,17 @@ static int create_file(const struct point_store *s, const struct point *p)
     return rc < 0 ? rc : point_header_write(s, p->number, p);
 }
 
+/* Gives the space back that was written ahead of the newest file's records. */
+static void remove_padding(struct point_log *l)
+{
+    const struct point_store *s = &l->cfg.store;
+    const struct point *p = newest_point(l);
+
+    /* If this fails, only that space is lost: the header of a closed file has its length. */
+    if (p != NULL && l->writer.padded_len > p->len && s->io->resize(s->ctx, p->number, p->len) == 0)
+        l->writer.padded_len = 0;
+}
+
 bool point_log_take(struct point_log *l, wall_ns since, uint64_t epoch)
 {
     const struct point_store *s = &l->cfg.store;
@@ -229,6 +258,7 @@ bool point_log_take(struct point_log *l, wall_ns since, uint64_t epoch)
         drop_oldest(l);
     if (l->error < 0 || l->all.count == l->all.cap)
         return false;
+    remove_padding(l);
     while ((rc = create_file(s, &p)) < 0 && make_room(l, rc))
         continue;
     if (rc < 0) {
@@ -291,6 +321,7 @@ static struct saved_group *slot_of(const struct point_log *l, const struct recor
 void writer_reset(const struct point_log *l, struct record_writer *w, uint64_t file)
 {
     w->file = file;
+    w->padded_len = 0;
     memset(w->saved, 0, l->cfg.cache_len * sizeof(*w->saved));
 }
 
@@ -303,13 +334,47 @@ uint64_t writer_unsaved(const struct point_log *l, const struct record_writer *w
     return ~(saved >> (sector % POINT_RECORD_SECTORS)) & mask_of(count);
 }
 
+/* Extends the file ahead of its records, because the sync of a file that has grown also waits for the journal of the
+ * host's file system. The file works without the padding, so errors do not matter. */
+void writer_pad(struct point_log *l, struct record_writer *w, const struct point *p)
+{
+    const struct point_store *s = &l->cfg.store;
+    const size_t len = MIN(l->cfg.padding_len, 4 * p->len);
+
+    if (w->padded_len > p->len || len <= POINT_RECORD_HEAD_LEN)
+        return;
+    memset(l->record, 0, len);
+    point_padding_begin(l->record);
+    (void)s->io->write(s->ctx, w->file, p->len, slice_of(l->record, len));
+    w->padded_len = p->len + len;
+}
+
+/* Writes the encoded record into the padding, whose beginning moves behind it. The record's head comes last, because
+ * another process may be reading the file, and takes the record for complete as soon as it sees that head. */
+static int write_into_padding(struct point_log *l, struct record_writer *w, uint64_t offset,
+                              size_t len)
+{
+    const struct point_store *s = &l->cfg.store;
+    int rc;
+
+    point_padding_begin(l->record + len);
+    w->padded_len = MAX(w->padded_len, offset + len + POINT_RECORD_HEAD_LEN);
+    rc = s->io->write(s->ctx, w->file, offset + POINT_RECORD_HEAD_LEN,
+                      slice_of(l->record + POINT_RECORD_HEAD_LEN, len));
+    return rc < 0
+               ? rc
+               : s->io->write(s->ctx, w->file, offset, slice_of(l->record, POINT_RECORD_HEAD_LEN));
+}
+
 /* After an error, the same record can be appended again. */
 int writer_append(struct point_log *l, struct record_writer *w, struct point *p,
                   const struct point_record *r)
 {
     const struct point_store *s = &l->cfg.store;
     const size_t len = point_record_encode(r, s->sector_len, p->number, p->len, l->record);
-    const int rc = s->io->write(s->ctx, w->file, p->len, slice_of(l->record, len));
+    const int rc = p->len + len < w->padded_len
+                       ? write_into_padding(l, w, p->len, len)
+                       : s->io->write(s->ctx, w->file, p->len, slice_of(l->record, len));
     struct saved_group *slot = slot_of(l, w, r->sector);
 
     if (rc < 0)
@@ -350,11 +415,11 @@ int point_log_save(struct point_log *l, uint64_t sector, uint64_t mask, const ui
 
     while (mask != 0 && l->all.count > 0 && l->error == 0) {
         const size_t first = (size_t)__builtin_ctzll(mask);
-        const bool are_zeros = is_zeros(content + first * len, len);
+        const bool are_zeros = content == NULL || is_zeros(content + first * len, len);
         size_t end = first + 1;
 
         while (end < 64 && (mask >> end & 1) != 0 &&
-               is_zeros(content + end * len, len) == are_zeros)
+               (content == NULL || is_zeros(content + end * len, len) == are_zeros))
             end++;
         save_record(l, &(struct point_record){ sector + first, end - first,
                                                are_zeros ? NULL : content + first * len });

@@ -1,8 +1,8 @@
-/* node/worker/mirror/points/log.h - Keeps the points of one copy as an undo log, and holds each write
- * to the image back until the content that it replaces is on disk. Pure.
+/* node/worker/mirror/points/log.h - Keeps the points of one copy as an undo log, and says when a write may go to the
+ * image: once the content that it replaces is on disk. Pure.
  *
- * All writes and syncs of the image pass through the log. point_file.h defines the terms, and
- * docs/decisions/points.md gives the reasons. The replica decides when a point is taken.
+ * point_file.h defines the terms, and docs/decisions/points.md gives the reasons. The replica decides when a point is
+ * taken, and carries out the log's syncs in the background.
  *
  * Calls that return an error do so only if the copy must stop. A point that cannot be kept is dropped. */
 #ifndef NODE_WORKER_MIRROR_POINTS_LOG_H
@@ -10,22 +10,14 @@
 
 #include "node/worker/mirror/points/point_file.h"
 
-/* The image, and the one sync that may run in the background. No call may call back. */
-struct point_log_io {
-    int (*write)(void *ctx, uint64_t offset, struct slice data);
-    /* Each of these two ends with point_log_synced(). */
-    void (*begin_image_sync)(void *ctx, bool with_checksums);
-    void (*begin_files_sync)(void *ctx, struct point_sync which);
-};
-
 struct point_log_config {
     struct point_store store;
-    const struct point_log_io *io;
-    void *ctx;
-    int64_t interval;  /* between two points of a volume that changes; the unit of thinning */
-    size_t points_max; /* at least 4 */
-    size_t held_len;   /* bytes of held writes; twice as much memory is allocated */
-    size_t cache_len;  /* entries of each set of saved sectors; a power of two */
+    int64_t interval;      /* between two points of a volume that changes; the unit of thinning */
+    size_t points_max;     /* at least 4 */
+    size_t draft_sync_len; /* a merged file is synced after so many bytes */
+    size_t
+        padding_len; /* at most so many bytes are written ahead of the records; less than 63 sectors */
+    size_t cache_len; /* entries of each set of saved sectors; a power of two */
 };
 
 struct point_policy {
@@ -50,7 +42,7 @@ void point_log_set_policy(struct point_log *l, const struct point_policy *policy
 /* The disk runs low: the next steps drop the oldest points, at least an eighth of their space. */
 void point_log_shrink(struct point_log *l);
 
-/* Drops and thins points, and begins syncs. Returns 1 if it has more work, 0, or an error. */
+/* Drops and thins points. Returns 1 if it has more work, 0, or an error. */
 NODISCARD int point_log_step(struct point_log *l, wall_ns now);
 
 /* --- Points. The pointers are valid until the next call that changes the log. */
@@ -69,17 +61,23 @@ NODISCARD int point_log_end_current(struct point_log *l, wall_ns until);
  * sectors stays within an aligned group of POINT_RECORD_SECTORS, and a mask has a bit for each. */
 
 uint64_t point_log_unsaved(const struct point_log *l, uint64_t sector, size_t count);
+/* A `content` of NULL stands for zeros. */
 NODISCARD int point_log_save(struct point_log *l, uint64_t sector, uint64_t mask,
                              const uint8_t *content);
-NODISCARD int point_log_write(struct point_log *l, uint64_t offset, struct slice data);
 
-/* Applies the held writes to bytes that were read from the image. Returns whether one held write has
- * supplied them all. */
-bool point_log_overlay(const struct point_log *l, uint64_t offset, uint8_t *bytes, size_t len);
+/* Returns the number of the sync of files for which a write of this moment must wait; 0: none. */
+uint64_t point_log_hold(struct point_log *l);
+bool point_log_has_synced(const struct point_log *l, uint64_t hold);
 
-/* Makes all earlier writes durable; one at a time. */
-void point_log_begin_sync(struct point_log *l, bool with_checksums);
-/* Takes the result of a background sync. Returns 1 if the requested sync has ended, 0, or an error. */
-NODISCARD int point_log_synced(struct point_log *l, int err);
+/* --- Syncs */
+
+/* Returns whether files are to be synced now. At most two such syncs are under way. */
+bool point_log_next_sync(struct point_log *l, struct point_sync *out);
+NODISCARD int point_log_synced(struct point_log *l, struct point_sync which, int err);
+
+/* A sync of the image, one at a time, makes all writes durable that came before it began. */
+bool point_log_wants_image_sync(const struct point_log *l);
+void point_log_image_sync_begins(struct point_log *l);
+NODISCARD int point_log_image_synced(struct point_log *l);
 
 #endif /* NODE_WORKER_MIRROR_POINTS_LOG_H */

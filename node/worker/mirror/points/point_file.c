@@ -13,8 +13,8 @@
 
 #define SUM_LEN 8
 #define VERSION 1
-/* Another process may rewrite a header while it is read. */
-#define HEADER_ATTEMPTS 3
+/* Another process may rewrite a header, or the head of a record, while it is read. */
+#define READ_ATTEMPTS 3
 
 enum { FLAG_MARKED = 1, FLAG_CONFIRMED = 2 };
 
@@ -72,7 +72,7 @@ int point_header_read(const struct point_store *s, uint64_t number, struct point
 {
     int rc = ERR_CORRUPT;
 
-    for (int i = 0; i < HEADER_ATTEMPTS && rc == ERR_CORRUPT; i++)
+    for (int i = 0; i < READ_ATTEMPTS && rc == ERR_CORRUPT; i++)
         rc = read_header_once(s, number, out);
     return rc;
 }
@@ -165,6 +165,12 @@ size_t point_record_encode(const struct point_record *r, size_t sector_len, uint
     return POINT_RECORD_HEAD_LEN + data_len;
 }
 
+void point_padding_begin(uint8_t *out)
+{
+    memset(out, 0, POINT_RECORD_HEAD_LEN);
+    (void)be_put(out + SUM_LEN + 8, POINT_RECORD_SECTORS, 4);
+}
+
 int point_reader_start(struct point_reader *r, uint64_t number)
 {
     r->offset = POINT_HEADER_LEN;
@@ -208,7 +214,9 @@ int point_reader_next_in_file(struct point_reader *r, struct point_record *out)
     int rc;
 
     if (r->point.next == 0) {
-        rc = read_record(r, out);
+        rc = ERR_CORRUPT;
+        for (int i = 0; i < READ_ATTEMPTS && rc == ERR_CORRUPT; i++)
+            rc = read_record(r, out);
         if (rc != 0)
             return rc;
         /* The writer may have closed the file meanwhile, or dropped it. */

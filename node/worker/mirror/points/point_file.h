@@ -100,6 +100,10 @@ static inline size_t point_record_len_max(size_t sector_len)
 size_t point_record_encode(const struct point_record *r, size_t sector_len, uint64_t number,
                            uint64_t offset, uint8_t *out);
 
+/* Encodes POINT_RECORD_HEAD_LEN bytes that begin the padding after an open file's records: the head of a record of the
+ * largest size. The padding is shorter than such a record, so every release takes it for one that is unfinished. */
+void point_padding_begin(uint8_t *out);
+
 struct point_reader {
     struct point_store store;
     uint8_t *buffer; /* borrowed; of point_record_len_max() bytes */

@@ -102,13 +102,13 @@ static int copy_next(struct point_log *l)
     return point_header_write(&l->cfg.store, POINT_DRAFT, &t->draft);
 }
 
-/* The draft is synced in small portions, because a flush may have to wait for that sync. */
+/* The draft is synced in small portions, because the writes of a flush compete with that sync for the disk. */
 bool thinning_wants_sync(const struct point_log *l)
 {
     const struct thinning *t = &l->thinning;
 
     return t->is_running &&
-           (t->has_read_all || t->draft.len - t->draft.synced_len >= l->cfg.held_len);
+           (t->has_read_all || t->draft.len - t->draft.synced_len >= l->cfg.draft_sync_len);
 }
 
 bool thinning_step(struct point_log *l, wall_ns now)
@@ -117,7 +117,7 @@ bool thinning_step(struct point_log *l, wall_ns now)
     const bool is_tight = log_used(l) > l->policy.budget / 2 || l->all.count > l->all.cap / 2;
     size_t before, after;
 
-    if (l->job == JOB_DRAFT || now < t->retry_at)
+    if (t->is_syncing || now < t->retry_at)
         return false;
     for (size_t i = 0; i < ARRAY_LEN(tiers) && l->has_policy && is_tight && !t->is_running; i++)
         if (find_run(l, &tiers[i], now, &before, &after))

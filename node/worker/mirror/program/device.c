@@ -5,8 +5,9 @@
  *
  * There is no fallocate(), so the kernel writes zeros itself, and never frees the image's space.
  *
- * Reads and writes come through one queue. So a write for which the link has no room is set aside, unanswered, and the
- * reads behind it are served. A flush need not wait for such a write, because it covers only those that have returned. */
+ * A write is answered when the replica has flushed it, so that a flush has nothing to wait for. A flush that waits would
+ * stop the whole volume: the loop device sends it from the thread that also sends the reads, and FUSE locks the file
+ * against writes meanwhile. */
 #include "node/worker/mirror/program/device.h"
 
 #include <errno.h>
@@ -19,19 +20,19 @@
 
 #include "base/sys/file.h"
 
-/* A read that waits for the repair of a sector. */
-struct held_read {
+#define REQUESTS_MAX   (2 * EXT4_REQUESTS_MAX) /* of each kind */
+#define BATCH_REQUESTS 64
+
+struct open_read {
     fuse_req_t request;
-    uint64_t offset;
-    size_t len;
+    struct replica_read read;
 };
 
-/* A write that waits for the link, or for a disk. */
-struct held_write {
+/* A write, or a flush, that waits until the write with this number is safe. */
+struct open_write {
     fuse_req_t request;
-    uint64_t offset;
-    size_t len;
-    uint8_t data[DEVICE_IO_LEN_MAX];
+    uint64_t number;
+    size_t len; /* 0: a flush */
 };
 
 static struct {
@@ -40,14 +41,10 @@ static struct {
     struct fuse_buf request; /* libfuse allocates it once */
     bool is_ending;
     time_t flush_count;
-    fuse_req_t waiting[16];
-    uint64_t awaited[16];
-    size_t waiting_count;
-    struct held_read held[64];
-    size_t held_count;
-    struct held_write writes[EXT4_REQUESTS_MAX + 1]; /* a ring; the loop device cannot fill it */
-    size_t first_write, write_count;
-    uint8_t data[DEVICE_IO_LEN_MAX];
+    uint64_t answered_early; /* the last write of a descriptor with DEVICE_WRITE_BACK */
+    struct open_read reads[REQUESTS_MAX];
+    struct open_write writes[REQUESTS_MAX];
+    size_t read_count, write_count;
 } device;
 
 /* The results of libfuse's reply functions are ignored. A reply fails only when the session is
@@ -56,7 +53,7 @@ static struct {
 static void on_init(UNUSED void *ctx, struct fuse_conn_info *conn)
 {
     conn->max_write = DEVICE_IO_LEN_MAX;
-    conn->max_background = 64;
+    conn->max_background = conn->congestion_threshold = REQUESTS_MAX;
 }
 
 static void on_getattr(fuse_req_t req, fuse_ino_t ino, UNUSED struct fuse_file_info *file)
@@ -65,6 +62,7 @@ static void on_getattr(fuse_req_t req, fuse_ino_t ino, UNUSED struct fuse_file_i
                              .st_mode = S_IFREG | 0600,
                              .st_nlink = 1,
                              .st_size = (off_t)replica_status(device.replica).set.size,
+                             .st_atime = DEVICE_WRITES_THROUGH,
                              .st_mtime = device.flush_count };
 
     (void)fuse_reply_attr(req, &st, 0);
@@ -77,75 +75,80 @@ static void on_open(fuse_req_t req, UNUSED fuse_ino_t ino, struct fuse_file_info
 }
 
 /* Answers the read, or returns false if it has to wait. */
-static bool answer_read(const struct held_read *r)
+static bool answer_read(struct open_read *r)
 {
-    int rc = device.is_ending || r->len > sizeof(device.data)
-                 ? -EIO
-                 : replica_read(device.replica, r->offset, device.data, r->len);
+    struct slice data;
+    int rc = -EIO;
 
+    if (device.is_ending)
+        replica_cancel_read(device.replica, &r->read);
+    else if (replica_applied(device.replica) < device.answered_early)
+        return false;
+    else
+        rc = replica_read(device.replica, &r->read, &data);
     if (rc == 0)
-        (void)fuse_reply_buf(r->request, (const char *)device.data, r->len);
+        (void)fuse_reply_buf(r->request, (const char *)data.ptr, data.len);
     else if (rc != -EAGAIN)
         (void)fuse_reply_err(r->request, EIO);
     return rc != -EAGAIN;
 }
 
+static void answer_reads(void)
+{
+    const size_t count = device.read_count;
+
+    device.read_count = 0;
+    for (size_t i = 0; i < count; i++)
+        if (!answer_read(&device.reads[i]))
+            device.reads[device.read_count++] = device.reads[i];
+}
+
 static void on_read(fuse_req_t req, UNUSED fuse_ino_t ino, size_t len, off_t offset,
                     UNUSED struct fuse_file_info *file)
 {
-    const struct held_read r = { req, (uint64_t)offset, len };
-
-    if (!answer_read(&r))
-        device.held[device.held_count++] = r;
+    device.reads[device.read_count++] =
+        (struct open_read){ req, { .offset = (uint64_t)offset, .len = len } };
 }
 
-static void answer_write(fuse_req_t req, uint64_t offset, struct slice data)
+static void answer_writes(void)
 {
-    if (device.is_ending || data.len > DEVICE_IO_LEN_MAX ||
-        replica_write(device.replica, offset, data) < 0)
-        (void)fuse_reply_err(req, EIO);
-    else
-        (void)fuse_reply_write(req, data.len);
+    const size_t count = device.write_count;
+
+    device.write_count = 0;
+    for (size_t i = 0; i < count; i++) {
+        const struct open_write *w = &device.writes[i];
+
+        if (!device.is_ending && w->number > replica_flushed(device.replica))
+            device.writes[device.write_count++] = *w;
+        else if (device.is_ending || w->len == 0)
+            (void)fuse_reply_err(w->request, device.is_ending ? EIO : 0);
+        else
+            (void)fuse_reply_write(w->request, w->len);
+    }
 }
 
 static void on_write(fuse_req_t req, UNUSED fuse_ino_t ino, const char *data, size_t len,
-                     off_t offset, UNUSED struct fuse_file_info *file)
+                     off_t offset, struct fuse_file_info *file)
 {
-    struct held_write *w =
-        &device.writes[(device.first_write + device.write_count) % ARRAY_LEN(device.writes)];
+    const uint64_t number = replica_write(device.replica, (uint64_t)offset, slice_of(data, len));
 
-    if (len > sizeof(w->data) || (device.write_count == 0 && replica_can_write(device.replica))) {
-        answer_write(req, (uint64_t)offset, slice_of(data, len));
-        return;
+    if (number == 0) {
+        (void)fuse_reply_err(req, EIO);
+    } else if ((file->flags & DEVICE_WRITE_BACK) != 0) {
+        device.answered_early = number;
+        (void)fuse_reply_write(req, len);
+    } else {
+        device.writes[device.write_count++] = (struct open_write){ req, number, len };
+        replica_flush(device.replica);
     }
-    w->request = req;
-    w->offset = (uint64_t)offset;
-    w->len = len;
-    memcpy(w->data, data, len);
-    device.write_count++;
-}
-
-/* Returns whether any held write was answered. */
-static bool answer_held_writes(void)
-{
-    const size_t count_before = device.write_count;
-
-    while (device.write_count > 0 && (device.is_ending || replica_can_write(device.replica))) {
-        const struct held_write *w = &device.writes[device.first_write];
-
-        answer_write(w->request, w->offset, slice_of(w->data, w->len));
-        device.first_write = (device.first_write + 1) % ARRAY_LEN(device.writes);
-        device.write_count--;
-    }
-    return device.write_count < count_before;
 }
 
 static void on_fsync(fuse_req_t req, UNUSED fuse_ino_t ino, UNUSED int only_data,
                      UNUSED struct fuse_file_info *file)
 {
     device.flush_count++;
-    device.waiting[device.waiting_count] = req;
-    device.awaited[device.waiting_count++] = replica_flush(device.replica);
+    device.writes[device.write_count++] = (struct open_write){ req, device.answered_early, 0 };
+    replica_flush(device.replica);
 }
 
 struct fuse_session *device_open_session(const struct fuse_lowlevel_ops *ops, int fd)
@@ -182,6 +185,7 @@ void device_attach(struct replica *r, int fd)
     device.replica = r;
     device.session = session;
     device.is_ending = false;
+    device.answered_early = 0;
 }
 
 bool device_is_attached(void)
@@ -196,43 +200,36 @@ void device_detach(void)
 
 int device_fd(void)
 {
-    return device_is_attached() && device.waiting_count < ARRAY_LEN(device.waiting) &&
-                   device.held_count < ARRAY_LEN(device.held) &&
-                   device.write_count < ARRAY_LEN(device.writes)
+    return device_is_attached() && device.read_count < REQUESTS_MAX &&
+                   device.write_count < REQUESTS_MAX && replica_can_write(device.replica)
                ? fuse_session_fd(device.session)
                : -1;
 }
 
+/* Takes the requests that wait, so that one step prepares them together, and one flush covers them. */
 void device_read(void)
 {
-    int rc = device_fd() < 0 ? -EAGAIN : fuse_session_receive_buf(device.session, &device.request);
+    int rc = 1;
 
-    if (rc > 0)
-        fuse_session_process_buf(device.session, &device.request);
-    else if (rc != -EAGAIN && rc != -EINTR)
-        device_detach(); /* the last mount is gone */
+    for (int i = 0; i < BATCH_REQUESTS && rc > 0 && device_fd() >= 0; i++) {
+        rc = fuse_session_receive_buf(device.session, &device.request);
+        if (rc > 0)
+            fuse_session_process_buf(device.session, &device.request);
+        else if (rc != -EAGAIN && rc != -EINTR)
+            device_detach(); /* the last mount is gone */
+    }
 }
 
 bool device_step(void)
 {
-    const size_t held_before = device.held_count;
-    const bool has_written = answer_held_writes();
-
-    device.held_count = 0;
-    for (size_t i = 0; i < held_before; i++)
-        if (!answer_read(&device.held[i]))
-            device.held[device.held_count++] = device.held[i];
-    for (size_t i = device.waiting_count; i-- > 0;) {
-        if (!device.is_ending && device.awaited[i] > replica_flushed(device.replica))
-            continue;
-        (void)fuse_reply_err(device.waiting[i], device.is_ending ? EIO : 0);
-        device.waiting[i] = device.waiting[--device.waiting_count];
-        device.awaited[i] = device.awaited[device.waiting_count];
-    }
-    if (device.is_ending && device.session != NULL) {
-        (void)answer_held_writes();           /* a read may just have failed the disk */
-        fuse_session_destroy(device.session); /* closes the only descriptor, so the kernel aborts */
-        device.session = NULL;
-    }
-    return has_written || (device.held_count > 0 && replica_needs_step(device.replica));
+    if (device.session == NULL)
+        return false;
+    answer_reads();
+    answer_writes();
+    if (!device.is_ending)
+        return replica_needs_step(device.replica);
+    answer_reads();                       /* one of them may just have failed the disk */
+    fuse_session_destroy(device.session); /* closes the only descriptor, so the kernel aborts */
+    device.session = NULL;
+    return false;
 }

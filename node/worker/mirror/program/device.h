@@ -1,14 +1,21 @@
 /* node/worker/mirror/program/device.h - Serves the kernel's reads, writes and flushes from a replica.
  *
  * This is the whole seam to the kernel: the volume is one FUSE file, which mount.c puts under a loop device.
- * The file's time of modification counts the flushes that have arrived. */
+ * The file's time of modification counts the flushes that have arrived. A write is answered only once it is safe, and the
+ * file's time of access says so, because the process may be of a release before 0.15.0, where that was not so. */
 #ifndef NODE_WORKER_MIRROR_PROGRAM_DEVICE_H
 #define NODE_WORKER_MIRROR_PROGRAM_DEVICE_H
+
+#include <fcntl.h>
 
 #include "node/worker/mirror/ext4.h"
 #include "node/worker/mirror/protocol/replica.h"
 
 #define DEVICE_IO_LEN_MAX (EXT4_REQUEST_KIB * KIB)
+
+#define DEVICE_WRITES_THROUGH 1 /* that time of access */
+/* The writes of a descriptor with this flag are answered at once, and are safe only after fsync(). */
+#define DEVICE_WRITE_BACK O_NONBLOCK
 
 struct fuse_lowlevel_ops;
 /* Makes `fd` non-blocking, and returns a session of libfuse that owns it, or NULL. */

@@ -21,11 +21,13 @@
 #include "node/worker/mirror/ext4.h"
 #include "node/worker/mirror/image.h"
 #include "node/worker/mirror/program/commands.h"
+#include "node/worker/mirror/program/device.h"
 #include "node/worker/mirror/program/past.h"
 #include "node/worker/mirror/program/switch.h"
 #include "runtime/host/mount_tree.h"
 
 #define FSCK_LOG_LEN_MAX MIB
+#define NOT_SERVED       "the shoal-mirror process does not serve the volume's image"
 
 enum { OF_RUNTIME, OF_HOST, NAMESPACES };
 
@@ -42,12 +44,18 @@ static int begin(const char *dir, const char *namespace, int out[NAMESPACES], st
                : 0;
 }
 
-/* Mounts the server's FUSE file over the image, and returns its descriptor. That mount is in a
+static int open_image(const char *dir, int flags, struct errmsg *why)
+{
+    const int file = open(path_of("%s/image", dir).text, O_RDWR | O_CLOEXEC | flags);
+
+    return file >= 0 ? file : errmsg_system(why, -errno, NOT_SERVED);
+}
+
+/* Mounts the server's FUSE file over the image, and returns a descriptor for writing a point into it. That mount is in a
  * private namespace, which ends with this process. */
 static int open_served_file(const char *dir, struct errmsg *why)
 {
-    const struct path image = path_of("%s/image", dir);
-    const int fuse = ext4_mount_fuse_file(image.text, why);
+    const int fuse = ext4_mount_fuse_file(path_of("%s/image", dir).text, why);
     int rc;
 
     if (fuse < 0)
@@ -56,35 +64,34 @@ static int open_served_file(const char *dir, struct errmsg *why)
     /* If this descriptor stayed open, the kernel would not notice the death of the server, and
      * I/O would hang. */
     close(fuse);
-    if (rc == 0 && (rc = open(image.text, O_RDWR | O_CLOEXEC)) < 0)
-        rc = -errno;
-    return rc < 0 ? errmsg_system(why, rc,
-                                  "the shoal-mirror process does not serve the volume's image")
-                  : rc;
+    return rc < 0 ? errmsg_system(why, rc, NOT_SERVED) : open_image(dir, DEVICE_WRITE_BACK, why);
 }
 
-/* Like open_served_file(), but first undoes an interrupted rewind, so that the file holds a
- * consistent file system. */
+/* Undoes an interrupted rewind, so that the served file holds a consistent file system, and returns a descriptor for a
+ * loop device. */
 static int open_whole_file(const char *dir, struct errmsg *why)
 {
     const int file = open_served_file(dir, why);
     const int rc = file < 0 ? file : switch_back_if_interrupted(dir, file, why);
 
-    return rc < 0 ? rc : file;
+    return rc < 0 ? rc : open_image(dir, 0, why);
 }
 
+/* A process of an older release needs the device's flushes. One that answers a write only when it is safe does not. */
 static int prove_flush(int file, int device, const char *name, struct errmsg *why)
 {
     struct stat before, after;
 
     if (fstat(file, &before) < 0 || fsync(device) < 0 || fstat(file, &after) < 0)
         return errmsg_system(why, -errno, "cannot flush %s", name);
-    return after.st_mtime > before.st_mtime
-               ? 0
-               : errmsg_set(why, -EIO,
-                            "%s does not pass flushes on, so writes could be lost; "
-                            "remove the rule that sets its queue/write_cache",
-                            name);
+    if (after.st_atime == DEVICE_WRITES_THROUGH)
+        ext4_drop_flushes(name);
+    else if (after.st_mtime <= before.st_mtime)
+        return errmsg_set(why, -EIO,
+                          "%s does not pass flushes on, so writes could be lost; "
+                          "remove the rule that sets its queue/write_cache",
+                          name);
+    return 0;
 }
 
 static int attach_data(const char *target, const int namespaces[NAMESPACES])

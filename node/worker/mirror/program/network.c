@@ -124,12 +124,18 @@ static int receive(int fd, uint8_t *bytes, size_t *in_out_len, size_t cap)
     return got == 0 ? -ECONNRESET : 0;
 }
 
+static bool has_record_at(const struct network *n, size_t at)
+{
+    return n->in.len - at >= 2 && n->in.len - at - 2 >= be_get16(n->in.ptr + at);
+}
+
+/* Records for which the replica has no room stay in the buffer, and then in the socket, which slows the sender. */
 static void read_records(struct network *n)
 {
-    int rc = receive(n->fd, n->in.ptr, &n->in.len, IN_LEN);
+    int rc = has_record_at(n, 0) ? 0 : receive(n->fd, n->in.ptr, &n->in.len, IN_LEN);
     size_t at = 0;
 
-    while (rc == 0 && n->in.len - at >= 2 && n->in.len - at - 2 >= be_get16(n->in.ptr + at)) {
+    while (rc == 0 && has_record_at(n, at) && replica_can_receive(n->replica)) {
         size_t len = be_get16(n->in.ptr + at);
 
         rc = record_open(&n->receive, n->in.ptr + at + 2, len);
@@ -280,9 +286,14 @@ static bool may_dial(const struct network *n)
 
 mono_ns network_prepare(const struct network *n, struct pollfd out[NETWORK_POLLS])
 {
-    out[0] = (struct pollfd){ n->fd, n->is_urgent ? POLLIN | POLLOUT : POLLIN, 0 };
+    const bool listens = replica_can_receive(n->replica);
+    const short events = (short)((listens ? POLLIN : 0) | (n->is_urgent ? POLLOUT : 0));
+
+    out[0] = (struct pollfd){ events == 0 ? -1 : n->fd, events, 0 };
     out[1] = (struct pollfd){ n->accepted.fd, POLLIN, 0 };
     out[2] = (struct pollfd){ n->dialled.fd, n->dialled.is_connecting ? POLLOUT : POLLIN, 0 };
+    if (listens && has_record_at(n, 0))
+        return 0;
     return may_dial(n) ? n->dial_at : MONO_NEVER;
 }
 
@@ -291,7 +302,7 @@ void network_read(struct network *n, const struct pollfd polls[NETWORK_POLLS])
     const mono_ns now = clock_mono();
     int rc = 0;
 
-    if (n->fd >= 0 && polls[0].revents != 0)
+    if (n->fd >= 0 && (polls[0].revents != 0 || has_record_at(n, 0)))
         read_records(n);
     if (n->accepted.fd >= 0 &&
         (now > n->accepted.deadline || (polls[1].revents != 0 && read_answer(n) < 0)))

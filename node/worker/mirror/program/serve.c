@@ -1,11 +1,11 @@
-/* Drives the replica of one copy: one loop for the kernel, the other copy and the daemon, and a thread
- * that syncs the image.
+/* Drives the replica of one copy, with one loop for the kernel, the disk, the other copy and the daemon.
  *
- * Reclaiming memory may wait for the volume's writeback, and so for this process. Therefore it allocates its
- * buffers at the start, locks them, and asks the kernel to do no I/O for its allocations. */
+ * Reclaiming memory may wait for the volume's writeback, and so for this process. Therefore it locks its memory, and asks
+ * the kernel to do no I/O for its allocations. Its buffers get their pages only when they are used. */
 #include <errno.h>
-#include <pthread.h>
+#include <malloc.h>
 #include <sched.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/mount.h>
@@ -16,10 +16,8 @@
 #include <openssl/crypto.h>
 #include <sodium.h>
 
-#include "base/check.h"
 #include "base/sys/clock.h"
 #include "base/sys/file.h"
-#include "base/sys/socket.h"
 #include "base/time/timer_scale.h"
 #include "base/unconst.h"
 #include "base/version.h"
@@ -28,20 +26,24 @@
 #include "node/worker/mirror/point_files.h"
 #include "node/worker/mirror/program/commands.h"
 #include "node/worker/mirror/program/device.h"
+#include "node/worker/mirror/program/disk.h"
 #include "node/worker/mirror/program/network.h"
 
-#define EXTENT_BLOCKS 64
-#define BLOCK_SECTORS (MIRROR_EXTENT_LEN / EXTENT_BLOCKS / MIRROR_SECTOR_LEN)
-#define SYNC_EVERY    (16 * MIB)
-#define CLOSE_NS      (1500 * NS_PER_MS)
-#define CLIENTS_MAX   8
-#define HELD_LEN      (4 * MIB)
+#define EXTENT_BLOCKS  64
+#define BLOCK_SECTORS  (MIRROR_EXTENT_LEN / EXTENT_BLOCKS / MIRROR_SECTOR_LEN)
+#define SYNC_EVERY     (16 * MIB)
+#define CLOSE_NS       (1500 * NS_PER_MS)
+#define CLIENTS_MAX    8
+#define QUEUE_LEN      (20 * MIB) /* more than the kernel lets a volume have dirty */
+#define QUEUE_DEPTH    512
+#define DRAFT_SYNC_LEN (4 * MIB)
+#define PADDING_LEN    (62 * MIRROR_SECTOR_LEN)
 /* The size of the undo log's cache of saved sectors. Each entry covers 256 KiB of the image. */
 #define SAVED_GROUPS 16384
 
 enum {
     AT_DEVICE = NETWORK_POLLS,
-    AT_SYNC,
+    AT_DISK,
     AT_LISTENER,
     AT_CLIENTS,
     POLLS = AT_CLIENTS + CLIENTS_MAX
@@ -53,41 +55,28 @@ struct client {
     struct mirror_status told;
 };
 
-/* What the thread is to sync. */
-struct sync_order {
-    bool is_of_points, with_checksums;
-    struct point_sync points;
-};
-
 static struct {
     struct mirror_image image;
     struct point_files point_files;
     struct point_log *points;
-    uint8_t bitmaps[BITMAP_COUNT][MIRROR_MARKS_LEN];
+    uint8_t (*bitmaps)[MIRROR_MARKS_LEN];
     struct replica *replica;
     struct network network;
     struct client clients[CLIENTS_MAX];
-    int sync_pair[2];
     mono_ns step_at;
-    struct sync_order order;
-    bool is_sync_due, departs, exits;
+    bool departs, exits;
 } server;
 
 /* --- What the replica does */
 
-static int read_image(UNUSED void *ctx, uint64_t offset, uint8_t *out, size_t len)
+static void submit(UNUSED void *ctx, struct disk_request *request)
 {
-    return mirror_image_read(&server.image, offset, out, len);
+    disk_add(request);
 }
 
-static int write_image(UNUSED void *ctx, uint64_t offset, struct slice data)
+static bool has_cached_checksums(UNUSED void *ctx, uint64_t offset, size_t len)
 {
-    return mirror_image_write(&server.image, offset, data);
-}
-
-static void uncache(UNUSED void *ctx, uint64_t offset, size_t len)
-{
-    mirror_image_uncache(&server.image, offset, len);
+    return mirror_image_has_cached_checksums(&server.image, offset, len);
 }
 
 static int read_checksums(UNUSED void *ctx, uint64_t offset, uint8_t *out, size_t len)
@@ -98,20 +87,6 @@ static int read_checksums(UNUSED void *ctx, uint64_t offset, uint8_t *out, size_
 static int write_checksums(UNUSED void *ctx, uint64_t offset, struct slice checksums)
 {
     return mirror_image_write_checksums(&server.image, offset, checksums);
-}
-
-static void begin_sync(UNUSED void *ctx, bool with_checksums)
-{
-    server.order = (struct sync_order){ .with_checksums = with_checksums };
-    /* The local sync starts only after the request to the mirror is sent, since the mirror's
-     * answer takes longer. */
-    server.is_sync_due = true;
-}
-
-static void begin_points_sync(UNUSED void *ctx, struct point_sync which)
-{
-    server.order = (struct sync_order){ .is_of_points = true, .points = which };
-    server.is_sync_due = true;
 }
 
 static wall_ns wall_time(UNUSED void *ctx)
@@ -128,6 +103,7 @@ static int save_state(UNUSED void *ctx, const struct replica_state *state)
 {
     int rc = 0;
 
+    disk_await_saves();
     /* Extend the checksums before the new size is saved. At the next start, a file that is too
      * short for the saved size would count as lost. */
     if (state->set.size > server.image.header.state.set.size)
@@ -137,6 +113,7 @@ static int save_state(UNUSED void *ctx, const struct replica_state *state)
 
 static int save_bits(UNUSED void *ctx, enum replica_bitmap which, size_t offset, struct slice bits)
 {
+    disk_await_saves();
     return mirror_image_save_bits(&server.image, which, offset, bits);
 }
 
@@ -165,19 +142,16 @@ static void detach(UNUSED void *ctx)
     device_detach();
 }
 
-static void *run_syncs(UNUSED void *arg)
+/* Locked pages cannot be given back. If a call fails, the memory only stays in use, or unlocked. */
+static void release(UNUSED void *ctx, struct slice memory)
 {
-    for (struct sync_order order;
-         read(server.sync_pair[1], &order, sizeof(order)) == sizeof(order);) {
-        int err = order.is_of_points ? point_files_sync(server.image.dir_fd, order.points)
-                  : fdatasync(MIRROR_IMAGE_FD) < 0 ? -errno
-                                                   : 0;
+    const size_t page = (size_t)getpagesize(), skipped = page - (uintptr_t)memory.ptr % page;
+    uint8_t *first = unconst(memory.ptr + skipped);
+    const size_t len = (memory.len - skipped) / page * page;
 
-        if (err == 0 && order.with_checksums)
-            err = mirror_image_save_checksums(&server.image);
-        CHECK(write(server.sync_pair[1], &err, sizeof(err)) == sizeof(err));
-    }
-    return NULL;
+    (void)munlock(first, len);
+    (void)madvise(first, len, MADV_DONTNEED);
+    (void)mlock2(first, len, MLOCK_ONFAULT);
 }
 
 /* --- The daemon */
@@ -246,26 +220,39 @@ static void inform(struct client *c)
 
 /* --- The loop */
 
+static void end_requests(void)
+{
+    struct list ended;
+
+    list_init(&ended);
+    disk_collect(&ended);
+    while (!list_is_empty(&ended)) {
+        struct disk_request *request =
+            CONTAINER_OF(list_pop_front(&ended), struct disk_request, link);
+
+        replica_end_request(server.replica, request, request->result);
+    }
+}
+
 static void read_events(void)
 {
     struct pollfd polls[POLLS];
     const mono_ns now = clock_mono(), dial_at = network_prepare(&server.network, polls);
     const mono_ns wake_at = MAX(MIN(dial_at, server.step_at), now);
     struct client *vacant = NULL;
-    int err;
 
     for (size_t i = 0; i < CLIENTS_MAX; i++) {
         polls[AT_CLIENTS + i] = (struct pollfd){ server.clients[i].fd, POLLIN, 0 };
         vacant = server.clients[i].fd < 0 ? &server.clients[i] : vacant;
     }
     polls[AT_DEVICE] = (struct pollfd){ device_fd(), POLLIN, 0 };
-    polls[AT_SYNC] = (struct pollfd){ server.sync_pair[0], POLLIN, 0 };
+    polls[AT_DISK] = (struct pollfd){ disk_fd(), POLLIN, 0 };
     polls[AT_LISTENER] = (struct pollfd){ vacant == NULL ? -1 : MIRROR_LISTENER_FD, POLLIN, 0 };
     if (poll(polls, POLLS, (int)((wake_at - now + NS_PER_MS - 1) / NS_PER_MS)) < 0)
         return;
+    if (polls[AT_DISK].revents != 0)
+        end_requests();
     network_read(&server.network, polls);
-    if (polls[AT_SYNC].revents != 0 && read(server.sync_pair[0], &err, sizeof(err)) == sizeof(err))
-        replica_synced(server.replica, err);
     if (polls[AT_DEVICE].revents != 0)
         device_read();
     for (size_t i = 0; i < CLIENTS_MAX; i++)
@@ -285,12 +272,11 @@ static void step(void)
         network_write(&server.network);
         was_full = was_full && network_can_send(&server.network);
     }
-    if (server.is_sync_due)
-        CHECK(write(server.sync_pair[0], &server.order, sizeof(server.order)) ==
-              sizeof(server.order));
-    server.is_sync_due = false;
+    /* The local disk starts after the messages are sent, since the mirror's answer takes longer. */
+    disk_submit();
     if (device_step())
         server.step_at = 0;
+    disk_submit();
     for (size_t i = 0; i < CLIENTS_MAX; i++)
         if (server.clients[i].has_asked || server.clients[i].is_watching)
             inform(&server.clients[i]);
@@ -315,30 +301,23 @@ static int isolate(void)
                : 0;
 }
 
-static int start_sync_thread(void)
+/* The program's code is brought in at once, and its buffers only when they are touched, in small pages. Locking needs
+ * CAP_IPC_LOCK. */
+static void lock_code(void)
 {
-    pthread_attr_t attributes;
-    pthread_t thread;
-    int rc = socket_pair(server.sync_pair);
-
-    if (rc == 0)
-        rc = -pthread_attr_init(&attributes);
-    if (rc == 0)
-        rc = -pthread_attr_setstacksize(&attributes, 256 * KIB); /* all of it is locked */
-    return rc < 0 ? rc : -pthread_create(&thread, &attributes, run_syncs, NULL);
+    (void)prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);
+    (void)mallopt(M_ARENA_MAX, 1);
+    (void)mlockall(MCL_CURRENT);
 }
 
 static int open_points(void)
 {
-    static const struct point_log_io io = { .write = write_image,
-                                            .begin_image_sync = begin_sync,
-                                            .begin_files_sync = begin_points_sync };
     const struct point_log_config cfg = { .store = point_files_open(&server.point_files,
                                                                     server.image.dir_fd),
-                                          .io = &io,
                                           .interval = (int64_t)timer_scaled(POINTS_INTERVAL_NS),
                                           .points_max = POINTS_MAX,
-                                          .held_len = HELD_LEN,
+                                          .draft_sync_len = DRAFT_SYNC_LEN,
+                                          .padding_len = PADDING_LEN,
                                           .cache_len = SAVED_GROUPS };
     struct mirror_header *header = &server.image.header;
     const int rc = point_log_open(&cfg, header->has_recorded_writes, &server.points);
@@ -351,13 +330,11 @@ static int open_points(void)
 
 static int open_replica(const char *dir)
 {
-    static const struct replica_io io = { .read = read_image,
-                                          .write = write_image,
-                                          .uncache = uncache,
+    static const struct replica_io io = { .submit = submit,
+                                          .has_cached_checksums = has_cached_checksums,
                                           .read_checksums = read_checksums,
                                           .write_checksums = write_checksums,
                                           .save_checksums = save_checksums,
-                                          .begin_sync = begin_sync,
                                           .save_state = save_state,
                                           .save_bits = save_bits,
                                           .keep = keep,
@@ -365,17 +342,25 @@ static int open_replica(const char *dir)
                                           .can_send = can_send,
                                           .disconnect = disconnect,
                                           .detach = detach,
-                                          .wall_time = wall_time };
+                                          .wall_time = wall_time,
+                                          .release = release };
     struct replica_config cfg = { .io = &io,
                                   .sector_len = MIRROR_SECTOR_LEN,
                                   .block_sectors = BLOCK_SECTORS,
                                   .extent_blocks = EXTENT_BLOCKS,
                                   .sync_every = SYNC_EVERY,
-                                  .bitmaps = { server.bitmaps[BITMAP_MARKS],
-                                               server.bitmaps[BITMAP_DIRTY] },
+                                  .write_len_max = DEVICE_IO_LEN_MAX,
+                                  .queue_depth = QUEUE_DEPTH,
+                                  .queue_len = QUEUE_LEN,
+                                  .joins_syncs = true,
                                   .bitmap_len = MIRROR_MARKS_LEN };
     int rc;
 
+    server.bitmaps = calloc(BITMAP_COUNT, sizeof(*server.bitmaps));
+    if (server.bitmaps == NULL)
+        return -ENOMEM;
+    for (enum replica_bitmap which = 0; which < BITMAP_COUNT; which++)
+        cfg.bitmaps[which] = server.bitmaps[which];
     server.image =
         (struct mirror_image){ .image_fd = MIRROR_IMAGE_FD, .state_fd = MIRROR_STATE_FD };
     rc = mirror_image_load(&server.image, server.bitmaps[BITMAP_MARKS]);
@@ -414,15 +399,17 @@ static void close_replica(void)
 
 int serve_copy(const char *dir, struct errmsg *why)
 {
-    int rc = sodium_init() < 0 ? -EIO : open_replica(dir);
+    int rc;
 
+    lock_code();
+    rc = sodium_init() < 0 ? -EIO : open_replica(dir);
     if (rc == 0)
         rc = isolate();
     if (rc == 0)
-        rc = start_sync_thread();
+        rc = disk_open(&server.image);
     if (rc < 0)
         return errmsg_system(why, rc, "the shoal-mirror process cannot start");
-    (void)mlockall(MCL_CURRENT | MCL_FUTURE); /* needs CAP_IPC_LOCK */
+    (void)mlockall(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT);
     for (size_t i = 0; i < CLIENTS_MAX; i++)
         server.clients[i].fd = -1;
     while (!server.exits || is_leaving()) {

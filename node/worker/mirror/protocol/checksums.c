@@ -8,7 +8,7 @@
  *   - An extent is stale while its checksums cannot be trusted: it was dirty when the process
  *     started, or the image is from a release without checksums. Its checksums are computed again
  *     from its data, in the background.
- *   - An extent is blank if its checksums say that it is all zeros.
+ *   - A range is blank if its checksums say that it is all zeros.
  *
  * Invariants:
  *   - Flushes do not wait for checksums. Instead, an extent's dirty bit is on disk before its data
@@ -24,8 +24,7 @@
 #include "base/check.h"
 #include "node/worker/mirror/protocol/impl.h"
 
-/* Recorded for a sector that cannot be read while its extent is summed. Its former checksum may be
- * that of older data, which an outdated mirror could match. */
+/* Recorded for a lost sector whose former checksum may be that of older data, which an outdated mirror could match. */
 #define CHECKSUM_UNKNOWN UINT32_MAX
 
 static size_t extent_sectors(const struct replica *r)
@@ -78,7 +77,7 @@ void checksums_init(struct replica *r)
     memset(r->block, 0, r->cfg.sector_len);
     c->of_zeros = checksum_of(r, r->block);
     c->summed_extents = r->cfg.state.summed_extents;
-    memcpy(c->stale, r->cfg.bitmaps[BITMAP_DIRTY], r->cfg.bitmap_len);
+    bits_copy(c->stale, r->cfg.bitmaps[BITMAP_DIRTY], r->cfg.bitmap_len);
     for (size_t i = 0; i < r->cfg.bitmap_len; i++)
         c->stale_count += c->stale[i] == 0 ? 0 : (uint64_t)__builtin_popcount(c->stale[i]);
 }
@@ -92,7 +91,7 @@ static uint32_t tombstone_word(uint64_t sector, size_t i)
     return UINT32_C(0x6c6f7374) ^ ((uint32_t)sector * (uint32_t)(2 * i + 1));
 }
 
-static void put_tombstone(const struct replica *r, uint64_t offset, uint8_t *sector)
+void checksums_put_tombstone(const struct replica *r, uint64_t offset, uint8_t *sector)
 {
     for (size_t i = 0; i < r->cfg.sector_len / 4; i++)
         (void)be_put(sector + 4 * i, tombstone_word(offset / r->cfg.sector_len, i), 4);
@@ -153,19 +152,18 @@ static bool write_in_extent(struct replica *r, uint64_t offset, struct slice dat
     return r->disk_error == 0 && (!has_ended_loss || generation_save(r, r->cfg.state));
 }
 
-static int write_image(struct replica *r, uint64_t offset, struct slice data)
+/* Applies a write that is ready (backlog.c), and takes its data, which stays readable for the rest of the step.
+ * Returns false once the disk has failed. */
+bool checksums_write(struct replica *r, struct entry *e)
 {
-    return r->cfg.points != NULL ? point_log_write(r->cfg.points, offset, data)
-                                 : r->cfg.io->write(r->cfg.ctx, offset, data);
-}
+    const uint64_t offset = e->message.at;
+    const struct slice data = e->message.data;
 
-/* Returns false once the disk has failed. */
-bool checksums_write(struct replica *r, uint64_t offset, struct slice data)
-{
     DCHECK(replica_covers(r, offset, data.len));
-    if (!replica_set_bits(r, BITMAP_DIRTY, r->checksums.written, offset, data.len) ||
-        !points_save(r, offset, data) || !replica_check(r, write_image(r, offset, data)))
+    if (!points_save(r, e))
         return false;
+    queue_write(r, e->data, offset, data.len);
+    e->data = NULL;
     for (size_t at = 0, len; at < data.len; at += len) {
         len = MIN(data.len - at, extent_len(r));
         if (!write_in_extent(r, offset + at, slice_of(data.ptr + at, len)))
@@ -176,37 +174,13 @@ bool checksums_write(struct replica *r, uint64_t offset, struct slice data)
 
 /* --- Reading */
 
-/* Reads from the image, and applies the writes that the undo log has accepted but not yet written
- * to the image. If one such write covers the whole range, the read succeeds even if the disk
- * fails. A sector that has a substitute can be read only by itself, and the disk is not asked for it. */
-static int read_image(struct replica *r, uint64_t offset, uint8_t *out, size_t len)
+/* A substitute takes the place of what the disk has returned. */
+static const uint8_t *sector_in(const struct replica *r, const struct buffer *load, uint64_t offset)
 {
-    const uint8_t *substitute = substitutes_find(r, offset, len);
-    int rc;
+    const uint8_t *substitute = substitutes_find(r, offset, r->cfg.sector_len);
 
-    if (substitute != NULL && len > r->cfg.sector_len)
-        return -EIO;
-    if (substitute != NULL) {
-        memcpy(out, substitute, len);
-        return 0;
-    }
-    rc = r->cfg.io->read(r->cfg.ctx, offset, out, len);
-    return r->cfg.points != NULL && point_log_overlay(r->cfg.points, offset, out, len) ? 0 : rc;
-}
-
-/* Returns a bit for each sector that cannot be read. A disk fails a whole request for one bad sector,
- * so the sectors are then tried one by one. */
-static uint64_t read_block(struct replica *r, uint64_t offset, uint8_t *out, size_t len)
-{
-    const size_t sector_len = r->cfg.sector_len;
-    uint64_t unreadable = 0;
-
-    if (read_image(r, offset, out, len) == 0)
-        return 0;
-    for (size_t i = 0; i < len / sector_len; i++)
-        if (read_image(r, offset + i * sector_len, out + i * sector_len, sector_len) < 0)
-            unreadable |= UINT64_C(1) << i;
-    return unreadable;
+    DCHECK(load->offset <= offset && offset < load->offset + load->len);
+    return substitute != NULL ? substitute : load->data + (offset - load->offset);
 }
 
 /* Returns whether the sector is undamaged. The caller must have loaded its recorded checksum as
@@ -222,10 +196,11 @@ static bool is_intact(const struct replica *r, uint64_t offset, const uint8_t *s
 }
 
 /* Puts a tombstone in place of each damaged sector in `out`, and returns a bit for each. */
-uint64_t checksums_read(struct replica *r, uint64_t offset, uint8_t *out, size_t len)
+uint64_t checksums_read(struct replica *r, const struct buffer *load, uint64_t offset, uint8_t *out,
+                        size_t len)
 {
     const size_t sector_len = r->cfg.sector_len, count = len / sector_len;
-    uint64_t damaged = read_block(r, offset, out, len);
+    uint64_t damaged = 0;
 
     DCHECK(offset % block_len(r) + len <= block_len(r));
     /* Checksums that cannot be read say nothing against the data, and must not get it replaced. A
@@ -233,27 +208,28 @@ uint64_t checksums_read(struct replica *r, uint64_t offset, uint8_t *out, size_t
     if (!read_entries(r, offset, count))
         (void)replica_check(r, -EIO);
     for (size_t i = 0; i < count; i++) {
-        uint8_t *sector = out + i * sector_len;
+        const uint64_t at = offset + i * sector_len;
+        uint8_t *sector = memmove(out + i * sector_len, sector_in(r, load, at), sector_len);
 
-        if ((damaged >> i & 1) != 0 || !is_intact(r, offset + i * sector_len, sector, i)) {
+        if (!is_intact(r, at, sector, i)) {
             damaged |= UINT64_C(1) << i;
-            put_tombstone(r, offset + i * sector_len, sector);
+            checksums_put_tombstone(r, at, sector);
         }
     }
     return damaged;
 }
 
-/* Reads and verifies at most an extent's length with only two disk reads. Returns false if the
- * range is longer, or if a sector may be damaged. */
-bool checksums_read_intact(struct replica *r, uint64_t offset, uint8_t *out, size_t len)
+/* The quick way for nearly all reads. Returns false if the load is longer than an extent, or if a sector may be
+ * damaged or have a substitute. */
+bool checksums_is_intact(struct replica *r, const struct buffer *load)
 {
-    const size_t sector_len = r->cfg.sector_len, count = len / sector_len;
+    const size_t sector_len = r->cfg.sector_len, count = load->len / sector_len;
 
-    if (count > extent_sectors(r) || read_image(r, offset, out, len) < 0 ||
-        !read_entries(r, offset, count))
+    if (count > extent_sectors(r) || substitutes_find(r, load->offset, load->len) != NULL ||
+        !read_entries(r, load->offset, count))
         return false;
     for (size_t i = 0; i < count; i++)
-        if (!is_intact(r, offset + i * sector_len, out + i * sector_len, i))
+        if (!is_intact(r, load->offset + i * sector_len, load->data + i * sector_len, i))
             return false;
     return true;
 }
@@ -265,47 +241,62 @@ bool checksums_confirm(struct replica *r, uint64_t offset, const uint8_t *sector
            entry_at(r, 0) == checksum_of(r, sector);
 }
 
-/* Returns how many extents in a row are blank, from `extent` on. It does not read the image. */
+bool checksums_are_cached(const struct replica *r, uint64_t offset, size_t len)
+{
+    return r->cfg.io->has_cached_checksums(r->cfg.ctx, offset, len);
+}
+
+/* Returns whether the range is blank. It does not read the image. */
+bool checksums_are_blank(struct replica *r, uint64_t offset, size_t len)
+{
+    for (uint64_t at = offset, part; at < offset + len; at += part) {
+        part = MIN(offset + len - at, extent_len(r) - at % extent_len(r));
+        if (is_stale(r, at / extent_len(r)) || !read_entries(r, at, part / r->cfg.sector_len) ||
+            !is_all_zeros(r->checksums.entries, part / r->cfg.sector_len * REPLICA_CHECKSUM_LEN))
+            return false;
+    }
+    return true;
+}
+
+/* Returns how many extents in a row are blank, from `extent` on. */
 uint64_t checksums_blank_run(struct replica *r, uint64_t extent, uint64_t most)
 {
-    const uint8_t *entries = r->checksums.entries;
     uint64_t run = 0;
 
-    while (run < most && !is_stale(r, extent + run) &&
-           read_entries(r, (extent + run) * extent_len(r), extent_sectors(r)) && entries[0] == 0 &&
-           memcmp(entries, entries + 1, extent_sectors(r) * REPLICA_CHECKSUM_LEN - 1) == 0)
+    while (run < most && checksums_are_blank(r, (extent + run) * extent_len(r), extent_len(r)))
         run++;
     return run;
 }
 
 /* --- In the background */
 
+/* Returns false while the extent is being read, and once the disk has failed. A sector that cannot be read gets the
+ * checksum of its tombstone, which no data matches. */
 static bool sum_extent(struct replica *r, uint64_t extent)
 {
     const uint64_t start = extent * extent_len(r);
-    const bool has_old_entries = read_entries(r, start, extent_sectors(r));
-    size_t count = 0;
+    const size_t sector_len = r->cfg.sector_len;
+    struct buffer **load = &r->checksums.load;
+    bool has_old_entries;
 
-    for (uint64_t at = start; at < start + extent_len(r); at += block_len(r)) {
-        uint64_t unreadable = read_block(r, at, r->block, block_len(r));
+    if (!load_range(r, POOL_BACKGROUND, load, start, extent_len(r)))
+        return false;
+    has_old_entries = read_entries(r, start, extent_sectors(r));
+    for (size_t i = 0; i < extent_sectors(r); i++) {
+        const bool is_lost = mirror_losses_have(&r->losses, start / sector_len + i);
 
-        for (size_t i = 0; i < r->cfg.block_sectors; i++, count++) {
-            const bool is_lost = mirror_losses_have(&r->losses, at / r->cfg.sector_len + i);
-
-            /* Keep the old checksum of a lost sector. A new checksum would make its damaged
-             * content look valid. */
-            if (is_lost && has_old_entries)
-                continue;
-            set_entry(r, count,
-                      is_lost || (unreadable >> i & 1) != 0
-                          ? CHECKSUM_UNKNOWN
-                          : checksum_of(r, r->block + i * r->cfg.sector_len));
-        }
+        /* Keep the old checksum of a lost sector. A new checksum would make its damaged
+         * content look valid. */
+        if (!is_lost)
+            set_entry(r, i, checksum_of(r, sector_in(r, *load, start + i * sector_len)));
+        else if (!has_old_entries)
+            set_entry(r, i, CHECKSUM_UNKNOWN);
     }
-    return write_entries(r, start, count);
+    load_release(r, load);
+    return write_entries(r, start, extent_sectors(r));
 }
 
-/* Sums one stale extent. Returns false if none is left. */
+/* Returns whether it has summed another stale extent. */
 static bool sum_next(struct replica *r)
 {
     struct checksums *c = &r->checksums;
@@ -324,7 +315,6 @@ static bool sum_next(struct replica *r)
     if (r->cfg.has_no_checksums || c->summed_extents >= extent_count(r) ||
         !sum_extent(r, c->summed_extents))
         return false;
-    r->cfg.io->uncache(r->cfg.ctx, c->summed_extents * extent_len(r), extent_len(r));
     /* Space that is added later is zeros, with checksums of zero. */
     if (++c->summed_extents == extent_count(r))
         c->summed_extents = REPLICA_ALL_SUMMED;
@@ -349,8 +339,8 @@ static void record_clean_extents(struct replica *r)
         has_cleared = has_cleared || dirty[i] != (c->written[i] | c->stale[i]);
         dirty[i] = c->written[i] | c->stale[i];
     }
-    if (has_cleared && !replica_save_bits(r, BITMAP_DIRTY, 0, bitmap_used(r)))
-        return;
+    if (has_cleared)
+        bits_save_soon(r, BITMAP_DIRTY);
     state.summed_extents = c->summed_at_sweep;
     if (state.summed_extents != r->cfg.state.summed_extents)
         (void)replica_save_state(r, &state);
@@ -381,7 +371,8 @@ void replica_close(struct replica *r)
 
 bool replica_is_closed(const struct replica *r)
 {
-    return r->disk_error < 0 || r->checksums.sweep == SWEEP_IDLE;
+    return r->disk_error < 0 ||
+           (r->checksums.sweep == SWEEP_IDLE && list_is_empty(&r->queue.running));
 }
 
 void checksums_step(struct replica *r)
@@ -393,7 +384,7 @@ void checksums_step(struct replica *r)
         return;
     if (r->now < c->sum_at) {
         replica_wake_at(r, c->sum_at);
-    } else if (sum_next(r)) {
+    } else if (!r->is_closing && sum_next(r)) {
         /* After a crash few extents are stale, and they are in use, so they get a shorter pause. */
         c->sum_at = r->now + (c->stale_count > 0 ? EXTENT_PAUSE_NS / 8 : EXTENT_PAUSE_NS);
         replica_wake_at(r, c->sum_at);

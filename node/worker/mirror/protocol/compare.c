@@ -1,11 +1,12 @@
 /* Makes the mirror's image equal to the holder's, on the holder's side. replica.c defines the terms.
  *
- * For one extent at a time, the holder sends the hashes of its blocks, waits for the mirror's list of
- * differing blocks, and sends those blocks. New writes travel in the same ordered stream as the hashes,
- * so both replicas hash an extent after the same writes. The procedure has two uses:
+ * For each extent, the holder reads it, sends the hashes of its blocks, waits for the mirror's list of differing blocks,
+ * and sends those blocks. New writes travel in the same ordered stream as the hashes, so both replicas hash an extent
+ * after the same writes. A window of extents is under way, so that both disks and the link work at once. The procedure
+ * has two uses:
  *
  *     catching up         the extents that either replica has marked, when a connection begins
- *     a full comparison   all extents, from the disks and not their caches, when the managers ask
+ *     a full comparison   all extents, when the managers ask
  *
  * A full comparison compares an extent a second time after it has sent blocks of it, and after both disks
  * have flushed them. Only the blocks that are equal then count as mended.
@@ -20,28 +21,28 @@
 #include "base/check.h"
 #include "node/worker/mirror/protocol/impl.h"
 
-/* Writes the hash of each block of the extent to `out_hashes`, and returns a bit for each block that has
+/* Writes the hash of each block of a loaded extent to `out_hashes`, and returns a bit for each block that has
  * a damaged sector. The hashes are keyed with the connection's secret salt, so an application cannot
  * craft two different blocks with the same hash. */
-uint64_t compare_hash_extent(struct replica *r, uint64_t extent, uint8_t *out_hashes)
+uint64_t compare_hash_extent(struct replica *r, const struct buffer *load, uint8_t *out_hashes)
 {
     const size_t len = block_len(r);
-    const bool is_full = r->session.stage == STAGE_CAUGHT_UP;
     uint64_t damaged = 0;
+    const bool is_intact =
+        (is_all_zeros(load->data, load->len) && checksums_are_blank(r, load->offset, load->len)) ||
+        checksums_is_intact(r, load);
 
-    /* A cached page would hide damage on the disk. */
-    if (is_full)
-        r->cfg.io->uncache(r->cfg.ctx, extent * extent_len(r), extent_len(r));
     for (size_t i = 0; i < r->cfg.extent_blocks; i++) {
+        const uint8_t *block = is_intact ? load->data + i * len : r->block;
         uint8_t *hash = out_hashes + i * BLOCK_HASH_LEN;
 
-        if (checksums_read(r, extent * extent_len(r) + i * len, r->block, len) != 0)
+        if (!is_intact && checksums_read(r, load, load->offset + i * len, r->block, len) != 0)
             damaged |= UINT64_C(1) << i;
         /* A block of zeros, such as unused space, gets a hash of zeros without being hashed. */
-        if (r->block[0] == 0 && memcmp(r->block, r->block + 1, len - 1) == 0)
+        if (is_all_zeros(block, len))
             memset(hash, 0, BLOCK_HASH_LEN);
         else
-            (void)crypto_shorthash_siphashx24(hash, r->block, len, r->session.salt); /* always 0 */
+            (void)crypto_shorthash_siphashx24(hash, block, len, r->session.salt); /* always 0 */
     }
     return damaged;
 }
@@ -51,11 +52,26 @@ void compare_begin(struct replica *r, uint64_t extent)
 {
     struct comparison *c = &r->session.comparison;
 
-    *c = (struct comparison){ .extent = extent,
+    *c = (struct comparison){ .next = extent,
                               .end = extent_count(r),
                               .is_full = r->session.stage == STAGE_CAUGHT_UP };
     for (uint64_t i = extent; i < c->end; i++)
         c->remaining += has_bit(r->to_compare, i);
+}
+
+/* The connection ends. */
+void compare_abandon(struct replica *r)
+{
+    struct comparison *c = &r->session.comparison;
+
+    for (size_t i = 0; i < c->count; i++)
+        load_release(r, &c->window[i].load);
+    load_release(r, &c->checksums_load);
+}
+
+static uint64_t first_unfinished(const struct comparison *c)
+{
+    return c->count > 0 ? c->window[0].extent : c->next;
 }
 
 /* Returns whether the mirror has the holder's data at `offset`, once it has applied what was sent. */
@@ -63,33 +79,64 @@ bool compare_is_equal(const struct replica *r, uint64_t offset)
 {
     const uint64_t extent = offset / extent_len(r);
 
-    return r->session.stage == STAGE_CAUGHT_UP || extent < r->session.comparison.extent ||
-           !has_bit(r->to_compare, extent);
+    return r->session.stage == STAGE_CAUGHT_UP ||
+           extent < first_unfinished(&r->session.comparison) || !has_bit(r->to_compare, extent);
 }
 
-static void pass_extents(struct replica *r, uint64_t count)
+static struct compared_extent *find_extent(struct comparison *c, uint64_t extent)
 {
-    struct comparison *c = &r->session.comparison;
-
-    for (; count > 0; count--)
-        c->remaining -= has_bit(r->to_compare, c->extent++);
-    c->unrepaired = c->sent = c->sent_flush = 0;
-    c->is_peer_written = false;
-    if (c->is_full)
-        r->scrub.next_extent = c->extent;
+    for (size_t i = 0; i < c->count; i++)
+        if (c->window[i].extent == extent)
+            return &c->window[i];
+    return NULL;
 }
 
-/* Starts to repair the first block in `damaged` whose repair has not been tried yet. Returns
- * false if there is no such block. */
-static bool must_repair(struct replica *r, uint64_t damaged)
+void compare_note_unrepaired(struct replica *r, uint64_t block)
 {
-    const struct comparison *c = &r->session.comparison;
-    const uint64_t untried = damaged & ~c->unrepaired;
+    struct compared_extent *x = find_extent(&r->session.comparison, block / extent_len(r));
 
-    if (untried != 0)
-        repair_begin(r,
-                     c->extent * extent_len(r) + (uint64_t)__builtin_ctzll(untried) * block_len(r));
-    return untried != 0;
+    if (x != NULL)
+        x->unrepaired |= UINT64_C(1) << block % extent_len(r) / block_len(r);
+}
+
+/* --- One extent */
+
+static bool load_extent(struct replica *r, struct compared_extent *x)
+{
+    return load_range(r, POOL_BACKGROUND, &x->load, x->extent * extent_len(r), extent_len(r));
+}
+
+static void end_extent(struct replica *r, struct compared_extent *x)
+{
+    x->state = EXTENT_IS_DONE;
+    load_release(r, &x->load);
+}
+
+/* Starts to repair the first block in `damaged` whose repair has not been tried yet. Returns false if there is no such
+ * block. The extent is read again afterwards, because its damage may have been transient. */
+static bool must_repair(struct replica *r, struct compared_extent *x, uint64_t damaged)
+{
+    const uint64_t untried = damaged & ~x->unrepaired;
+
+    if (untried == 0)
+        return false;
+    repair_begin(r, x->extent * extent_len(r) + (uint64_t)__builtin_ctzll(untried) * block_len(r));
+    load_release(r, &x->load);
+    return true;
+}
+
+static void send_hashes(struct replica *r, struct compared_extent *x)
+{
+    uint8_t hashes[EXTENT_BLOCKS_MAX * BLOCK_HASH_LEN];
+    const uint64_t damaged = compare_hash_extent(r, x->load, hashes);
+
+    if (!is_connected(r) || must_repair(r, x, damaged))
+        return;
+    replica_send(
+        r, (struct message){ .kind = MESSAGE_COMPARE,
+                             .at = x->extent,
+                             .data = slice_of(hashes, r->cfg.extent_blocks * BLOCK_HASH_LEN) });
+    x->state = EXTENT_AWAITS_ANSWER;
 }
 
 /* Sends only the undamaged sectors of a block. This is for a mirror of an older release, which
@@ -103,40 +150,84 @@ static void send_intact_sectors(struct replica *r, uint64_t offset, uint64_t dam
             holder_send_write(r, offset + i * len, slice_of(r->block + i * len, len));
 }
 
-static void send_differing_block(struct replica *r)
+static void send_differing_block(struct replica *r, struct compared_extent *x)
 {
-    struct comparison *c = &r->session.comparison;
-    const int index = __builtin_ctzll(c->differing);
-    const uint64_t offset = c->extent * extent_len(r) + (uint64_t)index * block_len(r);
-    const uint64_t damaged = checksums_read(r, offset, r->block, block_len(r));
+    const int index = __builtin_ctzll(x->differing);
+    const uint64_t offset = x->extent * extent_len(r) + (uint64_t)index * block_len(r);
+    const uint64_t damaged = checksums_read(r, x->load, offset, r->block, block_len(r));
 
-    if (!is_connected(r) || (damaged != 0 && must_repair(r, UINT64_C(1) << index)))
+    if (!is_connected(r) || (damaged != 0 && must_repair(r, x, UINT64_C(1) << index)))
         return;
     if (damaged != 0 && r->session.protocol < 2)
         send_intact_sectors(r, offset, damaged);
     else
         holder_send_write(r, offset, slice_of(r->block, block_len(r)));
-    if (c->is_full) {
-        c->sent |= UINT64_C(1) << index;
+    if (r->session.comparison.is_full) {
+        x->sent |= UINT64_C(1) << index;
         r->scrub.mended += block_len(r);
-        r->scrub.undecided += (c->undecided >> index & 1) * block_len(r);
+        r->scrub.undecided += (x->undecided >> index & 1) * block_len(r);
     }
-    c->differing &= c->differing - 1;
-    if (c->differing == 0 && c->is_full)
-        c->sent_flush = holder_request_flush(r);
-    else if (c->differing == 0)
-        pass_extents(r, 1);
+    x->differing &= x->differing - 1;
+    if (x->differing != 0)
+        return;
+    end_extent(r, x);
+    if (r->session.comparison.is_full) {
+        x->sent_flush = holder_request_flush(r);
+        x->state = EXTENT_NEEDS_HASHES;
+    }
 }
 
 /* Takes the answer to the second comparison of an extent. The blocks that still differ are not sent again. */
-static void count_unmended(struct replica *r, uint64_t differing)
+static void count_unmended(struct replica *r, const struct compared_extent *x, uint64_t differing)
 {
-    const uint64_t len =
-        (uint64_t)__builtin_popcountll(differing & r->session.comparison.sent) * block_len(r);
+    const uint64_t len = (uint64_t)__builtin_popcountll(differing & x->sent) * block_len(r);
 
     r->scrub.mended -= len;
     r->scrub.unmended += len;
-    pass_extents(r, 1);
+}
+
+static bool receive_differences(struct replica *r, const struct message *m)
+{
+    struct compared_extent *x = find_extent(&r->session.comparison, m->at);
+
+    /* The answer must name no block beyond the extent. */
+    if (x == NULL || x->state != EXTENT_AWAITS_ANSWER || m->value >> (r->cfg.extent_blocks - 1) > 1)
+        return false;
+    if (x->sent_flush != 0)
+        count_unmended(r, x, m->value);
+    if (x->sent_flush != 0 || m->value == 0) {
+        end_extent(r, x);
+        return true;
+    }
+    x->state = EXTENT_DIFFERS;
+    x->differing = m->value;
+    x->undecided = m->data.len == sizeof(x->undecided) ? be_get(m->data.ptr, m->data.len) : 0;
+    return true;
+}
+
+/* --- The window */
+
+static void skip_extents(struct replica *r, uint64_t count)
+{
+    struct comparison *c = &r->session.comparison;
+
+    for (; count > 0; count--)
+        c->remaining -= has_bit(r->to_compare, c->next++);
+}
+
+bool compare_receive(struct replica *r, const struct message *m)
+{
+    struct comparison *c = &r->session.comparison;
+
+    if (m->kind == MESSAGE_DIFFER)
+        return receive_differences(r, m);
+    if (m->kind != MESSAGE_BLANK || c->blank_run == 0 || m->at != c->next ||
+        m->value > c->blank_run)
+        return false;
+    skip_extents(r, m->value);
+    c->is_peer_written = m->value < c->blank_run && has_bit(r->to_compare, c->next);
+    c->blank_run = 0;
+    return true;
 }
 
 /* Asks the mirror about space that was never written, so that neither replica has to read it. Returns
@@ -144,67 +235,78 @@ static void count_unmended(struct replica *r, uint64_t differing)
 static bool ask_about_blanks(struct replica *r)
 {
     struct comparison *c = &r->session.comparison;
+    const uint64_t offset = c->next * extent_len(r), most = MIN(c->end - c->next, BLANK_RUN_MAX);
 
     if (c->is_full || c->is_peer_written || r->session.protocol < 2)
         return false;
-    c->blank_run = checksums_blank_run(r, c->extent, MIN(c->end - c->extent, BLANK_RUN_MAX));
-    if (c->blank_run == 0)
+    if (!load_checksums(r, POOL_BACKGROUND, &c->checksums_load, offset, extent_len(r)))
+        return true;
+    if (!checksums_are_blank(r, offset, extent_len(r)))
         return false;
-    replica_send(r,
-                 (struct message){ .kind = MESSAGE_BLANK, .at = c->extent, .value = c->blank_run });
-    c->awaited = MESSAGE_BLANK;
+    if (!load_checksums(r, POOL_BACKGROUND, &c->checksums_load, offset, most * extent_len(r)))
+        return true;
+    c->blank_run = checksums_blank_run(r, c->next, most);
+    if (c->blank_run > 0)
+        replica_send(
+            r, (struct message){ .kind = MESSAGE_BLANK, .at = c->next, .value = c->blank_run });
     return true;
 }
 
-static void begin_extent(struct replica *r)
+static bool is_leisurely(const struct replica *r)
 {
-    uint8_t hashes[EXTENT_BLOCKS_MAX * BLOCK_HASH_LEN];
-    struct comparison *c = &r->session.comparison;
-    uint64_t damaged;
-
-    while (!has_bit(r->to_compare, c->extent))
-        pass_extents(r, 1);
-    if (ask_about_blanks(r))
-        return;
-    damaged = compare_hash_extent(r, c->extent, hashes);
-    if (!is_connected(r) || must_repair(r, damaged))
-        return;
-    replica_send(
-        r, (struct message){ .kind = MESSAGE_COMPARE,
-                             .at = c->extent,
-                             .data = slice_of(hashes, r->cfg.extent_blocks * BLOCK_HASH_LEN) });
-    c->awaited = MESSAGE_DIFFER;
-    /* A comparison that is not urgent pauses, to leave disk time to the application. */
-    if (c->is_full && !r->is_comparison_urgent)
-        c->continue_at = r->now + EXTENT_PAUSE_NS;
+    return r->session.comparison.is_full && !r->is_comparison_urgent;
 }
 
-bool compare_receive(struct replica *r, const struct message *m)
+static void fill_window(struct replica *r)
 {
     struct comparison *c = &r->session.comparison;
+    const size_t width = is_leisurely(r) ? 1 : is_in_use(r) ? COMPARE_WINDOW / 2 : COMPARE_WINDOW;
 
-    if (c->awaited == 0 || m->kind != c->awaited || m->at != c->extent)
-        return false;
-    c->awaited = 0;
-    if (m->kind == MESSAGE_BLANK) {
-        if (m->value > c->blank_run)
-            return false;
-        pass_extents(r, m->value);
-        c->is_peer_written = m->value < c->blank_run && has_bit(r->to_compare, c->extent);
-        return true;
+    while (c->count < width && c->remaining > c->count && c->blank_run == 0) {
+        if (r->now < c->continue_at) {
+            replica_wake_at(r, c->continue_at);
+            return;
+        }
+        while (!has_bit(r->to_compare, c->next))
+            c->next++;
+        if (ask_about_blanks(r))
+            return;
+        c->window[c->count] = (struct compared_extent){ .extent = c->next++ };
+        (void)load_extent(r, &c->window[c->count++]);
+        c->is_peer_written = false;
+        /* A comparison that is not urgent also pauses, to leave disk time to the application. */
+        if (is_leisurely(r))
+            c->continue_at = r->now + EXTENT_PAUSE_NS;
     }
-    /* The answer must name no block beyond the extent. */
-    if (m->value >> (r->cfg.extent_blocks - 1) > 1)
-        return false;
-    if (c->sent_flush != 0) {
-        count_unmended(r, m->value);
-        return true;
+}
+
+/* Hashes at most one extent in a step, because the application's requests wait meanwhile. */
+static void advance_window(struct replica *r)
+{
+    struct comparison *c = &r->session.comparison;
+    bool has_hashed = false;
+
+    for (size_t i = 0; i < c->count && !r->repair.is_running; i++) {
+        struct compared_extent *x = &c->window[i];
+
+        while (x->state == EXTENT_DIFFERS && !r->repair.is_running && holder_can_send_write(r) &&
+               load_extent(r, x))
+            send_differing_block(r, x);
+        if (!is_connected(r) || x->state != EXTENT_NEEDS_HASHES ||
+            r->session.common < x->sent_flush || !load_extent(r, x))
+            continue;
+        if (has_hashed)
+            replica_wake_at(r, r->now);
+        else
+            send_hashes(r, x);
+        has_hashed = true;
     }
-    c->differing = m->value;
-    c->undecided = m->data.len == sizeof(c->undecided) ? be_get(m->data.ptr, m->data.len) : 0;
-    if (c->differing == 0)
-        pass_extents(r, 1);
-    return true;
+    while (c->count > 0 && c->window[0].state == EXTENT_IS_DONE) {
+        memmove(c->window, c->window + 1, --c->count * sizeof(*c->window));
+        c->remaining--;
+    }
+    if (c->is_full)
+        r->scrub.next_extent = first_unfinished(c);
 }
 
 /* --- Full comparisons */
@@ -227,6 +329,7 @@ static void begin_full_comparison(struct replica *r)
     }
     memset(r->to_compare, 0xff, bitmap_used(r));
     compare_begin(r, r->scrub.next_extent);
+    replica_wake_at(r, r->now);
 }
 
 static void end_full_comparison(struct replica *r)
@@ -243,16 +346,10 @@ void compare_step(struct replica *r)
     struct session *s = &r->session;
     struct comparison *c = &s->comparison;
 
-    while (c->differing != 0 && !r->repair.is_running && replica_can_write(r))
-        send_differing_block(r);
+    advance_window(r);
     if (c->remaining > 0) {
-        if (c->differing != 0 || c->awaited != 0 || r->repair.is_running ||
-            s->common < c->sent_flush)
-            return;
-        if (r->now >= c->continue_at)
-            begin_extent(r);
-        else
-            replica_wake_at(r, c->continue_at);
+        if (!r->repair.is_running)
+            fill_window(r);
     } else if (s->stage == STAGE_CATCHING_UP && r->synced >= r->first_flush) {
         /* All differences have been sent. The mirror is whole once it confirms this flush, and then
          * forgets that it has left, so flushes must wait for it again. */

@@ -37,9 +37,9 @@ static bool is_current(const struct replica *r)
     return r->is_serving || r->session.stage == STAGE_CAUGHT_UP;
 }
 
-/* Saves `next` with what has changed in memory since the last save, and with a higher generation if
- * the image has changed. Returns false once the disk has failed. */
-bool generation_save(struct replica *r, struct replica_state next)
+/* Returns `next` with what has changed in memory since the last save, and with a higher generation if the image has
+ * changed. */
+static struct replica_state with_changes(struct replica *r, struct replica_state next)
 {
     struct generations *g = &r->generations;
 
@@ -54,7 +54,42 @@ bool generation_save(struct replica *r, struct replica_state next)
     next.losses = r->losses;
     next.scrub = r->scrub;
     g->save_at = r->now + SAVE_EVERY_NS;
+    return next;
+}
+
+/* Saves `next` with those changes, and waits for the disk. Returns false once the disk has failed. */
+bool generation_save(struct replica *r, struct replica_state next)
+{
+    generation_outdate_save(r);
+    next = with_changes(r, next);
     return replica_save_state(r, &next);
+}
+
+static void begin_save(struct replica *r)
+{
+    struct generations *g = &r->generations;
+
+    g->saving = with_changes(r, r->cfg.state);
+    g->is_save_outdated = false;
+    g->save.request = (struct disk_request){ .verb = VERB_SAVE_STATE, .state = &g->saving };
+    queue_submit(r, &g->save);
+}
+
+/* Another state is about to replace the one that is being saved, whose generation then has never been announced. */
+void generation_outdate_save(struct replica *r)
+{
+    struct generations *g = &r->generations;
+
+    if (!g->save.is_running || g->is_save_outdated)
+        return;
+    g->is_save_outdated = true;
+    g->has_changed = g->has_changed || g->saving.generation != r->cfg.state.generation;
+}
+
+void generation_saved(struct replica *r, int err)
+{
+    if (replica_check(r, err) && !r->generations.is_save_outdated)
+        r->cfg.state = r->generations.saving;
 }
 
 static bool has_unsaved_changes(const struct replica *r)
@@ -181,8 +216,8 @@ void generation_step(struct replica *r)
 
     if (generation_must_inquire(r))
         inquire(r);
-    if (r->disk_error == 0 && r->now >= g->save_at && has_unsaved_changes(r))
-        (void)generation_save(r, r->cfg.state);
+    if (r->disk_error == 0 && r->now >= g->save_at && !g->save.is_running && has_unsaved_changes(r))
+        begin_save(r);
     if (g->reported != r->cfg.state.generation && r->now >= g->report_at) {
         g->reported = r->cfg.state.generation;
         g->report_at = r->now + REPORT_EVERY_NS;

@@ -11,7 +11,10 @@
  *     synced              the newest flush that is on the holder's disk
  *     session.answered    the newest flush that the mirror has confirmed
  *     session.common      the lower of `synced` and `answered`
- *     flushed             the newest flush that was acknowledged to the file system
+ *     flushed             the newest flush that has succeeded
+ *
+ * Writes are numbered too. One is `accepted` into the backlog, `applied` to the image and sent, `covered` by a flush that
+ * was requested, and at last `acknowledged`.
  *
  * The mirror is whole once it has confirmed a flush that followed all the data that it lacked.
  *
@@ -29,12 +32,35 @@
 #include "base/check.h"
 #include "node/worker/mirror/protocol/impl.h"
 
-/* How long one disk may delay a flush that the other disk has finished. The mirror's limit must be
- * the shorter: holder_wish() blames the holder's disk for any lag that lasts longer. */
+/* How long one disk may make no progress with a flush that the other disk has finished. The mirror's limit must be
+ * the shorter: holder_wish() blames the holder's disk for any standstill that lasts longer. */
 #define MIRROR_LAG_NS (5 * NS_PER_S)
 #define HOLDER_LAG_NS (8 * NS_PER_S)
 
 /* --- Flushes */
+
+/* If the list is full, the writes of the last flush are acknowledged only with those of this one. */
+static void note_open_flush(struct replica *r)
+{
+    struct open_flushes *open = &r->open_flushes;
+
+    if (r->covered == r->applied)
+        return;
+    r->covered = r->applied;
+    open->count = MIN(open->count + 1, ARRAY_LEN(open->items));
+    open->items[open->count - 1] = (struct open_flush){ r->requested, r->covered };
+}
+
+static void acknowledge_writes(struct replica *r)
+{
+    struct open_flushes *open = &r->open_flushes;
+    size_t ended = 0;
+
+    while (ended < open->count && open->items[ended].flush <= r->flushed)
+        r->acknowledged = open->items[ended++].write;
+    open->count -= ended;
+    memmove(open->items, open->items + ended, open->count * sizeof(*open->items));
+}
 
 /* Requests a flush of both replicas, and returns its number. The message also tells the mirror
  * whether it has been sent all the data that it lacked. */
@@ -42,6 +68,7 @@ uint64_t holder_request_flush(struct replica *r)
 {
     r->has_written = false;
     r->requested++;
+    note_open_flush(r);
     if (is_connected(r))
         replica_send(r, (struct message){ .kind = MESSAGE_FLUSH,
                                           .at = r->requested,
@@ -56,19 +83,31 @@ void holder_begin(struct replica *r)
 {
     r->is_serving = r->generations.is_trusted = true;
     r->has_mirror_left = false;
-    r->repair = (struct repair){ 0 };
+    r->repair = (struct repair){ .count = r->repair.count };
     points_begin(r);
     r->first_flush = holder_request_flush(r);
 }
 
-uint64_t replica_flush(struct replica *r)
+/* Afterwards, `requested` covers all writes that are applied. */
+void holder_flush_writes(struct replica *r)
 {
-    return r->has_written ? holder_request_flush(r) : r->requested;
+    if (r->has_written)
+        (void)holder_request_flush(r);
+}
+
+void replica_flush(struct replica *r)
+{
+    r->to_flush = r->accepted;
+}
+
+uint64_t replica_applied(const struct replica *r)
+{
+    return r->applied;
 }
 
 uint64_t replica_flushed(const struct replica *r)
 {
-    return r->flushed;
+    return r->acknowledged;
 }
 
 bool holder_has_whole_mirror(const struct replica *r)
@@ -109,6 +148,7 @@ static void acknowledge(struct replica *r)
     } else if (may_go_alone(r)) {
         r->flushed = r->synced;
     }
+    acknowledge_writes(r);
 }
 
 enum mirror_wish holder_wish(const struct replica *r)
@@ -121,39 +161,44 @@ enum mirror_wish holder_wish(const struct replica *r)
         return r->has_mirror_left || r->now - r->whole_at >= SILENCE_NS ? WISH_DROP : WISH_NONE;
     if (!r->cfg.state.set.is_in_sync)
         return WISH_ADD;
-    /* A slow mirror would have been disconnected by now, so this lag is the holder's own disk. The
-     * mirror is in sync, and can take over. */
-    return r->now - r->session.even_at >= HOLDER_LAG_NS ? WISH_RESIGN : WISH_NONE;
+    /* A mirror that stands still would have been disconnected by now, so this is the holder's own disk. The mirror is
+     * in sync, and can take over. */
+    if (r->now - r->session.moved_at >= HOLDER_LAG_NS || queue_hangs(r, HOLDER_LAG_NS))
+        return WISH_RESIGN;
+    return WISH_NONE;
 }
 
-/* Tracks for how long one disk has been behind the other, and disconnects a mirror whose disk
- * hangs. Such a mirror still sends pings, so the connection would never time out. */
+/* Tracks for how long the disk that is behind has stood still, and disconnects a mirror whose disk hangs. Such a mirror
+ * still sends pings, so the connection would never time out. A disk that is only slow makes the writers wait. A mirror
+ * before 0.15.0 reports no progress, so only its answers to flushes count. */
 static void watch_disks(struct replica *r)
 {
     struct session *s = &r->session;
-    uint64_t common = MIN(r->synced, s->answered);
+    const uint64_t common = MIN(r->synced, s->answered);
+    const uint64_t progress = s->answered < r->synced ? s->peer_progress : r->queue.progress;
 
-    if (common != s->common || r->synced == s->answered || s->even_at == 0)
-        s->even_at = r->now;
+    if (common != s->common || r->synced == s->answered || progress != s->slower_progress ||
+        s->moved_at == 0)
+        s->moved_at = r->now;
     s->common = common;
-    if (s->answered < r->synced && r->now - s->even_at >= MIRROR_LAG_NS) {
-        /* Count the lag as silence, so that the wish to drop the mirror follows at once. */
-        r->whole_at = MIN(r->whole_at, s->even_at);
+    s->slower_progress = progress;
+    if (s->answered < r->synced && r->now - s->moved_at >= MIRROR_LAG_NS) {
+        /* Count the standstill as silence, so that the wish to drop the mirror follows at once. */
+        r->whole_at = MIN(r->whole_at, s->moved_at);
         replica_disconnect(r);
     }
 }
 
 /* --- Writes */
 
-bool replica_can_write(const struct replica *r)
+bool holder_can_send_write(const struct replica *r)
 {
     return r->paced_len < r->cfg.sync_every &&
            (!is_connected(r) || r->cfg.io->can_send(r->cfg.ctx));
 }
 
 /* Requests a flush after every `sync_every` bytes, and holds writers back until the previous such
- * flush is on disk. Without this limit, a sync of a large backlog could take so long that a healthy
- * disk would count as hanging. */
+ * flush is on disk. Without this limit, one sync could take so long that a healthy disk would count as hanging. */
 static void pace(struct replica *r)
 {
     if (r->paced_len < r->cfg.sync_every ||
@@ -161,6 +206,7 @@ static void pace(struct replica *r)
         return;
     r->paced_len = 0;
     r->pace_flush = holder_request_flush(r);
+    replica_wake_at(r, r->now); /* for the writes that were held back */
 }
 
 void holder_send_write(struct replica *r, uint64_t offset, struct slice data)
@@ -174,17 +220,30 @@ void holder_send_write(struct replica *r, uint64_t offset, struct slice data)
                    .data = slice_of(data.ptr + at, MIN(data.len - at, REPLICA_DATA_LEN_MAX)) });
 }
 
-int replica_write(struct replica *r, uint64_t offset, struct slice data)
+bool replica_can_write(const struct replica *r)
 {
-    /* If the write came before its mark, a crash could leave a difference that is never compared. */
+    return backlog_has_room(r);
+}
+
+uint64_t replica_write(struct replica *r, uint64_t offset, struct slice data)
+{
     if (!r->is_serving || !replica_covers(r, offset, data.len) ||
-        !replica_set_bits(r, BITMAP_MARKS, r->recent, offset, data.len) || !points_note_write(r) ||
-        !checksums_write(r, offset, data))
-        return -EIO;
+        !backlog_append(r, &(struct message){ .kind = MESSAGE_WRITE, .at = offset, .data = data }))
+        return 0;
+    r->used_at = r->now;
+    return ++r->accepted;
+}
+
+/* The write's marks must be on disk, or a crash could leave a difference that is never compared. `now` is from
+ * points_take_due(). Returns false once the disk has failed. */
+bool holder_apply_write(struct replica *r, struct entry *e, wall_ns now)
+{
+    if (!points_note_write(r, now) || !checksums_write(r, e))
+        return false;
     r->has_written = true;
-    repair_note_write(r, offset, data.len);
-    holder_send_write(r, offset, data);
-    return 0;
+    repair_note_write(r, e->message.at, e->message.data.len);
+    holder_send_write(r, e->message.at, e->message.data);
+    return true;
 }
 
 /* Clears the marks of the extents that were not written since the previous sweep, to keep the next
@@ -199,11 +258,11 @@ static void sweep(struct replica *r)
         return;
     if (s->sweep_flush != 0 && memcmp(marks, r->recent, bitmap_used(r)) != 0) {
         memcpy(marks, r->recent, bitmap_used(r));
-        if (!replica_save_bits(r, BITMAP_MARKS, 0, bitmap_used(r)))
-            return;
+        bits_save_soon(r, BITMAP_MARKS);
     }
     memset(r->recent, 0, bitmap_used(r));
-    s->sweep_flush = replica_flush(r);
+    holder_flush_writes(r);
+    s->sweep_flush = r->requested;
     s->sweep_at = r->now + SWEEP_NS;
 }
 
@@ -279,15 +338,16 @@ void holder_step(struct replica *r)
     if (is_connected(r))
         watch_disks(r);
     acknowledge(r);
-    pace(r);
+    backlog_step(r);
+    /* One flush serves all writes of this step. */
+    if (r->is_serving && r->covered < MIN(r->to_flush, r->applied))
+        (void)holder_request_flush(r);
     if (is_connected(r))
         compare_step(r);
     if (r->is_serving)
         repair_step(r);
     if (holder_has_whole_mirror(r))
         sweep(r);
-    /* The blocks that compare_step() has sent count towards `sync_every`, so another flush may be
-     * due now. */
     pace(r);
     if (r->is_serving && !r->is_syncing && r->synced < r->requested) {
         r->syncing = r->requested;

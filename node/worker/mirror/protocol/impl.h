@@ -3,18 +3,22 @@
 #ifndef NODE_WORKER_MIRROR_PROTOCOL_IMPL_H
 #define NODE_WORKER_MIRROR_PROTOCOL_IMPL_H
 
-#include "node/worker/mirror/protocol/replica.h"
+#include <string.h>
+
+#include "node/worker/mirror/protocol/queue.h"
 
 #define SILENCE_NS        (2 * NS_PER_S)   /* ends a connection */
 #define SWEEP_NS          (30 * NS_PER_S)  /* an idle extent keeps its bits for one or two sweeps */
 #define EXTENT_PAUSE_NS   (40 * NS_PER_MS) /* between the extents of work in the background */
+#define IN_USE_NS         (100 * NS_PER_MS)
 #define BLOCK_HASH_LEN    16
 #define EXTENT_BLOCKS_MAX 64
 #define BLANK_RUN_MAX     256 /* extents */
+#define COMPARE_WINDOW    4   /* so many extents are compared at once */
 
 /* As on the wire. The comments say what `at`, `value` and `data` are. */
 enum message_kind {
-    MESSAGE_PING = 1, /* the sender's shared generation */
+    MESSAGE_PING = 1, /* the sender's shared generation, and the progress of its disk */
     MESSAGE_REFUSED =
         2,             /* the sender's epoch, the generation that it has heard from the receiver */
     MESSAGE_MARKS = 3, /* offset, -, the mirror's marks */
@@ -45,19 +49,28 @@ struct message {
 /* A mirror that has left waits for the holder to close the connection. */
 enum stage { STAGE_ALONE, STAGE_GREETED, STAGE_CATCHING_UP, STAGE_CAUGHT_UP, STAGE_LEFT };
 
+/* An extent whose comparison has begun. The masks have a bit for each block. */
+struct compared_extent {
+    uint64_t extent;
+    enum { EXTENT_NEEDS_HASHES, EXTENT_AWAITS_ANSWER, EXTENT_DIFFERS, EXTENT_IS_DONE } state;
+    struct buffer *load;
+    uint64_t differing;  /* have yet to be sent */
+    uint64_t undecided;  /* those of them that are not damaged at the mirror */
+    uint64_t unrepaired; /* their repair has failed */
+    uint64_t sent;       /* by a full comparison */
+    uint64_t sent_flush; /* covers them; 0: some have yet to be sent */
+};
+
 /* The holder's progress through the extents of `to_compare`. */
 struct comparison {
-    uint64_t extent;      /* the next to compare */
-    uint64_t end;         /* the volume may grow meanwhile, but only by blank space */
-    uint64_t remaining;   /* extents */
-    uint64_t differing;   /* the blocks of `extent` that have yet to be sent */
-    uint64_t undecided;   /* those of them that are not damaged at the mirror */
-    uint64_t unrepaired;  /* the blocks of `extent` whose repair has failed */
-    uint64_t sent;        /* the blocks of `extent` that a full comparison has sent */
-    uint64_t sent_flush;  /* covers them; 0: some have yet to be sent */
-    uint64_t blank_run;   /* the length of the run that BLANK has asked about */
-    uint8_t awaited;      /* the kind of message that answers the last one; 0: none */
-    bool is_peer_written; /* the mirror has said that `extent` is not blank */
+    struct compared_extent window[COMPARE_WINDOW];
+    size_t count;
+    uint64_t next;      /* the first extent after the window */
+    uint64_t end;       /* the volume may grow meanwhile, but only by blank space */
+    uint64_t remaining; /* extents */
+    uint64_t blank_run; /* the length of the run that BLANK has asked about; 0: no answer is due */
+    struct buffer *checksums_load;
+    bool is_peer_written; /* the mirror has said that `next` is not blank */
     bool is_full;
     mono_ns continue_at;
 };
@@ -75,24 +88,30 @@ struct session {
     uint64_t first_whole; /* the first that followed all that it lacked */
     uint64_t sweep_flush; /* covers the writes that are not in `recent` */
     mono_ns sweep_at;
-    uint64_t common; /* the last flush that both have on disk */
-    mono_ns even_at; /* when that has last grown, or none was ahead */
+    uint64_t common;          /* the last flush that both have on disk */
+    uint64_t peer_progress;   /* from its last ping */
+    uint64_t slower_progress; /* of the disk that is behind, at the last step */
+    mono_ns moved_at;         /* when that or `common` has last changed, or no disk was behind */
     struct comparison comparison;
-    bool awaits_block;     /* FETCH is sent */
-    bool is_fetched_equal; /* the mirror was known to have the same data then */
-    uint64_t overwritten;  /* the sectors of that block that were written since then */
+    enum { FETCH_NONE, FETCH_SENT, FETCH_ANSWERED } fetch;
+    uint64_t fetched_damage; /* the sectors that the mirror has called damaged */
+    bool is_fetched_equal;   /* the mirror was known to have the same data then */
+    uint64_t overwritten;    /* the sectors of that block that were written since then */
     size_t retried_losses;
     uint64_t point_of_mirror; /* the number here of the point that is current there */
 
     /* The mirror's: the newest FLUSH, and the one for which it syncs. */
     struct message requested, syncing;
+    bool
+        has_heard_holder; /* after READY; the first message says whether the mirror has gone back */
 };
 
 /* checksums.c */
 struct checksums {
-    uint8_t *stale;   /* extents that were dirty at the start, and have not been summed again */
-    uint8_t *written; /* extents whose data or checksums were written since the last sweep */
-    uint8_t *entries; /* room for those of one extent */
+    uint8_t *stale;      /* extents that were dirty at the start, and have not been summed again */
+    uint8_t *written;    /* extents whose data or checksums were written since the last sweep */
+    uint8_t *entries;    /* room for those of one extent */
+    struct buffer *load; /* of the extent that is summed */
     uint64_t stale_count, next_stale;
     uint64_t summed_extents, summed_at_sweep;
     uint32_t of_zeros;
@@ -111,6 +130,9 @@ struct generations {
     bool has_refused_holder;
     uint64_t wished_restart_in; /* a version */
     mono_ns inquiry_ends_at, save_at, report_at;
+    struct operation save; /* in the background */
+    struct replica_state saving;
+    bool is_save_outdated; /* a later save has replaced it */
 };
 
 /* repair.c. Blocks are named by their offset. */
@@ -122,7 +144,9 @@ struct repair {
     mono_ns connected_at;    /* 0: no step has seen this repair */
     mono_ns mirror_seen_at;  /* or when this epoch began; 0: no step has run in it */
     mono_ns failed_until;
-    uint64_t repaired; /* bytes */
+    uint64_t repaired;   /* bytes */
+    uint64_t count;      /* of the repairs that have ended */
+    struct buffer *load; /* of `block` */
 };
 
 /* substitutes.c */
@@ -135,24 +159,79 @@ struct substitutes {
         bool is_refused; /* the disk has not stored it */
     } items[SUBSTITUTE_BLOCKS * 64];
     size_t count;
-    uint8_t *data; /* a sector for each item */
+    uint8_t *data;       /* a sector for each item */
+    struct buffer *load; /* of the sector that is read back */
 };
 
 /* points.c */
 struct points {
     struct points_command command;
     wall_ns due_at, mark_at, written_at; /* the holder's */
-    bool has_taken_origin, has_policy;
+    bool has_taken_origin, has_command, has_policy;
+    struct buffer *marker_load;
     wall_ns marker_origin; /* points/marker.h; 0: the image is whole */
     enum { MARKER_STAYS, MARKER_OVERWRITTEN, MARKER_SYNCING } marker;
-    struct write_stream {
-        uint64_t end, len;
-    } streams[8];   /* the longest runs of sequential writes since the last point */
     uint8_t *block; /* room for one */
 };
 
+/* streams.c */
+struct streams {
+    struct write_stream {
+        uint64_t end;
+        uint64_t len,
+            unsynced_len; /* written since the last point, and since the last sync began */
+        uint64_t filled_end;
+        mono_ns written_at;
+    } items[16];
+    struct buffer *fill;
+};
+
+/* bits.c */
+struct saved_bitmap {
+    uint8_t *durable, *saving;
+    size_t changed_from, changed_to; /* bytes; `changed_to` is 0 if there are none */
+    struct operation save;
+    bool is_save_outdated; /* a later save has replaced it */
+};
+
+/* backlog.c */
+struct entry {
+    struct message message;
+    struct buffer *data; /* of the message; may be NULL */
+    struct buffer *load;
+    uint64_t stream_len; /* of the sequential writes that a write continues */
+    bool has_checksums;
+    bool has_asked; /* the disk for all that it needs */
+};
+
+enum readiness {
+    READY,
+    AWAITS_DISK,   /* has been asked for all that is missing */
+    NOT_YET_KNOWN, /* more may be needed than has been asked for */
+    LACKS_MEMORY,
+};
+
+struct backlog {
+    struct entry *entries; /* a ring */
+    size_t first, count;
+    struct entry passed[COMPARE_WINDOW]; /* comparisons that have let later entries pass */
+    size_t passed_count;
+};
+
+/* holder.c: the flushes that have yet to succeed, each with the last write that it covers */
+struct open_flushes {
+    struct open_flush {
+        uint64_t flush, write;
+    } items[32];
+    size_t count;
+};
+
 struct replica {
-    struct replica_config cfg; /* its state and bitmaps are kept equal to those on disk */
+    struct replica_config cfg; /* its state is kept equal to that on disk */
+    struct queue queue;
+    struct backlog backlog;
+    struct saved_bitmap bitmaps[BITMAP_COUNT];
+    struct streams streams;
     struct session session;
     struct checksums checksums;
     struct generations generations;
@@ -160,13 +239,16 @@ struct replica {
     struct mirror_losses losses; /* these two are saved now and then */
     struct mirror_scrub scrub;
     mono_ns now, wake_at;
+    mono_ns used_at; /* by the application; the mirror knows only of its flushes */
     int disk_error;
     bool is_serving, is_syncing, is_departing, is_closing;
     uint8_t *block; /* room for one */
 
     /* The holder's */
-    uint8_t *recent, *to_compare; /* bitmaps */
-    uint64_t requested, syncing, synced, flushed;
+    uint8_t *recent, *to_compare;                                /* bitmaps */
+    uint64_t requested, syncing, synced, flushed;                /* flushes */
+    uint64_t accepted, applied, to_flush, covered, acknowledged; /* writes */
+    struct open_flushes open_flushes;
     uint64_t first_flush; /* of this epoch */
     uint64_t pace_flush;  /* the last that was asked for because of `sync_every` */
     size_t paced_len;     /* written since then */
@@ -176,6 +258,7 @@ struct replica {
     mono_ns whole_at;     /* when a mirror that had everything was last heard */
     mono_ns dial_at;
     struct repair repair;
+    uint8_t *fetched; /* the mirror's block for that repair */
     struct substitutes substitutes;
     uint64_t comparison_due, comparison_done, mended, undecided, unmended;
     bool is_comparison_urgent;
@@ -211,6 +294,17 @@ static inline void set_bit(uint8_t *bits, uint64_t i)
     bits[i / 8] |= (uint8_t)(1u << (i % 8));
 }
 
+static inline bool is_all_zeros(const uint8_t *bytes, size_t len)
+{
+    return bytes[0] == 0 && memcmp(bytes, bytes + 1, len - 1) == 0;
+}
+
+/* Work in the background then yields to the application. */
+static inline bool is_in_use(const struct replica *r)
+{
+    return r->now - r->used_at < IN_USE_NS;
+}
+
 static inline bool is_connected(const struct replica *r)
 {
     return r->session.stage >= STAGE_CATCHING_UP;
@@ -220,24 +314,51 @@ static inline bool is_connected(const struct replica *r)
 void replica_send(struct replica *r, struct message m);
 bool replica_check(struct replica *r, int err);
 bool replica_save_state(struct replica *r, const struct replica_state *state);
-bool replica_save_bits(struct replica *r, enum replica_bitmap which, size_t offset, size_t len);
-bool replica_set_bits(struct replica *r, enum replica_bitmap which, uint8_t *recent,
-                      uint64_t offset, size_t len);
+bool replica_prepare_bits(struct replica *r, uint64_t offset, size_t len);
 bool replica_mark_all(struct replica *r);
 bool replica_mark_dirty(struct replica *r);
 void replica_begin_sync(struct replica *r);
+void replica_synced(struct replica *r, int err);
 bool replica_covers(const struct replica *r, uint64_t offset, size_t len);
 bool replica_is_holder(const struct replica *r);
 void replica_stop_serving(struct replica *r);
 void replica_wake_at(struct replica *r, mono_ns at);
 
-/* checksums.c. Reads stay within one block, and return a bit for each damaged sector. */
+/* bits.c */
+void bits_copy(uint8_t *zeros, const uint8_t *bits, size_t len);
+bool bits_prepare(struct replica *r, enum replica_bitmap which, uint8_t *recent, uint64_t offset,
+                  size_t len);
+void bits_save_soon(struct replica *r, enum replica_bitmap which);
+NODISCARD int bits_save_now(struct replica *r, enum replica_bitmap which);
+void bits_step(struct replica *r);
+void bits_saved(struct replica *r, enum replica_bitmap which, int err);
+
+/* backlog.c */
+bool backlog_has_room(const struct replica *r);
+bool backlog_append(struct replica *r, const struct message *m);
+void backlog_clear(struct replica *r);
+void backlog_step(struct replica *r);
+enum readiness entry_load(struct replica *r, struct entry *e, uint64_t offset, size_t len);
+enum readiness entry_load_checksums(struct replica *r, struct entry *e, uint64_t offset,
+                                    size_t len);
+
+/* streams.c */
+uint64_t streams_follow(struct replica *r, uint64_t offset, size_t len);
+void streams_forget_lengths(struct replica *r);
+void streams_sync_has_begun(struct replica *r);
+void streams_step(struct replica *r);
+
+/* checksums.c. Reads come from a load, stay within one block, and return a bit for each damaged sector. */
 void checksums_init(struct replica *r);
 void checksums_step(struct replica *r);
-bool checksums_write(struct replica *r, uint64_t offset, struct slice data);
-uint64_t checksums_read(struct replica *r, uint64_t offset, uint8_t *out, size_t len);
-bool checksums_read_intact(struct replica *r, uint64_t offset, uint8_t *out, size_t len);
+bool checksums_write(struct replica *r, struct entry *e);
+uint64_t checksums_read(struct replica *r, const struct buffer *load, uint64_t offset, uint8_t *out,
+                        size_t len);
+bool checksums_is_intact(struct replica *r, const struct buffer *load);
 bool checksums_confirm(struct replica *r, uint64_t offset, const uint8_t *sector);
+void checksums_put_tombstone(const struct replica *r, uint64_t offset, uint8_t *sector);
+bool checksums_are_cached(const struct replica *r, uint64_t offset, size_t len);
+bool checksums_are_blank(struct replica *r, uint64_t offset, size_t len);
 uint64_t checksums_blank_run(struct replica *r, uint64_t extent, uint64_t most);
 void losses_add(struct replica *r, uint64_t offset);
 
@@ -251,6 +372,8 @@ bool generation_check_own(struct replica *r, uint64_t heard_by_peer);
 bool generation_check_mirror(struct replica *r, uint64_t shared);
 bool generation_accepts_holder(struct replica *r, unsigned protocol);
 bool generation_save(struct replica *r, struct replica_state next);
+void generation_outdate_save(struct replica *r);
+void generation_saved(struct replica *r, int err);
 
 /* points.c */
 void points_command(struct replica *r, const struct points_command *command);
@@ -258,11 +381,15 @@ void points_begin(struct replica *r);
 void points_step(struct replica *r);
 void points_sync_begins(struct replica *r);
 void points_sync_has_ended(struct replica *r);
-bool points_note_write(struct replica *r);
-bool points_save(struct replica *r, uint64_t offset, struct slice data);
+bool points_await_marker(const struct replica *r);
+wall_ns points_take_due(struct replica *r);
+bool points_note_write(struct replica *r, wall_ns now);
+enum readiness points_prepare(struct replica *r, struct entry *e);
+bool points_save(struct replica *r, const struct entry *e);
 void points_send_current(struct replica *r);
 bool points_answer_mirror(struct replica *r, const struct message *m);
 void points_connected(struct replica *r);
+bool points_message_is_valid(const struct message *m);
 bool points_receive(struct replica *r, const struct message *m);
 struct points_status points_status(const struct replica *r);
 
@@ -272,20 +399,28 @@ void holder_begin(struct replica *r);
 void holder_step(struct replica *r);
 enum mirror_wish holder_wish(const struct replica *r);
 uint64_t holder_request_flush(struct replica *r);
+void holder_flush_writes(struct replica *r);
+bool holder_can_send_write(const struct replica *r);
+bool holder_apply_write(struct replica *r, struct entry *e, wall_ns now);
 void holder_send_write(struct replica *r, uint64_t offset, struct slice data);
 bool holder_has_whole_mirror(const struct replica *r);
 bool holder_may_count_mirror(const struct replica *r);
 
 bool mirror_receive(struct replica *r, const struct message *m);
+enum readiness mirror_prepare(struct replica *r, struct entry *e);
+bool mirror_apply(struct replica *r, struct entry *e);
 void mirror_step(struct replica *r);
 
-uint64_t compare_hash_extent(struct replica *r, uint64_t extent, uint8_t *out_hashes);
+uint64_t compare_hash_extent(struct replica *r, const struct buffer *load, uint8_t *out_hashes);
 void compare_begin(struct replica *r, uint64_t extent);
+void compare_abandon(struct replica *r);
+void compare_note_unrepaired(struct replica *r, uint64_t block);
 bool compare_receive(struct replica *r, const struct message *m);
 void compare_step(struct replica *r);
 bool compare_is_equal(const struct replica *r, uint64_t offset);
 
 void repair_begin(struct replica *r, uint64_t block);
+void repair_reset(struct replica *r);
 bool repair_receive(struct replica *r, const struct message *m);
 void repair_note_write(struct replica *r, uint64_t offset, size_t len);
 void repair_step(struct replica *r);

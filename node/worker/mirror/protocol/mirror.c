@@ -21,74 +21,63 @@
 /* In a full comparison, both replicas should be equal. If a block differs although it matches its
  * checksums on both, the mirror's block may be the right one. So the mirror saves its block before
  * the holder's block replaces it. */
-static void keep_undecided(struct replica *r, uint64_t extent, uint64_t blocks)
+static void keep_undecided(struct replica *r, const struct buffer *load, uint64_t blocks)
 {
     for (; blocks != 0; blocks &= blocks - 1) {
-        const uint64_t offset =
-            extent * extent_len(r) + (uint64_t)__builtin_ctzll(blocks) * block_len(r);
+        const uint64_t offset = load->offset + (uint64_t)__builtin_ctzll(blocks) * block_len(r);
 
-        (void)checksums_read(r, offset, r->block, block_len(r));
+        (void)checksums_read(r, load, offset, r->block, block_len(r));
         r->cfg.io->keep(r->cfg.ctx, offset, slice_of(r->block, block_len(r)));
     }
 }
 
-static bool answer_compare(struct replica *r, const struct message *m)
+/* Without a load, the extent is blank. */
+static void answer_compare(struct replica *r, const struct message *m, const struct buffer *load)
 {
     struct message answer = { .kind = MESSAGE_DIFFER, .at = m->at };
-    uint8_t own[EXTENT_BLOCKS_MAX * BLOCK_HASH_LEN], undecided[sizeof(uint64_t)];
-    uint64_t damaged;
+    uint8_t own[EXTENT_BLOCKS_MAX * BLOCK_HASH_LEN] = { 0 }, undecided[sizeof(uint64_t)];
+    const uint64_t damaged = load == NULL ? 0 : compare_hash_extent(r, load, own);
 
-    if (m->at >= extent_count(r) || m->data.len != r->cfg.extent_blocks * BLOCK_HASH_LEN)
-        return false;
-    damaged = compare_hash_extent(r, m->at, own);
     for (size_t i = 0; i < r->cfg.extent_blocks; i++)
         if (memcmp(own + i * BLOCK_HASH_LEN, m->data.ptr + i * BLOCK_HASH_LEN, BLOCK_HASH_LEN) != 0)
             answer.value |= UINT64_C(1) << i;
-    if (r->session.stage == STAGE_CAUGHT_UP)
-        keep_undecided(r, m->at, answer.value & ~damaged);
+    if (r->session.stage == STAGE_CAUGHT_UP && load != NULL)
+        keep_undecided(r, load, answer.value & ~damaged);
     if (r->session.protocol >= 2) {
         (void)be_put(undecided, answer.value & ~damaged, sizeof(undecided));
         answer.data = slice_of(undecided, sizeof(undecided));
     }
     replica_send(r, answer);
-    return true;
 }
 
-static bool answer_blank(struct replica *r, const struct message *m)
+static void answer_blank(struct replica *r, const struct message *m)
 {
-    if (m->at >= extent_count(r) || m->value > MIN(extent_count(r) - m->at, BLANK_RUN_MAX))
-        return false;
     replica_send(r, (struct message){ .kind = MESSAGE_BLANK,
                                       .at = m->at,
                                       .value = checksums_blank_run(r, m->at, m->value) });
-    return true;
 }
 
-static bool answer_fetch(struct replica *r, const struct message *m)
+static void answer_fetch(struct replica *r, const struct buffer *load)
 {
-    struct message answer = { MESSAGE_BLOCK, m->at, .data = slice_of(r->block, block_len(r)) };
+    struct message answer = { MESSAGE_BLOCK, load->offset,
+                              .data = slice_of(r->block, block_len(r)) };
 
-    if (m->at % block_len(r) != 0 || !replica_covers(r, m->at, block_len(r)))
-        return false;
-    answer.value = checksums_read(r, m->at, r->block, block_len(r));
+    answer.value = checksums_read(r, load, load->offset, r->block, block_len(r));
     replica_send(r, answer);
-    return true;
 }
 
 /* --- The holder's changes */
 
-static bool apply_write(struct replica *r, const struct message *m)
+static bool apply_write(struct replica *r, struct entry *e)
 {
     struct replica_state next = r->cfg.state;
 
-    if (!replica_covers(r, m->at, m->data.len))
-        return false;
     if (r->session.stage == STAGE_CATCHING_UP && !next.is_partial) {
         next.is_partial = true;
         if (!replica_save_state(r, &next))
             return false;
     }
-    return checksums_write(r, m->at, m->data);
+    return checksums_write(r, e);
 }
 
 static bool record_being_behind(struct replica *r)
@@ -99,6 +88,26 @@ static bool record_being_behind(struct replica *r)
     return generation_save(r, next);
 }
 
+/* --- The backlog */
+
+static bool is_valid(const struct replica *r, const struct message *m)
+{
+    switch (m->kind) {
+    case MESSAGE_WRITE:
+        return replica_covers(r, m->at, m->data.len);
+    case MESSAGE_COMPARE:
+        return m->at < extent_count(r) && m->data.len == r->cfg.extent_blocks * BLOCK_HASH_LEN;
+    case MESSAGE_BLANK:
+        return m->at < extent_count(r) && m->value <= MIN(extent_count(r) - m->at, BLANK_RUN_MAX);
+    case MESSAGE_FETCH:
+        return m->at % block_len(r) == 0 && replica_covers(r, m->at, block_len(r));
+    case MESSAGE_POINT:
+        return points_message_is_valid(m);
+    default:
+        return m->kind == MESSAGE_FLUSH;
+    }
+}
+
 bool mirror_receive(struct replica *r, const struct message *m)
 {
     /* The holder must wait for READY. */
@@ -106,26 +115,60 @@ bool mirror_receive(struct replica *r, const struct message *m)
         return false;
     if (r->session.stage == STAGE_LEFT)
         return true;
+    if (m->kind != MESSAGE_BEHIND)
+        return is_valid(r, m) && backlog_append(r, m);
+    r->generations.least = m->at;
+    return record_being_behind(r);
+}
+
+/* While the mirror catches up, an extent that was never written is not read. A full comparison reads all. */
+static enum readiness prepare_compare(struct replica *r, struct entry *e)
+{
+    const uint64_t offset = e->message.at * extent_len(r);
+    const enum readiness is = entry_load_checksums(r, e, offset, extent_len(r));
+
+    if (is != READY || (e->load == NULL && r->session.stage != STAGE_CAUGHT_UP &&
+                        checksums_are_blank(r, offset, extent_len(r))))
+        return is;
+    return entry_load(r, e, offset, extent_len(r));
+}
+
+/* Prepares a message that is not a write. */
+enum readiness mirror_prepare(struct replica *r, struct entry *e)
+{
+    const struct message *m = &e->message;
+
+    if (m->kind == MESSAGE_COMPARE)
+        return prepare_compare(r, e);
+    if (m->kind == MESSAGE_BLANK && m->value > 0)
+        return entry_load_checksums(r, e, m->at * extent_len(r), m->value * extent_len(r));
+    return m->kind == MESSAGE_FETCH ? entry_load(r, e, m->at, block_len(r)) : READY;
+}
+
+/* Returns false once the disk has failed. */
+bool mirror_apply(struct replica *r, struct entry *e)
+{
+    const struct message *m = &e->message;
+
     switch (m->kind) {
     case MESSAGE_WRITE:
-        return apply_write(r, m);
+        return apply_write(r, e);
     case MESSAGE_FLUSH:
+        r->used_at = r->now;
         /* A newer flush covers the older ones, so only the newest is kept. */
         r->session.requested = (struct message){ .kind = m->kind, .at = m->at, .value = m->value };
         return true;
     case MESSAGE_COMPARE:
-        return answer_compare(r, m);
+        answer_compare(r, m, e->load);
+        return true;
     case MESSAGE_BLANK:
-        return answer_blank(r, m);
+        answer_blank(r, m);
+        return true;
     case MESSAGE_FETCH:
-        return answer_fetch(r, m);
-    case MESSAGE_POINT:
-        return points_receive(r, m);
-    case MESSAGE_BEHIND:
-        r->generations.least = m->at;
-        return record_being_behind(r);
+        answer_fetch(r, e->load);
+        return true;
     default:
-        return false;
+        return points_receive(r, m);
     }
 }
 
@@ -159,7 +202,7 @@ static bool become_whole(struct replica *r)
     struct replica_state next = r->cfg.state;
 
     memset(r->cfg.bitmaps[BITMAP_MARKS], 0, bitmap_used(r));
-    if (!replica_save_bits(r, BITMAP_MARKS, 0, bitmap_used(r)))
+    if (!replica_check(r, bits_save_now(r, BITMAP_MARKS)))
         return false;
     r->session.stage = STAGE_CAUGHT_UP;
     r->generations.is_trusted = true;
@@ -186,6 +229,7 @@ static void leave(struct replica *r)
         return;
     replica_send(r, (struct message){ .kind = MESSAGE_LEAVE });
     r->session.stage = STAGE_LEFT;
+    backlog_clear(r);
 }
 
 void mirror_step(struct replica *r)
@@ -194,6 +238,7 @@ void mirror_step(struct replica *r)
 
     if (s->stage == STAGE_GREETED)
         send_marks(r);
+    backlog_step(r);
     /* A holder of an older release does not know the message that the mirror leaves. With such a
      * holder, the mirror keeps working until its process is ended. */
     if (r->is_departing && s->protocol >= 2 && s->stage != STAGE_LEFT)

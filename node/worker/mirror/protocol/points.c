@@ -20,6 +20,9 @@
 
 #define THINNING_PAUSE_NS (10 * NS_PER_MS)
 #define AHEAD_BLOCKS_MAX  32
+/* Blank space costs almost nothing to save, so more of it is saved ahead: a multiple of the stream's length. */
+#define BLANK_AHEAD_FACTOR      8
+#define BLANK_AHEAD_EXTENTS_MAX 8
 
 /* The data of MESSAGE_POINT is the epoch and these flags. */
 #define POINT_DATA_LEN 9
@@ -85,20 +88,27 @@ void points_connected(struct replica *r)
             send_point(r, &all->items[i], /*is_present=*/false);
 }
 
+bool points_message_is_valid(const struct message *m)
+{
+    return m->data.len == POINT_DATA_LEN && m->at != 0 && m->at <= INT64_MAX &&
+           m->value <= INT64_MAX;
+}
+
+/* Returns false once the disk has failed. */
 bool points_receive(struct replica *r, const struct message *m)
 {
     struct point_log *log = r->cfg.points;
     uint8_t flags;
 
-    if (m->data.len != POINT_DATA_LEN || m->at == 0 || m->at > INT64_MAX || m->value > INT64_MAX)
-        return false;
     if (log == NULL || r->points.command.keep == 0)
         return true;
     flags = m->data.ptr[8];
-    if (!is_named_by(point_log_current(log), m) &&
-        ((flags & POINT_IS_PRESENT) == 0 ||
-         !point_log_take(log, (wall_ns)m->at, be_get(m->data.ptr, 8))))
-        return true;
+    if (!is_named_by(point_log_current(log), m)) {
+        if ((flags & POINT_IS_PRESENT) == 0 ||
+            !point_log_take(log, (wall_ns)m->at, be_get(m->data.ptr, 8)))
+            return true;
+        streams_forget_lengths(r);
+    }
     if ((flags & POINT_IS_MARKED) != 0 && !replica_check(r, point_log_mark(log)))
         return false;
     return m->value == 0 || replica_check(r, point_log_end_current(log, (wall_ns)m->value));
@@ -128,13 +138,24 @@ static void read_marker(struct replica *r)
 {
     struct points *p = &r->points;
 
-    if (p->has_policy)
+    if (!points_await_marker(r))
         return;
-    p->has_policy = true;
     if (r->disk_error == 0 && r->cfg.state.set.size > 0 &&
-        point_log_points(r->cfg.points)->count > 0 &&
-        checksums_read(r, 0, p->block, r->cfg.sector_len) == 0)
-        p->marker_origin = rewind_marker_origin(slice_of(p->block, r->cfg.sector_len));
+        point_log_points(r->cfg.points)->count > 0) {
+        if (!load_range(r, POOL_BACKGROUND, &p->marker_load, 0, r->cfg.sector_len))
+            return;
+        if (checksums_read(r, p->marker_load, 0, p->block, r->cfg.sector_len) == 0)
+            p->marker_origin = rewind_marker_origin(slice_of(p->block, r->cfg.sector_len));
+    }
+    load_release(r, &p->marker_load);
+    p->has_policy = true;
+    set_policy(r);
+}
+
+/* Until the marker is read, nothing is written and no point is taken. */
+bool points_await_marker(const struct replica *r)
+{
+    return r->points.has_command && !r->points.has_policy;
 }
 
 static void set_marker_origin(struct replica *r, wall_ns origin)
@@ -159,6 +180,8 @@ static void follow_marker(struct replica *r, struct slice data)
 
 void points_sync_begins(struct replica *r)
 {
+    if (r->cfg.points != NULL)
+        point_log_image_sync_begins(r->cfg.points);
     if (r->points.marker == MARKER_OVERWRITTEN)
         r->points.marker = MARKER_SYNCING;
 }
@@ -167,6 +190,8 @@ void points_sync_has_ended(struct replica *r)
 {
     if (r->points.marker == MARKER_SYNCING)
         set_marker_origin(r, 0);
+    if (r->cfg.points != NULL)
+        (void)replica_check(r, point_log_image_synced(r->cfg.points));
 }
 
 void points_command(struct replica *r, const struct points_command *command)
@@ -181,8 +206,11 @@ void points_command(struct replica *r, const struct points_command *command)
     if (p->command.step >= REWIND_MARKING && command->step < REWIND_MARKING)
         p->due_at = 0;
     p->command = *command;
-    read_marker(r);
-    set_policy(r);
+    p->has_command = true;
+    if (p->has_policy)
+        set_policy(r);
+    else
+        read_marker(r);
 }
 
 /* Requests a marked point at the time `at`. A time that is more than an interval ago is ignored,
@@ -221,7 +249,7 @@ static void take(struct replica *r, wall_ns time, wall_ns now, bool marks)
     if (current == NULL) {
         if (!point_log_take(log, MAX(time, r->points.written_at + 1), r->cfg.state.set.epoch))
             return;
-        memset(r->points.streams, 0, sizeof(r->points.streams));
+        streams_forget_lengths(r);
     }
     if ((!marks || replica_check(r, point_log_mark(log))) && r->cfg.io->can_send(r->cfg.ctx))
         announce(r, point_log_current(log));
@@ -232,7 +260,7 @@ static void take_due_points(struct replica *r, wall_ns now)
     struct points *p = &r->points;
     const bool is_mark_due = p->mark_at != 0 && now >= p->mark_at;
 
-    if (p->command.keep == 0 || p->command.step == REWIND_WRITING ||
+    if (!p->has_policy || p->command.keep == 0 || p->command.step == REWIND_WRITING ||
         (p->marker_origin != 0 && p->command.step != REWIND_MARKING))
         return;
     /* The clock was set back. Without this, no point would be taken until it has caught up. */
@@ -263,6 +291,7 @@ void points_step(struct replica *r)
 
     if (r->cfg.points == NULL || r->disk_error < 0 || r->is_closing)
         return;
+    read_marker(r);
     now = wall_now(r);
     if (r->is_serving)
         take_due_points(r, now);
@@ -271,17 +300,26 @@ void points_step(struct replica *r)
         replica_wake_at(r, r->now + THINNING_PAUSE_NS);
 }
 
-/* The holder is about to write. Returns false once the disk has failed. */
-bool points_note_write(struct replica *r)
+/* Takes the point that must come before the holder's next write, if one is due. Returns the time of that write. */
+wall_ns points_take_due(struct replica *r)
 {
-    const struct point *current;
-    struct point ended;
     wall_ns now;
 
     if (r->cfg.points == NULL)
-        return true;
+        return 0;
     now = wall_now(r);
     take_due_points(r, now);
+    return now;
+}
+
+/* The holder is about to write. Returns false once the disk has failed. */
+bool points_note_write(struct replica *r, wall_ns now)
+{
+    const struct point *current;
+    struct point ended;
+
+    if (r->cfg.points == NULL)
+        return true;
     r->points.written_at = now;
     current = point_log_current(r->cfg.points);
     if (current == NULL)
@@ -297,7 +335,8 @@ bool points_note_write(struct replica *r)
 
 /* Saves the sectors of one block from `offset` on that have no record yet. `next` is their new content,
  * or NULL if they are saved ahead of any write. Returns whether any sector needed a record. */
-static bool save_in_block(struct replica *r, uint64_t offset, size_t len, const uint8_t *next)
+static bool save_in_block(struct replica *r, const struct buffer *load, uint64_t offset, size_t len,
+                          const uint8_t *next)
 {
     const size_t sector_len = r->cfg.sector_len;
     uint64_t unsaved = point_log_unsaved(r->cfg.points, offset / sector_len, len / sector_len);
@@ -305,7 +344,7 @@ static bool save_in_block(struct replica *r, uint64_t offset, size_t len, const 
 
     if (unsaved == 0)
         return false;
-    damaged = checksums_read(r, offset, r->points.block, len);
+    damaged = checksums_read(r, load, offset, r->points.block, len);
     /* A damaged sector is saved as a tombstone, so that no rewind turns the damage into data. It
      * gets no record if it is only being saved ahead of a write, or if this write repairs it: a
      * repair restores the very content that the points need. */
@@ -319,57 +358,125 @@ static bool save_in_block(struct replica *r, uint64_t offset, size_t len, const 
     return true;
 }
 
-static bool save_range(struct replica *r, uint64_t offset, uint64_t len, const uint8_t *next)
+static bool save_range(struct replica *r, const struct buffer *load, uint64_t offset, uint64_t len,
+                       const uint8_t *next)
 {
     bool has_saved = false;
 
     for (uint64_t at = 0, part; at < len && r->disk_error == 0; at += part) {
         part = MIN(len - at, block_len(r) - (offset + at) % block_len(r));
-        if (save_in_block(r, offset + at, part, next == NULL ? NULL : next + at))
+        if (save_in_block(r, load, offset + at, part, next == NULL ? NULL : next + at))
             has_saved = true;
     }
     return has_saved;
 }
 
-/* Tracks streams of sequential writes. Returns the length of the stream that this write continues,
- * or 0 if it starts a new stream. */
-static uint64_t follow_stream(struct points *p, uint64_t offset, size_t len)
+/* Returns how much of the range one record may have. That is half of what the format allows, because FUSE would split the
+ * write of a longer record in the middle of a sector, when a rewind copies it from memory that is not aligned. */
+static size_t first_record_len(const struct replica *r, uint64_t offset, uint64_t len)
 {
-    struct write_stream *shortest = p->streams;
+    const size_t record_len = POINT_RECORD_SECTORS / 2 * r->cfg.sector_len;
 
-    for (struct write_stream *s = p->streams; s < p->streams + ARRAY_LEN(p->streams); s++) {
-        if (s->len > 0 && offset <= s->end && s->end <= offset + len) {
-            const uint64_t before = s->len;
-
-            s->len += offset + len - s->end;
-            s->end = offset + len;
-            return before;
-        }
-        shortest = s->len < shortest->len ? s : shortest;
-    }
-    *shortest = (struct write_stream){ .end = offset + len, .len = len };
-    return 0;
+    return MIN(len, record_len - offset % record_len);
 }
 
-/* A new record costs the next flush a second sync. A database's log would pay that at every commit,
- * so the sectors ahead of a sequential write are saved with it. Returns false once the disk has failed. */
-bool points_save(struct replica *r, uint64_t offset, struct slice data)
+/* Returns the offset of the range's first sector that has no record yet, or the range's end. */
+static uint64_t first_unsaved(const struct replica *r, uint64_t offset, uint64_t end)
 {
-    const uint64_t end = offset + data.len;
-    uint64_t ahead;
+    const size_t sector_len = r->cfg.sector_len;
+
+    for (size_t part; offset < end; offset += part) {
+        uint64_t unsaved;
+
+        part = first_record_len(r, offset, end - offset);
+        unsaved = point_log_unsaved(r->cfg.points, offset / sector_len, part / sector_len);
+        if (unsaved != 0)
+            return offset + (uint64_t)__builtin_ctzll(unsaved) * sector_len;
+    }
+    return end;
+}
+
+/* One sector in 2^32 has the checksum of zeros by chance. So at least a block must be blank, which data never is. */
+static bool is_surely_blank(struct replica *r, uint64_t offset, uint64_t end)
+{
+    const uint64_t len = MAX(end - offset, block_len(r));
+
+    return replica_covers(r, offset, len) && checksums_are_blank(r, offset, len);
+}
+
+/* Saves a blank range as zeros, without reading it. */
+static void save_blanks(struct replica *r, uint64_t offset, uint64_t end)
+{
+    const size_t sector_len = r->cfg.sector_len;
+
+    for (size_t part; offset < end && r->disk_error == 0; offset += part) {
+        part = first_record_len(r, offset, end - offset);
+        (void)replica_check(r, point_log_save(r->cfg.points, offset / sector_len,
+                                              point_log_unsaved(r->cfg.points, offset / sector_len,
+                                                                part / sector_len),
+                                              NULL));
+    }
+}
+
+static void save_blanks_ahead(struct replica *r, uint64_t offset, uint64_t stream_len)
+{
+    const uint64_t len =
+        MIN(BLANK_AHEAD_FACTOR * stream_len, BLANK_AHEAD_EXTENTS_MAX * extent_len(r));
+    const uint64_t end = MIN(offset + len, r->cfg.state.set.size);
+
+    for (size_t part; offset < end; offset += part) {
+        part = first_record_len(r, offset, end - offset);
+        if (!checksums_are_cached(r, offset, part) || !is_surely_blank(r, offset, offset + part))
+            return;
+        save_blanks(r, offset, offset + part);
+    }
+}
+
+static bool has_points(const struct replica *r)
+{
+    return r->cfg.points != NULL && point_log_points(r->cfg.points)->count > 0;
+}
+
+/* Loads what a write replaces, unless that is saved already or blank. A new record makes the write wait for a sync of
+ * the points. A database's log would pay that at every commit, so the sectors ahead of a sequential write are saved
+ * with it. */
+enum readiness points_prepare(struct replica *r, struct entry *e)
+{
+    const uint64_t offset = e->message.at, end = offset + e->message.data.len;
+    const uint64_t ahead_max = MIN(AHEAD_BLOCKS_MAX * block_len(r), r->cfg.queue_len / 2);
+    const uint64_t ahead = MIN(MIN(e->stream_len, ahead_max), r->cfg.state.set.size - end);
+    uint64_t from;
+
+    if (e->load != NULL)
+        return entry_load(r, e, e->load->offset, e->load->len);
+    from = has_points(r) ? first_unsaved(r, offset, end) : end;
+    if (from == end || is_surely_blank(r, from, end))
+        return READY;
+    return entry_load(r, e, offset, end + ahead - offset);
+}
+
+/* For a write that points_prepare() has just found ready. Returns false once the disk has failed. */
+bool points_save(struct replica *r, const struct entry *e)
+{
+    const struct slice data = e->message.data;
+    const uint64_t offset = e->message.at, end = offset + data.len;
+    uint64_t from;
 
     if (r->cfg.points != NULL && offset == 0)
         follow_marker(r, data);
-    if (r->cfg.points == NULL || point_log_points(r->cfg.points)->count == 0)
+    if (!has_points(r))
         return true;
     /* End the current point. On the holder, points_note_write() has already ended it, with the
      * exact time. */
     if (!replica_check(r, point_log_end_current(r->cfg.points, 0)))
         return false;
-    ahead = follow_stream(&r->points, offset, data.len);
-    ahead = MIN(ahead, AHEAD_BLOCKS_MAX * block_len(r));
-    if (save_range(r, offset, data.len, data.ptr))
-        (void)save_range(r, end, MIN(ahead, r->cfg.state.set.size - end), NULL);
+    if (e->load == NULL && (from = first_unsaved(r, offset, end)) < end) {
+        save_blanks(r, from, end);
+        save_blanks_ahead(r, end, e->stream_len);
+    } else if (e->load != NULL && save_range(r, e->load, offset, data.len, data.ptr) &&
+               e->stream_len > 0) {
+        (void)save_range(r, e->load, end, e->load->offset + e->load->len - end, NULL);
+    }
     return r->disk_error == 0;
 }
 

@@ -12,7 +12,9 @@
  *   - The holder never overwrites a lost sector by itself. Another mirror may still supply it, and
  *     most of its bytes may be right. */
 #include <errno.h>
+#include <string.h>
 
+#include "base/check.h"
 #include "node/worker/mirror/protocol/impl.h"
 
 #define REBOOT_NS \
@@ -35,15 +37,20 @@ void repair_begin(struct replica *r, uint64_t block)
     replica_wake_at(r, r->now);
 }
 
+void repair_reset(struct replica *r)
+{
+    r->repair.is_running = false;
+    r->repair.count++;
+    load_release(r, &r->repair.load);
+}
+
 /* Ends the repair. `lost` has a bit for each sector of the block that is still damaged. */
 static void finish(struct replica *r, uint64_t lost)
 {
-    struct comparison *c = &r->session.comparison;
     struct repair *p = &r->repair;
-    const uint64_t extent = p->block / extent_len(r);
-    const uint64_t block_in_extent = p->block % extent_len(r) / block_len(r);
 
-    p->is_running = false;
+    repair_reset(r);
+    replica_wake_at(r, r->now); /* for a comparison that waits */
     for (size_t i = 0; i < r->cfg.block_sectors; i++) {
         const uint64_t sector = p->block / r->cfg.sector_len + i;
 
@@ -59,8 +66,7 @@ static void finish(struct replica *r, uint64_t lost)
     p->failed_block = p->block;
     p->failed_sectors = lost;
     p->failed_until = 0;
-    if (extent == c->extent)
-        c->unrepaired |= UINT64_C(1) << block_in_extent;
+    compare_note_unrepaired(r, p->block);
 }
 
 /* Returns a bit for each sector of `block` that the range covers. */
@@ -79,32 +85,60 @@ static uint64_t sectors_in(const struct replica *r, uint64_t block, uint64_t off
     return sectors;
 }
 
-int replica_read(struct replica *r, uint64_t offset, uint8_t *out, size_t len)
+/* Checks the load block by block, and puts the substitutes into it. */
+static int mend_load(struct replica *r, struct buffer *load)
 {
-    const struct repair *p = &r->repair;
+    for (size_t at = 0, part; at < load->len; at += part) {
+        const uint64_t block = (load->offset + at) / block_len(r) * block_len(r);
 
-    if (!r->is_serving || !replica_covers(r, offset, len))
-        return -EIO;
-    /* A disk may take seconds to fail a read, so a sector that is known to be damaged is not tried again. */
-    if ((sectors_in(r, p->failed_block, offset, len) & p->failed_sectors) != 0)
-        return -EIO;
-    if (p->is_running && sectors_in(r, p->block, offset, len) != 0)
-        return -EAGAIN;
-    if (checksums_read_intact(r, offset, out, len))
-        return 0;
-    for (size_t at = 0, part; at < len; at += part) {
-        const uint64_t block = (offset + at) / block_len(r) * block_len(r);
-
-        part = MIN(len - at, block + block_len(r) - (offset + at));
-        if (checksums_read(r, offset + at, out + at, part) == 0)
+        part = MIN(load->len - at, block + block_len(r) - (load->offset + at));
+        if (checksums_read(r, load, load->offset + at, load->data + at, part) == 0)
             continue;
         if (!r->is_serving)
             return -EIO;
         repair_begin(r, block);
-        r->repair.has_reader = p->has_reader || p->block == block;
+        r->repair.has_reader = r->repair.has_reader || r->repair.block == block;
         return -EAGAIN;
     }
     return r->is_serving ? 0 : -EIO;
+}
+
+static int continue_read(struct replica *r, struct replica_read *read)
+{
+    const struct repair *p = &r->repair;
+
+    if (!r->is_serving || !replica_covers(r, read->offset, read->len) ||
+        read->len > r->cfg.write_len_max)
+        return -EIO;
+    r->used_at = r->now;
+    /* A disk may take seconds to fail a read, so a sector that is known to be damaged is not tried again. */
+    if ((sectors_in(r, p->failed_block, read->offset, read->len) & p->failed_sectors) != 0)
+        return -EIO;
+    if (p->is_running && sectors_in(r, p->block, read->offset, read->len) != 0)
+        return -EAGAIN;
+    /* A repair may have found that the damage in this load was transient. */
+    if (read->repairs != p->count)
+        load_release(r, &read->load);
+    read->repairs = p->count;
+    if (!load_range(r, POOL_READS, &read->load, read->offset, read->len))
+        return -EAGAIN;
+    return checksums_is_intact(r, read->load) ? 0 : mend_load(r, read->load);
+}
+
+int replica_read(struct replica *r, struct replica_read *read, struct slice *out)
+{
+    const int rc = continue_read(r, read);
+
+    if (rc == 0)
+        *out = slice_of(read->load->data, read->len);
+    if (rc != -EAGAIN)
+        replica_cancel_read(r, read);
+    return rc;
+}
+
+void replica_cancel_read(struct replica *r, struct replica_read *read)
+{
+    load_release(r, &read->load);
 }
 
 /* Records a write. If a block has been requested from the mirror, the answer has outdated data
@@ -113,21 +147,27 @@ void repair_note_write(struct replica *r, uint64_t offset, size_t len)
 {
     substitutes_remove(r, offset, len);
     r->repair.failed_sectors &= ~sectors_in(r, r->repair.failed_block, offset, len);
-    if (r->session.awaits_block)
+    if (r->session.fetch != FETCH_NONE)
         r->session.overwritten |= sectors_in(r, r->repair.block, offset, len);
 }
 
 /* Replaces the damaged sector at `offset` by the mirror's intact sector, if the mirror's data is
  * known to be current. */
-static bool take_sector(struct replica *r, uint64_t offset, struct slice sector)
+static bool take_sector(struct replica *r, uint64_t offset, struct slice sector, wall_ns now)
 {
+    struct entry e = { .message = { .kind = MESSAGE_WRITE, .at = offset, .data = sector },
+                       .load = r->repair.load };
+
     if (!r->session.is_fetched_equal && !checksums_confirm(r, offset, sector.ptr)) {
         /* The mirror's sector may be outdated, so it is not used. But it may also be the last
          * good content, so save it before a tombstone replaces it. */
         r->cfg.io->keep(r->cfg.ctx, offset, sector);
         return false;
     }
-    if (replica_write(r, offset, sector) < 0)
+    e.data = buffer_new(r, POOL_BACKGROUND, sector.len);
+    CHECK(e.data != NULL);
+    memcpy(e.data->data, sector.ptr, sector.len);
+    if (!holder_apply_write(r, &e, now))
         return false;
     substitutes_add(r, offset, sector);
     return true;
@@ -135,25 +175,47 @@ static bool take_sector(struct replica *r, uint64_t offset, struct slice sector)
 
 bool repair_receive(struct replica *r, const struct message *m)
 {
-    const size_t len = r->cfg.sector_len;
-    uint64_t damaged, usable;
-
-    if (!r->session.awaits_block || m->at != r->repair.block || m->data.len != block_len(r))
+    if (r->session.fetch != FETCH_SENT || m->at != r->repair.block || m->data.len != block_len(r))
         return false;
-    r->session.awaits_block = false;
-    damaged = checksums_read(r, m->at, r->block, block_len(r));
-    usable = damaged & ~m->value & ~r->session.overwritten;
+    r->session.fetch = FETCH_ANSWERED;
+    r->session.fetched_damage = m->value;
+    memcpy(r->fetched, m->data.ptr, m->data.len);
+    return true;
+}
+
+static bool load_block(struct replica *r)
+{
+    return load_range(r, POOL_BACKGROUND, &r->repair.load, r->repair.block, block_len(r));
+}
+
+/* Writes the good sectors of the mirror's answer, once the disk has supplied what those writes need. They pass the
+ * backlog, whose writes to the same sectors must come later. */
+static void use_answer(struct replica *r)
+{
+    const uint64_t block = r->repair.block;
+    const size_t len = r->cfg.sector_len;
+    struct session *s = &r->session;
+    uint64_t damaged, usable;
+    wall_ns now;
+
+    if (!load_block(r) || !pool_has_room(r, POOL_BACKGROUND, block_len(r)))
+        return;
+    damaged = checksums_read(r, r->repair.load, block, r->block, block_len(r));
+    usable = damaged & ~s->fetched_damage & ~s->overwritten;
+    if (!r->is_serving || (usable != 0 && !replica_prepare_bits(r, block, block_len(r))))
+        return;
+    s->fetch = FETCH_NONE;
+    now = points_take_due(r);
     for (size_t i = 0; i < r->cfg.block_sectors && r->is_serving; i++)
         if ((usable >> i & 1) != 0 &&
-            take_sector(r, m->at + i * len, slice_of(m->data.ptr + i * len, len)))
+            take_sector(r, block + i * len, slice_of(r->fetched + i * len, len), now))
             damaged &= ~(UINT64_C(1) << i);
     if (!r->is_serving)
-        return true;
-    (void)replica_flush(r);
+        return;
+    holder_flush_writes(r);
     /* A sector that was damaged again after it was overwritten needs another FETCH. */
-    if ((damaged & r->session.overwritten) == 0)
+    if ((damaged & s->overwritten) == 0)
         finish(r, damaged);
-    return true;
 }
 
 /* A sector may have been lost only because no mirror was connected, so each connection tries again. */
@@ -185,7 +247,9 @@ static void fetch(struct replica *r)
 {
     struct session *s = &r->session;
 
-    if (s->awaits_block)
+    if (s->fetch == FETCH_ANSWERED)
+        use_answer(r);
+    if (s->fetch != FETCH_NONE || !r->repair.is_running)
         return;
     if (!substitutes_have_room_for_block(r)) {
         if (substitutes_are_checked(r))
@@ -193,7 +257,7 @@ static void fetch(struct replica *r)
         return;
     }
     replica_send(r, (struct message){ .kind = MESSAGE_FETCH, .at = r->repair.block });
-    s->awaits_block = true;
+    s->fetch = FETCH_SENT;
     s->is_fetched_equal = compare_is_equal(r, r->repair.block);
     s->overwritten = 0;
 }
@@ -204,8 +268,6 @@ void repair_step(struct replica *r)
     struct repair *p = &r->repair;
 
     substitutes_check(r);
-    /* The time limits of a repair start here, and not at the failed read, because r->now is out
-     * of date after a slow read. */
     if (p->failed_until == 0)
         p->failed_until = r->now + 2 * REPLICA_TICK_NS;
     if (r->now >= p->failed_until)
@@ -222,9 +284,11 @@ void repair_step(struct replica *r)
         fetch(r);
     } else if (!is_connected(r) && !p->has_reader) {
         /* Reads of the block's intact sectors must not wait for the mirror. The next connection repeats the repair. */
-        p->is_running = false;
-    } else if (is_connected(r) || !mirror_copy_is_made(replica_peer(r)) || !mirror_may_connect(r)) {
+        repair_reset(r);
+    } else if ((is_connected(r) || !mirror_copy_is_made(replica_peer(r)) ||
+                !mirror_may_connect(r)) &&
+               load_block(r)) {
         /* The mirror is of an older release, does not exist, or has had time enough to connect. */
-        finish(r, checksums_read(r, p->block, r->block, block_len(r)));
+        finish(r, checksums_read(r, p->load, p->block, r->block, block_len(r)));
     }
 }

@@ -1,6 +1,6 @@
 /* Runs one of the two copies of a mirrored volume: gives it the role that the managers have
  * assigned, and manages its connection to the other copy. holder.c and mirror.c implement the two
- * roles.
+ * roles. Neither waits for the disk: see backlog.c and queue.c.
  *
  * Terms:
  *   - A replica is one copy: a block image with its saved state and its marks. The holder is the
@@ -38,29 +38,49 @@
 #include "base/check.h"
 #include "node/worker/mirror/protocol/impl.h"
 
-#define SEQUENTIAL_EXTENTS 8
-
 FIELDS_DEFINE(replica_state, REPLICA_STATE_FIELDS);
 
+static uint8_t *take_bytes(uint8_t **at, size_t len)
+{
+    *at += len;
+    return *at - len;
+}
+
+/* One allocation has all that the replica ever needs, but most of it is touched only under load. */
 int replica_new(const struct replica_config *cfg, struct replica **out)
 {
+    const size_t backlog_len = cfg->queue_depth * sizeof(struct entry);
     const size_t entries_len = cfg->extent_blocks * cfg->block_sectors * REPLICA_CHECKSUM_LEN;
-    const size_t blocks_len = (2 + SUBSTITUTE_BLOCKS) * cfg->sector_len * cfg->block_sectors;
-    struct replica *r = calloc(1, sizeof(*r) + blocks_len + entries_len + 4 * cfg->bitmap_len);
+    const size_t one_block = cfg->sector_len * cfg->block_sectors;
+    struct replica *r = calloc(1, sizeof(*r) + backlog_len + buffers_memory_len(cfg) +
+                                      (3 + SUBSTITUTE_BLOCKS) * one_block + entries_len +
+                                      (4 + 2 * BITMAP_COUNT) * cfg->bitmap_len);
+    uint8_t *at;
 
     if (r == NULL)
         return -ENOMEM;
+    CHECK(cfg->queue_len >= MAX(4 * cfg->write_len_max, one_block * cfg->extent_blocks));
     r->cfg = *cfg;
     r->losses = cfg->state.losses;
     r->scrub = cfg->state.scrub;
-    r->block = (uint8_t *)(r + 1);
-    r->points.block = r->block + block_len(r);
-    r->substitutes.data = r->points.block + block_len(r);
-    r->checksums.entries = r->block + blocks_len;
-    r->checksums.stale = r->checksums.entries + entries_len;
-    r->checksums.written = r->checksums.stale + cfg->bitmap_len;
-    r->recent = r->checksums.written + cfg->bitmap_len;
-    r->to_compare = r->recent + cfg->bitmap_len;
+    at = (uint8_t *)(r + 1);
+    r->backlog.entries = (void *)take_bytes(&at, backlog_len);
+    buffers_init(r, take_bytes(&at, buffers_memory_len(cfg)));
+    r->block = take_bytes(&at, one_block);
+    r->points.block = take_bytes(&at, one_block);
+    r->fetched = take_bytes(&at, one_block);
+    r->substitutes.data = take_bytes(&at, SUBSTITUTE_BLOCKS * one_block);
+    r->checksums.entries = take_bytes(&at, entries_len);
+    r->checksums.stale = take_bytes(&at, cfg->bitmap_len);
+    r->checksums.written = take_bytes(&at, cfg->bitmap_len);
+    r->recent = take_bytes(&at, cfg->bitmap_len);
+    r->to_compare = take_bytes(&at, cfg->bitmap_len);
+    for (enum replica_bitmap which = 0; which < BITMAP_COUNT; which++) {
+        r->bitmaps[which].durable = take_bytes(&at, cfg->bitmap_len);
+        r->bitmaps[which].saving = take_bytes(&at, cfg->bitmap_len);
+        bits_copy(r->bitmaps[which].durable, cfg->bitmaps[which], cfg->bitmap_len);
+    }
+    queue_begin(r);
     checksums_init(r);
     generation_init(r);
     *out = r;
@@ -76,18 +96,20 @@ void replica_free(struct replica *r)
 
 void replica_stop_serving(struct replica *r)
 {
-    replica_disconnect(r);
     if (r->is_serving)
         r->cfg.io->detach(r->cfg.ctx);
     r->is_serving = false;
+    replica_disconnect(r);
+    r->accepted = r->to_flush = r->applied;
     r->substitutes.count = 0;
+    load_release(r, &r->substitutes.load);
+    repair_reset(r);
 }
 
 static int mark_all(struct replica *r)
 {
-    uint8_t *marks = memset(r->cfg.bitmaps[BITMAP_MARKS], 0xff, bitmap_used(r));
-
-    return r->cfg.io->save_bits(r->cfg.ctx, BITMAP_MARKS, 0, slice_of(marks, bitmap_used(r)));
+    memset(r->cfg.bitmaps[BITMAP_MARKS], 0xff, bitmap_used(r));
+    return bits_save_now(r, BITMAP_MARKS);
 }
 
 bool replica_mark_all(struct replica *r)
@@ -109,39 +131,19 @@ bool replica_check(struct replica *r, int err)
 
 bool replica_save_state(struct replica *r, const struct replica_state *state)
 {
+    generation_outdate_save(r);
     if (r->disk_error < 0 || !replica_check(r, r->cfg.io->save_state(r->cfg.ctx, state)))
         return false;
     r->cfg.state = *state;
     return true;
 }
 
-bool replica_save_bits(struct replica *r, enum replica_bitmap which, size_t offset, size_t len)
+/* Returns whether the bits that a write needs are on disk. The mirror sets no marks: see replica_mark_dirty(). */
+bool replica_prepare_bits(struct replica *r, uint64_t offset, size_t len)
 {
-    return r->disk_error == 0 &&
-           replica_check(r, r->cfg.io->save_bits(r->cfg.ctx, which, offset,
-                                                 slice_of(r->cfg.bitmaps[which] + offset, len)));
-}
+    const bool is_marked = !r->is_serving || bits_prepare(r, BITMAP_MARKS, r->recent, offset, len);
 
-/* Sets the bits of the extents that a write touches, in a saved bitmap and in `recent`, and returns
- * once they are on disk. A write that continues from a recent extent is probably sequential, so the
- * next extents get their bits now, and save a sync each. */
-bool replica_set_bits(struct replica *r, enum replica_bitmap which, uint8_t *recent,
-                      uint64_t offset, size_t len)
-{
-    uint8_t *saved = r->cfg.bitmaps[which];
-    const uint64_t first = offset / extent_len(r);
-    uint64_t last = (offset + len - 1) / extent_len(r);
-    bool is_saved = true;
-
-    for (uint64_t i = first; i <= last; i++)
-        is_saved = is_saved && has_bit(saved, i);
-    if (!is_saved && last > 0 && offset <= last * extent_len(r) && has_bit(recent, last - 1))
-        last = MIN(last + SEQUENTIAL_EXTENTS, extent_count(r)) - 1;
-    for (uint64_t i = first; i <= last; i++) {
-        set_bit(saved, i);
-        set_bit(recent, i);
-    }
-    return is_saved || replica_save_bits(r, which, first / 8, last / 8 - first / 8 + 1);
+    return bits_prepare(r, BITMAP_DIRTY, r->checksums.written, offset, len) && is_marked;
 }
 
 bool replica_covers(const struct replica *r, uint64_t offset, size_t len)
@@ -159,19 +161,12 @@ void replica_begin_sync(struct replica *r)
     if (with_checksums)
         r->checksums.sweep = SWEEP_SYNCING;
     points_sync_begins(r);
-    if (r->cfg.points != NULL)
-        point_log_begin_sync(r->cfg.points, with_checksums);
-    else
-        r->cfg.io->begin_sync(r->cfg.ctx, with_checksums);
+    queue_sync(r, with_checksums);
+    streams_sync_has_begun(r);
 }
 
 void replica_synced(struct replica *r, int err)
 {
-    /* The undo log starts syncs of its own, and may need two syncs for one that the replica has asked
-     * for. It returns 0 until the replica's sync is complete. */
-    if (r->cfg.points != NULL && r->disk_error == 0 &&
-        (err = point_log_synced(r->cfg.points, err)) == 0)
-        return;
     r->is_syncing = false;
     if (!replica_check(r, err))
         return;
@@ -210,9 +205,14 @@ bool replica_is_holder(const struct replica *r)
  * those marks. This replica's dirty bits are then the only record of the last writes. */
 bool replica_mark_dirty(struct replica *r)
 {
+    uint8_t *marks = r->cfg.bitmaps[BITMAP_MARKS];
+
     for (size_t i = 0; i < bitmap_used(r); i++)
-        r->cfg.bitmaps[BITMAP_MARKS][i] |= r->cfg.bitmaps[BITMAP_DIRTY][i];
-    return replica_save_bits(r, BITMAP_MARKS, 0, bitmap_used(r));
+        marks[i] |= r->cfg.bitmaps[BITMAP_DIRTY][i];
+    return r->disk_error == 0 &&
+           ((!r->bitmaps[BITMAP_MARKS].save.is_running &&
+             memcmp(marks, r->bitmaps[BITMAP_MARKS].durable, bitmap_used(r)) == 0) ||
+            replica_check(r, bits_save_now(r, BITMAP_MARKS)));
 }
 
 void replica_command(struct replica *r, const struct mirror_command *command)
@@ -273,12 +273,18 @@ static enum mirror_wish wish(const struct replica *r)
     return r->disk_error < 0 || state->is_behind || state->went_back ? WISH_RESIGN : WISH_RESTART;
 }
 
+/* The managers take a connected mirror for current unless it says otherwise, so it must first have heard that. */
+static bool reports_connection(const struct replica *r)
+{
+    return is_connected(r) && (replica_is_holder(r) || r->session.has_heard_holder);
+}
+
 struct mirror_status replica_status(const struct replica *r)
 {
     struct mirror_status s = { .set = r->cfg.state.set,
                                .wish = wish(r),
                                .is_serving = r->is_serving,
-                               .is_connected = is_connected(r),
+                               .is_connected = reports_connection(r),
                                .is_partial = r->cfg.state.is_partial,
                                .disk_error = r->disk_error,
                                .remaining = r->session.comparison.remaining * extent_len(r),
@@ -298,7 +304,7 @@ struct mirror_status replica_status(const struct replica *r)
     /* The managers decide on restarts and promotions by the exact generation. While the copy is in
      * use, the generation changes all the time, so a value that lags behind is reported. */
     s.generation =
-        r->is_serving || is_connected(r) ? r->generations.reported : r->cfg.state.generation;
+        r->is_serving || s.is_connected ? r->generations.reported : r->cfg.state.generation;
     memcpy(s.key, r->cfg.key, sizeof(s.key));
     return s;
 }
@@ -324,6 +330,10 @@ void replica_send(struct replica *r, struct message m)
 void replica_disconnect(struct replica *r)
 {
     r->cfg.io->disconnect(r->cfg.ctx);
+    /* The mirror's messages end with their connection, like those that are still in the socket. */
+    if (!r->is_serving)
+        backlog_clear(r);
+    compare_abandon(r);
     r->session = (struct session){ .stage = STAGE_ALONE };
 }
 
@@ -339,6 +349,7 @@ bool replica_wants_to_dial(const struct replica *r)
 static void begin_session(struct replica *r, unsigned protocol,
                           const uint8_t salt[REPLICA_SALT_LEN])
 {
+    compare_abandon(r);
     r->session =
         (struct session){ .stage = STAGE_GREETED, .protocol = protocol, .was_heard = true };
     memcpy(r->session.salt, salt, REPLICA_SALT_LEN);
@@ -374,6 +385,11 @@ bool replica_accept(struct replica *r, unsigned protocol, const uint8_t hello[RE
     return true;
 }
 
+bool replica_can_receive(const struct replica *r)
+{
+    return replica_is_holder(r) || backlog_has_room(r);
+}
+
 void replica_receive(struct replica *r, struct slice message)
 {
     struct message m;
@@ -386,10 +402,13 @@ void replica_receive(struct replica *r, struct slice message)
                           slice_of(message.ptr + REPLICA_HEAD_LEN,
                                    message.len - REPLICA_HEAD_LEN) };
     r->session.was_heard = true;
-    if (m.kind == MESSAGE_PING)
+    r->session.has_heard_holder = is_connected(r);
+    if (m.kind == MESSAGE_PING) {
         r->generations.heard = MAX(r->generations.heard, m.at);
-    else if (!(replica_is_holder(r) ? holder_receive(r, &m) : mirror_receive(r, &m)))
+        r->session.peer_progress = m.value;
+    } else if (!(replica_is_holder(r) ? holder_receive(r, &m) : mirror_receive(r, &m))) {
         replica_disconnect(r);
+    }
 }
 
 void replica_wake_at(struct replica *r, mono_ns at)
@@ -408,25 +427,33 @@ mono_ns replica_step(struct replica *r, mono_ns now)
 
     r->now = now;
     r->wake_at = now + REPLICA_TICK_NS;
-    if (s->was_heard)
+    /* A mirror whose backlog is full does not listen, so it cannot know of any silence. */
+    if (s->was_heard || !replica_can_receive(r))
         s->heard_at = now;
     s->was_heard = false;
     /* A connection that has caught up or is catching up carries a ping at every tick, so silence
      * means that the peer or the network has failed. */
     if (s->stage != STAGE_ALONE && now - s->heard_at >= SILENCE_NS)
         replica_disconnect(r);
+    points_step(r);
     if (r->is_serving)
         holder_step(r);
     else if (s->stage != STAGE_ALONE && !replica_is_holder(r))
         mirror_step(r);
     checksums_step(r);
-    points_step(r);
+    if (r->cfg.points != NULL && point_log_wants_image_sync(r->cfg.points) && !r->is_syncing)
+        replica_begin_sync(r);
     generation_step(r);
+    streams_step(r);
+    bits_step(r);
+    queue_step(r);
+    buffers_step(r);
     if (wish(r) == WISH_RESTART)
         r->generations.wished_restart_in = r->cfg.state.set.version;
     if (is_connected(r) && now >= s->ping_at && r->cfg.io->can_send(r->cfg.ctx)) {
-        replica_send(
-            r, (struct message){ .kind = MESSAGE_PING, .at = r->cfg.state.shared_generation });
+        replica_send(r, (struct message){ .kind = MESSAGE_PING,
+                                          .at = r->cfg.state.shared_generation,
+                                          .value = r->queue.progress });
         s->ping_at = now + REPLICA_TICK_NS;
     }
     /* Serving in either of these states would give the application old data. */

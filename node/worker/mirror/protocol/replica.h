@@ -8,6 +8,7 @@
 
 #include "node/shared/object/volume_mirror.h"
 #include "node/worker/mirror/points/log.h"
+#include "node/worker/mirror/protocol/disk_request.h"
 
 #define REPLICA_PROTOCOL     3  /* the highest version; 0.13.1 speaks version 1 */
 #define REPLICA_HEAD_LEN     17 /* of a message */
@@ -34,23 +35,15 @@ FIELDS_STRUCT(replica_state, REPLICA_STATE_FIELDS);
 
 #define REPLICA_ALL_SUMMED UINT64_MAX
 
-/* Each has one bit for each extent. */
-enum replica_bitmap {
-    BITMAP_MARKS, /* the two images may differ there */
-    BITMAP_DIRTY, /* a crash may leave the checksums there older or newer than the data */
-    BITMAP_COUNT
-};
-
 /* Those that return int return 0 or a negative errno. All borrow. */
 struct replica_io {
-    int (*read)(void *ctx, uint64_t offset, uint8_t *out, size_t len);
-    int (*write)(void *ctx, uint64_t offset, struct slice data);
-    void (*uncache)(void *ctx, uint64_t offset, size_t len); /* the next read goes to the disk */
-    /* The checksums are an array with an entry for each sector. They are written like the image. */
+    void (*submit)(void *ctx, struct disk_request *request); /* until replica_end_request() */
+    /* The checksums are an array with an entry for each sector. They are read and written through a cache. */
+    bool (*has_cached_checksums)(void *ctx, uint64_t offset, size_t len); /* a range of the image */
     int (*read_checksums)(void *ctx, uint64_t offset, uint8_t *out, size_t len);
     int (*write_checksums)(void *ctx, uint64_t offset, struct slice checksums);
-    void (*begin_sync)(void *ctx, bool with_checksums); /* one at a time, until replica_synced() */
-    /* These four are on disk when they return. A crash leaves the state, and each byte, old or new. */
+    /* These four wait for the disk, and so are only for a change of role or connection, and for damage. They come after
+     * all saves that were submitted. A crash leaves the state, and each byte, old or new. */
     int (*save_checksums)(void *ctx); /* all that were written */
     int (*save_state)(void *ctx, const struct replica_state *state);
     int (*save_bits)(void *ctx, enum replica_bitmap which, size_t offset, struct slice bits);
@@ -61,6 +54,7 @@ struct replica_io {
     void (*disconnect)(void *ctx);
     void (*detach)(void *ctx);       /* the flushes that wait have failed, and the mount is over */
     wall_ns (*wall_time)(void *ctx); /* needed only with points */
+    void (*release)(void *ctx, struct slice memory); /* any part may become zeros; may be NULL */
 };
 
 struct replica_config {
@@ -71,10 +65,13 @@ struct replica_config {
     size_t block_sectors; /* the unit of comparison; at most 64, and REPLICA_DATA_LEN_MAX bytes */
     size_t extent_blocks; /* the unit of the bitmaps; at most 64 */
     size_t sync_every;    /* bytes; at most twice as many are written and not on disk */
-    bool
-        has_no_checksums; /* there is no room: the state has none, and `io` drops what is written */
-    /* Borrowed; may be NULL. Writes and syncs of the image then pass through it instead of `io`, and
-     * its syncs end with replica_synced(). A block must not straddle POINT_RECORD_SECTORS. */
+    size_t write_len_max; /* of one read or write, and of the data of a message */
+    size_t queue_depth;   /* so many writes or messages can wait for the disk */
+    /* Bytes for those, as many for what they replace, and as many for reads. At least an extent, and four writes. */
+    size_t queue_len;
+    bool joins_syncs;      /* a sync for a single write is replaced by making that write durable */
+    bool has_no_checksums; /* the disk has no room for them, and `io` drops what is written */
+    /* Borrowed; may be NULL. A block must not straddle POINT_RECORD_SECTORS. */
     struct point_log *points;
     struct replica_state state;
     /* As saved. Borrowed until the end; their length limits the size of the volume. */
@@ -85,11 +82,12 @@ struct replica_config {
 struct replica;
 
 NODISCARD int replica_new(const struct replica_config *cfg, struct replica **out); /* -ENOMEM */
-void replica_free(struct replica *r); /* accepts NULL */
+void replica_free(
+    struct replica *r); /* accepts NULL; the disk must have finished with all requests */
 
 /* From the managers. A set is ignored if it is not newer, or does not have this copy's key. */
 void replica_command(struct replica *r, const struct mirror_command *command);
-void replica_synced(struct replica *r, int err);
+void replica_end_request(struct replica *r, struct disk_request *request, int err);
 mono_ns replica_step(struct replica *r, mono_ns now); /* returns the time of the next step */
 bool replica_needs_step(const struct replica *r);     /* a read since that step has made work */
 struct mirror_status replica_status(const struct replica *r);
@@ -112,15 +110,26 @@ bool replica_is_closed(const struct replica *r);
 
 /* --- The volume, while the status says `is_serving`. Ranges are whole sectors. Errors are -EIO. */
 
+/* Writes are numbered from 1, and take effect in that order, in later steps. */
 bool replica_can_write(const struct replica *r);
-NODISCARD int replica_write(struct replica *r, uint64_t offset, struct slice data);
+/* Copies the data. Returns the write's number, or 0 for an error. */
+NODISCARD uint64_t replica_write(struct replica *r, uint64_t offset, struct slice data);
+void replica_flush(struct replica *r);             /* all writes so far */
+uint64_t replica_applied(const struct replica *r); /* the last write that a read sees */
+uint64_t replica_flushed(const struct replica *r); /* the last write that is safe */
 
-/* -EAGAIN: a damaged sector is being fetched from the mirror. Repeat the call after each step. */
-NODISCARD int replica_read(struct replica *r, uint64_t offset, uint8_t *out, size_t len);
+/* The caller sets the range, and zeros the rest. */
+struct replica_read {
+    uint64_t offset;
+    size_t len;
+    struct buffer *load;
+    uint64_t repairs;
+};
 
-/* Returns a number: the flush has succeeded once replica_flushed() is that large. */
-uint64_t replica_flush(struct replica *r);
-uint64_t replica_flushed(const struct replica *r);
+/* -EAGAIN: the disk or the mirror has yet to supply the data. Repeat the call after each step, until it gives another
+ * result or the read is cancelled. `*out` is valid until the next call to the replica. */
+NODISCARD int replica_read(struct replica *r, struct replica_read *read, struct slice *out);
+void replica_cancel_read(struct replica *r, struct replica_read *read);
 
 /* --- The connection: ordered, and to the copy that has the key of replica_peer(). The holder dials.
  * `protocol` is the highest version that both copies speak. */
@@ -137,6 +146,7 @@ void replica_greet(struct replica *r, unsigned protocol, const uint8_t salt[REPL
 bool replica_accept(struct replica *r, unsigned protocol, const uint8_t hello[REPLICA_HELLO_LEN],
                     uint8_t out_refusal[REPLICA_HEAD_LEN]);
 
+bool replica_can_receive(const struct replica *r);
 void replica_receive(struct replica *r, struct slice message); /* a bad one ends the connection */
 void replica_disconnect(struct replica *r);
 

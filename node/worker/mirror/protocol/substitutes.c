@@ -87,28 +87,37 @@ bool substitutes_are_checked(const struct replica *r)
     return substitutes_refused(r) == r->substitutes.count;
 }
 
-/* The whole extent leaves the cache, because the kernel keeps a large page that a range covers only in part. */
-static bool is_on_disk(struct replica *r, size_t i)
+static bool is_due(const struct replica *r, const struct substitute *s)
 {
-    const uint64_t offset = r->substitutes.items[i].offset;
-
-    r->cfg.io->uncache(r->cfg.ctx, offset / extent_len(r) * extent_len(r), extent_len(r));
-    return r->cfg.io->read(r->cfg.ctx, offset, r->block, r->cfg.sector_len) == 0 &&
-           memcmp(r->block, data_of(r, i), r->cfg.sector_len) == 0;
+    return !s->is_refused && s->flush <= r->synced;
 }
 
-/* Reads back each sector whose flush has ended. */
-void substitutes_check(struct replica *r)
+static void compare_with_disk(struct replica *r, const struct buffer *load)
 {
     for (size_t i = r->substitutes.count; i-- > 0;) {
         struct substitute *s = &r->substitutes.items[i];
 
-        if (s->is_refused || s->flush > r->synced)
+        if (s->offset != load->offset || !is_due(r, s))
             continue;
-        s->is_refused = !is_on_disk(r, i);
+        s->is_refused = memcmp(load->data, data_of(r, i), r->cfg.sector_len) != 0;
         if (s->is_refused)
             continue;
         r->repair.repaired += r->cfg.sector_len;
         remove_at(r, i);
     }
+}
+
+/* Reads back the sectors whose flush has ended, one at a time. */
+void substitutes_check(struct replica *r)
+{
+    struct substitutes *all = &r->substitutes;
+
+    if (all->load != NULL && all->load->state == BUFFER_LOADED) {
+        compare_with_disk(r, all->load);
+        load_release(r, &all->load);
+    }
+    for (size_t i = 0; i < all->count && all->load == NULL; i++)
+        if (is_due(r, &all->items[i]))
+            (void)load_range(r, POOL_BACKGROUND, &all->load, all->items[i].offset,
+                             r->cfg.sector_len);
 }

@@ -1,0 +1,211 @@
+/* Applies the holder's own writes, or the messages that the mirror has received, without waiting for the disk.
+ *
+ * An entry may need things from the disk before it can be applied: its checksums, saved bits, or the content that it
+ * replaces. Each step asks for what any entry lacks, so that the disk works for all of them at once, and then applies
+ * the entries that are ready.
+ *
+ * Invariants:
+ *   - Entries are applied in their order. Only a comparison, which has to read a whole extent, lets later entries pass,
+ *     unless they write to that extent.
+ *   - An entry is applied only directly after it was found ready, because a new point or a sweep may change its needs.
+ *   - The first entry gets the memory for its load, if need be from the later ones. */
+#include <string.h>
+
+#include "base/check.h"
+#include "node/worker/mirror/protocol/impl.h"
+
+static struct entry *entry_at(const struct replica *r, size_t i)
+{
+    return &r->backlog.entries[(r->backlog.first + i) % r->cfg.queue_depth];
+}
+
+bool backlog_has_room(const struct replica *r)
+{
+    return r->backlog.count < r->cfg.queue_depth &&
+           pool_has_room(r, POOL_WRITES, r->cfg.write_len_max);
+}
+
+/* Copies the message. Returns false if there is no room for it. */
+bool backlog_append(struct replica *r, const struct message *m)
+{
+    struct entry e = { .message = *m };
+
+    if (r->backlog.count == r->cfg.queue_depth || m->data.len > r->cfg.write_len_max)
+        return false;
+    if (m->data.len > 0) {
+        e.data = buffer_new(r, POOL_WRITES, m->data.len);
+        if (e.data == NULL)
+            return false;
+        e.message.data.ptr = memcpy(e.data->data, m->data.ptr, m->data.len);
+    }
+    if (m->kind == MESSAGE_WRITE)
+        e.stream_len = streams_follow(r, m->at, m->data.len);
+    *entry_at(r, r->backlog.count++) = e;
+    return true;
+}
+
+static struct entry take_first(struct replica *r)
+{
+    const struct entry e = *entry_at(r, 0);
+
+    r->backlog.first = (r->backlog.first + 1) % r->cfg.queue_depth;
+    r->backlog.count--;
+    return e;
+}
+
+static void free_entry(struct replica *r, struct entry *e)
+{
+    load_release(r, &e->load);
+    if (e->data != NULL)
+        buffer_free(r, e->data);
+}
+
+void backlog_clear(struct replica *r)
+{
+    while (r->backlog.count > 0) {
+        struct entry e = take_first(r);
+
+        free_entry(r, &e);
+    }
+    while (r->backlog.passed_count > 0)
+        free_entry(r, &r->backlog.passed[--r->backlog.passed_count]);
+}
+
+/* --- Preparing */
+
+/* For the entries' own use. */
+enum readiness entry_load(struct replica *r, struct entry *e, uint64_t offset, size_t len)
+{
+    if (load_range(r, POOL_BACKLOG, &e->load, offset, len))
+        return READY;
+    return e->load == NULL ? LACKS_MEMORY : AWAITS_DISK;
+}
+
+enum readiness entry_load_checksums(struct replica *r, struct entry *e, uint64_t offset, size_t len)
+{
+    e->has_checksums = e->has_checksums || load_checksums(r, POOL_BACKLOG, &e->load, offset, len);
+    if (e->has_checksums)
+        return READY;
+    return e->load == NULL ? LACKS_MEMORY : NOT_YET_KNOWN;
+}
+
+/* `earlier` is the load of the nearest earlier write that has one, or NULL. */
+static enum readiness prepare_write(struct replica *r, struct entry *e,
+                                    const struct buffer *earlier)
+{
+    const uint64_t offset = e->message.at;
+    const size_t len = e->message.data.len;
+    const bool has_bits = replica_prepare_bits(r, offset, len);
+    enum readiness is = entry_load_checksums(r, e, offset, len);
+
+    /* The earlier write will save this range too, as one that lies ahead of it. */
+    if (is == READY && e->load == NULL && earlier != NULL && earlier->offset <= offset &&
+        offset + len <= earlier->offset + earlier->len)
+        return NOT_YET_KNOWN;
+    if (is == READY)
+        is = points_prepare(r, e);
+    return is == READY && !has_bits ? AWAITS_DISK : is;
+}
+
+static enum readiness prepare(struct replica *r, struct entry *e, const struct buffer *earlier)
+{
+    return e->message.kind == MESSAGE_WRITE ? prepare_write(r, e, earlier) : mirror_prepare(r, e);
+}
+
+static void prepare_later_entries(struct replica *r)
+{
+    const struct buffer *earlier = NULL;
+
+    for (size_t i = 0; i < r->backlog.count; i++) {
+        struct entry *e = entry_at(r, i);
+
+        if (i > 0 && !e->has_asked) {
+            const enum readiness is = prepare(r, e, earlier);
+
+            if (is == LACKS_MEMORY || r->disk_error < 0)
+                return;
+            e->has_asked = is != NOT_YET_KNOWN;
+        }
+        if (e->message.kind == MESSAGE_WRITE && e->has_checksums && e->load != NULL)
+            earlier = e->load;
+    }
+}
+
+static void ask_again(struct replica *r, bool releases_loads)
+{
+    for (size_t i = 1; i < r->backlog.count; i++) {
+        entry_at(r, i)->has_asked = false;
+        if (releases_loads)
+            load_release(r, &entry_at(r, i)->load);
+    }
+}
+
+/* --- Applying */
+
+static bool disturbs_comparison(const struct replica *r, const struct message *m)
+{
+    for (size_t i = 0; i < r->backlog.passed_count && m->kind == MESSAGE_WRITE; i++) {
+        const struct buffer *extent = r->backlog.passed[i].load;
+
+        if (m->at < extent->offset + extent->len && extent->offset < m->at + m->data.len)
+            return true;
+    }
+    return false;
+}
+
+static void answer_passed_comparisons(struct replica *r)
+{
+    struct backlog *b = &r->backlog;
+
+    while (b->passed_count > 0 && b->passed[0].load->state == BUFFER_LOADED) {
+        struct entry e = b->passed[0];
+
+        memmove(b->passed, b->passed + 1, --b->passed_count * sizeof(e));
+        (void)mirror_apply(r, &e); /* only writes and points can fail */
+        free_entry(r, &e);
+    }
+}
+
+/* Returns what the first entry waits for, or READY once it has gone. */
+static enum readiness apply_first(struct replica *r)
+{
+    struct entry *first = entry_at(r, 0), e;
+    const bool had_load = first->load != NULL;
+    const wall_ns now = r->is_serving ? points_take_due(r) : 0;
+    const enum readiness is = r->disk_error < 0 ? AWAITS_DISK : prepare(r, first, NULL);
+
+    if (r->disk_error < 0)
+        return AWAITS_DISK;
+    /* A new point has changed the needs of this entry, and so probably those of the others. */
+    if (is == LACKS_MEMORY || (first->has_asked && !had_load && first->load != NULL))
+        ask_again(r, /*releases_loads=*/is == LACKS_MEMORY);
+    if (is == AWAITS_DISK && first->message.kind == MESSAGE_COMPARE &&
+        r->backlog.passed_count < ARRAY_LEN(r->backlog.passed)) {
+        r->backlog.passed[r->backlog.passed_count++] = take_first(r);
+        return READY;
+    }
+    if (is != READY)
+        return is;
+    if (r->is_serving ? !holder_can_send_write(r) : disturbs_comparison(r, &first->message))
+        return AWAITS_DISK;
+    e = take_first(r);
+    if (r->is_serving)
+        r->applied += holder_apply_write(r, &e, now);
+    else if (!mirror_apply(r, &e))
+        replica_disconnect(r);
+    free_entry(r, &e);
+    return READY;
+}
+
+void backlog_step(struct replica *r)
+{
+    enum readiness is = READY;
+
+    if (points_await_marker(r))
+        return;
+    answer_passed_comparisons(r);
+    while (r->backlog.count > 0 && is == READY)
+        is = apply_first(r);
+    if (is != LACKS_MEMORY)
+        prepare_later_entries(r);
+}

@@ -1,0 +1,99 @@
+/* Keeps a replica's two bitmaps on disk: the marks and the dirty bits. replica.c defines the terms.
+ *
+ * The bitmaps of the configuration have what the disk is to have. All changes of one step are saved together, with one
+ * request for each bitmap, while the writes that need them wait in the backlog.
+ *
+ * Invariant: a bit of `durable` is set only if the disk has it, and no save that is under way clears it. */
+#include <string.h>
+
+#include "node/worker/mirror/protocol/impl.h"
+
+#define SEQUENTIAL_EXTENTS 8
+
+/* Writes only the bytes that have a bit, so that the pages of a mostly empty bitmap need no memory. */
+void bits_copy(uint8_t *zeros, const uint8_t *bits, size_t len)
+{
+    for (size_t i = 0; i < len; i++)
+        if (bits[i] != 0)
+            zeros[i] = bits[i];
+}
+
+static void note_change(struct saved_bitmap *b, size_t from, size_t to)
+{
+    b->changed_from = b->changed_to == 0 ? from : MIN(b->changed_from, from);
+    b->changed_to = MAX(b->changed_to, to);
+}
+
+/* Sets the bits of the extents that a write touches, in a saved bitmap and in `recent`. Returns whether they are on
+ * disk. A write that continues from a recent extent is probably sequential, so the next extents get their bits now, and
+ * save a sync each. */
+bool bits_prepare(struct replica *r, enum replica_bitmap which, uint8_t *recent, uint64_t offset,
+                  size_t len)
+{
+    uint8_t *bits = r->cfg.bitmaps[which];
+    const uint64_t first = offset / extent_len(r);
+    uint64_t last = (offset + len - 1) / extent_len(r);
+    bool are_set = true, are_durable = true;
+
+    for (uint64_t i = first; i <= last; i++) {
+        are_set = are_set && has_bit(bits, i);
+        are_durable = are_durable && has_bit(r->bitmaps[which].durable, i);
+    }
+    if (!are_set && last > 0 && offset <= last * extent_len(r) && has_bit(recent, last - 1))
+        last = MIN(last + SEQUENTIAL_EXTENTS, extent_count(r)) - 1;
+    for (uint64_t i = first; i <= last; i++) {
+        set_bit(bits, i);
+        set_bit(recent, i);
+    }
+    if (!are_set)
+        note_change(&r->bitmaps[which], first / 8, last / 8 + 1);
+    return are_durable;
+}
+
+/* The caller has cleared bits. */
+void bits_save_soon(struct replica *r, enum replica_bitmap which)
+{
+    note_change(&r->bitmaps[which], 0, bitmap_used(r));
+}
+
+/* Waits for the disk, which only a change of the replica's role or connection may do. */
+int bits_save_now(struct replica *r, enum replica_bitmap which)
+{
+    struct saved_bitmap *b = &r->bitmaps[which];
+    const struct slice bits = slice_of(r->cfg.bitmaps[which], bitmap_used(r));
+
+    b->is_save_outdated = b->save.is_running;
+    b->changed_to = 0;
+    memcpy(b->durable, bits.ptr, bits.len);
+    return r->cfg.io->save_bits(r->cfg.ctx, which, 0, bits);
+}
+
+void bits_step(struct replica *r)
+{
+    for (enum replica_bitmap which = 0; which < BITMAP_COUNT; which++) {
+        struct saved_bitmap *b = &r->bitmaps[which];
+
+        if (b->changed_to == 0 || b->save.is_running)
+            continue;
+        for (size_t i = b->changed_from; i < b->changed_to; i++) {
+            b->saving[i] = r->cfg.bitmaps[which][i];
+            b->durable[i] &= b->saving[i];
+        }
+        b->save.request = (struct disk_request){ .verb = VERB_SAVE_BITS,
+                                                 .offset = b->changed_from,
+                                                 .len = b->changed_to - b->changed_from,
+                                                 .data = b->saving + b->changed_from,
+                                                 .bitmap = which };
+        b->changed_to = 0;
+        b->is_save_outdated = false;
+        queue_submit(r, &b->save);
+    }
+}
+
+void bits_saved(struct replica *r, enum replica_bitmap which, int err)
+{
+    struct saved_bitmap *b = &r->bitmaps[which];
+
+    if (replica_check(r, err) && !b->is_save_outdated)
+        memcpy(b->durable + b->save.request.offset, b->save.request.data, b->save.request.len);
+}

@@ -1,0 +1,49 @@
+/* node/worker/mirror/protocol/disk_request.h - Describes what a replica asks of its disk without waiting for it.
+ *
+ * Many requests may be under way, and they may end in any order. The replica never has two under way that overlap
+ * if one of them is a write. */
+#ifndef NODE_WORKER_MIRROR_PROTOCOL_DISK_REQUEST_H
+#define NODE_WORKER_MIRROR_PROTOCOL_DISK_REQUEST_H
+
+#include "base/collections/list.h"
+#include "node/worker/mirror/points/point_file.h"
+
+/* Each has one bit for each extent. */
+enum replica_bitmap {
+    BITMAP_MARKS, /* the two images may differ there */
+    BITMAP_DIRTY, /* a crash may leave the checksums there older or newer than the data */
+    BITMAP_COUNT
+};
+
+enum disk_verb {
+    /* Reads the range from the disk and not from a cache, and brings its checksums into memory. Without `data` it
+     * does only the latter. */
+    VERB_READ,
+    VERB_WRITE,
+    VERB_SYNC, /* makes the writes durable that have ended, and perhaps the checksums */
+    VERB_SYNC_POINTS,
+    VERB_SAVE_BITS, /* these two are durable when they end */
+    VERB_SAVE_STATE,
+};
+
+struct replica_state;
+
+struct disk_request {
+    enum disk_verb verb;
+    uint64_t offset; /* in the image, or in the bitmap */
+    size_t len;
+    uint8_t *data; /* for the image, its address is a multiple of the sector's length */
+    union {
+        bool is_durable; /* a write, when it ends */
+        bool with_checksums;
+        struct point_sync points;
+        enum replica_bitmap bitmap;
+        const struct replica_state *state;
+    };
+
+    /* For the driver's own use, until it reports the end. */
+    struct list link;
+    int result;
+};
+
+#endif /* NODE_WORKER_MIRROR_PROTOCOL_DISK_REQUEST_H */

@@ -1,0 +1,376 @@
+/* Keeps many requests to the disk under way, in such a way that their order does not matter.
+ *
+ * The rest of the replica sees an image on which each write takes effect at once. The disk gets a read or a write only
+ * when all earlier ones that conflict with it have ended. Two conflict if they overlap and one is a write.
+ *
+ * Invariants:
+ *   - So when a read ends, the disk has all earlier writes to its range and none of the later ones. The later ones are
+ *     still in the queue, and are copied into the load.
+ *   - A write is submitted only after the undo log has synced what the write replaces.
+ *   - A sync is submitted only after all earlier writes have ended. A disk's sync covers no others.
+ *   - Nothing is submitted once the disk has failed. */
+#include <string.h>
+
+#include "base/check.h"
+#include "node/worker/mirror/protocol/impl.h"
+
+/* After so long, a request counts as hung even if others end. Linux gives up on a command after the same time. */
+#define REQUEST_NS (30 * NS_PER_S)
+
+/* While the application uses the disk, an extent is read in so many parts, so that no request waits behind all of it. */
+#define YIELDING_PARTS 8
+
+#define BUFFER_AT(it) CONTAINER_OF(it, struct buffer, link)
+
+void queue_begin(struct replica *r)
+{
+    list_init(&r->queue.unfinished);
+    list_init(&r->queue.loaded);
+    list_init(&r->queue.running);
+}
+
+void queue_submit(struct replica *r, struct operation *o)
+{
+    DCHECK(!o->is_running);
+    if (r->disk_error < 0)
+        return;
+    o->is_running = true;
+    o->began_at = r->now;
+    list_push_back(&r->queue.running, &o->link);
+    r->cfg.io->submit(r->cfg.ctx, &o->request);
+}
+
+/* --- The order */
+
+static bool overlap(const struct buffer *a, const struct buffer *b)
+{
+    return a->offset < b->offset + b->len && b->offset < a->offset + a->len;
+}
+
+static bool conflict(const struct buffer *a, const struct buffer *b)
+{
+    return overlap(a, b) && (a->state == BUFFER_WRITES || b->state == BUFFER_WRITES) &&
+           a->state != BUFFER_FETCHES_CHECKSUMS && b->state != BUFFER_FETCHES_CHECKSUMS;
+}
+
+static void enqueue(struct queue *q, struct buffer *b)
+{
+    b->blockers = 0;
+    LIST_EACH (it, &q->unfinished)
+        b->blockers += conflict(BUFFER_AT(it), b);
+    list_push_back(&q->unfinished, &b->link);
+}
+
+static void copy_overlap(struct buffer *load, const struct buffer *write)
+{
+    const uint64_t from = MAX(load->offset, write->offset);
+    const uint64_t to = MIN(load->offset + load->len, write->offset + write->len);
+
+    if (from < to)
+        memcpy(load->data + (from - load->offset), write->data + (from - write->offset), to - from);
+}
+
+static void dequeue(struct queue *q, struct buffer *b)
+{
+    for (struct list *it = b->link.next; it != &q->unfinished; it = it->next) {
+        struct buffer *later = BUFFER_AT(it);
+
+        if (!conflict(b, later))
+            continue;
+        later->blockers--;
+        if (b->state == BUFFER_READS)
+            copy_overlap(b, later);
+    }
+    list_remove(&b->link);
+}
+
+/* Most commits are one write, which then saves the disk a request, and both copies a turn of their loops. */
+static bool can_replace_sync(const struct replica *r, const struct buffer *b)
+{
+    const struct queue *q = &r->queue;
+
+    return r->cfg.joins_syncs && b->is_before_sync && q->writes_before_sync == 1 &&
+           q->is_image_synced && !q->sync.request.with_checksums;
+}
+
+/* Submits `len` bytes of the buffer, from the image's `offset` on. */
+static void submit_part(struct replica *r, struct buffer *b, uint64_t offset, size_t len)
+{
+    b->operation.request = (struct disk_request){
+        .verb = b->state == BUFFER_WRITES ? VERB_WRITE : VERB_READ,
+        .offset = offset,
+        .len = len,
+        .data = b->state == BUFFER_FETCHES_CHECKSUMS ? NULL : b->data + (offset - b->offset),
+        .is_durable = can_replace_sync(r, b),
+    };
+    queue_submit(r, &b->operation);
+}
+
+/* Returns how much of the buffer one request may have, from the image's `offset` on. */
+static size_t longest_part(const struct replica *r, const struct buffer *b, uint64_t offset)
+{
+    const size_t rest = b->offset + b->len - offset;
+    const bool is_extent = b->offset % extent_len(r) == 0 && b->len == extent_len(r);
+    const bool yields =
+        b->state == BUFFER_READS && b->pool != POOL_READS && is_extent && is_in_use(r);
+
+    return yields ? MIN(rest, MAX(r->cfg.extent_blocks / YIELDING_PARTS, 1u) * block_len(r)) : rest;
+}
+
+static void submit_if_free(struct replica *r, struct buffer *b)
+{
+    if (!b->operation.is_running && b->blockers == 0 &&
+        (b->hold == 0 || point_log_has_synced(r->cfg.points, b->hold)))
+        submit_part(r, b, b->offset, longest_part(r, b, b->offset));
+}
+
+/* --- Loads */
+
+static struct buffer *begin_load(struct replica *r, enum pool_name pool, uint64_t offset,
+                                 size_t len, bool has_data)
+{
+    struct buffer *b = buffer_new(r, pool, has_data ? len : 0);
+
+    if (b == NULL)
+        return NULL;
+    b->state = has_data ? BUFFER_READS : BUFFER_FETCHES_CHECKSUMS;
+    b->offset = offset;
+    b->len = len;
+    enqueue(&r->queue, b);
+    submit_if_free(r, b);
+    return b;
+}
+
+bool load_range(struct replica *r, enum pool_name pool, struct buffer **load, uint64_t offset,
+                size_t len)
+{
+    if (*load == NULL)
+        *load = begin_load(r, pool, offset, len, /*has_data=*/true);
+    if (*load == NULL)
+        return false;
+    DCHECK((*load)->offset == offset && (*load)->len == len);
+    return (*load)->state == BUFFER_LOADED;
+}
+
+bool load_checksums(struct replica *r, enum pool_name pool, struct buffer **load, uint64_t offset,
+                    size_t len)
+{
+    if (*load == NULL && checksums_are_cached(r, offset, len))
+        return true;
+    if (*load == NULL)
+        *load = begin_load(r, pool, offset, len, /*has_data=*/false);
+    if (*load == NULL || (*load)->state != BUFFER_IDLE)
+        return false;
+    load_release(r, load);
+    return true;
+}
+
+void load_release(struct replica *r, struct buffer **load)
+{
+    struct buffer *b = *load;
+
+    *load = NULL;
+    if (b != NULL && (b->state == BUFFER_IDLE || b->state == BUFFER_LOADED))
+        buffer_free(r, b);
+    else if (b != NULL)
+        b->is_released = true;
+}
+
+/* A disk fails a whole request for one bad sector. So a read that has failed is repeated block by block, and a block
+ * that has failed sector by sector. Returns false if the load has no further part to read. */
+static bool read_on(struct replica *r, struct buffer *b, int err)
+{
+    const struct disk_request *last = &b->operation.request;
+    const size_t sector_len = r->cfg.sector_len;
+    const uint64_t end = b->offset + b->len;
+    const bool repeats = err < 0 && last->len > sector_len;
+    const uint64_t next = repeats ? last->offset : last->offset + last->len;
+    const size_t to_block_end = MIN(block_len(r) - next % block_len(r), end - next);
+    const bool is_in_bad_block = repeats ? last->len <= to_block_end : next % block_len(r) != 0;
+
+    if (err < 0 && !repeats)
+        checksums_put_tombstone(r, last->offset, last->data);
+    if (next == end || b->is_released)
+        return false;
+    b->has_failed = b->has_failed || err < 0;
+    if (b->has_failed)
+        submit_part(r, b, next, is_in_bad_block ? sector_len : to_block_end);
+    else
+        submit_part(r, b, next, longest_part(r, b, next));
+    return true;
+}
+
+static void end_read(struct replica *r, struct buffer *b, int err)
+{
+    const bool has_data = b->state == BUFFER_READS;
+
+    /* If checksums cannot be fetched, whoever reads them gets the error. */
+    if (has_data && read_on(r, b, err))
+        return;
+    dequeue(&r->queue, b);
+    b->state = has_data ? BUFFER_LOADED : BUFFER_IDLE;
+    if (b->is_released)
+        buffer_free(r, b);
+    else if (has_data)
+        list_push_back(&r->queue.loaded, &b->link);
+}
+
+/* --- Writes and syncs */
+
+/* The mirror gets a long write in pieces, which become one request again here. */
+static bool join_last_write(struct replica *r, const struct buffer *b)
+{
+    struct list *link = list_last(&r->queue.unfinished);
+    struct buffer *last = link == NULL ? NULL : BUFFER_AT(link);
+
+    if (last == NULL || last->state != BUFFER_WRITES || last->operation.is_running ||
+        last->is_before_sync || last->hold != b->hold || last->offset + last->len != b->offset ||
+        last->len + b->len > extent_len(r) / 2 || !buffer_absorb(r, last, b))
+        return false;
+    last->len += b->len;
+    list_remove(&last->link);
+    enqueue(&r->queue, last);
+    return true;
+}
+
+void queue_write(struct replica *r, struct buffer *b, uint64_t offset, size_t len)
+{
+    DCHECK(len == b->sectors * r->cfg.sector_len);
+    list_remove(&b->link);
+    b->state = BUFFER_WRITES;
+    b->offset = offset;
+    b->len = len;
+    b->hold = r->cfg.points == NULL ? 0 : point_log_hold(r->cfg.points);
+    LIST_EACH (it, &r->queue.loaded)
+        copy_overlap(BUFFER_AT(it), b);
+    if (!join_last_write(r, b))
+        enqueue(&r->queue, b);
+}
+
+static void end_write(struct replica *r, struct buffer *b, int err)
+{
+    struct queue *q = &r->queue;
+    const bool replaces_sync = b->operation.request.is_durable;
+
+    q->writes_before_sync -= b->is_before_sync;
+    dequeue(q, b);
+    buffer_free(r, b);
+    if (replaces_sync) {
+        q->is_sync_waiting = false;
+        replica_synced(r, err);
+    } else {
+        q->is_image_synced = false;
+        (void)replica_check(r, err);
+    }
+}
+
+void queue_sync(struct replica *r, bool with_checksums)
+{
+    struct queue *q = &r->queue;
+
+    q->sync.request = (struct disk_request){ .verb = VERB_SYNC, .with_checksums = with_checksums };
+    q->is_sync_waiting = true;
+    LIST_EACH (it, &q->unfinished) {
+        BUFFER_AT(it)->is_before_sync = BUFFER_AT(it)->state == BUFFER_WRITES;
+        q->writes_before_sync += BUFFER_AT(it)->is_before_sync;
+    }
+}
+
+static void submit_points_syncs(struct replica *r)
+{
+    for (size_t i = 0; i < ARRAY_LEN(r->queue.points_syncs); i++) {
+        struct operation *o = &r->queue.points_syncs[i];
+        struct point_sync which;
+
+        if (o->is_running || !point_log_next_sync(r->cfg.points, &which))
+            continue;
+        o->request = (struct disk_request){ .verb = VERB_SYNC_POINTS, .points = which };
+        queue_submit(r, o);
+    }
+}
+
+void queue_step(struct replica *r)
+{
+    struct queue *q = &r->queue;
+
+    if (q->has_ended_any)
+        q->ended_at = r->now;
+    q->has_ended_any = false;
+    if (r->cfg.points != NULL && r->disk_error == 0)
+        submit_points_syncs(r);
+    LIST_EACH (it, &q->unfinished)
+        submit_if_free(r, BUFFER_AT(it));
+    if (q->is_sync_waiting && q->writes_before_sync == 0) {
+        q->is_sync_waiting = false;
+        q->is_image_synced = true;
+        queue_submit(r, &q->sync);
+    }
+}
+
+/* --- Ends */
+
+static bool has_overdue_request(const struct replica *r)
+{
+    struct list *oldest = list_first(&r->queue.running);
+
+    return oldest != NULL &&
+           r->now - CONTAINER_OF(oldest, const struct operation, link)->began_at >= REQUEST_NS;
+}
+
+/* Writes and syncs are left out, because holder.c compares them with those of the mirror. */
+bool queue_hangs(const struct replica *r, mono_ns patience)
+{
+    const struct queue *q = &r->queue;
+
+    if (has_overdue_request(r))
+        return true;
+    if (q->has_ended_any || r->now - q->ended_at < patience)
+        return false;
+    LIST_EACH (it, &q->running) {
+        const struct operation *o = CONTAINER_OF(it, const struct operation, link);
+
+        if (o->request.verb == VERB_READ || o->request.verb == VERB_SAVE_BITS)
+            return r->now - o->began_at >= patience;
+    }
+    return false;
+}
+
+/* A disk that still answers the application's reads may hang all the same, as when its file system is frozen. */
+static bool brings_flush_nearer(struct operation *o)
+{
+    if (o->request.verb == VERB_READ)
+        return CONTAINER_OF(o, const struct buffer, operation)->pool == POOL_BACKLOG;
+    return o->request.verb != VERB_SAVE_STATE;
+}
+
+void replica_end_request(struct replica *r, struct disk_request *request, int err)
+{
+    struct operation *o = CONTAINER_OF(request, struct operation, request);
+
+    CHECK(o->is_running);
+    o->is_running = false;
+    list_remove(&o->link);
+    r->queue.has_ended_any = true;
+    r->queue.progress += brings_flush_nearer(o) && !has_overdue_request(r);
+    switch (request->verb) {
+    case VERB_READ:
+        end_read(r, CONTAINER_OF(o, struct buffer, operation), err);
+        break;
+    case VERB_WRITE:
+        end_write(r, CONTAINER_OF(o, struct buffer, operation), err);
+        break;
+    case VERB_SYNC:
+        replica_synced(r, err);
+        break;
+    case VERB_SYNC_POINTS:
+        if (r->disk_error == 0)
+            (void)replica_check(r, point_log_synced(r->cfg.points, request->points, err));
+        break;
+    case VERB_SAVE_BITS:
+        bits_saved(r, request->bitmap, err);
+        break;
+    case VERB_SAVE_STATE:
+        generation_saved(r, err);
+        break;
+    }
+}

@@ -1,0 +1,114 @@
+/* node/worker/mirror/protocol/queue.h - Declares a replica's buffers (buffers.c), and the queue in which they wait
+ * for the disk (queue.c).
+ *
+ * A load is a buffer into which a range of the image is read. Once it is ready, it has the present content of that
+ * range until it is released: each later write is applied to it too. A sector that the disk cannot read is a
+ * tombstone there (checksums.c). */
+#ifndef NODE_WORKER_MIRROR_PROTOCOL_QUEUE_H
+#define NODE_WORKER_MIRROR_PROTOCOL_QUEUE_H
+
+#include "node/worker/mirror/protocol/replica.h"
+
+/* Each user of memory has its own pool, so none can wait for ever for memory that another holds. */
+enum pool_name {
+    POOL_WRITES,     /* the data of the backlog's entries, until it is on the disk */
+    POOL_BACKLOG,    /* the loads that those entries need */
+    POOL_READS,      /* of the application */
+    POOL_BACKGROUND, /* comparisons, repairs, and other work that nobody waits for */
+    POOL_COUNT
+};
+
+/* A request to the disk, with what the replica knows of it. */
+struct operation {
+    struct disk_request request;
+    struct list link; /* in the queue's `running` */
+    mono_ns began_at;
+    bool is_running;
+};
+
+struct buffer {
+    struct operation operation;
+    struct list link; /* in the queue's `unfinished` or `loaded` */
+    enum pool_name pool;
+    uint8_t *data;
+    size_t sectors; /* of memory */
+
+    enum {
+        BUFFER_IDLE,
+        BUFFER_FETCHES_CHECKSUMS,
+        BUFFER_READS,
+        BUFFER_WRITES,
+        BUFFER_LOADED
+    } state;
+    uint64_t offset; /* in the image */
+    size_t len;
+    size_t blockers;     /* the earlier unfinished buffers that must end first */
+    uint64_t hold;       /* the write also waits for this sync of the points: points/log.h */
+    bool is_before_sync; /* the sync that waits covers this write */
+    bool has_failed;     /* a part of the read */
+    bool is_released;    /* it is freed when the disk has finished with it */
+};
+
+struct pool {
+    size_t sectors;
+    uint8_t *is_used;       /* a byte for each sector */
+    struct buffer *buffers; /* by their first sector */
+    uint8_t *data;
+};
+
+struct queue {
+    struct pool pools[POOL_COUNT];
+    struct slice memory; /* of all pools */
+    size_t buffer_count;
+    bool has_used_memory;
+    mono_ns release_at;
+
+    struct list unfinished; /* reads and writes, in the order in which they were asked for */
+    struct list loaded;
+    struct list running; /* operations, oldest first */
+    struct operation sync, points_syncs[2];
+    bool is_sync_waiting;
+    bool
+        is_image_synced; /* each write that has ended is durable, or will be by the sync that runs */
+    size_t writes_before_sync;
+
+    uint64_t progress; /* counts the ends of operations that a flush may wait for */
+    bool has_ended_any;
+    mono_ns ended_at; /* when an operation was last seen to end */
+};
+
+/* --- buffers.c */
+
+size_t buffers_memory_len(const struct replica_config *cfg);
+void buffers_init(struct replica *r, uint8_t *memory); /* which is all zeros */
+void buffers_step(struct replica *r);
+
+bool pool_has_room(const struct replica *r, enum pool_name pool, size_t len);
+struct buffer *buffer_new(struct replica *r, enum pool_name pool, size_t len); /* NULL: no room */
+/* Its members and its data stay readable until the next buffer is made. */
+void buffer_free(struct replica *r, struct buffer *b);
+/* Adds `next` to `b`, if its memory follows that of `b`. */
+bool buffer_absorb(struct replica *r, struct buffer *b, const struct buffer *next);
+
+/* --- queue.c */
+
+void queue_begin(struct replica *r);
+void queue_step(struct replica *r);
+void queue_submit(struct replica *r, struct operation *o);
+bool queue_hangs(const struct replica *r, mono_ns patience);
+
+/* Returns whether `*load` is ready. If it is NULL, begins that load, unless the pool has no room. */
+bool load_range(struct replica *r, enum pool_name pool, struct buffer **load, uint64_t offset,
+                size_t len);
+/* Returns whether the range's checksums can be read without waiting. `*load` is in use until then. */
+bool load_checksums(struct replica *r, enum pool_name pool, struct buffer **load, uint64_t offset,
+                    size_t len);
+void load_release(struct replica *r,
+                  struct buffer **load); /* which may be NULL, and is afterwards */
+
+/* Takes the buffer, and writes its first `len` bytes after all earlier reads and writes of that range. */
+void queue_write(struct replica *r, struct buffer *b, uint64_t offset, size_t len);
+/* Makes all earlier writes durable, and then calls replica_synced(). One at a time. */
+void queue_sync(struct replica *r, bool with_checksums);
+
+#endif /* NODE_WORKER_MIRROR_PROTOCOL_QUEUE_H */

@@ -1,0 +1,86 @@
+/* Notices runs of sequential writes, and prepares the space ahead of those that are synced in small steps.
+ *
+ * The image is allocated, but its host's file system still has to record each part that is written for the first time.
+ * A sync then waits for the host's journal, which triples its cost. So ahead of a growing log, zeros are written over
+ * blank space in one piece. That changes no content, and so needs no marks, records or checksums. */
+#include "node/worker/mirror/protocol/impl.h"
+
+#define FILL_BLOCKS 16
+#define ENDED_NS    NS_PER_S /* without a write */
+
+/* A new stream replaces the one that has ended first, or else the shortest. So scattered writes push out no log. */
+static bool is_worth_less(const struct replica *r, const struct write_stream *a,
+                          const struct write_stream *b)
+{
+    if (r->now - MIN(a->written_at, b->written_at) >= ENDED_NS)
+        return a->written_at < b->written_at;
+    return a->len < b->len;
+}
+
+/* Returns the length of the stream that this write continues, or 0 if it starts a new stream. */
+uint64_t streams_follow(struct replica *r, uint64_t offset, size_t len)
+{
+    struct write_stream *const all = r->streams.items, *least = all;
+
+    for (struct write_stream *s = all; s < all + ARRAY_LEN(r->streams.items); s++) {
+        if (s->end != 0 && offset <= s->end && s->end <= offset + len) {
+            const uint64_t before = s->len, added = offset + len - s->end;
+
+            s->len += added;
+            s->unsynced_len += added;
+            s->end += added;
+            s->written_at = r->now;
+            return before;
+        }
+        least = is_worth_less(r, s, least) ? s : least;
+    }
+    *least = (struct write_stream){ .end = offset + len, .len = len, .written_at = r->now };
+    return 0;
+}
+
+/* After a new point, a stream has to prove again how much is worth saving ahead of it. */
+void streams_forget_lengths(struct replica *r)
+{
+    for (size_t i = 0; i < ARRAY_LEN(r->streams.items); i++)
+        r->streams.items[i].len = 0;
+}
+
+static void begin_fill(struct replica *r, struct write_stream *s)
+{
+    const uint64_t from = MAX(s->end, s->filled_end);
+    const size_t len =
+        MIN(MIN(FILL_BLOCKS * block_len(r), extent_len(r)), r->cfg.state.set.size - from);
+
+    s->filled_end = from + len;
+    if (len > 0 && checksums_are_cached(r, from, len) && checksums_are_blank(r, from, len))
+        (void)load_range(r, POOL_BACKGROUND, &r->streams.fill, from, len);
+}
+
+/* Call it once the sync has been asked for, which then does not wait for the zeros. */
+void streams_sync_has_begun(struct replica *r)
+{
+    for (size_t i = 0; i < ARRAY_LEN(r->streams.items); i++) {
+        struct write_stream *s = &r->streams.items[i];
+
+        if (s->unsynced_len > 0 && s->unsynced_len <= block_len(r) && r->streams.fill == NULL &&
+            s->end + 4 * s->unsynced_len > s->filled_end && !r->is_closing)
+            begin_fill(r, s);
+        s->unsynced_len = 0;
+    }
+}
+
+/* The space is read first, because a checksum does not prove that it has only zeros. Space that was never written
+ * costs the disk nothing to read. */
+void streams_step(struct replica *r)
+{
+    struct buffer *fill = r->streams.fill;
+
+    if (fill == NULL || fill->state != BUFFER_LOADED)
+        return;
+    if (is_all_zeros(fill->data, fill->len)) {
+        queue_write(r, fill, fill->offset, fill->len);
+        r->streams.fill = NULL;
+    } else {
+        load_release(r, &r->streams.fill);
+    }
+}

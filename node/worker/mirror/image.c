@@ -350,7 +350,7 @@ int mirror_image_read_checksums(const struct mirror_image *m, uint64_t offset, u
 static int touch_checksums(const struct mirror_image *m, uint64_t offset, size_t len, int flags)
 {
     const uint64_t end = checksums_len(offset + len);
-    uint8_t scratch[4 * MIRROR_SECTOR_LEN];
+    uint8_t scratch[MIRROR_SECTOR_LEN] = { 0 };
 
     for (uint64_t at = checksums_len(offset); at < end && m->checksums_fd >= 0;
          at += sizeof(scratch)) {

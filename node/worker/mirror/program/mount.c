@@ -48,7 +48,9 @@ static int open_image(const char *dir, int flags, struct errmsg *why)
 {
     const int file = open(path_of("%s/image", dir).text, O_RDWR | O_CLOEXEC | flags);
 
-    return file >= 0 ? file : errmsg_system(why, -errno, NOT_SERVED);
+    if (file < 0)
+        return errmsg_system(why, -errno, NOT_SERVED);
+    return file;
 }
 
 /* Mounts the server's FUSE file over the image, and returns a descriptor for writing a point into it. That mount is in a

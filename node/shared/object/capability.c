@@ -111,6 +111,7 @@ static const struct {
     [CAPABILITY_ONLINE_MIRRORS] = { .name = "online-mirrors", .is_needed = uses_sync_writes },
     [CAPABILITY_AUXILIARY] = { .name = "auxiliary-addresses" },
     [CAPABILITY_POINTS] = { .name = "points" },
+    [CAPABILITY_UNDO] = { .name = "undo-installation" },
     [CAPABILITY_COMPOSE] = { .name = "compose-reading" },
     [CAPABILITY_WRITE_DELAY] = { .name = "write-delay" },
     [CAPABILITY_PREPULL] = { .name = "fetch-ahead" },

@@ -70,6 +70,7 @@ enum capability {
     CAPABILITY_POINTS,         /* volume_points.h */
 
     /* Since 0.15.0 */
+    CAPABILITY_UNDO,        /* see struct installation */
     CAPABILITY_COMPOSE,     /* stacks that are read as Compose does, and project_files.h */
     CAPABILITY_WRITE_DELAY, /* it stores and follows a mirrored volume's `write_delay_s` */
 

@@ -60,6 +60,7 @@ FIELDS_STRUCT(volume_protection, VOLUME_PROTECTION_FIELDS);
     X(S, 21, STRUCT, move_outcome, last_move, "LastMove", OPTIONAL)                                     \
     X(S, 22, OPT, volume_standby, standby, "Standby", OPTIONAL)                                         \
     X(S, 23, LIST, OF(volume_leftover, COPY_COMMANDS_MAX), leftovers, NULL, OPTIONAL)                   \
+    X(S, 51, STRUCT, leftover_obstacle, leftover_obstacle, NULL, OPTIONAL)                              \
     X(S, 24, OPT, volume_mirror, mirror, "Mirror", OPTIONAL)                                            \
     /* the ids of the copies by which the present data has moved here */                                \
     X(S, 28, LIST_STR, COUNT(VOLUME_ANCESTORS_MAX), ancestors, NULL, OPTIONAL)                          \

@@ -81,6 +81,14 @@ FIELDS_STRUCT(backup_command, BACKUP_COMMAND_FIELDS);
     E(BACKUP_TRYING, 6, "trying")
 FIELDS_ENUM(backup_step, BACKUP_STEP_LIST);
 
+/* How a restore in place or an adoption puts its files into the volume. It needs CAPABILITY_UNDO. */
+#define INSTALLATION_FIELDS(X, S)                                                      \
+    X(S, 1, BOOL, ANY, may_grow, NULL, OPTIONAL) /* Shoal chooses the volume's size */ \
+    X(S, 2, U64, ANY, needed_size, NULL,                                               \
+      OPTIONAL) /* of the mirrored volume, as the node has reported it */              \
+    X(S, 3, BOOL, ANY, is_cancelled, NULL, OPTIONAL) /* the node puts the former data back */
+FIELDS_STRUCT(installation, INSTALLATION_FIELDS);
+
 #define BACKUP_JOB_FIELDS(X, S)                                                            \
     X(S, 1, ID, ANY, id, "ID", REQUIRED)                                                   \
     X(S, 2, ID, ANY, node_id, "NodeID", REQUIRED)                                          \
@@ -93,6 +101,7 @@ FIELDS_ENUM(backup_step, BACKUP_STEP_LIST);
     X(S, 9, BOOL, ANY, is_done, NULL, OPTIONAL) /* with this step; it waits for its set */ \
     X(S, 10, STR, LEN(BACKUP_ERROR_MAX), error, NULL, OPTIONAL)                            \
     X(S, 15, STR, LEN(BACKUP_ERROR_MAX), obstacle, NULL, OPTIONAL) /* to installing */     \
+    X(S, 50, STRUCT, installation, installation, NULL, OPTIONAL)                           \
     X(S, 16, STR, LEN(BACKUP_ERROR_MAX), complaint, "Complaint",                           \
       OPTIONAL) /* why restic tries again */
 FIELDS_STRUCT(backup_job, BACKUP_JOB_FIELDS);

@@ -67,6 +67,7 @@ FIELDS_STRUCT(copy_progress, COPY_PROGRESS_FIELDS);
     X(S, 5, BOOL, ANY, is_failover, "Failover", OPTIONAL)                                  \
     X(S, 6, TIME, ANY, paused_at, NULL, OPTIONAL)                                          \
     X(S, 12, STR, LEN(253), source, "Source", OPTIONAL) /* the target's volume to adopt */ \
+    X(S, 50, STRUCT, installation, installation, NULL, OPTIONAL) /* of an adoption */      \
     X(S, 15, STR, LEN(COPY_ERROR_MAX), obstacle, NULL, OPTIONAL) /* to installing */
 FIELDS_STRUCT(volume_move, VOLUME_MOVE_FIELDS);
 
@@ -110,21 +111,30 @@ FIELDS_STRUCT(volume_standby, VOLUME_STANDBY_FIELDS);
     X(S, 4, BOOL, ANY, discards, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_leftover, VOLUME_LEFTOVER_FIELDS);
 
+/* Why a node keeps failing to put a leftover away. */
+#define LEFTOVER_OBSTACLE_FIELDS(X, S)        \
+    X(S, 1, ID, ANY, copy_id, NULL, OPTIONAL) \
+    X(S, 2, STR, LEN(COPY_ERROR_MAX), error, NULL, OPTIONAL)
+FIELDS_STRUCT(leftover_obstacle, LEFTOVER_OBSTACLE_FIELDS);
+
 /* A node has at most one command for each copy. It deletes a complete copy only after one that `discards`.
  * Versions before 0.6 skip that tag, so it comes with an action that harms nothing and is reported: to
  * receive from no peer. */
-#define COPY_COMMAND_FIELDS(X, S)                                                              \
-    X(S, 1, ID, ANY, copy_id, NULL, REQUIRED)                                                  \
-    X(S, 2, STR, LEN(1, 253), volume, NULL, REQUIRED)                                          \
-    X(S, 3, ENUM, copy_action, action, NULL, OPTIONAL)                                         \
-    X(S, 4, U64, ANY, step, NULL, OPTIONAL)                                                    \
-    X(S, 5, ID, ANY, peer, NULL, OPTIONAL)                                                     \
-    X(S, 6, DURATION, RANGE(0, INT64_MAX), max_pause, NULL, OPTIONAL) /* of frozen tasks */    \
-    X(S, 7, BOOL, ANY, discards, NULL, OPTIONAL)                                               \
-    X(S, 8, STRUCT, volume_set, set, NULL, OPTIONAL)                                           \
-    X(S, 12, STR, LEN(253), source, NULL, OPTIONAL) /* a volume to install as the copy */      \
-    X(S, 13, U64, ANY, epoch, NULL, OPTIONAL) /* of the claim; to keep: a copy is on record */ \
-    X(S, 24, OPT, mirror_command, mirror, NULL, OPTIONAL)                                      \
+#define COPY_COMMAND_FIELDS(X, S)                                                                  \
+    X(S, 1, ID, ANY, copy_id, NULL, REQUIRED)                                                      \
+    X(S, 2, STR, LEN(1, 253), volume, NULL, REQUIRED)                                              \
+    X(S, 3, ENUM, copy_action, action, NULL, OPTIONAL)                                             \
+    X(S, 4, U64, ANY, step, NULL, OPTIONAL)                                                        \
+    X(S, 5, ID, ANY, peer, NULL, OPTIONAL)                                                         \
+    X(S, 6, DURATION, RANGE(0, INT64_MAX), max_pause, NULL, OPTIONAL) /* of frozen tasks */        \
+    X(S, 7, BOOL, ANY, discards, NULL, OPTIONAL)                                                   \
+    X(S, 8, STRUCT, volume_set, set, NULL, OPTIONAL)                                               \
+    X(S, 12, STR, LEN(253), source, NULL, OPTIONAL) /* a volume to install as the copy */          \
+    X(S, 13, U64, ANY, epoch, NULL, OPTIONAL)     /* of the claim; to keep: a copy is on record */ \
+    X(S, 50, BOOL, ANY, may_grow, NULL, OPTIONAL) /* as in struct installation */                  \
+    X(S, 51, BOOL, ANY, keeps_empty, NULL,                                                         \
+      OPTIONAL) /* an undo leaves the volume, even without files */                                \
+    X(S, 24, OPT, mirror_command, mirror, NULL, OPTIONAL)                                          \
     X(S, 40, OPT, backup_command, backup, NULL, OPTIONAL)
 FIELDS_STRUCT(copy_command, COPY_COMMAND_FIELDS);
 
@@ -137,6 +147,7 @@ FIELDS_STRUCT(copy_command, COPY_COMMAND_FIELDS);
     X(S, 12, BOOL, ANY, lacks_copy, NULL, OPTIONAL) /* it is gone, or not that on record */    \
     X(S, 15, STR, LEN(COPY_ERROR_MAX), obstacle, NULL, OPTIONAL)  /* it tries again */         \
     X(S, 16, STR, LEN(COPY_ERROR_MAX), complaint, NULL, OPTIONAL) /* why restic tries again */ \
+    X(S, 50, U64, ANY, needed_size, NULL, OPTIONAL) /* the mirrored volume is too small */     \
     X(S, 24, OPT, mirror_status, mirror, NULL, OPTIONAL)                                       \
     X(S, 40, LIST, OF(backup_snapshot, BACKUP_SNAPSHOTS_MAX), snapshots, NULL, OPTIONAL)
 FIELDS_STRUCT(copy_report, COPY_REPORT_FIELDS);

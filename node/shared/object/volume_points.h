@@ -57,16 +57,17 @@ FIELDS_ENUM(rewind_outcome, REWIND_OUTCOME_LIST);
 FIELDS_STRUCT(points_status, POINTS_STATUS_FIELDS);
 
 /* The present or last rewind of a volume. All volumes that go back together have the same ID. */
-#define VOLUME_REWIND_FIELDS(X, S)                                              \
-    X(S, 1, ID, ANY, id, "ID", OPTIONAL)                                        \
-    X(S, 2, U32, ANY, size, NULL, OPTIONAL) /* how many volumes have that ID */ \
-    X(S, 3, ENUM, rewind_step, step, "Step", OPTIONAL)                          \
-    X(S, 4, TIME, ANY, since, "Since", OPTIONAL) /* when the step began */      \
-    X(S, 5, TIME, ANY, target, "Target", OPTIONAL)                              \
-    X(S, 6, TIME, ANY, origin, NULL, OPTIONAL)                                  \
-    X(S, 7, BOOL, ANY, is_done, NULL, OPTIONAL)             /* with the step */ \
-    X(S, 8, BOOL, ANY, is_returning, "Returning", OPTIONAL) /* to the origin */ \
-    X(S, 9, STR, LEN(REWIND_ERROR_MAX), error, "Error", OPTIONAL)               \
+#define VOLUME_REWIND_FIELDS(X, S)                                               \
+    X(S, 1, ID, ANY, id, "ID", OPTIONAL)                                         \
+    X(S, 2, U32, ANY, size, NULL, OPTIONAL) /* how many volumes have that ID */  \
+    X(S, 3, ENUM, rewind_step, step, "Step", OPTIONAL)                           \
+    X(S, 4, TIME, ANY, since, "Since", OPTIONAL) /* when the step began */       \
+    X(S, 5, TIME, ANY, target, "Target", OPTIONAL)                               \
+    X(S, 6, TIME, ANY, origin, NULL, OPTIONAL)                                   \
+    X(S, 7, BOOL, ANY, is_done, NULL, OPTIONAL)             /* with the step */  \
+    X(S, 8, BOOL, ANY, is_returning, "Returning", OPTIONAL) /* to the origin */  \
+    X(S, 9, STR, LEN(REWIND_ERROR_MAX), error, "Error", OPTIONAL)                \
+    X(S, 50, BOOL, ANY, leaves_holder, NULL, OPTIONAL) /* which cannot return */ \
     X(S, 10, BOOL, ANY, mirror_has_origin, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_rewind, VOLUME_REWIND_FIELDS);
 

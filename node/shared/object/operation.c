@@ -609,8 +609,10 @@ static int judge_volumes(struct operation *op, const struct node *n,
     int rc = proceed(op, "moving volumes");
 
     for (size_t i = 0; i < left->volume_count; i++)
-        active_at = MAX(active_at,
-                        left->volumes[i].move != NULL ? now : left->volumes[i].last_move.ended_at);
+        active_at =
+            MAX(active_at, left->volumes[i].move != NULL || volume_is_restored(&left->volumes[i])
+                               ? now
+                               : left->volumes[i].last_move.ended_at);
     for (size_t i = 0; rc == 0 && i < left->volume_count; i++) {
         const char *why = is_up ? obstacle_of(&left->volumes[i], now - active_at) : "which is down";
 

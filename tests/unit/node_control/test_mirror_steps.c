@@ -115,9 +115,11 @@ static void ask(struct plan *p)
     {                                                                      \
         { __VA_ARGS__ }, { #__VA_ARGS__ " " change, change, effect }, true \
     }
-#define BLOCKED ALONE "v1.needs_both"
-#define BUSY    "it is being moved, resto"
-#define DOUBTED "the cluster was restored"
+#define BLOCKED        ALONE "v1.needs_both"
+#define MOVED          "it is being moved; see `"
+#define BEING_RESTORED "it is being restored; se"
+#define ENDING         "it is being converted to"
+#define DOUBTED        "the cluster was restored"
 
 TEST(test_a_request_is_refused_with_its_reason_or_has_its_effect)
 {
@@ -134,9 +136,9 @@ TEST(test_a_request_is_refused_with_its_reason_or_has_its_effect)
         DOES("", "v1.mirror.size=8796093022208", .size = MIRROR_SIZE_MAX),
         REFUSES(PLAIN "v1.size=33554432", "give --size, with room t", .size = MIRROR_SIZE_MIN),
         REFUSES("v1.state=missing", "this request needs the v", .min_copies = 1),
-        REFUSES(MOVE, BUSY, .min_copies = 1),
-        REFUSES(RESTORED, BUSY, .min_copies = 1),
-        REFUSES("v1.mirror.size=0", BUSY, .min_copies = 1),
+        REFUSES(MOVE, MOVED, .min_copies = 1),
+        REFUSES(RESTORED, BEING_RESTORED, .min_copies = 1),
+        REFUSES("v1.mirror.size=0", ENDING, .min_copies = 1),
         REFUSES(IN_DOUBT, DOUBTED, .min_copies = 1),
         DOES("", "", .min_copies = 1),
         DOES("", "v1.set.needs_both .version=2", .min_copies = 2),
@@ -181,7 +183,7 @@ TEST(test_a_request_is_refused_with_its_reason_or_has_its_effect)
         REFUSES("", "a request with Fsck cann", .runs_fsck = true, .is_off = true),
         REFUSES(UNMADE, "it is not mirrored, so i", .runs_fsck = true),
         REFUSES(PLAIN, "it is not mirrored, so i", .runs_fsck = true),
-        REFUSES(MOVE, BUSY, .runs_fsck = true),
+        REFUSES(MOVE, MOVED, .runs_fsck = true),
         REFUSES(BLOCKED, "its writes are blocked u", .runs_fsck = true),
 
         DOES("", "v1.is_verifying .is_comparing .compared_at=-59m59.999999999s", .verifies = true),
@@ -202,7 +204,7 @@ TEST(test_a_request_is_refused_with_its_reason_or_has_its_effect)
         REFUSES("", "a request with FreePoint", .frees_points = true, .runs_fsck = true),
         REFUSES("", "a request with FreePoint", .frees_points = true, .is_forced = true),
         REFUSES(PLAIN, "it is not mirrored, so i", .frees_points = true),
-        REFUSES("v1.rewind.step=checking", "it is being rewound; try", .frees_points = true),
+        REFUSES("v1.rewind.step=checking", "it is being rewound; see", .frees_points = true),
     };
     size_t failures = 0;
 
@@ -342,12 +344,12 @@ TEST(test_a_rewind_begins_only_at_rest)
         { "no points", "v1.points.keep=0", "it keeps no points; to k" },
         { "the holder is down", "h1.state=down", "its holder: node h1 is d" },
         { "an old manager", OLD_MANAGER, "the version of Shoal on " },
-        { "a move", MOVE, BUSY },
-        { "a restore", RESTORED, BUSY },
-        { "the mirror ends", "v1.mirror.size=0", BUSY },
+        { "a move", MOVE, MOVED },
+        { "a restore", RESTORED, BEING_RESTORED },
+        { "the mirror ends", "v1.mirror.size=0", ENDING },
         { "in doubt", IN_DOUBT, DOUBTED },
         { "writes wait", BLOCKED, "its writes are blocked u" },
-        { "another rewind", STEP("checking"), "it is being rewound alre" },
+        { "another rewind", STEP("checking"), "it is being rewound; see" },
     };
     static const struct sketch_case wrong_time[] = { { "the time", "",
                                                        "the time must lie in the" } };

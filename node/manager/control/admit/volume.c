@@ -3,8 +3,8 @@
 
 #include "base/err.h"
 #include "node/manager/control/admit/impl.h"
-#include "node/manager/control/copies/backups.h"
 #include "node/manager/control/plan/nodes.h"
+#include "node/manager/control/volumes/activity.h"
 #include "node/manager/control/volumes/claim.h"
 #include "node/manager/control/volumes/owner.h"
 
@@ -31,13 +31,8 @@ int admit_volume_unbind(struct admit *a, const char *name)
         return refuse(a, ERR_NOT_FOUND,
                       "volume %.100s has no claim; `shoal volume ls --cluster` lists all volumes",
                       name);
-    if (backup_check_not_installing(a->store, v, a->err) < 0)
-        return ERR_CONFLICT;
-    if (volume_is_adopting(v))
-        return refuse(a, ERR_CONFLICT,
-                      "volume %.100s is adopting %.100s; wait until the adoption has ended, or "
-                      "remove the adopting node if it is lost",
-                      name, v->move->source);
+    if (volume_check_begin(a->store, v, ACTIVITY_UNBINDING, a->err) < 0)
+        return errmsg_prefix(a->err, ERR_CONFLICT, "volume %.100s", name);
     STORE_EACH_OF_NODE (&it, a->store, &v->node_id, t)
         if (task_volume_find(&t->volumes, name) != NULL && task_is_settled(a->store, t))
             return refuse(a, ERR_IN_USE,

@@ -18,7 +18,6 @@
 #include "node/manager/control/copies/impl.h"
 #include "node/manager/control/volumes/claim.h"
 #include "node/shared/object/deletion.h"
-#include "node/shared/object/volume_mirror.h"
 
 /* How long a claim that was created for a failed adoption stays, so that the client can read the
  * error from it. */
@@ -95,16 +94,11 @@ static int check_adoption(struct plan *p, const char *name, const struct node *n
         return errmsg_set(
             why, ERR_CONFLICT,
             "a node has a volume %s with mount options; choose another name with --as", name);
-    if (v != NULL && mirror_is_rewound(v->mirror))
-        return errmsg_set(why, ERR_CONFLICT, "volume %s is being rewound; try again afterwards",
-                          name);
-    /* A move or backup job depends on the data that the adoption replaces. A trial restore does not
-     * block the adoption, and is cancelled. */
-    if (v != NULL && (v->move != NULL || (v->backup.job != NULL && !volume_is_tried(v)) ||
-                      v->backup.drop_at != 0))
+    if (v != NULL && volume_check_begin(p->store, v, ACTIVITY_ADOPTION, why) < 0)
+        return errmsg_prefix(why, ERR_CONFLICT, "volume %.100s", name);
+    if (v != NULL && v->backup.drop_at != 0)
         return errmsg_set(why, ERR_CONFLICT,
-                          "volume %s is being moved, backed up or restored; try again afterwards",
-                          name);
+                          "the claim of volume %s is about to end; try again shortly", name);
     return check_target(p, &g, n, why);
 }
 

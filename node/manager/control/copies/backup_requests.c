@@ -21,7 +21,6 @@
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/volumes/claim.h"
 #include "node/shared/object/text/s3_credentials.h"
-#include "node/shared/object/volume_mirror.h"
 
 #define SNAPSHOT_ID_LEN_MIN 8
 
@@ -99,16 +98,6 @@ static const struct backup_settings *settings_of(const struct volume *v,
                                                  const struct backup_request *r)
 {
     return r->settings != NULL ? r->settings : v->backup.settings;
-}
-
-static int check_idle(const struct volume *v, struct errmsg *why)
-{
-    if (v->backup.job != NULL)
-        return errmsg_set(why, ERR_CONFLICT, "a backup or restore is in progress (%s); try again",
-                          enum_text(&backup_step_names, (int)v->backup.job->step));
-    if (mirror_is_rewound(v->mirror))
-        return errmsg_set(why, ERR_CONFLICT, "it is being rewound; try again");
-    return v->move == NULL ? 0 : errmsg_set(why, ERR_CONFLICT, "it is being moved; try again");
 }
 
 static bool is_same_text(const char *a, const char *b)
@@ -198,7 +187,8 @@ int backup_request_save(struct plan *p, const struct volume *seen, const struct 
      * backup does not count for the retention. */
     if (v->backup.job != NULL && v->backup.job->command.is_companion && !volume_is_restored(v))
         backup_drop_job(v);
-    if (check_idle(v, why) < 0 || backup_check_source(p, v, why) < 0)
+    if (volume_check_begin(p->store, v, ACTIVITY_BACKUP, why) < 0 ||
+        backup_check_source(p, v, why) < 0)
         return ERR_CONFLICT;
     if (r->settings != NULL)
         backup_configure(p, v, r->settings);
@@ -299,7 +289,7 @@ int backup_request_list(struct plan *p, const char *name, const struct node *on,
      * A request with its own settings may name another repository, to which the stored list does
      * not apply, so such a request is refused. */
     if (v->backup.job != NULL)
-        return r->settings == NULL ? 0 : check_idle(v, why);
+        return r->settings == NULL ? 0 : volume_check_begin(p->store, v, ACTIVITY_LISTING, why);
     on = choose_node(p, v, NULL, on, why);
     return on == NULL ? ERR_CONFLICT : begin(p, v, BACKUP_LISTING, on, r, why);
 }
@@ -330,7 +320,8 @@ static int check_restore(const struct plan *p, const struct volume *v,
         return errmsg_set(why, ERR_INVALID, "name a backup by its id from `shoal volume backups`");
     if (backup_check_settings(p, settings_of(v, r), why) < 0)
         return ERR_INVALID;
-    if (check_idle(v, why) < 0)
+    if (volume_check_begin(p->store, v,
+                           str_is_empty(r->as) ? ACTIVITY_RESTORE : ACTIVITY_RESTORE_AS, why) < 0)
         return ERR_CONFLICT;
     if (!r->replaces && str_is_empty(r->as) && with_data != NULL)
         return errmsg_set(why, ERR_CONFLICT,

@@ -319,21 +319,6 @@ int backup_check_source(const struct plan *p, const struct volume *v, struct err
                : 0;
 }
 
-int backup_check_not_installing(const struct store *s, const struct volume *v, struct errmsg *why)
-{
-    const struct backup_job *job = v->backup.job;
-    const struct node *n =
-        job != NULL && job->step == BACKUP_INSTALLING ? store_node(s, &job->node_id) : NULL;
-
-    if (n == NULL)
-        return 0;
-    return errmsg_set(
-        why, ERR_CONFLICT,
-        "a restore of volume %.100s is being installed on %.64s; wait for that node, or "
-        "give it up with `shoal node rm %.64s`",
-        v->name, node_name(n), node_name(n));
-}
-
 /* Records the result of a backup and schedules the next. The next time counts from now, so a backup
  * that takes longer than its interval is not followed by another at once. A failed backup is
  * retried after RETRY_NS at the latest. */
@@ -580,8 +565,8 @@ static void begin_due(struct plan *p, const struct volume *seen)
 
     if (v == NULL)
         return;
-    if (v->move != NULL)
-        errmsg_set(&why, 0, "it is being moved; see `shoal operation ls`");
+    if (!volume_may_begin(p->store, v, ACTIVITY_BACKUP))
+        rc = volume_check_begin(p->store, v, ACTIVITY_BACKUP, &why);
     else if (has_other_data(v))
         errmsg_set(&why, 0,
                    "its earlier data was %s, so scheduled backups are suspended; restore that "
@@ -616,9 +601,10 @@ bool backup_follow_schedule(struct plan *p, const struct volume *v)
 {
     if (v->backup.drop_at != 0)
         return drop_claim_of_job(p, v);
-    /* A backup that is due waits up to GIVE_WAY_NS for a move, and only then counts as failed. */
+    /* A backup that is due waits up to GIVE_WAY_NS for a move or a rewind, and only then counts as failed. */
     if (v->backup.job == NULL && v->backup.next_at != 0 &&
-        plan_is_due(p, v->backup.next_at + (v->move == NULL ? 0 : GIVE_WAY_NS)) &&
+        plan_is_due(p, v->backup.next_at +
+                           (volume_may_begin(p->store, v, ACTIVITY_BACKUP) ? 0 : GIVE_WAY_NS)) &&
         !is_set_busy(p, v))
         begin_due(p, v);
     return false;

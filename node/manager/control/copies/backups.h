@@ -25,9 +25,4 @@ NODISCARD int backup_request_restore(struct plan *p, const char *name, const str
 NODISCARD int backup_request_copy(struct plan *p, const char *name, const struct node *on,
                                   const struct backup_request *r, struct errmsg *why);
 
-/* Call it before anything else changes the holder. The node that installs a restore may have exchanged the
- * data already, and would put it aside when it returns.  ERR_CONFLICT */
-NODISCARD int backup_check_not_installing(const struct store *s, const struct volume *v,
-                                          struct errmsg *why);
-
 #endif /* NODE_MANAGER_CONTROL_COPIES_BACKUPS_H */

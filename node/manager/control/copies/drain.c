@@ -156,7 +156,8 @@ static bool is_idle(const struct plan *p, const struct group *g)
     for (size_t i = 0; i < g->count; i++) {
         const struct volume *v = plan_get_volume(p, &g->volumes[i]);
 
-        if (v->move != NULL || v->state != VOLUME_BOUND || volume_is_paused(v))
+        if (!volume_may_begin(p->store, v, ACTIVITY_UNASKED_MOVE) || v->state != VOLUME_BOUND ||
+            volume_is_paused(v))
             return false;
     }
     return g->count > 0;

@@ -88,6 +88,20 @@ struct volume *group_edit(struct plan *p, const struct group *g, size_t index)
     return index < g->count ? plan_edit_volume(p, &g->volumes[index]) : NULL;
 }
 
+int group_check_begin(const struct plan *p, const struct group *g, enum activity wanted,
+                      struct errmsg *why)
+{
+    for (size_t i = 0; i < g->count; i++) {
+        const struct volume *v = plan_get_volume(p, &g->volumes[i]);
+
+        if (volume_check_begin(p->store, v, wanted, why) < 0)
+            return i == 0 ? ERR_CONFLICT
+                          : errmsg_prefix(why, ERR_CONFLICT, "volume %.100s of the same task",
+                                          v->name);
+    }
+    return 0;
+}
+
 /* Returns the strictest limit on the pause among the group's services, or the label's default if
  * the group has no service. */
 int64_t group_max_pause(const struct plan *p, const struct group *g)

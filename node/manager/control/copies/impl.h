@@ -8,6 +8,7 @@
 #include "node/manager/control/plan/due.h"
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/schedule/fit.h"
+#include "node/manager/control/volumes/activity.h"
 #include "node/manager/control/volumes/claim.h"
 #include "node/manager/control/volumes/task_group.h"
 
@@ -58,6 +59,9 @@ NODISCARD int check_set(struct plan *p, const struct volume *v, const struct vol
 struct group group_by_move(struct plan *p, const struct id *move_id);
 /* Returns a volume of the group for editing; NULL after the last, or if memory is short. */
 struct volume *group_edit(struct plan *p, const struct group *g, size_t index);
+/* Fails unless each volume of the group may begin the activity. The error names any but the first. */
+NODISCARD int group_check_begin(const struct plan *p, const struct group *g, enum activity wanted,
+                                struct errmsg *why);
 int64_t group_max_pause(const struct plan *p, const struct group *g);
 /* Fails unless the node is up and can take part in a copy. Accepts NULL, for a removed node. */
 NODISCARD int check_copies(const struct node *n, struct errmsg *why);

@@ -67,6 +67,11 @@ static int request_end(struct plan *p, const struct group *g, struct volume *v, 
     return 0;
 }
 
+static enum activity activity_of(const struct mirror_request *r)
+{
+    return r->runs_fsck ? ACTIVITY_FSCK : ACTIVITY_MIRRORING;
+}
+
 static int check_request(const struct plan *p, const struct volume *v,
                          const struct mirror_request *r, struct errmsg *why)
 {
@@ -76,11 +81,8 @@ static int check_request(const struct plan *p, const struct volume *v,
         return errmsg_set(why, ERR_CONFLICT,
                           "this request needs the volume to have data on a holder, but it is %s",
                           enum_text(&volume_state_names, (int)v->state));
-    /* Each of these operations replaces or relocates the data that the request would act on. */
-    if (v->move != NULL || volume_is_restored(v) || (volume_is_mirrored(v) && v->mirror->size == 0))
-        return errmsg_set(why, ERR_CONFLICT,
-                          "it is being moved, restored or converted to an unmirrored volume; try "
-                          "again afterwards");
+    if (volume_check_begin(p->store, v, activity_of(r), why) < 0)
+        return ERR_CONFLICT;
     /* Any manager may become the leader, so all managers must understand mirrors, as must the
      * holder. */
     if (check_mirrors(manager_lacking(p->store, CAPABILITY_MIRRORS), why) < 0 ||
@@ -203,15 +205,16 @@ static int request_verification(struct volume *v, const struct mirror_request *r
 }
 
 /* Handles a request to delete the points that are set aside. */
-static int request_free_points(struct volume *v, const struct mirror_request *r, struct errmsg *why)
+static int request_free_points(const struct plan *p, struct volume *v,
+                               const struct mirror_request *r, struct errmsg *why)
 {
     if (changes_mirror(r) || r->verifies || r->runs_fsck || r->is_forced)
         return errmsg_set(why, ERR_INVALID,
                           "a request with FreePoints cannot do anything else; send two requests");
     if (!volume_is_mirrored(v))
         return errmsg_set(why, ERR_CONFLICT, "it is not mirrored, so it has no points");
-    if (mirror_is_rewound(v->mirror))
-        return errmsg_set(why, ERR_CONFLICT, "it is being rewound; try again afterwards");
+    if (volume_check_begin(p->store, v, ACTIVITY_POINTS_CHANGE, why) < 0)
+        return ERR_CONFLICT;
     if (v->mirror->points.aside.keep == 0)
         return errmsg_set(
             why, ERR_CONFLICT,
@@ -255,7 +258,7 @@ int mirror_request(struct plan *p, const struct volume *seen, const struct node 
     if (v == NULL)
         return -ENOMEM;
     if (r->frees_points)
-        return request_free_points(v, r, why);
+        return request_free_points(p, v, r, why);
     if (r->runs_fsck || r->is_forced)
         return request_fsck(p, v, r, why);
     if (r->verifies)
@@ -373,13 +376,13 @@ static void step_growth(const struct plan *p, struct volume *v)
 /* Returns whether the volume has to be unmounted: for a rewind, to lose its mirror, to grow, for a check,
  * or because its holder shuts down and the mirror needs the last writes. All but a rewind wait for a move
  * or a restore, since those stop the tasks themselves and depend on the state of the mount. */
-static bool must_unmount(const struct volume *v, const struct node *holder)
+static bool must_unmount(const struct plan *p, const struct volume *v, const struct node *holder)
 {
     const struct volume_mirror *m = v->mirror;
 
     if (m->points.rewind.step >= REWIND_STOPPING)
         return true;
-    return v->move == NULL && !volume_is_restored(v) &&
+    return volume_may_begin(p->store, v, ACTIVITY_AT_REST) &&
            (m->size == 0 || can_grow(m) || m->fsck_due != 0 ||
             (m->growth == GROWTH_REMOUNTING && str_is_empty(m->failure)) ||
             (holder != NULL && holder->description.is_departing));
@@ -418,7 +421,7 @@ static void step_phase(struct plan *p, struct volume *v)
     /* The order is fixed: the tasks stop, then the image is filled or unmounted, then the change
      * begins. A running task would write to files that are being copied, or keep the mount busy. If
      * the reason for unmounting goes away, the volume returns to service. */
-    if (is_made && !must_unmount(v, holder))
+    if (is_made && !must_unmount(p, v, holder))
         m->phase = MIRROR_ON;
     else if (m->phase != MIRROR_UNMOUNTING)
         m->phase = volume_has_tasks(p, v) ? MIRROR_STOPPING

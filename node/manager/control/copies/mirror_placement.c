@@ -329,10 +329,10 @@ void mirror_follow_fitness(struct plan *p, struct volume *v)
 /* --- Holders that cannot run the tasks */
 
 /* Returns whether the volume could move to node `to` now, without copying anything. */
-static bool can_swap_with(const struct volume *v, const struct id *to)
+static bool can_swap_with(const struct plan *p, const struct volume *v, const struct id *to)
 {
-    return volume_is_mirrored(v) && v->move == NULL && !volume_is_paused(v) &&
-           !volume_is_restored(v) && v->mirror->set.is_in_sync && !mirror_is_in_doubt(v->mirror) &&
+    return volume_is_mirrored(v) && volume_may_begin(p->store, v, ACTIVITY_UNASKED_MOVE) &&
+           !volume_is_paused(v) && v->mirror->set.is_in_sync && !mirror_is_in_doubt(v->mirror) &&
            str_is_empty(v->mirror->of_mirror.error) && id_equal(&v->mirror->set.mirror.node_id, to);
 }
 
@@ -352,7 +352,7 @@ static void leave_unfit_holder(struct plan *p, const struct volume *v)
         return;
     g = group_by_tasks(p, v);
     for (size_t i = 0; i < g.count; i++)
-        if (!can_swap_with(plan_get_volume(p, &g.volumes[i]), &to))
+        if (!can_swap_with(p, plan_get_volume(p, &g.volumes[i]), &to))
             return;
     if (schedule_fit(p, holder, &g, FIT_NOW).filter != FILTER_COUNT &&
         check_move_target(p, &g, plan_get_node(p, &to), &(struct errmsg){ "" }) == 0)

@@ -29,7 +29,6 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "node/manager/control/copies/backups.h"
 #include "node/manager/control/copies/mirror.h"
 #include "node/manager/control/plan/invariants.h"
 #include "node/manager/control/plan/nodes.h"
@@ -66,16 +65,6 @@ struct id move_begin(struct plan *p, const struct group *g, const struct volume_
 
 /* --- Requests */
 
-/* Fails while a restore is being installed for a volume of the group. The restore's node may have
- * replaced the data already, so the holder must not change. */
-static int check_no_install(const struct plan *p, const struct group *g, struct errmsg *why)
-{
-    for (size_t i = 0; i < g->count; i++)
-        if (backup_check_not_installing(p->store, plan_get_volume(p, &g->volumes[i]), why) < 0)
-            return ERR_CONFLICT;
-    return 0;
-}
-
 int move_request(struct plan *p, const struct volume *v, const struct node *to, struct id *out_id,
                  struct errmsg *why)
 {
@@ -98,7 +87,7 @@ int move_request(struct plan *p, const struct volume *v, const struct node *to, 
     /* A move to another node cancels the present move, unless the target is already giving its copy
      * the volume's name. */
     if (v->move != NULL && v->move->copy.phase == PHASE_INSTALLING)
-        return errmsg_set(why, ERR_CONFLICT, "it is being handed over; try again");
+        return volume_check_begin(p->store, v, ACTIVITY_MOVE, why);
     for (size_t i = 0; (moving = group_edit(p, &g, i)) != NULL; i++)
         move_machine.fail(p, moving, "it was cancelled");
     v = plan_get_volume(p, &id);
@@ -106,11 +95,12 @@ int move_request(struct plan *p, const struct volume *v, const struct node *to, 
     if (id_equal(&v->node_id, &to->id))
         return 0;
     g = group_by_tasks(p, v);
-    if (check_no_install(p, &g, why) < 0)
+    if (group_check_begin(p, &g, ACTIVITY_MOVE, why) < 0)
         return ERR_CONFLICT;
     for (size_t i = 0; i < g.count; i++) {
         const struct volume *each = plan_get_volume(p, &g.volumes[i]);
 
+        /* The request displaces only the move of the volume that it names. */
         if (each->state != VOLUME_BOUND || each->move != NULL)
             return errmsg_set(why, ERR_CONFLICT, "volume %s is %s", each->name,
                               each->move != NULL
@@ -127,8 +117,6 @@ int move_request(struct plan *p, const struct volume *v, const struct node *to, 
 
 static int check_own_copy(const struct volume *v, struct errmsg *why)
 {
-    if (v->move != NULL)
-        return errmsg_set(why, ERR_CONFLICT, "volume %s is being moved", v->name);
     if (v->standby == NULL || v->standby->taken_at == 0)
         return errmsg_set(why, ERR_CONFLICT, "volume %s has no complete standby copy", v->name);
     return 0;
@@ -157,7 +145,7 @@ static int check_partner(const struct volume *v, const struct node *n, struct er
                           "unbind %s`, `shoal volume failover %s` and `shoal volume move %s %s`, "
                           "repeat this command, and only then scale up",
                           v->name, v->name, v->name, v->name, node_name(n));
-    return check_own_copy(v, why);
+    return 0;
 }
 
 int failover_request(struct plan *p, const struct volume *v, struct id *out_id, struct errmsg *why)
@@ -175,7 +163,7 @@ int failover_request(struct plan *p, const struct volume *v, struct id *out_id, 
         if (each->standby != NULL && !id_is_none(&each->standby->former.id))
             standby_return_to_former(p, each);
     v = plan_get_volume(p, &id);
-    if (check_no_install(p, &g, why) < 0 || check_own_copy(v, why) < 0)
+    if (group_check_begin(p, &g, ACTIVITY_FAILOVER, why) < 0 || check_own_copy(v, why) < 0)
         return ERR_CONFLICT;
     like.copy.node_id = v->standby->copy.node_id;
     if (id_equal(&like.copy.node_id, &v->node_id))

@@ -211,8 +211,8 @@ static void follow_backups(struct plan *p, struct volume *v, const struct wish *
  * then is it safe to delete another copy, or useful to begin a new copy. */
 static bool is_at_rest(const struct plan *p, const struct volume *v)
 {
-    return v->state == VOLUME_BOUND && volume_has_source(p, v) && v->move == NULL &&
-           !volume_is_restored(v);
+    return v->state == VOLUME_BOUND && volume_has_source(p, v) &&
+           volume_may_begin(p->store, v, ACTIVITY_AT_REST);
 }
 
 /* Returns whether a restore is expected, or the repository is still being searched for earlier
@@ -264,10 +264,9 @@ static void follow_mirror_label(struct plan *p, const struct volume *v,
 static void begin_mirror(struct plan *p, struct volume *v, struct wish *w)
 {
     const struct node *holder = plan_get_node(p, &v->node_id);
-    const bool is_ending = volume_is_mirrored(v) && v->mirror->size == 0;
 
-    /* A conversion to plain files that has begun must finish before the label applies again. */
-    if (w->mirror.is_mirrored_by_service && is_at_rest(p, v) && !is_ending &&
+    if (w->mirror.is_mirrored_by_service && is_at_rest(p, v) &&
+        volume_may_begin(p->store, v, ACTIVITY_MIRRORING) &&
         check_mirrors(holder, &w->problem) == 0 &&
         (volume_is_mirrored(v) || check_converts_to_mirror(holder, &w->problem) == 0))
         follow_mirror_label(p, v, &w->mirror, holder);
@@ -324,7 +323,7 @@ static void follow_points(struct plan *p, struct volume *v, struct wish *w)
     /* The setting does not change during a rewind, which needs the points. Nor does it change while
      * a manager is too old for points: as the leader, that manager would drop the setting, and the
      * points would be lost. */
-    if (points == NULL || mirror_is_rewound(v->mirror) ||
+    if (points == NULL || !volume_may_begin(p->store, v, ACTIVITY_POINTS_CHANGE) ||
         manager_lacking(p->store, CAPABILITY_POINTS) != NULL)
         return;
     if (w->is_mounted)

@@ -58,14 +58,12 @@ int volume_check_points(const struct store *s, const struct volume *v, struct er
     return 0;
 }
 
-static int check_at_rest(const struct volume *v, struct errmsg *why)
+static int check_at_rest(const struct plan *p, const struct volume *v, struct errmsg *why)
 {
     const struct volume_mirror *m = v->mirror;
 
-    if (v->move != NULL || volume_is_restored(v) || m->size == 0)
-        return errmsg_set(why, ERR_CONFLICT,
-                          "it is being moved, restored or converted to an unmirrored volume; try "
-                          "again afterwards");
+    if (volume_check_continue(p->store, v, ACTIVITY_REWIND, why) < 0)
+        return ERR_CONFLICT;
     if (mirror_is_in_doubt(m))
         return errmsg_set(why, ERR_CONFLICT, MIRROR_IN_DOUBT);
     /* A rewind needs an unmount. If writes need both copies and no mirror is in sync, the unmount's
@@ -96,11 +94,10 @@ int rewind_request(struct plan *p, const struct volume *seen, wall_ns target, co
 {
     struct volume *v;
 
-    if (volume_check_points(p->store, seen, why) < 0 || check_at_rest(seen, why) < 0)
+    if (volume_check_points(p->store, seen, why) < 0 ||
+        volume_check_begin(p->store, seen, ACTIVITY_REWIND, why) < 0 ||
+        check_at_rest(p, seen, why) < 0)
         return ERR_CONFLICT;
-    if (mirror_is_rewound(seen->mirror))
-        return errmsg_set(why, ERR_CONFLICT,
-                          "it is being rewound already; see `shoal volume status`");
     /* Refuse a time in the future, which would otherwise match the current point. */
     if (target <= 0 || target > p->now.wall + POINTS_INTERVAL_NS)
         return errmsg_set(why, ERR_INVALID, "the time must lie in the past");
@@ -229,7 +226,7 @@ static bool has_finished(struct plan *p, const struct volume *v, struct errmsg *
 
     if (!str_is_empty(r->error))
         errmsg_set(why, 0, "%s", r->error);
-    else if (r->step != REWIND_WRITING && check_at_rest(v, &cause) < 0)
+    else if (r->step != REWIND_WRITING && check_at_rest(p, v, &cause) < 0)
         errmsg_set(why, 0, "volume %.100s: %.800s", v->name, cause.text);
     else if (r->step != REWIND_WRITING && plan_is_due(p, r->since + STEP_NS))
         errmsg_set(

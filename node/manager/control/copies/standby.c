@@ -108,8 +108,8 @@ int standby_request(struct plan *p, const struct volume *seen, const struct node
 {
     struct volume *v;
 
-    if (seen->move != NULL && seen->move->is_failover)
-        return errmsg_set(why, ERR_CONFLICT, "its failover is in progress");
+    if (volume_check_begin(p->store, seen, ACTIVITY_STANDBY_CHANGE, why) < 0)
+        return ERR_CONFLICT;
     if (on != NULL && id_equal(&on->id, &seen->node_id))
         return errmsg_set(why, ERR_INVALID, "%s holds it; choose another node", node_name(on));
     if (on != NULL &&
@@ -311,10 +311,11 @@ static int check_standby(const struct plan *p, const struct volume *v, struct er
 /* Returns whether a refresh has to wait. The holder's files are not available while the volume is
  * being moved or restored, or is new or unmounted. The standby node is not ready while it still has
  * to rename old data of this volume. */
-static bool gives_way(const struct volume *v)
+static bool gives_way(const struct plan *p, const struct volume *v)
 {
-    return v->move != NULL || v->state != VOLUME_BOUND || volume_is_restored(v) ||
-           volume_is_unmounted(v) || volume_has_leftover_on(v, &v->standby->copy.node_id);
+    return volume_check_continue(p->store, v, ACTIVITY_REFRESH, &(struct errmsg){ "" }) < 0 ||
+           v->state != VOLUME_BOUND || volume_is_unmounted(v) ||
+           volume_has_leftover_on(v, &v->standby->copy.node_id);
 }
 
 /* Returns the decision for a copy that cannot be refreshed. An idle copy fails only if the error is
@@ -358,9 +359,9 @@ static int decide_due(struct plan *p, const struct volume *v, struct errmsg *why
                           other->name);
             return refuse(&v->standby->copy, why);
         }
-        if (gives_way(other))
+        if (gives_way(p, other))
             return wait_for(p, v, other, why);
-        if (other->standby->copy.phase != PHASE_IDLE)
+        if (!volume_may_begin(p->store, other, ACTIVITY_REFRESH))
             return STAY;
     }
     return PHASE_PREPARING;
@@ -375,7 +376,7 @@ static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
     /* A refresh in progress is cancelled if it must yield to another operation, or if its set has
      * lost a member. Neither is a fault of the copy, so the error of the last attempt is stored
      * again unchanged. */
-    if (gives_way(v) || check_set(p, v, &c->set, &v->node_id, why) < 0)
+    if (gives_way(p, v) || check_set(p, v, &c->set, &v->node_id, why) < 0)
         return c->phase == PHASE_IDLE ? wait_for(p, v, v, why)
                                       : errmsg_set(why, ERR_CONFLICT, "%s", str_or_empty(c->error));
     if (c->phase != PHASE_IDLE)

@@ -256,7 +256,7 @@ static bool is_busy(struct plan *p, const struct group *g)
         const struct volume *v = plan_get_volume(p, &g->volumes[i]);
         const struct volume_backup *b = &v->backup;
 
-        if (volume_is_adopting(v) || b->job != NULL ||
+        if (!volume_may_begin(p->store, v, ACTIVITY_TRIAL) ||
             (b->next_at != 0 && b->next_at <= p->now.wall))
             return true;
     }

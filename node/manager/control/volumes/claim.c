@@ -27,6 +27,7 @@
 #include "node/manager/control/plan/invariants.h"
 #include "node/manager/control/plan/leave.h"
 #include "node/manager/control/plan/nodes.h"
+#include "node/manager/control/volumes/activity.h"
 #include "node/shared/object/volume_mirror.h"
 #include "node/shared/store/acts_as.h"
 
@@ -328,7 +329,7 @@ void volume_follow_label(struct plan *p, const struct wanted_volume *w, const st
         return;
     /* A label creates or grows a mirror, and never shrinks it. A size that the nodes have refused
      * is not requested again, or the attempt would repeat endlessly. */
-    if (seen != NULL && seen->move == NULL &&
+    if (seen != NULL && volume_may_begin(p->store, seen, ACTIVITY_LABELLED_SIZE) &&
         (seen->mirror == NULL || (seen->mirror->size < w->mirror_size &&
                                   seen->mirror->refused_size != whole_extents(w->mirror_size))) &&
         (v = plan_edit_volume(p, &seen->id)) != NULL) {

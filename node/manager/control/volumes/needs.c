@@ -19,6 +19,7 @@
 
 #include "base/err.h"
 #include "node/manager/control/plan/nodes.h"
+#include "node/manager/control/volumes/activity.h"
 #include "node/manager/control/volumes/claim.h"
 #include "node/manager/control/volumes/owner.h"
 #include "node/shared/object/text/template.h"
@@ -37,7 +38,7 @@ bool volume_is_superseded(const struct store *s, const struct node_volume *kept)
      * out to be the last copy. */
     if (holder == NULL || holder->status.state != NODE_READY || node_disk_fails(holder) ||
         holder->description.volumes.is_stale || v->state != VOLUME_BOUND ||
-        node_copy(holder, v->name) == NULL || v->move != NULL || volume_is_restored(v))
+        node_copy(holder, v->name) == NULL || !volume_may_begin(s, v, ACTIVITY_AT_REST))
         return false;
     /* The name ends with the first characters of the ID of the move or restore that has set the
      * data aside. Diverged data has writes that exist nowhere else, so it is superseded only if the

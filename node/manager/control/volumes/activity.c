@@ -1,0 +1,185 @@
+/* Has the table of which activity of a volume may begin beside which. */
+#include "node/manager/control/volumes/activity.h"
+
+#include "base/err.h"
+#include "node/manager/control/plan/nodes.h"
+#include "node/shared/object/volume_mirror.h"
+
+/* A row is the new activity, and a column the present one.
+ *
+ *     .  beside     q  queued     d  displaces     w  waits */
+/* clang-format off */
+static const char table[ACTIVITY_COUNT][2 * ACTIVITY_LASTING_COUNT] = {
+    /*                           move
+     *                           | failover
+     *                           | | adoption
+     *                           | | | restore
+     *                           | | | | restore as
+     *                           | | | | | backup
+     *                           | | | | | | listing
+     *                           | | | | | | | trial
+     *                           | | | | | | | | refresh
+     *                           | | | | | | | | | mirroring
+     *                           | | | | | | | | | | unmirroring
+     *                           | | | | | | | | | | | growth
+     *                           | | | | | | | | | | | | fsck
+     *                           | | | | | | | | | | | | | rewind */
+    [ACTIVITY_MOVE] =           "d w d d . . . . d w d d d d",
+    [ACTIVITY_FAILOVER] =       "w w w d . . . . d . . . . .",
+    [ACTIVITY_ADOPTION] =       "w w w w w w w d d . . . . w",
+    [ACTIVITY_RESTORE] =        "w w w w w d w d d . . . . w",
+    [ACTIVITY_RESTORE_AS] =     "w w w w w w w d . . . . . w",
+    [ACTIVITY_BACKUP] =         "w w w w w w w d . . . . . w",
+    [ACTIVITY_LISTING] =        ". . . w w w w d . . . . . .",
+    [ACTIVITY_TRIAL] =          ". . w w w w w w . . . . . .",
+    [ACTIVITY_REFRESH] =        "w w w w . . . . w . . . . .",
+    [ACTIVITY_MIRRORING] =      "w w w w . . . . . . w . . .",
+    [ACTIVITY_UNMIRRORING] =    "q q q q . . . . . . . . . q",
+    [ACTIVITY_GROWTH] =         "w w . . . . . . . . w . . q",
+    [ACTIVITY_FSCK] =           "w w w w . . . . . . w . . q",
+    [ACTIVITY_REWIND] =         "w w w w . . . . . . w . . w",
+    [ACTIVITY_UNASKED_MOVE] =   "w w w w . . . . d w d d d w",
+    [ACTIVITY_AT_REST] =        "w w w w . . . . . . . . . .",
+    [ACTIVITY_LABELLED_SIZE] =  "w w . . . . . . . . . . . q",
+    [ACTIVITY_STANDBY_CHANGE] = ". w . . . . . . d . . . . .",
+    [ACTIVITY_POINTS_CHANGE] =  ". . . . . . . . . . . . . w",
+    [ACTIVITY_UNBINDING] =      ". . w d . . . . . . . . . .",
+};
+/* clang-format on */
+
+/* Each completes "it". */
+static const char *const doings[ACTIVITY_LASTING_COUNT] = {
+    [ACTIVITY_MOVE] = "is being moved",
+    [ACTIVITY_FAILOVER] = "is failing over",
+    [ACTIVITY_ADOPTION] = "is adopting another volume's data",
+    [ACTIVITY_RESTORE] = "is being restored",
+    [ACTIVITY_RESTORE_AS] = "is being restored under another name",
+    [ACTIVITY_BACKUP] = "is being backed up",
+    [ACTIVITY_LISTING] = "is having its backups listed",
+    [ACTIVITY_TRIAL] = "is having a backup tried",
+    [ACTIVITY_REFRESH] = "is being copied to its standby node",
+    [ACTIVITY_MIRRORING] = "is being converted to a mirrored volume",
+    [ACTIVITY_UNMIRRORING] = "is being converted to an unmirrored volume",
+    [ACTIVITY_GROWTH] = "is growing",
+    [ACTIVITY_FSCK] = "is having its file system checked",
+    [ACTIVITY_REWIND] = "is being rewound",
+};
+
+static bool has_job(const struct volume *v, enum backup_step step)
+{
+    return v->backup.job != NULL && v->backup.job->step == step;
+}
+
+bool volume_is_doing(const struct volume *v, enum activity a)
+{
+    const struct volume_mirror *m = volume_is_mirrored(v) ? v->mirror : NULL;
+
+    switch ((int)a) {
+    case ACTIVITY_MOVE:
+        return v->move != NULL && !v->move->is_failover && !volume_is_adopting(v);
+    case ACTIVITY_FAILOVER:
+        return v->move != NULL && v->move->is_failover;
+    case ACTIVITY_ADOPTION:
+        return volume_is_adopting(v);
+    case ACTIVITY_RESTORE:
+        return volume_is_restored(v);
+    case ACTIVITY_RESTORE_AS:
+        return has_job(v, BACKUP_COPYING);
+    case ACTIVITY_BACKUP:
+        return has_job(v, BACKUP_SAVING);
+    case ACTIVITY_LISTING:
+        return has_job(v, BACKUP_LISTING);
+    case ACTIVITY_TRIAL:
+        return volume_is_tried(v);
+    case ACTIVITY_REFRESH:
+        return v->standby != NULL && v->standby->copy.phase != PHASE_IDLE;
+    case ACTIVITY_MIRRORING:
+        return m != NULL && m->phase != MIRROR_ON && !mirror_copy_is_made(&m->set.holder);
+    case ACTIVITY_UNMIRRORING:
+        return m != NULL && m->size == 0;
+    case ACTIVITY_GROWTH:
+        return m != NULL && (m->size > m->set.size || m->growth != GROWTH_NONE);
+    case ACTIVITY_FSCK:
+        return m != NULL && m->fsck_due != 0;
+    case ACTIVITY_REWIND:
+        return mirror_is_rewound(m);
+    default:
+        return false;
+    }
+}
+
+/* Returns the node that installs the volume's restore, or NULL if there is none or it was removed. */
+static const struct node *installing_node(const struct store *s, const struct volume *v)
+{
+    return has_job(v, BACKUP_INSTALLING) ? store_node(s, &v->backup.job->node_id) : NULL;
+}
+
+/* A node that installs may have replaced the data already. A change of a mirrored volume that has begun to stop the
+ * tasks depends on the state of the mount. */
+static bool has_gone_too_far(const struct store *s, const struct volume *v, enum activity present)
+{
+    if (present <= ACTIVITY_ADOPTION)
+        return v->move->copy.phase == PHASE_INSTALLING;
+    if (present == ACTIVITY_RESTORE)
+        return installing_node(s, v) != NULL;
+    return present >= ACTIVITY_MIRRORING && v->mirror->phase != MIRROR_ON;
+}
+
+enum encounter activity_meets(const struct store *s, const struct volume *v, enum activity wanted,
+                              enum activity present)
+{
+    if (!volume_is_doing(v, present))
+        return ENCOUNTER_BESIDE;
+    switch (table[wanted][2 * (size_t)present]) {
+    case '.':
+        return ENCOUNTER_BESIDE;
+    case 'q':
+        return ENCOUNTER_QUEUED;
+    case 'd':
+        return has_gone_too_far(s, v, present) ? ENCOUNTER_WAITS : ENCOUNTER_DISPLACES;
+    default:
+        return ENCOUNTER_WAITS;
+    }
+}
+
+/* Returns the first activity but `except` that `wanted` has to wait for, or ACTIVITY_COUNT. */
+static enum activity find_blocker(const struct store *s, const struct volume *v,
+                                  enum activity wanted, enum activity except)
+{
+    for (enum activity present = 0; present < ACTIVITY_LASTING_COUNT; present++)
+        if (present != except && activity_meets(s, v, wanted, present) == ENCOUNTER_WAITS)
+            return present;
+    return ACTIVITY_COUNT;
+}
+
+static int explain(const struct store *s, const struct volume *v, enum activity blocker,
+                   struct errmsg *why)
+{
+    const struct node *n = blocker == ACTIVITY_RESTORE ? installing_node(s, v) : NULL;
+
+    if (blocker == ACTIVITY_COUNT)
+        return 0;
+    if (n != NULL && node_is_down(n))
+        return errmsg_set(why, ERR_CONFLICT,
+                          "its restore is being installed on %.64s; wait for that node, or give it "
+                          "up with `shoal node rm %.64s`",
+                          node_name(n), node_name(n));
+    return errmsg_set(why, ERR_CONFLICT, "it %s; see `shoal operation ls`", doings[blocker]);
+}
+
+bool volume_may_begin(const struct store *s, const struct volume *v, enum activity wanted)
+{
+    return find_blocker(s, v, wanted, ACTIVITY_COUNT) == ACTIVITY_COUNT;
+}
+
+int volume_check_begin(const struct store *s, const struct volume *v, enum activity wanted,
+                       struct errmsg *why)
+{
+    return explain(s, v, find_blocker(s, v, wanted, ACTIVITY_COUNT), why);
+}
+
+int volume_check_continue(const struct store *s, const struct volume *v, enum activity own,
+                          struct errmsg *why)
+{
+    return explain(s, v, find_blocker(s, v, own, own), why);
+}

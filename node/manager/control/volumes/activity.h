@@ -1,0 +1,61 @@
+/* node/manager/control/volumes/activity.h - Says what a volume is busy with, and what may begin meanwhile. Pure.
+ *
+ * Each activity has its own fields in the volume and its own state machine. Every request and reconciler asks
+ * the table in activity.c before it begins one. A new activity gets a constant, a row and a column there. */
+#ifndef NODE_MANAGER_CONTROL_VOLUMES_ACTIVITY_H
+#define NODE_MANAGER_CONTROL_VOLUMES_ACTIVITY_H
+
+#include "node/manager/control/plan/plan.h"
+
+enum activity {
+    ACTIVITY_MOVE,
+    ACTIVITY_FAILOVER, /* to a standby copy; one to a mirror takes no time */
+    ACTIVITY_ADOPTION,
+    ACTIVITY_RESTORE,
+    ACTIVITY_RESTORE_AS, /* under another name */
+    ACTIVITY_BACKUP,
+    ACTIVITY_LISTING, /* of its backups */
+    ACTIVITY_TRIAL,
+    ACTIVITY_REFRESH,     /* of its standby copy */
+    ACTIVITY_MIRRORING,   /* its conversion; as a request, also a change of the mirror's settings */
+    ACTIVITY_UNMIRRORING, /* its conversion to plain files */
+    ACTIVITY_GROWTH,
+    ACTIVITY_FSCK,
+    ACTIVITY_REWIND,
+    ACTIVITY_LASTING_COUNT,
+
+    /* The others take no time, or last as one of the above. So they have a row, and no column. */
+    ACTIVITY_UNASKED_MOVE = ACTIVITY_LASTING_COUNT, /* that the managers begin, as for a drain */
+    ACTIVITY_AT_REST, /* whatever needs the data to stay where it is, such as deleting another copy */
+    ACTIVITY_LABELLED_SIZE, /* a conversion or growth for the labels of a task that is placed */
+    ACTIVITY_STANDBY_CHANGE,
+    ACTIVITY_POINTS_CHANGE, /* of how long points are kept */
+    ACTIVITY_UNBINDING,
+    ACTIVITY_COUNT
+};
+
+/* What happens to a new activity that meets a present one. */
+enum encounter {
+    ENCOUNTER_BESIDE,    /* both go on */
+    ENCOUNTER_QUEUED,    /* the request is stored, and the work begins afterwards */
+    ENCOUNTER_DISPLACES, /* the present one gives way: it ends, or begins again later */
+    ENCOUNTER_WAITS,     /* a request is refused, and a reconciler tries again */
+};
+
+bool volume_is_doing(const struct volume *v, enum activity a);
+
+/* An activity that has gone too far to give way makes the new one wait instead. */
+enum encounter activity_meets(const struct store *s, const struct volume *v, enum activity wanted,
+                              enum activity present);
+
+bool volume_may_begin(const struct store *s, const struct volume *v, enum activity wanted);
+
+/* The same for a request. `why` says what "it" is doing.  ERR_CONFLICT */
+NODISCARD int volume_check_begin(const struct store *s, const struct volume *v,
+                                 enum activity wanted, struct errmsg *why);
+
+/* For an activity that has begun: fails if it has to give way to another that has begun since. */
+NODISCARD int volume_check_continue(const struct store *s, const struct volume *v,
+                                    enum activity own, struct errmsg *why);
+
+#endif /* NODE_MANAGER_CONTROL_VOLUMES_ACTIVITY_H */

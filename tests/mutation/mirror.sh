@@ -81,7 +81,6 @@ plant 'a write is acknowledged with an earlier flush' $protocol/holder.c '.flush
 plant 'a flush overtakes the backlog of the mirror' $protocol/mirror.c 'if (m->kind != MESSAGE_BEHIND)' \
     'if (m->kind == MESSAGE_FLUSH) return mirror_apply(r, &(struct entry){ *m }); if (m->kind != MESSAGE_BEHIND)'
 plant 'a cleared bit still counts as saved' $protocol/bits.c 'b->durable[i] &= b->saving[i];' ''
-plant 'an outdated state returns when its save ends' $protocol/generation.c ' && !r->generations.is_save_outdated' ''
 
 plant 'a write overtakes its record' $points/syncs.c 's->begun + (l->first_unsynced != 0)' 's->begun'
 plant 'a write overtakes the sync of records' $points/syncs.c 'l->syncs.ended >= hold' 'l->syncs.begun >= hold'

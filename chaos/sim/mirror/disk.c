@@ -122,13 +122,28 @@ static void have_effect(struct host *h, struct open_request *o)
 
 /* --- The queue */
 
+/* Zeros may be written ahead of a log without changing anything. */
+static void check_dirty_bits(struct host *h, const struct disk_request *q)
+{
+    for (size_t at = 0; at < q->len; at += SECTOR_LEN) {
+        const size_t extent = (q->offset + at) / SECTOR_LEN / (SECTORS / EXTENTS);
+
+        world_demand(h->world,
+                     (h->disk.bitmaps[BITMAP_DIRTY][extent / 8] >> (extent % 8) & 1) != 0 ||
+                         memcmp(q->data + at, (uint8_t[SECTOR_LEN]){ 0 }, SECTOR_LEN) == 0,
+                     "a write reaches the disk before its dirty bit");
+    }
+}
+
 static void submit(void *ctx, struct disk_request *q)
 {
     struct host *h = ctx;
 
     CHECK(h->request_count < ARRAY_LEN(h->requests));
     h->requests[h->request_count++] = (struct open_request){ .request = q };
-    if (q->verb == VERB_SYNC)
+    if (q->verb == VERB_WRITE)
+        check_dirty_bits(h, q);
+    else if (q->verb == VERB_SYNC)
         h->syncing = h->cache;
     else if (q->verb == VERB_SYNC_POINTS)
         point_disk_begin_sync(h, q->points);

@@ -388,6 +388,18 @@ TEST(test_memory_is_given_back_once_no_request_needs_it)
     assert_int_equal(pair.holder.releases, 1);
 }
 
+TEST(test_a_save_in_the_background_does_not_bring_an_older_set_back)
+{
+    begin_idle(1, 0);
+    pair.holder.stuck_verbs = 1 << VERB_SAVE_STATE;
+    (void)pair_write(0, 1, 2);
+    pair_run(1100);
+    pair.command.set.version++;
+    pair_command();
+    pair_end_first(&pair.holder, VERB_SAVE_STATE);
+    assert_int_equal(HOLDER_STATUS.set.version, pair.command.set.version);
+}
+
 /* A holder that comes back on a slightly older disk has no marks for its last writes. */
 TEST(test_a_promoted_mirror_marks_what_it_has_received_lately)
 {
@@ -433,6 +445,8 @@ int main(void)
         cmocka_unit_test_teardown(test_only_a_write_to_its_extent_waits_for_a_comparison, pair_end),
         cmocka_unit_test_teardown(test_a_bad_sector_costs_a_long_read_only_its_own_block, pair_end),
         cmocka_unit_test_teardown(test_memory_is_given_back_once_no_request_needs_it, pair_end),
+        cmocka_unit_test_teardown(test_a_save_in_the_background_does_not_bring_an_older_set_back,
+                                  pair_end),
         cmocka_unit_test_teardown(test_a_promoted_mirror_marks_what_it_has_received_lately,
                                   pair_end),
     };

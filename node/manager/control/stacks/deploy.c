@@ -56,6 +56,9 @@
 /* A deploy asks for a point this far in the future, so that each holder hears of the request in time.
  * After that time the deploy waits as long again, because a holder's clock may be behind. */
 #define POINT_LEAD_NS (750 * (int64_t)NS_PER_MS)
+/* A holder with a write delay starts to flush when it hears of the request. A slow SD card takes this long for the most
+ * that a volume may have dirty. */
+#define FLUSH_LEAD_NS (10 * (int64_t)NS_PER_S)
 /* Each entry of the log holds the whole stack. With one spec in each, a deploy would cost the square
  * of its size. So an entry may send one more spec for every so many steps. */
 #define STEPS_PER_SPEC 32
@@ -484,17 +487,20 @@ static int await_point(struct run *r, struct stack_step *s)
 {
     struct stack_revision *last = history_last(&r->st);
     struct stack_deploy *d = &r->st.deploy;
+    wall_ns at;
     int rc;
 
     if (d->point_at != 0 && r->a->wall < d->point_at + POINT_LEAD_NS)
         return 1;
     if (s->has_point || d->is_undoing || (last->point_at != 0 && !s->is_job))
         return 0;
-    rc = protect_mark_point(r->a, r->st.name, r->a->wall + POINT_LEAD_NS);
+    at = r->a->wall +
+         (protect_has_write_delay(r->a->store, r->st.name) ? FLUSH_LEAD_NS : POINT_LEAD_NS);
+    rc = protect_mark_point(r->a, r->st.name, at);
     if (rc <= 0)
         return rc;
     s->has_point = true;
-    d->point_at = r->a->wall + POINT_LEAD_NS;
+    d->point_at = at;
     last->point_at = last->point_at != 0 ? last->point_at : d->point_at;
     return 1;
 }

@@ -100,6 +100,7 @@ NODISCARD int protect_with_spec(struct admit *a, const struct service_spec *spec
 NODISCARD int protect_begin(struct admit *a, struct stack *st);
 /* Asks the stack's volumes that keep points for a point at that time. Returns 1 if there are any. */
 NODISCARD int protect_mark_point(struct admit *a, const char *stack, wall_ns at);
+bool protect_has_write_delay(const struct store *s, const char *stack); /* any of its volumes */
 
 /* As deploy_advance(), for a stack whose last revision is STACK_PROTECTING. */
 NODISCARD int protect_advance(struct admit *a, const struct stack *st, wall_ns listens_since);

@@ -391,6 +391,16 @@ static bool serves_stack(const struct store *s, const struct volume *v, const ch
     return false;
 }
 
+bool protect_has_write_delay(const struct store *s, const char *stack)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
+        if (volume_is_mirrored(v) && v->mirror->write_delay_s != 0 && serves_stack(s, v, stack))
+            return true;
+    return false;
+}
+
 int protect_mark_point(struct admit *a, const char *stack, wall_ns at)
 {
     bool has_points = false;

@@ -41,7 +41,7 @@ static struct {
     struct fuse_buf request; /* libfuse allocates it once */
     bool is_ending;
     time_t flush_count;
-    uint64_t answered_early; /* the last write of a descriptor with DEVICE_WRITE_BACK */
+    uint64_t answered_early; /* the last write that was answered before it was safe */
     struct open_read reads[REQUESTS_MAX];
     struct open_write writes[REQUESTS_MAX];
     size_t read_count, write_count;
@@ -185,7 +185,7 @@ void device_attach(struct replica *r, int fd)
     device.replica = r;
     device.session = session;
     device.is_ending = false;
-    device.answered_early = 0;
+    device.answered_early = replica_accepted(r); /* the previous mount may have left writes */
 }
 
 bool device_is_attached(void)

@@ -100,6 +100,11 @@ void replica_flush(struct replica *r)
     r->to_flush = r->accepted;
 }
 
+uint64_t replica_accepted(const struct replica *r)
+{
+    return r->accepted;
+}
+
 uint64_t replica_applied(const struct replica *r)
 {
     return r->applied;

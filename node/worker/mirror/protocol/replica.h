@@ -114,9 +114,10 @@ bool replica_is_closed(const struct replica *r);
 bool replica_can_write(const struct replica *r);
 /* Copies the data. Returns the write's number, or 0 for an error. */
 NODISCARD uint64_t replica_write(struct replica *r, uint64_t offset, struct slice data);
-void replica_flush(struct replica *r);             /* all writes so far */
-uint64_t replica_applied(const struct replica *r); /* the last write that a read sees */
-uint64_t replica_flushed(const struct replica *r); /* the last write that is safe */
+void replica_flush(struct replica *r);              /* all writes so far */
+uint64_t replica_accepted(const struct replica *r); /* the last write, unless it has failed */
+uint64_t replica_applied(const struct replica *r);  /* the last write that a read sees */
+uint64_t replica_flushed(const struct replica *r);  /* the last write that is safe */
 
 /* The caller sets the range, and zeros the rest. */
 struct replica_read {

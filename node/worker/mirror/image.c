@@ -196,10 +196,10 @@ int mirror_image_complete(const char *dir)
 /* --- Using */
 
 /* Opens and locks a file, and drops its cached pages. After a failed write, the cache may have data
- * that the disk lacks and will never get. */
+ * that the disk lacks and will never get. A read must not set the time of access, which would wait for the host's journal. */
 static int open_uncached(const char *dir, const char *name, int flags, int *out)
 {
-    *out = open(path_of("%s/%s", dir, name).text, O_RDWR | O_CLOEXEC | flags);
+    *out = open(path_of("%s/%s", dir, name).text, O_RDWR | O_NOATIME | O_CLOEXEC | flags);
     if (*out < 0 || flock(*out, LOCK_EX | LOCK_NB) < 0 || fdatasync(*out) < 0)
         return errno == EWOULDBLOCK ? ERR_IN_USE : -errno;
     return -posix_fadvise(*out, 0, 0, POSIX_FADV_DONTNEED);
@@ -313,7 +313,8 @@ int mirror_image_open_checksums(struct mirror_image *m, const char *dir, uint8_t
     m->dir_fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (m->dir_fd < 0)
         return -errno;
-    m->checksums_fd = openat(m->dir_fd, "checksums", O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    m->checksums_fd =
+        openat(m->dir_fd, "checksums", O_RDWR | O_CREAT | O_NOATIME | O_CLOEXEC, 0600);
     if (m->checksums_fd < 0)
         rc = -errno;
     /* A new or short file would be extended with zeros, which are not the image's checksums. So

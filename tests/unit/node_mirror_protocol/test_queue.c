@@ -294,6 +294,31 @@ TEST(test_a_disk_that_makes_progress_is_waited_for)
     }
 }
 
+/* Keeps the backlog full while the holder's writes take that long, and returns how many are under way in the end. */
+static size_t writes_under_way(uint64_t request_ms)
+{
+    size_t count = 0, at = 0;
+
+    for (int round = 0; round < 12; round++) {
+        pair.holder.stuck_verbs = 1 << VERB_WRITE;
+        for (; replica_can_write(pair.holder.replica); at = (at + 2) % EXTENTS)
+            (void)pair_begin_write(at * EXTENT_SECTORS, EXTENT_SECTORS, 2);
+        pair_run(request_ms);
+        count = pair_count_requests(&pair.holder, VERB_WRITE);
+        for (size_t i = 0; i < count; i++)
+            pair_end_first(&pair.holder, VERB_WRITE);
+    }
+    return count;
+}
+
+TEST(test_a_slow_disk_gets_fewer_writes_at_once)
+{
+    begin_idle(0, 0);
+    assert_int_equal(writes_under_way(500), 2); /* the least window */
+    assert_int_equal(writes_under_way(300), 2);
+    assert_true(writes_under_way(100) >= 8);
+}
+
 TEST(test_a_mirror_that_cannot_listen_keeps_its_connection)
 {
     uint64_t last = 0;
@@ -439,6 +464,7 @@ int main(void)
         cmocka_unit_test_teardown(
             test_a_file_of_records_seldom_grows_and_loses_its_padding_when_it_is_closed, pair_end),
         cmocka_unit_test_teardown(test_a_disk_that_makes_progress_is_waited_for, pair_end),
+        cmocka_unit_test_teardown(test_a_slow_disk_gets_fewer_writes_at_once, pair_end),
         cmocka_unit_test_teardown(test_a_mirror_that_cannot_listen_keeps_its_connection, pair_end),
         cmocka_unit_test_teardown(
             test_a_comparison_has_a_window_unless_the_application_needs_the_disk, pair_end),

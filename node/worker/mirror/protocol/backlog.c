@@ -116,9 +116,10 @@ static void prepare_later_entries(struct replica *r)
 {
     const struct buffer *earlier = NULL;
 
-    for (size_t i = 0; i < r->backlog.count; i++) {
+    for (size_t i = 0, len = 0; i < r->backlog.count && len < r->queue.window; i++) {
         struct entry *e = entry_at(r, i);
 
+        len += e->message.data.len;
         if (i > 0 && !e->has_asked) {
             const enum readiness is = prepare(r, e, earlier);
 
@@ -186,6 +187,8 @@ static enum readiness apply_first(struct replica *r)
     }
     if (is != READY)
         return is;
+    if (first->message.kind == MESSAGE_WRITE && !queue_takes_writes(r))
+        return AWAITS_DISK;
     if (r->is_serving ? !holder_can_send_write(r) : disturbs_comparison(r, &first->message))
         return AWAITS_DISK;
     e = take_first(r);

@@ -3,6 +3,9 @@
  * The rest of the replica sees an image on which each write takes effect at once. The disk gets a read or a write only
  * when all earlier ones that conflict with it have ended. Two conflict if they overlap and one is a write.
  *
+ * A window limits the bytes that wait for the disk. It follows the disk's speed, so that a request ends within a fraction
+ * of a second. Anything that the loop has to wait for, such as the host's journal, stands in the same line.
+ *
  * Invariants:
  *   - So when a read ends, the disk has all earlier writes to its range and none of the later ones. The later ones are
  *     still in the queue, and are copied into the load.
@@ -20,6 +23,9 @@
 /* While the application uses the disk, an extent is read in so many parts, so that no request waits behind all of it. */
 #define YIELDING_PARTS 8
 
+/* The window is halved after a request that has taken this long, and grows after writes that have taken half of it. */
+#define SLOW_REQUEST_NS (400 * NS_PER_MS)
+
 #define BUFFER_AT(it) CONTAINER_OF(it, struct buffer, link)
 
 void queue_begin(struct replica *r)
@@ -27,6 +33,7 @@ void queue_begin(struct replica *r)
     list_init(&r->queue.unfinished);
     list_init(&r->queue.loaded);
     list_init(&r->queue.running);
+    r->queue.window = r->cfg.queue_len / 8;
 }
 
 void queue_submit(struct replica *r, struct operation *o)
@@ -111,10 +118,12 @@ static size_t longest_part(const struct replica *r, const struct buffer *b, uint
 {
     const size_t rest = b->offset + b->len - offset;
     const bool is_extent = b->offset % extent_len(r) == 0 && b->len == extent_len(r);
-    const bool yields =
-        b->state == BUFFER_READS && b->pool != POOL_READS && is_extent && is_in_use(r);
+    const size_t blocks = is_in_use(r) ? r->cfg.extent_blocks / YIELDING_PARTS
+                                       : r->queue.window / COMPARE_WINDOW / block_len(r);
 
-    return yields ? MIN(rest, MAX(r->cfg.extent_blocks / YIELDING_PARTS, 1u) * block_len(r)) : rest;
+    if (b->state != BUFFER_READS || b->pool == POOL_READS || !is_extent)
+        return rest;
+    return MIN(rest, MAX(blocks, 1u) * block_len(r));
 }
 
 static void submit_if_free(struct replica *r, struct buffer *b)
@@ -233,6 +242,11 @@ static bool join_last_write(struct replica *r, const struct buffer *b)
     return true;
 }
 
+bool queue_takes_writes(const struct replica *r)
+{
+    return r->queue.unwritten < r->queue.window;
+}
+
 void queue_write(struct replica *r, struct buffer *b, uint64_t offset, size_t len)
 {
     DCHECK(len == b->sectors * r->cfg.sector_len);
@@ -240,6 +254,7 @@ void queue_write(struct replica *r, struct buffer *b, uint64_t offset, size_t le
     b->state = BUFFER_WRITES;
     b->offset = offset;
     b->len = len;
+    r->queue.unwritten += len;
     b->hold = r->cfg.points == NULL ? 0 : point_log_hold(r->cfg.points);
     LIST_EACH (it, &r->queue.loaded)
         copy_overlap(BUFFER_AT(it), b);
@@ -252,6 +267,7 @@ static void end_write(struct replica *r, struct buffer *b, int err)
     struct queue *q = &r->queue;
     const bool replaces_sync = b->operation.request.is_durable;
 
+    q->unwritten -= b->len;
     q->writes_before_sync -= b->is_before_sync;
     dequeue(q, b);
     buffer_free(r, b);
@@ -343,6 +359,21 @@ static bool brings_flush_nearer(struct operation *o)
     return o->request.verb != VERB_SAVE_STATE;
 }
 
+/* The requests that were under way together halve the window only once. */
+static void adjust_window(struct replica *r, const struct operation *o)
+{
+    struct queue *q = &r->queue;
+    const mono_ns took = r->now - o->began_at;
+
+    if (took >= SLOW_REQUEST_NS && o->began_at >= q->narrowed_at) {
+        q->window = MAX(q->window / 2, r->cfg.queue_len / 64);
+        q->narrowed_at = r->now;
+    } else if (took < SLOW_REQUEST_NS / 2 && o->request.verb == VERB_WRITE &&
+               q->unwritten >= q->window / 2) {
+        q->window = MIN(q->window + o->request.len / 2, r->cfg.queue_len);
+    }
+}
+
 void replica_end_request(struct replica *r, struct disk_request *request, int err)
 {
     struct operation *o = CONTAINER_OF(request, struct operation, request);
@@ -351,6 +382,7 @@ void replica_end_request(struct replica *r, struct disk_request *request, int er
     o->is_running = false;
     list_remove(&o->link);
     r->queue.has_ended_any = true;
+    adjust_window(r, o);
     r->queue.progress += brings_flush_nearer(o) && !has_overdue_request(r);
     switch (request->verb) {
     case VERB_READ:

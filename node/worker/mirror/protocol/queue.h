@@ -72,6 +72,10 @@ struct queue {
         is_image_synced; /* each write that has ended is durable, or will be by the sync that runs */
     size_t writes_before_sync;
 
+    size_t unwritten; /* bytes of the unfinished writes */
+    size_t window;    /* the backlog waits while there are so many */
+    mono_ns narrowed_at;
+
     uint64_t progress; /* counts the ends of operations that a flush may wait for */
     bool has_ended_any;
     mono_ns ended_at; /* when an operation was last seen to end */
@@ -95,6 +99,7 @@ bool buffer_absorb(struct replica *r, struct buffer *b, const struct buffer *nex
 void queue_begin(struct replica *r);
 void queue_step(struct replica *r);
 void queue_submit(struct replica *r, struct operation *o);
+bool queue_takes_writes(const struct replica *r);
 bool queue_hangs(const struct replica *r, mono_ns patience);
 
 /* Returns whether `*load` is ready. If it is NULL, begins that load, unless the pool has no room. */

@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/fields/answer.h"
 #include "base/fields/impl.h"
 #include "base/text/scan.h"
 #include "base/time/time_text.h"
@@ -17,6 +18,7 @@
 
 struct reader {
     unsigned flags;
+    bool is_answer; /* see answer.h */
     struct errmsg *err;
 };
 
@@ -49,6 +51,12 @@ static int fail_memory(const struct reader *r, const struct field_path *at)
     return field_fail(r->err, -ENOMEM, at, "out of memory");
 }
 
+static int check_value(const struct reader *r, const struct field *f, const void *value,
+                       const struct field_path *at)
+{
+    return r->is_answer ? 0 : value_check(f, value, at, r->err);
+}
+
 /* A text that jansson has checked: UTF-8, without NUL. */
 static struct slice text_of(const json_t *json)
 {
@@ -60,7 +68,7 @@ static int str_from_json(const struct reader *r, const struct field *f, const js
 {
     struct slice text = json_is_null(json) ? slice_of("", 0) : text_of(json);
     char *copy;
-    int rc = text_check(f, text, at, r->err);
+    int rc = r->is_answer ? 0 : text_check(f, text, at, r->err);
 
     if (rc < 0)
         return rc;
@@ -85,13 +93,13 @@ static int bytes_from_json(const struct reader *r, const struct field *f, const 
     int rc;
 
     if (text.len == 0)
-        return value_check(f, out, at, r->err);
+        return check_value(r, f, out, at);
     b.ptr = malloc(b.len == 0 ? 1 : b.len);
     if (b.ptr == NULL)
         return fail_memory(r, at);
     if (sodium_base642bin(b.ptr, b.len, (const char *)text.ptr, text.len, NULL, &b.len, NULL,
                           sodium_base64_VARIANT_ORIGINAL) == 0)
-        rc = value_check(f, &b, at, r->err);
+        rc = check_value(r, f, &b, at);
     else
         /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): libsodium does not change b.ptr */
         rc = fail(r, at, kind_texts[f->kind]);
@@ -123,7 +131,7 @@ static int id_from_json(const struct reader *r, const struct field *f, const jso
 
     if (text.len > 0 && id_parse(text, out) < 0)
         return field_fail(r->err, ERR_INVALID, at, "must be an id of %d characters 0-9a-z", ID_LEN);
-    return value_check(f, out, at, r->err);
+    return check_value(r, f, out, at);
 }
 
 static int time_from_json(const struct reader *r, const struct field *f, const json_t *json,
@@ -132,13 +140,13 @@ static int time_from_json(const struct reader *r, const struct field *f, const j
     int rc;
 
     if (json_string_length(json) == 0)
-        return value_check(f, out, at, r->err);
+        return check_value(r, f, out, at);
     rc = time_parse(text_of(json), out);
     if (rc == ERR_TOO_LARGE)
         return fail(r, at, "must be a time from 1678 to 2261");
     if (rc < 0)
         return fail(r, at, kind_texts[f->kind]);
-    return value_check(f, out, at, r->err);
+    return check_value(r, f, out, at);
 }
 
 static int enum_from_json(const struct reader *r, const struct field *f, const json_t *json,
@@ -152,6 +160,10 @@ static int enum_from_json(const struct reader *r, const struct field *f, const j
         return 0;
     if (*text == '\0' && f->shape == FIELD_ONE && presence_of(f) != FIELD_REQUIRED)
         return 0; /* *out is 0 already */
+    if (r->is_answer) {
+        *out = FIELDS_ENUM_UNKNOWN;
+        return 0;
+    }
     for (size_t i = 0; i < f->names->count && len < sizeof(allowed); i++) {
         int n = snprintf(allowed + len, sizeof(allowed) - len, "%s%s", i == 0 ? "" : ", ",
                          f->names->rows[i].text);
@@ -197,7 +209,7 @@ static int unsigned_from_json(const struct reader *r, const struct field *f, con
             return field_fail(r->err, ERR_INVALID, at, "must be at most %u", UINT32_MAX);
         *(uint32_t *)out = (uint32_t)number;
     }
-    return value_check(f, out, at, r->err);
+    return check_value(r, f, out, at);
 }
 
 static int signed_from_json(const struct reader *r, const struct field *f, const json_t *json,
@@ -214,7 +226,7 @@ static int signed_from_json(const struct reader *r, const struct field *f, const
     } else {
         *(int64_t *)out = v;
     }
-    return value_check(f, out, at, r->err);
+    return check_value(r, f, out, at);
 }
 
 /* `json` is a string. */
@@ -258,7 +270,7 @@ static int value_from_json(const struct reader *r, const struct field *f, json_t
         if (!json_is_number(json))
             return fail(r, at, kind_texts[f->kind]);
         *(double *)out = json_number_value(json);
-        return value_check(f, out, at, r->err);
+        return check_value(r, f, out, at);
     case FIELD_STR:
         if (json_is_null(json)) /* in a list or map: Go reads an empty text */
             return str_from_json(r, f, json, at, out);
@@ -284,7 +296,7 @@ static int value_from_json(const struct reader *r, const struct field *f, json_t
 static int make_room(const struct reader *r, const struct field *f, size_t count,
                      const struct field_path *at, struct any_list *out)
 {
-    int rc = count_check(f, count, at, r->err);
+    int rc = r->is_answer ? 0 : count_check(f, count, at, r->err);
 
     if (rc < 0 || count == 0)
         return rc;
@@ -391,7 +403,7 @@ static uint32_t find_named(const struct fields *type, const char *name)
 static int check_required(const struct reader *r, const struct fields *type, uint64_t seen,
                           const struct field_path *up)
 {
-    for (uint32_t i = 0; i < type->count; i++) {
+    for (uint32_t i = 0; i < type->count && !r->is_answer; i++) {
         const struct field *f = &type->rows[i];
         struct field_path at = { .up = up, .field = f, .index = NO_INDEX };
 
@@ -436,20 +448,30 @@ static int object_from_json(const struct reader *r, const struct fields *type, j
     }
     fill_absent_texts(type, obj, seen);
     rc = check_required(r, type, seen, at);
-    return rc < 0 ? rc : struct_check(type, obj, at, r->err);
+    return rc < 0 || r->is_answer ? rc : struct_check(type, obj, at, r->err);
+}
+
+static int read_object(const struct reader *r, const struct fields *type, json_t *json, void *obj)
+{
+    int rc;
+
+    memset(obj, 0, type->size);
+    rc = object_from_json(r, type, json, NULL, 1, obj);
+    if (rc < 0)
+        fields_deinit(type, obj);
+    return rc;
 }
 
 int fields_from_json(const struct fields *type, struct json_t *json, unsigned flags, void *obj,
                      struct errmsg *err)
 {
-    struct reader r = { .flags = flags, .err = err };
-    int rc;
+    return read_object(&(struct reader){ .flags = flags, .err = err }, type, json, obj);
+}
 
-    memset(obj, 0, type->size);
-    rc = object_from_json(&r, type, json, NULL, 1, obj);
-    if (rc < 0)
-        fields_deinit(type, obj);
-    return rc;
+int fields_from_answer(const struct fields *type, struct json_t *json, void *obj,
+                       struct errmsg *err)
+{
+    return read_object(&(struct reader){ .is_answer = true, .err = err }, type, json, obj);
 }
 
 int fields_from_json_text(const struct fields *type, struct slice text, unsigned flags, void *obj,

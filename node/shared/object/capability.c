@@ -114,6 +114,7 @@ static const struct {
     [CAPABILITY_UNDO] = { .name = "undo-installation" },
     [CAPABILITY_COMPOSE] = { .name = "compose-reading" },
     [CAPABILITY_WRITE_DELAY] = { .name = "write-delay" },
+    [CAPABILITY_PINS] = { .name = "pins" },
     [CAPABILITY_PREPULL] = { .name = "fetch-ahead" },
 };
 

@@ -73,6 +73,7 @@ enum capability {
     CAPABILITY_UNDO,        /* see struct installation */
     CAPABILITY_COMPOSE,     /* stacks that are read as Compose does, and project_files.h */
     CAPABILITY_WRITE_DELAY, /* it stores and follows a mirrored volume's `write_delay_s` */
+    CAPABILITY_PINS,        /* pins of points, a deploy's `data`, and the command COPY_POINT */
 
     CAPABILITY_COUNT
 };

@@ -115,6 +115,7 @@ static bool asks_for(const struct operation *op, const struct id *instance)
 
 static int count_steps(struct operation *op, const struct stack_deploy *d)
 {
+    const char *phase = "";
     uint64_t done = 0;
 
     for (size_t i = 0; i < d->steps.count; i++) {
@@ -122,9 +123,11 @@ static int count_steps(struct operation *op, const struct stack_deploy *d)
 
         done += s->state == STEP_DONE || s->state == STEP_SKIPPED;
     }
-    return operation_count(op,
-                           op->state == OUTCOME_IN_PROGRESS && d->is_undoing ? "rolling back" : "",
-                           done, d->steps.count, "services");
+    if (op->state == OUTCOME_IN_PROGRESS && d->is_undoing)
+        phase = "rolling back";
+    else if (d->data.phase != DATA_NONE && d->data.phase != DATA_PINNED)
+        phase = enum_text(&data_phase_names, (int)d->data.phase);
+    return operation_count(op, phase, done, d->steps.count, "services");
 }
 
 /* A revision is done once its services are. The deploy also includes the copies of its volumes. */

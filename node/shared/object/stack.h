@@ -7,6 +7,7 @@
 #include "node/shared/object/labels.h"
 #include "node/shared/object/revision.h"
 #include "node/shared/object/service.h"
+#include "node/shared/object/volume_points.h"
 
 #define STACK_LABEL "com.docker.stack.namespace"
 #define STACK_NO_ID "-" /* of a secret or config that goes by its name */
@@ -38,18 +39,29 @@ FIELDS_ENUM(stack_part_kind, STACK_PART_KIND_LIST);
     X(S, 2, STR, LEN(1, 255), name, "Name", REQUIRED)
 FIELDS_STRUCT(stack_part, STACK_PART_FIELDS);
 
-#define STACK_SERVICE_FIELDS(X, S)                                                     \
-    X(S, 1, STR, LEN(1, OBJECT_NAME_LEN_MAX), name, "Name", REQUIRED)                  \
-    X(S, 2, OPT, service_spec, spec, "Spec", OPTIONAL) /* absent: it stays as it is */ \
-    X(S, 3, LIST_STR, COUNT(STACK_SERVICES_MAX), after, "After", OPTIONAL)             \
-    /* those of `after` that only have to run, whatever their health is */             \
-    X(S, 4, LIST_STR, COUNT(STACK_SERVICES_MAX), after_start, "AfterStart", OPTIONAL)
+#define STACK_SERVICE_FIELDS(X, S)                                                            \
+    X(S, 1, STR, LEN(1, OBJECT_NAME_LEN_MAX), name, "Name", REQUIRED)                         \
+    X(S, 2, OPT, service_spec, spec, "Spec", OPTIONAL) /* absent: it stays as it is */        \
+    X(S, 3, LIST_STR, COUNT(STACK_SERVICES_MAX), after, "After", OPTIONAL)                    \
+    /* those of `after` that only have to run, whatever their health is */                    \
+    X(S, 4, LIST_STR, COUNT(STACK_SERVICES_MAX), after_start, "AfterStart", OPTIONAL)         \
+    /* the service's own revision that has this spec, and when that was made; 0: not known */ \
+    X(S, 60, U64, ANY, revision, NULL, OPTIONAL)                                              \
+    X(S, 61, TIME, ANY, since, NULL, OPTIONAL)
 FIELDS_STRUCT(stack_service, STACK_SERVICE_FIELDS);
 
+#define KEPT_REVISION_FIELDS(X, S)               \
+    X(S, 1, TIME, ANY, ended_at, NULL, OPTIONAL) \
+    X(S, 2, ID, ANY, content, NULL, OPTIONAL)
+FIELDS_STRUCT(kept_revision, KEPT_REVISION_FIELDS);
+
+/* One with `removed_stack` has the last services of that stack, and keeps the contents of its revisions. */
 #define STACK_CONTENT_FIELDS(X, S)                                                     \
     OBJECT_HEAD_FIELDS(X, S)                                                           \
     X(S, 5, LIST, OF(stack_service, STACK_SERVICES_MAX), services, "Services", ALWAYS) \
-    X(S, 6, LIST, OF(stack_part, STACK_PARTS_MAX), parts, "Parts", ALWAYS)
+    X(S, 6, LIST, OF(stack_part, STACK_PARTS_MAX), parts, "Parts", ALWAYS)             \
+    X(S, 60, STR, LEN(OBJECT_NAME_LEN_MAX), removed_stack, NULL, OPTIONAL)             \
+    X(S, 61, LIST, OF(kept_revision, STACK_REVISIONS_MAX), kept, NULL, OPTIONAL)
 FIELDS_STRUCT(stack_content, STACK_CONTENT_FIELDS);
 
 /* --- A deploy */
@@ -89,6 +101,28 @@ FIELDS_ENUM(step_state, STEP_STATE_LIST);
     X(S, 13, BOOL, ANY, skips_run, "NotRun", OPTIONAL)
 FIELDS_STRUCT(stack_step, STACK_STEP_FIELDS);
 
+#define DATA_PHASE_LIST(E)                                                           \
+    E(DATA_NONE, 0, "none")                                                          \
+    E(DATA_CHECKING, 1, "checking") /* a rollback: that each holder has its point */ \
+    E(DATA_PINNED, 2, "pinned")     /* while its services go back */                 \
+    E(DATA_DUE, 3, "waiting")       /* until the volumes can be rewound */           \
+    E(DATA_REWINDING, 4, "rewinding")                                                \
+    E(DATA_COPYING, 5, "copying")       /* a clone: the files of the points */       \
+    E(DATA_INSTALLING, 6, "installing") /* the copies, as its volumes */
+FIELDS_ENUM(data_phase, DATA_PHASE_LIST);
+
+/* The points that a rollback returns to, or that a clone copies. */
+#define STACK_DATA_FIELDS(X, S)                                                                   \
+    X(S, 1, ID, ANY, id, NULL, OPTIONAL) /* the owner of its pins, and the ID of its rewind */    \
+    X(S, 2, ENUM, data_phase, phase, "Phase", OPTIONAL)                                           \
+    X(S, 3, LIST, OF(rewind_target, REWIND_VOLUMES_MAX), points, "Volumes", OPTIONAL)             \
+    X(S, 4, TIME, ANY, blocked_since, NULL, OPTIONAL) /* 0: nothing is in its way */              \
+    X(S, 5, BOOL, ANY, is_cancelled, NULL, OPTIONAL)                                              \
+    X(S, 6, BOOL, ANY, can_undo, NULL, OPTIONAL)   /* the good revision is the state before it */ \
+    X(S, 7, BOOL, ANY, was_early, NULL, OPTIONAL)  /* a newer spec was left at the rewind */      \
+    X(S, 8, BOOL, ANY, has_egress, NULL, OPTIONAL) /* a clone's networks are not internal */
+FIELDS_STRUCT(stack_data, STACK_DATA_FIELDS);
+
 #define STACK_DEPLOY_FIELDS(X, S)                                                               \
     X(S, 1, STRUCT, stack_settings, settings, "Settings", ALWAYS)                               \
     X(S, 2, LIST, OF(stack_step, STACK_SERVICES_MAX), steps, "Steps", ALWAYS)                   \
@@ -98,6 +132,7 @@ FIELDS_STRUCT(stack_step, STACK_STEP_FIELDS);
     X(S, 5, STR, LEN(STACK_REASON_LEN_MAX), failure, "Failure", OPTIONAL)                       \
     X(S, 6, U64, ANY, least_to_protect, NULL, OPTIONAL) /* a new low is progress */             \
     X(S, 8, TIME, ANY, point_at, NULL, OPTIONAL)        /* no spec is sent before this point */ \
+    X(S, 60, STRUCT, stack_data, data, "Data", OPTIONAL)                                        \
     X(S, 7, TIME, ANY, protection_progressed_at, NULL, OPTIONAL)
 FIELDS_STRUCT(stack_deploy, STACK_DEPLOY_FIELDS);
 
@@ -130,6 +165,8 @@ FIELDS_ENUM(stack_protection, STACK_PROTECTION_LIST);
     X(S, 9, ID, ANY, content, NULL, OPTIONAL) /* what is wanted; once done, what resulted */   \
     X(S, 10, STR, LEN(64), token, NULL, OPTIONAL)                                              \
     X(S, 12, TIME, ANY, point_at, "PointAt", OPTIONAL) /* of its volumes, before any update */ \
+    X(S, 60, TIME, ANY, data_at, "DataAt", OPTIONAL)   /* it brings the data of that time */   \
+    X(S, 61, STR, LEN(OBJECT_NAME_LEN_MAX), clone_of, "CloneOf", OPTIONAL)                     \
     X(S, 11, ENUM, stack_protection, protection, "Protection", OPTIONAL)
 FIELDS_STRUCT(stack_revision, STACK_REVISION_FIELDS);
 

@@ -14,6 +14,8 @@ FIELDS_DEFINE(former_standby, FORMER_STANDBY_FIELDS);
 FIELDS_DEFINE(volume_standby, VOLUME_STANDBY_FIELDS);
 FIELDS_DEFINE(volume_leftover, VOLUME_LEFTOVER_FIELDS);
 FIELDS_DEFINE(leftover_obstacle, LEFTOVER_OBSTACLE_FIELDS);
+FIELDS_DEFINE(point_source, POINT_SOURCE_FIELDS);
+FIELDS_DEFINE(volume_clone, VOLUME_CLONE_FIELDS);
 FIELDS_DEFINE(copy_command, COPY_COMMAND_FIELDS);
 FIELDS_DEFINE(copy_report, COPY_REPORT_FIELDS);
 
@@ -110,6 +112,21 @@ static void visit_mirror(const struct visit *at, const struct volume_mirror *m)
                  &(struct copy_command){ .copy_id = m->former.id, .volume = at->v->name });
 }
 
+static void visit_pins(const struct visit *at, const struct volume_mirror *m)
+{
+    for (size_t i = 0; i < m->points.pins.count; i++) {
+        const struct point_pin *pin = &m->points.pins.items[i];
+
+        if (!id_is_none(&pin->check) && id_equal(&pin->node_id, &m->set.holder.node_id))
+            at->each(at->ctx, &pin->node_id,
+                     &(struct copy_command){
+                         .copy_id = pin->check,
+                         .volume = at->v->name,
+                         .action = COPY_POINT,
+                         .point = { m->set.holder.id, pin->time, .is_check = true } });
+    }
+}
+
 void volume_each_command(const struct volume *v,
                          void (*each)(void *ctx, const struct id *node,
                                       const struct copy_command *command),
@@ -146,8 +163,16 @@ void volume_each_command(const struct volume *v,
                                      .volume = v->name,
                                      .action = COPY_INSTALL,
                                      .source = v->move->source });
-    if (volume_is_mirrored(v))
+    if (v->clone.action != COPY_KEEP && !id_is_none(&v->node_id))
+        each(ctx, &v->node_id,
+             &(struct copy_command){ .copy_id = v->clone.id,
+                                     .volume = v->name,
+                                     .action = v->clone.action,
+                                     .point = v->clone.point });
+    if (volume_is_mirrored(v)) {
         visit_mirror(&at, v->mirror);
+        visit_pins(&at, v->mirror);
+    }
     if (v->move != NULL && !volume_is_adopting(v) && !volume_swaps(v))
         visit_copy(&at, &v->move->copy, COPY_SEND_LIVE);
     if (has_standby)
@@ -247,6 +272,8 @@ bool volume_is_paused(const struct volume *v)
         return true;
     if (v->backup.drop_at != 0 && id_is_none(&v->node_id))
         return true; /* it would not look for a node with a copy */
+    if (v->clone.action != COPY_KEEP)
+        return true;
     return volume_is_unmounted(v) || (v->move != NULL && v->move->copy.phase >= PHASE_STOPPING);
 }
 

@@ -22,20 +22,21 @@
     E(PHASE_INSTALLING, 6, "installing") /* the copy gets the volume's name */
 FIELDS_ENUM(copy_phase, COPY_PHASE_LIST);
 
-#define COPY_ACTION_LIST(E)                                                            \
-    E(COPY_KEEP, 0, "keep")               /* nothing is done, and nothing forgotten */ \
-    E(COPY_RECEIVE, 1, "receive")         /* admit the peer */                         \
-    E(COPY_SEND_LIVE, 2, "send live")     /* rounds until they get no shorter */       \
-    E(COPY_SEND_LAST, 3, "send last")     /* nothing uses the volume */                \
-    E(COPY_SEND_FROZEN, 4, "send frozen") /* rounds, the last one with frozen tasks */ \
-    E(COPY_INSTALL, 5, "install")                                                      \
-    E(COPY_UNINSTALL, 6, "uninstall")                                                  \
-    E(COPY_RETIRE, 7, "retire")   /* the data gets another name, for a day */          \
-    E(COPY_DIVERGE, 8, "diverge") /* the same, for good */                             \
-    E(COPY_SAVE, 16, "save")      /* these three use a repository */                   \
-    E(COPY_LIST, 17, "list")                                                           \
-    E(COPY_FETCH, 18, "fetch")                                                         \
-    E(COPY_MIRROR, 24, "mirror") /* keep a copy of a mirrored volume, in either role */
+#define COPY_ACTION_LIST(E)                                                             \
+    E(COPY_KEEP, 0, "keep")               /* nothing is done, and nothing forgotten */  \
+    E(COPY_RECEIVE, 1, "receive")         /* admit the peer */                          \
+    E(COPY_SEND_LIVE, 2, "send live")     /* rounds until they get no shorter */        \
+    E(COPY_SEND_LAST, 3, "send last")     /* nothing uses the volume */                 \
+    E(COPY_SEND_FROZEN, 4, "send frozen") /* rounds, the last one with frozen tasks */  \
+    E(COPY_INSTALL, 5, "install")                                                       \
+    E(COPY_UNINSTALL, 6, "uninstall")                                                   \
+    E(COPY_RETIRE, 7, "retire")   /* the data gets another name, for a day */           \
+    E(COPY_DIVERGE, 8, "diverge") /* the same, for good */                              \
+    E(COPY_SAVE, 16, "save")      /* these three use a repository */                    \
+    E(COPY_LIST, 17, "list")                                                            \
+    E(COPY_FETCH, 18, "fetch")                                                          \
+    E(COPY_MIRROR, 24, "mirror") /* keep a copy of a mirrored volume, in either role */ \
+    E(COPY_POINT, 60, "point") /* make a complete copy of a point's files; needs CAPABILITY_PINS */
 FIELDS_ENUM(copy_action, COPY_ACTION_LIST);
 
 /* The part that moves and standby copies share. */
@@ -117,6 +118,22 @@ FIELDS_STRUCT(volume_leftover, VOLUME_LEFTOVER_FIELDS);
     X(S, 2, STR, LEN(COPY_ERROR_MAX), error, NULL, OPTIONAL)
 FIELDS_STRUCT(leftover_obstacle, LEFTOVER_OBSTACLE_FIELDS);
 
+#define POINT_SOURCE_FIELDS(X, S)                                                          \
+    X(S, 1, ID, ANY, image, NULL, OPTIONAL) /* the holder's copy of the mirrored volume */ \
+    X(S, 2, TIME, ANY, time, "Time", OPTIONAL)                                             \
+    X(S, 3, BOOL, ANY, is_check, NULL, OPTIONAL) /* the node only says whether it has the point */
+FIELDS_STRUCT(point_source, POINT_SOURCE_FIELDS);
+
+/* A volume that a clone of a stack fills from a point. It has this record until such a clone has succeeded. */
+#define VOLUME_CLONE_FIELDS(X, S)                                                         \
+    X(S, 1, ID, ANY, id, NULL, OPTIONAL)    /* of the copy; none: there is no record */   \
+    X(S, 2, ID, ANY, owner, NULL, OPTIONAL) /* as that of a pin */                        \
+    X(S, 3, STRUCT, point_source, point, "Point", OPTIONAL)                               \
+    X(S, 4, ENUM, copy_action, action, NULL, OPTIONAL) /* to copy, to install, or none */ \
+    X(S, 5, BOOL, ANY, is_done, NULL, OPTIONAL)        /* with that action */             \
+    X(S, 6, STR, LEN(COPY_ERROR_MAX), error, "Error", OPTIONAL)
+FIELDS_STRUCT(volume_clone, VOLUME_CLONE_FIELDS);
+
 /* A node has at most one command for each copy. It deletes a complete copy only after one that `discards`.
  * Versions before 0.6 skip that tag, so it comes with an action that harms nothing and is reported: to
  * receive from no peer. */
@@ -135,6 +152,7 @@ FIELDS_STRUCT(leftover_obstacle, LEFTOVER_OBSTACLE_FIELDS);
     X(S, 51, BOOL, ANY, keeps_empty, NULL,                                                         \
       OPTIONAL) /* an undo leaves the volume, even without files */                                \
     X(S, 24, OPT, mirror_command, mirror, NULL, OPTIONAL)                                          \
+    X(S, 60, STRUCT, point_source, point, NULL, OPTIONAL)                                          \
     X(S, 40, OPT, backup_command, backup, NULL, OPTIONAL)
 FIELDS_STRUCT(copy_command, COPY_COMMAND_FIELDS);
 

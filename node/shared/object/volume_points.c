@@ -8,6 +8,7 @@ FIELDS_ENUM_DEFINE(rewind_outcome, REWIND_OUTCOME_LIST);
 FIELDS_DEFINE(points_status, POINTS_STATUS_FIELDS);
 FIELDS_DEFINE(volume_rewind, VOLUME_REWIND_FIELDS);
 FIELDS_DEFINE(points_aside, POINTS_ASIDE_FIELDS);
+FIELDS_DEFINE(point_pin, POINT_PIN_FIELDS);
 FIELDS_DEFINE(volume_points, VOLUME_POINTS_FIELDS);
 FIELDS_DEFINE(rewind_target, REWIND_TARGET_FIELDS);
 FIELDS_DEFINE(rewind_request, REWIND_REQUEST_FIELDS);
@@ -80,6 +81,10 @@ struct points_command points_command_of(const struct volume_points *p, uint64_t 
                                       .mark_at = p->mark_at,
                                       .step = r->step };
 
+    for (size_t i = 0; i < p->pins.count; i++)
+        if (command.target == 0 || p->pins.items[i].time < command.target)
+            command.target = p->pins.items[i].time;
+    /* A rewind must not wait for a clone, so an earlier pin is not honoured meanwhile. */
     if (r->step != REWIND_NONE)
         command.target = r->is_returning ? r->origin : r->target;
     if (r->step == REWIND_WRITING)

@@ -7,7 +7,8 @@
  *   - A rewind makes a point, its target, the present state of one or more volumes.
  *   - The origin of a rewind is a point of the state just before. A rewind that fails returns to its
  *     origin, and so does a user who undoes a rewind.
- *   - Points are set aside when the labels no longer ask for them. They stay under the former limits. */
+ *   - Points are set aside when the labels no longer ask for them. They stay under the former limits.
+ *   - A pin keeps a point, whatever the labels and limits say, while a deploy needs it. */
 #ifndef NODE_SHARED_OBJECT_VOLUME_POINTS_H
 #define NODE_SHARED_OBJECT_VOLUME_POINTS_H
 
@@ -16,6 +17,7 @@
 #define POINTS_INTERVAL_NS    (60 * (int64_t)NS_PER_S)
 #define POINTS_OF_SURVIVOR_NS (24 * 3600 * (int64_t)NS_PER_S) /* kept with `survive: true` */
 #define REWIND_VOLUMES_MAX    1024
+#define POINT_PINS_MAX        16 /* of one volume */
 #define REWIND_ERROR_MAX      1024
 
 /* A format for a time. */
@@ -35,7 +37,7 @@ FIELDS_ENUM(rewind_step, REWIND_STEP_LIST);
     X(S, 2, U64, ANY, budget, NULL, OPTIONAL)                    /* bytes */            \
     X(S, 3, TIME, ANY, mark_at, NULL, OPTIONAL) /* a point that thinning is to spare */ \
     X(S, 4, ENUM, rewind_step, step, NULL, OPTIONAL)                                    \
-    X(S, 5, TIME, ANY, target, NULL, OPTIONAL)                                          \
+    X(S, 5, TIME, ANY, target, NULL, OPTIONAL) /* the copies keep it, in any step */    \
     X(S, 6, TIME, ANY, origin, NULL, OPTIONAL)
 FIELDS_STRUCT(points_command, POINTS_COMMAND_FIELDS);
 
@@ -79,6 +81,15 @@ FIELDS_STRUCT(volume_rewind, VOLUME_REWIND_FIELDS);
     X(S, 4, U64, ANY, budget, "Budget", OPTIONAL)                  /* 0: the volume's size */
 FIELDS_STRUCT(points_aside, POINTS_ASIDE_FIELDS);
 
+/* `check` is the ID of a command that asks the node whether it has the point. It ends with a good answer. */
+#define POINT_PIN_FIELDS(X, S)                                                     \
+    X(S, 1, ID, ANY, owner, NULL, OPTIONAL) /* the ID of a deploy's `data` */      \
+    X(S, 2, TIME, ANY, time, "Time", ALWAYS)                                       \
+    X(S, 3, ID, ANY, check, NULL, OPTIONAL)                                        \
+    X(S, 4, ID, ANY, node_id, NULL, OPTIONAL) /* the holder that was asked last */ \
+    X(S, 5, STR, LEN(REWIND_ERROR_MAX), error, NULL, OPTIONAL)
+FIELDS_STRUCT(point_pin, POINT_PIN_FIELDS);
+
 #define VOLUME_POINTS_FIELDS(X, S)                                                            \
     X(S, 1, DURATION, RANGE(0, INT64_MAX), keep, "Keep", OPTIONAL)                            \
     X(S, 2, U64, ANY, budget, "Budget", OPTIONAL)   /* 0: the volume's size */                \
@@ -89,6 +100,7 @@ FIELDS_STRUCT(points_aside, POINTS_ASIDE_FIELDS);
     X(S, 7, STRUCT, volume_rewind, rewind, "Rewind", OPTIONAL)                                \
     X(S, 8, TIME, ANY, undo_to, "UndoTo", OPTIONAL) /* the origin of the last good rewind */  \
     X(S, 10, STRUCT, points_aside, aside, "SetAside", OPTIONAL)                               \
+    X(S, 60, LIST, OF(point_pin, POINT_PINS_MAX), pins, "Pins", OPTIONAL)                     \
     /* The mirror has not been in sync since a rewind began to write. */                      \
     X(S, 9, BOOL, ANY, is_mirror_mixed, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_points, VOLUME_POINTS_FIELDS);

@@ -9,7 +9,7 @@
  *   - At most one background job works on a copy. A new command cancels it, and begins when it has returned.
  *   - Only the result of the present command is reported.
  *   - A command that puts data away never reports a failure: it is repeated until it succeeds.
- *   - Sweeping turns a complete copy into a volume, unless it came from a backup. Nothing is swept while
+ *   - Sweeping turns a complete copy into a volume, unless it came from a backup or a point. Nothing is swept while
  *     the list of commands may have been cut. */
 #include "node/worker/volumes/copier.h"
 
@@ -204,7 +204,7 @@ static void begin_command(struct copy *c)
         [COPY_RETIRE] = run_retire,   [COPY_DIVERGE] = run_retire,
         [COPY_SAVE] = run_backup,     [COPY_LIST] = run_backup,
         [COPY_FETCH] = run_backup,    [COPY_KEEP] = run_check,
-        [COPY_MIRROR] = run_mirror,
+        [COPY_MIRROR] = run_mirror,   [COPY_POINT] = run_point,
     };
     int rc;
 

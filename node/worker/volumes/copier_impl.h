@@ -136,8 +136,9 @@ int run_uninstall(struct background_job *bg);
 int run_retire(struct background_job *bg);
 int run_backup(struct background_job *bg); /* backup.c */
 int run_hook(struct background_job *bg);   /* hook.c */
+int run_point(struct background_job *bg);  /* points.c */
 
 int keep_without_command(struct background_job *bg); /* names.c: a complete copy becomes a volume */
-bool copy_is_fetched(const char *dir);               /* backup.c: from a repository */
+bool copy_is_fetched(const char *dir);               /* backup.c: from a repository or a point */
 
 #endif /* NODE_WORKER_VOLUMES_COPIER_IMPL_H */

@@ -1,5 +1,6 @@
 /* Answers requests about the past of a mirrored volume that this node holds: lists its points, sends
- * files from a point, and makes a new volume of a point. Each request has a thread of its own. */
+ * files from a point, and makes a new volume of a point. Each request has a thread of its own.
+ * The managers' command COPY_POINT is carried out here too. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -11,6 +12,7 @@
 
 #include "base/err.h"
 #include "base/sys/clock.h"
+#include "base/time/time_text.h"
 #include "node/worker/mirror/point_files.h"
 #include "node/worker/mirror/point_view.h"
 #include "node/worker/peer/files_call.h"
@@ -24,6 +26,8 @@
 
 #define LISTING_LEN_MAX MIB
 #define PIECE_LEN       (64 * KIB)
+#define IMAGE_WAIT_NS   (60 * NS_PER_S)
+#define IMAGE_POLL_US   100000
 
 struct point_call {
     struct point_reading reading;
@@ -159,19 +163,25 @@ static void create_volume(struct background_job *bg, UNUSED void *arg)
                           on_created, bg);
 }
 
+static int copy_files(struct background_job *bg, const struct copier *copier, const char *files,
+                      const char *staging)
+{
+    const struct disk_limit *min_free = &copier->cfg.min_free;
+    const int rc = staging_prepare(staging, changes_size(files, &bg->is_cancelled).bytes, min_free,
+                                   &bg->errmsg);
+
+    return rc < 0 ? rc : rsync_clone(bg, files, path_of("%s/data", staging).text, min_free);
+}
+
 /* The files get the volume's name only when all are on disk. Until then they are in a directory without
  * a command, which the next daemon would sweep away. */
 static int make_volume(struct point_call *c, const char *files)
 {
     struct background_job *bg = &c->reading.job;
-    const struct disk_limit *min_free = &c->copier->cfg.min_free;
     const struct path staging = path_of("%s/%s", c->copier->copies_dir.text, c->reading.id.text),
                       data = path_of("%s/data", staging.text);
-    int rc = staging_prepare(staging.text, changes_size(files, &bg->is_cancelled).bytes, min_free,
-                             &bg->errmsg);
+    int rc = copy_files(bg, c->copier, files, staging.text);
 
-    if (rc == 0)
-        rc = rsync_clone(bg, files, data.text, min_free);
     if (rc == 0)
         rc = file_system_sync(data.text);
     if (rc == 0)
@@ -183,6 +193,84 @@ static int make_volume(struct point_call *c, const char *files)
         errmsg_set(&bg->errmsg, rc, "volume %.253s has data; choose another name", c->path.text);
     tree_remove_leftover(staging.text);
     return rc < 0 ? rc : file_system_sync(c->copier->volumes_dir.text);
+}
+
+/* --- The managers' command */
+
+static void find_image(struct background_job *bg, void *dir)
+{
+    const struct copy *c = copy_of(bg),
+                      *image = copier_find(c->copier, &c->report.command.point.image);
+
+    if (copy_serves_points(image))
+        *(struct path *)dir = mirror_dir(image);
+    background_job_return(bg, copy_serves_points(image) ? 0 : ERR_UNAVAILABLE);
+}
+
+/* A daemon that has just started has yet to hear from the image's process. */
+static int await_image(struct background_job *bg, struct path *out_dir)
+{
+    const mono_ns deadline = uv_hrtime() + IMAGE_WAIT_NS;
+    int rc;
+
+    while ((rc = background_job_call(bg, find_image, out_dir)) == ERR_UNAVAILABLE &&
+           !bg->is_cancelled) {
+        if (uv_hrtime() >= deadline)
+            return errmsg_set(&bg->errmsg, rc,
+                              "it cannot read the points at the moment; see `shoal volume status`");
+        (void)usleep(IMAGE_POLL_US);
+    }
+    return rc;
+}
+
+static int check_point(const char *image_dir, wall_ns time, struct errmsg *why)
+{
+    char text[TIME_TEXT_MAX];
+    struct point_list all;
+    int rc = point_files_list(image_dir, &all);
+
+    time_format(time, text);
+    if (rc == 0 && points_find(&all, time) == NULL)
+        rc = errmsg_set(why, ERR_NOT_FOUND, POINT_IS_MISSING, text);
+    free(all.items);
+    return rc;
+}
+
+/* Makes a complete copy of the point, which COPY_INSTALL then turns into a volume. */
+static int stage_point(struct copy *c, const char *image_dir, wall_ns time)
+{
+    struct errmsg *why = &c->job.errmsg;
+    struct point_view view;
+    int rc = tree_remove(c->dir.text); /* of an attempt that was cut short */
+
+    if (rc < 0)
+        return rc;
+    rc = point_view_open(&view, image_dir, time, reserve_room(image_dir, &c->copier->cfg.min_free),
+                         why);
+    if (rc == 0)
+        rc = copy_files(&c->job, c->copier, view.files.text, c->dir.text);
+    rc = point_view_close(&view, rc, why);
+    /* With this file the copy counts as fetched, and so is deleted if the clone is given up. */
+    if (rc == 0)
+        rc = file_write(path_of("%s/labels", c->dir.text).text, slice_of_str(""), 0600);
+    return rc < 0 ? rc
+                  : staging_sync(c->dir.text,
+                                 &(struct volume_sync){ .copy_id = c->id, .taken_at = time }, why);
+}
+
+int run_point(struct background_job *bg)
+{
+    struct copy *c = copy_of(bg);
+    const struct point_source *point = &c->report.command.point;
+    struct path dir = { "" };
+    int rc;
+
+    if (staging_describe(c->dir.text, NULL, &(struct errmsg){ "" }) >= 0)
+        return 0; /* the previous daemon has finished the copy */
+    rc = await_image(bg, &dir);
+    if (rc == 0)
+        rc = check_point(dir.text, point->time, &bg->errmsg);
+    return rc < 0 || point->is_check ? rc : stage_point(c, dir.text, point->time);
 }
 
 /* --- Calls */

@@ -6,6 +6,7 @@
 #include "node/daemon/api/api.h"
 #include "node/daemon/api/http/scoped.h"
 #include "node/daemon/api/routes/routes.h"
+#include "node/shared/object/answers.h"
 #include "node/shared/object/labels.h"
 #include "node/shared/object/volume_points.h"
 #include "node/shared/report/timeline_report.h"
@@ -106,7 +107,7 @@ static const struct own_route {
     { "POST /stacks/resolve", "Add the digests and platforms of its images to a service's spec",
       .query = "X-Registry-Auth", .in.type = &service_spec_type, .out.more = "Spec:object Warnings:array" },
     { "GET /stacks/{id}", "The history and the last deploy of a stack",
-      .out = { &stack_type, .more = "Managed:boolean Partial:boolean Unprotected:boolean Busy:boolean RollbackTo:integer" } },
+      .out = { &stack_type, .more = "Managed:boolean PinsPoints:boolean FormerServices:array Partial:boolean Unprotected:boolean Busy:boolean RollbackTo:integer" } },
     { "GET /stacks/{id}/logs", "The logs of its services, in Docker's frames; each line names its task",
       .query = "stdout stderr follow timestamps details tail since until marks", .out.media = "application/vnd.docker.multiplexed-stream" },
     { "GET /stacks/{id}/revisions/{n}", "The content of a revision that is done", .out.type = &stack_content_type },
@@ -114,6 +115,8 @@ static const struct own_route {
       .in.type = &stack_request_type, .out.more = "NewVolumes:array Warnings:array" },
     { "POST /stacks/{id}/deploy", "Begin a deploy", "201",
       .in.type = &stack_request_type, .out.more = "Revision:integer NewVolumes:array Warnings:array" },
+    { "POST /stacks/{id}/clone", "Begin a deploy of the services and the data that the stack `From` had at `Time`", "201",
+      .in.type = &clone_request_type, .out.type = &clone_answer_type },
     { "DELETE /stacks/{id}", "End the deploy and drop the history; its services stay", .status = "204" },
     { "POST /secrets/{id}/rotate", "Create the next version of a secret, and update its services", "201",
       .in.type = &next_version_type, .out = { &rotated_type, .more = "Warnings:array" } },

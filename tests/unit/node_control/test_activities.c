@@ -40,6 +40,8 @@ static const char *const stages[ACTIVITY_LASTING_COUNT][2] = {
     [ACTIVITY_GROWTH] = { "v1.growth=resizing", STOPS "v1.growth=remounting" },
     [ACTIVITY_FSCK] = { "v1.fsck_due=1", STOPS "v1.fsck_due=1" },
     [ACTIVITY_REWIND] = { "v1.rewind.step=checking", STOPS "v1.rewind.step=writing" },
+    [ACTIVITY_PIN] = { "v1.points.pins.0.time=-1m" },
+    [ACTIVITY_CLONE] = { "v1.clone.action=point" },
 };
 
 static const struct {
@@ -59,18 +61,20 @@ static const struct {
     [ACTIVITY_TRIAL] = { .waits_for = ONE(ADOPTION) | ONE(RESTORE) | JOBS | ONE(TRIAL) },
     [ACTIVITY_REFRESH] = { .waits_for = UNSETTLED | ONE(REFRESH) },
     [ACTIVITY_MIRRORING] = { .waits_for = UNSETTLED | ONE(UNMIRRORING) },
-    [ACTIVITY_UNMIRRORING] = { .queues_behind = UNSETTLED | ONE(REWIND) },
+    [ACTIVITY_UNMIRRORING] = { .waits_for = ONE(PIN), .queues_behind = UNSETTLED | ONE(REWIND) },
     [ACTIVITY_GROWTH] = { .waits_for = ONE(MOVE) | ONE(FAILOVER) | ONE(UNMIRRORING),
                           .queues_behind = ONE(REWIND) },
     [ACTIVITY_FSCK] = { .waits_for = UNSETTLED | ONE(UNMIRRORING), .queues_behind = ONE(REWIND) },
     [ACTIVITY_REWIND] = { .waits_for = UNSETTLED | ONE(UNMIRRORING) | ONE(REWIND) },
-    [ACTIVITY_UNASKED_MOVE] = { .waits_for = UNSETTLED | ONE(MIRRORING) | ONE(REWIND),
+    [ACTIVITY_PIN] = { .waits_for = ONE(UNMIRRORING) },
+    [ACTIVITY_CLONE] = { .waits_for = ~0u },
+    [ACTIVITY_UNASKED_MOVE] = { .waits_for = UNSETTLED | ONE(PIN) | ONE(MIRRORING) | ONE(REWIND),
                                 .displaces = ONE(REFRESH) | CHANGES },
     [ACTIVITY_AT_REST] = { .waits_for = UNSETTLED },
     [ACTIVITY_LABELLED_SIZE] = { .waits_for = ONE(MOVE) | ONE(FAILOVER),
                                  .queues_behind = ONE(REWIND) },
     [ACTIVITY_STANDBY_CHANGE] = { .waits_for = ONE(FAILOVER), .displaces = ONE(REFRESH) },
-    [ACTIVITY_POINTS_CHANGE] = { .waits_for = ONE(REWIND) },
+    [ACTIVITY_POINTS_CHANGE] = { .waits_for = ONE(REWIND) | ONE(PIN) },
     [ACTIVITY_UNBINDING] = { .waits_for = ONE(ADOPTION), .displaces = ONE(RESTORE) },
 };
 
@@ -78,7 +82,8 @@ static enum encounter expected(enum activity wanted, enum activity present, bool
 {
     const unsigned bit = 1u << present;
 
-    if (rules[wanted].waits_for & bit)
+    if ((rules[wanted].waits_for | ONE(CLONE)) &
+        bit) /* a volume that is being filled has no data yet */
         return ENCOUNTER_WAITS;
     if (rules[wanted].displaces & bit)
         return is_late ? ENCOUNTER_WAITS : ENCOUNTER_DISPLACES;

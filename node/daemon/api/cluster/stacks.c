@@ -21,28 +21,45 @@
 #include "node/manager/control/explain/volumes.h"
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/tasks/followed.h"
+#include "node/shared/object/answers.h"
 #include "node/shared/object/capability.h"
+
+static int put_fields(struct json_builder *b, const struct fields *type, const void *obj)
+{
+    json_auto_t *json = NULL;
+    const int rc = fields_to_json(type, obj, FIELDS_JSON_PLAIN, &json);
+
+    EACH_FIELD (m, json)
+        json_put(b, m.key, json_incref(m.value));
+    return rc;
+}
+
+static int put_support(const struct store *store, const char *name, struct json_builder *b)
+{
+    struct stack_support support = {
+        .is_managed = manager_lacking(store, CAPABILITY_STACKS) == NULL,
+        .reads_as_compose = manager_lacking(store, CAPABILITY_COMPOSE) == NULL,
+        .pins_points = manager_lacking(store, CAPABILITY_PINS) == NULL
+    };
+    int rc = stack_former_services(store, name, &support.former_services);
+
+    if (rc == 0)
+        rc = put_fields(b, &stack_support_type, &support);
+    fields_deinit(&stack_support_type, &support);
+    return rc;
+}
 
 static int put_status(const struct store *store, const struct stack *st, struct json_builder *b)
 {
-    json_t *json = NULL;
-    bool is_partial = false, is_unprotected = false;
-    int rc = stack_is_partial(store, st, clock_wall(), &is_partial);
+    struct stack_standing standing = { .is_busy = stack_is_busy(st) };
+    int rc = stack_is_partial(store, st, clock_wall(), &standing.is_partial);
 
+    standing.rollback_to = stack_rollback_target(st, standing.is_partial);
     if (rc == 0)
-        rc = stack_lacks_protection(store, st, &is_unprotected);
+        rc = stack_lacks_protection(store, st, &standing.is_unprotected);
     if (rc == 0)
-        rc = fields_to_json(&stack_type, st, FIELDS_JSON_PLAIN, &json);
-    if (rc < 0)
-        return rc;
-    EACH_FIELD (m, json)
-        json_put(b, m.key, json_incref(m.value));
-    json_decref(json);
-    json_put(b, "Partial", json_boolean(is_partial));
-    json_put(b, "Unprotected", json_boolean(is_unprotected));
-    json_put(b, "Busy", json_boolean(stack_is_busy(st)));
-    json_put(b, "RollbackTo", json_integer((json_int_t)stack_rollback_target(st, is_partial)));
-    return 0;
+        rc = put_fields(b, &stack_type, st);
+    return rc < 0 ? rc : put_fields(b, &stack_standing_type, &standing);
 }
 
 /* A stack without a history is no error: 404 is how an older daemon answers. */
@@ -53,12 +70,10 @@ void handle_stack_inspect(struct request *r)
     struct json_builder b = { 0 };
     struct stack shown = { 0 };
     json_t *json;
-    int rc;
+    int rc = put_support(store, r->args[0], &b);
 
-    json_put(&b, "Managed", json_boolean(manager_lacking(store, CAPABILITY_STACKS) == NULL));
-    json_put(&b, "ReadsAsCompose",
-             json_boolean(manager_lacking(store, CAPABILITY_COMPOSE) == NULL));
-    rc = st == NULL ? 0 : stack_read(store, st, clock_wall(), &shown);
+    if (rc == 0 && st != NULL)
+        rc = stack_read(store, st, clock_wall(), &shown);
     if (rc == 0 && st != NULL)
         rc = put_status(store, &shown, &b);
     fields_deinit(&stack_type, &shown);
@@ -202,6 +217,10 @@ static int admit_request(struct request *r, struct stack_request *request, uint6
     struct admit a = { 0 };
     int rc = keep_key(r, request);
 
+    /* As for POST /volumes/rewind, and before any refusal tells of a volume. */
+    if (request->rewind.count > 0 && !role_includes(r->role, ACCESS_ADMIN))
+        return errmsg_set(&r->err, ERR_FORBIDDEN,
+                          "Rewind: a rollback with data needs the role admin");
     request_admit(r, &a);
     for (size_t i = 0; rc == 0 && i < request->services.count; i++)
         if (request->services.items[i].spec != NULL)
@@ -278,6 +297,25 @@ void handle_stack_deploy(struct request *r)
     request_commit(r, rc, MHD_HTTP_CREATED,
                    json_pack("{s:I,s:O,s:o}", "Revision", (json_int_t)revision, "NewVolumes",
                              volumes, "Warnings", request_warnings(r)));
+}
+
+void handle_stack_clone(struct request *r)
+{
+    struct clone_request request;
+    struct clone_answer answer;
+    struct admit a = { 0 };
+    json_t *json = NULL;
+    int rc;
+
+    if (!request_parse(r, &clone_request_type, &request))
+        return;
+    request_admit(r, &a);
+    rc = admit_stack_clone(&a, r->args[0], &request, &answer);
+    if (rc == 0)
+        rc = fields_to_json(&clone_answer_type, &answer, FIELDS_JSON_PLAIN, &json);
+    fields_deinit(&clone_request_type, &request);
+    fields_deinit(&clone_answer_type, &answer);
+    request_commit(r, rc, MHD_HTTP_CREATED, json);
 }
 
 void handle_stack_remove(struct request *r)

@@ -114,6 +114,7 @@ static const struct route routes[] = {
     { "GET", "stacks/*/revisions/*", ROUTE_MANAGER, handle_stack_revision, ACCESS_READ },
     { "POST", "stacks/*/check", ROUTE_MANAGER | ROUTE_UNAUDITED, handle_stack_check, ACCESS_ADMIN },
     { "POST", "stacks/*/deploy", ROUTE_MANAGER, handle_stack_deploy, ACCESS_ADMIN },
+    { "POST", "stacks/*/clone", ROUTE_MANAGER, handle_stack_clone, ACCESS_ADMIN },
     { "DELETE", "stacks/*", ROUTE_MANAGER, handle_stack_remove, ACCESS_ADMIN },
 
     { "GET", "networks", ROUTE_CLUSTER, handle_network_list, ACCESS_DISCOVER },

@@ -20,6 +20,7 @@
 
 #include "base/err.h"
 #include "node/manager/control/copies/mirror.h"
+#include "node/manager/control/copies/pins.h"
 #include "node/manager/control/copies/protection.h"
 #include "node/manager/control/volumes/claim.h"
 #include "node/manager/control/volumes/recovery.h"
@@ -239,7 +240,7 @@ void copies_reported(struct plan *p, const struct id *node, const struct copy_re
     if (!str_is_empty(r->error))
         errmsg_set(&why, 0, is_job ? "node %.64s: %.560s" : "node %s: %.500s",
                    n == NULL ? node->text : node_name(n), r->error);
-    if (mirror_reported(p, seen, r, why.text))
+    if (pins_reported(p, seen, r, why.text) || mirror_reported(p, seen, r, why.text))
         return;
     for (size_t i = 0; !is_job && i < seen->leftovers.count; i++) {
         const struct volume_leftover *l = &seen->leftovers.items[i];

@@ -320,7 +320,7 @@ static void follow_points(struct plan *p, struct volume *v, struct wish *w)
         errmsg_set(&w->problem, 0,
                    "only a mirrored volume can go back in time; add the label " LABEL_VOLUME_MIRROR
                    ", or remove " LABEL_VOLUME_REWIND);
-    /* The setting does not change during a rewind, which needs the points. Nor does it change while
+    /* The setting does not change while a rewind or a pin needs the points. Nor does it change while
      * a manager is too old for points: as the leader, that manager would drop the setting, and the
      * points would be lost. */
     if (points == NULL || !volume_may_begin(p->store, v, ACTIVITY_POINTS_CHANGE) ||

@@ -7,7 +7,7 @@
 
 static bool is_stuck(const struct store *s, const struct stack *st, wall_ns now)
 {
-    int64_t delay = 0;
+    int64_t delay = stack_data_delay(s, st);
 
     for (size_t i = 0; i < st->deploy.steps.count; i++)
         delay = MAX(delay, stack_step_delay(s, &st->deploy.steps.items[i]));

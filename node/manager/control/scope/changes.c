@@ -97,6 +97,12 @@ static int check_result(struct scope_check *sc, unsigned kind, const struct obje
     }
 }
 
+/* What is kept of a removed stack starts nothing, unless an admin clones it. */
+static bool is_record(unsigned kind, const struct object *o)
+{
+    return kind == OBJECT_STACK_CONTENT && !str_is_empty(object_stack_content(o)->removed_stack);
+}
+
 /* Checks one change. The changes are visited from last to first.
  *
  * A stack content (the specs of one revision) has no owner to check. It is created and removed only
@@ -114,7 +120,7 @@ static int check_change(struct scope_check *sc, const struct change *c, enum spe
     if (o == NULL)
         return -ENOMEM;
     rc = fields_decode(object_kind_type(c->kind), bytes_slice(&c->object), o, sc->why);
-    if (rc == 0)
+    if (rc == 0 && !is_record(c->kind, o))
         rc = is_content ? check_content(sc, object_stack_content(o), *age)
                         : check_result(sc, c->kind, o);
     if (is_content)
@@ -187,7 +193,7 @@ static int read_request(const struct scope_check *sc, const struct transaction *
         if (rc == 0 && c->kind == OBJECT_SERVICE)
             rc = omap_set(&r->asks.asked, slice_of_str(object_name(c->kind, o)),
                           unconst(&object_service(o)->spec));
-        else if (rc == 0 && c->kind == OBJECT_STACK_CONTENT)
+        else if (rc == 0 && c->kind == OBJECT_STACK_CONTENT && !is_record(c->kind, o))
             rc = note_content(sc->store, object_stack_content(o), &r->asks.asked);
         if (rc == 0 && c->kind == OBJECT_STACK) {
             r->asks.stack = object_stack(o)->name;

@@ -10,6 +10,7 @@
 #include "node/manager/control/policy/removed.h"
 #include "node/manager/control/stacks/impl.h"
 #include "node/manager/control/tasks/replica_count.h"
+#include "node/manager/control/tasks/revisions.h"
 
 static_assert((int)STACK_NETWORK == OBJECT_NETWORK && (int)STACK_SECRET == OBJECT_SECRET &&
                   (int)STACK_CONFIG == OBJECT_CONFIG,
@@ -87,6 +88,14 @@ const struct stack_service *content_find(const struct stack_content *c, const ch
     return find_in(&c->services, service);
 }
 
+bool content_has_used(const struct stack_content *c, const struct volume *v)
+{
+    for (size_t i = 0; i < v->services.count; i++)
+        if (content_find(c, v->services.items[i]) != NULL)
+            return true;
+    return false;
+}
+
 /* --- Names and ids */
 
 /* `name` stays if the text is not the id of such an object. */
@@ -147,6 +156,7 @@ static int capture_service(const struct store *s, const struct service *service,
                            const struct stack_service_list *order, struct stack_content *out)
 {
     const struct stack_service *ordered = find_in(order, service->spec.name);
+    const struct revision *present = revision_present(service);
     struct stack_service *item = LIST_ADD(&out->services);
     int rc = item == NULL ? -ENOMEM : str_set(&item->name, service->spec.name);
 
@@ -156,6 +166,8 @@ static int capture_service(const struct store *s, const struct service *service,
         rc = str_list_append(&item->after_start, ordered->after_start.items[i]);
     if (rc < 0)
         return rc;
+    item->revision = present == NULL ? 0 : present->number;
+    item->since = present == NULL ? 0 : present->made_at;
     item->spec = calloc(1, sizeof(*item->spec));
     return item->spec == NULL ? -ENOMEM : spec_by_names(s, &service->spec, item->spec);
 }

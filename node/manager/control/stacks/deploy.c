@@ -19,6 +19,7 @@
  *
  * Each call performs the first of these actions that applies:
  *
+ *     move data         for a clone, or a rollback with data: see data.c
  *     remove services   first, because a renamed service needs the ports of the old service
  *     send specs        one, or in a large stack several that cannot conflict with each other
  *     hand over         take a port or host name from one service, because another needs it
@@ -40,6 +41,7 @@
 
 #include "base/err.h"
 #include "base/invariant.h"
+#include "base/time/time_text.h"
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/plan/plan.h"
 #include "node/manager/control/stacks/impl.h"
@@ -115,7 +117,15 @@ static int end_undone(struct run *r)
 static struct errmsg warning_of(const struct run *r)
 {
     struct errmsg warning = { "" };
+    char time[TIME_TEXT_MAX];
 
+    time_format(stack_last(&r->st)->data_at, time);
+    if (r->st.deploy.data.was_early)
+        errmsg_set(
+            &warning, 0,
+            "the data was rewound before all services were rolled back, so their newer version may "
+            "have changed it; `shoal stack rewind %s --to %s` discards all writes since the rewind",
+            r->st.name, time);
     for (size_t i = 0; i < r->st.deploy.steps.count && warning.text[0] == '\0'; i++) {
         const struct stack_step *step = &r->st.deploy.steps.items[i];
         const struct service *s = step->is_changed ? service_named(r->a->store, step->name) : NULL;
@@ -182,9 +192,15 @@ static int end_done(struct run *r)
 
 static int end(struct run *r)
 {
-    const struct stack_deploy *d = &r->st.deploy;
+    struct stack_deploy *d = &r->st.deploy;
     int rc;
 
+    /* The rewind comes also after a failure, because the older services may well fail on the newer data. */
+    if (d->data.phase == DATA_PINNED) {
+        d->data.phase = DATA_DUE;
+        history_last(&r->st)->state = OUTCOME_IN_PROGRESS;
+        return 0;
+    }
     if (steps_count(&d->steps, STEP_FAILED) > 0)
         return end_failed(r, d->failure);
     rc = d->is_undoing ? end_undone(r) : end_done(r);
@@ -249,19 +265,12 @@ static int postpone_image(struct run *r, const struct service *failed)
     return rc;
 }
 
-/* Marks step `s` as failed, and then continues, ends or undoes the deploy. Undoing replaces the
- * list of steps, so the caller must not use `s` afterwards. */
-static int fail(struct run *r, struct stack_step *s, const char *text)
+/* Begins the return to the good revision. */
+static int undo(struct run *r)
 {
     struct stack_deploy *d = &r->st.deploy;
-    int rc = note_failure(r, text);
+    int rc;
 
-    s->state = STEP_FAILED;
-    /* A restore has nothing to fall back to, so it continues with the other services. */
-    if (rc < 0 || restores(r))
-        return rc;
-    if (!may_undo(d, s))
-        return end_failed(r, d->failure);
     d->is_undoing = true;
     history_last(&r->st)->state = OUTCOME_IN_PROGRESS;
     rc = set_text(&history_last(&r->st)->reason, d->failure, STACK_REASON_LEN_MAX);
@@ -274,6 +283,20 @@ static int fail(struct run *r, struct stack_step *s, const char *text)
     if (follows_tag(r))
         str_list_clear(&d->removals);
     return rc;
+}
+
+/* Marks step `s` as failed, and then continues, ends or undoes the deploy. Undoing replaces the
+ * list of steps, so the caller must not use `s` afterwards. */
+static int fail(struct run *r, struct stack_step *s, const char *text)
+{
+    struct stack_deploy *d = &r->st.deploy;
+    int rc = note_failure(r, text);
+
+    s->state = STEP_FAILED;
+    /* A restore has nothing to fall back to, so it continues with the other services. */
+    if (rc < 0 || restores(r))
+        return rc;
+    return may_undo(d, s) ? undo(r) : end_failed(r, d->failure);
 }
 
 /* Fails a step whose change admission has refused, and discards what admission has already added to
@@ -747,6 +770,64 @@ static int conclude(struct run *r)
                : end_because(r, blocked->name, "cannot start: its dependencies form a cycle");
 }
 
+/* --- Data */
+
+/* The data is as it was, so the services return to the version that fits it. The revision forgets its point, or a
+ * client would offer to rewind to that. */
+static int fail_data(struct run *r, const char *text)
+{
+    struct stack_deploy *d = &r->st.deploy;
+    int rc = note_failure(r, text);
+
+    d->data.phase = DATA_NONE;
+    if (rc < 0 || !d->data.can_undo)
+        return rc < 0 ? rc : end_failed(r, d->failure);
+    history_last(&r->st)->point_at = 0;
+    return undo(r);
+}
+
+/* Gives the services that have failed on the newer data a second attempt on the rewound data. */
+static int repeat_failed_steps(struct run *r)
+{
+    struct stack_deploy *d = &r->st.deploy;
+    int rc = 0;
+
+    str_clear(&d->failure);
+    for (size_t i = 0; rc == 0 && i < d->steps.count; i++) {
+        struct stack_step *s = &d->steps.items[i];
+        const struct service *live = service_named(r->a->store, s->name);
+        const struct stack_service *wanted = content_find(r->wanted, s->name);
+        bool is_newer = false;
+
+        if (s->state != STEP_FAILED)
+            continue;
+        if (live != NULL && wanted != NULL && wanted->spec != NULL)
+            rc = spec_differs(r->a, live, wanted->spec, &is_newer);
+        d->data.was_early = d->data.was_early || is_newer;
+        s->state = STEP_BLOCKED;
+        s->is_changed = s->has_point = true;
+        s->revision = s->most = s->fewest = 0;
+        s->progressed_at = 0;
+    }
+    return rc;
+}
+
+static int advance_data(struct run *r)
+{
+    const struct stack_data *data = &r->st.deploy.data;
+    const bool was_rewinding = data->phase == DATA_REWINDING;
+    struct errmsg why = { "" };
+    int rc = data_advance(r->a, &r->st, r->listens_since, &why);
+
+    if (rc < 0)
+        return rc == -ENOMEM ? rc : fail_data(r, why.text);
+    if (was_rewinding && data->phase == DATA_NONE)
+        rc = repeat_failed_steps(r);
+    return rc < 0 ? rc : set_text(&history_last(&r->st)->reason, why.text, STACK_REASON_LEN_MAX);
+}
+
+/* --- One step */
+
 static int advance(struct run *r)
 {
     const struct stack_step *vanished = find_vanished(r);
@@ -754,6 +835,8 @@ static int advance(struct run *r)
 
     if (vanished != NULL)
         return end_because(r, vanished->name, "was removed during the deploy");
+    if (data_has_turn(&r->st.deploy))
+        return advance_data(r);
     if (r->st.deploy.removals.count > 0)
         return remove_services(r);
     rc = start_next(r);

@@ -123,6 +123,7 @@ int history_end(struct stack *st, enum outcome_state state, const char *reason, 
 
     r->state = state;
     r->ended_at = now;
+    st->deploy.data.phase = DATA_NONE;
     if (state != OUTCOME_DONE)
         r->content = (struct id){ "" };
     return set_text(&r->reason, reason, STACK_REASON_LEN_MAX);

@@ -6,6 +6,52 @@
 #include "node/manager/control/stacks/stacks.h"
 #include "node/shared/object/stack_steps.h"
 
+#define TIMEOUT_DEFAULT_NS (600 * (int64_t)NS_PER_S) /* as that of `stack deploy` */
+
+/* --- request.c */
+
+NODISCARD int check_stack_name(struct admit *a, const char *name);
+/* The revision that a request with this token has begun; NULL: none. `st` may be NULL. */
+const struct stack_revision *request_find_token(const struct stack *st, const char *token);
+
+/* What a clone has besides its request. It borrows everything. */
+struct clone_source {
+    const char *stack;
+    struct rewind_target_list points;
+    bool has_egress;
+};
+/* As admit_stack_deploy(). `source` is NULL unless the deploy is a clone. */
+NODISCARD int request_begin(struct admit *a, const char *name, const struct stack_request *r,
+                            const struct clone_source *source, uint64_t *out_revision);
+
+/* --- data.c: the part of a rollback or clone that concerns volumes */
+
+/* Both pin the points for the revision that has just been added. */
+NODISCARD int data_begin_rollback(struct admit *a, struct stack *st,
+                                  const struct rewind_target_list *points);
+NODISCARD int data_begin_clone(struct admit *a, struct stack *st,
+                               const struct clone_source *source);
+
+/* Whether the services have to wait for data_advance(). */
+bool data_has_turn(const struct stack_deploy *d);
+/* Appends the next changes of volumes and networks, and may enter the next phase. `why` says what it waits for.
+ * Any error but -ENOMEM means that it has failed, and has appended nothing. */
+NODISCARD int data_advance(struct admit *a, struct stack *st, wall_ns listens_since,
+                           struct errmsg *why);
+/* Appends the end of the pins and copies that no deploy needs. */
+NODISCARD int data_release(struct admit *a);
+
+/* --- past.c: the services that a stack had at a time, also after its removal */
+
+/* `warnings` gets a sentence for each service whose spec of that time is not known. *out has no service if
+ * nothing is known of the stack. The caller owns it, also after an error. */
+NODISCARD int past_read(const struct store *s, const char *stack, wall_ns time,
+                        struct stack_content *out, struct str_list *warnings);
+/* For the removal of a stack. Returns 1 if it has appended a record that keeps the contents of its revisions. */
+NODISCARD int past_keep(struct admit *a, const struct stack *st);
+/* Appends the removal of one such record, if no point needs it any more. */
+NODISCARD int past_sweep(struct admit *a);
+
 /* --- content.c */
 
 bool is_of_stack(const struct str_map *labels, const char *stack);
@@ -19,6 +65,9 @@ const struct service *service_named(const struct store *s, const char *name);
 const struct stack_content *stack_content_of(const struct store *s, const struct stack *st,
                                              uint64_t number);
 const struct stack_service *content_find(const struct stack_content *c, const char *service);
+
+/* Whether one of its services has used the volume. */
+bool content_has_used(const struct stack_content *c, const struct volume *v);
 
 /* A copy that refers to other objects by name, without what the managers choose. The caller owns *out,
  * also after an error. */
@@ -54,6 +103,9 @@ enum stack_aim {
     AIM_FINISH,  /* they may be a part of a failed deploy: they must work too */
     AIM_RESTORE, /* each has a spec, which it may have already */
 };
+/* Compares a service with a spec that refers to other objects by name. */
+NODISCARD int spec_differs(struct admit *a, const struct service *live,
+                           const struct service_spec *wanted, bool *out);
 /* Replaces the steps and removals of st->deploy.  ERR_INVALID */
 NODISCARD int deploy_prepare(struct admit *a, struct stack *st,
                              const struct stack_service_list *wanted, enum stack_aim aim);

@@ -10,8 +10,8 @@
 #include "node/manager/control/stacks/impl.h"
 #include "node/manager/control/tasks/outcome.h"
 
-static int differs(struct admit *a, const struct service *live, const struct service_spec *wanted,
-                   bool *out)
+int spec_differs(struct admit *a, const struct service *live, const struct service_spec *wanted,
+                 bool *out)
 {
     struct service_spec spec;
     int rc = spec_by_names(a->store, &live->spec, &spec);
@@ -52,7 +52,7 @@ static int add_step(struct admit *a, struct stack *st, const struct stack_servic
     /* A restore has a spec for every service. Send only the specs that differ, so that the services
      * that the failed deploy never reached are left alone. */
     if (live != NULL && s->is_changed && aim == AIM_RESTORE)
-        return differs(a, live, wanted->spec, &s->is_changed);
+        return spec_differs(a, live, wanted->spec, &s->is_changed);
     return !s->is_changed && aim == AIM_FINISH ? has_stopped(a, live, &s->is_changed) : 0;
 }
 

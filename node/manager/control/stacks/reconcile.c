@@ -44,7 +44,7 @@ static int sweep(struct admit *a)
     STORE_EACH (&it, a->store, OBJECT_STACK, struct stack, st)
         if (is_abandoned(a->store, st, a->wall))
             return admit_stack_remove(a, st->name);
-    return 0;
+    return past_sweep(a);
 }
 
 /* Of the stacks after `changed_last`, or of the others. An error of one stack must not stop the rest. */
@@ -85,7 +85,11 @@ int stacks_pass(struct stacks *all, const struct store *s, struct control_time n
     int rc;
 
     all->due = MONO_NEVER;
-    rc = advance_one(all, &a, /*is_after=*/true, now);
+    rc = data_release(&a);
+    if (out->changes.count > 0)
+        all->due = now.mono;
+    else if (rc == 0)
+        rc = advance_one(all, &a, /*is_after=*/true, now);
     if (rc == 0 && out->changes.count == 0)
         rc = advance_one(all, &a, /*is_after=*/false, now);
     if (rc == 0 && out->changes.count == 0 && now.mono >= all->sweep_at) {
@@ -93,7 +97,7 @@ int stacks_pass(struct stacks *all, const struct store *s, struct control_time n
         if (out->changes.count == 0)
             all->sweep_at = mono_after(now.mono, SWEEP_NS);
     }
-    if (store_count(s, OBJECT_STACK) > 0)
+    if (store_count(s, OBJECT_STACK) + store_count(s, OBJECT_STACK_CONTENT) > 0)
         all->due = MIN(all->due, all->sweep_at);
     if (rc < 0)
         fields_deinit(&transaction_type, out);

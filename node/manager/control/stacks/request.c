@@ -12,8 +12,6 @@
 #include "node/shared/object/audience.h"
 #include "node/shared/oidc/issuer.h"
 
-#define TIMEOUT_DEFAULT_NS (600 * (int64_t)NS_PER_S) /* as that of `stack deploy` */
-
 FIELDS_DEFINE(stack_request, STACK_REQUEST_FIELDS);
 
 static int check_service(struct admit *a, const char *stack, const struct stack_service *wanted)
@@ -39,7 +37,7 @@ static int check_service(struct admit *a, const char *stack, const struct stack_
 }
 
 /* Unlike the name of a service it may end with '-' or '_': it is only their first part. */
-static int check_stack_name(struct admit *a, const char *name)
+int check_stack_name(struct admit *a, const char *name)
 {
     size_t len = strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.");
 
@@ -57,6 +55,11 @@ static int check_request(struct admit *a, const char *name, const struct stack *
 
     if (rc == 0)
         rc = check_managers_have(a, CAPABILITY_STACKS, "deploys of stacks");
+    if (rc == 0 && r->rewind.count > 0 && (r->rollback_to == NULL || r->settings.detaches))
+        rc = refuse(a, ERR_INVALID,
+                    "Rewind: it needs RollbackTo, and cannot be combined with Detach");
+    if (rc == 0 && r->rewind.count > 0)
+        rc = check_managers_have(a, CAPABILITY_PINS, "rollbacks with data");
     if (rc == 0 && stored != NULL && stored->sequence != r->sequence)
         rc = refuse(a, ERR_CONFLICT, "another deploy has changed stack %s meanwhile; try again",
                     name);
@@ -153,6 +156,7 @@ static int begin(struct admit *a, struct stack *st, const struct stack_request *
         rc = add_revision(a, st, r);
     fields_deinit(&stack_deploy_type, &st->deploy);
     st->deploy.settings = settings;
+    st->deploy.data.can_undo = r->rewind.count > 0 && !is_partial;
     st->sequence++;
     return rc < 0 ? rc : deploy_prepare(a, st, &r->services, is_partial ? AIM_FINISH : AIM_CHANGE);
 }
@@ -175,7 +179,7 @@ static int note_digest(struct admit *a, const struct stack_service *wanted)
     return rc;
 }
 
-static const struct stack_revision *find_token(const struct stack *st, const char *token)
+const struct stack_revision *request_find_token(const struct stack *st, const char *token)
 {
     for (size_t i = 0; st != NULL && !str_is_empty(token) && i < st->revisions.count; i++)
         if (strcmp(st->revisions.items[i].token, token) == 0)
@@ -183,11 +187,11 @@ static const struct stack_revision *find_token(const struct stack *st, const cha
     return NULL;
 }
 
-int admit_stack_deploy(struct admit *a, const char *name, const struct stack_request *r,
-                       uint64_t *out_revision)
+int request_begin(struct admit *a, const char *name, const struct stack_request *r,
+                  const struct clone_source *source, uint64_t *out_revision)
 {
     const struct stack *stored = stack_named(a->store, name);
-    const struct stack_revision *repeated = find_token(stored, r->token);
+    const struct stack_revision *repeated = request_find_token(stored, r->token);
     struct stack next = { .id = admit_fresh_id(a) };
     int rc;
 
@@ -200,6 +204,10 @@ int admit_stack_deploy(struct admit *a, const char *name, const struct stack_req
         rc = stored == NULL ? str_set(&next.name, name) : fields_copy(&stack_type, stored, &next);
     if (rc == 0)
         rc = begin(a, &next, r);
+    if (rc == 0 && source != NULL)
+        rc = data_begin_clone(a, &next, source);
+    else if (rc == 0 && r->rewind.count > 0)
+        rc = data_begin_rollback(a, &next, &r->rewind);
     for (size_t i = 0; rc == 0 && r->rollback_to == NULL && i < r->services.count; i++)
         rc = note_digest(a, &r->services.items[i]);
     if (rc == 0)
@@ -210,10 +218,16 @@ int admit_stack_deploy(struct admit *a, const char *name, const struct stack_req
     return rc;
 }
 
+int admit_stack_deploy(struct admit *a, const char *name, const struct stack_request *r,
+                       uint64_t *out_revision)
+{
+    return request_begin(a, name, r, NULL, out_revision);
+}
+
 int admit_stack_specs(struct admit *a, const char *name, const struct stack_request *r)
 {
     /* The deploy of a repeated request is under way, so the answer has to stay the same. */
-    if (r->rollback_to != NULL || find_token(stack_named(a->store, name), r->token) != NULL)
+    if (r->rollback_to != NULL || request_find_token(stack_named(a->store, name), r->token) != NULL)
         return 0;
     return rehearse(a, name, r);
 }
@@ -257,19 +271,34 @@ int admit_stack_images(struct admit *a, const char *name, const struct str_map *
     return rc;
 }
 
+int admit_stack_cancel(struct admit *a, const struct stack *st)
+{
+    struct stack next = *st; /* borrows */
+
+    if (st->deploy.data.phase == DATA_NONE || st->deploy.data.phase == DATA_REWINDING)
+        return refuse(a, ERR_CONFLICT, "stack %s is not waiting for a copy or a rewind of its data",
+                      st->name);
+    next.deploy.data.is_cancelled = true;
+    return history_write(a, st, &next);
+}
+
 int admit_stack_remove(struct admit *a, const char *name)
 {
     const struct stack *st = stack_named(a->store, name);
+    bool is_kept;
     int rc;
 
     if (st == NULL)
         return refuse(a, ERR_NOT_FOUND, "stack %.64s has no history", name);
-    rc = transaction_remove(a->out, OBJECT_STACK, stack_object(st));
+    rc = past_keep(a, st);
+    is_kept = rc == 1;
+    if (rc >= 0)
+        rc = transaction_remove(a->out, OBJECT_STACK, stack_object(st));
     for (size_t i = 0; rc == 0 && i < st->revisions.count; i++) {
-        const struct object *content =
-            store_get(a->store, OBJECT_STACK_CONTENT, &st->revisions.items[i].content);
+        const struct stack_revision *r = &st->revisions.items[i];
+        const struct object *content = store_get(a->store, OBJECT_STACK_CONTENT, &r->content);
 
-        if (content != NULL)
+        if (content != NULL && !(is_kept && r->state == OUTCOME_DONE))
             rc = transaction_remove(a->out, OBJECT_STACK_CONTENT, content);
     }
     return rc;

@@ -11,18 +11,23 @@
 #include "node/manager/control/admit/admit.h"
 #include "node/manager/control/control.h"
 
+struct clone_answer;
+struct clone_request;
+
 /* --- Requests. Errors are those of admit.h. */
 
 /* Networks, secrets and configs exist already, so no secret's data passes through here. */
-#define STACK_REQUEST_FIELDS(X, S)                                                                 \
-    X(S, 1, LIST, OF(stack_service, STACK_SERVICES_MAX), services, "Services", ALWAYS)             \
-    X(S, 2, LIST, OF(stack_part, STACK_PARTS_MAX), parts, "Parts", OPTIONAL)                       \
-    X(S, 3, LIST, OF(stack_part, STACK_PARTS_MAX), created, "Created", OPTIONAL) /* for this */    \
-    X(S, 4, STRUCT, stack_settings, settings, "Settings", OPTIONAL)                                \
-    X(S, 5, OPT_U64, ANY, rollback_to, "RollbackTo", OPTIONAL) /* 0: to a client's record */       \
-    X(S, 6, U64, ANY, sequence, "Sequence", OPTIONAL) /* the stack's, before the client looked */  \
-    X(S, 8, BOOL, ANY, knows_key, "KnowsSurvive",                                                  \
-      OPTIONAL)                                     /* the client has read `x-shoal` at the top */ \
+#define STACK_REQUEST_FIELDS(X, S)                                                                \
+    X(S, 1, LIST, OF(stack_service, STACK_SERVICES_MAX), services, "Services", ALWAYS)            \
+    X(S, 2, LIST, OF(stack_part, STACK_PARTS_MAX), parts, "Parts", OPTIONAL)                      \
+    X(S, 3, LIST, OF(stack_part, STACK_PARTS_MAX), created, "Created", OPTIONAL) /* for this */   \
+    X(S, 4, STRUCT, stack_settings, settings, "Settings", OPTIONAL)                               \
+    X(S, 5, OPT_U64, ANY, rollback_to, "RollbackTo", OPTIONAL) /* 0: to a client's record */      \
+    X(S, 6, U64, ANY, sequence, "Sequence", OPTIONAL) /* the stack's, before the client looked */ \
+    X(S, 8, BOOL, ANY, knows_key, "KnowsSurvive",                                                 \
+      OPTIONAL) /* the client has read `x-shoal` at the top */                                    \
+    /* with RollbackTo: these volumes are rewound once the services have gone back */             \
+    X(S, 60, LIST, OF(rewind_target, REWIND_VOLUMES_MAX), rewind, "Rewind", OPTIONAL)             \
     X(S, 7, STR, LEN(64), token, "Token", OPTIONAL) /* the same when the request is repeated */
 FIELDS_STRUCT(stack_request, STACK_REQUEST_FIELDS);
 
@@ -41,7 +46,17 @@ NODISCARD int admit_stack_specs(struct admit *a, const char *name, const struct 
 NODISCARD int admit_stack_images(struct admit *a, const char *name, const struct str_map *images,
                                  const struct str_list *volumes);
 
-/* Ends its deploy and forgets its history. Its services and other parts stay. */
+/* Begins the deploy of the stack `name` as a clone of another. It replaces a clone that has failed. The caller
+ * owns *out, also after an error.
+ *   ERR_UNSUPPORTED   a manager, or the holder of a volume, is too old */
+NODISCARD int admit_stack_clone(struct admit *a, const char *name, const struct clone_request *r,
+                                struct clone_answer *out);
+
+/* Gives up a clone that has no services yet, or a rollback whose rewind has not begun.  ERR_CONFLICT */
+NODISCARD int admit_stack_cancel(struct admit *a, const struct stack *st);
+
+/* Ends its deploy and forgets its history. Its services and other parts stay. While its volumes have points, its
+ * specs are kept for a clone. */
 NODISCARD int admit_stack_remove(struct admit *a, const char *name);
 
 /* --- The key `survive` of a Compose file, which the client turns into a label of each service */
@@ -64,6 +79,11 @@ bool stack_is_busy(const struct stack *st);
 uint64_t stack_rollback_target(const struct stack *st, bool is_partial);
 /* The delay of the update that a step has waited for since its last progress; 0: there is none. */
 int64_t stack_step_delay(const struct store *s, const struct stack_step *step);
+
+/* How long the copy or rewind that the deploy waits for may take without being stuck; 0: there is none. */
+int64_t stack_data_delay(const struct store *s, const struct stack *st);
+/* Appends the services that a stack has had, if it has none now.  -ENOMEM */
+NODISCARD int stack_former_services(const struct store *s, const char *name, struct str_list *out);
 
 /* Whether its services are in a state that no revision wanted: a deploy has not ended, or has failed
  * and was neither undone nor mended by other commands.  -ENOMEM */

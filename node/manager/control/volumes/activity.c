@@ -23,27 +23,31 @@ static const char table[ACTIVITY_COUNT][2 * ACTIVITY_LASTING_COUNT] = {
      *                           | | | | | | | | | | unmirroring
      *                           | | | | | | | | | | | growth
      *                           | | | | | | | | | | | | fsck
-     *                           | | | | | | | | | | | | | rewind */
-    [ACTIVITY_MOVE] =           "d w d d . . . . d w d d d d",
-    [ACTIVITY_FAILOVER] =       "w w w d . . . . d . . . . .",
-    [ACTIVITY_ADOPTION] =       "w w w w w w w d d . . . . w",
-    [ACTIVITY_RESTORE] =        "w w w w w d w d d . . . . w",
-    [ACTIVITY_RESTORE_AS] =     "w w w w w w w d . . . . . w",
-    [ACTIVITY_BACKUP] =         "w w w w w w w d . . . . . w",
-    [ACTIVITY_LISTING] =        ". . . w w w w d . . . . . .",
-    [ACTIVITY_TRIAL] =          ". . w w w w w w . . . . . .",
-    [ACTIVITY_REFRESH] =        "w w w w . . . . w . . . . .",
-    [ACTIVITY_MIRRORING] =      "w w w w . . . . . . w . . .",
-    [ACTIVITY_UNMIRRORING] =    "q q q q . . . . . . . . . q",
-    [ACTIVITY_GROWTH] =         "w w . . . . . . . . w . . q",
-    [ACTIVITY_FSCK] =           "w w w w . . . . . . w . . q",
-    [ACTIVITY_REWIND] =         "w w w w . . . . . . w . . w",
-    [ACTIVITY_UNASKED_MOVE] =   "w w w w . . . . d w d d d w",
-    [ACTIVITY_AT_REST] =        "w w w w . . . . . . . . . .",
-    [ACTIVITY_LABELLED_SIZE] =  "w w . . . . . . . . . . . q",
-    [ACTIVITY_STANDBY_CHANGE] = ". w . . . . . . d . . . . .",
-    [ACTIVITY_POINTS_CHANGE] =  ". . . . . . . . . . . . . w",
-    [ACTIVITY_UNBINDING] =      ". . w d . . . . . . . . . .",
+     *                           | | | | | | | | | | | | | rewind
+     *                           | | | | | | | | | | | | | | pin
+     *                           | | | | | | | | | | | | | | | clone */
+    [ACTIVITY_MOVE] =           "d w d d . . . . d w d d d d . w",
+    [ACTIVITY_FAILOVER] =       "w w w d . . . . d . . . . . . w",
+    [ACTIVITY_ADOPTION] =       "w w w w w w w d d . . . . w . w",
+    [ACTIVITY_RESTORE] =        "w w w w w d w d d . . . . w . w",
+    [ACTIVITY_RESTORE_AS] =     "w w w w w w w d . . . . . w . w",
+    [ACTIVITY_BACKUP] =         "w w w w w w w d . . . . . w . w",
+    [ACTIVITY_LISTING] =        ". . . w w w w d . . . . . . . w",
+    [ACTIVITY_TRIAL] =          ". . w w w w w w . . . . . . . w",
+    [ACTIVITY_REFRESH] =        "w w w w . . . . w . . . . . . w",
+    [ACTIVITY_MIRRORING] =      "w w w w . . . . . . w . . . . w",
+    [ACTIVITY_UNMIRRORING] =    "q q q q . . . . . . . . . q w w",
+    [ACTIVITY_GROWTH] =         "w w . . . . . . . . w . . q . w",
+    [ACTIVITY_FSCK] =           "w w w w . . . . . . w . . q . w",
+    [ACTIVITY_REWIND] =         "w w w w . . . . . . w . . w . w",
+    [ACTIVITY_PIN] =            ". . . . . . . . . . w . . . . w",
+    [ACTIVITY_CLONE] =          "w w w w w w w w w w w w w w w w",
+    [ACTIVITY_UNASKED_MOVE] =   "w w w w . . . . d w d d d w w w",
+    [ACTIVITY_AT_REST] =        "w w w w . . . . . . . . . . . w",
+    [ACTIVITY_LABELLED_SIZE] =  "w w . . . . . . . . . . . q . w",
+    [ACTIVITY_STANDBY_CHANGE] = ". w . . . . . . d . . . . . . w",
+    [ACTIVITY_POINTS_CHANGE] =  ". . . . . . . . . . . . . w w w",
+    [ACTIVITY_UNBINDING] =      ". . w d . . . . . . . . . . . w",
 };
 /* clang-format on */
 
@@ -63,6 +67,8 @@ static const char *const doings[ACTIVITY_LASTING_COUNT] = {
     [ACTIVITY_GROWTH] = "is growing",
     [ACTIVITY_FSCK] = "is having its file system checked",
     [ACTIVITY_REWIND] = "is being rewound",
+    [ACTIVITY_PIN] = "has a point that a clone or a rollback needs",
+    [ACTIVITY_CLONE] = "is being filled for a clone",
 };
 
 static bool has_job(const struct volume *v, enum backup_step step)
@@ -103,6 +109,10 @@ bool volume_is_doing(const struct volume *v, enum activity a)
         return m != NULL && m->fsck_due != 0;
     case ACTIVITY_REWIND:
         return mirror_is_rewound(m);
+    case ACTIVITY_PIN:
+        return m != NULL && m->points.pins.count > 0;
+    case ACTIVITY_CLONE:
+        return v->clone.action != COPY_KEEP;
     default:
         return false;
     }

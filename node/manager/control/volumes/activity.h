@@ -22,6 +22,8 @@ enum activity {
     ACTIVITY_GROWTH,
     ACTIVITY_FSCK,
     ACTIVITY_REWIND,
+    ACTIVITY_PIN,   /* a clone or a rollback needs its points */
+    ACTIVITY_CLONE, /* it is being filled from the point of another volume */
     ACTIVITY_LASTING_COUNT,
 
     /* The others take no time, or last as one of the above. So they have a row, and no column. */

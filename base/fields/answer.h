@@ -1,0 +1,14 @@
+/* base/fields/answer.h - Reads the JSON answer of a program that may be older or newer than this one. */
+#ifndef BASE_FIELDS_ANSWER_H
+#define BASE_FIELDS_ANSWER_H
+
+#include "base/fields/fields.h"
+
+#define FIELDS_ENUM_UNKNOWN INT32_MAX /* no table has it, so enum_text() returns "" */
+
+/* As fields_from_json(), but only the kinds of the values have to fit the table. Limits are not checked, a
+ * REQUIRED field may be absent, and an enum whose text the table lacks becomes FIELDS_ENUM_UNKNOWN. */
+NODISCARD int fields_from_answer(const struct fields *type, struct json_t *json, void *obj,
+                                 struct errmsg *err);
+
+#endif /* BASE_FIELDS_ANSWER_H */

@@ -1,0 +1,234 @@
+/* Admits a clone, which is a deploy whose services and data come from another stack at a past time. All that
+ * can be known to fail is refused here, before anything is copied. data.c carries it out. */
+#include <errno.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "node/manager/control/admit/impl.h"
+#include "node/manager/control/copies/pins.h"
+#include "node/manager/control/plan/nodes.h"
+#include "node/manager/control/stacks/impl.h"
+#include "node/shared/object/answers.h"
+#include "node/shared/object/stack_clone.h"
+#include "node/shared/object/volume_mirror.h"
+
+struct cloning {
+    struct admit *a;
+    struct stack_clone names;
+    wall_ns time;
+    struct stack_content original, clone; /* both are owned */
+    struct rewind_request copied;         /* the points; owned */
+    struct clone_answer *answer;
+};
+
+static bool has_services(const struct store *s, const char *stack)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service)
+        if (is_of_stack(&service->spec.labels, stack))
+            return true;
+    return false;
+}
+
+/* A clone that has failed may be replaced, unless a user has mended it since. */
+static int check_stack_is_new(struct admit *a, const char *name)
+{
+    const struct stack *st = stack_named(a->store, name);
+    bool is_partial = false;
+
+    if (st != NULL && stack_is_deploying(st))
+        return refuse(a, ERR_CONFLICT,
+                      "stack %s exists, and is being deployed; `shoal operation wait deploy:%s` "
+                      "waits for that",
+                      name, name);
+    if (st != NULL && st->good == 0 && !str_is_empty(stack_last(st)->clone_of) &&
+        stack_is_partial(a->store, st, a->wall, &is_partial) < 0)
+        return -ENOMEM;
+    return is_partial || !has_services(a->store, name)
+               ? 0
+               : refuse(a, ERR_CONFLICT,
+                        "stack %s exists; remove it and its volumes, or choose another name", name);
+}
+
+static int check_networks(const struct cloning *k)
+{
+    for (size_t i = 0; i < k->clone.parts.count; i++) {
+        const char *name = k->clone.parts.items[i].name;
+        const struct object *n = store_find_name(k->a->store, OBJECT_NETWORK, name);
+        int rc = check_name(k->a, "network", name);
+
+        if (rc == 0 && n != NULL && !is_of_stack(part_labels(OBJECT_NETWORK, n), k->names.to))
+            rc = refuse(k->a, ERR_CONFLICT,
+                        "network %s exists; remove it, or choose another name for the clone", name);
+        if (rc < 0 || (rc = str_list_append(&k->answer->networks, name)) < 0)
+            return rc;
+    }
+    return 0;
+}
+
+static int check_secrets(const struct cloning *k)
+{
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && i < k->clone.services.count; i++) {
+        struct service_spec spec;
+        struct errmsg cause;
+
+        rc = fields_copy(&service_spec_type, k->clone.services.items[i].spec, &spec);
+        if (rc == 0)
+            rc = spec_find_data(k->a, &spec);
+        cause = *k->a->err;
+        if (rc == ERR_NOT_FOUND)
+            rc = refuse(k->a, ERR_INVALID,
+                        "%.200s, which service %s needs for the version of that time; create it "
+                        "again, or choose another time",
+                        cause.text, spec.name);
+        fields_deinit(&service_spec_type, &spec);
+    }
+    return rc;
+}
+
+/* --- Volumes */
+
+static bool has_failed_before(const struct store *s, const char *stack)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
+        if (clone_has_left(s, v, stack))
+            return true;
+    return false;
+}
+
+/* A volume that is not copied must not get what an earlier stack has left under its new name. The tasks of a failed
+ * clone create such volumes, though, and these must not block the next attempt. */
+static int add_uncopied(const struct cloning *k, const struct volume *v, const char *name,
+                        const char *reason)
+{
+    const struct volume *taken = object_volume(store_find_name(k->a->store, OBJECT_VOLUME, name));
+    struct errmsg text;
+
+    if (taken != NULL &&
+        (strcmp(taken->stack, k->names.to) != 0 || !has_failed_before(k->a->store, k->names.to)))
+        return refuse(k->a, ERR_CONFLICT,
+                      "volume %s exists; remove it with `shoal volume rm`, or choose another name "
+                      "for the clone",
+                      name);
+    errmsg_set(&text, 0, "volume %s %s, so its clone %s", v->name, reason,
+               taken == NULL ? "starts empty" : "keeps what the failed clone has written");
+    return str_list_append(&k->answer->warnings, text.text);
+}
+
+static int add_volume(struct cloning *k, const struct volume *v)
+{
+    const struct clone_name name = stack_clone_name(&k->names, v->name);
+    const struct volume *taken =
+        object_volume(store_find_name(k->a->store, OBJECT_VOLUME, name.text));
+    struct rewind_target *point;
+    int rc;
+
+    if (!volume_is_mirrored(v) || !points_are_kept(&v->mirror->points))
+        return add_uncopied(k, v, name.text, "keeps no points");
+    if (v->created_at > k->time)
+        return add_uncopied(k, v, name.text, "did not exist then");
+    if (str_map_get(&k->answer->volumes, name.text) != NULL)
+        return refuse(k->a, ERR_INVALID,
+                      "volumes %s and %s would get the same name in the clone; rename one", v->name,
+                      str_map_get(&k->answer->volumes, name.text));
+    rc = taken != NULL && clone_has_left(k->a->store, taken, k->names.to)
+             ? 0
+             : admit_volume_name(k->a, name.text);
+    if (rc < 0)
+        return rc;
+    if ((point = LIST_ADD(&k->copied.targets)) == NULL || str_set(&point->volume, v->name) < 0)
+        return -ENOMEM;
+    point->time = k->time;
+    return str_map_set(&k->answer->volumes, name.text, v->name);
+}
+
+static int choose_volumes(struct cloning *k)
+{
+    struct store_iter it;
+    int rc = 0;
+
+    STORE_EACH (&it, k->a->store, OBJECT_VOLUME, struct volume, v)
+        if (rc == 0 && content_has_used(&k->original, v))
+            rc = add_volume(k, v);
+    if (rc == 0 && k->copied.targets.count == 0)
+        return refuse(k->a, ERR_CONFLICT,
+                      "no volume of stack %s has a point at that time; choose a later one, or "
+                      "deploy it with `x-shoal: {survive: true}`",
+                      k->names.from);
+    return rc;
+}
+
+/* --- The request */
+
+static int read_services(struct cloning *k)
+{
+    struct clone_answer *answer = k->answer;
+    int rc = past_read(k->a->store, k->names.from, k->time, &k->original, &answer->warnings);
+
+    if (rc == 0 && k->original.services.count == 0)
+        return refuse(k->a, ERR_NOT_FOUND, "stack %s not found; `shoal stack ls` lists the stacks",
+                      k->names.from);
+    if (rc == 0)
+        rc = stack_clone_content(&k->names, &k->original, &k->clone, &answer->warnings, k->a->err);
+    for (size_t i = 0; rc == 0 && i < k->clone.services.count; i++)
+        rc = str_list_append(&answer->services, k->clone.services.items[i].name);
+    return rc;
+}
+
+/* A clone whose services fail stays, because its database may be all that the user wants. */
+static int begin(const struct cloning *k, char *token)
+{
+    const struct stack *st = stack_named(k->a->store, k->names.to);
+    const struct stack_request r = {
+        .services = k->clone.services,
+        .parts = k->clone.parts,
+        .created = k->clone.parts,
+        .settings = { .prunes = true, .keeps_failure = true, .timeout = TIMEOUT_DEFAULT_NS },
+        .sequence = st == NULL ? 0 : st->sequence,
+        .token = token,
+    };
+    const struct clone_source source = { k->names.from, k->copied.targets, k->names.keeps_egress };
+    const int rc = request_begin(k->a, k->names.to, &r, &source, &k->answer->revision);
+
+    return rc < 0 ? rc : rehearse(k->a, k->names.to, &r);
+}
+
+int admit_stack_clone(struct admit *a, const char *name, const struct clone_request *r,
+                      struct clone_answer *out)
+{
+    const struct stack *stored = stack_named(a->store, name);
+    const struct stack_revision *repeated = request_find_token(stored, r->token);
+    struct cloning k = { .a = a,
+                         .names = { r->from, name, r->keeps_egress, r->keeps_schedules },
+                         .time = r->time,
+                         .answer = out };
+    int rc;
+
+    *out = (struct clone_answer){ .revision = repeated == NULL ? 0 : repeated->number };
+    if (repeated != NULL) /* a transaction cannot be empty */
+        return history_write(a, stored, stored);
+    if (check_managers_have(a, CAPABILITY_PINS, "clones of stacks") < 0)
+        return ERR_UNSUPPORTED;
+    rc = check_stack_name(a, name);
+    if (rc == 0)
+        rc = check_stack_is_new(a, name);
+    if (rc == 0)
+        rc = read_services(&k);
+    if (rc == 0)
+        rc = choose_volumes(&k);
+    if (rc == 0)
+        rc = check_networks(&k);
+    if (rc == 0)
+        rc = check_secrets(&k);
+    if (rc == 0)
+        rc = begin(&k, r->token);
+    fields_deinit(&stack_content_type, &k.original);
+    fields_deinit(&stack_content_type, &k.clone);
+    fields_deinit(&rewind_request_type, &k.copied);
+    return rc;
+}

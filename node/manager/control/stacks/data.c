@@ -1,0 +1,280 @@
+/* Carries out the part of a deploy that concerns the data of volumes. Its points are pinned from the request
+ * on, so no label, write or delay can delete them meanwhile.
+ *
+ *     a rollback with data    checking -> pinned -> waiting -> rewinding
+ *     a clone                 copying -> installing
+ *
+ * deploy.c changes the services of a rollback while the phase is `pinned`. They go back before the data,
+ * because their newer version would migrate the older data again. The services of a clone come last.
+ *
+ * Invariants:
+ *   - A rollback changes no service until each holder has confirmed its point.
+ *   - No volume of a clone gets its name until all are copied.
+ *   - A phase fails when a node reports an error, when one obstacle after another has held it up for the deploy's
+ *     timeout, or when a user cancels it. Only the rewind ends by its own rules: copies/rewind.c. */
+#include <errno.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/unconst.h"
+#include "node/manager/control/admit/impl.h"
+#include "node/manager/control/copies/copies.h"
+#include "node/manager/control/copies/pins.h"
+#include "node/manager/control/stacks/impl.h"
+#include "node/manager/control/volumes/claim.h"
+#include "node/shared/object/stack_clone.h"
+#include "node/shared/object/volume_mirror.h"
+
+#define SLOW_BYTES_PER_S 5000000 /* a copy or rewind that is slower counts as stuck */
+
+static void begin_plan(struct plan *p, const struct admit *a)
+{
+    plan_init(p, a->store, (struct control_time){ .wall = a->wall }, a->ids);
+}
+
+/* Appends the plan, unless `rc` is an error. Returns `rc`, or -ENOMEM. */
+static int end_plan(struct plan *p, struct admit *a, int rc)
+{
+    const int finished = rc < 0 ? 0 : plan_finish(p, a->out);
+
+    plan_deinit(p);
+    return finished < 0 ? finished : rc;
+}
+
+/* --- The phases of one volume. They return as the functions of pins.h. */
+
+static int await_clone(struct plan *p, const struct stack *st, const struct rewind_target *point,
+                       struct errmsg *why)
+{
+    const struct stack_clone c = { .from = stack_last(st)->clone_of, .to = st->name };
+    const struct clone_name name = stack_clone_name(&c, point->volume);
+    const struct clone_target to = { st->name, name.text, &st->deploy.data.id };
+
+    return st->deploy.data.phase == DATA_COPYING ? clone_await_copy(p, point, &to, why)
+                                                 : clone_await_install(p, &to, why);
+}
+
+static int begin_rewind(struct plan *p, const struct stack_data *d,
+                        const struct rewind_target *point, struct errmsg *why)
+{
+    const struct volume *v = volume_named(p, point->volume);
+    int rc;
+
+    if (!volume_is_mirrored(v))
+        return errmsg_set(why, ERR_CONFLICT, "it has lost its points; see `shoal volume status`");
+    rc = rewind_request(p, v, point->time, &d->id, (uint32_t)d->points.count, why);
+    return rc == ERR_CONFLICT ? ERR_UNAVAILABLE : rc < 0 ? rc : 1;
+}
+
+static int await_rewind(const struct plan *p, const struct stack_data *d, const char *volume,
+                        struct errmsg *why)
+{
+    const struct volume *v = volume_named(p, volume);
+    const struct volume_rewind *r = volume_is_mirrored(v) ? &v->mirror->points.rewind : NULL;
+
+    if (r == NULL || !id_equal(&r->id, &d->id))
+        return errmsg_set(why, ERR_CONFLICT,
+                          "it was removed, abandoned or rewound again meanwhile");
+    errmsg_set(why, 0, "%s", str_or(r->error, enum_text(&rewind_step_names, (int)r->step)));
+    if (r->step != REWIND_NONE)
+        return 0;
+    return str_is_empty(r->error) ? 1 : ERR_CONFLICT;
+}
+
+static int advance_volume(struct plan *p, const struct stack *st, const struct rewind_target *point,
+                          struct errmsg *why)
+{
+    const struct stack_data *d = &st->deploy.data;
+
+    if (d->phase == DATA_CHECKING)
+        return pin_await_check(p, point->volume, &d->id, why);
+    if (d->phase == DATA_DUE)
+        return begin_rewind(p, d, point, why);
+    if (d->phase == DATA_REWINDING)
+        return await_rewind(p, d, point->volume, why);
+    return await_clone(p, st, point, why);
+}
+
+/* --- The phases of all volumes */
+
+static int rank_of(int result)
+{
+    return result == 1 ? 0 : result == 0 ? 1 : result == ERR_UNAVAILABLE ? 2 : 3;
+}
+
+/* Returns the worst result of any volume, which `why` describes. */
+static int advance_volumes(struct plan *p, const struct stack *st, struct errmsg *why)
+{
+    static const char *const verbs[] = { [DATA_CHECKING] = "checking the point of",
+                                         [DATA_DUE] = "waiting to rewind",
+                                         [DATA_REWINDING] = "rewinding",
+                                         [DATA_COPYING] = "copying",
+                                         [DATA_INSTALLING] = "installing the copy of" };
+    const struct stack_data *d = &st->deploy.data;
+    int worst = 1;
+
+    for (size_t i = 0; i < d->points.count; i++) {
+        struct errmsg cause = { "" };
+        const int rc = advance_volume(p, st, &d->points.items[i], &cause);
+
+        if (rank_of(rc) <= rank_of(worst))
+            continue;
+        worst = rc;
+        errmsg_set(why, 0, "%s volume %.100s%s%s%.800s", verbs[d->phase], d->points.items[i].volume,
+                   rc < 0 && rc != ERR_UNAVAILABLE ? " failed" : "",
+                   cause.text[0] == '\0' ? "" : ": ", cause.text);
+    }
+    return worst;
+}
+
+/* Gives the clone one of the networks that it lacks. Returns 1 if it has all. A failed clone may have left one
+ * with other access to the outside, which has to go first. */
+static int make_network(struct admit *a, const struct stack *st)
+{
+    const struct stack_part_list *parts =
+        &stack_content_of(a->store, st, stack_last(st)->number)->parts;
+    struct str_map_item label = { unconst(STACK_LABEL), st->name };
+    struct network_spec spec = { .labels = { &label, 1 },
+                                 .driver = unconst("overlay"),
+                                 .internal = !st->deploy.data.has_egress };
+    struct id id;
+
+    for (size_t i = 0; i < parts->count; i++) {
+        const struct network *n =
+            object_network(store_find_name(a->store, OBJECT_NETWORK, parts->items[i].name));
+
+        spec.name = parts->items[i].name;
+        if (n == NULL || !is_of_stack(&n->spec.labels, st->name))
+            return admit_network_create(a, &spec, &id);
+        if (n->spec.internal != spec.internal)
+            return admit_network_remove(a, &n->id);
+    }
+    return 1;
+}
+
+/* Returns 0 while an obstacle may still pass. */
+static int endure(const struct admit *a, struct stack_deploy *d, wall_ns listens_since,
+                  struct errmsg *why)
+{
+    if (d->data.blocked_since == 0 || d->data.blocked_since > a->wall)
+        d->data.blocked_since = a->wall;
+    if (d->settings.timeout == 0 ||
+        a->wall - MAX(d->data.blocked_since, listens_since) <= d->settings.timeout)
+        return 0;
+    return errmsg_prefix(why, ERR_TIMEOUT, "it has timed out");
+}
+
+bool data_has_turn(const struct stack_deploy *d)
+{
+    if (d->data.phase == DATA_PINNED)
+        return d->data.is_cancelled;
+    /* A clone first removes the services of the failed clone that it replaces. */
+    return d->data.phase != DATA_NONE && (d->data.phase != DATA_COPYING || d->removals.count == 0);
+}
+
+int data_advance(struct admit *a, struct stack *st, wall_ns listens_since, struct errmsg *why)
+{
+    static const enum data_phase next[] = {
+        [DATA_CHECKING] = DATA_PINNED, [DATA_DUE] = DATA_REWINDING,
+        [DATA_REWINDING] = DATA_NONE,  [DATA_COPYING] = DATA_INSTALLING,
+        [DATA_INSTALLING] = DATA_NONE,
+    };
+    struct stack_data *d = &st->deploy.data;
+    struct plan p;
+    int rc;
+
+    if (d->is_cancelled)
+        return errmsg_set(why, -ECANCELED, "it was cancelled");
+    begin_plan(&p, a);
+    rc = end_plan(&p, a, advance_volumes(&p, st, why));
+    if (rc == ERR_UNAVAILABLE)
+        return endure(a, &st->deploy, listens_since, why);
+    d->blocked_since = 0;
+    if (rc == 1 && d->phase == DATA_INSTALLING && (rc = make_network(a, st)) < 0)
+        errmsg_set(why, rc, "%s", str_or(a->err->text, err_text(rc)));
+    if (rc == 1)
+        d->phase = next[d->phase];
+    return MIN(rc, 0);
+}
+
+int data_release(struct admit *a)
+{
+    struct plan p;
+
+    if (store_count(a->store, OBJECT_VOLUME) == 0)
+        return 0;
+    begin_plan(&p, a);
+    pins_release(&p);
+    return end_plan(&p, a, 0);
+}
+
+int64_t stack_data_delay(const struct store *s, const struct stack *st)
+{
+    const struct stack_data *d = &st->deploy.data;
+    uint64_t seconds = 0;
+
+    if ((d->phase != DATA_COPYING && d->phase != DATA_REWINDING) || d->blocked_since != 0)
+        return 0;
+    for (size_t i = 0; i < d->points.count; i++) {
+        const struct volume *v =
+            object_volume(store_find_name(s, OBJECT_VOLUME, d->points.items[i].volume));
+
+        seconds += v == NULL ? 0 : MIN(v->size, MIRROR_SIZE_MAX) / SLOW_BYTES_PER_S;
+    }
+    return (int64_t)(seconds * NS_PER_S);
+}
+
+/* --- Requests */
+
+static int pin_all(struct admit *a, struct plan *p, struct stack *st,
+                   const struct rewind_target_list *points)
+{
+    struct stack_data *d = &st->deploy.data;
+
+    d->id = admit_fresh_id(a);
+    for (size_t i = 0; i < points->count; i++) {
+        struct rewind_target *kept = LIST_ADD(&d->points);
+        int rc = kept == NULL ? -ENOMEM : fields_copy(&rewind_target_type, &points->items[i], kept);
+
+        if (rc == 0)
+            rc = pin_request(p, kept, &d->id, a->err);
+        /* A client takes a conflict for another deploy that has come between, and would try again. */
+        if (rc < 0)
+            return rc == -ENOMEM
+                       ? rc
+                       : errmsg_prefix(a->err, ERR_INVALID, "volume %.100s", kept->volume);
+        history_last(st)->data_at = kept->time;
+    }
+    return 0;
+}
+
+int data_begin_rollback(struct admit *a, struct stack *st, const struct rewind_target_list *points)
+{
+    struct plan p;
+
+    st->deploy.data.phase = DATA_CHECKING;
+    begin_plan(&p, a);
+    return end_plan(&p, a, pin_all(a, &p, st, points));
+}
+
+int data_begin_clone(struct admit *a, struct stack *st, const struct clone_source *source)
+{
+    struct stack_deploy *d = &st->deploy;
+    struct plan p;
+    int rc = str_set(&history_last(st)->clone_of, source->stack);
+
+    /* The services of a failed clone would keep its volumes and networks in use. */
+    for (size_t i = 0; rc == 0 && i < d->steps.count; i++) {
+        if (!d->steps.items[i].is_new)
+            rc = str_list_append(&d->removals, d->steps.items[i].name);
+        d->steps.items[i].is_new = true;
+    }
+    d->data.phase = DATA_COPYING;
+    d->data.has_egress = source->has_egress;
+    begin_plan(&p, a);
+    if (rc == 0)
+        rc = pin_all(a, &p, st, &source->points);
+    if (rc == 0)
+        rc = advance_volumes(&p, st, a->err); /* reserves the names of the new volumes */
+    return end_plan(&p, a, MIN(rc, 0));
+}

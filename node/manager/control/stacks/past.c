@@ -1,0 +1,313 @@
+/* Tells which services a stack had at a time, for a clone.
+ *
+ * Terms:
+ *   - A state is all services of the stack at some time: a revision that is done, the last services of a stack
+ *     that was removed, or the present ones.
+ *   - A sighting is one spec of one service, with the time from which it applied. The states have some, and so
+ *     has the service's own history, which also knows each `service update`.
+ *   - The record of a removed stack is a content with its last services, which keeps the contents of its
+ *     revisions. It lasts while a volume of the stack has points from before the removal.
+ *
+ * The states decide which services there were, and the latest sighting up to that time decides each spec. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/unconst.h"
+#include "node/manager/control/plan/nodes.h"
+#include "node/manager/control/stacks/impl.h"
+#include "node/manager/control/tasks/revisions.h"
+#include "node/shared/object/capability.h"
+#include "node/shared/object/volume_mirror.h"
+
+/* Oldest first. It borrows the contents. */
+struct states {
+    struct state {
+        wall_ns at;
+        const struct stack_content *content;
+    } items[2 * (STACK_REVISIONS_MAX + 1)];
+    size_t count;
+};
+
+static const struct stack_content *find_record(const struct store *s, const char *stack)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_STACK_CONTENT, struct stack_content, c)
+        if (!str_is_empty(c->removed_stack) && strcmp(c->removed_stack, stack) == 0)
+            return c;
+    return NULL;
+}
+
+static void add_state(struct states *all, wall_ns at, const struct stack_content *c)
+{
+    if (c != NULL && c->services.count > 0 && all->count < ARRAY_LEN(all->items))
+        all->items[all->count++] = (struct state){ at, c };
+}
+
+/* Both accept NULL. */
+static void add_record(const struct store *s, const struct stack_content *record,
+                       struct states *all)
+{
+    if (record == NULL)
+        return;
+    for (size_t i = 0; i < record->kept.count; i++)
+        add_state(all, record->kept.items[i].ended_at,
+                  store_stack_content(s, &record->kept.items[i].content));
+    add_state(all, record->created_at, record);
+}
+
+static void add_revisions(const struct store *s, const struct stack *st, struct states *all)
+{
+    for (size_t i = 0; st != NULL && i < st->revisions.count; i++)
+        if (st->revisions.items[i].state == OUTCOME_DONE)
+            add_state(all, st->revisions.items[i].ended_at,
+                      stack_content_of(s, st, st->revisions.items[i].number));
+}
+
+/* `st` is NULL for a stack without a history. The caller owns *out, also after an error. */
+static int capture_present(const struct store *s, const char *name, const struct stack *st,
+                           struct stack_content *out)
+{
+    return st == NULL ? content_capture(s, &(struct stack){ .name = unconst(name) }, NULL, out)
+                      : content_capture(s, st, &stack_content_of(s, st, st->good)->services, out);
+}
+
+/* --- One service */
+
+struct sighting {
+    wall_ns since;
+    uint64_t revision;               /* of the service; 0: not known */
+    const struct service_spec *spec; /* NULL: the service's own history has it */
+};
+
+/* The last sighting up to a time, and the first after it. One whose `since` is 0 is absent. */
+struct sightings {
+    wall_ns time;
+    struct sighting last, next;
+};
+
+static void consider(struct sightings *all, struct sighting s)
+{
+    if (s.since <= all->time && s.since > all->last.since)
+        all->last = s;
+    else if (s.since > all->time && (all->next.since == 0 || s.since < all->next.since))
+        all->next = s;
+}
+
+static struct sightings sight(const struct states *states, const struct service *live,
+                              const char *name, wall_ns time)
+{
+    struct sightings all = { .time = time };
+
+    for (size_t i = 0; i < states->count; i++) {
+        const struct stack_service *s = content_find(states->items[i].content, name);
+
+        if (s != NULL && s->spec != NULL)
+            consider(&all, (struct sighting){ s->since != 0 ? s->since : states->items[i].at,
+                                              s->revision, s->spec });
+    }
+    for (size_t i = 0; live != NULL && i < live->revisions.count; i++)
+        if (live->revisions.items[i].spec.len > 0)
+            consider(&all, (struct sighting){ live->revisions.items[i].made_at,
+                                              live->revisions.items[i].number, NULL });
+    return all;
+}
+
+/* Whether the service may have had a spec at that time of which nothing is kept. */
+static bool has_gap(const struct sightings *all)
+{
+    return all->last.since == 0 ||
+           (all->last.revision != 0 && all->next.revision > all->last.revision + 1);
+}
+
+static int read_spec(const struct store *s, const struct service *live, const struct sighting *seen,
+                     struct service_spec *out)
+{
+    struct service_spec kept = { 0 };
+    int rc = seen->spec != NULL ? 0 : revision_spec(live, seen->revision, &kept);
+
+    if (rc == 0)
+        rc = spec_by_names(s, seen->spec != NULL ? seen->spec : &kept, out);
+    /* The service's history has no credentials, and those of an earlier revision may have been replaced. */
+    if (rc == 0 && live != NULL)
+        rc = bytes_set(&out->image_login, bytes_slice(&live->spec.image_login));
+    fields_deinit(&service_spec_type, &kept);
+    return rc;
+}
+
+struct reading {
+    const struct store *store;
+    const char *stack;
+    wall_ns time;
+    struct states states;
+    struct stack_content *out;
+    struct str_list *warnings;
+};
+
+/* With `must_be_seen`, it leaves out a service that is not known to have existed at that time. */
+static int add_service(const struct reading *r, const struct stack_service *listed,
+                       bool must_be_seen)
+{
+    const struct service *named = service_named(r->store, listed->name),
+                         *live = named != NULL && is_of_stack(&named->spec.labels, r->stack) ? named
+                                                                                             : NULL;
+    const struct sightings all = sight(&r->states, live, listed->name, r->time);
+    struct stack_service *s;
+    struct errmsg text;
+    int rc;
+
+    if (listed->spec == NULL || content_find(r->out, listed->name) != NULL ||
+        (must_be_seen && all.last.since == 0))
+        return 0;
+    if ((s = LIST_ADD(&r->out->services)) == NULL ||
+        fields_copy(&stack_service_type, listed, s) < 0)
+        return -ENOMEM;
+    fields_deinit(&service_spec_type, s->spec);
+    rc = read_spec(r->store, live, all.last.since != 0 ? &all.last : &all.next, s->spec);
+    errmsg_set(&text, 0,
+               "service %s may have run another version at that time, which is no longer kept; its "
+               "clone gets the %s one that is",
+               listed->name, all.last.since != 0 ? "last earlier" : "oldest");
+    return rc == 0 && has_gap(&all) ? str_list_append(r->warnings, text.text) : rc;
+}
+
+int past_read(const struct store *s, const char *stack, wall_ns time, struct stack_content *out,
+              struct str_list *warnings)
+{
+    struct reading r = {
+        .store = s, .stack = stack, .time = time, .out = out, .warnings = warnings
+    };
+    const struct stack *st = stack_named(s, stack);
+    struct stack_content present;
+    int rc = capture_present(s, stack, st, &present);
+    size_t then = 0;
+
+    *out = (struct stack_content){ 0 };
+    add_record(s, find_record(s, stack), &r.states);
+    add_revisions(s, st, &r.states);
+    add_state(&r.states, INT64_MAX, &present);
+    while (then + 1 < r.states.count && r.states.items[then + 1].at <= time)
+        then++;
+    /* The next state has the services that other commands have added in between. */
+    for (size_t k = then; k < r.states.count && k <= then + 1; k++)
+        for (size_t i = 0; rc == 0 && i < r.states.items[k].content->services.count; i++)
+            rc = add_service(&r, &r.states.items[k].content->services.items[i],
+                             /*must_be_seen=*/k != then);
+    fields_deinit(&stack_content_type, &present);
+    return rc;
+}
+
+/* --- Removed stacks */
+
+int stack_former_services(const struct store *s, const char *name, struct str_list *out)
+{
+    struct states all = { 0 };
+    struct str_map names = { 0 };
+    struct store_iter it;
+    int rc = 0;
+
+    STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service)
+        if (is_of_stack(&service->spec.labels, name))
+            return 0;
+    add_record(s, find_record(s, name), &all);
+    add_revisions(s, stack_named(s, name), &all);
+    for (size_t k = 0; k < all.count; k++)
+        for (size_t i = 0; rc == 0 && i < all.items[k].content->services.count; i++)
+            rc = str_map_set(&names, all.items[k].content->services.items[i].name, "");
+    for (size_t i = 0; rc == 0 && i < names.count; i++)
+        rc = str_list_append(out, names.items[i].key);
+    str_map_clear(&names);
+    return rc;
+}
+
+/* Whether a volume of those services may have a point at or before the time. */
+static bool has_points_until(const struct store *s, const struct states *all, wall_ns time)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v) {
+        if (!volume_is_mirrored(v) || !points_are_kept(&v->mirror->points) ||
+            v->mirror->points.oldest > time)
+            continue;
+        for (size_t i = 0; i < all->count; i++)
+            if (content_has_used(all->items[i].content, v))
+                return true;
+    }
+    return false;
+}
+
+static int remove_record(struct admit *a, const struct stack_content *record)
+{
+    int rc = transaction_remove(a->out, OBJECT_STACK_CONTENT, stack_content_object(record));
+
+    for (size_t i = 0; rc == 0 && i < record->kept.count; i++) {
+        const struct object *content =
+            store_get(a->store, OBJECT_STACK_CONTENT, &record->kept.items[i].content);
+
+        if (content != NULL)
+            rc = transaction_remove(a->out, OBJECT_STACK_CONTENT, content);
+    }
+    return rc;
+}
+
+static int store_record(struct admit *a, const struct stack *st,
+                        const struct stack_content *present)
+{
+    const struct stack_content *earlier = find_record(a->store, st->name);
+    struct kept_revision kept[STACK_REVISIONS_MAX];
+    struct stack_content record = { .services = present->services,
+                                    .removed_stack = st->name,
+                                    .kept.items = kept }; /* borrows */
+    struct id id;
+    int rc;
+
+    for (size_t i = 0; i < st->revisions.count && record.kept.count < ARRAY_LEN(kept); i++)
+        if (st->revisions.items[i].state == OUTCOME_DONE)
+            kept[record.kept.count++] = (struct kept_revision){ st->revisions.items[i].ended_at,
+                                                                st->revisions.items[i].content };
+    rc = content_store(a, &record, &id);
+    if (rc == 0 && earlier != NULL)
+        rc = remove_record(a, earlier);
+    /* A stack that is too large to be kept can still be removed. */
+    return rc == ERR_TOO_LARGE ? 0 : rc < 0 ? rc : 1;
+}
+
+int past_keep(struct admit *a, const struct stack *st)
+{
+    struct stack_content present;
+    struct states all = { 0 };
+    int rc;
+
+    if (store_count(a->store, OBJECT_VOLUME) == 0 ||
+        manager_lacking(a->store, CAPABILITY_PINS) != NULL)
+        return 0;
+    rc = capture_present(a->store, st->name, st, &present);
+    add_revisions(a->store, st, &all);
+    add_state(&all, a->wall, &present);
+    if (rc == 0 && has_points_until(a->store, &all, INT64_MAX))
+        rc = store_record(a, st, &present);
+    fields_deinit(&stack_content_type, &present);
+    return rc;
+}
+
+int past_sweep(struct admit *a)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, a->store, OBJECT_STACK_CONTENT, struct stack_content, record) {
+        struct states all = { 0 };
+
+        if (str_is_empty(record->removed_stack))
+            continue;
+        add_record(a->store, record, &all);
+        /* Until the stack is deployed again, every later point has the data that it has left. */
+        if (!has_points_until(a->store, &all,
+                              stack_named(a->store, record->removed_stack) == NULL
+                                  ? INT64_MAX
+                                  : record->created_at))
+            return remove_record(a, record);
+    }
+    return 0;
+}

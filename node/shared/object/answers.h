@@ -1,0 +1,55 @@
+/* node/shared/object/answers.h - Describes the API's requests and answers about stacks and volumes that are no
+ * stored objects: docs/formats/stack.md. A list is read as the member "Items" of an object. */
+#ifndef NODE_SHARED_OBJECT_ANSWERS_H
+#define NODE_SHARED_OBJECT_ANSWERS_H
+
+#include "node/shared/object/stack.h"
+
+/* GET /stacks/NAME has these fields. With a history it also has those of stack_standing and of the stack. */
+#define STACK_SUPPORT_FIELDS(X, S)                                                                \
+    X(S, 1, BOOL, ANY, is_managed, "Managed", ALWAYS) /* these three: all managers can do that */ \
+    X(S, 2, BOOL, ANY, reads_as_compose, "ReadsAsCompose", ALWAYS)                                \
+    X(S, 3, BOOL, ANY, pins_points, "PinsPoints", OPTIONAL)                                       \
+    X(S, 4, LIST_STR, ANY, former_services, "FormerServices", OPTIONAL) /* if it has none now */
+FIELDS_STRUCT(stack_support, STACK_SUPPORT_FIELDS);
+
+#define STACK_STANDING_FIELDS(X, S)                           \
+    X(S, 1, BOOL, ANY, is_partial, "Partial", ALWAYS)         \
+    X(S, 2, BOOL, ANY, is_unprotected, "Unprotected", ALWAYS) \
+    X(S, 3, BOOL, ANY, is_busy, "Busy", ALWAYS)               \
+    X(S, 4, U64, ANY, rollback_to, "RollbackTo", ALWAYS)
+FIELDS_STRUCT(stack_standing, STACK_STANDING_FIELDS);
+
+/* The body of POST /stacks/NAME/clone. */
+#define CLONE_REQUEST_FIELDS(X, S)                                    \
+    X(S, 1, STR, LEN(1, OBJECT_NAME_LEN_MAX), from, "From", REQUIRED) \
+    X(S, 2, TIME, ANY, time, "Time", REQUIRED)                        \
+    X(S, 3, BOOL, ANY, keeps_egress, "Egress", OPTIONAL)              \
+    X(S, 4, BOOL, ANY, keeps_schedules, "Schedules", OPTIONAL)        \
+    X(S, 5, STR, LEN(64), token, "Token", OPTIONAL) /* the same when the request is repeated */
+FIELDS_STRUCT(clone_request, CLONE_REQUEST_FIELDS);
+
+/* A repeated request gets only the revision. */
+#define CLONE_ANSWER_FIELDS(X, S)                                                           \
+    X(S, 1, U64, ANY, revision, "Revision", ALWAYS)                                         \
+    X(S, 2, MAP_STR, ANY, volumes, "Volumes", ALWAYS) /* each new volume, and its source */ \
+    X(S, 3, LIST_STR, ANY, networks, "Networks", ALWAYS)                                    \
+    X(S, 4, LIST_STR, ANY, services, "Services", ALWAYS)                                    \
+    X(S, 5, LIST_STR, ANY, warnings, "Warnings", ALWAYS)
+FIELDS_STRUCT(clone_answer, CLONE_ANSWER_FIELDS);
+
+/* What the commands read of a row of GET /cluster/volumes. */
+#define VOLUME_ROW_FIELDS(X, S)                            \
+    X(S, 1, STR, ANY, name, "Name", ALWAYS)                \
+    X(S, 2, STR, ANY, node_id, "NodeID", ALWAYS)           \
+    X(S, 3, STR, ANY, node, "Node", ALWAYS)                \
+    X(S, 4, STR, ANY, state, "State", ALWAYS)              \
+    X(S, 5, U64, ANY, size, "Size", ALWAYS)                \
+    X(S, 6, LIST_STR, ANY, services, "Services", OPTIONAL) \
+    X(S, 7, BOOL, ANY, keeps_points, "KeepsPoints", OPTIONAL)
+FIELDS_STRUCT(volume_row, VOLUME_ROW_FIELDS);
+
+#define VOLUME_ROWS_FIELDS(X, S) X(S, 1, LIST, OF(volume_row, INT32_MAX), list, "Items", ALWAYS)
+FIELDS_STRUCT(volume_rows, VOLUME_ROWS_FIELDS);
+
+#endif /* NODE_SHARED_OBJECT_ANSWERS_H */

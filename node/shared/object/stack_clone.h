@@ -1,0 +1,26 @@
+/* node/shared/object/stack_clone.h - Turns the services of a stack into those of a second stack that cannot
+ * disturb the first, or act in its name. Pure. */
+#ifndef NODE_SHARED_OBJECT_STACK_CLONE_H
+#define NODE_SHARED_OBJECT_STACK_CLONE_H
+
+#include "node/shared/object/stack.h"
+
+struct stack_clone {
+    const char *from, *to; /* the names of the two stacks */
+    bool keeps_egress, keeps_schedules;
+};
+
+/* The clone's name for a service, network or volume. One that is cut is too long for any of them. */
+struct clone_name {
+    char text[OBJECT_TEXT_LEN_MAX + 2];
+};
+struct clone_name stack_clone_name(const struct stack_clone *c, const char *name);
+
+/* The parts of *out are the networks that the clone needs. It shares the secrets and configs. `warnings` gets
+ * a sentence for each thing that is left out. The caller owns *out, also after an error.
+ *   ERR_INVALID: a service has invalid sidecars; -ENOMEM */
+NODISCARD int stack_clone_content(const struct stack_clone *c, const struct stack_content *original,
+                                  struct stack_content *out, struct str_list *warnings,
+                                  struct errmsg *why);
+
+#endif /* NODE_SHARED_OBJECT_STACK_CLONE_H */

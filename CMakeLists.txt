@@ -422,7 +422,7 @@ shoal_library(node_stack_file DIR node/client/stack/file
              service.c settings.c stack.c)
 shoal_library(node_stack_plan DIR node/client/stack/plan
   USES base base_sys node_object node_https node_cli_output node_cli_client
-       node_stack_compose node_stack_file PURE_FILES diff.c kept.c warnings.c)
+       node_stack_compose node_stack_file PURE_FILES diff.c kept.c rewind_rules.c warnings.c)
 shoal_library(node_stack_build DIR node/client/stack/build
   USES base base_sys runtime_dockerfile node_object node_cli_client node_stack_file node_stack_plan
   LIBS PkgConfig::ARCHIVE PURE_FILES ignore.c)
@@ -437,7 +437,7 @@ shoal_library(node_cli DIR node/client/cli
   USES base base_sys node_ui node_https node_backup
        node_object node_options node_cli_output node_cli_client node_cli_spec node_stack_file node_stack_plan
        node_stack_build node_stack_import node_stack_compose node_setup node_remote
-       node_release LIBS PkgConfig::ARCHIVE PURE_FILES rewind_rules.c)
+       node_release LIBS PkgConfig::ARCHIVE)
 shoal_library(node_tools DIR node/tools
   USES base base_sys runtime_copy runtime chaos_scenario chaos_lab node_options node_cli_output node_cli_client
        node_cli_spec node_cli)

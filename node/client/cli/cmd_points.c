@@ -2,9 +2,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/sys/clock.h"
 #include "base/sys/file.h"
 #include "base/time/time_text.h"
+#include "node/client/cli/client/answers.h"
 #include "node/client/cli/client/wait.h"
 #include "node/client/cli/commands.h"
 #include "node/client/cli/container_tar.h"
@@ -12,11 +12,8 @@
 #include "node/client/cli/prompt.h"
 #include "node/client/cli/rewind.h"
 #include "node/client/cli/spec/moment.h"
-#include "node/client/cli/stack_steps.h"
-#include "node/client/stack/file/clone.h"
-#include "node/client/stack/plan/deploy.h"
-
-#define DEPLOY_TIMEOUT_NS (600 * (int64_t)NS_PER_S)
+#include "node/client/cli/stack_cloning.h"
+#include "node/client/stack/file/stack.h"
 
 static const struct option_def rewind_options[] = {
     { .name = "to", .placeholder = "TIME", .help = MOMENT_FORMS },
@@ -143,13 +140,16 @@ static int list_points(struct invocation *in)
 static int free_points(struct invocation *in)
 {
     const char *volume = in->args.positional[0];
-    json_auto_t *claim = get_json(in, "/cluster/volumes/%s", in_url(in, volume).text);
     json_auto_t *body = json_pack("{s:b}", "FreePoints", 1);
+    struct volume claim;
+    const bool is_read = get_claim(in, volume, &claim),
+               has_any = claim.mirror != NULL && claim.mirror->points.aside.keep != 0;
 
-    if (claim == NULL)
+    fields_deinit(&volume_type, &claim);
+    if (!is_read)
         return EXIT_ERROR;
     /* An older manager sets none aside, and would take the request for another. */
-    if (at(claim, "Mirror.Points.SetAside") == NULL) {
+    if (!has_any) {
         printable_printf(stdout, "volume %s has no points that are set aside\n", volume);
         return EXIT_OK;
     }
@@ -188,126 +188,6 @@ static int run_extract(struct invocation *in)
     return result;
 }
 
-/* Returns the owned specs that ran at that time, or else the oldest that the history has, or the present ones. */
-static json_t *read_specs(struct stack_api *api, const char *stack, wall_ns time)
-{
-    json_auto_t *status = stack_status(api, stack);
-    json_int_t chosen = 0;
-    wall_ns ended;
-
-    EACH_ITEM (r, at(status, "Revisions")) {
-        if (text_is(r.value, "State", "done") &&
-            time_parse(slice_of_str(text_at(r.value, "EndedAt")), &ended) == 0 &&
-            (chosen == 0 || ended <= time))
-            chosen = number_at(r.value, "Revision");
-    }
-    if (status == NULL)
-        return NULL;
-    return chosen == 0 ? stack_api_fetch(api, stack) : stack_revision_read(api, stack, chosen);
-}
-
-static bool check_stack_is_new(struct stack_api *api, const char *name)
-{
-    json_auto_t *services = stack_api_list(api, "services", name);
-
-    return services != NULL &&
-           (json_array_size(services) == 0 ||
-            stack_report("stack %s exists; remove it and its volumes, or choose another name",
-                         name));
-}
-
-/* A volume without points is not copied, so its clone would get what an earlier clone has left. */
-static bool check_volumes_are_new(struct invocation *in, const struct stack_clone *c)
-{
-    json_auto_t *rows = get_json(in, "/cluster/volumes"), *names = json_object();
-    const struct path prefix = path_of("%.300s_", c->from);
-
-    EACH_ITEM (row, rows) {
-        json_auto_t *name = stack_clone_name(c, text_at(row.value, "Name"));
-
-        EACH_ITEM (user, at(row.value, "Services")) {
-            if (strncmp(text_at(user.value, ""), prefix.text, strlen(prefix.text)) == 0)
-                (void)json_object_set_new(names, text_at(name, ""), json_true());
-        }
-    }
-    EACH_ITEM (row, rows) {
-        const char *name = text_at(row.value, "Name");
-
-        if (json_object_get(names, name) != NULL)
-            return stack_report("volume %s exists; remove it with `shoal volume rm`, or choose "
-                                "another name for the clone",
-                                name);
-    }
-    return rows != NULL;
-}
-
-/* A task that is placed before the managers have heard of its volume would start empty on another node. */
-static int look_for_volume(struct waiter *w)
-{
-    json_auto_t *rows = wait_get(w, "/cluster/volumes");
-
-    EACH_ITEM (row, rows) {
-        if (text_is(row.value, "Name", text_at(w->ctx, "")))
-            return EXIT_OK;
-    }
-    return rows == NULL ? EXIT_ERROR : WAIT_AGAIN;
-}
-
-static bool copy_volume(struct invocation *in, const struct stack_clone *c,
-                        const struct rewind_target *t)
-{
-    json_auto_t *name = stack_clone_name(c, t->volume);
-    char exact[TIME_TEXT_MAX];
-
-    time_format(t->time, exact);
-    printable_printf(stdout, "volume %s gets the files of %s from %s\n", text_at(name, ""),
-                     t->volume, moment_show(t->time).text);
-    (void)fflush(stdout);
-    return exit_of(call(in, "POST", NULL, NULL, "/cluster/volumes/%s/points/copy?time=%s&as=%s",
-                        in_url(in, t->volume).text, exact, in_url(in, text_at(name, "")).text)) ==
-               EXIT_OK &&
-           wait_without_id(&(struct waiter){
-               .client = in->client, .look = look_for_volume, .ctx = name }) == EXIT_OK;
-}
-
-static bool make_clone(struct invocation *in, const struct stack_clone *c,
-                       const struct rewind_plan *plan)
-{
-    struct stack_api api = { .client = in->client };
-    json_auto_t *specs = check_stack_is_new(&api, c->to) && check_volumes_are_new(in, c)
-                             ? read_specs(&api, c->from, plan->request.targets.items[0].time)
-                             : NULL;
-    json_auto_t *clone = specs == NULL ? NULL : stack_clone(c, specs);
-    bool is_good = clone != NULL;
-
-    for (size_t i = 0; i < plan->unchanged.count && is_good; i++)
-        (void)stack_report("warning: %s, so its clone starts empty", plan->unchanged.items[i]);
-    for (size_t i = 0; i < plan->request.targets.count && is_good; i++)
-        is_good = copy_volume(in, c, &plan->request.targets.items[i]);
-    return is_good && stack_deploy(&api, clone,
-                                   &(struct stack_settings){ .keeps_failure = true,
-                                                             .timeout = DEPLOY_TIMEOUT_NS },
-                                   NULL);
-}
-
-static int run_clone(struct invocation *in)
-{
-    const struct stack_clone c = { .from = in->args.positional[0],
-                                   .to = in->args.positional[1],
-                                   .keeps_egress = args_flag(&in->args, "egress"),
-                                   .keeps_schedules = args_flag(&in->args, "schedules") };
-    struct rewind_plan plan = { 0 };
-    wall_ns time;
-    bool is_good;
-
-    if (!moment_of_option(&in->args, "at", &time))
-        return EXIT_USAGE;
-    is_good = rewind_plan_add_stack(in, &plan, c.from) && rewind_plan_aim(in, &plan, time) &&
-              make_clone(in, &c, &plan);
-    rewind_plan_deinit(&plan);
-    return is_good ? EXIT_OK : EXIT_ERROR;
-}
-
 const struct command point_commands[] = {
     { .name = "stack rewind",
       .usage = "STACK",
@@ -322,7 +202,7 @@ const struct command point_commands[] = {
       .options = clone_options,
       .min_args = 2,
       .max_args = 2,
-      .run = run_clone },
+      .run = stack_clone_run },
     { .name = "volume rewind",
       .usage = "VOLUME",
       .help = "take one mirrored volume back to a minute of the past",

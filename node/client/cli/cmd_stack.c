@@ -9,15 +9,16 @@
 #include "node/client/cli/output/printable.h"
 #include "node/client/cli/prompt.h"
 #include "node/client/cli/rewind.h"
-#include "node/client/cli/rollback_guard.h"
 #include "node/client/cli/service_listing.h"
 #include "node/client/cli/stack_files.h"
 #include "node/client/cli/stack_import.h"
 #include "node/client/cli/stack_steps.h"
+#include "node/client/stack/file/clone.h"
 #include "node/client/stack/plan/apply.h"
 #include "node/client/stack/plan/convert.h"
 #include "node/client/stack/plan/deploy.h"
 #include "node/client/stack/plan/record.h"
+#include "node/client/stack/plan/rewind_rules.h"
 
 #define EXIT_DIFFERENT 3
 #define ATTEMPTS_MAX   20 /* to begin a deploy while others change the stack */
@@ -120,14 +121,14 @@ static bool read_settings(const struct args *a, struct stack_settings *out)
 }
 
 /* A deploy that has failed may have sent all its specs. */
-static bool is_unfinished(const json_t *status)
+static bool is_unfinished(const struct stack_status *status)
 {
-    return json_is_true(at(status, "Partial")) && !stack_status_is_running(status);
+    return status->standing.is_partial && !stack_status_is_running(status);
 }
 
-static bool is_unprotected(const json_t *status)
+static bool is_unprotected(const struct stack_status *status)
 {
-    return json_is_true(at(status, "Unprotected")) && !stack_status_is_running(status);
+    return status->standing.is_unprotected && !stack_status_is_running(status);
 }
 
 static bool read_policy(const struct args *a, enum stack_build_policy *out)
@@ -140,10 +141,10 @@ static bool read_policy(const struct args *a, enum stack_build_policy *out)
     return true;
 }
 
-static bool show_plan(struct stack_api *api, struct stack_plan *plan, const json_t *status,
-                      const struct args *a)
+static bool show_plan(struct stack_api *api, struct stack_plan *plan,
+                      const struct stack_status *status, const struct args *a)
 {
-    if (plan->wanted == NULL || status == NULL || !stack_read_logins(api, plan->wanted, a) ||
+    if (plan->wanted == NULL || !stack_read_logins(api, plan->wanted, a) ||
         !stack_plan_make(api, plan))
         return false;
     stack_plan_print(plan);
@@ -162,13 +163,13 @@ static enum attempt attempt_of(bool is_good)
 }
 
 static enum attempt hand_over(struct stack_api *api, const struct stack_plan *plan,
-                              const json_t *status, struct stack_submission *s)
+                              const struct stack_status *status, struct stack_submission *s)
 {
     json_int_t revision = stack_submit(api, plan, status, s);
 
     if (revision <= 0)
         return revision == 0 ? ATTEMPT_OVERTAKEN : ATTEMPT_FAILED;
-    return attempt_of(stack_follow(api, text_at(plan->wanted, "Name"), revision, s));
+    return attempt_of(stack_follow(api, text_at(plan->wanted, "Name"), (uint64_t)revision, s));
 }
 
 /* Frees what the attempts have shared. */
@@ -183,19 +184,18 @@ static int exit_after(enum attempt last, struct stack_api *api, struct stack_sub
 }
 
 static enum attempt try_deploy(struct stack_api *api, struct stack_plan *plan,
-                               struct stack_submission *s, const struct args *a)
+                               const struct stack_status *status, struct stack_submission *s,
+                               const struct args *a)
 {
     const char *name = text_at(plan->wanted, "Name");
-    bool replaces = a != NULL && args_flag(a, "replace");
-    json_auto_t *status = replaces ? stack_status(api, name) : stack_status_when_idle(api, name);
-    const json_int_t last = number_at(stack_status_last(status), "Revision");
+    const uint64_t last = stack_status_last(status);
 
     if (!show_plan(api, plan, status, a))
         return ATTEMPT_FAILED;
-    if (!stack_status_is_managed(status))
+    if (!status->support.is_managed)
         return attempt_of(stack_plan_is_empty(plan) || stack_apply_deploy(api, plan, &s->settings));
     if (!stack_plan_is_empty(plan) || is_unfinished(status) || is_unprotected(status) ||
-        json_is_true(at(status, "Busy")))
+        status->standing.is_busy)
         return hand_over(api, plan, status, s);
     if (stack_status_is_running(status)) /* to the same specs */
         return attempt_of(stack_follow(api, name, last, s));
@@ -207,13 +207,19 @@ static enum attempt try_deploy(struct stack_api *api, struct stack_plan *plan,
 bool stack_deploy(struct stack_api *api, const json_t *wanted,
                   const struct stack_settings *settings, const struct args *a)
 {
+    const bool replaces = a != NULL && args_flag(a, "replace");
     struct stack_submission s = { .settings = *settings };
     enum attempt last = ATTEMPT_OVERTAKEN;
 
     for (int i = 0; i < ATTEMPTS_MAX && last == ATTEMPT_OVERTAKEN; i++) {
         struct stack_plan plan = { .wanted = json_deep_copy(wanted), .prunes = s.settings.prunes };
+        struct stack_status status;
 
-        last = try_deploy(api, &plan, &s, a);
+        last = (replaces ? stack_status_read
+                         : stack_status_await_idle)(api, text_at(wanted, "Name"), &status)
+                   ? try_deploy(api, &plan, &status, &s, a)
+                   : ATTEMPT_FAILED;
+        stack_status_deinit(&status);
         stack_plan_deinit(&plan);
     }
     return exit_after(last, api, &s) == EXIT_OK;
@@ -251,20 +257,25 @@ static int run_diff(struct invocation *in)
     struct stack_api api = { .client = in->client };
     struct stack_plan plan = { .prunes = args_flag(&in->args, "prune") };
     struct stack_builds builds = { .is_dry = true };
-    json_auto_t *status = NULL, *writers = NULL;
+    struct stack_status status = { 0 };
+    json_auto_t *writers = NULL;
     int result;
 
     if (!read_policy(&in->args, &builds.policy))
         return EXIT_USAGE;
     plan.wanted = stack_read_wanted(&api, &in->args, &builds, &writers);
-    status = plan.wanted == NULL ? NULL : stack_status(&api, text_at(plan.wanted, "Name"));
-    result = show_plan(&api, &plan, status, &in->args) ? EXIT_OK : EXIT_ERROR;
-    if (result == EXIT_OK && stack_status_is_managed(status) && !stack_plan_is_empty(&plan) &&
-        !stack_check(&api, &plan, status))
+    result = plan.wanted != NULL &&
+                     stack_status_read(&api, text_at(plan.wanted, "Name"), &status) &&
+                     show_plan(&api, &plan, &status, &in->args)
+                 ? EXIT_OK
+                 : EXIT_ERROR;
+    if (result == EXIT_OK && status.support.is_managed && !stack_plan_is_empty(&plan) &&
+        !stack_check(&api, &plan, &status))
         result = EXIT_ERROR;
     if (result == EXIT_OK && args_flag(&in->args, "exit-code") &&
         (builds.count > 0 || !stack_plan_is_empty(&plan)))
         result = EXIT_DIFFERENT;
+    stack_status_deinit(&status);
     stack_plan_deinit(&plan);
     json_decref(api.logins);
     return result;
@@ -285,43 +296,42 @@ static json_t *fetch_existing(struct stack_api *api, const char *name)
 }
 
 /* A deploy that is done removes the record, so one that exists is newer than the history. */
-static json_t *read_target(struct stack_api *api, const char *name, const json_t *status,
-                           json_int_t *revision)
+static json_t *read_target(struct stack_api *api, const char *name,
+                           const struct stack_status *status, uint64_t *revision)
 {
-    json_auto_t *current = status == NULL ? NULL : fetch_existing(api, name);
+    json_auto_t *current = fetch_existing(api, name);
 
     if (current == NULL)
         return NULL;
-    if (*revision != 0 && !stack_status_is_managed(status)) {
+    if (*revision != 0 && !status->support.is_managed) {
         (void)stack_report("--to: a manager is too old to keep revisions; upgrade all managers");
         return NULL;
     }
-    if (*revision == 0 && (json_is_true(at(status, "Partial")) || !stack_record_exists(current)))
-        *revision = number_at(status, "RollbackTo");
+    if (*revision == 0 && (status->standing.is_partial || !stack_record_exists(current)))
+        *revision = status->standing.rollback_to;
     return *revision == 0 ? stack_record_read(current) : stack_revision_read(api, name, *revision);
 }
 
 struct rollback {
-    json_int_t revision; /* 0: the previous */
+    uint64_t revision;                   /* 0: the previous */
+    const struct rewind_request *rewind; /* for the managers to carry out too, or NULL */
     bool is_dry;
     bool has_differed; /* a result: a spec was not yet that of the revision */
 };
 
 static enum attempt try_rollback(struct stack_api *api, struct stack_plan *plan,
-                                 struct stack_submission *s, const struct args *a,
-                                 struct rollback *r)
+                                 const struct stack_status *status, struct stack_submission *s,
+                                 const struct args *a, struct rollback *r)
 {
-    json_auto_t *status = stack_status(api, a->positional[0]);
-
     plan->wanted = read_target(api, a->positional[0], status, &s->rollback_to);
     if (!show_plan(api, plan, status, a))
         return ATTEMPT_FAILED;
     r->has_differed = !stack_plan_is_empty(plan);
-    if (r->is_dry || (stack_plan_is_empty(plan) && !json_is_true(at(status, "Partial"))))
+    if (r->is_dry ||
+        (stack_plan_is_empty(plan) && !status->standing.is_partial && r->rewind == NULL))
         return ATTEMPT_DONE;
-    return stack_status_is_managed(status)
-               ? hand_over(api, plan, status, s)
-               : attempt_of(stack_apply_rollback(api, plan, &s->settings));
+    return status->support.is_managed ? hand_over(api, plan, status, s)
+                                      : attempt_of(stack_apply_rollback(api, plan, &s->settings));
 }
 
 static bool read_revision(const struct args *a, uint64_t *out)
@@ -335,133 +345,152 @@ static bool read_revision(const struct args *a, uint64_t *out)
 static int roll_back_specs(struct invocation *in, struct rollback *r)
 {
     struct stack_api api = { .client = in->client };
-    struct stack_submission s = { .settings.prunes = true, .is_rollback = true };
+    struct stack_submission s = { .settings.prunes = true,
+                                  .is_rollback = true,
+                                  .rewind = r->rewind };
     enum attempt last = ATTEMPT_OVERTAKEN;
 
     if (!read_settings(&in->args, &s.settings))
         return EXIT_USAGE;
     for (int i = 0; i < ATTEMPTS_MAX && last == ATTEMPT_OVERTAKEN; i++) {
         struct stack_plan plan = { .prunes = true };
+        struct stack_status status;
 
         s.rollback_to = r->revision;
-        last = try_rollback(&api, &plan, &s, &in->args, r);
+        last = stack_status_read(&api, in->args.positional[0], &status)
+                   ? try_rollback(&api, &plan, &status, &s, &in->args, r)
+                   : ATTEMPT_FAILED;
+        stack_status_deinit(&status);
         stack_plan_deinit(&plan);
     }
     return exit_after(last, &api, &s);
 }
 
-/* Returns whether a rollback has begun since `earlier_status`, and has failed. */
-static bool has_rollback_failed(struct stack_api *api, const char *name,
-                                const json_t *earlier_status)
+/* Returns whether a rollback has begun since the revision `earlier`, and has failed. */
+static bool has_rollback_failed(struct stack_api *api, const char *name, uint64_t earlier)
 {
-    json_auto_t *status = stack_status(api, name);
-    const json_t *last = stack_status_last(status);
+    struct stack_status status;
+    const struct stack_revision *last =
+        stack_status_read(api, name, &status) ? stack_last(&status.stack) : NULL;
+    const bool has_failed = last != NULL && last->number > earlier &&
+                            last->cause == STACK_ROLLBACK && last->state == OUTCOME_FAILED;
 
-    return number_at(last, "Revision") > number_at(stack_status_last(earlier_status), "Revision") &&
-           text_is(last, "Cause", "rollback") && text_is(last, "State", "failed");
+    stack_status_deinit(&status);
+    return has_failed;
 }
 
-/* The points of a volume end when its services no longer ask for them, and the rewind comes only afterwards. */
-static bool check_points_stay(struct invocation *in, const json_t *status, json_int_t revision,
-                              const struct rewind_plan *plan, struct rollback_risks *risks)
+/* Managers before 0.15.0 delete the points as soon as the labels no longer ask for them. */
+static bool check_points_stay(struct invocation *in, const struct stack_status *status,
+                              uint64_t revision)
 {
+    const char *name = in->args.positional[0], *lowered = NULL;
     struct stack_api api = { .client = in->client };
-    json_auto_t *older = read_target(&api, in->args.positional[0], status, &revision);
+    json_auto_t *json = read_target(&api, name, status, &revision);
+    struct stack_content older = { 0 };
+    struct service_rows present = { 0 };
+    bool is_good =
+        json != NULL && stack_to_content(json, &older) && stack_services_read(&api, name, &present);
 
-    return older != NULL && rollback_check_points(in, plan, older, risks);
+    if (is_good && (lowered = rollback_find_lowered(&present.list, &older)) != NULL)
+        is_good = stack_report(
+            "the rollback could delete the points before the data is rewound, because service %s "
+            "would ask for less of them; upgrade all managers, or run `shoal stack rewind %s --to "
+            "TIME`, then deploy the older compose file with the current labels",
+            lowered, name);
+    fields_deinit(&stack_content_type, &older);
+    fields_deinit(&service_rows_type, &present);
+    return is_good;
 }
 
-/* The prompt may have waited for any time, and its answer covers only the warnings before it. */
-static bool check_points_again(struct invocation *in, const json_t *status, json_int_t revision,
-                               const struct rewind_plan *plan,
-                               const struct rollback_risks *accepted)
+/* Takes the steps that newer managers take themselves: node/manager/control/stacks/data.c. */
+static int roll_back_by_client(struct invocation *in, const struct stack_status *status,
+                               struct rollback *specs, const struct rewind_plan *plan,
+                               const char *undo)
 {
-    struct rollback_risks risks = *accepted;
-
-    return check_points_stay(in, status, revision, plan, &risks) &&
-           (args_flag(&in->args, "yes") || memcmp(&risks, accepted, sizeof(risks)) == 0 ||
-            stack_report("that risk is new: it arose while the prompt waited for your answer, so "
-                         "nothing has been changed; run the command again to accept the risk"));
-}
-
-/* Chooses the revision, the volumes and their time. The points are checked even if the deploy has taken
- * none, because the advice for that case would delete them too. */
-static bool aim_rollback(struct invocation *in, const json_t *status, json_int_t asked,
-                         struct rollback_aim *aim, struct rewind_plan *plan,
-                         struct rollback_risks *risks)
-{
-    const bool has_point = rollback_aim_find(status, asked, aim);
-
-    if (!rewind_plan_add_stack(in, plan, in->args.positional[0]) ||
-        (has_point && !rewind_plan_aim(in, plan, aim->time)) ||
-        (!aim->has_specs && !check_points_stay(in, status, aim->revision, plan, risks)))
-        return false;
-    return has_point ||
-           stack_report("no point was saved before the deploy that would be reverted; run `shoal "
-                        "stack rollback` without --with-data, then `shoal stack rewind --to TIME`");
-}
-
-/* The specs go back first, because the newer tasks would migrate the older data again. The older
- * services may well fail on the newer data. So a failed rollback is completed after the rewind. */
-static int roll_back_with_data(struct invocation *in, json_int_t asked, struct rewind_plan *plan)
-{
+    const struct exact_time time = exact_time(plan->request.targets.items[0].time);
     const char *name = in->args.positional[0];
-    struct stack_api api = { .client = in->client };
-    json_auto_t *status = stack_status(&api, name);
-    struct rollback specs = { .is_dry = true };
-    struct rollback_risks risks = { 0 };
-    struct rollback_aim aim;
-    char exact[TIME_TEXT_MAX];
     bool is_complete;
     int result;
 
-    if (status == NULL || !aim_rollback(in, status, asked, &aim, plan, &risks))
+    printable_printf(
+        stdout, "if this command is interrupted, `shoal stack rewind %s --to %s` completes it\n",
+        name, time.text);
+    is_complete = roll_back_specs(in, specs) == EXIT_OK;
+    if (!is_complete && !has_rollback_failed(&(struct stack_api){ .client = in->client }, name,
+                                             stack_status_last(status)))
         return EXIT_ERROR;
-    specs.revision = aim.revision;
+    result = rewind_plan_run(in, plan, undo);
+    if (result != EXIT_OK || is_complete)
+        return result;
+    result = roll_back_specs(in, specs);
+    if (specs->has_differed)
+        (void)stack_report("warning: the data was rewound before all services were rolled back, so "
+                           "their newer version may have changed it; `shoal stack rewind %s --to "
+                           "%s` discards all writes since the rewind",
+                           name, time.text);
+    return result;
+}
+
+static int roll_back_with_data(struct invocation *in, const struct stack_status *status,
+                               uint64_t asked, struct rewind_plan *plan)
+{
+    const struct rollback_aim aim = rollback_aim_find(&status->stack, &status->standing, asked);
+    const struct path undo = path_of("stack rewind %.300s", in->args.positional[0]);
+    struct rollback specs = { .revision = aim.revision, .is_dry = true };
+    int result;
+
+    if (!rewind_plan_add_stack(in, plan, in->args.positional[0]) ||
+        (!aim.has_specs && !status->support.pins_points &&
+         !check_points_stay(in, status, aim.revision)))
+        return EXIT_ERROR;
+    if (aim.time == 0) {
+        (void)stack_report(
+            "no point was saved before the deploy that would be reverted; run `shoal "
+            "stack rollback` without --with-data, then `shoal stack rewind --to TIME`");
+        return EXIT_ERROR;
+    }
+    if (!rewind_plan_aim(in, plan, aim.time))
+        return EXIT_ERROR;
     if (!aim.has_specs && (result = roll_back_specs(in, &specs)) != EXIT_OK)
         return result;
     rewind_plan_print(plan);
     if (args_flag(&in->args, "dry-run"))
         return EXIT_OK;
-    if (!prompt_confirm(in, "Go back with the services and their data?") ||
-        (!aim.has_specs && !check_points_again(in, status, aim.revision, plan, &risks)))
+    if (!prompt_confirm(in, "Go back with the services and their data?"))
         return EXIT_ERROR;
-    time_format(plan->request.targets.items[0].time, exact);
-    printable_printf(
-        stdout, "if this command is interrupted, `shoal stack rewind %s --to %s` completes it\n",
-        name, exact);
     specs.is_dry = false;
-    is_complete = aim.has_specs || roll_back_specs(in, &specs) == EXIT_OK;
-    if (!is_complete && !has_rollback_failed(&api, name, status))
-        return EXIT_ERROR;
-    result = rewind_plan_run(in, plan, path_of("stack rewind %.300s", name).text);
-    if (result != EXIT_OK || is_complete)
-        return result;
+    if (aim.has_specs)
+        return rewind_plan_run(in, plan, undo.text);
+    if (!status->support.pins_points)
+        return roll_back_by_client(in, status, &specs, plan, undo.text);
+    specs.rewind = &plan->request;
     result = roll_back_specs(in, &specs);
-    if (specs.has_differed)
-        (void)stack_report("warning: the data was rewound before all services were rolled back, so "
-                           "their newer version may have changed it; `shoal stack rewind %s --to "
-                           "%s` discards all writes since the rewind",
-                           name, exact);
+    if (result == EXIT_OK)
+        rewind_print_done(undo.text);
     return result;
 }
 
 static int run_rollback(struct invocation *in)
 {
     struct rewind_plan plan = { 0 };
+    struct stack_status status;
     uint64_t asked = 0;
     int result;
 
     if (!read_revision(&in->args, &asked))
         return EXIT_USAGE;
     if (!args_flag(&in->args, "with-data"))
-        return roll_back_specs(in, &(struct rollback){ .revision = (json_int_t)asked,
-                                                       .is_dry = args_flag(&in->args, "dry-run") });
+        return roll_back_specs(
+            in, &(struct rollback){ .revision = asked, .is_dry = args_flag(&in->args, "dry-run") });
     if (args_flag(&in->args, "detach")) {
         (void)stack_report("--with-data cannot be combined with --detach");
         return EXIT_USAGE;
     }
-    result = roll_back_with_data(in, (json_int_t)asked, &plan);
+    result = stack_status_read(&(struct stack_api){ .client = in->client }, in->args.positional[0],
+                               &status)
+                 ? roll_back_with_data(in, &status, asked, &plan)
+                 : EXIT_ERROR;
+    stack_status_deinit(&status);
     rewind_plan_deinit(&plan);
     return result;
 }
@@ -469,11 +498,14 @@ static int run_rollback(struct invocation *in)
 /* First, or a deploy would go on creating services. */
 static bool forget(struct stack_api *api, const char *name)
 {
-    json_auto_t *status = stack_status(api, name);
+    struct stack_status status;
+    const bool is_read = stack_status_read(api, name, &status),
+               has_history = stack_status_last(&status) != 0;
     int code;
 
-    if (stack_status_last(status) == NULL)
-        return status != NULL;
+    stack_status_deinit(&status);
+    if (!has_history)
+        return is_read;
     code = stack_api_try(api, "DELETE", "stacks", name, "", NULL, NULL);
     return code == HTTP_NOT_FOUND || stack_api_check(api, code, name);
 }
@@ -548,45 +580,56 @@ static int run_list(struct invocation *in)
     return is_good ? EXIT_OK : EXIT_ERROR;
 }
 
-static void add_revision(struct listing *t, const json_t *r)
+static void add_revision(struct listing *t, const struct stack_revision *r)
 {
     char when[64];
 
-    listing_addf(t, "%lld", (long long)number_at(r, "Revision"));
-    listing_add(t, ago(text_at(r, "CreatedAt"), when, sizeof(when)));
-    listing_add(t, text_at(r, "Author"));
-    if (at(r, "RollbackTo") != NULL)
-        listing_addf(t, "rollback to %lld", (long long)number_at(r, "RollbackTo"));
+    listing_addf(t, "%llu", (unsigned long long)r->number);
+    listing_add(t, ago(exact_time(r->made_at).text, when, sizeof(when)));
+    listing_add(t, r->author);
+    if (r->source != 0)
+        listing_addf(t, "rollback to %llu", (unsigned long long)r->source);
     else
-        listing_add(t, text_at(r, "Cause"));
-    listing_add(t, str_or(text_at(r, "Protection"), text_at(r, "State")));
-    listing_add(t, text_at(r, "Reason"));
+        listing_add(t, answer_text(&stack_cause_names, (int)r->cause));
+    listing_add(t, r->protection != STACK_PROTECTION_SETTLED
+                       ? answer_text(&stack_protection_names, (int)r->protection)
+                       : answer_text(&outcome_state_names, (int)r->state));
+    listing_add(t, r->reason);
 }
 
-static int run_history(struct invocation *in)
+static int print_history(struct invocation *in, struct stack_api *api,
+                         const struct stack_status *status)
 {
     static const char *const titles[] = { "REVISION", "CREATED", "AUTHOR", "CAUSE",
                                           "OUTCOME",  "REASON",  NULL };
-    struct stack_api api = { .client = in->client };
-    const char *name = in->args.positional[0];
-    json_auto_t *status = stack_status(&api, name), *current = NULL;
+    json_auto_t *current = NULL;
     struct listing t;
 
-    if (status == NULL)
-        return EXIT_ERROR;
-    if (!stack_status_is_managed(status)) {
+    if (!status->support.is_managed) {
         (void)stack_report("a manager is too old to keep revisions; upgrade all managers");
         return EXIT_ERROR;
     }
-    if (stack_status_last(status) == NULL) {
-        current = fetch_existing(&api, name);
+    if (stack_status_last(status) == 0) {
+        current = fetch_existing(api, in->args.positional[0]);
         if (current == NULL)
             return EXIT_ERROR;
     }
     listing_init(&t, titles);
-    EACH_ITEM (r, at(status, "Revisions"))
-        add_revision(&t, r.value);
+    for (size_t i = 0; i < status->stack.revisions.count; i++)
+        add_revision(&t, &status->stack.revisions.items[i]);
     return print_listing(in, &t);
+}
+
+static int run_history(struct invocation *in)
+{
+    struct stack_api api = { .client = in->client };
+    struct stack_status status;
+    const int result = stack_status_read(&api, in->args.positional[0], &status)
+                           ? print_history(in, &api, &status)
+                           : EXIT_ERROR;
+
+    stack_status_deinit(&status);
+    return result;
 }
 
 static json_t *fetch_services(struct invocation *in)

@@ -6,13 +6,12 @@
 
 #include "base/sys/clock.h"
 #include "base/sys/file.h"
-#include "base/time/time_text.h"
 #include "node/client/cli/client/operation_wait.h"
 #include "node/client/cli/output/printable.h"
-#include "node/client/cli/rewind_rules.h"
 #include "node/client/cli/spec/moment.h"
 #include "node/client/stack/plan/api.h"
 #include "node/client/stack/plan/deploy.h"
+#include "node/client/stack/plan/rewind_rules.h"
 
 void rewind_plan_deinit(struct rewind_plan *plan)
 {
@@ -34,11 +33,8 @@ bool moment_of_option(const struct args *a, const char *option, wall_ns *out)
 bool points_fetch(struct invocation *in, const char *volume, struct point_spans *out)
 {
     json_auto_t *answer = get_json(in, "/cluster/volumes/%s/points", in_url(in, volume).text);
-    struct errmsg why;
 
-    *out = (struct point_spans){ 0 };
-    return answer != NULL && (fields_from_json(&point_spans_type, answer, 0, out, &why) == 0 ||
-                              stack_report("the points of volume %s: %s", volume, why.text));
+    return answer_read(&point_spans_type, answer, out);
 }
 
 /* --- Volumes */
@@ -69,50 +65,68 @@ static bool leave_out(struct rewind_plan *plan, size_t index, const char *reason
     return true;
 }
 
-static bool has_service(const json_t *services, const char *name)
+static bool has_name(const struct str_list *names, const char *name)
 {
-    EACH_ITEM (s, services) {
-        if (text_is(s.value, "Spec.Name", name))
+    for (size_t i = 0; i < names->count; i++)
+        if (strcmp(names->items[i], name) == 0)
             return true;
-    }
     return false;
 }
 
 /* Returns whether a service of the stack uses the volume, and warns if other services do too. */
-static bool is_of_stack(const json_t *row, const json_t *services)
+static bool is_of_stack(const struct volume_row *row, const struct str_list *services)
 {
     const char *other = NULL;
     bool is_used = false;
 
-    EACH_ITEM (user, at(row, "Services")) {
-        if (has_service(services, text_at(user.value, "")))
+    for (size_t i = 0; i < row->services.count; i++) {
+        if (has_name(services, row->services.items[i]))
             is_used = true;
         else
-            other = text_at(user.value, "");
+            other = row->services.items[i];
     }
     if (is_used && other != NULL)
-        (void)stack_report("warning: volume %s has also been used by service %s",
-                           text_at(row, "Name"), other);
+        (void)stack_report("warning: volume %s has also been used by service %s", row->name, other);
     return is_used;
+}
+
+/* Lists the services of a stack, or those that it had before its removal. The caller owns *out. */
+static bool name_services(struct invocation *in, const char *stack, struct str_list *out)
+{
+    struct stack_api api = { .client = in->client };
+    struct stack_status status = { 0 };
+    struct service_rows all;
+    bool is_good = stack_services_read(&api, stack, &all);
+
+    if (is_good && all.list.count == 0)
+        is_good = stack_status_read(&api, stack, &status);
+    *out = status.support.former_services;
+    status.support.former_services = (struct str_list){ 0 };
+    for (size_t i = 0; is_good && i < all.list.count; i++)
+        is_good =
+            str_list_append(out, all.list.items[i].spec.name) == 0 || stack_report("out of memory");
+    fields_deinit(&service_rows_type, &all);
+    stack_status_deinit(&status);
+    return is_good &&
+           (out->count > 0 ||
+            stack_report("stack %s not found; `shoal stack ls` lists the stacks", stack));
 }
 
 bool rewind_plan_add_stack(struct invocation *in, struct rewind_plan *plan, const char *stack)
 {
-    struct stack_api api = { .client = in->client };
-    json_auto_t *services = stack_api_list(&api, "services", stack);
-    json_auto_t *rows = services == NULL ? NULL : get_json(in, "/cluster/volumes");
-    bool is_good = rows != NULL;
+    struct volume_rows rows = { 0 };
+    struct str_list services;
+    bool is_good = name_services(in, stack, &services) && get_volume_rows(in, &rows);
 
-    if (is_good && json_array_size(services) == 0)
-        return stack_report("stack %s not found; `shoal stack ls` lists the stacks", stack);
-    EACH_ITEM (row, rows) {
-        if (!is_good || !is_of_stack(row.value, services))
-            continue;
-        if (at(row.value, "KeepsPoints") != NULL)
-            is_good = rewind_plan_add(plan, text_at(row.value, "Name"));
-        else
-            is_good = note_unchanged(plan, text_at(row.value, "Name"), "keeps no points");
+    for (size_t i = 0; is_good && i < rows.list.count; i++) {
+        const struct volume_row *row = &rows.list.items[i];
+
+        if (is_of_stack(row, &services))
+            is_good = row->keeps_points ? rewind_plan_add(plan, row->name)
+                                        : note_unchanged(plan, row->name, "keeps no points");
     }
+    fields_deinit(&volume_rows_type, &rows);
+    str_list_clear(&services);
     return is_good &&
            (plan->request.targets.count > 0 ||
             stack_report(
@@ -138,14 +152,25 @@ static bool report_no_point(const struct rewind_target_list *targets, const stru
                         moment_show(time).text);
 }
 
-/* Reads a time of a volume's claim, which is 0 if the claim lacks it. */
-static bool fetch_time(struct invocation *in, const char *volume, const char *member, wall_ns *out)
-{
-    json_auto_t *v = get_json(in, "/cluster/volumes/%s", in_url(in, volume).text);
+struct claim_times {
+    wall_ns created_at, undo_to;
+    struct last_rewind last;
+};
 
-    if (time_parse(slice_of_str(text_at(v, member)), out) < 0)
-        *out = 0;
-    return v != NULL;
+static bool fetch_times(struct invocation *in, const char *volume, struct claim_times *out)
+{
+    struct volume v;
+    const bool is_read = get_claim(in, volume, &v);
+    const struct volume_points *p =
+        v.mirror != NULL ? &v.mirror->points : &(struct volume_points){ 0 };
+
+    *out = (struct claim_times){ v.created_at,
+                                 p->undo_to,
+                                 { .ended_at = p->rewind.since,
+                                   .has_failed = !str_is_empty(p->rewind.error),
+                                   .can_be_undone = p->undo_to != 0 } };
+    fields_deinit(&volume_type, &v);
+    return is_read;
 }
 
 /* A volume that a deploy has added must not keep the others from returning to before that deploy.
@@ -153,11 +178,11 @@ static bool fetch_time(struct invocation *in, const char *volume, const char *me
 static bool leave_out_younger(struct invocation *in, struct rewind_plan *plan, wall_ns time)
 {
     const struct rewind_target_list *targets = &plan->request.targets;
-    wall_ns created;
+    struct claim_times times;
 
     for (size_t i = targets->count; i-- > 0 && targets->count > 1;)
-        if (!fetch_time(in, targets->items[i].volume, "CreatedAt", &created) ||
-            (created > time && !leave_out(plan, i, "did not exist then")))
+        if (!fetch_times(in, targets->items[i].volume, &times) ||
+            (times.created_at > time && !leave_out(plan, i, "did not exist then")))
             return false;
     return true;
 }
@@ -191,18 +216,6 @@ bool rewind_plan_aim(struct invocation *in, struct rewind_plan *plan, wall_ns ti
     return leave_out_younger(in, plan, time) && aim_at_common_time(in, plan, time);
 }
 
-static bool fetch_last_rewind(struct invocation *in, const char *volume, struct last_rewind *out)
-{
-    json_auto_t *v = get_json(in, "/cluster/volumes/%s", in_url(in, volume).text);
-    const json_t *rewind = at(v, "Mirror.Points.Rewind");
-
-    if (time_parse(slice_of_str(text_at(rewind, "Since")), &out->ended_at) < 0)
-        out->ended_at = 0;
-    out->has_failed = at(rewind, "Error") != NULL;
-    out->can_be_undone = at(v, "Mirror.Points.UndoTo") != NULL;
-    return v != NULL;
-}
-
 static bool leave_out_earlier_rewinds(struct invocation *in, struct rewind_plan *plan)
 {
     const struct rewind_target_list *targets = &plan->request.targets;
@@ -211,8 +224,12 @@ static bool leave_out_earlier_rewinds(struct invocation *in, struct rewind_plan 
 
     if (all == NULL)
         return stack_report("out of memory");
-    for (size_t i = 0; i < targets->count && is_good; i++)
-        is_good = fetch_last_rewind(in, targets->items[i].volume, &all[i]);
+    for (size_t i = 0; i < targets->count && is_good; i++) {
+        struct claim_times times;
+
+        is_good = fetch_times(in, targets->items[i].volume, &times);
+        all[i] = times.last;
+    }
     if (is_good && !undo_choose_volumes(all, targets->count))
         is_good = stack_report("cannot tell which volumes to undo, because the last rewind has "
                                "failed without changing any; run `shoal volume rewind --undo` for "
@@ -232,9 +249,11 @@ bool rewind_plan_aim_at_undo(struct invocation *in, struct rewind_plan *plan)
         return false;
     for (size_t i = targets->count; i-- > 0;) {
         struct rewind_target *t = &targets->items[i];
+        struct claim_times times;
 
-        if (!fetch_time(in, t->volume, "Mirror.Points.UndoTo", &t->time))
+        if (!fetch_times(in, t->volume, &times))
             return false;
+        t->time = times.undo_to;
         if (t->time == 0 && targets->count == 1)
             return stack_report("volume %s has not been rewound, so there is nothing to undo",
                                 t->volume);
@@ -242,25 +261,6 @@ bool rewind_plan_aim_at_undo(struct invocation *in, struct rewind_plan *plan)
             return false;
     }
     return true;
-}
-
-/* The time is the point of the deploy that has replaced the revision. A deploy that was rolled back by
- * itself has replaced nothing, and its point would discard all that was written until the next. */
-bool rollback_aim_find(const json_t *status, json_int_t asked, struct rollback_aim *out)
-{
-    const json_t *last = stack_status_last(status), *deploy = NULL;
-
-    *out =
-        (struct rollback_aim){ .revision = asked != 0 ? asked : number_at(status, "RollbackTo"),
-                               .has_specs = asked == 0 && text_is(last, "State", "rolled_back") };
-    EACH_ITEM (r, at(status, "Revisions")) {
-        if (deploy == NULL && number_at(r.value, "Revision") > out->revision &&
-            !text_is(r.value, "State", "rolled_back"))
-            deploy = r.value;
-    }
-    if (out->has_specs || deploy == NULL)
-        deploy = number_at(last, "Revision") > out->revision ? last : NULL;
-    return time_parse(slice_of_str(text_at(deploy, "PointAt")), &out->time) == 0;
 }
 
 /* --- Going back */
@@ -279,6 +279,14 @@ void rewind_plan_print(const struct rewind_plan *plan)
     (void)fflush(stdout);
 }
 
+void rewind_print_done(const char *undo)
+{
+    printable_printf(
+        stdout,
+        "the data has gone back, and the tasks start again; `shoal %s --undo` reverts that\n",
+        undo);
+}
+
 int rewind_plan_run(struct invocation *in, const struct rewind_plan *plan, const char *undo)
 {
     const bool detaches = args_flag(&in->args, "detach");
@@ -295,9 +303,6 @@ int rewind_plan_run(struct invocation *in, const struct rewind_plan *plan, const
         result = operation_wait(in, SHOWS_FAILURE, detaches, "mirror:%s:rewind",
                                 plan->request.targets.items[0].volume);
     if (result == EXIT_OK && !detaches)
-        printable_printf(
-            stdout,
-            "the data has gone back, and the tasks start again; `shoal %s --undo` reverts that\n",
-            undo);
+        rewind_print_done(undo);
     return result;
 }

@@ -23,19 +23,9 @@ bool rewind_plan_aim(struct invocation *in, struct rewind_plan *plan, wall_ns ti
 bool rewind_plan_aim_at_undo(struct invocation *in, struct rewind_plan *plan);
 
 void rewind_plan_print(const struct rewind_plan *plan);
-/* Returns the exit status. `undo` is the command that reverts the rewind, without its option. */
+/* `undo` is the command that reverts the rewind, without its option. The second returns the exit status. */
+void rewind_print_done(const char *undo);
 int rewind_plan_run(struct invocation *in, const struct rewind_plan *plan, const char *undo);
-
-/* What `stack rollback --with-data` returns to. */
-struct rollback_aim {
-    json_int_t revision;
-    bool
-        has_specs; /* the last deploy has reverted its services by itself, and has left only its data */
-    wall_ns time;
-};
-/* `status` is the stack's, and `asked` is the revision of --to, or 0. Returns whether the deploy to revert
- * has taken a point, and prints nothing. */
-bool rollback_aim_find(const json_t *status, json_int_t asked, struct rollback_aim *out);
 
 /* The caller owns *out, also after an error. */
 bool points_fetch(struct invocation *in, const char *volume, struct point_spans *out);

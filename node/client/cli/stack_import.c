@@ -209,16 +209,18 @@ static bool check_names(struct import *m)
 /* A refusal must come while the project still runs. */
 static bool is_acceptable(struct import *m,
                           bool (*ask)(struct stack_api *api, const struct stack_plan *plan,
-                                      const json_t *status))
+                                      const struct stack_status *status))
 {
-    json_auto_t *status = stack_status(&m->api, m->name),
-                *roots = json_deep_copy(at(m->plan, "Roots"));
+    struct stack_status status;
+    json_auto_t *roots = json_deep_copy(at(m->plan, "Roots"));
     struct stack_plan plan = { .wanted = json_deep_copy(m->stack) };
-    bool is_good = status != NULL && stack_send_paths(&m->api, m->name, roots, /*is_dry=*/true);
+    bool is_good = stack_status_read(&m->api, m->name, &status) &&
+                   stack_send_paths(&m->api, m->name, roots, /*is_dry=*/true);
 
     stack_paths_apply(plan.wanted, roots);
     import_name_built_images(plan.wanted);
-    is_good = is_good && stack_plan_make(&m->api, &plan) && ask(&m->api, &plan, status);
+    is_good = is_good && stack_plan_make(&m->api, &plan) && ask(&m->api, &plan, &status);
+    stack_status_deinit(&status);
     stack_plan_deinit(&plan);
     return is_good;
 }

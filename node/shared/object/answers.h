@@ -52,4 +52,8 @@ FIELDS_STRUCT(volume_row, VOLUME_ROW_FIELDS);
 #define VOLUME_ROWS_FIELDS(X, S) X(S, 1, LIST, OF(volume_row, INT32_MAX), list, "Items", ALWAYS)
 FIELDS_STRUCT(volume_rows, VOLUME_ROWS_FIELDS);
 
+/* GET /services, with the filter of a stack. */
+#define SERVICE_ROWS_FIELDS(X, S) X(S, 1, LIST, OF(service, INT32_MAX), list, "Items", ALWAYS)
+FIELDS_STRUCT(service_rows, SERVICE_ROWS_FIELDS);
+
 #endif /* NODE_SHARED_OBJECT_ANSWERS_H */

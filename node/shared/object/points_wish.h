@@ -1,8 +1,8 @@
 /* node/shared/object/points_wish.h - Says which points the labels of services ask of a volume that they mount.
  * Pure.
  *
- * The managers use these functions to configure a volume's points and to count its disk space. The
- * client uses them to predict what a rollback would do to the points. Only a mirrored volume gets
+ * The managers use these functions to configure a volume's points and to count its disk space.
+ * Only a mirrored volume gets
  * the points that are asked for. */
 #ifndef NODE_SHARED_OBJECT_POINTS_WISH_H
 #define NODE_SHARED_OBJECT_POINTS_WISH_H

@@ -1,12 +1,13 @@
 /* Times as people give them, the point of a rollback, the volumes of an undo, and the clone of a stack. */
 #include <stdlib.h>
+#include <string.h>
 #include <time.h>
 
 #include "base/time/time_text.h"
-#include "node/client/cli/rewind.h"
-#include "node/client/cli/rewind_rules.h"
+#include "node/client/cli/client/answers.h"
 #include "node/client/cli/spec/moment.h"
 #include "node/client/stack/file/clone.h"
+#include "node/client/stack/plan/rewind_rules.h"
 #include "tests/support/unit.h"
 
 TEST(test_a_time_is_read_in_the_users_zone_and_lies_in_the_past)
@@ -183,7 +184,7 @@ TEST(test_a_clone_cannot_act_on_its_host)
 }
 
 /* Revision N has its point at second N. The letters: d is a deploy, f one that was rolled back by
- * itself, and - a deploy without a point. */
+ * itself, u a rollback that was undone, and - a deploy without a point. */
 static json_t *status_of(const char *history, int rollback_to)
 {
     json_t *revisions = json_array();
@@ -194,9 +195,11 @@ static json_t *status_of(const char *history, int rollback_to)
         assert_int_equal(
             json_array_append_new(
                 revisions,
-                json_pack("{s:i,s:s,s:s,s:o*}", "Revision", n, "Cause", "deploy", "State",
-                          kind == 'f' ? "rolled_back" : "done", "PointAt",
-                          kind == '-' ? NULL : json_sprintf("1970-01-01T00:00:0%dZ", n))),
+                json_pack("{s:i,s:s,s:s,s:o*}", "Revision", n, "Cause",
+                          kind == 'u' ? "rollback" : "deploy", "State",
+                          kind == 'f' || kind == 'u' ? "rolled_back" : "done", "PointAt",
+                          kind == '-' || kind == 'u' ? NULL
+                                                     : json_sprintf("1970-01-01T00:00:0%dZ", n))),
             0);
     }
     return json_pack("{s:o,s:i}", "Revisions", revisions, "RollbackTo", rollback_to);
@@ -211,19 +214,72 @@ TEST(test_a_rollback_takes_the_point_of_the_deploy_that_it_reverts)
     } rows[] = {
         { "-d", 1, 0, 2, false },  { "-dd", 2, 1, 2, false }, { "-df", 1, 0, 3, true },
         { "-fd", 1, 0, 3, false }, { "-f", 0, 1, 2, false },  { "--d", 2, 1, 0, false },
-        { "-d", 1, 2, 0, false },  { "-", 0, 0, 0, false },
+        { "-d", 1, 2, 0, false },  { "-", 0, 0, 0, false },   { "-du", 1, 0, 2, false },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
         json_auto_t *status = status_of(rows[i].history, rows[i].rollback_to);
+        struct stack_standing standing;
         struct rollback_aim aim;
+        struct stack st;
 
-        assert_int_equal(rollback_aim_find(status, rows[i].asked, &aim), rows[i].point != 0);
-        if (rows[i].point == 0)
-            continue;
+        assert_true(answer_read(&stack_standing_type, status, &standing));
+        assert_true(answer_read(&stack_type, status, &st));
+        aim = rollback_aim_find(&st, &standing, (uint64_t)rows[i].asked);
+        fields_deinit(&stack_type, &st);
         assert_int_equal(aim.time, rows[i].point * (wall_ns)NS_PER_S);
         assert_int_equal(aim.has_specs, rows[i].has_specs);
     }
+}
+
+TEST(test_older_managers_get_no_rollback_that_lowers_the_labels_of_points)
+{
+    static const struct {
+        const char *key, *present, *older; /* NULL: the revision lacks the service */
+        bool is_refused;
+    } rows[] = {
+        { LABEL_SURVIVE, "true", "true", false },  { LABEL_SURVIVE, "true", "false", true },
+        { LABEL_SURVIVE, "true", NULL, true },     { LABEL_VOLUME_REWIND, "1h", "2h", false },
+        { LABEL_VOLUME_REWIND, "2h", "1h", true }, { LABEL_VOLUME_REWIND_SPACE, "2G", "1G", true },
+        { LABEL_VOLUME_MIRROR, "1G", NULL, true }, { "team", "a", NULL, false },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        json_auto_t *services =
+            json_pack("[{s:{s:s,s:{s:s},s:{s:{s:[{}]}}}}]", "Spec", "Name", "db", "Labels",
+                      rows[i].key, rows[i].present, "TaskTemplate", "ContainerSpec", "Mounts");
+        json_auto_t *stack = rows[i].older == NULL
+                                 ? json_object()
+                                 : json_pack("{s:{s:{s:{s:s}}}}", "services", "db", "Labels",
+                                             rows[i].key, rows[i].older);
+        struct stack_content older;
+        struct service_rows present;
+
+        assert_true(answer_read(&service_rows_type, services, &present));
+        assert_true(stack_to_content(stack, &older));
+        assert_int_equal(rollback_find_lowered(&present.list, &older) != NULL, rows[i].is_refused);
+        fields_deinit(&service_rows_type, &present);
+        fields_deinit(&stack_content_type, &older);
+    }
+}
+
+TEST(test_an_answer_may_have_new_names_and_states_and_lack_old_names)
+{
+    json_auto_t *json =
+        json_pack("{s:i,s:[{s:s,s:s,s:o}]}", "Later", 1, "Revisions", "State", "postponed", "Cause",
+                  "rollback", "Author", json_sprintf("%0999d", 1));
+    json_auto_t *wrong = json_pack("{s:s}", "Revisions", "none");
+    struct stack st;
+
+    assert_true(answer_read(&stack_type, json, &st));
+    assert_string_equal(st.name, "");
+    assert_string_equal(answer_text(&outcome_state_names, (int)stack_last(&st)->state), "unknown");
+    assert_false(stack_is_deploying(&st));
+    assert_int_equal(stack_last(&st)->cause, STACK_ROLLBACK);
+    assert_int_equal(strlen(stack_last(&st)->author), 999);
+    fields_deinit(&stack_type, &st);
+    assert_false(answer_read(&stack_type, wrong, &st));
+    assert_false(answer_read(&stack_type, NULL, &st));
 }
 
 #define GOOD(time)                              \
@@ -273,6 +329,8 @@ int main(void)
             test_a_clone_mounts_the_copies_of_templated_volumes_and_takes_no_route_of_a_proxy),
         cmocka_unit_test(test_a_clone_cannot_act_on_its_host),
         cmocka_unit_test(test_a_rollback_takes_the_point_of_the_deploy_that_it_reverts),
+        cmocka_unit_test(test_older_managers_get_no_rollback_that_lowers_the_labels_of_points),
+        cmocka_unit_test(test_an_answer_may_have_new_names_and_states_and_lack_old_names),
         cmocka_unit_test(test_an_undo_changes_only_the_volumes_of_the_last_rewind),
     };
 

@@ -8,6 +8,7 @@
 #include "node/client/stack/build/path_images.h"
 #include "node/client/stack/file/paths.h"
 #include "node/client/stack/plan/reading.h"
+#include "node/shared/object/answers.h"
 #include "tests/support/unit.h"
 
 #define WEB(mounts) "services: {web: {image: i, volumes: [" mounts "]}}\n"
@@ -490,12 +491,12 @@ TEST(test_only_a_new_stack_takes_its_reading_from_the_key)
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
         json_auto_t *outline = json_pack("{s:b}", "Survives", rows[i].has_key);
-        json_auto_t *status = json_pack("{s:b}", "ReadsAsCompose", rows[i].are_managers_new);
+        const struct stack_support support = { .reads_as_compose = rows[i].are_managers_new };
         json_auto_t *services = rows[i].label == NULL ? json_object()
                                                       : json_pack("{s:{s:{s:s}}}", "s_web",
                                                                   "Labels", rows[i].label, "x");
 
-        assert_int_equal(stack_reading_choose(outline, services, status), rows[i].expected);
+        assert_int_equal(stack_reading_choose(outline, services, &support), rows[i].expected);
     }
 }
 

@@ -1,19 +1,19 @@
-/* node/client/stack/file/clone.h - Turns a stack into a second stack that cannot disturb the first, or
- * act in its name. */
+/* node/client/stack/file/clone.h - Converts a stack between the client's form (stack.h) and that of the
+ * managers, and clones it for managers that are too old for that. NULL or false: the error has been printed. */
 #ifndef NODE_CLIENT_STACK_FILE_CLONE_H
 #define NODE_CLIENT_STACK_FILE_CLONE_H
 
 #include "node/client/stack/file/stack.h"
+#include "node/shared/object/stack_clone.h"
 
-struct stack_clone {
-    const char *from, *to; /* the names of the two stacks */
-    bool keeps_egress, keeps_schedules;
-};
+/* `content` is the JSON of a struct stack_content. Its specs are not decoded, so they keep the fields that only a
+ * newer manager knows. Returns owned. */
+json_t *stack_from_content(const char *name, const json_t *content);
 
-/* The clone's name for a service, network or volume. Returns an owned string. */
-json_t *stack_clone_name(const struct stack_clone *c, const char *name);
+/* *out gets the services. The caller owns it, also after an error. */
+bool stack_to_content(const json_t *stack, struct stack_content *out);
 
-/* Returns the owned clone of `stack`, and prints what is left out. The clone shares the secrets and configs. */
+/* Returns the owned clone of `stack`, and prints what is left out. */
 json_t *stack_clone(const struct stack_clone *c, const json_t *stack);
 
 #endif /* NODE_CLIENT_STACK_FILE_CLONE_H */

@@ -8,103 +8,97 @@
 #include "base/sys/clock.h"
 #include "node/client/cli/client/wait.h"
 #include "node/client/cli/output/printable.h"
+#include "node/client/stack/file/clone.h"
 #include "node/client/stack/file/paths.h"
 #include "node/client/stack/plan/progress.h"
 #include "node/client/stack/plan/warnings.h"
+#include "node/shared/object/operation.h"
 
 static const char *const part_kinds[] = { "networks", "secrets", "configs" };
 
 /* --- Reading */
 
-json_t *stack_status(struct stack_api *api, const char *name)
+void stack_status_deinit(struct stack_status *status)
 {
-    json_t *status = NULL;
+    fields_deinit(&stack_support_type, &status->support);
+    fields_deinit(&stack_standing_type, &status->standing);
+    fields_deinit(&stack_type, &status->stack);
+}
+
+bool stack_status_read(struct stack_api *api, const char *name, struct stack_status *out)
+{
+    json_auto_t *json = NULL;
     int code;
 
+    *out = (struct stack_status){ 0 };
     if (*name == '\0' || strchr(name, '/') != NULL) /* no path names it, so it has no history */
-        return json_object();
-    code = stack_api_try(api, "GET", "stacks", name, "", NULL, &status);
-    if (code != HTTP_NOT_FOUND && stack_api_check(api, code, name))
-        return status;
-    json_decref(status);
-    return code == HTTP_NOT_FOUND ? json_object() : NULL;
+        return true;
+    code = stack_api_try(api, "GET", "stacks", name, "", NULL, &json);
+    return code == HTTP_NOT_FOUND || (stack_api_check(api, code, name) &&
+                                      answer_read(&stack_support_type, json, &out->support) &&
+                                      answer_read(&stack_standing_type, json, &out->standing) &&
+                                      answer_read(&stack_type, json, &out->stack));
 }
 
-bool stack_status_is_managed(const json_t *status)
+uint64_t stack_status_last(const struct stack_status *status)
 {
-    return json_is_true(at(status, "Managed"));
+    const struct stack_revision *last = stack_last(&status->stack);
+
+    return last == NULL ? 0 : last->number;
 }
 
-const json_t *stack_status_last(const json_t *status)
+bool stack_status_is_running(const struct stack_status *status)
 {
-    const json_t *all = at(status, "Revisions");
+    const struct stack_revision *last = stack_last(&status->stack);
 
-    return json_array_get(all, json_array_size(all) - 1);
-}
-
-bool stack_status_is_running(const json_t *status)
-{
-    const json_t *last = stack_status_last(status);
-
-    return text_is(last, "State", "in_progress") || text_is(last, "State", "held") ||
-           text_is(last, "Protection", "protecting");
+    return last != NULL &&
+           (stack_is_deploying(&status->stack) || last->protection == STACK_PROTECTING);
 }
 
 struct idle {
     struct stack_api *api;
     const char *name;
-    json_t *status;
+    struct stack_status *status;
 };
 
 static int look_for_idle(struct waiter *w)
 {
     struct idle *i = w->ctx;
 
-    json_decref(i->status);
-    i->status = stack_status(i->api, i->name);
-    if (!json_is_true(at(i->status, "Busy")))
+    stack_status_deinit(i->status);
+    if (!stack_status_read(i->api, i->name, i->status))
+        return EXIT_ERROR;
+    if (!i->status->standing.is_busy)
         return EXIT_OK;
     wait_say(
         w,
-        "waiting for revision %lld of the stack, which is being deployed; --replace does not wait",
-        (long long)number_at(stack_status_last(i->status), "Revision"));
+        "waiting for revision %llu of the stack, which is being deployed; --replace does not wait",
+        (unsigned long long)stack_status_last(i->status));
     return WAIT_AGAIN;
 }
 
-json_t *stack_status_when_idle(struct stack_api *api, const char *name)
+bool stack_status_await_idle(struct stack_api *api, const char *name, struct stack_status *out)
 {
-    struct idle i = { api, name, NULL };
-
-    (void)wait_without_id(&(struct waiter){ .look = look_for_idle, .ctx = &i });
-    return i.status;
+    *out = (struct stack_status){ 0 };
+    return wait_without_id(&(struct waiter){ .look = look_for_idle,
+                                             .ctx = &(struct idle){ api, name, out } }) == EXIT_OK;
 }
 
-json_t *stack_revision_read(struct stack_api *api, const char *name, json_int_t revision)
+bool stack_services_read(struct stack_api *api, const char *name, struct service_rows *out)
+{
+    json_auto_t *json = stack_api_list(api, "services", name);
+
+    return answer_read(&service_rows_type, json, out);
+}
+
+json_t *stack_revision_read(struct stack_api *api, const char *name, uint64_t revision)
 {
     json_auto_t *content = NULL;
     char suffix[48];
-    json_t *stack;
 
-    (void)snprintf(suffix, sizeof(suffix), "/revisions/%lld", (long long)revision);
+    (void)snprintf(suffix, sizeof(suffix), "/revisions/%llu", (unsigned long long)revision);
     content = stack_api_get(api, "stacks", name, suffix);
-    if (content == NULL)
-        return NULL;
-    stack = stack_new(name);
-    EACH_ITEM (s, at(content, "Services")) {
-        const char *service = text_at(s.value, "Name");
-        json_t *after = json_object();
-
-        EACH_ITEM (dependency, at(s.value, "After"))
-            (void)json_object_set_new(after, text_at(dependency.value, ""), json_true());
-        EACH_ITEM (dependency, at(s.value, "AfterStart"))
-            (void)json_object_set_new(after, text_at(dependency.value, ""), json_false());
-        (void)json_object_set_new(spec_at(stack, "After"), service, after);
-        (void)json_object_set(spec_at(stack, "services"), service, spec_at(s.value, "Spec"));
-    }
-    EACH_ITEM (part, at(content, "Parts"))
-        (void)json_object_set_new(spec_at(stack, text_at(part.value, "Kind")),
-                                  text_at(part.value, "Name"), json_object());
-    return stack;
+    return content == NULL ? NULL : stack_from_content(name, content);
 }
 
 /* --- Submitting */
@@ -166,7 +160,7 @@ static json_t *service_json(struct stack_api *api, const struct stack_plan *plan
 }
 
 static json_t *request_json(struct stack_api *api, const struct stack_plan *plan,
-                            const json_t *status, const struct stack_submission *s)
+                            const struct stack_status *status, const struct stack_submission *s)
 {
     json_auto_t *request = json_object();
     json_t *settings = NULL;
@@ -186,11 +180,21 @@ static json_t *request_json(struct stack_api *api, const struct stack_plan *plan
     }
     spec_put(request, "Settings", settings);
     spec_put(request, "Created", json_incref(s->created));
-    spec_put(request, "Sequence", json_integer(number_at(status, "Sequence")));
+    spec_put(request, "Sequence", json_integer((json_int_t)status->stack.sequence));
     spec_put(request, "Token", json_string(s->token));
     spec_put(request, "KnowsSurvive", json_true());
     if (s->is_rollback)
-        spec_put(request, "RollbackTo", json_integer(s->rollback_to));
+        spec_put(request, "RollbackTo", json_integer((json_int_t)s->rollback_to));
+    for (size_t i = 0; s->rewind != NULL && i < s->rewind->targets.count; i++) {
+        json_t *target = NULL;
+
+        if (fields_to_json(&rewind_target_type, &s->rewind->targets.items[i], FIELDS_JSON_PLAIN,
+                           &target) < 0 ||
+            json_array_append_new(spec_array(request, "Rewind"), target) < 0) {
+            (void)stack_report("out of memory");
+            return NULL;
+        }
+    }
     return json_incref(request);
 }
 
@@ -236,16 +240,21 @@ static void print_answer(const struct stack_plan *plan, const json_t *answer, js
         (void)stack_report("warning: %s", text_at(warning.value, ""));
 }
 
-json_int_t stack_submit(struct stack_api *api, const struct stack_plan *plan, const json_t *status,
-                        struct stack_submission *s)
+void stack_submission_name(struct stack_submission *s)
+{
+    (void)snprintf(s->token, sizeof(s->token), "%x-%llx", (unsigned)getpid(),
+                   (unsigned long long)clock_mono());
+}
+
+json_int_t stack_submit(struct stack_api *api, const struct stack_plan *plan,
+                        const struct stack_status *status, struct stack_submission *s)
 {
     const char *name = text_at(plan->wanted, "Name");
     json_auto_t *request = NULL, *answer = NULL;
     int code;
 
     if (s->created == NULL) {
-        (void)snprintf(s->token, sizeof(s->token), "%x-%llx", (unsigned)getpid(),
-                       (unsigned long long)clock_mono());
+        stack_submission_name(s);
         s->created = json_array();
         s->unplaced = json_array();
     }
@@ -261,8 +270,8 @@ json_int_t stack_submit(struct stack_api *api, const struct stack_plan *plan, co
     return code < 0 || code == HTTP_UNAVAILABLE ? -1 : give_up(api, s); /* it may have begun */
 }
 
-static bool check(struct stack_api *api, const struct stack_plan *plan, const json_t *status,
-                  bool warns)
+static bool check(struct stack_api *api, const struct stack_plan *plan,
+                  const struct stack_status *status, bool warns)
 {
     const char *name = text_at(plan->wanted, "Name");
     json_auto_t *created = json_array(), *request = NULL, *answer = NULL;
@@ -290,12 +299,14 @@ static bool check(struct stack_api *api, const struct stack_plan *plan, const js
            stack_api_check(api, code, name);
 }
 
-bool stack_check(struct stack_api *api, const struct stack_plan *plan, const json_t *status)
+bool stack_check(struct stack_api *api, const struct stack_plan *plan,
+                 const struct stack_status *status)
 {
     return check(api, plan, status, true);
 }
 
-bool stack_check_quietly(struct stack_api *api, const struct stack_plan *plan, const json_t *status)
+bool stack_check_quietly(struct stack_api *api, const struct stack_plan *plan,
+                         const struct stack_status *status)
 {
     return check(api, plan, status, false);
 }
@@ -305,11 +316,11 @@ bool stack_check_quietly(struct stack_api *api, const struct stack_plan *plan, c
 struct display {
     struct stack_api *api;
     const char *name;
-    json_int_t revision;
+    uint64_t revision;
     bool detaches;
-    json_t *seen;     /* service -> how much has been said of it */
-    json_t *unplaced; /* as in struct stack_submission; may be NULL */
-    json_t *deploy;   /* as it was when their nodes were last looked up; owned */
+    json_t *seen;         /* service -> how much has been said of it */
+    json_t *unplaced;     /* as in struct stack_submission; may be NULL */
+    uint64_t deploy_hash; /* when their nodes were last looked up */
     bool is_undoing, has_awaited_volumes;
     mono_ns started_at, explain_at;
 };
@@ -329,205 +340,220 @@ static void explain(struct display *d, const char *service)
         stack_say(service, text_at(first, "Message"));
 }
 
-static void show_step(struct display *d, const json_t *step, bool explains)
+static void show_step(struct display *d, const struct stack_step *step, bool explains)
 {
-    const char *name = text_at(step, "Name");
-    json_int_t said = json_integer_value(json_object_get(d->seen, name));
+    json_int_t said = json_integer_value(json_object_get(d->seen, step->name));
 
-    if (text_is(step, "State", "blocked") || said == SAID_END)
+    if (step->state == STEP_BLOCKED || said == SAID_END)
         return;
-    if (said == SAID_NOTHING && json_is_true(at(step, "Changed")))
-        stack_say_started(name, json_is_true(at(step, "New")));
-    said = text_is(step, "State", "done") ? SAID_END : SAID_START;
-    if (said == SAID_END && json_is_true(at(step, "NotRun")))
-        stack_say(name, "restored, and not run again");
+    if (said == SAID_NOTHING && step->is_changed)
+        stack_say_started(step->name, step->is_new);
+    said = step->state == STEP_DONE ? SAID_END : SAID_START;
+    if (said == SAID_END && step->skips_run)
+        stack_say(step->name, "restored, and not run again");
     else if (said == SAID_END)
-        stack_say_ready(name, json_is_true(at(step, "Job")));
-    else if (explains && text_is(step, "State", "waiting"))
-        explain(d, name);
-    (void)json_object_set_new(d->seen, name, json_integer(said));
+        stack_say_ready(step->name, step->is_job);
+    else if (explains && step->state == STEP_WAITING)
+        explain(d, step->name);
+    (void)json_object_set_new(d->seen, step->name, json_integer(said));
 }
 
 /* Names the node of each new volume once the scheduler has chosen it. The list of all volumes may be long, so it
  * is read only when the deploy has moved, or is to be explained. The role deploy may not read it. */
-static void show_placed(struct display *d, json_t *deploy)
+static void show_placed(struct display *d, const struct stack_deploy *deploy)
 {
-    json_auto_t *all = NULL;
+    const uint64_t hash = fields_hash(&stack_deploy_type, deploy);
+    json_auto_t *json = NULL;
+    struct volume_rows all;
 
     if (json_array_size(d->unplaced) == 0 ||
-        (json_equal(deploy, d->deploy) && clock_mono() <= d->explain_at))
+        (hash == d->deploy_hash && clock_mono() <= d->explain_at))
         return;
-    json_decref(d->deploy);
-    d->deploy = json_incref(deploy);
-    if (stack_api_try(d->api, "GET", "cluster", "volumes", "", NULL, &all) == HTTP_FORBIDDEN)
+    d->deploy_hash = hash;
+    if (stack_api_try(d->api, "GET", "cluster", "volumes", "", NULL, &json) == HTTP_FORBIDDEN)
         (void)json_array_clear(d->unplaced);
-    EACH_ITEM (v, all) {
-        if (!text_is(v.value, "State", "new") && !text_is(v.value, "State", "held"))
+    (void)answer_read(&volume_rows_type, json, &all); /* a failure leaves it empty */
+    for (size_t k = 0; k < all.list.count; k++) {
+        const struct volume_row *v = &all.list.items[k];
+
+        if (strcmp(v->state, "new") != 0 && strcmp(v->state, "held") != 0)
             continue;
         for (size_t i = json_array_size(d->unplaced); i-- > 0;) {
-            if (!json_equal(json_array_get(d->unplaced, i), at(v.value, "Name")))
+            if (!text_is(json_array_get(d->unplaced, i), "", v->name))
                 continue;
-            printable_printf(stdout, "volume %s: new, empty, on %s\n", text_at(v.value, "Name"),
-                             text_at(v.value, "Node"));
+            printable_printf(stdout, "volume %s: new, empty, on %s\n", v->name, v->node);
             (void)json_array_remove(d->unplaced, i);
         }
     }
+    fields_deinit(&volume_rows_type, &all);
 }
 
 /* Returns whether all specs are sent. */
-static bool show(struct display *d, const json_t *deploy)
+static bool show(struct display *d, const struct stack_deploy *deploy)
 {
+    const struct stack_step_list *steps = &deploy->steps;
     mono_ns now = clock_mono();
-    bool explains = now > d->explain_at, is_sent = at(deploy, "Removals") == NULL;
+    bool explains = now > d->explain_at, is_sent = deploy->removals.count == 0;
 
-    if (json_is_true(at(deploy, "RollingBack")) && !d->is_undoing) {
+    if (deploy->is_undoing && !d->is_undoing) {
         d->is_undoing = true;
         (void)json_object_clear(d->seen);
         (void)fflush(stdout);
-        (void)stack_report("%s", text_at(deploy, "Failure"));
+        (void)stack_report("%s", deploy->failure);
         (void)puts("rolling back");
     }
     if (explains)
         d->explain_at = now + (now - d->started_at);
-    EACH_ITEM (step, at(deploy, "Steps")) { /* first, because others may have waited for them */
-        if (text_is(step.value, "State", "done"))
-            show_step(d, step.value, explains);
-    }
-    EACH_ITEM (step, at(deploy, "Steps")) {
-        show_step(d, step.value, explains);
-        is_sent = is_sent && !text_is(step.value, "State", "blocked");
+    for (size_t i = 0; i < steps->count; i++) /* first, because others may have waited for them */
+        if (steps->items[i].state == STEP_DONE)
+            show_step(d, &steps->items[i], explains);
+    for (size_t i = 0; i < steps->count; i++) {
+        show_step(d, &steps->items[i], explains);
+        is_sent = is_sent && steps->items[i].state != STEP_BLOCKED;
     }
     return is_sent && !d->is_undoing;
 }
 
-/* Returns owned, or NULL. It only adds explanations, so an error is not printed. */
-static json_t *read_operation(const struct display *d)
+/* The caller owns *out. It only adds explanations, so a failed request leaves it empty, and is not printed. */
+static void read_operation(const struct display *d, struct operation *out)
 {
-    json_t *op = NULL;
+    json_auto_t *json = NULL;
     char id[OBJECT_NAME_LEN_MAX + 32];
 
-    (void)snprintf(id, sizeof(id), "deploy:%s:%lld", d->name, (long long)d->revision);
-    (void)stack_api_try(d->api, "GET", "operations", id, "", NULL, &op);
-    return op;
+    (void)snprintf(id, sizeof(id), "deploy:%s:%llu", d->name, (unsigned long long)d->revision);
+    (void)stack_api_try(d->api, "GET", "operations", id, "", NULL, &json);
+    (void)answer_read(&operation_type, json, out);
 }
 
 static void show_volumes(struct waiter *w, struct display *d)
 {
-    json_auto_t *op = read_operation(d);
+    struct operation op;
 
-    if (!text_is(op, "Phase", "protecting") || text_at(op, "Message")[0] == '\0')
-        return;
-    d->has_awaited_volumes = true;
-    wait_say(w, "%s", text_at(op, "Message"));
+    read_operation(d, &op);
+    if (strcmp(str_or_empty(op.phase), "protecting") == 0 && !str_is_empty(op.message)) {
+        d->has_awaited_volumes = true;
+        wait_say(w, "%s", op.message);
+    }
+    fields_deinit(&operation_type, &op);
 }
 
 /* The details of a deploy are the present problems of its volumes. Returns their number. */
 static size_t report_volumes(const struct display *d, const char *prefix)
 {
-    json_auto_t *op = read_operation(d);
+    struct operation op;
+    size_t count;
 
+    read_operation(d, &op);
     (void)fflush(stdout);
-    EACH_ITEM (line, at(op, "Details"))
-        (void)stack_report("%s%s", prefix, text_at(line.value, ""));
-    return json_array_size(at(op, "Details"));
+    for (count = 0; count < op.details.count; count++)
+        (void)stack_report("%s%s", prefix, op.details.items[count]);
+    fields_deinit(&operation_type, &op);
+    return count;
 }
 
-void stack_warn_of_volumes(struct stack_api *api, const char *name, json_int_t revision)
+void stack_warn_of_volumes(struct stack_api *api, const char *name, uint64_t revision)
 {
     (void)report_volumes(&(struct display){ .api = api, .name = name, .revision = revision },
                          "warning: ");
 }
 
 /* Reports a deploy whose services are done. */
-static bool report_done(const struct display *d, const json_t *revision)
+static bool report_done(const struct display *d, const struct stack_revision *r)
 {
-    const char *reason = text_at(revision, "Reason");
-
-    if (!text_is(revision, "Protection", "unprotected")) {
+    if (r->protection != STACK_UNPROTECTED) {
         if (d->has_awaited_volumes)
             stack_say(d->name, "its volumes have their copies");
         stack_warn_of_volumes(d->api, d->name, d->revision);
-        if (reason[0] != '\0')
-            (void)stack_report("warning: stack %s: %s", d->name, reason);
+        if (!str_is_empty(r->reason))
+            (void)stack_report("warning: stack %s: %s", d->name, r->reason);
         return true;
     }
     if (report_volumes(d, "") == 0)
-        (void)stack_report("%s", reason);
+        (void)stack_report("%s", r->reason);
     return stack_report(
         "the services of stack %s are deployed, but its data is not protected; correct "
         "the file or the cause, and deploy again",
         d->name);
 }
 
-static bool report(const struct display *d, const char *name, const json_t *status,
-                   const json_t *revision)
+static bool report_failure(const struct display *d, const struct stack_status *status,
+                           const struct stack_revision *r)
 {
-    const char *reason = text_at(revision, "Reason");
-
-    if (text_is(revision, "State", "done"))
-        return report_done(d, revision);
-    if (text_is(revision, "State", "held")) {
-        stack_say(name, "the deploy awaits promotion, and the old tasks still run");
-        stack_say(name, reason);
-        return true;
-    }
-    if (revision == NULL)
-        return stack_report("stack %s was removed during the deploy", name);
-    if (text_is(revision, "State", "replaced"))
-        return stack_report("the deploy of stack %s was replaced: %s", name, reason);
-    if (!d->is_undoing || !text_is(revision, "State", "rolled_back"))
-        (void)stack_report("%s", reason);
-    if (at(revision, "PointAt") != NULL && text_is(revision, "Cause", "deploy"))
+    if (!d->is_undoing || r->state != OUTCOME_ROLLED_BACK)
+        (void)stack_report("%s", r->reason);
+    if (!str_is_empty(r->clone_of))
+        return stack_report(
+            "the clone has failed; `shoal stack clone` with the name %s replaces what it has left",
+            d->name);
+    if (r->data_at != 0 && r->state == OUTCOME_ROLLED_BACK)
+        return stack_report(
+            "stack %s has the services and the data that it had before this command", d->name);
+    if (r->point_at != 0 && r->cause == STACK_DEPLOY)
         (void)stack_report("the volumes keep what the failed deploy wrote; `shoal stack rewind %s "
                            "--to %s` takes them back to before the deploy",
-                           name, text_at(revision, "PointAt"));
-    return text_is(revision, "State", "rolled_back")
-               ? stack_report_rolled_back(name)
-               : stack_report_partial(name, number_at(status, "RollbackTo") == 0 &&
-                                                text_is(revision, "Cause", "deploy"));
+                           d->name, exact_time(r->point_at).text);
+    return r->state == OUTCOME_ROLLED_BACK
+               ? stack_report_rolled_back(d->name)
+               : stack_report_partial(d->name, status->standing.rollback_to == 0 &&
+                                                   r->cause == STACK_DEPLOY);
 }
 
-static const json_t *find_revision(const json_t *status, json_int_t number)
+static bool report(const struct display *d, const struct stack_status *status,
+                   const struct stack_revision *r)
 {
-    EACH_ITEM (r, at(status, "Revisions")) {
-        if (number_at(r.value, "Revision") == number)
-            return r.value;
+    if (r == NULL)
+        return stack_report("stack %s was removed during the deploy", d->name);
+    if (r->state == OUTCOME_DONE)
+        return report_done(d, r);
+    if (r->state == OUTCOME_AWAITING_PROMOTION) {
+        stack_say(d->name, "the deploy awaits promotion, and the old tasks still run");
+        stack_say(d->name, r->reason);
+        return true;
     }
-    return NULL;
+    if (r->state == OUTCOME_REPLACED)
+        return stack_report("the deploy of stack %s was replaced: %s", d->name, r->reason);
+    return report_failure(d, status, r);
+}
+
+static int judge(struct waiter *w, struct display *d, const struct stack_status *status)
+{
+    const struct stack_deploy *deploy = &status->stack.deploy;
+    const struct stack_revision *r = stack_revision(&status->stack, d->revision);
+    bool is_sent;
+
+    show_placed(d, deploy);
+    is_sent = r == stack_last(&status->stack) && show(d, deploy);
+    if (r != NULL && r->protection == STACK_PROTECTING)
+        show_volumes(w, d);
+    else if (r == NULL || r->state != OUTCOME_IN_PROGRESS)
+        return report(d, status, r) ? EXIT_OK : EXIT_ERROR;
+    else if (deploy->data.phase != DATA_NONE && !str_is_empty(r->reason))
+        wait_say(w, "%s", r->reason);
+    w->detaches = is_sent && d->detaches;
+    return w->detaches ? EXIT_OK : WAIT_AGAIN;
 }
 
 static int look(struct waiter *w)
 {
     struct display *d = w->ctx;
-    json_auto_t *status = stack_status(d->api, d->name);
-    const json_t *revision = find_revision(status, d->revision);
-    bool is_sent;
+    struct stack_status status;
+    int result;
 
-    w->is_lost = status == NULL;
-    if (w->is_lost)
-        return EXIT_ERROR;
-    show_placed(d, spec_at(status, "Deploy"));
-    is_sent = revision == stack_status_last(status) && show(d, at(status, "Deploy"));
-    if (text_is(revision, "Protection", "protecting"))
-        show_volumes(w, d);
-    else if (!text_is(revision, "State", "in_progress"))
-        return report(d, d->name, status, revision) ? EXIT_OK : EXIT_ERROR;
-    w->detaches = is_sent && d->detaches;
-    return w->detaches ? EXIT_OK : WAIT_AGAIN;
+    w->is_lost = !stack_status_read(d->api, d->name, &status);
+    result = w->is_lost ? EXIT_ERROR : judge(w, d, &status);
+    stack_status_deinit(&status);
+    return result;
 }
 
-bool stack_follow(struct stack_api *api, const char *name, json_int_t number,
+bool stack_follow(struct stack_api *api, const char *name, uint64_t revision,
                   const struct stack_submission *s)
 {
     json_auto_t *seen = json_object();
     struct display d = {
-        api, name, number, s->settings.detaches, seen, s->unplaced, .started_at = clock_mono()
+        api, name, revision, s->settings.detaches, seen, s->unplaced, .started_at = clock_mono()
     };
-    int status;
 
     d.explain_at = d.started_at + STACK_EXPLAIN_NS;
-    status = wait_for(&(struct waiter){ .look = look, .ctx = &d }, "deploy:%s:%lld", name,
-                      (long long)number);
-    json_decref(d.deploy);
-    return status == EXIT_OK;
+    return wait_for(&(struct waiter){ .look = look, .ctx = &d }, "deploy:%s:%llu", name,
+                    (unsigned long long)revision) == EXIT_OK;
 }

@@ -1,51 +1,66 @@
 /* node/client/stack/plan/deploy.h - Hands a plan to the managers, and shows what they make of it.
  *
- * A status is the answer to GET /stacks/NAME: docs/formats/stack.md. Results are owned. NULL or false:
+ * Results are owned. NULL or false:
  * the error has been printed. */
 #ifndef NODE_CLIENT_STACK_PLAN_DEPLOY_H
 #define NODE_CLIENT_STACK_PLAN_DEPLOY_H
 
+#include "node/client/cli/client/answers.h"
 #include "node/client/stack/plan/plan.h"
 
-/* An empty object if the daemon is too old. */
-json_t *stack_status(struct stack_api *api, const char *name);
-/* The same once no deploy is busy. */
-json_t *stack_status_when_idle(struct stack_api *api, const char *name);
+/* The answer to GET /stacks/NAME: docs/formats/stack.md. Unless `support.is_managed`, apply.h does the work. */
+struct stack_status {
+    struct stack_support support;
+    struct stack_standing standing;
+    struct stack stack; /* it has no revision if there is no history */
+};
+void stack_status_deinit(struct stack_status *status);
 
-/* False: a manager is too old, so apply.h does the work. */
-bool stack_status_is_managed(const json_t *status);
-const json_t *stack_status_last(const json_t *status); /* its last revision; borrowed, or NULL */
-bool stack_status_is_running(const json_t *status);
+/* The caller owns *out, also after an error. All of it is empty if the daemon is too old. */
+bool stack_status_read(struct stack_api *api, const char *name, struct stack_status *out);
+/* The same once no deploy is busy. */
+bool stack_status_await_idle(struct stack_api *api, const char *name, struct stack_status *out);
+
+uint64_t stack_status_last(const struct stack_status *status); /* its last revision; 0: none */
+bool stack_status_is_running(const struct stack_status *status);
+
+/* The services with the stack's label. The caller owns *out, also after an error. */
+bool stack_services_read(struct stack_api *api, const char *name, struct service_rows *out);
 
 /* A revision, in the form of a record (record.h). */
-json_t *stack_revision_read(struct stack_api *api, const char *name, json_int_t revision);
+json_t *stack_revision_read(struct stack_api *api, const char *name, uint64_t revision);
 
 /* One command's attempts to begin a deploy. */
 struct stack_submission {
     struct stack_settings settings;
     bool is_rollback;
-    bool is_check, is_quiet; /* set only by stack_check() and stack_check_quietly() */
-    json_int_t rollback_to;  /* 0: to the record */
-    json_t *created;         /* array of what they have created; the caller frees it */
+    bool is_check, is_quiet;             /* set only by stack_check() and stack_check_quietly() */
+    uint64_t rollback_to;                /* 0: to the record */
+    const struct rewind_request *rewind; /* of a rollback with data, or NULL */
+    json_t *created;                     /* array of what they have created; the caller frees it */
     json_t *unplaced; /* array of the names of new volumes whose node is not known yet; the same */
     char token[33];
 };
 
+/* Gives the submission its token, by which the managers recognize a request that is repeated. */
+void stack_submission_name(struct stack_submission *s);
+
 /* Creates the plan's networks, secrets and configs, and sends the rest. `status` is from before the plan
  * was made. Returns the revision; 0: another deploy came between, so plan again; -1: printed. */
-json_int_t stack_submit(struct stack_api *api, const struct stack_plan *plan, const json_t *status,
-                        struct stack_submission *s);
+json_int_t stack_submit(struct stack_api *api, const struct stack_plan *plan,
+                        const struct stack_status *status, struct stack_submission *s);
 
 /* Asks whether the managers would accept the plan, and prints their warnings. It changes nothing. */
-bool stack_check(struct stack_api *api, const struct stack_plan *plan, const json_t *status);
+bool stack_check(struct stack_api *api, const struct stack_plan *plan,
+                 const struct stack_status *status);
 /* The same, but it prints only a refusal. */
 bool stack_check_quietly(struct stack_api *api, const struct stack_plan *plan,
-                         const json_t *status);
+                         const struct stack_status *status);
 
 /* Prints the progress until there is an outcome; with --detach until all specs are sent. */
-bool stack_follow(struct stack_api *api, const char *name, json_int_t revision,
+bool stack_follow(struct stack_api *api, const char *name, uint64_t revision,
                   const struct stack_submission *s);
 /* Prints what is wrong with the copies of its volumes, as the end of a deploy does. */
-void stack_warn_of_volumes(struct stack_api *api, const char *name, json_int_t revision);
+void stack_warn_of_volumes(struct stack_api *api, const char *name, uint64_t revision);
 
 #endif /* NODE_CLIENT_STACK_PLAN_DEPLOY_H */

@@ -8,14 +8,14 @@
 #include "node/client/stack/plan/warnings.h"
 
 enum compose_reading stack_reading_choose(const json_t *outline, const json_t *services,
-                                          const json_t *status)
+                                          const struct stack_support *support)
 {
     EACH_FIELD (s, services) {
         if (stack_get(s.value, "Labels", LABEL_STACK_READING) != NULL)
             return COMPOSE_AS_COMPOSE;
     }
     return json_object_size(services) == 0 && json_is_true(at(outline, "Survives")) &&
-                   json_is_true(at(status, "ReadsAsCompose"))
+                   support->reads_as_compose
                ? COMPOSE_AS_COMPOSE
                : COMPOSE_AS_SWARM;
 }
@@ -77,16 +77,18 @@ static json_t *choose(struct stack_api *api, const json_t *outline, bool convert
 {
     json_auto_t *services =
         outline == NULL ? json_object() : fetch_services(api, text_at(outline, "Name"));
-    json_auto_t *status = NULL;
+    struct stack_status status = { 0 };
+    bool is_read = services != NULL;
 
-    if (services == NULL ||
-        (json_is_true(at(outline, "Survives")) && (converts || json_object_size(services) == 0) &&
-         (status = stack_status(api, text_at(outline, "Name"))) == NULL))
-        return NULL;
-    *out = stack_reading_choose(outline, services, status);
-    if (converts && *out == COMPOSE_AS_SWARM)
-        *out = stack_reading_choose(outline, NULL, status);
-    return json_incref(services);
+    if (is_read && json_is_true(at(outline, "Survives")) &&
+        (converts || json_object_size(services) == 0))
+        is_read = stack_status_read(api, text_at(outline, "Name"), &status);
+    if (is_read)
+        *out = stack_reading_choose(outline, services, &status.support);
+    if (is_read && converts && *out == COMPOSE_AS_SWARM)
+        *out = stack_reading_choose(outline, NULL, &status.support);
+    stack_status_deinit(&status);
+    return is_read ? json_incref(services) : NULL;
 }
 
 /* The override file may have the key, or another name. It has no say about a stack that runs with Swarm's meaning. */

@@ -8,10 +8,12 @@
 #include "node/client/stack/file/file.h"
 #include "node/client/stack/plan/api.h"
 
+struct stack_support;
+
 /* `outline` is from stack_file_outline(), `services` has the specs that the cluster has for that stack by their
- * names, and `status` is from stack_status(). Pure. */
+ * names. Pure. */
 enum compose_reading stack_reading_choose(const json_t *outline, const json_t *services,
-                                          const json_t *status);
+                                          const struct stack_support *support);
 
 /* Asks the cluster, sets request->reading, and reads the files so. Each file is opened only once, since it may be
  * a pipe. With `converts`, a running stack is read like a new one. Returns owned, and so is *out_services, which is as above. NULL: the errors have been printed. */

@@ -1,0 +1,84 @@
+/* Decides which volumes an undo changes, and to which time a rollback takes the data. */
+#include "node/client/stack/plan/rewind_rules.h"
+
+#include <string.h>
+
+#include "node/shared/object/points_wish.h"
+
+/* --- Undoing a rewind */
+
+bool undo_choose_volumes(struct last_rewind *volumes, size_t count)
+{
+    wall_ns last_good = 0, last_failed = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        if (!volumes[i].has_failed)
+            last_good = MAX(last_good, volumes[i].ended_at);
+        else if (volumes[i].can_be_undone)
+            last_failed = MAX(last_failed, volumes[i].ended_at);
+    }
+    /* Undoing an earlier rewind of another volume would discard all that was written to that volume since. */
+    for (size_t i = 0; i < count; i++)
+        volumes[i].is_earlier = volumes[i].ended_at < last_good;
+    /* A rewind that has failed has replaced the record of the rewind before it. A single volume needs
+     * no record, because there is nothing to choose. */
+    return count <= 1 || last_failed <= last_good;
+}
+
+/* --- Rollbacks with data */
+
+/* The time is the point of the deploy that has replaced the revision. A deploy that was rolled back by
+ * itself has replaced nothing, and its point would discard all that was written until the next. A rollback
+ * that was undone has not even changed the data. */
+struct rollback_aim rollback_aim_find(const struct stack *st, const struct stack_standing *standing,
+                                      uint64_t asked)
+{
+    struct rollback_aim aim = { .revision = asked != 0 ? asked : standing->rollback_to };
+    const struct stack_revision *last = NULL, *deploy = NULL;
+
+    for (size_t i = 0; i < st->revisions.count; i++) {
+        const struct stack_revision *r = &st->revisions.items[i];
+
+        if (r->state != OUTCOME_ROLLED_BACK || r->cause != STACK_ROLLBACK)
+            last = r;
+        if (deploy == NULL && r->number > aim.revision && r->state != OUTCOME_ROLLED_BACK)
+            deploy = r;
+    }
+    aim.has_specs = asked == 0 && last != NULL && last->state == OUTCOME_ROLLED_BACK;
+    if (aim.has_specs || deploy == NULL)
+        deploy = last != NULL && last->number > aim.revision ? last : NULL;
+    aim.time = deploy == NULL ? 0 : deploy->point_at;
+    return aim;
+}
+
+static bool asks_for_mirror(const struct str_map *labels)
+{
+    return points_wish_of(labels).is_to_survive || str_map_get(labels, LABEL_VOLUME_MIRROR) != NULL;
+}
+
+static bool is_lowered(const struct str_map *present, const struct str_map *older)
+{
+    const struct points_wish now = points_wish_of(present), then = points_wish_of(older);
+
+    /* Without its label the space is the volume's size, which may be more or less than the other. */
+    return points_wish_keep(then) < points_wish_keep(now) || then.space < now.space ||
+           (now.space == 0 && then.space != 0) ||
+           (asks_for_mirror(present) && !asks_for_mirror(older));
+}
+
+const char *rollback_find_lowered(const struct service_list *present,
+                                  const struct stack_content *older)
+{
+    for (size_t i = 0; i < present->count; i++) {
+        const struct service_spec *spec = &present->items[i].spec;
+        const struct str_map *labels = &(struct str_map){ 0 };
+
+        for (size_t k = 0; k < older->services.count; k++)
+            if (strcmp(older->services.items[k].name, spec->name) == 0)
+                labels = &older->services.items[k].spec->labels;
+        if (spec->task.container != NULL && spec->task.container->mounts.count > 0 &&
+            is_lowered(&spec->labels, labels))
+            return spec->name;
+    }
+    return NULL;
+}

@@ -301,7 +301,7 @@ shoal_add_test(mutation/mirror 3000 bash ${CMAKE_SOURCE_DIR}/tests/mutation/mirr
 string(JOIN "|" long "lint/tidy" "kernel/stock" "e2e/stack/(tutorial|guides|import|import_proof)"
   "e2e/overlay/(migrate|firewalls|floating|reach)" "e2e/chaos/smoke" "e2e/release/installer"
   "e2e/upgrade/(cluster_.*|command|reboot)" "e2e/machines/(add|faults|lived_in|releases)"
-  "e2e/volume/(disks|mirror_faults|mirror_heals|rewind|rot_below|set_aside|sets)")
+  "e2e/volume/(disks|mirror_faults|mirror_heals|rewind|rot_below|set_aside|sets|without_client)")
 get_directory_property(tests TESTS)
 list(FILTER tests INCLUDE REGEX "^(${long})$")
 if(tests)

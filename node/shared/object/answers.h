@@ -10,7 +10,8 @@
     X(S, 1, BOOL, ANY, is_managed, "Managed", ALWAYS) /* these three: all managers can do that */ \
     X(S, 2, BOOL, ANY, reads_as_compose, "ReadsAsCompose", ALWAYS)                                \
     X(S, 3, BOOL, ANY, pins_points, "PinsPoints", OPTIONAL)                                       \
-    X(S, 4, LIST_STR, ANY, former_services, "FormerServices", OPTIONAL) /* if it has none now */
+    X(S, 4, LIST_STR, COUNT(INT32_MAX), former_services, "FormerServices",                        \
+      OPTIONAL) /* if it has none now */
 FIELDS_STRUCT(stack_support, STACK_SUPPORT_FIELDS);
 
 #define STACK_STANDING_FIELDS(X, S)                           \
@@ -30,22 +31,23 @@ FIELDS_STRUCT(stack_standing, STACK_STANDING_FIELDS);
 FIELDS_STRUCT(clone_request, CLONE_REQUEST_FIELDS);
 
 /* A repeated request gets only the revision. */
-#define CLONE_ANSWER_FIELDS(X, S)                                                           \
-    X(S, 1, U64, ANY, revision, "Revision", ALWAYS)                                         \
-    X(S, 2, MAP_STR, ANY, volumes, "Volumes", ALWAYS) /* each new volume, and its source */ \
-    X(S, 3, LIST_STR, ANY, networks, "Networks", ALWAYS)                                    \
-    X(S, 4, LIST_STR, ANY, services, "Services", ALWAYS)                                    \
-    X(S, 5, LIST_STR, ANY, warnings, "Warnings", ALWAYS)
+#define CLONE_ANSWER_FIELDS(X, S)                                     \
+    X(S, 1, U64, ANY, revision, "Revision", ALWAYS)                   \
+    X(S, 2, MAP_STR, COUNT(INT32_MAX), volumes, "Volumes",            \
+      ALWAYS) /* each new volume, and its source */                   \
+    X(S, 3, LIST_STR, COUNT(INT32_MAX), networks, "Networks", ALWAYS) \
+    X(S, 4, LIST_STR, COUNT(INT32_MAX), services, "Services", ALWAYS) \
+    X(S, 5, LIST_STR, COUNT(INT32_MAX), warnings, "Warnings", ALWAYS)
 FIELDS_STRUCT(clone_answer, CLONE_ANSWER_FIELDS);
 
 /* What the commands read of a row of GET /cluster/volumes. */
-#define VOLUME_ROW_FIELDS(X, S)                            \
-    X(S, 1, STR, ANY, name, "Name", ALWAYS)                \
-    X(S, 2, STR, ANY, node_id, "NodeID", ALWAYS)           \
-    X(S, 3, STR, ANY, node, "Node", ALWAYS)                \
-    X(S, 4, STR, ANY, state, "State", ALWAYS)              \
-    X(S, 5, U64, ANY, size, "Size", ALWAYS)                \
-    X(S, 6, LIST_STR, ANY, services, "Services", OPTIONAL) \
+#define VOLUME_ROW_FIELDS(X, S)                                         \
+    X(S, 1, STR, ANY, name, "Name", ALWAYS)                             \
+    X(S, 2, STR, ANY, node_id, "NodeID", ALWAYS)                        \
+    X(S, 3, STR, ANY, node, "Node", ALWAYS)                             \
+    X(S, 4, STR, ANY, state, "State", ALWAYS)                           \
+    X(S, 5, U64, ANY, size, "Size", ALWAYS)                             \
+    X(S, 6, LIST_STR, COUNT(INT32_MAX), services, "Services", OPTIONAL) \
     X(S, 7, BOOL, ANY, keeps_points, "KeepsPoints", OPTIONAL)
 FIELDS_STRUCT(volume_row, VOLUME_ROW_FIELDS);
 

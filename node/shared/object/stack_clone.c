@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/text/scan.h"
 #include "base/utf8.h"
 #include "node/shared/object/sidecar.h"
 

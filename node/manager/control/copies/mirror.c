@@ -48,6 +48,8 @@ static int request_end(struct plan *p, const struct group *g, struct volume *v, 
                     all.items[k].is_sized_by_shoal ? LABEL_SURVIVE : LABEL_VOLUME_MIRROR,
                     all.items[k].is_mirrored_by_service ? "it" : "its volume");
     }
+    if (volume_check_begin(p->store, v, ACTIVITY_UNMIRRORING, why) < 0)
+        return ERR_CONFLICT;
     /* If no image exists yet, the plain files are still in place, and the mirror can end at once.
      * Otherwise the files must be extracted, which is refused in two cases. If the set is in doubt,
      * the holder's image may be outdated. If writes need both copies and no mirror is in sync,

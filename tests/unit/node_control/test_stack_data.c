@@ -1,0 +1,326 @@
+/* The managers carry out a rollback with data and a clone, and each has an exit. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/unconst.h"
+#include "node/manager/control/stacks/stacks.h"
+#include "node/shared/object/answers.h"
+#include "tests/support/unit.h"
+#include "tests/unit/node_control/support_stack.h"
+
+#define KEEPS(time) ",'" LABEL_VOLUME_MIRROR "':'64M','" LABEL_VOLUME_REWIND "':'" time "'"
+#define DB(version, more)                                                                       \
+    "'ContainerSpec':{'Env':['V=" version "'],'Mounts':[{'Type':'volume','Source':'blog_data'," \
+    "'Target':'/data'}]" more "}"
+#define WORD ",'Secrets':[{'SecretID':'%s','SecretName':'word','File':{'Name':'word'}}]"
+
+static struct id db;
+static struct clone_answer answer;
+
+static const struct stack *stack(const char *name)
+{
+    return stack_named(t.l.w.store, name);
+}
+
+static const struct service *service(const char *name)
+{
+    return object_service(store_find_name(t.l.w.store, OBJECT_SERVICE, name));
+}
+
+static const struct volume *claim(const char *name)
+{
+    return object_volume(store_find_name(t.l.w.store, OBJECT_VOLUME, name));
+}
+
+static const struct volume_points *points(void)
+{
+    return &claim("blog_data")->mirror->points;
+}
+
+static const char *version_of(const char *name)
+{
+    return service(name)->spec.task.container->env.items[0] + strlen("V=");
+}
+
+static void update(const char *labels, const char *task)
+{
+    char spec[1024];
+
+    stack_spec(&(struct part){ "blog_db", labels, task }, spec, sizeof(spec));
+    assert_int_equal(update_from(&t.l.w, &db, spec), 0);
+    stack_run(12);
+}
+
+/* Records the present service as a revision. */
+static void deploy(void)
+{
+    struct stack_service same = { .name = unconst("blog_db") };
+    const struct stack_request r = { .services = { &same, 1 },
+                                     .sequence =
+                                         stack("blog") == NULL ? 0 : stack("blog")->sequence };
+
+    assert_int_equal(
+        world_apply(&t.l.w, admit_stack_deploy(world_admit(&t.l.w), "blog", &r, &(uint64_t){ 0 })),
+        0);
+    stack_run(8);
+}
+
+static int set_up(UNUSED void **state)
+{
+    stack_begin();
+    for (size_t i = 0; i < NODES; i++) {
+        t.says[i].protocol = 3;
+        t.says[i].points = (struct points_status){
+            .oldest = t.l.w.now.wall, .current = 1, .has_target = true, .has_origin = true
+        };
+    }
+    db = stack_add((struct part){ "blog_db", KEEPS("1h"), DB("1", "") });
+    deploy();
+    t.holder = holder_of("blog_data");
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    fields_deinit(&clone_answer_type, &answer);
+    return end(state);
+}
+
+static void expect_end(const char *name, enum outcome_state state, const char *words)
+{
+    stack_run(25);
+    if (stack_last(stack(name))->state != state ||
+        strstr(stack_last(stack(name))->reason, words) == NULL)
+        fail_msg("state %d: %s", stack_last(stack(name))->state, stack_last(stack(name))->reason);
+    assert_int_equal(points()->pins.count, 0);
+}
+
+static void cancel(const char *name)
+{
+    assert_int_equal(world_apply(&t.l.w, admit_stack_cancel(world_admit(&t.l.w), stack(name))), 0);
+}
+
+/* --- Rollbacks */
+
+/* Returns the time of the point. The revision that it returns to keeps points for an hour, and the present for two. */
+static wall_ns begin_rollback(void)
+{
+    const wall_ns time = t.l.w.now.wall;
+    struct rewind_target point = { unconst("blog_data"), time };
+    struct stack_request r = { .rollback_to = &(uint64_t){ stack("blog")->good },
+                               .rewind = { &point, 1 },
+                               .settings.timeout = 60 * SECOND };
+
+    update(KEEPS("2h"), DB("2", ""));
+    deploy();
+    r.services =
+        store_stack_content(t.l.w.store, &stack_revision(stack("blog"), *r.rollback_to)->content)
+            ->services;
+    r.sequence = stack("blog")->sequence;
+    assert_int_equal(
+        world_apply(&t.l.w, admit_stack_deploy(world_admit(&t.l.w), "blog", &r, &(uint64_t){ 0 })),
+        0);
+    return time;
+}
+
+static void let_rewind_end(enum rewind_outcome outcome)
+{
+    for (size_t i = 0; i < NODES; i++)
+        t.says[i].points.outcome = outcome;
+}
+
+TEST(test_the_point_is_pinned_until_the_data_has_followed_the_services)
+{
+    const wall_ns time = begin_rollback();
+
+    assert_int_equal(points_command_of(points(), 0).target, time);
+    stack_run(30);
+    assert_string_equal(version_of("blog_db"), "1");
+    assert_int_equal(points()->rewind.step, REWIND_WRITING);
+    assert_int_equal(points()->rewind.target, time);
+    assert_int_equal(points()->keep, 7200 * SECOND);
+    assert_int_equal(stack_last(stack("blog"))->state, OUTCOME_IN_PROGRESS);
+    let_rewind_end(REWIND_WRITTEN);
+    expect_end("blog", OUTCOME_DONE, "");
+    assert_int_equal(points()->keep, 3600 * SECOND);
+    assert_int_equal(points_command_of(points(), 0).target, 0);
+}
+
+TEST(test_no_service_changes_unless_the_holder_has_the_point)
+{
+    uint64_t version;
+
+    (void)begin_rollback();
+    version = service("blog_db")->spec_version;
+    t.l.failing = t.holder;
+    expect_end("blog", OUTCOME_ROLLED_BACK, "checking the point of volume blog_data failed: node");
+    assert_int_equal(service("blog_db")->spec_version, version);
+}
+
+TEST(test_the_newer_services_return_if_the_rewind_fails)
+{
+    (void)begin_rollback();
+    t.says[t.holder].points.lacks_room = true;
+    stack_run(15);
+    expect_end("blog", OUTCOME_ROLLED_BACK, "free space");
+    assert_string_equal(version_of("blog_db"), "2");
+}
+
+TEST(test_a_rollback_that_is_cancelled_leaves_the_state_before_it)
+{
+    (void)begin_rollback();
+    while (strcmp(version_of("blog_db"), "1") != 0 && stack_is_deploying(stack("blog")))
+        stack_run(1);
+    cancel("blog");
+    expect_end("blog", OUTCOME_ROLLED_BACK, "cancelled");
+    assert_string_equal(version_of("blog_db"), "2");
+    assert_true(id_is_none(&points()->rewind.id));
+}
+
+TEST(test_a_pin_ends_with_its_stack)
+{
+    (void)begin_rollback();
+    assert_int_equal(ask("blog_data", (struct mirror_request){ .frees_points = true }),
+                     ERR_CONFLICT);
+    assert_non_null(strstr(world_error.text, "a clone or a rollback needs"));
+    assert_int_equal(world_apply(&t.l.w, admit_stack_remove(world_admit(&t.l.w), "blog")), 0);
+    stack_run(2);
+    assert_int_equal(points()->pins.count, 0);
+}
+
+/* --- Clones */
+
+static int ask_clone(const char *name, wall_ns time)
+{
+    fields_deinit(&clone_answer_type, &answer);
+    return world_apply(
+        &t.l.w, admit_stack_clone(world_admit(&t.l.w), name,
+                                  &(struct clone_request){ .from = unconst("blog"), .time = time },
+                                  &answer));
+}
+
+static void expect_clone(const char *name, wall_ns time, const char *version, size_t warnings)
+{
+    char own[16];
+
+    if (ask_clone(name, time) < 0)
+        fail_msg("%s", world_error.text);
+    assert_int_equal(answer.warnings.count, warnings);
+    expect_end(name, OUTCOME_DONE, "");
+    (void)snprintf(own, sizeof(own), "%s_db", name);
+    assert_string_equal(version_of(own), version);
+}
+
+TEST(test_a_clone_has_the_spec_of_its_time_and_starts_on_its_copy)
+{
+    wall_ns times[3];
+
+    times[0] = t.l.w.now.wall - SECOND;
+    update(KEEPS("1h"), DB("2", ""));
+    times[1] = t.l.w.now.wall - SECOND;
+    update(KEEPS("1h"), DB("3", ""));
+    times[2] = t.l.w.now.wall - SECOND;
+    expect_clone("a", times[0], "1", 0);
+    expect_clone("b", times[1], "2", 0);
+    expect_clone("c", times[2], "3", 0);
+    assert_int_equal(running_on(&service("c_db")->id, t.holder), 1);
+    assert_true(
+        object_network(store_find_name(t.l.w.store, OBJECT_NETWORK, "c_default"))->spec.internal);
+    assert_true(id_is_none(&claim("c_data")->clone.id));
+    assert_int_equal(ask_clone("c", times[2]), ERR_CONFLICT);
+
+    /* The history of a service ends with it, so the version in between is lost. */
+    assert_int_equal(world_apply(&t.l.w, admit_stack_remove(world_admit(&t.l.w), "blog")), 0);
+    assert_int_equal(world_apply(&t.l.w, admit_service_remove(world_admit(&t.l.w), &db)), 0);
+    stack_run(70);
+    expect_clone("d", times[1], "1", 1);
+    expect_clone("e", times[2], "3", 0);
+}
+
+TEST(test_the_specs_of_a_removed_stack_go_with_its_points)
+{
+    assert_int_equal(world_apply(&t.l.w, admit_stack_remove(world_admit(&t.l.w), "blog")), 0);
+    assert_int_equal(world_apply(&t.l.w, admit_service_remove(world_admit(&t.l.w), &db)), 0);
+    stack_run(70);
+    assert_true(store_count(t.l.w.store, OBJECT_STACK_CONTENT) > 0);
+    assert_int_equal(world_apply(&t.l.w, admit_volume_unbind(world_admit(&t.l.w), "blog_data")), 0);
+    stack_run(70);
+    assert_int_equal(store_count(t.l.w.store, OBJECT_STACK_CONTENT), 0);
+}
+
+TEST(test_a_missing_secret_is_refused_before_anything_is_copied)
+{
+    const struct secret_spec word = { .name = unconst("word"), .data = { (uint8_t[]){ "x" }, 1 } };
+    char task[400];
+    wall_ns time;
+    struct id id;
+
+    assert_int_equal(
+        world_apply(&t.l.w, admit_data_create(world_admit(&t.l.w), OBJECT_SECRET, &word, &id)), 0);
+    (void)snprintf(task, sizeof(task), DB("2", WORD), id.text);
+    update(KEEPS("1h"), task);
+    time = t.l.w.now.wall - SECOND;
+    update(KEEPS("1h"), DB("3", ""));
+    assert_int_equal(
+        world_apply(&t.l.w, admit_data_remove(world_admit(&t.l.w), OBJECT_SECRET, &id)), 0);
+    assert_int_equal(ask_clone("old", time), ERR_INVALID);
+    assert_non_null(strstr(world_error.text, "secret word not found"));
+    assert_null(claim("old_data"));
+    assert_null(stack("old"));
+}
+
+TEST(test_a_failed_clone_does_not_block_the_next)
+{
+    const wall_ns time = t.l.w.now.wall;
+
+    t.l.failing = t.holder;
+    assert_int_equal(ask_clone("old", time), 0);
+    expect_end("old", OUTCOME_FAILED, "copying volume blog_data failed: node");
+    assert_null(claim("old_data"));
+    t.l.failing = NODES;
+
+    t.never_installs = true;
+    assert_int_equal(ask_clone("old", time), 0);
+    stack_run(10);
+    assert_int_equal(stack("old")->deploy.data.phase, DATA_INSTALLING);
+    assert_null(service("old_db"));
+    assert_int_equal(ask_clone("old", time), ERR_CONFLICT);
+    cancel("old");
+    expect_end("old", OUTCOME_FAILED, "cancelled");
+    t.never_installs = false;
+
+    /* Its deploy fails once it has its volume and its service. */
+    assert_int_equal(ask_clone("old", time), 0);
+    while (service("old_db") == NULL && stack_is_deploying(stack("old")))
+        stack_run(1);
+    assert_int_equal(
+        world_apply(&t.l.w, admit_service_remove(world_admit(&t.l.w), &service("old_db")->id)), 0);
+    expect_end("old", OUTCOME_FAILED, "was removed");
+    expect_clone("old", time, "1", 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            test_the_point_is_pinned_until_the_data_has_followed_the_services, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_no_service_changes_unless_the_holder_has_the_point,
+                                        set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_the_newer_services_return_if_the_rewind_fails, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(
+            test_a_rollback_that_is_cancelled_leaves_the_state_before_it, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_pin_ends_with_its_stack, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            test_a_clone_has_the_spec_of_its_time_and_starts_on_its_copy, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_the_specs_of_a_removed_stack_go_with_its_points,
+                                        set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_missing_secret_is_refused_before_anything_is_copied,
+                                        set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_failed_clone_does_not_block_the_next, set_up,
+                                        tear_down),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

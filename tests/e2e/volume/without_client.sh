@@ -6,6 +6,7 @@ cd "$(dirname "$0")"
 . ../lib_volume.sh
 
 needs_mirrors
+scale_timers 5
 for i in 1 2 3; do disk "$WORK/$i/state" 1G ext4; done
 DAEMON_OPTIONS+=(--disk-min-free 10m)
 cluster_up 3

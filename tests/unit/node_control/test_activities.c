@@ -82,8 +82,9 @@ static enum encounter expected(enum activity wanted, enum activity present, bool
 {
     const unsigned bit = 1u << present;
 
-    if ((rules[wanted].waits_for | ONE(CLONE)) &
-        bit) /* a volume that is being filled has no data yet */
+    /* A volume that is being filled has no data yet. */
+    if ((rules[wanted].waits_for & bit) ||
+        (present == ACTIVITY_CLONE && wanted != ACTIVITY_LISTING))
         return ENCOUNTER_WAITS;
     if (rules[wanted].displaces & bit)
         return is_late ? ENCOUNTER_WAITS : ENCOUNTER_DISPLACES;

@@ -47,7 +47,7 @@ static void update(const char *labels, const char *task)
 {
     char spec[1024];
 
-    stack_spec(&(struct part){ "blog_db", labels, task }, spec, sizeof(spec));
+    stack_spec(&(struct part){ "blog_db", labels, .task = task }, spec, sizeof(spec));
     assert_int_equal(update_from(&t.l.w, &db, spec), 0);
     stack_run(12);
 }
@@ -75,7 +75,7 @@ static int set_up(UNUSED void **state)
             .oldest = t.l.w.now.wall, .current = 1, .has_target = true, .has_origin = true
         };
     }
-    db = stack_add((struct part){ "blog_db", KEEPS("1h"), DB("1", "") });
+    db = stack_add((struct part){ "blog_db", KEEPS("1h"), .task = DB("1", "") });
     deploy();
     t.holder = holder_of("blog_data");
     return 0;
@@ -261,9 +261,9 @@ TEST(test_a_missing_secret_is_refused_before_anything_is_copied)
     (void)snprintf(task, sizeof(task), DB("2", WORD), id.text);
     update(KEEPS("1h"), task);
     time = t.l.w.now.wall - SECOND;
-    update(KEEPS("1h"), DB("3", ""));
-    assert_int_equal(
-        world_apply(&t.l.w, admit_data_remove(world_admit(&t.l.w), OBJECT_SECRET, &id)), 0);
+    update(KEEPS("1h"), DB("3", ",'Secrets':[]"));
+    if (world_apply(&t.l.w, admit_data_remove(world_admit(&t.l.w), OBJECT_SECRET, &id)) < 0)
+        fail_msg("%s", world_error.text);
     assert_int_equal(ask_clone("old", time), ERR_INVALID);
     assert_non_null(strstr(world_error.text, "secret word not found"));
     assert_null(claim("old_data"));

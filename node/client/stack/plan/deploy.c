@@ -508,7 +508,8 @@ static bool report(const struct display *d, const struct stack_status *status,
     if (r->state == OUTCOME_AWAITING_PROMOTION) {
         stack_say(d->name, "the deploy awaits promotion, and the old tasks still run");
         stack_say(d->name, r->reason);
-        return true;
+        return r->cause != STACK_ROLLBACK || r->data_at == 0 ||
+               stack_report("the data of stack %s has not gone back yet", d->name);
     }
     if (r->state == OUTCOME_REPLACED)
         return stack_report("the deploy of stack %s was replaced: %s", d->name, r->reason);

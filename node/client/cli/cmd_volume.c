@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/client/cli/client/answers.h"
 #include "node/client/cli/commands.h"
 #include "node/client/cli/output/printable.h"
 #include "node/client/cli/spec/labels.h"
@@ -54,40 +55,37 @@ static int run_create(struct invocation *in)
 
 static int compare_volumes(const void *a, const void *b)
 {
-    const json_t *x = *(const json_t *const *)a, *y = *(const json_t *const *)b;
-    int order = strcmp(text_at(x, "Name"), text_at(y, "Name"));
+    const struct volume_row *x = a, *y = b;
+    int order = strcmp(x->name, y->name);
 
-    return order != 0 ? order : strcmp(text_at(x, "Node"), text_at(y, "Node"));
+    return order != 0 ? order : strcmp(x->node, y->node);
 }
 
 static int list_cluster(struct invocation *in)
 {
     static const char *const titles[] = { "NAME", "NODE", "STATE", "SIZE", NULL };
-    json_auto_t *volumes = get_json(in, "/cluster/volumes");
-    size_t count = json_array_size(volumes);
-    const json_t **sorted = volumes == NULL ? NULL : calloc(count + 1, sizeof(*sorted));
+    struct volume_rows rows;
     struct listing t;
 
-    if (sorted == NULL)
+    if (!get_volume_rows(in, &rows))
         return EXIT_ERROR;
-    for (size_t i = 0; i < count; i++)
-        sorted[i] = json_array_get(volumes, i);
-    qsort(sorted, count, sizeof(*sorted), compare_volumes);
+    if (rows.list.count > 0)
+        qsort(rows.list.items, rows.list.count, sizeof(*rows.list.items), compare_volumes);
     listing_init(&t, titles);
-    for (size_t i = 0; i < count; i++) {
-        listing_add(&t, text_at(sorted[i], "Name"));
-        listing_add(&t, text_at(sorted[i], "Node"));
-        listing_add(&t, text_at(sorted[i], "State"));
+    for (size_t i = 0; i < rows.list.count; i++) {
+        const struct volume_row *row = &rows.list.items[i];
+
+        listing_add(&t, row->name);
+        listing_add(&t, row->node);
+        listing_add(&t, row->state);
         /* A node also lists 0 until it has measured. Programs get a number in any case. */
-        if (number_at(sorted[i], "Size") == 0 && format_of(in) != LISTING_JSON)
+        if (row->size == 0 && format_of(in) != LISTING_JSON)
             listing_add(&t, "unknown");
         else
-            listing_addf(&t, "%.1f MB", (double)number_at(sorted[i], "Size") / 1e6);
+            listing_addf(&t, "%.1f MB", (double)row->size / 1e6);
     }
-    listing_print(&t, format_of(in));
-    listing_deinit(&t);
-    free(sorted);
-    return EXIT_OK;
+    fields_deinit(&volume_rows_type, &rows);
+    return print_listing(in, &t);
 }
 
 static int list_local(struct invocation *in)

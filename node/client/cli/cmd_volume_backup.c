@@ -4,6 +4,7 @@
 
 #include "base/text/parse.h"
 #include "base/time/time_text.h"
+#include "node/client/cli/client/answers.h"
 #include "node/client/cli/client/operation_wait.h"
 #include "node/client/cli/commands.h"
 #include "node/client/cli/output/printable.h"
@@ -166,37 +167,37 @@ static int run_backup(struct invocation *in)
     return result != EXIT_OK || is_off ? result : await_job(in, "backup", begun);
 }
 
-static void add_trial(struct listing *t, const json_t *trial, const char *backup)
+static void add_trial(struct listing *t, const struct volume_backup *b, wall_ns backup)
 {
     char age[64];
 
-    if (text_is(trial, "Backup", backup) && text_at(trial, "Error")[0] != '\0')
-        listing_addf(t, "failed, %s", ago(text_at(trial, "EndedAt"), age, sizeof(age)));
-    else if (text_is(trial, "PassedBackup", backup))
+    if (b->trial.backup == backup && !str_is_empty(b->trial.error))
+        listing_addf(t, "failed, %s", ago(exact_time(b->trial.ended_at).text, age, sizeof(age)));
+    else if (b->trial.proven == backup)
         listing_addf(t, "restored and started, %s",
-                     ago(text_at(trial, "PassedAt"), age, sizeof(age)));
+                     ago(exact_time(b->trial.passed_at).text, age, sizeof(age)));
     else
         listing_add(t, "");
 }
 
-static int print_backups(struct invocation *in, const json_t *v)
+static int print_backups(struct invocation *in, const struct volume_backup *b)
 {
-    const json_t *trial = at(v, "Backup.Trial");
-    bool has_trials = at(trial, "EndedAt") != NULL;
+    const bool has_trials = b->trial.ended_at != 0;
     const char *const titles[] = { "ID", "TIME", "AGE", has_trials ? "TRIAL" : NULL, NULL };
     struct listing t;
     char age[64];
 
-    if (text_at(trial, "Error")[0] != '\0')
-        printable_printf(stderr, "shoal: the last trial restore failed: %s\n",
-                         text_at(trial, "Error"));
+    if (!str_is_empty(b->trial.error))
+        printable_printf(stderr, "shoal: the last trial restore failed: %s\n", b->trial.error);
     listing_init(&t, titles);
-    EACH_ITEM (s, at(v, "Backup.Snapshots")) {
-        listing_addf(&t, "%.8s", text_at(s.value, "ID"));
-        listing_addf(&t, "%.19sZ", text_at(s.value, "Time"));
-        listing_add(&t, ago(text_at(s.value, "Time"), age, sizeof(age)));
+    for (size_t i = 0; i < b->snapshots.count; i++) {
+        const struct backup_snapshot *s = &b->snapshots.items[i];
+
+        listing_addf(&t, "%.8s", s->id);
+        listing_addf(&t, "%.19sZ", exact_time(s->time).text);
+        listing_add(&t, ago(exact_time(s->time).text, age, sizeof(age)));
         if (has_trials)
-            add_trial(&t, trial, text_at(s.value, "Time"));
+            add_trial(&t, b, s->time);
     }
     return print_listing(in, &t);
 }
@@ -204,7 +205,8 @@ static int print_backups(struct invocation *in, const json_t *v)
 static int run_backups(struct invocation *in)
 {
     json_auto_t *body = json_pack("{s:s}", "Node", args_text(&in->args, "node", ""));
-    json_auto_t *begun = NULL, *v = NULL;
+    json_auto_t *begun = NULL;
+    struct volume v;
     int result = begin(in, "backups", REPOSITORY_SETTINGS, body, &begun);
     const char *name = in->args.positional[0], *id = text_at(begun, "ID");
 
@@ -212,19 +214,16 @@ static int run_backups(struct invocation *in)
         return result;
     if (id[0] != '\0') /* The record would call a failed listing a failed backup. */
         result = operation_wait(in, SHOWS_NOTHING, false, "backup:%s:%s", name, id);
-    v = get_json(in, "/cluster/volumes/%s", in_url(in, name).text);
-    if (v != NULL && result != EXIT_OK)
-        printable_printf(stderr, "shoal: the list of backups of volume %s failed: %s\n", name,
-                         text_is(v, "Backup.LastJob", id)
-                             ? text_at(v, "Backup.LastJobError")
-                             : "it was cancelled, or a later request has overwritten its result");
-    if (v == NULL || result != EXIT_OK)
+    if (!get_claim(in, name, &v))
         return EXIT_ERROR;
-    if (id[0] == '\0')
-        (void)fputs(
-            "shoal: a backup or restore is in progress; this list was read before it began\n",
-            stderr);
-    return print_backups(in, v);
+    if (result != EXIT_OK)
+        printable_printf(stderr, "shoal: the list of backups of volume %s failed: %s\n", name,
+                         strcmp(v.backup.last_job.text, id) == 0
+                             ? v.backup.last_job_error
+                             : "it was cancelled, or a later request has overwritten its result");
+    result = result == EXIT_OK ? print_backups(in, &v.backup) : EXIT_ERROR;
+    fields_deinit(&volume_type, &v);
+    return result;
 }
 
 static int run_restore(struct invocation *in)

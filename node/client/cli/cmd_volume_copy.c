@@ -4,6 +4,7 @@
 
 #include "base/text/parse.h"
 #include "base/time/time_text.h"
+#include "node/client/cli/client/answers.h"
 #include "node/client/cli/client/operation_wait.h"
 #include "node/client/cli/commands.h"
 #include "node/client/cli/output/printable.h"
@@ -68,9 +69,21 @@ static const struct option_def adopt_options[] = {
     OPTIONS_END,
 };
 
-static json_t *get_volume(struct invocation *in)
+/* What shows that the leader has understood a request about a mirror. */
+struct mirror_flags {
+    bool syncs_writes, is_verifying, has_checksums, knows_fsck;
+};
+
+static bool get_flags(struct invocation *in, struct mirror_flags *out)
 {
-    return get_json(in, "/cluster/volumes/%s", in_url(in, in->args.positional[0]).text);
+    struct volume v;
+    const bool is_read = get_claim(in, in->args.positional[0], &v);
+    const struct volume_mirror *m = v.mirror != NULL ? v.mirror : &(struct volume_mirror){ 0 };
+
+    *out = (struct mirror_flags){ m->syncs_writes, m->is_verifying, m->of_holder.has_checksums,
+                                  m->fsck_due != 0 || m->fsck.outcome != FSCK_NONE };
+    fields_deinit(&volume_type, &v);
+    return is_read;
 }
 
 /* Takes `body`. */
@@ -81,11 +94,6 @@ static int post(struct invocation *in, const char *action, json_t *body, json_t 
 
     json_decref(body);
     return exit_of(status);
-}
-
-static double seconds_at(const json_t *v, const char *path)
-{
-    return (double)number_at(v, path) / 1e9;
 }
 
 static int wait_for_move(struct invocation *in, const char *kind, const json_t *begun)
@@ -135,13 +143,13 @@ static int run_adopt(struct invocation *in)
 /* An older leader skips the field that it does not know. */
 static bool has_stored_sync_writes(struct invocation *in)
 {
-    json_auto_t *v = get_volume(in);
+    struct mirror_flags now;
 
-    if (v != NULL && at(v, "Mirror.SyncWrites") == NULL)
+    if (get_flags(in, &now) && !now.syncs_writes)
         (void)fputs("shoal: --writes sync is not supported by the managers' version; upgrade the "
                     "managers\n",
                     stderr);
-    return at(v, "Mirror.SyncWrites") != NULL;
+    return now.syncs_writes;
 }
 
 static int run_mirror(struct invocation *in)
@@ -181,13 +189,14 @@ static int run_mirror(struct invocation *in)
 
 static int run_verify(struct invocation *in)
 {
-    json_auto_t *before = get_volume(in), *after = NULL;
+    struct mirror_flags before, after;
 
-    if (before == NULL || post(in, "mirror", json_pack("{s:b}", "Verify", true), NULL) != EXIT_OK ||
-        (after = get_volume(in)) == NULL)
+    if (!get_flags(in, &before) ||
+        post(in, "mirror", json_pack("{s:b}", "Verify", true), NULL) != EXIT_OK ||
+        !get_flags(in, &after))
         return EXIT_ERROR;
     /* An older leader skips the field that it does not know. */
-    if (at(after, "Mirror.Verifying") == NULL && at(before, "Mirror.OfHolder.Checksums") == NULL) {
+    if (!after.is_verifying && !before.has_checksums) {
         (void)fputs("shoal: the leader's version cannot verify volumes; upgrade the managers\n",
                     stderr);
         return EXIT_ERROR;
@@ -198,15 +207,15 @@ static int run_verify(struct invocation *in)
 
 static int run_fsck(struct invocation *in)
 {
-    json_auto_t *after = NULL;
+    struct mirror_flags after;
 
     if (post(in, "mirror",
              json_pack("{s:b,s:b}", "Fsck", true, "Force", args_flag(&in->args, "force")),
              NULL) != EXIT_OK ||
-        (after = get_volume(in)) == NULL)
+        !get_flags(in, &after))
         return EXIT_ERROR;
     /* An older leader skips the fields that it does not know. */
-    if (at(after, "Mirror.FsckDue") == NULL && at(after, "Mirror.Fsck.Outcome") == NULL) {
+    if (!after.knows_fsck) {
         (void)fputs("shoal: the leader's version cannot check file systems; upgrade the managers\n",
                     stderr);
         return EXIT_ERROR;
@@ -245,32 +254,39 @@ static int run_standby(struct invocation *in)
     return result;
 }
 
-/* Of the copy that a failover would use; "": there is none. */
-static const char *copy_time(const json_t *v)
+/* Of the copy that a failover would use; 0: there is none. */
+static wall_ns copy_time(const struct volume *v)
 {
-    return str_or(text_at(v, "Standby.TakenAt"), text_at(v, "Standby.Former.TakenAt"));
+    if (v->standby == NULL)
+        return 0;
+    return v->standby->taken_at != 0 ? v->standby->taken_at : v->standby->former.taken_at;
 }
 
-static void print_age(const json_t *v)
+static void print_age(const struct volume *v)
 {
-    const char *taken = copy_time(v);
+    const struct exact_time taken = exact_time(copy_time(v));
     char age[64];
 
-    if (taken[0] != '\0')
-        printable_printf(stdout, "the standby copy of volume %s was taken %s (%s)\n",
-                         text_at(v, "Name"), ago(taken, age, sizeof(age)), taken);
+    if (copy_time(v) != 0)
+        printable_printf(stdout, "the standby copy of volume %s was taken %s (%s)\n", v->name,
+                         ago(taken.text, age, sizeof(age)), taken.text);
 }
 
 static int run_failover(struct invocation *in)
 {
-    json_auto_t *v = get_volume(in), *begun = NULL;
+    json_auto_t *begun = NULL;
+    struct volume v;
+    bool has_copy;
 
-    if (v == NULL)
+    if (!get_claim(in, in->args.positional[0], &v))
         return EXIT_ERROR;
-    print_age(v);
-    if (at(v, "Mirror.AloneSince") != NULL)
-        printable_printf(stdout, "its mirror fell behind at %s\n", text_at(v, "Mirror.AloneSince"));
-    if (!args_flag(&in->args, "yes") && (copy_time(v)[0] != '\0' || at(v, "Mirror") != NULL)) {
+    print_age(&v);
+    if (v.mirror != NULL && v.mirror->alone_since != 0)
+        printable_printf(stdout, "its mirror fell behind at %s\n",
+                         exact_time(v.mirror->alone_since).text);
+    has_copy = copy_time(&v) != 0 || v.mirror != NULL;
+    fields_deinit(&volume_type, &v);
+    if (!args_flag(&in->args, "yes") && has_copy) {
         (void)fflush(stdout);
         (void)fputs("shoal: what was written since then will be missing; repeat with --yes\n",
                     stderr);
@@ -287,25 +303,28 @@ static int run_protect(struct invocation *in)
     return post(in, "protect", NULL, NULL);
 }
 
-static void print_protection(const char *name, const json_t *p)
+static void print_protection(const char *name, const struct volume_protection *p)
 {
-    static const char *const parts[][2] = { { "Backups", "backups" },
-                                            { "Standby", "standby copy" },
-                                            { "Mirror", "mirror" } };
+    const struct {
+        enum protection_origin origin;
+        const char *what;
+    } parts[] = { { p->backups, "backups" },
+                  { p->standby, "standby copy" },
+                  { p->mirror, "mirror" } };
 
     for (size_t i = 0; i < ARRAY_LEN(parts); i++)
-        if (text_is(p, parts[i][0], "labels"))
-            (void)printf("the labels of its service set its %s\n", parts[i][1]);
-        else if (text_is(p, parts[i][0], "command"))
+        if (parts[i].origin == ORIGIN_LABELS)
+            (void)printf("the labels of its service set its %s\n", parts[i].what);
+        else if (parts[i].origin == ORIGIN_COMMAND)
             printable_printf(stdout,
                              "a command overrides the labels for its %s; `shoal volume protect %s` "
                              "applies the labels again\n",
-                             parts[i][1], name);
-    if (at(p, "AwaitsRestore") != NULL)
+                             parts[i].what, name);
+    if (p->awaits_restore)
         (void)puts("its repository has backups of earlier data, so scheduled backups wait until "
                    "you run `shoal volume restore --replace` or `shoal volume backup`");
-    if (text_at(p, "Problem")[0] != '\0')
-        printable_printf(stdout, "the labels cannot be applied: %s\n", text_at(p, "Problem"));
+    if (!str_is_empty(p->problem))
+        printable_printf(stdout, "the labels cannot be applied: %s\n", p->problem);
 }
 
 /* --- Status */
@@ -321,136 +340,144 @@ static void print_node(struct invocation *in, const char *what, const char *id)
     printable_printf(stdout, "%s %s", what, name);
 }
 
-static void print_writes(const json_t *m)
+static void print_writes(const struct volume_mirror *m)
 {
-    if (at(m, "CannotSyncWrites") != NULL)
+    if (m->cannot_sync_writes)
         (void)puts(MIRROR_CANNOT_SYNC_WRITES);
-    else if (at(m, "OfHolder.SyncWrites") != NULL)
+    else if (m->of_holder.syncs_writes)
         (void)puts("each write waits until it is on disk");
-    else if (number_at(m, "OfHolder.LagSeconds") > 0 && json_is_true(at(m, "Set.InSync")))
+    else if (m->of_holder.lag_s > 0 && m->set.is_in_sync)
         (void)printf("unsynced writes reach the mirror within %.0f s\n",
-                     (double)number_at(m, "OfHolder.LagSeconds"));
-    if (number_at(m, "OfHolder.LagSeconds") > 0 &&
-        number_at(m, "OfHolder.LagSeconds") < number_at(m, "WriteDelaySeconds"))
+                     (double)m->of_holder.lag_s);
+    if (m->of_holder.lag_s > 0 && m->of_holder.lag_s < m->write_delay_s)
         (void)printf("its write delay of %.0f s is not in effect yet; if that lasts, upgrade its "
                      "nodes to 0.15.0, and then move it\n",
-                     (double)number_at(m, "WriteDelaySeconds"));
-    if (text_at(m, "Missing")[0] != '\0')
-        printable_printf(stdout, "its last failover may have lost %s\n", text_at(m, "Missing"));
+                     (double)m->write_delay_s);
+    if (!str_is_empty(m->missing))
+        printable_printf(stdout, "its last failover may have lost %s\n", m->missing);
 }
 
-static void print_points(const char *volume, const json_t *points)
+static void print_points(const char *volume, const struct volume_points *points)
 {
     char asked[DURATION_TEXT_MAX];
-    wall_ns oldest, until;
 
-    duration_format(MAX(number_at(points, "Keep"), number_at(points, "SetAside.Keep")), asked);
-    if (time_parse(slice_of_str(text_at(points, "Oldest")), &oldest) == 0)
+    duration_format(MAX(points->keep, points->aside.keep), asked);
+    if (points->oldest != 0)
         (void)printf("it can go back to about %s, and keeps its past for %s%s\n",
-                     moment_show(oldest).text, asked,
-                     at(points, "Short") != NULL ? " if it has the space" : "");
-    else if (number_at(points, "Keep") != 0)
+                     moment_show(points->oldest).text, asked,
+                     points->is_short ? " if it has the space" : "");
+    else if (points->keep != 0)
         (void)printf("it is set to keep points for %s, but has none now\n", asked);
-    if (time_parse(slice_of_str(text_at(points, "SetAside.Until")), &until) == 0)
+    if (points->aside.until != 0)
         printable_printf(
             stdout,
             "its points are set aside until %s, while the disk has room; they return with the "
             "former labels, and `shoal volume points --free %s` deletes them now\n",
-            moment_show(until).text, volume);
-    if (at(points, "Rewind.Step") != NULL)
+            moment_show(points->aside.until).text, volume);
+    if (points->rewind.step != REWIND_NONE)
         printable_printf(stdout, "it is being rewound to %s: %s\n",
-                         text_at(points, "Rewind.Target"), text_at(points, "Rewind.Step"));
-    if (at(points, "Rewind.Error") != NULL)
-        printable_printf(stdout, "its last rewind failed: %s\n", text_at(points, "Rewind.Error"));
+                         exact_time(points->rewind.target).text,
+                         answer_text(&rewind_step_names, (int)points->rewind.step));
+    if (!str_is_empty(points->rewind.error))
+        printable_printf(stdout, "its last rewind failed: %s\n", points->rewind.error);
 }
 
-static void print_mirror(struct invocation *in, const json_t *m)
+static void print_mirror(struct invocation *in, const struct volume_mirror *m)
 {
-    static const char *const texts[][2] = { { "Failure", "the last change of its mirror failed" },
-                                            { "OfHolder.Error", "its holder has a fault" },
-                                            { "OfMirror.Error", "its mirror has a fault" },
-                                            { "Obstacle", "it cannot fail over" },
-                                            { "LostFiles",
-                                              "it has blocks that cannot be read, in" } };
+    const char *const texts[][2] = { { m->failure, "the last change of its mirror failed" },
+                                     { m->of_holder.error, "its holder has a fault" },
+                                     { m->of_mirror.error, "its mirror has a fault" },
+                                     { m->obstacle, "it cannot fail over" },
+                                     { m->lost_files, "it has blocks that cannot be read, in" } };
     char age[64];
 
-    if (text_at(m, "Set.Mirror.NodeID")[0] != '\0') {
-        print_node(in, "its mirror is on", text_at(m, "Set.Mirror.NodeID"));
-        if (json_is_true(at(m, "Set.InSync")))
+    if (!str_is_empty(m->set.mirror.node_id.text)) {
+        print_node(in, "its mirror is on", m->set.mirror.node_id.text);
+        if (m->set.is_in_sync)
             (void)printf(", and in sync\n");
-        else if (json_is_true(at(m, "OfHolder.Connected")))
-            (void)printf(", and is catching up: %.0f MB to compare\n",
-                         (double)number_at(m, "Remaining") / 1e6);
+        else if (m->of_holder.is_connected)
+            (void)printf(", and is catching up: %.0f MB to compare\n", (double)m->remaining / 1e6);
         else
             (void)printf(", and is not connected; it fell behind %s\n",
-                         ago(text_at(m, "AloneSince"), age, sizeof(age)));
+                         ago(exact_time(m->alone_since).text, age, sizeof(age)));
     }
-    if (at(m, "Precopying") != NULL)
+    if (m->is_precopying)
         (void)puts("its files are being copied into its first image, while its tasks run");
-    else if (number_at(m, "Set.Size") > 0)
+    else if (m->set.size > 0)
         printable_printf(stdout, "it has %.0f MiB, and is %s; without a mirror, writes %s\n",
-                         (double)number_at(m, "Set.Size") / MIB,
-                         strcmp(text_at(m, "Phase"), "on") != 0 ? text_at(m, "Phase")
-                         : json_is_true(at(m, "Mounted"))       ? "mounted"
-                                                                : "not mounted",
-                         json_is_true(at(m, "Set.NeedsBoth")) ? "wait" : "continue");
+                         (double)m->set.size / MIB,
+                         m->phase != MIRROR_ON ? answer_text(&mirror_phase_names, (int)m->phase)
+                         : m->is_mounted       ? "mounted"
+                                               : "not mounted",
+                         m->set.needs_both ? "wait" : "continue");
     print_writes(m);
-    print_points(in->args.positional[0], at(m, "Points"));
+    print_points(in->args.positional[0], &m->points);
     for (size_t i = 0; i < ARRAY_LEN(texts); i++)
-        if (text_at(m, texts[i][0])[0] != '\0')
-            printable_printf(stdout, "%s: %s\n", texts[i][1], text_at(m, texts[i][0]));
-    if (at(m, "OfHolder.InDoubt") != NULL || at(m, "OfMirror.InDoubt") != NULL)
+        if (!str_is_empty(texts[i][0]))
+            printable_printf(stdout, "%s: %s\n", texts[i][1], texts[i][0]);
+    if (m->of_holder.is_in_doubt || m->of_mirror.is_in_doubt)
         (void)puts(MIRROR_IN_DOUBT);
+}
+
+static void print_status(struct invocation *in, const struct volume *v)
+{
+    char text[160];
+
+    printable_printf(stdout, "volume %s is %s on %s\n", v->name,
+                     answer_text(&volume_state_names, (int)v->state), v->node_name);
+    if (v->move != NULL) {
+        struct operation op = { 0 };
+
+        if (operation_init(&op, OPERATION_MOVE, v->name, v->move->id.text) < 0 ||
+            operation_of_move(&op, v) < 0)
+            str_clear(&op.message); /* The phase alone is shown then. */
+        print_node(in, "it moves to", v->move->copy.node_id.text);
+        printable_printf(
+            stdout, ": %s\n",
+            str_or(op.message, answer_text(&copy_phase_names, (int)v->move->copy.phase)));
+        fields_deinit(&operation_type, &op);
+    } else if (!str_is_empty(v->last_move.error)) {
+        printable_printf(stdout, "its last move failed: %s\n", v->last_move.error);
+    }
+    if (v->move != NULL && v->move->copy.phase == PHASE_WAITING)
+        (void)printf("the expected pause of %.1fs is above the limit of %.0fs; run `shoal volume "
+                     "move` to accept that pause\n",
+                     (double)v->move->progress.pause / 1e9, (double)v->move->copy.max_pause / 1e9);
+    print_protection(v->name, &v->protection);
+    if (v->mirror != NULL)
+        print_mirror(in, v->mirror);
+    if (v->backup.job != NULL && !str_is_empty(v->backup.job->complaint))
+        printable_printf(stdout, "its backup or restore is delayed: %s\n",
+                         v->backup.job->complaint);
+    if (!str_is_empty(v->backup.error))
+        printable_printf(stdout, "its last backup failed: %s\n", v->backup.error);
+    if (v->standby == NULL)
+        return;
+    duration_format(v->standby->interval, text);
+    print_node(in, "its standby node is", v->standby->copy.node_id.text);
+    (void)printf(", refreshed every %s\n", text);
+    if (!id_is_none(&v->standby->former.node_id)) {
+        print_node(in, "until the first copy there is complete, the previous standby copy stays on",
+                   v->standby->former.node_id.text);
+        (void)printf("\n");
+    }
+    print_age(v);
+    if (!str_is_empty(v->standby->copy.error))
+        printable_printf(stdout, "its last refresh failed: %s\n", v->standby->copy.error);
 }
 
 static int run_status(struct invocation *in)
 {
-    json_auto_t *v = get_volume(in);
-    char text[160];
+    json_auto_t *json =
+        get_json(in, "/cluster/volumes/%s", in_url(in, in->args.positional[0]).text);
+    struct volume v;
 
-    if (v == NULL)
+    if (json != NULL && args_given(&in->args, "format"))
+        return print_inspected(json);
+    if (!answer_read(&volume_type, json, &v))
         return EXIT_ERROR;
-    if (args_given(&in->args, "format"))
-        return print_inspected(v);
-    printable_printf(stdout, "volume %s is %s on %s\n", text_at(v, "Name"), text_at(v, "State"),
-                     text_at(v, "Node"));
-    if (at(v, "Move") != NULL) {
-        struct operation op = { 0 };
-
-        if (operation_init(&op, OPERATION_MOVE, text_at(v, "Name"), text_at(v, "Move.ID")) < 0 ||
-            !operation_from_volume(&op, v, &(struct errmsg){ "" }))
-            str_clear(&op.message); /* The phase alone is shown then. */
-        print_node(in, "it moves to", text_at(v, "Move.Copy.NodeID"));
-        printable_printf(stdout, ": %s\n", str_or(op.message, text_at(v, "Move.Copy.Phase")));
-        fields_deinit(&operation_type, &op);
-    } else if (text_at(v, "LastMove.Error")[0] != '\0') {
-        printable_printf(stdout, "its last move failed: %s\n", text_at(v, "LastMove.Error"));
-    }
-    if (strcmp(text_at(v, "Move.Copy.Phase"), "waiting") == 0)
-        (void)printf("the expected pause of %.1fs is above the limit of %.0fs; run `shoal volume "
-                     "move` to accept that pause\n",
-                     seconds_at(v, "Move.Progress.ExpectedPause"),
-                     seconds_at(v, "Move.Copy.MaxPause"));
-    print_protection(text_at(v, "Name"), at(v, "Protection"));
-    print_mirror(in, at(v, "Mirror"));
-    if (text_at(v, "Backup.Job.Complaint")[0] != '\0')
-        printable_printf(stdout, "its backup or restore is delayed: %s\n",
-                         text_at(v, "Backup.Job.Complaint"));
-    if (text_at(v, "Backup.Error")[0] != '\0')
-        printable_printf(stdout, "its last backup failed: %s\n", text_at(v, "Backup.Error"));
-    if (at(v, "Standby") == NULL)
-        return EXIT_OK;
-    duration_format(number_at(v, "Standby.Interval"), text);
-    print_node(in, "its standby node is", text_at(v, "Standby.Copy.NodeID"));
-    (void)printf(", refreshed every %s\n", text);
-    if (at(v, "Standby.Former") != NULL) {
-        print_node(in, "until the first copy there is complete, the previous standby copy stays on",
-                   text_at(v, "Standby.Former.NodeID"));
-        (void)printf("\n");
-    }
-    print_age(v);
-    if (text_at(v, "Standby.Copy.Error")[0] != '\0')
-        printable_printf(stdout, "its last refresh failed: %s\n", text_at(v, "Standby.Copy.Error"));
+    print_status(in, &v);
+    fields_deinit(&volume_type, &v);
     return EXIT_OK;
 }
 

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "node/client/cli/client/answers.h"
 #include "node/client/cli/client/bound_volumes.h"
 #include "node/client/cli/client/cli_context.h"
 #include "node/client/cli/output/printable.h"
@@ -28,10 +29,10 @@ const struct option_def volume_inspect_options[] = {
 
 /* What is known before the first volume is looked at. */
 struct cluster_view {
-    json_t *info; /* of the node that answers */
-    json_t *rows; /* of `volume ls --cluster`; NULL: that node is no manager, refuses or fails */
-    bool has_list_failed; /* for example without a leader, or while the daemon stops */
-    char why[256];        /* the node's reason for that failure */
+    json_t *info;            /* of the node that answers */
+    struct volume_rows rows; /* empty if that node is no manager, refuses or fails */
+    bool has_list_failed;    /* for example without a leader, or while the daemon stops */
+    char why[256];           /* the node's reason for that failure */
 };
 
 struct place {
@@ -50,21 +51,22 @@ static bool ask(struct invocation *in, const char *path, json_t **out)
 /* A manager without a leader cannot list the volumes of others; it need not be asked if it is alone. */
 static bool load_view(struct invocation *in, struct cluster_view *v)
 {
+    json_auto_t *rows = NULL;
     int status = 0;
 
     if (!ask(in, "/info", &v->info))
         return false;
     if (number_at(v->info, "Swarm.Nodes") >= 2)
-        status = client_try(in->client, "GET", "/cluster/volumes", NULL, &v->rows, v->why,
-                            sizeof(v->why));
+        status =
+            client_try(in->client, "GET", "/cluster/volumes", NULL, &rows, v->why, sizeof(v->why));
     v->has_list_failed = status >= HTTP_SERVER_ERROR;
-    return status >= 0;
+    return status >= 0 && (rows == NULL || answer_read(&volume_rows_type, rows, &v->rows));
 }
 
-static bool has_data(const json_t *row, const char *volume)
+static bool has_data(const struct volume_row *row, const char *volume)
 {
-    return text_is(row, "Name", volume) && text_at(row, "NodeID")[0] != '\0' &&
-           !text_is(row, "State", "orphaned") && !text_is(row, "State", "missing");
+    return strcmp(row->name, volume) == 0 && !str_is_empty(row->node_id) &&
+           strcmp(row->state, "orphaned") != 0 && strcmp(row->state, "missing") != 0;
 }
 
 /* The list lags behind, so the node that answers is asked itself. Returns the number of nodes, or -1. */
@@ -76,20 +78,20 @@ static int locate(struct invocation *in, const struct cluster_view *v, const cha
     int count = 0;
 
     (void)snprintf(path, sizeof(path), "/volumes/%s", in_url(in, volume).text);
-    if (v->rows != NULL && !ask(in, path, &own))
+    if (v->rows.list.count > 0 && !ask(in, path, &own))
         return -1;
-    EACH_ITEM (row, v->rows) {
+    for (size_t i = 0; i < v->rows.list.count; i++) {
+        const struct volume_row *row = &v->rows.list.items[i];
         const size_t len = strlen(out->others);
 
-        if (!has_data(row.value, volume) ||
-            text_is(row.value, "NodeID", text_at(v->info, "Swarm.NodeID")))
+        if (!has_data(row, volume) || text_is(v->info, "Swarm.NodeID", row->node_id))
             continue;
         (void)snprintf(out->others + len, sizeof(out->others) - len, "%s%s", len == 0 ? "" : ", ",
-                       text_at(row.value, "Node"));
+                       row->node);
         count++;
         if (own == NULL) {
-            out->node_id = text_at(row.value, "NodeID");
-            out->node_name = text_at(row.value, "Node");
+            out->node_id = row->node_id;
+            out->node_name = row->node;
         }
     }
     return count + (own != NULL);
@@ -160,7 +162,7 @@ int volume_inspect_run(struct invocation *in)
     if (json_array_size(all) > 0)
         (void)print_inspected(all);
     json_decref(v.info);
-    json_decref(v.rows);
+    fields_deinit(&volume_rows_type, &v.rows);
     return result;
 }
 
@@ -198,6 +200,6 @@ int volume_remove_run(struct invocation *in)
         if (!remove_one(in, &v, in->args.positional[i]))
             result = EXIT_ERROR;
     json_decref(v.info);
-    json_decref(v.rows);
+    fields_deinit(&volume_rows_type, &v.rows);
     return result;
 }

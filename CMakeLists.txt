@@ -433,7 +433,7 @@ shoal_library(node_setup DIR node/client/setup
   USES base base_sys base_web node_release node_remote node_cli_output node_cli_client LIBS PkgConfig::CURL
   PURE_FILES checks.c facts.c script.c setup.c)
 shoal_embed(node/client/setup/script.c MACHINE_FILE ${CMAKE_SOURCE_DIR}/node/client/setup/machine.sh)
-shoal_library(node_cli DIR node/client/cli
+shoal_library(node_cli DIR node/client/cli ROOMS cluster containers images networks services stacks system volumes
   USES base base_sys node_ui node_https node_backup
        node_object node_options node_cli_output node_cli_client node_cli_spec node_stack_file node_stack_plan
        node_stack_build node_stack_import node_stack_compose node_setup node_remote

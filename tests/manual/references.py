@@ -186,7 +186,7 @@ def events(page):
 
 
 def exit_statuses(page):
-    numbers = re.findall(r"#define EXIT_\w+(?<!_MS) +(\d+)", source("node/shared/options/*.h") + source("node/client/cli/*.c"))
+    numbers = re.findall(r"#define EXIT_\w+(?<!_MS) +(\d+)", source("node/shared/options/*.h") + source("node/client/cli/*/*.c"))
     return explained(page, ("status", "meaning"), sorted(set(numbers), key=int))
 
 

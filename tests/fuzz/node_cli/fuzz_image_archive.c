@@ -3,7 +3,7 @@
 
 #include "base/check.h"
 #include "base/sys/file.h"
-#include "node/client/cli/image_archive.h"
+#include "node/client/cli/images/image_archive.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

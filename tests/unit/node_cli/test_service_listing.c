@@ -1,5 +1,5 @@
 /* The table of `service ps`: the order of its rows, and its images. */
-#include "node/client/cli/service_listing.h"
+#include "node/client/cli/services/service_listing.h"
 
 #include <string.h>
 

@@ -5,7 +5,7 @@
 
 #include "node/client/cli/client/service_progress.h"
 #include "node/client/cli/output/progress_display.h"
-#include "node/client/cli/service_listing.h"
+#include "node/client/cli/services/service_listing.h"
 #include "tests/support/unit.h"
 
 TEST(test_the_table_has_dockers_words)

@@ -1,0 +1,23 @@
+/* node/client/cli/images/image_archive.h - Makes an archive of images without the layers that its receiver has.
+ *
+ * Reads the formats of `docker save` and OCI, plain or compressed. What it does not understand stays
+ * in the archive, for the receiver to judge. */
+#ifndef NODE_CLIENT_CLI_IMAGES_IMAGE_ARCHIVE_H
+#define NODE_CLIENT_CLI_IMAGES_IMAGE_ARCHIVE_H
+
+#include <jansson.h>
+#include <stdint.h>
+
+#include "base/errmsg.h"
+
+struct thinned_archive {
+    size_t layers_kept, layers_left_out;
+    uint64_t bytes; /* of the members that were kept */
+};
+
+/* `known` has diff ids as keys. `from_fd` must be a file; it is read twice, from its start.
+ *   ERR_MALFORMED, -EIO, -ENOMEM */
+NODISCARD int image_archive_thin(int from_fd, const json_t *known, int to_fd,
+                                 struct thinned_archive *out, struct errmsg *f);
+
+#endif /* NODE_CLIENT_CLI_IMAGES_IMAGE_ARCHIVE_H */

@@ -1,0 +1,10 @@
+/* node/client/cli/images/image_build.h - Sends a build context to a node and shows the build, for `shoal image build`. */
+#ifndef NODE_CLIENT_CLI_IMAGES_IMAGE_BUILD_H
+#define NODE_CLIENT_CLI_IMAGES_IMAGE_BUILD_H
+
+#include "node/client/cli/client/calls.h"
+
+extern const struct option_def image_build_options[];
+int run_image_build(struct invocation *in);
+
+#endif /* NODE_CLIENT_CLI_IMAGES_IMAGE_BUILD_H */

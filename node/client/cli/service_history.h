@@ -1,9 +1,0 @@
-/* node/client/cli/service_history.h - Lists the revisions of a service, for `shoal service history`. */
-#ifndef NODE_CLIENT_CLI_SERVICE_HISTORY_H
-#define NODE_CLIENT_CLI_SERVICE_HISTORY_H
-
-#include "node/client/cli/client/calls.h"
-
-int service_history_run(struct invocation *in);
-
-#endif /* NODE_CLIENT_CLI_SERVICE_HISTORY_H */

@@ -1,0 +1,10 @@
+/* node/client/cli/services/service_forward.h - `shoal service forward` connects a port of this machine to one of a service. */
+#ifndef NODE_CLIENT_CLI_SERVICES_SERVICE_FORWARD_H
+#define NODE_CLIENT_CLI_SERVICES_SERVICE_FORWARD_H
+
+#include "node/client/cli/client/calls.h"
+
+extern const struct option_def service_forward_options[];
+int service_forward_run(struct invocation *in);
+
+#endif /* NODE_CLIENT_CLI_SERVICES_SERVICE_FORWARD_H */

@@ -1,0 +1,308 @@
+/* Chooses the time to which volumes go back, shows that, and begins the rewind. */
+#include "node/client/cli/stacks/rewind.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/sys/clock.h"
+#include "base/sys/file.h"
+#include "node/client/cli/client/operation_wait.h"
+#include "node/client/cli/output/printable.h"
+#include "node/client/cli/spec/moment.h"
+#include "node/client/stack/plan/api.h"
+#include "node/client/stack/plan/deploy.h"
+#include "node/client/stack/plan/rewind_rules.h"
+
+void rewind_plan_deinit(struct rewind_plan *plan)
+{
+    fields_deinit(&rewind_request_type, &plan->request);
+    str_list_clear(&plan->unchanged);
+}
+
+bool moment_of_option(const struct args *a, const char *option, wall_ns *out)
+{
+    const char *text = args_text(a, option, "0s");
+    const wall_ns now = clock_wall_exact();
+
+    if (!moment_read(text, now, out))
+        return stack_report("--%s %s: must be " MOMENT_FORMS, option, text);
+    return *out <= now + POINTS_INTERVAL_NS ||
+           stack_report("--%s %s: %s lies in the future", option, text, moment_show(*out).text);
+}
+
+bool points_fetch(struct invocation *in, const char *volume, struct point_spans *out)
+{
+    json_auto_t *answer = get_json(in, "/cluster/volumes/%s/points", in_url(in, volume).text);
+
+    return answer_read(&point_spans_type, answer, out);
+}
+
+/* --- Volumes */
+
+bool rewind_plan_add(struct rewind_plan *plan, const char *volume)
+{
+    struct rewind_target *t = LIST_ADD(&plan->request.targets);
+
+    return (t != NULL && str_set(&t->volume, volume) == 0) || stack_report("out of memory");
+}
+
+static bool note_unchanged(struct rewind_plan *plan, const char *volume, const char *reason)
+{
+    return str_list_append(&plan->unchanged, path_of("volume %.300s %s", volume, reason).text) ==
+               0 ||
+           stack_report("out of memory");
+}
+
+static bool leave_out(struct rewind_plan *plan, size_t index, const char *reason)
+{
+    struct rewind_target_list *targets = &plan->request.targets;
+    struct rewind_target *t = &targets->items[index];
+
+    if (!note_unchanged(plan, t->volume, reason))
+        return false;
+    fields_deinit(&rewind_target_type, t);
+    memmove(t, t + 1, (--targets->count - index) * sizeof(*t));
+    return true;
+}
+
+static bool has_name(const struct str_list *names, const char *name)
+{
+    for (size_t i = 0; i < names->count; i++)
+        if (strcmp(names->items[i], name) == 0)
+            return true;
+    return false;
+}
+
+/* Returns whether a service of the stack uses the volume, and warns if other services do too. */
+static bool is_of_stack(const struct volume_row *row, const struct str_list *services)
+{
+    const char *other = NULL;
+    bool is_used = false;
+
+    for (size_t i = 0; i < row->services.count; i++) {
+        if (has_name(services, row->services.items[i]))
+            is_used = true;
+        else
+            other = row->services.items[i];
+    }
+    if (is_used && other != NULL)
+        (void)stack_report("warning: volume %s has also been used by service %s", row->name, other);
+    return is_used;
+}
+
+/* Lists the services of a stack, or those that it had before its removal. The caller owns *out. */
+static bool name_services(struct invocation *in, const char *stack, struct str_list *out)
+{
+    struct stack_api api = { .client = in->client };
+    struct stack_status status = { 0 };
+    struct service_rows all;
+    bool is_good = stack_services_read(&api, stack, &all);
+
+    if (is_good && all.list.count == 0)
+        is_good = stack_status_read(&api, stack, &status);
+    *out = status.support.former_services;
+    status.support.former_services = (struct str_list){ 0 };
+    for (size_t i = 0; is_good && i < all.list.count; i++)
+        is_good =
+            str_list_append(out, all.list.items[i].spec.name) == 0 || stack_report("out of memory");
+    fields_deinit(&service_rows_type, &all);
+    stack_status_deinit(&status);
+    return is_good &&
+           (out->count > 0 ||
+            stack_report("stack %s not found; `shoal stack ls` lists the stacks", stack));
+}
+
+bool rewind_plan_add_stack(struct invocation *in, struct rewind_plan *plan, const char *stack)
+{
+    struct volume_rows rows = { 0 };
+    struct str_list services;
+    bool is_good = name_services(in, stack, &services) && get_volume_rows(in, &rows);
+
+    for (size_t i = 0; is_good && i < rows.list.count; i++) {
+        const struct volume_row *row = &rows.list.items[i];
+
+        if (is_of_stack(row, &services))
+            is_good = row->keeps_points ? rewind_plan_add(plan, row->name)
+                                        : note_unchanged(plan, row->name, "keeps no points");
+    }
+    fields_deinit(&volume_rows_type, &rows);
+    str_list_clear(&services);
+    return is_good &&
+           (plan->request.targets.count > 0 ||
+            stack_report(
+                "no volume of stack %s keeps points; deploy it with `x-shoal: {survive: true}`",
+                stack));
+}
+
+/* --- Times */
+
+static bool report_no_point(const struct rewind_target_list *targets, const struct point_spans *all,
+                            wall_ns time)
+{
+    for (size_t i = 0; i < targets->count; i++) {
+        if (all[i].spans.count == 0)
+            return stack_report("volume %s has no points; `shoal volume status` may say why",
+                                targets->items[i].volume);
+        if (points_common_time(&all[i], 1, time) == 0)
+            return stack_report("volume %s can go back only to %s; choose a later time",
+                                targets->items[i].volume,
+                                moment_show(all[i].spans.items[0].since + (wall_ns)NS_PER_S).text);
+    }
+    return stack_report("up to %s, the volumes have no point in common; choose a later time",
+                        moment_show(time).text);
+}
+
+struct claim_times {
+    wall_ns created_at, undo_to;
+    struct last_rewind last;
+};
+
+static bool fetch_times(struct invocation *in, const char *volume, struct claim_times *out)
+{
+    struct volume v;
+    const bool is_read = get_claim(in, volume, &v);
+    const struct volume_points *p =
+        v.mirror != NULL ? &v.mirror->points : &(struct volume_points){ 0 };
+
+    *out = (struct claim_times){ v.created_at,
+                                 p->undo_to,
+                                 { .ended_at = p->rewind.since,
+                                   .has_failed = !str_is_empty(p->rewind.error),
+                                   .can_be_undone = p->undo_to != 0 } };
+    fields_deinit(&volume_type, &v);
+    return is_read;
+}
+
+/* A volume that a deploy has added must not keep the others from returning to before that deploy.
+ * The last volume stays in the plan, so that the error says how far back it can go. */
+static bool leave_out_younger(struct invocation *in, struct rewind_plan *plan, wall_ns time)
+{
+    const struct rewind_target_list *targets = &plan->request.targets;
+    struct claim_times times;
+
+    for (size_t i = targets->count; i-- > 0 && targets->count > 1;)
+        if (!fetch_times(in, targets->items[i].volume, &times) ||
+            (times.created_at > time && !leave_out(plan, i, "did not exist then")))
+            return false;
+    return true;
+}
+
+static bool aim_at_common_time(struct invocation *in, struct rewind_plan *plan, wall_ns time)
+{
+    struct rewind_target_list *targets = &plan->request.targets;
+    struct point_spans *all = calloc(targets->count, sizeof(*all));
+    bool is_good = true;
+    wall_ns common = 0;
+
+    if (all == NULL)
+        return stack_report("out of memory");
+    for (size_t i = 0; i < targets->count && is_good; i++)
+        is_good = points_fetch(in, targets->items[i].volume, &all[i]);
+    if (is_good && (common = points_common_time(all, targets->count, time)) == 0)
+        is_good = report_no_point(targets, all, time);
+    if (is_good && time - common > POINTS_INTERVAL_NS)
+        (void)stack_report("warning: the latest point at or before %s is from %s",
+                           moment_show(time).text, moment_show(common).text);
+    for (size_t i = 0; i < targets->count; i++) {
+        targets->items[i].time = common;
+        fields_deinit(&point_spans_type, &all[i]);
+    }
+    free(all);
+    return is_good;
+}
+
+bool rewind_plan_aim(struct invocation *in, struct rewind_plan *plan, wall_ns time)
+{
+    return leave_out_younger(in, plan, time) && aim_at_common_time(in, plan, time);
+}
+
+static bool leave_out_earlier_rewinds(struct invocation *in, struct rewind_plan *plan)
+{
+    const struct rewind_target_list *targets = &plan->request.targets;
+    struct last_rewind *all = calloc(targets->count, sizeof(*all));
+    bool is_good = true;
+
+    if (all == NULL)
+        return stack_report("out of memory");
+    for (size_t i = 0; i < targets->count && is_good; i++) {
+        struct claim_times times;
+
+        is_good = fetch_times(in, targets->items[i].volume, &times);
+        all[i] = times.last;
+    }
+    if (is_good && !undo_choose_volumes(all, targets->count))
+        is_good = stack_report("cannot tell which volumes to undo, because the last rewind has "
+                               "failed without changing any; run `shoal volume rewind --undo` for "
+                               "each volume that the previous rewind changed");
+    for (size_t i = targets->count; i-- > 0 && is_good;)
+        if (all[i].is_earlier)
+            is_good = leave_out(plan, i, "was not part of the last rewind");
+    free(all);
+    return is_good;
+}
+
+bool rewind_plan_aim_at_undo(struct invocation *in, struct rewind_plan *plan)
+{
+    const struct rewind_target_list *targets = &plan->request.targets;
+
+    if (!leave_out_earlier_rewinds(in, plan))
+        return false;
+    for (size_t i = targets->count; i-- > 0;) {
+        struct rewind_target *t = &targets->items[i];
+        struct claim_times times;
+
+        if (!fetch_times(in, t->volume, &times))
+            return false;
+        t->time = times.undo_to;
+        if (t->time == 0 && targets->count == 1)
+            return stack_report("volume %s has not been rewound, so there is nothing to undo",
+                                t->volume);
+        if (t->time == 0 && !leave_out(plan, i, "has not been rewound"))
+            return false;
+    }
+    return true;
+}
+
+/* --- Going back */
+
+void rewind_plan_print(const struct rewind_plan *plan)
+{
+    const struct rewind_target_list *targets = &plan->request.targets;
+
+    for (size_t i = 0; i < targets->count; i++)
+        printable_printf(stdout, "volume %s gets the data of %s\n", targets->items[i].volume,
+                         moment_show(targets->items[i].time).text);
+    for (size_t i = 0; i < plan->unchanged.count; i++)
+        printable_printf(stdout, "%s, and stays as it is\n", plan->unchanged.items[i]);
+    (void)puts(
+        "the tasks of those volumes stop meanwhile, and the present data is kept as a point");
+    (void)fflush(stdout);
+}
+
+void rewind_print_done(const char *undo)
+{
+    printable_printf(
+        stdout,
+        "the data has gone back, and the tasks start again; `shoal %s --undo` reverts that\n",
+        undo);
+}
+
+int rewind_plan_run(struct invocation *in, const struct rewind_plan *plan, const char *undo)
+{
+    const bool detaches = args_flag(&in->args, "detach");
+    json_auto_t *body = NULL;
+    int result;
+
+    if (fields_to_json(&rewind_request_type, &plan->request, FIELDS_JSON_PLAIN, &body) < 0) {
+        (void)stack_report("out of memory");
+        return EXIT_ERROR;
+    }
+    result = exit_of(call(in, "POST", body, NULL, "/volumes/rewind"));
+    /* All volumes take each step together, so the first speaks for them all. */
+    if (result == EXIT_OK)
+        result = operation_wait(in, SHOWS_FAILURE, detaches, "mirror:%s:rewind",
+                                plan->request.targets.items[0].volume);
+    if (result == EXIT_OK && !detaches)
+        rewind_print_done(undo);
+    return result;
+}

@@ -1,0 +1,36 @@
+/* node/client/cli/stacks/rewind.h - Chooses the time to which volumes go back, shows that, and begins the rewind.
+ * False: the error has been printed. */
+#ifndef NODE_CLIENT_CLI_STACKS_REWIND_H
+#define NODE_CLIENT_CLI_STACKS_REWIND_H
+
+#include "node/client/cli/client/calls.h"
+#include "node/shared/object/volume_points.h"
+
+/* It starts as zeros; rewind_plan_deinit() in any case. */
+struct rewind_plan {
+    struct rewind_request request;
+    struct str_list unchanged; /* for each other volume of the stack, a sentence that says why */
+};
+void rewind_plan_deinit(struct rewind_plan *plan);
+
+bool rewind_plan_add(struct rewind_plan *plan, const char *volume);
+bool rewind_plan_add_stack(struct invocation *in, struct rewind_plan *plan, const char *stack);
+
+/* Aims all volumes at the latest time up to `time` for which each has a point. A volume that did not
+ * exist then is left out, unless none did. */
+bool rewind_plan_aim(struct invocation *in, struct rewind_plan *plan, wall_ns time);
+/* Aims each volume at its state before its last rewind, and leaves out those that have had none. */
+bool rewind_plan_aim_at_undo(struct invocation *in, struct rewind_plan *plan);
+
+void rewind_plan_print(const struct rewind_plan *plan);
+/* `undo` is the command that reverts the rewind, without its option. The second returns the exit status. */
+void rewind_print_done(const char *undo);
+int rewind_plan_run(struct invocation *in, const struct rewind_plan *plan, const char *undo);
+
+/* The caller owns *out, also after an error. */
+bool points_fetch(struct invocation *in, const char *volume, struct point_spans *out);
+
+/* Reads the time of an option; an absent one is now. */
+bool moment_of_option(const struct args *a, const char *option, wall_ns *out);
+
+#endif /* NODE_CLIENT_CLI_STACKS_REWIND_H */

@@ -1,0 +1,147 @@
+/* Reads the compose files that a command names, builds their images and sends their paths. */
+#include "node/client/cli/stacks/stack_files.h"
+
+#include <fcntl.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/sys/file.h"
+#include "node/client/cli/output/printable.h"
+#include "node/client/cli/spec/text_file.h"
+#include "node/client/stack/build/path_images.h"
+#include "node/client/stack/plan/convert.h"
+#include "node/client/stack/plan/reading.h"
+
+#ifdef __APPLE__
+extern char **environ;
+#endif
+
+static int read_text(UNUSED void *ctx, const char *path, struct buf *out)
+{
+    enum text_encoding encoding = TEXT_UTF8;
+    int rc = text_file_read(strcmp(path, "-") == 0 ? "/dev/stdin" : path, out, &encoding);
+
+    if (rc == 0 && encoding == TEXT_WINDOWS_1252)
+        (void)stack_report("warning: %s is not UTF-8; it is read as Windows-1252", path);
+    return rc;
+}
+
+static int read_bytes(UNUSED void *ctx, const char *path, struct buf *out)
+{
+    return file_read(AT_FDCWD, path, out);
+}
+
+static void warn(UNUSED void *ctx, const char *text)
+{
+    (void)stack_report("warning: %s", text);
+}
+
+struct compose_host stack_host_in(const char *dir)
+{
+    return (struct compose_host){
+        .dir = dir, .read_text = read_text, .read_bytes = read_bytes, .warn = warn
+    };
+}
+
+/* Returns the one that Compose would choose, whatever the name of the main file. NULL: there is none. */
+static const char *find_override(void)
+{
+    static const char *const names[] = { "compose.override.yml", "compose.override.yaml",
+                                         "docker-compose.override.yml",
+                                         "docker-compose.override.yaml" };
+
+    for (size_t i = 0; i < ARRAY_LEN(names); i++)
+        if (access(names[i], F_OK) == 0)
+            return names[i];
+    return NULL;
+}
+
+/* Returns owned, and so is *out_services, as with stack_reading_read(). */
+static json_t *read_files(struct stack_api *api, const struct args *a, json_t **out_services)
+{
+    static const char *const usual[] = { "compose.yaml", "compose.yml", "docker-compose.yaml",
+                                         "docker-compose.yml" };
+    char dir[PATH_MAX];
+    const struct compose_host host = stack_host_in(getcwd(dir, sizeof(dir)));
+    struct compose_request request = { .name = a->count > 0 ? a->positional[0] : NULL,
+                                       .files = *args_list(a, "compose-file"),
+                                       .override_file = find_override(),
+                                       .env_files = *args_list(a, "env-file"),
+                                       .profiles = *args_list(a, "profile"),
+                                       .environment = environ };
+    json_t *stack;
+
+    for (size_t i = 0; i < ARRAY_LEN(usual) && request.usual_file == NULL; i++)
+        if (access(usual[i], F_OK) == 0)
+            request.usual_file = usual[i];
+    if (host.dir == NULL) {
+        (void)stack_report("cannot find the working directory; change to one that exists");
+        return NULL;
+    }
+    stack = stack_reading_read(api, &host, &request, args_flag(a, "as-compose"), out_services);
+    /* Lines that are appended to a file of the wrong name make a file that hides the real one. */
+    for (size_t i = 0; stack == NULL && request.files.count == 0 &&
+                       getenv("COMPOSE_FILE") == NULL && i < ARRAY_LEN(usual);
+         i++)
+        if (request.usual_file != NULL && usual[i] != request.usual_file &&
+            access(usual[i], F_OK) == 0)
+            (void)stack_report(
+                "%s hides %s; if that is your file, move the lines there and remove %s",
+                request.usual_file, usual[i], request.usual_file);
+    return stack;
+}
+
+bool stack_read_logins(struct stack_api *api, const json_t *wanted, const struct args *a)
+{
+    return a == NULL || !args_flag(a, "with-registry-auth") || api->logins != NULL ||
+           stack_api_read_logins(api, wanted);
+}
+
+/* Sends the paths of a project that is read as Compose does, and mounts them in its services. `out_writers` is NULL unless
+ * the stack is converted. */
+static bool provide_paths(struct stack_api *api, json_t *wanted, const json_t *services,
+                          bool is_dry, json_t **out_writers)
+{
+    json_auto_t *roots = NULL;
+
+    if (at(wanted, "Dir") == NULL)
+        return out_writers == NULL || stack_report("--as-compose needs `x-shoal: {survive: true}` "
+                                                   "at the top of the file, and version "
+                                                   "0.15.0 on all managers");
+    roots = stack_paths_decide(&(struct path_planner){ wanted, services, stack_path_look,
+                                                       PATH_BYTES_MAX, stack_path_follow });
+    EACH_FIELD (root, roots) {
+        json_auto_t *line = stack_paths_describe(root.value);
+
+        if (json_is_true(at(root.value, "IsNew")))
+            printable_printf(stdout, "+ path %s\n", text_at(line, ""));
+    }
+    if (roots != NULL && out_writers != NULL &&
+        ((*out_writers = stack_paths_find_writers(wanted, services, roots)) == NULL ||
+         !stack_convert_check(api, *out_writers, roots) ||
+         (!is_dry && !stack_convert_stop(api, *out_writers))))
+        return false;
+    if (roots == NULL || !stack_send_paths(api, text_at(wanted, "Name"), roots, is_dry))
+        return false;
+    stack_paths_apply(wanted, roots);
+    if (json_object_size(services) == 0 || out_writers != NULL)
+        (void)puts("note: unlike under Compose, files outside volumes end with their task, and a "
+                   "service's "
+                   "name is a virtual IP");
+    return true;
+}
+
+json_t *stack_read_wanted(struct stack_api *api, const struct args *a, struct stack_builds *builds,
+                          json_t **out_writers)
+{
+    json_auto_t *services = NULL, *wanted = read_files(api, a, &services);
+
+    return wanted != NULL && stack_read_logins(api, wanted, a) &&
+                   stack_build(api, wanted, builds) &&
+                   provide_paths(api, wanted, services, builds->is_dry,
+                                 args_flag(a, "as-compose") ? out_writers : NULL)
+               ? json_incref(wanted)
+               : NULL;
+}

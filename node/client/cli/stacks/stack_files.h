@@ -1,0 +1,21 @@
+/* node/client/cli/stacks/stack_files.h - Turns the files of this machine into the stack that a command deploys or compares.
+ * `a` has the options of `stack deploy`. False or NULL: the error has been printed. */
+#ifndef NODE_CLIENT_CLI_STACKS_STACK_FILES_H
+#define NODE_CLIENT_CLI_STACKS_STACK_FILES_H
+
+#include "node/client/stack/build/build.h"
+#include "node/client/stack/compose/project.h"
+#include "node/client/stack/plan/api.h"
+
+/* Reads files of this machine, and prints warnings. Borrows `dir`. */
+struct compose_host stack_host_in(const char *dir);
+
+/* Reads the credentials for the stack's images once, if an option asks for that. `a` may be NULL. */
+bool stack_read_logins(struct stack_api *api, const json_t *wanted, const struct args *a);
+
+/* Returns owned: the stack of the files, with the images that are built for it. The caller owns *out_writers, also
+ * after a failure: the services that --as-compose may have stopped. */
+json_t *stack_read_wanted(struct stack_api *api, const struct args *a, struct stack_builds *builds,
+                          json_t **out_writers);
+
+#endif /* NODE_CLIENT_CLI_STACKS_STACK_FILES_H */

@@ -1,0 +1,15 @@
+/* node/client/cli/stacks/stack_steps.h - Offers the steps of the commands in cmd_stack.c to `stack import` and `stack clone`.
+ * False: the error has been printed. */
+#ifndef NODE_CLIENT_CLI_STACKS_STACK_STEPS_H
+#define NODE_CLIENT_CLI_STACKS_STACK_STEPS_H
+
+#include "node/client/stack/plan/api.h"
+
+/* Prints the plan for `wanted`, whose images exist, and follows its deploy to the end. `a` has the
+ * options of `stack deploy`, or is NULL. */
+bool stack_deploy(struct stack_api *api, const json_t *wanted,
+                  const struct stack_settings *settings, const struct args *a);
+
+bool stack_remove(struct stack_api *api, const char *name);
+
+#endif /* NODE_CLIENT_CLI_STACKS_STACK_STEPS_H */

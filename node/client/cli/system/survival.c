@@ -1,0 +1,185 @@
+/* Prints what the loss of each machine would cost each stack, and the ages of the backups. */
+#include "node/client/cli/system/survival.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "node/client/cli/output/printable.h"
+
+#define NAMED_NODES_MAX 5 /* that cost nothing; more get one row together */
+
+static bool survives(const json_t *stack)
+{
+    EACH_ITEM (loss, at(stack, "Losses")) {
+        if (!text_is(loss.value, "Cost", "seconds"))
+            return false;
+    }
+    return true;
+}
+
+static bool costs_nothing(const json_t *stack, const json_t *node)
+{
+    EACH_ITEM (loss, at(stack, "Losses")) {
+        if (json_equal(at(loss.value, "Node"), node))
+            return false;
+    }
+    return true;
+}
+
+static void add_loss(struct listing *t, const json_t *stack, const char *node, const char *cost,
+                     const char *reason)
+{
+    listing_addf(t, "%s%s", text_at(stack, "Name"),
+                 json_is_true(at(stack, "IsService")) ? " (service)" : "");
+    listing_add(t, node);
+    listing_add(t, cost);
+    listing_add(t, reason);
+}
+
+static void add_losses(struct listing *t, const json_t *stack, const json_t *nodes)
+{
+    const size_t losses = json_array_size(at(stack, "Losses"));
+
+    EACH_ITEM (loss, at(stack, "Losses"))
+        add_loss(t, stack, text_at(loss.value, "Node"),
+                 json_is_true(at(loss.value, "Uncertain")) ? "not known"
+                                                           : text_at(loss.value, "Cost"),
+                 text_at(loss.value, "Reason"));
+    if (json_array_size(nodes) > losses + NAMED_NODES_MAX) {
+        add_loss(t, stack, losses == 0 ? "any node" : "any other", "nothing", "");
+        return;
+    }
+    EACH_ITEM (node, nodes) {
+        if (costs_nothing(stack, node.value))
+            add_loss(t, stack, text_at(node.value, ""), "nothing", "");
+    }
+}
+
+static void add_backups(struct listing *t, const json_t *stack)
+{
+    char when[64];
+
+    EACH_ITEM (b, at(stack, "Backups")) {
+        listing_add(t, text_at(b.value, "Volume"));
+        listing_add(t, at(b.value, "BackedUpAt") == NULL
+                           ? "none"
+                           : ago(text_at(b.value, "BackedUpAt"), when, sizeof(when)));
+        if (at(b.value, "TriedAt") == NULL)
+            listing_add(t, "none");
+        else
+            listing_addf(t, "%s %s", json_is_true(at(b.value, "TrialFailed")) ? "failed" : "passed",
+                         ago(text_at(b.value, "TriedAt"), when, sizeof(when)));
+    }
+}
+
+static void add_entrances(struct listing *t, const json_t *stack)
+{
+    EACH_ITEM (e, at(stack, "Entrances")) {
+        listing_add(t, text_at(e.value, "Service"));
+        listing_add(t, text_at(e.value, "Name"));
+        listing_add(t, text_at(e.value, "Way"));
+    }
+}
+
+/* Prints a table with the items of one list of all stacks, unless there are none. */
+static void print_table(const json_t *stacks, const char *list, const char *const *titles,
+                        void (*add)(struct listing *t, const json_t *stack))
+{
+    struct listing table;
+    size_t rows = 0;
+
+    listing_init(&table, titles);
+    EACH_ITEM (stack, stacks) {
+        add(&table, stack.value);
+        rows += json_array_size(at(stack.value, list));
+    }
+    if (rows > 0) {
+        (void)putchar('\n');
+        listing_print(&table, LISTING_ALIGNED);
+    }
+    listing_deinit(&table);
+}
+
+/* Also prints each way out, but only once, although several machines may share it. */
+static void print_verdict(const json_t *stack)
+{
+    const char *name = text_at(stack, "Name");
+    json_auto_t *texts = json_object();
+
+    EACH_ITEM (reason, at(stack, "Unknown"))
+        (void)json_object_set_new(texts, text_at(reason.value, ""), json_true());
+    EACH_ITEM (loss, at(stack, "Losses"))
+        (void)json_object_set_new(texts, text_at(loss.value, "Remedy"), json_true());
+    (void)json_object_set_new(texts, text_at(stack, "Caveat"), json_true());
+    (void)json_object_del(texts, "");
+    if (!survives(stack))
+        printable_printf(stdout, "\n%s depends on a single machine\n", name);
+    else if (json_array_size(at(stack, "Unknown")) > 0)
+        printable_printf(
+            stdout, "\nit is not known whether %s would survive the loss of a machine\n", name);
+    else
+        printable_printf(stdout, "\n%s survives the loss of any one machine\n", name);
+    EACH_FIELD (text, texts)
+        printable_printf(stdout, "    %s\n", text.key);
+}
+
+static void print_report(const json_t *answer)
+{
+    static const char *const loss_titles[] = { "STACK", "LOSS OF", "COSTS", "WHY", NULL };
+    static const char *const backup_titles[] = { "VOLUME", "LAST BACKUP", "LAST TRIAL", NULL };
+    static const char *const entrance_titles[] = { "SERVICE", "REACHED AT", "AFTER A LOSS, THROUGH",
+                                                   NULL };
+    struct listing losses;
+
+    listing_init(&losses, loss_titles);
+    EACH_ITEM (stack, at(answer, "Stacks"))
+        add_losses(&losses, stack.value, at(answer, "Nodes"));
+    listing_print(&losses, LISTING_ALIGNED);
+    listing_deinit(&losses);
+    print_table(at(answer, "Stacks"), "Entrances", entrance_titles, add_entrances);
+    print_table(at(answer, "Stacks"), "Backups", backup_titles, add_backups);
+    EACH_ITEM (stack, at(answer, "Stacks"))
+        print_verdict(stack.value);
+}
+
+/* Returns false if no stack has that name. */
+static bool keep_only(json_t *stacks, const char *name)
+{
+    for (size_t i = json_array_size(stacks); i-- > 0;)
+        if (!text_is(json_array_get(stacks, i), "Name", name))
+            (void)json_array_remove(stacks, i);
+    return json_array_size(stacks) > 0;
+}
+
+static bool is_promise_kept(const json_t *stacks)
+{
+    EACH_ITEM (stack, stacks) {
+        if (json_is_true(at(stack.value, "Asked")) && !survives(stack.value))
+            return false;
+    }
+    return true;
+}
+
+int survival_run(struct invocation *in)
+{
+    const char *format = args_text(&in->args, "format", "table");
+    json_auto_t *answer = NULL;
+
+    if (strcmp(format, "table") != 0 && strcmp(format, "json") != 0) {
+        printable_printf(stderr, "shoal: --format %s: must be table or json\n", format);
+        return EXIT_USAGE;
+    }
+    if ((answer = get_json(in, "/survival")) == NULL)
+        return EXIT_ERROR;
+    if (in->args.count > 0 &&
+        !keep_only(json_object_get(answer, "Stacks"), in->args.positional[0])) {
+        printable_printf(stderr, "shoal: stack %s not found; `shoal stack ls` lists the stacks\n",
+                         in->args.positional[0]);
+        return EXIT_ERROR;
+    }
+    if (strcmp(format, "json") == 0)
+        (void)print_inspected(answer);
+    else
+        print_report(answer);
+    return is_promise_kept(at(answer, "Stacks")) ? EXIT_OK : EXIT_ERROR;
+}

@@ -1,0 +1,10 @@
+/* node/client/cli/system/survival.h - `shoal survival` prints the answer of GET /survival. */
+#ifndef NODE_CLIENT_CLI_SYSTEM_SURVIVAL_H
+#define NODE_CLIENT_CLI_SYSTEM_SURVIVAL_H
+
+#include "node/client/cli/client/calls.h"
+
+/* Exit status 1 if a stack that is to survive would not. */
+int survival_run(struct invocation *in);
+
+#endif /* NODE_CLIENT_CLI_SYSTEM_SURVIVAL_H */

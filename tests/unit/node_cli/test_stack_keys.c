@@ -487,7 +487,7 @@ TEST(test_a_clone_keeps_only_what_cannot_reach_the_first_stack)
         { WEB("volumes: ['v:/x']") "volumes: {v: {driver_opts: {a: b}}}", .path = "Name", "'c'",
           "gets s_v read-only" },
         { WEB("volumes: ['/a:/x:ro']"), .path = "Name", "'c'" },
-        { WEB("volumes: ['/var:/x']"), ITS_MOUNTS("[]"), "does not get /var" },
+        { WEB("volumes: ['/var:/x']"), ITS_MOUNTS("null"), "does not get /var" },
         { WEB("privileged: true"), .path = "Name", "'c'", "no privileges" },
         { WEB("devices: [/dev/a]"), .path = "Name", "'c'", "no privileges" },
         { WEB("cap_add: [SYS_MODULE]"), .path = "Name", "'c'", "no privileges" },

@@ -21,6 +21,7 @@ void handle_metrics(struct request *r);
 /* operations.c */
 void handle_operation_list(struct request *r);
 void handle_operation_inspect(struct request *r);
+void handle_operation_cancel(struct request *r);
 
 /* usage.c */
 void handle_usage(struct request *r);

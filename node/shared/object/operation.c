@@ -158,22 +158,14 @@ int operation_of_deploy(struct operation *op, const struct stack *st)
 
 /* --- Volumes */
 
-static int add_retry_cause(struct operation *op, const char *obstacle)
-{
-    return str_is_empty(obstacle)
-               ? 0
-               : add_detail(op,
-                            "%s; the node keeps all data and tries again: remove the cause, for "
-                            "example by unmounting that disk",
-                            obstacle);
-}
-
 static int describe_move(struct operation *op, const struct volume_move *m)
 {
-    const char *phase = enum_text(&copy_phase_names, (int)m->copy.phase);
+    const char *phase = m->installation.is_cancelled
+                            ? "returning"
+                            : enum_text(&copy_phase_names, (int)m->copy.phase);
     const struct copy_progress *p = &m->progress;
 
-    if (operation_rename(op, op->target, m->id.text) < 0 || add_retry_cause(op, m->obstacle) < 0 ||
+    if (operation_rename(op, op->target, m->id.text) < 0 ||
         operation_count(op, phase, MIN(p->sent, p->total), p->total, "bytes") < 0)
         return -ENOMEM;
     if (m->copy.phase == PHASE_COPYING && p->total > 0)
@@ -316,9 +308,6 @@ static int describe_rewind(struct operation *op, const struct volume *v)
 
     if (r == NULL || id_is_none(&r->id))
         return operation_say(op, OUTCOME_FAILED, "volume %s has no rewind on record", v->name);
-    if (r->step == REWIND_WRITING && !str_is_empty(v->mirror->of_holder.error))
-        return operation_say(op, OUTCOME_IN_PROGRESS, "waiting for the holder of volume %s: %s",
-                             v->name, v->mirror->of_holder.error);
     if (r->step != REWIND_NONE)
         return proceed(op,
                        r->is_returning ? "returning" : enum_text(&rewind_step_names, (int)r->step));
@@ -470,11 +459,12 @@ int operation_of_backup(struct operation *op, const struct volume *v)
         (!str_is_empty(op->instance) ||
          (is_restore ? b->job->step >= BACKUP_FETCHING : b->job->step == BACKUP_SAVING)))
         return operation_rename(op, op->target, b->job->id.text) < 0 ||
-                       add_retry_cause(op, b->job->obstacle) < 0 ||
                        (!str_is_empty(b->job->complaint) &&
                         add_detail(op, "%s", b->job->complaint) < 0)
                    ? -ENOMEM
-                   : proceed(op, enum_text(&backup_step_names, (int)b->job->step));
+                   : proceed(op, b->job->installation.is_cancelled
+                                     ? "returning"
+                                     : enum_text(&backup_step_names, (int)b->job->step));
     if (is_restore && !id_is_none(&b->last_restore) && asks_for(op, &b->last_restore))
         return describe_last_restore(op, v);
     if (str_is_empty(op->instance))

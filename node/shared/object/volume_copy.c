@@ -54,6 +54,18 @@ static void visit_copy(const struct visit *at, const struct volume_copy *c, enum
     at->each(at->ctx, &at->v->node_id, &command);
 }
 
+/* Completes the command of a restore or adoption that `node` carries out. */
+static void visit_installation(const struct visit *at, const struct id *node,
+                               const struct installation *i, struct copy_command command)
+{
+    command.may_grow = i->may_grow;
+    if (i->is_cancelled) {
+        command.action = COPY_UNINSTALL;
+        command.keeps_empty = at->v->state == VOLUME_BOUND && id_equal(node, &at->v->node_id);
+    }
+    at->each(at->ctx, node, &command);
+}
+
 static void visit_job(const struct visit *at, struct backup_job *job)
 {
     static const enum copy_action actions[] = {
@@ -63,13 +75,13 @@ static void visit_job(const struct visit *at, struct backup_job *job)
         [BACKUP_TRYING] = COPY_FETCH,
     };
 
-    at->each(at->ctx, &job->node_id,
-             &(struct copy_command){ .copy_id = job->id,
-                                     .volume = at->v->name,
-                                     .action = actions[job->step],
-                                     .max_pause = job->max_pause,
-                                     .set = job->set,
-                                     .backup = &job->command });
+    visit_installation(at, &job->node_id, &job->installation,
+                       (struct copy_command){ .copy_id = job->id,
+                                              .volume = at->v->name,
+                                              .action = actions[job->step],
+                                              .max_pause = job->max_pause,
+                                              .set = job->set,
+                                              .backup = &job->command });
 }
 
 static void visit_mirror(const struct visit *at, const struct volume_mirror *m)
@@ -158,11 +170,11 @@ void volume_each_command(const struct volume *v,
     if (v->backup.job != NULL)
         visit_job(&at, v->backup.job);
     if (volume_is_adopting(v) && v->move->copy.phase == PHASE_INSTALLING)
-        each(ctx, &v->move->copy.node_id,
-             &(struct copy_command){ .copy_id = v->move->copy.id,
-                                     .volume = v->name,
-                                     .action = COPY_INSTALL,
-                                     .source = v->move->source });
+        visit_installation(&at, &v->move->copy.node_id, &v->move->installation,
+                           (struct copy_command){ .copy_id = v->move->copy.id,
+                                                  .volume = v->name,
+                                                  .action = COPY_INSTALL,
+                                                  .source = v->move->source });
     if (v->clone.action != COPY_KEEP && !id_is_none(&v->node_id))
         each(ctx, &v->node_id,
              &(struct copy_command){ .copy_id = v->clone.id,

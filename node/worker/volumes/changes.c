@@ -19,6 +19,7 @@
 /* Times of files come from a coarse clock, and some file systems keep only seconds. */
 #define MARGIN_NS     (1200 * (int64_t)NS_PER_MS)
 #define CLOCK_STEP_NS (100 * (int64_t)NS_PER_MS)
+#define BLOCK_LEN     4096
 #define SMALLEST_HOLE 1024 /* the smallest block of ext4 */
 
 struct walk {
@@ -69,6 +70,8 @@ static void note_file(struct walk *w, int dir_fd, const char *name, const struct
 
     w->out->count++;
     w->out->bytes += MIN(size, room) / MAX(st->st_nlink, 1u);
+    w->out->block_bytes +=
+        (MIN(size, room) + BLOCK_LEN - 1) / BLOCK_LEN * BLOCK_LEN / MAX(st->st_nlink, 1u);
     /* A file with fewer blocks than its size needs has a hole. A file with enough blocks may
      * have one too, because metadata and reserved blocks are counted. */
     if (!w->out->has_holes)
@@ -103,6 +106,7 @@ static int walk_entry(struct walk *w, int dir_fd, size_t dir_len, const char *na
         note_file(w, dir_fd, name, &st);
     if (!S_ISDIR(st.st_mode))
         return 0;
+    w->out->block_bytes += BLOCK_LEN;
     fd = openat(dir_fd, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0)
         return errno == ENOENT || errno == ENOTDIR || errno == ELOOP ? 0 : -errno;
@@ -199,7 +203,7 @@ struct tree_size changes_size(const char *dir, const atomic_bool *is_cancelled)
 
     IGNORE(changes_find(dir, &(struct baseline){ 0 }, CHANGES_ONLY, is_cancelled, NULL, &all));
     baseline_clear(&all.next);
-    return (struct tree_size){ all.bytes, (uint64_t)(all.inodes + 0.5) };
+    return (struct tree_size){ all.bytes, (uint64_t)(all.inodes + 0.5), all.block_bytes };
 }
 
 void baseline_clear(struct baseline *b)

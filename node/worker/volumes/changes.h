@@ -25,7 +25,8 @@ struct changes {
     bool is_everything; /* there is no list */
     bool has_holes;     /* one of the files has a hole */
     uint64_t count, bytes;
-    double inodes; /* of all entries, changed or not; each hard link counts for its share */
+    uint64_t block_bytes; /* the same in whole blocks of 4 KiB, with one for each directory */
+    double inodes;        /* of all entries, changed or not; each hard link counts for its share */
 };
 
 enum changes_use {
@@ -38,7 +39,7 @@ NODISCARD int changes_find(const char *dir, const struct baseline *since, enum c
                            const atomic_bool *is_cancelled, FILE *list, struct changes *out);
 
 struct tree_size {
-    uint64_t bytes, inodes;
+    uint64_t bytes, inodes, block_bytes;
 };
 
 /* What a copy of `dir` takes, as far as it can be read. */

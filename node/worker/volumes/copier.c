@@ -129,7 +129,9 @@ void copier_report(struct copier *c)
             *r = copy->report; /* borrows */
         else if (copy->is_wanted && !str_is_empty(copy->obstacle) &&
                  (r = LIST_ADD(&all.copies)) != NULL)
-            *r = (struct copy_report){ .command = copy->wanted, .obstacle = copy->obstacle };
+            *r = (struct copy_report){ .command = copy->wanted,
+                                       .obstacle = copy->obstacle,
+                                       .needed_size = copy->needed_size };
     }
     if (all.copies.count > 0 && c->on_closed == NULL)
         c->cfg.send(c->cfg.ctx, &(struct dispatch){ .kind = DISPATCH_REPORT, .report = &all });
@@ -180,7 +182,7 @@ static void on_command_done(struct background_job *bg, int err)
 
     if (err < 0 && !bg->is_cancelled && !(awaits_stop && c->retry_at != 0))
         log_warn("volumes", "volume %s: %s", c->report.command.volume, why);
-    if (err == -EINPROGRESS && !bg->is_cancelled)
+    if (err < 0 && is_repeated(c->report.command.action, err) && !bg->is_cancelled)
         IGNORE(copy_error_set(&c->obstacle, why)); /* the log has it */
     if (bg->is_cancelled || (err < 0 && (is_repeated(c->report.command.action, err) ||
                                          copy_error_set(&c->report.error, why) < 0))) {
@@ -189,10 +191,60 @@ static void on_command_done(struct background_job *bg, int err)
     } else {
         c->report.has_ended = true;
         c->report.taken_at = c->taken_at;
+        c->report.needed_size = c->needed_size;
         c->report.lacks_copy = c->lacks_copy;
         copier_report(c->copier);
     }
     copy_ended(c);
+}
+
+/* Returns the mirrored copy that this node holds of the volume of `c`, or NULL. */
+static const struct copy *image_of(const struct copy *c)
+{
+    EACH_COPY(c->copier, copy)
+    {
+        const struct mirror_command *m = copy->is_wanted ? copy->wanted.mirror : NULL;
+
+        if (m != NULL && copy != c && id_equal(&m->set.holder.id, &copy->id) &&
+            mirror_copy_is_made(&m->set.holder) &&
+            strcmp(copy->wanted.volume, c->wanted.volume) == 0)
+            return copy;
+    }
+    return NULL;
+}
+
+/* Whether the image that `c` is to fill is being unmounted or mounted. If mounting fails, the job begins all the same,
+ * and reports that. So does an undo, which may have nothing to do. */
+static bool awaits_mount(const struct copy *c)
+{
+    const struct copy *image = command_replaces_data(&c->wanted) ? image_of(c) : NULL;
+
+    if (image == NULL)
+        return false;
+    return image->wanted.mirror->unmounts ||
+           (c->wanted.action == COPY_INSTALL &&
+            (!is_current(image) || image->report.mirror == NULL ||
+             (!image->report.mirror->is_mounted && str_is_empty(image->report.error))));
+}
+
+bool copy_is_being_filled(const struct copy *image)
+{
+    EACH_COPY(image->copier, copy)
+    {
+        if (copy->is_busy && command_replaces_data(&copy->report.command) &&
+            id_equal(&copy->image, &image->id))
+            return true;
+    }
+    return false;
+}
+
+void copy_resume_filling(const struct copy *image)
+{
+    EACH_COPY(image->copier, copy)
+    {
+        if (id_equal(&copy->image, &image->id))
+            copy->retry_at = 0;
+    }
 }
 
 static void begin_command(struct copy *c)
@@ -206,9 +258,12 @@ static void begin_command(struct copy *c)
         [COPY_FETCH] = run_backup,    [COPY_KEEP] = run_check,
         [COPY_MIRROR] = run_mirror,   [COPY_POINT] = run_point,
     };
+    const struct copy *image = image_of(c);
     int rc;
 
     fields_deinit(&copy_report_type, &c->report);
+    c->image = image == NULL ? (struct id){ "" } : image->id;
+    c->needed_size = 0;
     c->is_swept = false;
     c->sweep_at = 0;
     c->may_serve = c->wanted.action == COPY_MIRROR;
@@ -291,7 +346,7 @@ static void advance(struct copy *c)
             IGNORE(c->may_serve
                        ? copy_start(c, run_release, on_released)
                        : copy_start(c, run_sweep, on_swept)); /* the next tick tries again */
-    } else if (!is_current(c) && uv_hrtime() >= c->retry_at) {
+    } else if (!is_current(c) && uv_hrtime() >= c->retry_at && !awaits_mount(c)) {
         begin_command(c);
     }
 }
@@ -518,8 +573,10 @@ void copier_command(struct copier *c, const struct copy_command_list *commands)
         copy->is_wanted = true;
         if (fields_copy(&copy_command_type, &commands->items[i], &command) < 0)
             continue;
-        if (!fields_equal(&copy_command_type, &copy->wanted, &command))
+        if (!fields_equal(&copy_command_type, &copy->wanted, &command)) {
             str_clear(&copy->obstacle);
+            copy->retry_at = 0;
+        }
         fields_deinit(&copy_command_type, &copy->wanted);
         copy->wanted = command;
     }

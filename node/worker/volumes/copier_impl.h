@@ -52,7 +52,10 @@ struct copy {
     struct path dir;
     struct copy_command wanted; /* the last command */
     struct copy_report report;  /* of the one that was begun last */
-    char *obstacle;             /* why `wanted`, an installation, has to be repeated */
+    char *obstacle;             /* why `wanted` has to be repeated */
+    uint64_t needed_size;       /* the job has found the mirrored volume too small */
+    struct id
+        image; /* the mirrored copy that a restore or adoption fills; none: a plain directory */
     bool is_wanted, is_busy, is_swept;
     mono_ns retry_at, sweep_at;
     struct background_job job;
@@ -93,6 +96,13 @@ static inline struct copy *copy_of(struct background_job *bg)
     return CONTAINER_OF(bg, struct copy, job);
 }
 
+/* Whether the command installs a restore or an adoption, or undoes that. */
+static inline bool command_replaces_data(const struct copy_command *c)
+{
+    return (c->action == COPY_INSTALL || c->action == COPY_UNINSTALL) &&
+           (c->backup != NULL || !str_is_empty(c->source));
+}
+
 /* copier.c */
 struct path copy_data_dir(const struct copy *c, const char *volume);
 NODISCARD int copy_labels(const struct str_map *of_volume,
@@ -102,6 +112,10 @@ NODISCARD int copy_start(struct copy *c, int (*run)(struct background_job *bg),
                          void (*done)(struct background_job *bg, int err));
 void copy_ended(struct copy *c); /* the last call of `done` */
 void copier_report(struct copier *c);
+/* For the holder's copy of a mirrored volume. A job that fills its image must not lose the mount, and
+ * repeats its work once the volume is mounted again or has grown. */
+bool copy_is_being_filled(const struct copy *image);
+void copy_resume_filling(const struct copy *image);
 void copier_call_ended(struct copier *c); /* one of `calls`; may free the copier */
 
 /* names.c, for the volume of the command */

@@ -11,6 +11,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <linux/magic.h>
 #include <sys/stat.h>
 #include <sys/statfs.h>
@@ -19,6 +20,7 @@
 #include "base/err.h"
 #include "base/sys/state_file.h"
 #include "node/worker/volumes/copier_impl.h"
+#include "node/worker/volumes/image_size.h"
 #include "node/worker/volumes/reserve.h"
 #include "node/worker/volumes/rsync.h"
 #include "runtime/host/tree.h"
@@ -93,8 +95,7 @@ void data_dir_mark_if_replaced(struct background_job *bg, const char *data_dir)
     const struct copy *c = copy_of(bg);
     const struct copy_command *command = &c->report.command;
 
-    if (command->action == COPY_INSTALL &&
-        (command->backup != NULL || !str_is_empty(command->source)) &&
+    if (command_replaces_data(command) &&
         strcmp(data_dir, copy_data_dir(c, command->volume).text) == 0)
         incomplete_set(data_dir);
 }
@@ -178,12 +179,33 @@ int data_dir_vacate(struct background_job *bg, const char *data_dir, const char 
     return rc < 0 ? rc : made;
 }
 
-static int refuse_as_too_small(struct background_job *bg, const char *data_dir, const char *lack)
+int data_dir_refuse_as_too_small(struct background_job *bg, const char *from, const char *data_dir)
 {
-    if (mirrored_is_set(data_dir))
-        return errmsg_set(
-            &bg->errmsg, -ENOSPC,
-            "the mirrored volume has %s; grow it with `shoal volume mirror --size SIZE`", lack);
+    struct copy *c = copy_of(bg);
+
+    c->needed_size = image_size_needed(
+        size_of(bg, from), data_dir,
+        path_of("%s/" MIRRORS_DIR "/%s/image", c->copier->volumes_dir.text, c->image.text).text);
+    return errmsg_set(&bg->errmsg, -ENOSPC,
+                      "the mirrored volume has too little space or too few inodes for the files; "
+                      "grow it with `shoal "
+                      "volume mirror --size %" PRIu64 "M %s`",
+                      c->needed_size / MIB, c->report.command.volume);
+}
+
+int data_dir_check_image(struct background_job *bg, const char *from, const char *data_dir)
+{
+    const struct tree_size present = size_of(bg, data_dir), coming = size_of(bg, from);
+
+    if (reserve_has_room(data_dir,
+                         coming.block_bytes - MIN(coming.block_bytes, present.block_bytes), NULL) &&
+        reserve_has_inodes(data_dir, coming.inodes - MIN(coming.inodes, present.inodes)))
+        return 0;
+    return data_dir_refuse_as_too_small(bg, from, data_dir);
+}
+
+static int refuse_disk(struct background_job *bg, const char *data_dir, const char *lack)
+{
     return errmsg_set(&bg->errmsg, -ENOSPC,
                       "%s on the disk that is mounted on %.400s; mount a larger one", lack,
                       data_dir);
@@ -206,9 +228,14 @@ int data_dir_check_exchange(struct background_job *bg, const char *from, const c
                           "no space left on its disk to keep the present data of the mount point "
                           "%.400s; make room there",
                           data_dir);
+    /* A volume that may grow gets the needed size before the files are installed. */
+    if (mirrored_is_set(data_dir))
+        return data_dir_check_image(bg, from, data_dir) < 0 && !copy_of(bg)->report.command.may_grow
+                   ? -ENOSPC
+                   : 0;
     if (!reserve_has_room(data_dir, coming.bytes - MIN(coming.bytes, present.bytes), NULL))
-        return refuse_as_too_small(bg, data_dir, "no space left");
+        return refuse_disk(bg, data_dir, "no space left");
     if (!reserve_has_inodes(data_dir, coming.inodes - MIN(coming.inodes, present.inodes)))
-        return refuse_as_too_small(bg, data_dir, "too few inodes for so many files");
+        return refuse_disk(bg, data_dir, "too few inodes for so many files");
     return 0;
 }

@@ -105,10 +105,22 @@ static void publish(struct background_job *bg, void *watch)
         r->mirror = malloc(sizeof(*r->mirror));
     if (r->mirror != NULL)
         *r->mirror = w->status;
+    r->needed_size = w->copy->needed_size;
     IGNORE(
         copy_error_set(&r->error, present_error(w, &(struct errmsg){ "" }))); /* the log has it */
     if (is_news || misses_holder(w))
         copier_report(w->copy->copier);
+    background_job_return(bg, 0);
+}
+
+static void ask_if_filled(struct background_job *bg, UNUSED void *arg)
+{
+    background_job_return(bg, copy_is_being_filled(copy_of(bg)));
+}
+
+static void resume_filling(struct background_job *bg, UNUSED void *arg)
+{
+    copy_resume_filling(copy_of(bg));
     background_job_return(bg, 0);
 }
 
@@ -323,7 +335,9 @@ static int start_action(struct watch *w, enum mount_action action)
         (void)mirror_kill_users(c, volume);
         return unmount(&c->job);
     case ACTION_UNMOUNT:
-        return names_while_unused(&c->job, unmount);
+        return background_job_call(&c->job, ask_if_filled, NULL) != 0
+                   ? 0
+                   : names_while_unused(&c->job, unmount);
     case ACTION_DETACH:
         return mirror_control_tell(w->dir.text, MIRROR_DETACH, -1);
     case ACTION_LEAVE_NAME:
@@ -521,6 +535,8 @@ static void run_round(struct watch *w)
     if (rc == 0)
         rc = check_remount(w, action);
     (void)background_job_call(bg, publish, w);
+    if (rc == 0 && (action == ACTION_MOUNT || (action == ACTION_GROW && w->status.has_grown)))
+        (void)background_job_call(bg, resume_filling, NULL);
     if (rc == 0 && clock_mono() >= w->retry_at) {
         rc = follow_status(w);
         if (rc == 0 && w->control >= 0 && w->copy->mounter.pid == 0)

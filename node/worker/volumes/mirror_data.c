@@ -21,6 +21,7 @@
 #include "node/worker/mirror/image.h"
 #include "node/worker/mirror/point_files.h"
 #include "node/worker/volumes/data_dir.h"
+#include "node/worker/volumes/image_size.h"
 #include "node/worker/volumes/mirror.h"
 #include "node/worker/volumes/reserve.h"
 #include "node/worker/volumes/rsync.h"
@@ -68,20 +69,24 @@ static struct path plain_dir(const struct copy *c)
     return copy_data_dir(c, c->report.command.volume);
 }
 
+static int refuse_as_too_small(struct copy *c, const char *inner, const char *cause)
+{
+    c->needed_size =
+        image_size_needed(changes_size(plain_dir(c).text, &c->job.is_cancelled), inner, NULL);
+    return errmsg_set(&c->job.errmsg, -ENOSPC,
+                      "its files do not fit%s; choose a size of %" PRIu64 "M or more", cause,
+                      c->needed_size / MIB);
+}
+
 static int check_fits(struct copy *c, const char *inner)
 {
     const struct tree_size size = changes_size(plain_dir(c).text, &c->job.is_cancelled);
     int rc = dir_make(inner, 0755);
 
-    if (rc == 0 && !reserve_has_room(inner, size.bytes, NULL))
-        return errmsg_set(&c->job.errmsg, -ENOSPC, "its files do not fit; choose a larger size");
     if (rc == 0 && !reserve_has_inodes(inner, size.inodes))
-        return errmsg_set(
-            &c->job.errmsg, -ENOSPC,
-            "its %" PRIu64
-            " files do not fit, because each needs 8 KiB of the size; choose more than %" PRIu64
-            "M",
-            size.inodes, size.inodes / (MIB / (8 * KIB)) + 1);
+        return refuse_as_too_small(c, inner, ", because each needs 8 KiB of the size");
+    if (rc == 0 && !reserve_has_room(inner, size.block_bytes, NULL))
+        return refuse_as_too_small(c, inner, "");
     return rc;
 }
 
@@ -89,7 +94,10 @@ static int copy_all_in(struct copy *c, const char *inner)
 {
     int rc = check_fits(c, inner);
 
-    return rc < 0 ? rc : rsync_clone(&c->job, plain_dir(c).text, inner, NULL);
+    if (rc < 0)
+        return rc;
+    rc = rsync_clone(&c->job, plain_dir(c).text, inner, NULL);
+    return rc == -ENOSPC ? refuse_as_too_small(c, inner, "") : rc;
 }
 
 static int precopy_in(struct copy *c, const char *inner)

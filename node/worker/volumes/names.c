@@ -3,6 +3,7 @@
  * other. Each command can be repeated after a crash. */
 #include <errno.h>
 #include <inttypes.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/err.h"
@@ -257,7 +258,10 @@ static int install(void *job)
     if (rc < 0)
         return rc;
     data_dir_mark_if_replaced(bg, data_dir.text);
-    return staging_install(c->dir.text, data_dir.text, bg);
+    rc = staging_install(c->dir.text, data_dir.text, bg);
+    return rc == -ENOSPC && !id_is_none(&c->image)
+               ? data_dir_refuse_as_too_small(bg, staging_files(c->dir.text).text, data_dir.text)
+               : rc;
 }
 
 static int try_install(struct background_job *bg, bool *has_volume)
@@ -372,6 +376,32 @@ static int stage_source(struct background_job *bg)
                                                        .arg = bg });
 }
 
+/* Files that were put below the mount point would be hidden by the next mount. */
+static int check_mounted(struct background_job *bg)
+{
+    const struct copy *c = copy_of(bg);
+
+    return id_is_none(&c->image) ||
+                   dir_is_mount_point(copy_data_dir(c, c->report.command.volume).text)
+               ? 0
+               : errmsg_set(&bg->errmsg, -EINPROGRESS,
+                            "the mirrored volume is not mounted; see `shoal volume status`");
+}
+
+/* A restore is checked after its fetch, and an adoption here, before it has changed anything. */
+static int check_source_fits(struct background_job *bg)
+{
+    const struct copy *c = copy_of(bg);
+    const struct copy_command *command = &c->report.command;
+
+    if (id_is_none(&c->image) ||
+        staging_describe(c->dir.text, NULL, &(struct errmsg){ "" }) != ERR_NOT_FOUND ||
+        data_dir_check_image(bg, copy_data_dir(c, command->source).text,
+                             copy_data_dir(c, command->volume).text) == 0)
+        return 0;
+    return command->may_grow ? -EINPROGRESS : -ENOSPC;
+}
+
 /* Returns -EINPROGRESS if the command must be retried instead of failing. That applies once a
  * restore or adoption has created the volume or put its data aside, because tasks would
  * otherwise start on an empty directory. */
@@ -379,8 +409,12 @@ int run_install(struct background_job *bg)
 {
     const struct copy *c = copy_of(bg);
     bool has_volume = false, adopts = !str_is_empty(c->report.command.source);
-    int rc = adopts ? stage_source(bg) : mirror_extract(copy_of(bg), /*is_orphan=*/false);
+    int rc = command_replaces_data(&c->report.command) ? check_mounted(bg) : 0;
 
+    if (rc == 0 && adopts)
+        rc = check_source_fits(bg);
+    if (rc == 0)
+        rc = adopts ? stage_source(bg) : mirror_extract(copy_of(bg), /*is_orphan=*/false);
     if (rc == 0)
         rc = try_install(bg, &has_volume);
     if (rc < 0 && c->report.command.mirror != NULL &&
@@ -404,10 +438,86 @@ static int uninstall(void *job)
     return rc == 1 ? remove_if_empty(bg, c->report.command.volume) : rc;
 }
 
+/* --- Undoing a restore or an adoption, from any point that installing has reached */
+
+static int put_former_back(void *job)
+{
+    struct background_job *bg = job;
+    const struct copy *c = copy_of(bg);
+    struct path aside = aside_name(c, COPY_DIVERGE);
+    const struct path data_dir = copy_data_dir(c, c->report.command.volume),
+                      former = copy_data_dir(c, aside.text);
+    int rc = data_dir_recover(bg, data_dir.text);
+
+    if (rc == 0 && (rc = staging_uninstall(c->dir.text, data_dir.text, bg)) < 0)
+        return rc;
+    if (rc >= 0 && !data_dir_is_empty(former.text))
+        rc = data_dir_fill(bg, former.text, data_dir.text);
+    else if (rc >= 0 && data_dir_is_empty(data_dir.text) && incomplete_is_set(data_dir.text))
+        rc = incomplete_clear(data_dir.text); /* the volume had no files */
+    if (rc == -ENOSPC && !id_is_none(&c->image))
+        return data_dir_refuse_as_too_small(bg, former.text, data_dir.text);
+    if (rc < 0)
+        return errmsg_system(&bg->errmsg, rc, "cannot put the data of volume %s back into %s",
+                             aside.text, data_dir.text);
+    (void)mkdir(former.text, 0755); /* a rename has taken it, or that volume does not exist */
+    rc = remove_if_empty(bg, aside.text);
+    return rc < 0 || c->report.command.keeps_empty ? rc
+                                                   : remove_if_empty(bg, c->report.command.volume);
+}
+
+static int fill_source(void *job)
+{
+    struct background_job *bg = job;
+    const struct copy *c = copy_of(bg);
+    const struct path to = copy_data_dir(c, c->report.command.source);
+    int rc = data_dir_recover(bg, to.text);
+
+    return rc < 0 ? errmsg_system(&bg->errmsg, rc, "cannot empty %s", to.text)
+                  : staging_give_back(c->dir.text, to.text, bg);
+}
+
+static int give_source_back(struct background_job *bg)
+{
+    const struct copy *c = copy_of(bg);
+    const char *source = c->report.command.source;
+    struct volume_sync meta = { 0 };
+    int rc = staging_describe(c->dir.text, &meta, &bg->errmsg);
+
+    if (rc == ERR_NOT_FOUND)
+        return recover(bg, source); /* it was never taken, or is back already */
+    if (rc >= 0)
+        rc = background_job_call(bg, create_volume, &(struct creation){ source, &meta.labels });
+    fields_deinit(&volume_sync_type, &meta);
+    return rc < 0 ? rc
+                  : freeze_during(bg, &(struct freeze_request){ .runtime = c->copier->cfg.runtime,
+                                                                .volume = source,
+                                                                .pass = fill_source,
+                                                                .arg = bg });
+}
+
+/* A volume that installing has not touched may be in use or unmounted, which may be why it was cancelled. */
+static int undo(struct background_job *bg)
+{
+    const struct copy *c = copy_of(bg);
+    const bool is_touched =
+        staging_has_begun_install(c->dir.text) ||
+        data_dir_needs_recovery(bg, copy_data_dir(c, c->report.command.volume).text) ||
+        !data_dir_is_empty(copy_data_dir(c, aside_name(c, COPY_DIVERGE).text).text);
+    int rc = is_touched ? check_mounted(bg) : put_former_back(bg);
+
+    if (rc == 0 && is_touched)
+        rc = names_while_unused(bg, put_former_back);
+    return rc < 0 || str_is_empty(c->report.command.source) ? rc : give_source_back(bg);
+}
+
 int run_uninstall(struct background_job *bg)
 {
-    int rc = staging_describe(copy_of(bg)->dir.text, NULL, &(struct errmsg){ "" });
+    int rc;
 
+    if (command_replaces_data(&copy_of(bg)->report.command))
+        return undo(bg);
+    rc = staging_describe(copy_of(bg)->dir.text, NULL, &(struct errmsg){ "" });
     /* If the copy was never installed, a local volume of this name is unrelated, and may be in use. */
     return rc == 0 ? names_while_unused(bg, uninstall)
                    : recover(bg, copy_of(bg)->report.command.volume);

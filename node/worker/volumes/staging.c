@@ -350,3 +350,22 @@ int staging_uninstall(const char *dir, const char *data_dir, struct background_j
                ? errmsg_system(&bg->errmsg, rc, "cannot undo the move of the copy to %s", data_dir)
                : time != 0;
 }
+
+int staging_give_back(const char *dir, const char *data_dir, struct background_job *bg)
+{
+    int rc = staging_has_begun_install(dir) ? state_file_remove(dir, "installed") : 0;
+
+    if (rc == 0)
+        rc = data_dir_fill(bg, staging_files(dir).text, data_dir);
+    return rc < 0 ? errmsg_system(&bg->errmsg, rc, "cannot move the copy back to %s", data_dir) : 0;
+}
+
+bool staging_has_begun_install(const char *dir)
+{
+    return exists(path_of("%s/installed", dir).text);
+}
+
+struct path staging_files(const char *dir)
+{
+    return copy_path(dir, newest_copy(dir));
+}

@@ -54,4 +54,13 @@ NODISCARD int staging_install(const char *dir, const char *data_dir, struct back
 /* The reverse. 1: it was installed. */
 NODISCARD int staging_uninstall(const char *dir, const char *data_dir, struct background_job *bg);
 
+/* The complete copy becomes the data of another volume, and the directory is as if it never had one. */
+NODISCARD int staging_give_back(const char *dir, const char *data_dir, struct background_job *bg);
+
+/* Whether staging_install() has begun, even in vain. */
+bool staging_has_begun_install(const char *dir);
+
+/* Returns the directory of the complete copy's files. */
+struct path staging_files(const char *dir);
+
 #endif /* NODE_WORKER_VOLUMES_STAGING_H */

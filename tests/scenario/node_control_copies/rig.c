@@ -238,6 +238,20 @@ static int ask_about_labels(const struct rig *r, struct plan *p, struct result *
     return 0;
 }
 
+/* Cancels the first activity whose operation has that kind. */
+static int cancel(struct plan *p, const struct volume *v, const char *kind, struct result *out)
+{
+    for (enum activity a = 0; a < ACTIVITY_OPERATION_COUNT; a++) {
+        if (volume_is_doing(v, a) && strncmp(activity_id(v, a).text, kind, strlen(kind)) == 0) {
+            const int rc = activity_cancel(p, v, a, &out->why);
+
+            out->answer = rc == 1 ? "a node undoes it" : NULL;
+            return MIN(rc, 0);
+        }
+    }
+    return removal_cancel(p, v, &out->why);
+}
+
 static int act(const struct rig *r, struct plan *p, struct result *out)
 {
     const char *name = r->words[1];
@@ -265,6 +279,8 @@ static int act(const struct rig *r, struct plan *p, struct result *out)
         return backup_request_copy(p, name, on, &r->request, why);
     if (is_action(r, "check-settings"))
         return backup_check_settings(p, r->request.settings, why);
+    if (is_action(r, "cancel"))
+        return cancel(p, v, r->words[2], out);
     if (is_action(r, "protect"))
         return protection_request(p, v, why);
     if (is_action(r, "pass")) {

@@ -319,6 +319,65 @@ TEST(test_a_mount_point_is_marked_as_incomplete_until_it_has_all_new_files)
     assert_int_equal(umount(data.text), 0);
 }
 
+static void undo(const char *id, const char *source, const char *volume, bool keeps_empty)
+{
+    struct copy_command command = { .volume = unconst(volume),
+                                    .source = unconst(source),
+                                    .action = COPY_UNINSTALL,
+                                    .keeps_empty = keeps_empty };
+
+    assert_int_equal(id_parse(slice_of_str(id), &command.copy_id), 0);
+    obey(&(struct copy_command_list){ &command, 1 }, NULL);
+}
+
+static bool exists(const char *volume)
+{
+    return access(path_of("%s/runtime/volumes/%s/_data", dir, volume).text, F_OK) == 0;
+}
+
+TEST(test_an_adoption_is_undone_before_amid_and_after_its_work_and_can_be_repeated)
+{
+    static const char *const sizes[] = { NULL, "size=4k", "size=1m" };
+    const struct path data = mount_on("mine"),
+                      from = path_of("%s/runtime/volumes/theirs/_data", dir);
+    const char *id = "u000000000000000000000000";
+
+    write_rows(data.text, "1\n");
+    write_rows(from.text, "7\n");
+    write_rows(path_of("%s/more", from.text).text, "7\n");
+    for (size_t i = 0; i < ARRAY_LEN(sizes); i++) {
+        if (sizes[i] != NULL) {
+            assert_int_equal(mount(NULL, data.text, NULL, MS_REMOUNT, sizes[i]), 0);
+            adopt(id, "theirs", "mine");
+            assert_int_equal(rows_of("mine.diverged-u0000000"), 1);
+            assert_int_equal(incomplete_is_set(data.text), i == 1);
+            assert_int_equal(mount(NULL, data.text, NULL, MS_REMOUNT, "size=1m"), 0);
+        }
+        for (int repeat = 0; repeat < 2; repeat++) {
+            undo(id, "theirs", "mine", /*keeps_empty=*/true);
+            assert_int_equal(rows_of("mine"), 1);
+            assert_int_equal(rows_of("theirs"), 7);
+            assert_int_equal(access(path_of("%s/more", data.text).text, F_OK), -1);
+            assert_false(incomplete_is_set(data.text) || exists("mine.diverged-u0000000"));
+        }
+    }
+    assert_int_equal(umount(data.text), 0);
+}
+
+TEST(test_an_undo_leaves_an_empty_volume_only_on_its_holder)
+{
+    if (opened < 0)
+        SKIP("the runtime needs root, crun and conmon");
+    write_rows(path_of("%s/runtime/volumes/lent/_data", dir).text, "7\n");
+    for (int keeps_empty = 0; keeps_empty < 2; keeps_empty++) {
+        adopt("v000000000000000000000000", "lent", "blank");
+        assert_int_equal(rows_of("blank"), 7);
+        undo("v000000000000000000000000", "lent", "blank", keeps_empty);
+        assert_int_equal(rows_of("lent"), 7);
+        assert_int_equal(exists("blank"), keeps_empty);
+    }
+}
+
 TEST(test_incomplete_data_keeps_its_mark_when_it_is_set_aside_and_is_not_adopted)
 {
     const struct path data = mount_on("part");
@@ -383,6 +442,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_command_of_an_earlier_epoch_neither_overwrites_nor_discards_a_copy),
         cmocka_unit_test(test_an_adoption_that_is_repeated_exchanges_the_data_once),
+        cmocka_unit_test(
+            test_an_adoption_is_undone_before_amid_and_after_its_work_and_can_be_repeated),
+        cmocka_unit_test(test_an_undo_leaves_an_empty_volume_only_on_its_holder),
         cmocka_unit_test(test_a_mount_point_is_marked_as_incomplete_until_it_has_all_new_files),
         cmocka_unit_test(
             test_incomplete_data_keeps_its_mark_when_it_is_set_aside_and_is_not_adopted),

@@ -102,7 +102,7 @@ static void show(struct waiter *w, const struct followed *f, const json_t *recor
     if (f->shown < (status == EXIT_ERROR ? SHOWS_FAILURE
                     : status == EXIT_OK  ? SHOWS_RESULT
                                          : SHOWS_PROGRESS)) {
-        if (f->shown == SHOWS_RESULT) /* what holds it up */
+        if (f->shown == SHOWS_RESULT || at(record, "Error") != NULL) /* what holds it up */
             show_details(f, record, stderr);
         return;
     }
@@ -135,7 +135,9 @@ static int look(struct waiter *w)
     (void)snprintf(f->id, sizeof(f->id), "%s", text_at(record, "ID"));
     if (enum_parse(&outcome_state_names, text_at(record, "State"), &state) < 0)
         state = OUTCOME_UNKNOWN;
-    status = wait_exit_status((enum outcome_state)state);
+    status = f->shown == SHOWS_RETURN && state == OUTCOME_FAILED
+                 ? EXIT_OK
+                 : wait_exit_status((enum outcome_state)state);
     show(w, f, record, status);
     return status;
 }

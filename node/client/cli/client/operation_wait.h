@@ -14,6 +14,7 @@ enum operation_shown {
     SHOWS_FAILURE,
     SHOWS_RESULT,
     SHOWS_PROGRESS,
+    SHOWS_RETURN, /* The operation was cancelled, so its failure is the expected end. */
     SHOWS_RECORD, /* Each line begins with the ID, the state, the phase and the numbers. */
 };
 

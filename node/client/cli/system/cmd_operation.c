@@ -1,7 +1,8 @@
-/* `shoal operation ls` and `wait` show the managers' records of long operations, whatever their kind. */
+/* These commands list, follow and cancel long operations, whatever their kind. */
 #include <string.h>
 
 #include "base/sys/clock.h"
+#include "base/sys/file.h"
 #include "node/client/cli/client/operation_wait.h"
 #include "node/client/cli/commands.h"
 #include "node/client/cli/output/printable.h"
@@ -70,6 +71,28 @@ static int run_wait(struct invocation *in)
                        : operation_wait(in, SHOWS_RECORD, false, "%s", str_or(id, "-"));
 }
 
+static int run_cancel(struct invocation *in)
+{
+    const char *id = str_or(in->args.positional[0], "-");
+    json_auto_t *answer = NULL;
+    char why[1024];
+    int status = client_try(in->client, "POST",
+                            path_of("/operations/%.1024s/cancel", in_url(in, id).text).text, NULL,
+                            &answer, why, sizeof(why));
+
+    if (status == 404 && strstr(why, "operation ls") == NULL)
+        (void)fputs("shoal: this manager is too old to cancel operations; upgrade the managers\n",
+                    stderr);
+    else if (status >= 400)
+        printable_printf(stderr, "shoal: %s\n", why);
+    if (status < 0 || status >= 400)
+        return EXIT_ERROR;
+    if (json_is_true(at(answer, "Returning")))
+        return operation_wait(in, SHOWS_RETURN, args_flag(&in->args, "detach"), "%s", id);
+    printable_printf(stdout, "operation %s is cancelled\n", id);
+    return EXIT_OK;
+}
+
 const struct command operation_commands[] = {
     { .name = "operation ls",
       .help = "list updates, deploys, moves, backups, drains and other long operations",
@@ -81,5 +104,12 @@ const struct command operation_commands[] = {
       .min_args = 1,
       .max_args = 1,
       .run = run_wait },
+    { .name = "operation cancel",
+      .usage = "ID",
+      .help = "end an operation on a volume, and return to the state before it",
+      .options = detach_options,
+      .min_args = 1,
+      .max_args = 1,
+      .run = run_cancel },
     COMMANDS_END,
 };

@@ -419,6 +419,25 @@ static void print_mirror(struct invocation *in, const struct volume_mirror *m)
         (void)puts(MIRROR_IN_DOUBT);
 }
 
+/* An older manager lacks the route or the errors, and nothing is printed then. */
+static void print_node_errors(struct invocation *in, const char *volume)
+{
+    json_auto_t *all = NULL;
+    char why[1024];
+
+    IGNORE(client_try(in->client, "GET", "/operations", NULL, &all, why, sizeof(why)));
+    for (size_t i = 0; i < json_array_size(all); i++) {
+        struct operation op;
+
+        if (!answer_read(&operation_type, json_array_get(all, i), &op))
+            return;
+        if (!str_is_empty(op.error) && strcmp(op.target, volume) == 0)
+            printable_printf(stdout, "operation %s waits: %s\n", op.id,
+                             op.details.count > 0 ? op.details.items[0] : op.error);
+        fields_deinit(&operation_type, &op);
+    }
+}
+
 static void print_status(struct invocation *in, const struct volume *v)
 {
     char text[160];
@@ -443,6 +462,7 @@ static void print_status(struct invocation *in, const struct volume *v)
         (void)printf("the expected pause of %.1fs is above the limit of %.0fs; run `shoal volume "
                      "move` to accept that pause\n",
                      (double)v->move->progress.pause / 1e9, (double)v->move->copy.max_pause / 1e9);
+    print_node_errors(in, v->name);
     print_protection(v->name, &v->protection);
     if (v->mirror != NULL)
         print_mirror(in, v->mirror);

@@ -32,6 +32,7 @@ static const struct route routes[] = {
     { "GET", "overview/usage/*", ROUTE_LOCAL, handle_usage, ACCESS_READ },
     { "GET", "operations", ROUTE_MANAGER, handle_operation_list, ACCESS_READ },
     { "GET", "operations/*", ROUTE_MANAGER, handle_operation_inspect, ACCESS_READ },
+    { "POST", "operations/*/cancel", ROUTE_MANAGER, handle_operation_cancel, ACCESS_ADMIN },
     { "GET", "metrics", ROUTE_PUBLIC, handle_metrics, ACCESS_READ },
     { "GET", "log-level", ROUTE_LOCAL, handle_log_level, ACCESS_READ },
     { "POST", "log-level", ROUTE_LOCAL, handle_log_level_set, ACCESS_ADMIN },

@@ -1,4 +1,4 @@
-/* node/daemon/api/system/operations.c - Serves GET /operations and GET /operations/ID.
+/* node/daemon/api/system/operations.c - Serves the routes below /operations.
  *
  * An operation that is not known is answered with the state "unknown", because a client takes 404 to mean
  * a manager without these routes. */
@@ -8,6 +8,7 @@
 #include "node/daemon/api/http/scoped.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/json/list.h"
+#include "node/manager/control/operations/cancel.h"
 #include "node/manager/control/operations/operations.h"
 
 json_t *operations_json(const struct request *r)
@@ -44,4 +45,14 @@ void handle_operation_inspect(struct request *r)
     else
         reply_object(r, &operation_type, &op);
     fields_deinit(&operation_type, &op);
+}
+
+void handle_operation_cancel(struct request *r)
+{
+    struct admit a = { 0 };
+    int rc;
+
+    request_admit(r, &a);
+    rc = admit_operation_cancel(&a, r->args[0]);
+    request_commit(r, MIN(rc, 0), MHD_HTTP_OK, json_pack("{s:b}", "Returning", rc == 1));
 }

@@ -2,6 +2,7 @@
  * adoption is stored as a move (move.c) that has nothing to copy.
  *
  *     stopping -> installing -> handed over, in a new epoch
+ *                     `-> cancelled, once the keeper has undone it
  *
  * Terms:
  *   - The source is the name of the volume to adopt, such as NAME.diverged-ID.
@@ -135,6 +136,7 @@ int adopt_request(struct plan *p, const char *source, const struct node *on, con
         return -ENOMEM;
     copy_enter(p, &v->move->copy, PHASE_STOPPING);
     v->move->paused_at = p->now.wall;
+    v->move->installation = installation_begin(p, v, &n->id);
     return str_set(&v->move->source, source);
 }
 
@@ -145,6 +147,8 @@ int adoption_decide(const struct plan *p, const struct volume *v, struct errmsg 
 
     if (!str_is_empty(c->error))
         return errmsg_set(why, ERR_CONFLICT, "%s", c->error);
+    if (c->is_done && v->move->installation.is_cancelled)
+        return errmsg_set(why, ERR_CONFLICT, WAS_CANCELLED);
     /* Wait even for a keeper that is down: only the keeper knows whether it has replaced the
      * data. */
     if (c->phase == PHASE_INSTALLING && n != NULL)

@@ -4,6 +4,7 @@
  *     backup    saving -> ended
  *     listing   listing -> ended
  *     restore   fetching -> stopping -> installing -> handed over, in a new epoch
+ *                                           `-> cancelled, once the node has undone it
  *               copying -> ended, under another name
  *
  * Terms:
@@ -219,6 +220,8 @@ int backup_begin(struct plan *p, const struct id *volume, enum backup_step step,
      * mounted. Creating a new repository would hide the fault. */
     job.command.must_exist = v->backup.good_at != 0;
     job.epoch = v->epoch;
+    if (step == BACKUP_FETCHING)
+        job.installation = installation_begin(p, v, node);
     job.max_pause = group_max_pause(p, &g);
     if ((v->backup.job = calloc(1, sizeof(job))) == NULL ||
         fields_copy(&backup_job_type, &job, v->backup.job) < 0)
@@ -417,6 +420,10 @@ static void finish(struct plan *p, struct volume *v)
      * may be read. */
     const struct backup_job job = *v->backup.job;
 
+    if (job.installation.is_cancelled) {
+        end(p, v, WAS_CANCELLED);
+        return;
+    }
     if (job.step == BACKUP_INSTALLING)
         hand_over(p, v);
     if (job.step == BACKUP_COPYING && str_is_empty(job.error))
@@ -436,6 +443,19 @@ static void finish(struct plan *p, struct volume *v)
 }
 
 /* --- Reconcile passes */
+
+/* The tasks stop only once the nodes have allocated the size that the files need. */
+static int decide_fetched(const struct volume *v, struct errmsg *why)
+{
+    const int rc = installation_check_room(v, why);
+
+    return rc < 0 ? rc : rc == 1 ? BACKUP_STOPPING : STAY;
+}
+
+static bool awaits_growth(const struct volume *v)
+{
+    return installation_gets_room(v) && v->mirror->growth != GROWTH_NONE;
+}
 
 static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
 {
@@ -467,11 +487,11 @@ static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
     if (v->epoch != job->epoch || (job->step != BACKUP_SAVING && v->move != NULL))
         return errmsg_set(why, ERR_CONFLICT, "the volume was moved or unbound meanwhile");
     if (job->step == BACKUP_FETCHING && job->is_done)
-        return BACKUP_STOPPING;
+        return decide_fetched(v, why);
     /* The tasks stop before their data is replaced. An unavailable holder cannot confirm the stop,
      * and waiting for it would block the recovery from its loss. */
-    if (job->step == BACKUP_STOPPING &&
-        (check_copies(plan_get_node(p, &v->node_id), why) < 0 || !volume_has_tasks(p, v)))
+    if (job->step == BACKUP_STOPPING && (check_copies(plan_get_node(p, &v->node_id), why) < 0 ||
+                                         (!volume_has_tasks(p, v) && !awaits_growth(v))))
         return BACKUP_INSTALLING;
     return job->step == BACKUP_SAVING && backup_check_source(p, v, why) < 0 ? ERR_CONFLICT : STAY;
 }

@@ -23,6 +23,7 @@
 #include "node/manager/control/copies/pins.h"
 #include "node/manager/control/copies/protection.h"
 #include "node/manager/control/volumes/claim.h"
+#include "node/manager/control/volumes/obstacle.h"
 #include "node/manager/control/volumes/recovery.h"
 
 /* --- Steps */
@@ -129,8 +130,9 @@ static void match_command(void *ctx, const struct id *node, const struct copy_co
         as_read.backup = &backup;
     }
     as_read.discards = command->discards && m->command->discards; /* nodes before 0.6 drop it */
+    as_read.may_grow = command->may_grow && m->command->may_grow; /* nodes before 0.15 drop it */
     as_read.epoch = m->command->epoch == 0 ? 0 : command->epoch;  /* nodes before 0.7 drop it */
-    /* Installing cannot be cancelled, so the report on an install must match even if the node was
+    /* Installing ends only with a report, so the report on an install must match even if the node was
      * downgraded meanwhile. The fields that an older node might drop are therefore not compared. */
     if (command->action == COPY_INSTALL)
         as_read.set = m->command->set;
@@ -209,6 +211,22 @@ static void note_obstacle(struct plan *p, const struct volume *seen, const struc
     }
 }
 
+/* Records why a node cannot put its old data away. Only one leftover's obstacle is kept at a time. */
+static void note_leftover_obstacle(struct plan *p, const struct volume *seen, const struct node *n,
+                                   const struct copy_report *r)
+{
+    const struct volume_leftover *stuck = volume_stuck_leftover(seen);
+    struct errmsg text;
+    struct volume *v;
+
+    if (n == NULL || (stuck != NULL && !id_equal(&stuck->copy_id, &r->command.copy_id)) ||
+        (v = plan_edit_volume(p, &seen->id)) == NULL)
+        return;
+    errmsg_set(&text, 0, "node %.64s: %.500s", node_name(n), r->obstacle);
+    v->leftover_obstacle.copy_id = r->command.copy_id;
+    copy_set_error(p, &v->leftover_obstacle.error, text.text);
+}
+
 static void note_complaint(struct plan *p, const struct volume *seen, const struct node *n,
                            const struct copy_report *r)
 {
@@ -240,6 +258,13 @@ void copies_reported(struct plan *p, const struct id *node, const struct copy_re
     if (!str_is_empty(r->error))
         errmsg_set(&why, 0, is_job ? "node %.64s: %.560s" : "node %s: %.500s",
                    n == NULL ? node->text : node_name(n), r->error);
+    /* The holder cannot put the files in place that it has taken out of its image. */
+    if (r->command.mirror != NULL && !str_is_empty(r->obstacle) &&
+        (v = plan_edit_volume(p, &seen->id)) != NULL) {
+        errmsg_set(&why, 0, "node %.64s: %.500s", v->node_name, r->obstacle);
+        copy_set_error(p, &v->mirror->of_holder.error, why.text);
+        return;
+    }
     if (pins_reported(p, seen, r, why.text) || mirror_reported(p, seen, r, why.text))
         return;
     for (size_t i = 0; !is_job && i < seen->leftovers.count; i++) {
@@ -251,13 +276,17 @@ void copies_reported(struct plan *p, const struct id *node, const struct copy_re
              * that case too. */
             if (r->has_ended && (str_is_empty(r->error) || l->action == COPY_RECEIVE))
                 end_leftover(p, seen, i);
+            else if (!str_is_empty(r->obstacle))
+                note_leftover_obstacle(p, seen, n, r);
             return;
         }
     }
     if (is_job)
         note_complaint(p, seen, n, r);
+    installation_note_need(p, seen, r);
     if (!str_is_empty(r->obstacle)) {
-        note_obstacle(p, seen, n, r);
+        if (!installation_gets_room(plan_get_volume(p, &seen->id)))
+            note_obstacle(p, seen, n, r);
         return;
     }
     if (r->lacks_copy && volume_has_standby_copy(seen, &r->command.copy_id)) {
@@ -280,6 +309,9 @@ static void follow_leftovers(struct plan *p, const struct volume *seen)
     size_t removed = SIZE_MAX;
     struct volume *v;
 
+    if (!id_is_none(&seen->leftover_obstacle.copy_id) && volume_stuck_leftover(seen) == NULL &&
+        (v = plan_edit_volume(p, &seen->id)) != NULL)
+        fields_deinit(&leftover_obstacle_type, &v->leftover_obstacle);
     for (size_t i = 0; i < seen->leftovers.count; i++) {
         const struct node *n = plan_get_node(p, &seen->leftovers.items[i].node_id);
 
@@ -317,9 +349,11 @@ static int step_set(struct plan *p, const struct machine *m, const struct volume
  * copy, so the volume is looked up again after each step. */
 static bool reconcile_volume(struct plan *p, struct id id)
 {
-    const struct volume *v = plan_get_volume(p, &id);
+    const struct volume *v;
     bool concerns_tasks = false, restores;
 
+    installation_reconcile(p, plan_get_volume(p, &id));
+    v = plan_get_volume(p, &id);
     if (v->move == NULL)
         drain_volume(p, v);
     else

@@ -7,6 +7,7 @@
 #define NODE_MANAGER_CONTROL_COPIES_COPIES_H
 
 #include "node/manager/control/plan/plan.h"
+#include "node/manager/control/volumes/activity.h"
 
 /* --- Requests. An error is explained in `why`; the plan is then to be dropped. */
 
@@ -25,6 +26,12 @@ NODISCARD int standby_request(struct plan *p, const struct volume *v, const stru
 struct mirror_request;
 NODISCARD int mirror_request(struct plan *p, const struct volume *v, const struct node *on,
                              const struct mirror_request *r, struct errmsg *why);
+
+/* Cancels an activity that is present. Returns 0 if it has ended, and 1 if a node has yet to undo it. */
+NODISCARD int activity_cancel(struct plan *p, const struct volume *v, enum activity a,
+                              struct errmsg *why);
+/* Withdraws the command that a node keeps failing at. Its old data stays where it is. */
+NODISCARD int removal_cancel(struct plan *p, const struct volume *v, struct errmsg *why);
 
 /* For a plan that is never stored, and in which the holder of the mirrored volume is down. Fails the volume's
  * group over if a report of its mirror would, and counts the volumes as mounted on their new holder. */

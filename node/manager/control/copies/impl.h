@@ -95,6 +95,20 @@ struct id move_begin(struct plan *p, const struct group *g, const struct volume_
 int adoption_decide(const struct plan *p, const struct volume *v, struct errmsg *why);
 void adoption_failed(struct plan *p, struct volume *v);
 
+/* installation.c */
+/* Fails unless the node and all managers have CAPABILITY_UNDO. */
+NODISCARD int check_undoes(const struct plan *p, const struct id *node, struct errmsg *why);
+struct installation installation_begin(struct plan *p, const struct volume *v,
+                                       const struct id *node);
+void installation_note_need(struct plan *p, const struct volume *v, const struct copy_report *r);
+/* Whether the volume was too small, and has or is about to get the needed size. */
+bool installation_gets_room(const struct volume *v);
+/* Returns 1 if the images have the needed size, 0 if they are about to, or an error. */
+NODISCARD int installation_check_room(const struct volume *v, struct errmsg *why);
+/* Whether the volume may be unmounted to grow. Its holder does not install meanwhile. */
+bool installation_may_remount(const struct plan *p, const struct volume *v);
+void installation_reconcile(struct plan *p, const struct volume *v);
+
 /* drain.c, standby.c */
 const struct node *standby_choose_node(struct plan *p,
                                        const struct volume *v); /* NULL: none suits */

@@ -69,9 +69,13 @@ static int request_end(struct plan *p, const struct group *g, struct volume *v, 
     return 0;
 }
 
-static enum activity activity_of(const struct mirror_request *r)
+static enum activity activity_of(const struct volume *v, const struct mirror_request *r)
 {
-    return r->runs_fsck ? ACTIVITY_FSCK : ACTIVITY_MIRRORING;
+    const bool only_grows = r->size != 0 && str_is_empty(r->node) && r->min_copies == 0 &&
+                            r->writes == WRITES_UNCHANGED && volume_is_mirrored(v) &&
+                            mirror_copy_is_made(&v->mirror->set.holder);
+
+    return r->runs_fsck ? ACTIVITY_FSCK : only_grows ? ACTIVITY_GROWTH : ACTIVITY_MIRRORING;
 }
 
 static int check_request(const struct plan *p, const struct volume *v,
@@ -83,7 +87,7 @@ static int check_request(const struct plan *p, const struct volume *v,
         return errmsg_set(why, ERR_CONFLICT,
                           "this request needs the volume to have data on a holder, but it is %s",
                           enum_text(&volume_state_names, (int)v->state));
-    if (volume_check_begin(p->store, v, activity_of(r), why) < 0)
+    if (volume_check_begin(p->store, v, activity_of(v, r), why) < 0)
         return ERR_CONFLICT;
     /* Any manager may become the leader, so all managers must understand mirrors, as must the
      * holder. */
@@ -377,16 +381,17 @@ static void step_growth(const struct plan *p, struct volume *v)
 
 /* Returns whether the volume has to be unmounted: for a rewind, to lose its mirror, to grow, for a check,
  * or because its holder shuts down and the mirror needs the last writes. All but a rewind wait for a move
- * or a restore, since those stop the tasks themselves and depend on the state of the mount. */
+ * or a restore, since those stop the tasks themselves and depend on the state of the mount. Only a growth does not
+ * wait for an installation, which may need the room. */
 static bool must_unmount(const struct plan *p, const struct volume *v, const struct node *holder)
 {
     const struct volume_mirror *m = v->mirror;
+    const bool grows = can_grow(m) || (m->growth == GROWTH_REMOUNTING && str_is_empty(m->failure));
 
-    if (m->points.rewind.step >= REWIND_STOPPING)
+    if (m->points.rewind.step >= REWIND_STOPPING || (grows && installation_may_remount(p, v)))
         return true;
     return volume_may_begin(p->store, v, ACTIVITY_AT_REST) &&
-           (m->size == 0 || can_grow(m) || m->fsck_due != 0 ||
-            (m->growth == GROWTH_REMOUNTING && str_is_empty(m->failure)) ||
+           (m->size == 0 || grows || m->fsck_due != 0 ||
             (holder != NULL && holder->description.is_departing));
 }
 

@@ -42,6 +42,7 @@ void rewind_follow_holder(struct plan *p, struct volume *v, const struct mirror_
                           const char *error);
 /* False: the mirror's image may be a mixture of two states, and its points lead to neither. */
 bool rewind_allows_failover(const struct volume_mirror *m);
+NODISCARD int rewind_cancel(struct plan *p, struct volume *v, struct errmsg *why);
 void rewind_reconcile(struct plan *p, struct volume *v);
 
 /* mirror_failover.c */
@@ -49,6 +50,8 @@ void rewind_reconcile(struct plan *p, struct volume *v);
 /* False: the report is not of a mirrored copy. `error` names the node, or is "". */
 bool mirror_reported(struct plan *p, const struct volume *seen, const struct copy_report *r,
                      const char *error);
+
+void mirror_refuse_change(struct plan *p, struct volume_mirror *m, const char *error);
 
 /* For a move: 1 if the mirror is in sync on its target, 0 if it catches up there, or an error. */
 NODISCARD int mirror_check_swap(const struct volume *v, struct errmsg *why);

@@ -26,9 +26,11 @@
 
 #include "base/err.h"
 #include "node/manager/control/copies/mirror.h"
+#include "node/manager/control/copies/protection.h"
 #include "node/manager/control/plan/invariants.h"
 #include "node/manager/control/plan/reach.h"
 #include "node/manager/control/volumes/claim.h"
+#include "node/manager/control/volumes/mirror_size.h"
 #include "node/manager/control/volumes/recovery.h"
 #include "node/shared/object/mirror_writes.h"
 
@@ -62,6 +64,7 @@ static void forget_views(struct volume_mirror *m, bool is_exchange)
      * stays unmounted meanwhile. */
     m->phase = m->points.rewind.step >= REWIND_MARKING ? MIRROR_UNMOUNTING : MIRROR_ON;
     m->points.rewind.is_done = m->points.rewind.mirror_has_origin = false;
+    m->points.rewind.leaves_holder = false;
     m->is_mounted = m->resigns = m->is_hindered = false;
     m->remaining = 0;
     str_clear(&m->missing);
@@ -560,7 +563,8 @@ static void follow_holder(struct plan *p, struct volume *v, const struct mirror_
     /* The holder resigns, and so asks for a failover, if it cannot mount the volume. It does not
      * resign if it got the volume because the former holder could not mount it either: the two
      * nodes would pass the volume back and forth. */
-    m->resigns = s->wish == WISH_RESIGN || (s->cannot_mount && !m->follows_failed_mount);
+    m->resigns = s->wish == WISH_RESIGN || (s->cannot_mount && !m->follows_failed_mount) ||
+                 m->points.rewind.leaves_holder;
     m->dial_error = s->dial_error;
     /* If the holder's image is lost but the mirror is in sync, the data still exists. */
     v->state = s->is_lost && !m->set.is_in_sync ? VOLUME_MISSING : VOLUME_BOUND;
@@ -630,7 +634,7 @@ static void note_made(struct plan *p, struct volume *v, struct mirror_copy *copy
 
 /* Abandons a resize or a conversion to plain files; the volume stays mirrored at its present size.
  * The refused size is remembered, or a label would request it again at once. */
-static void refuse_change(struct plan *p, struct volume_mirror *m, const char *error)
+void mirror_refuse_change(struct plan *p, struct volume_mirror *m, const char *error)
 {
     m->refused_size = m->size;
     m->size = m->set.size;
@@ -665,7 +669,7 @@ static void end_extracting(struct plan *p, struct volume *v, const char *error)
          * volumes. */
         v->made_at = 0;
     } else {
-        refuse_change(p, v->mirror, error);
+        mirror_refuse_change(p, v->mirror, error);
     }
 }
 
@@ -714,7 +718,7 @@ static void take_status(struct plan *p, struct volume *v, const struct copy_repo
      * holder could not unmount. Without the refusal, the tasks might stay stopped. */
     if (!str_is_empty(error) && m->size != m->set.size &&
         (s->room < m->size || (holds && m->phase == MIRROR_UNMOUNTING)))
-        refuse_change(p, m, error);
+        mirror_refuse_change(p, m, error);
     else if (!str_is_empty(error) && holds && m->phase == MIRROR_UNMOUNTING && s->is_mounted)
         refuse_unmount(p, m, error);
     /* During a rewind, ignore a report whose command has no points: such a report answers a command
@@ -725,6 +729,19 @@ static void take_status(struct plan *p, struct volume *v, const struct copy_repo
         follow_holder(p, v, s, r->command.mirror->unmounts);
     else
         follow_mirror(p, v, s);
+}
+
+/* Handles the holder's failure to make the first image. If the files did not fit into a size that Shoal has
+ * chosen, the conversion begins again with a larger one. */
+static void end_conversion(struct plan *p, struct volume *v, uint64_t needed, const char *error)
+{
+    const bool grows =
+        needed > v->mirror->size && needed <= MIRROR_SIZE_MAX && protection_chooses_size(p, v);
+
+    mirror_give_up(p, v, error);
+    if (grows)
+        (void)volume_want_mirror(p, v,
+                                 mirror_size_to_hold(p, v, needed)); /* p->err has a failure */
 }
 
 bool mirror_reported(struct plan *p, const struct volume *seen, const struct copy_report *r,
@@ -753,6 +770,6 @@ bool mirror_reported(struct plan *p, const struct volume *seen, const struct cop
     else if (r->mirror != NULL && str_is_empty(error) && (holds || !mirror_is_in_doubt(v->mirror)))
         note_made(p, v, copy, r->mirror);
     else if (holds && !mirror_copy_is_made(copy))
-        mirror_give_up(p, v, error);
+        end_conversion(p, v, r->needed_size, error);
     return true;
 }

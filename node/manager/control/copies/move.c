@@ -89,7 +89,7 @@ int move_request(struct plan *p, const struct volume *v, const struct node *to, 
     if (v->move != NULL && v->move->copy.phase == PHASE_INSTALLING)
         return volume_check_begin(p->store, v, ACTIVITY_MOVE, why);
     for (size_t i = 0; (moving = group_edit(p, &g, i)) != NULL; i++)
-        move_machine.fail(p, moving, "it was cancelled");
+        move_machine.fail(p, moving, WAS_CANCELLED);
     v = plan_get_volume(p, &id);
     /* A request to move to the holder is how a user cancels a move. */
     if (id_equal(&v->node_id, &to->id))

@@ -249,6 +249,12 @@ static void follow_standby(struct plan *p, struct volume *v, struct wish *w)
     }
 }
 
+/* Whether a restore or an adoption puts its files into the volume's image. */
+static bool is_filled(const struct volume *v)
+{
+    return volume_installation(v) != NULL && v->state == VOLUME_BOUND && volume_is_mirrored(v);
+}
+
 static void follow_mirror_label(struct plan *p, const struct volume *v,
                                 const struct wanted_volume *w, const struct node *holder)
 {
@@ -265,6 +271,9 @@ static void begin_mirror(struct plan *p, struct volume *v, struct wish *w)
 {
     const struct node *holder = plan_get_node(p, &v->node_id);
 
+    /* An installation places no task either, and may wait for a size that a user has raised. */
+    if (is_filled(v) && holder != NULL && !w->mirror.is_sized_by_shoal)
+        volume_follow_label(p, &w->mirror, holder);
     if (w->mirror.is_mirrored_by_service && is_at_rest(p, v) &&
         volume_may_begin(p->store, v, ACTIVITY_MIRRORING) &&
         check_mirrors(holder, &w->problem) == 0 &&
@@ -276,6 +285,13 @@ static void begin_mirror(struct plan *p, struct volume *v, struct wish *w)
 static bool has_lost_mirror_label(const struct volume *v, const struct wish *w)
 {
     return w->is_mounted && v->protection.mirror == ORIGIN_LABELS && !w->has_mirror_label;
+}
+
+bool protection_chooses_size(struct plan *p, const struct volume *v)
+{
+    const struct wish w = wish_for(p, v);
+
+    return w.mirror.mirror_size != 0 ? w.mirror.is_sized_by_shoal : has_lost_mirror_label(v, &w);
 }
 
 static void end_mirror(struct plan *p, struct volume *v, struct wish *w)
@@ -376,7 +392,7 @@ static bool is_concerned(struct plan *p, const struct volume *v, const struct gr
 {
     const struct volume_protection *own = &v->protection;
     bool is = own->backups != ORIGIN_NONE || own->standby != ORIGIN_NONE ||
-              own->mirror != ORIGIN_NONE || !str_is_empty(own->problem) ||
+              own->mirror != ORIGIN_NONE || !str_is_empty(own->problem) || is_filled(v) ||
               (volume_is_mirrored(v) &&
                (points_are_kept(&v->mirror->points) || v->mirror->write_delay_s != 0));
 

@@ -27,6 +27,9 @@ NODISCARD int protection_read_backups(struct plan *p, const struct service *s,
 /* What the labels of the volume's mounts ask for. If they disagree, sync wins. */
 enum write_mode protection_write_mode(struct plan *p, const struct volume *v);
 
+/* Whether the labels leave the size of the mirrored volume to Shoal. */
+bool protection_chooses_size(struct plan *p, const struct volume *v);
+
 /* --- Requests */
 
 /* Call it before a user's request about the backups of `v`, whose first step is `step`. */

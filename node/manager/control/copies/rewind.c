@@ -18,6 +18,7 @@
 #include "base/time/time_text.h"
 #include "node/manager/control/copies/mirror.h"
 #include "node/manager/control/plan/invariants.h"
+#include "node/manager/control/volumes/obstacle.h"
 
 /* The time limit of each step before the writing. Tasks may take minutes to stop. */
 #define STEP_NS (600 * (int64_t)NS_PER_S)
@@ -186,6 +187,29 @@ void rewind_follow_holder(struct plan *p, struct volume *v, const struct mirror_
     }
 }
 
+/* A first request makes the rewind fail. If a holder then cannot return to the origin, a second request hands the
+ * return to the mirror. */
+int rewind_cancel(struct plan *p, struct volume *v, struct errmsg *why)
+{
+    const struct group g = group_by_rewind(p, &rewind_of(v)->id);
+
+    if (!rewind_of(v)->is_returning) {
+        note_error(p, v, WAS_CANCELLED);
+        return 0;
+    }
+    for (size_t i = 0; (v = group_edit(p, &g, i)) != NULL; i++) {
+        if (rewind_of(v)->is_done || str_is_empty(v->mirror->of_holder.error))
+            continue;
+        if (!rewind_may_leave_holder(v))
+            return errmsg_set(
+                why, ERR_CONFLICT,
+                "it is returning already, and no mirror of volume %.100s can take over; %.400s",
+                v->name, activity_obstacle(p->store, v, ACTIVITY_REWIND).way_out.text);
+        rewind_of(v)->leaves_holder = v->mirror->resigns = true;
+    }
+    return 0;
+}
+
 bool rewind_allows_failover(const struct volume_mirror *m)
 {
     const struct volume_rewind *r = &m->points.rewind;
@@ -213,7 +237,7 @@ static void enter(struct plan *p, const struct group *g, enum rewind_step step, 
         points->is_mirror_mixed = points->is_mirror_mixed || step == REWIND_WRITING;
         r->step = step;
         r->since = p->now.wall;
-        r->is_done = false;
+        r->is_done = r->leaves_holder = false;
         copy_set_error(p, &r->error, error);
     }
 }

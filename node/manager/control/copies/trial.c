@@ -51,7 +51,7 @@ static void record(struct plan *p, struct volume *v, wall_ns backup, const char 
 static void interrupt(struct plan *p, struct volume *v, const char *error)
 {
     v->backup.trial.next_at = p->now.wall + COPY_RETRY_NS;
-    if (++v->backup.trial.interruptions >= INTERRUPTIONS_MAX)
+    if (++v->backup.trial.interruptions >= INTERRUPTIONS_MAX || strcmp(error, WAS_CANCELLED) == 0)
         record(p, v, 0, error);
     backup_drop_job(v);
 }

@@ -20,6 +20,7 @@
 #include "node/manager/control/tasks/periodic.h"
 #include "node/manager/control/tasks/prepull.h"
 #include "node/manager/control/volumes/claim.h"
+#include "node/manager/control/volumes/obstacle.h"
 #include "node/shared/object/work.h"
 
 #define SENTENCE_LEN_MAX 1536
@@ -160,7 +161,20 @@ static void explain_lost(struct explainer *e, struct why_reason *r, struct resta
                                   : "the task will be replaced on another node");
 }
 
-/* A task's status cannot have these: it is not written again when another node lists a volume. */
+static void add_node_errors(struct explainer *e, struct why_reason *r, const struct volume *v)
+{
+    for (enum activity a = 0; a < ACTIVITY_OPERATION_COUNT && volume_is_paused(v); a++) {
+        struct obstacle o;
+
+        if (!volume_is_doing(v, a))
+            continue;
+        o = activity_obstacle(e->p.store, v, a);
+        if (o.error.text[0] != '\0')
+            explain_text(e, &r->message, "%s; %s; %s", r->message, o.error.text, o.way_out.text);
+    }
+}
+
+/* A task's status cannot have these: it is not written again when a node reports an error or lists a volume. */
 static void add_kept_volumes(struct explainer *e, struct why_reason *r, const struct task *t)
 {
     struct wanted_volumes all = volumes_of_task(&e->p, t);
@@ -171,6 +185,7 @@ static void add_kept_volumes(struct explainer *e, struct why_reason *r, const st
 
         if (v == NULL)
             continue;
+        add_node_errors(e, r, v);
         volume_kept_text(e->p.store, v, kept);
         explain_text(e, &r->message, "%s%s", r->message, kept);
     }

@@ -269,6 +269,9 @@
     F(FINDING_OPERATION_FAILED, "operation_failed", SEVERITY_WARNING, \
       "Another operation cannot finish, such as a drain that leaves a volume behind.", \
       "fix the cause; `shoal operation wait {ID}` has the details") \
+    F(FINDING_OPERATION_STUCK, "operation_stuck", SEVERITY_WARNING, \
+      "A node keeps failing at an operation on a volume, or the operation makes no progress.", \
+      "{}`shoal operation wait {ID}` follows it") \
     /* Volumes */ \
     F(FINDING_VOLUME_DOWN, "volume_lost", SEVERITY_WARNING, \
       "A volume's node is down, and a copy or backup exists.", "{}bring the node back" TO_UNBIND) \

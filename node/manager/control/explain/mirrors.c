@@ -1,8 +1,11 @@
 /* Reports mirrored volumes that would not survive the loss of their holder, or that take no writes. */
+#include <string.h>
+
 #include "base/err.h"
 #include "base/time/time_text.h"
 #include "node/manager/control/explain/volumes.h"
 #include "node/manager/control/plan/nodes.h"
+#include "node/manager/control/volumes/activity.h"
 #include "node/manager/control/volumes/recovery.h"
 #include "node/shared/object/capability.h"
 #include "node/shared/object/volume_mirror.h"
@@ -135,7 +138,8 @@ void health_check_mirror(const struct store *s, const struct volume *v, struct c
     const struct volume_mirror *m = v->mirror;
     struct errmsg lag;
 
-    if (!str_is_empty(m->failure))
+    if (!str_is_empty(m->failure) &&
+        (m->phase == MIRROR_OFF || strcmp(m->failure, WAS_CANCELLED) != 0))
         finding_add_with(
             out, FINDING_MIRROR_FAILED, &v->id, PARTICULARS(v->name), "volume %s %s: %.600s",
             v->name, m->phase == MIRROR_OFF ? "is not mirrored" : "stays as it was", m->failure);

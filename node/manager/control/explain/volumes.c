@@ -386,6 +386,8 @@ int health_check_volumes(const struct store *s, wall_ns now, struct cluster_heal
         if (v->mirror != NULL)
             health_check_mirror(s, v, out);
     STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
+        health_check_activities(s, v, now, out);
+    STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
         if (v->standby != NULL && store_node(s, &v->standby->copy.node_id) == NULL)
             finding_add_with(out, FINDING_STANDBY_LOST, &v->id, PARTICULARS(v->name),
                              "the standby copy of volume %s is not refreshed: the node was removed",

@@ -19,12 +19,14 @@
 #include "node/manager/control/explain/moments.h"
 #include "node/manager/control/keys/gossip_key.h"
 #include "node/manager/control/maintenance/request.h"
+#include "node/manager/control/operations/cancel.h"
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/policy/floating.h"
 #include "node/manager/control/stacks/stacks.h"
 #include "node/manager/control/tasks/outcome.h"
 #include "node/manager/control/tasks/revisions.h"
 #include "node/manager/control/tasks/update.h"
+#include "node/manager/control/volumes/obstacle.h"
 
 struct walk {
     const struct store *store;
@@ -267,9 +269,50 @@ static int derive_standby(UNUSED struct walk *w, const struct object *o, struct 
     return operation_of_standby(op, object_volume(o));
 }
 
-static int derive_mirror(UNUSED struct walk *w, const struct object *o, struct operation *op)
+static int derive_mirror(struct walk *w, const struct object *o, struct operation *op)
 {
-    return operation_of_mirror(op, object_volume(o));
+    const struct volume *v = object_volume(o);
+    const char *present = volume_is_doing(v, ACTIVITY_REWIND) ? "rewind"
+                          : volume_is_doing(v, ACTIVITY_FSCK) ? "fsck"
+                                                              : NULL;
+
+    if (w->is_listing && present != NULL && operation_rename(op, op->target, present) < 0)
+        return -ENOMEM;
+    return operation_of_mirror(op, v);
+}
+
+/* A list has it only while a node fails at it, because it usually takes an instant. */
+static int derive_removal(struct walk *w, const struct object *o, struct operation *op)
+{
+    const struct volume *v = object_volume(o);
+
+    if (w->is_listing && volume_stuck_leftover(v) == NULL)
+        return 0;
+    return v->leftovers.count == 0
+               ? operation_say(op, OUTCOME_DONE, "no node has to put old data of volume %s away",
+                               v->name)
+               : operation_say(op, OUTCOME_IN_PROGRESS, "%s", "");
+}
+
+/* Adds the node's last error to an operation on a volume. A list shows the message, and a wait the details. */
+static int add_node_error(const struct walk *w, const struct volume *v, struct operation *op)
+{
+    const enum activity a = operation_activity(op, v);
+    struct obstacle found = { { "" }, { "" } };
+
+    if (op->kind == OPERATION_REMOVAL)
+        found = removal_obstacle(v);
+    else if (a != ACTIVITY_COUNT)
+        found = activity_obstacle(w->store, v, a);
+    if (op->state != OUTCOME_IN_PROGRESS || found.error.text[0] == '\0')
+        return 0;
+    utf8_repair(found.error.text);
+    if (str_set(&op->error, found.error.text) < 0 ||
+        operation_say(op, op->state, "%s%s%s", str_or_empty(op->message),
+                      str_is_empty(op->message) ? "" : "; ", op->error) < 0)
+        return -ENOMEM;
+    /* The details have restic's complaint already, and for an admin all of it. */
+    return op->details.count > 0 ? 0 : add_detail(op, op->error, found.way_out.text);
 }
 
 static int derive_backup(struct walk *w, const struct object *o, struct operation *op)
@@ -548,6 +591,7 @@ static const struct kind {
     [OPERATION_FAILOVER] = { OBJECT_VOLUME, ACCESS_READ, derive_move },
     [OPERATION_STANDBY] = { OBJECT_VOLUME, ACCESS_READ, derive_standby },
     [OPERATION_MIRROR] = { OBJECT_VOLUME, ACCESS_READ, derive_mirror },
+    [OPERATION_REMOVAL] = { OBJECT_VOLUME, ACCESS_READ, derive_removal },
     [OPERATION_TRIAL] = { OBJECT_VOLUME, ACCESS_READ, derive_trial },
     [OPERATION_BACKUP] = { OBJECT_VOLUME, ACCESS_READ, derive_backup },
     [OPERATION_RESTORE] = { OBJECT_VOLUME, ACCESS_READ, derive_restore },
@@ -574,6 +618,8 @@ static int derive(struct walk *w, const struct object *o, struct operation *op)
     int rc = k->derive(w, o, op);
 
     op->target_id = o->id;
+    if (rc == 0 && k->target == OBJECT_VOLUME)
+        return add_node_error(w, object_volume(o), op);
     if (rc < 0 || k->target != OBJECT_NODE)
         return rc;
     /* Two nodes may have one name, so only a node's id makes an ID that always works. */

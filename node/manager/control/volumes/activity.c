@@ -1,6 +1,8 @@
 /* Has the table of which activity of a volume may begin beside which. */
 #include "node/manager/control/volumes/activity.h"
 
+#include <stdio.h>
+
 #include "base/err.h"
 #include "node/manager/control/plan/nodes.h"
 #include "node/shared/object/volume_mirror.h"
@@ -51,24 +53,26 @@ static const char table[ACTIVITY_COUNT][2 * ACTIVITY_LASTING_COUNT] = {
 };
 /* clang-format on */
 
-/* Each completes "it". */
-static const char *const doings[ACTIVITY_LASTING_COUNT] = {
-    [ACTIVITY_MOVE] = "is being moved",
-    [ACTIVITY_FAILOVER] = "is failing over",
-    [ACTIVITY_ADOPTION] = "is adopting another volume's data",
-    [ACTIVITY_RESTORE] = "is being restored",
-    [ACTIVITY_RESTORE_AS] = "is being restored under another name",
-    [ACTIVITY_BACKUP] = "is being backed up",
-    [ACTIVITY_LISTING] = "is having its backups listed",
-    [ACTIVITY_TRIAL] = "is having a backup tried",
-    [ACTIVITY_REFRESH] = "is being copied to its standby node",
-    [ACTIVITY_MIRRORING] = "is being converted to a mirrored volume",
-    [ACTIVITY_UNMIRRORING] = "is being converted to an unmirrored volume",
-    [ACTIVITY_GROWTH] = "is growing",
-    [ACTIVITY_FSCK] = "is having its file system checked",
-    [ACTIVITY_REWIND] = "is being rewound",
-    [ACTIVITY_PIN] = "has a point that a clone or a rollback needs",
-    [ACTIVITY_CLONE] = "is being filled for a clone",
+static const struct {
+    const char *doing;           /* completes "it" */
+    const char *kind, *instance; /* of its operation */
+} names[ACTIVITY_LASTING_COUNT] = {
+    [ACTIVITY_MOVE] = { "is being moved", "move", "" },
+    [ACTIVITY_FAILOVER] = { "is failing over", "failover", "" },
+    [ACTIVITY_ADOPTION] = { "is adopting another volume's data", "move", "" },
+    [ACTIVITY_RESTORE] = { "is being restored", "restore", "" },
+    [ACTIVITY_RESTORE_AS] = { "is being restored under another name", "restore", "" },
+    [ACTIVITY_BACKUP] = { "is being backed up", "backup", "" },
+    [ACTIVITY_LISTING] = { "is having its backups listed", "backup", NULL }, /* its job's ID */
+    [ACTIVITY_TRIAL] = { "is having a backup tried", "trial", "" },
+    [ACTIVITY_REFRESH] = { "is being copied to its standby node", "standby", "" },
+    [ACTIVITY_MIRRORING] = { "is being converted to a mirrored volume", "mirror", "" },
+    [ACTIVITY_UNMIRRORING] = { "is being converted to an unmirrored volume", "mirror", "off" },
+    [ACTIVITY_GROWTH] = { "is growing", "mirror", "" },
+    [ACTIVITY_FSCK] = { "is having its file system checked", "mirror", "fsck" },
+    [ACTIVITY_REWIND] = { "is being rewound", "mirror", "rewind" },
+    [ACTIVITY_PIN] = { .doing = "has a point that a clone or a rollback needs" },
+    [ACTIVITY_CLONE] = { .doing = "is being filled for a clone" },
 };
 
 static bool has_job(const struct volume *v, enum backup_step step)
@@ -116,6 +120,23 @@ bool volume_is_doing(const struct volume *v, enum activity a)
     default:
         return false;
     }
+}
+
+struct activity_id activity_id(const struct volume *v, enum activity a)
+{
+    const char *instance = names[a].instance != NULL ? names[a].instance : v->backup.job->id.text;
+    struct activity_id id;
+
+    (void)snprintf(id.text, sizeof(id.text), "%s:%s%s%s", names[a].kind, v->name,
+                   instance[0] == '\0' ? "" : ":", instance);
+    return id;
+}
+
+const struct installation *volume_installation(const struct volume *v)
+{
+    if (volume_is_restored(v))
+        return &v->backup.job->installation;
+    return volume_is_adopting(v) ? &v->move->installation : NULL;
 }
 
 /* Returns the node that installs the volume's restore, or NULL if there is none or it was removed. */
@@ -169,12 +190,18 @@ static int explain(const struct store *s, const struct volume *v, enum activity 
 
     if (blocker == ACTIVITY_COUNT)
         return 0;
+    if (blocker >= ACTIVITY_OPERATION_COUNT)
+        return errmsg_set(why, ERR_CONFLICT, "it %s; see `shoal operation ls`",
+                          names[blocker].doing);
     if (n != NULL && node_is_down(n))
         return errmsg_set(why, ERR_CONFLICT,
                           "its restore is being installed on %.64s; wait for that node, or give it "
                           "up with `shoal node rm %.64s`",
                           node_name(n), node_name(n));
-    return errmsg_set(why, ERR_CONFLICT, "it %s; see `shoal operation ls`", doings[blocker]);
+    return errmsg_set(
+        why, ERR_CONFLICT,
+        "it %s; see `shoal operation ls`, or end that with `shoal operation cancel %s`",
+        names[blocker].doing, activity_id(v, blocker).text);
 }
 
 bool volume_may_begin(const struct store *s, const struct volume *v, enum activity wanted)

@@ -7,6 +7,8 @@
 
 #include "node/manager/control/plan/plan.h"
 
+#define WAS_CANCELLED "it was cancelled"
+
 enum activity {
     ACTIVITY_MOVE,
     ACTIVITY_FAILOVER, /* to a standby copy; one to a mirror takes no time */
@@ -36,6 +38,9 @@ enum activity {
     ACTIVITY_COUNT
 };
 
+/* Those before it have operations of their own. The others are steps of a deploy. */
+#define ACTIVITY_OPERATION_COUNT ACTIVITY_PIN
+
 /* What happens to a new activity that meets a present one. */
 enum encounter {
     ENCOUNTER_BESIDE,    /* both go on */
@@ -45,6 +50,16 @@ enum encounter {
 };
 
 bool volume_is_doing(const struct volume *v, enum activity a);
+
+struct activity_id {
+    char text[VOLUME_NAME_LEN_MAX + 48];
+};
+
+/* Returns the ID of the operation by which users know a present activity. */
+struct activity_id activity_id(const struct volume *v, enum activity a);
+
+/* Returns that of the volume's restore in place or adoption, or NULL. */
+const struct installation *volume_installation(const struct volume *v);
 
 /* An activity that has gone too far to give way makes the new one wait instead. */
 enum encounter activity_meets(const struct store *s, const struct volume *v, enum activity wanted,

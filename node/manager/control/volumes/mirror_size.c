@@ -71,12 +71,26 @@ static bool is_due_to_grow(const struct volume_mirror *m)
                (m->set.size <= DOUBLES_UP_TO ? SMALL_GROWS_AT_PERCENT : LARGE_GROWS_AT_PERCENT);
 }
 
+static uint64_t room_of_both(const struct plan *p, const struct volume *v)
+{
+    return MIN(room_of(plan_get_node(p, &v->node_id)),
+               room_of(plan_get_node(p, &v->mirror->set.mirror.node_id)));
+}
+
+/* If the disks allow it, the volume is then not due to grow again at once. */
+uint64_t mirror_size_to_hold(const struct plan *p, const struct volume *v, uint64_t needed)
+{
+    const uint64_t ample = needed <= DOUBLES_UP_TO / 2 ? needed * 2 : needed + needed / 4;
+    const uint64_t size = MIN(ample, v->mirror->set.size + room_of_both(p, v) / 2);
+
+    return MIN(MAX(size / GRAIN * GRAIN, needed), MIRROR_SIZE_MAX);
+}
+
 uint64_t mirror_size_next(const struct plan *p, const struct volume *v)
 {
     const struct volume_mirror *m = v->mirror;
     const uint64_t size = m->set.size;
-    const uint64_t room = MIN(room_of(plan_get_node(p, &v->node_id)),
-                              room_of(plan_get_node(p, &m->set.mirror.node_id)));
+    const uint64_t room = room_of_both(p, v);
     uint64_t step = MAX(MIN(size, DOUBLES_UP_TO), size / 4);
 
     if (!is_due_to_grow(m))

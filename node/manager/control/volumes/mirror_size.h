@@ -15,6 +15,9 @@ struct wanted_volume mirror_size_at_first(const struct plan *p, const struct wan
 /* Returns the size that the mirrored volume should have now, which is its present size or a larger one. */
 uint64_t mirror_size_next(const struct plan *p, const struct volume *v);
 
+/* Returns the size for a mirrored volume that is about to get files for which it needs `needed`. */
+uint64_t mirror_size_to_hold(const struct plan *p, const struct volume *v, uint64_t needed);
+
 /* Returns the node whose disk keeps the mirrored volume from growing although it is due to, or NULL. */
 const struct node *mirror_size_blocker(const struct plan *p, const struct volume *v);
 

@@ -1,0 +1,127 @@
+/* Ends an activity of a volume at a user's request, and returns to the state before it.
+ *
+ * An activity that has not changed the data ends at once, as if it had failed. The other two are undone by their
+ * node: an installation (names.c of the worker), and a rewind that writes (rewind.c). Their tasks wait meanwhile. */
+#include <errno.h>
+
+#include "base/err.h"
+#include "node/manager/control/copies/mirror.h"
+#include "node/manager/control/volumes/obstacle.h"
+
+static int cancel_move(struct plan *p, struct volume *v, struct errmsg *why)
+{
+    const struct group g = group_by_move(p, &v->move->id);
+    struct volume_move *m = v->move;
+
+    if (!volume_is_adopting(v) || m->copy.phase != PHASE_INSTALLING) {
+        for (size_t i = 0; (v = group_edit(p, &g, i)) != NULL; i++)
+            move_machine.fail(p, v, WAS_CANCELLED);
+        return 0;
+    }
+    if (check_undoes(p, &m->copy.node_id, why) < 0)
+        return ERR_CONFLICT;
+    if (!m->installation.is_cancelled) {
+        m->installation =
+            (struct installation){ .may_grow = m->installation.may_grow, .is_cancelled = true };
+        m->copy.is_done = false;
+        str_clear(&m->copy.error);
+        str_clear(&m->obstacle);
+    }
+    return 1;
+}
+
+static int cancel_job(struct plan *p, struct volume *v, struct errmsg *why)
+{
+    const struct group g = group_by_set(p, v, &v->backup.job->set);
+    const bool installs = v->backup.job->step == BACKUP_INSTALLING;
+
+    if (installs && check_undoes(p, &v->backup.job->node_id, why) < 0)
+        return ERR_CONFLICT;
+    for (size_t i = 0; (v = group_edit(p, &g, i)) != NULL; i++) {
+        struct backup_job *job = v->backup.job;
+
+        if (volume_is_tried(v)) {
+            trial_machine.fail(p, v, WAS_CANCELLED);
+        } else if (!installs) {
+            backup_machine.fail(p, v, WAS_CANCELLED);
+        } else if (!job->installation.is_cancelled) {
+            job->installation = (struct installation){ .may_grow = job->installation.may_grow,
+                                                       .is_cancelled = true };
+            job->is_done = false;
+            str_clear(&job->error);
+            str_clear(&job->obstacle);
+        }
+    }
+    return installs;
+}
+
+/* The next refresh follows after the interval. */
+static void cancel_refresh(struct plan *p, struct volume *v)
+{
+    const struct group g = group_by_set(p, v, &v->standby->copy.set);
+
+    for (size_t i = 0; (v = group_edit(p, &g, i)) != NULL; i++) {
+        copy_enter(p, &v->standby->copy, PHASE_IDLE);
+        copy_set_error(p, &v->standby->copy.error, WAS_CANCELLED);
+    }
+}
+
+static int cancel_change_of_mirror(struct plan *p, struct volume *v, enum activity a,
+                                   struct errmsg *why)
+{
+    struct volume_mirror *m = v->mirror;
+
+    if (m->phase == MIRROR_EXTRACTING)
+        return errmsg_set(why, ERR_CONFLICT,
+                          "its holder may have deleted the image already; wait until the files are "
+                          "in place, and then mirror the volume again");
+    if (a == ACTIVITY_MIRRORING) {
+        mirror_give_up(p, v, WAS_CANCELLED);
+        return 0;
+    }
+    if (a == ACTIVITY_FSCK) {
+        m->fsck = (struct fsck_result){ .number = m->fsck_due, .outcome = FSCK_FAILED };
+        m->fsck_due = 0;
+    } else {
+        const enum mirror_phase phase = m->phase;
+
+        /* Images that have grown cannot shrink. The file system then follows at its next mount. */
+        m->growth = a == ACTIVITY_GROWTH ? GROWTH_NONE : m->growth;
+        mirror_refuse_change(p, m, WAS_CANCELLED);
+        m->phase = phase; /* another activity may need the volume unmounted */
+    }
+    copy_set_error(p, &m->failure, WAS_CANCELLED);
+    return 0;
+}
+
+int activity_cancel(struct plan *p, const struct volume *seen, enum activity a, struct errmsg *why)
+{
+    struct volume *v = plan_edit_volume(p, &seen->id);
+
+    if (v == NULL)
+        return -ENOMEM;
+    if (a <= ACTIVITY_ADOPTION)
+        return cancel_move(p, v, why);
+    if (a <= ACTIVITY_TRIAL)
+        return cancel_job(p, v, why);
+    if (a == ACTIVITY_REWIND)
+        return rewind_cancel(p, v, why) < 0 ? ERR_CONFLICT : 1;
+    if (a != ACTIVITY_REFRESH)
+        return cancel_change_of_mirror(p, v, a, why);
+    cancel_refresh(p, v);
+    return 0;
+}
+
+int removal_cancel(struct plan *p, const struct volume *seen, struct errmsg *why)
+{
+    const struct volume_leftover *stuck = volume_stuck_leftover(seen);
+    struct volume *v;
+
+    if (stuck == NULL)
+        return errmsg_set(why, ERR_CONFLICT, "no node has failed to put its old data away");
+    if ((v = plan_edit_volume(p, &seen->id)) == NULL)
+        return -ENOMEM;
+    v->leftovers.items[stuck - seen->leftovers.items] = v->leftovers.items[v->leftovers.count - 1];
+    v->leftovers.count--;
+    return 0;
+}

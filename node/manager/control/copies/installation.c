@@ -1,0 +1,139 @@
+/* Makes a mirrored volume large enough for the files that a restore or an adoption installs.
+ *
+ * The node reports the size that it needs: after the fetch if the files cannot fit, and whenever installing runs out
+ * of blocks or inodes. If Shoal chooses the volume's size, the volume grows, and the node continues. Otherwise the
+ * node's error names that size, and the owner sets it. */
+#include <string.h>
+
+#include "base/err.h"
+#include "base/unconst.h"
+#include "node/manager/control/copies/mirror.h"
+#include "node/manager/control/copies/protection.h"
+#include "node/manager/control/volumes/mirror_size.h"
+
+int check_undoes(const struct plan *p, const struct id *node, struct errmsg *why)
+{
+    const struct node *n = plan_get_node(p, node);
+
+    if (n == NULL || node_has(&n->description, CAPABILITY_UNDO))
+        n = manager_lacking(p->store, CAPABILITY_UNDO);
+    return n == NULL ? 0
+                     : errmsg_set(
+                           why, ERR_CONFLICT,
+                           "node %s needs version 0.15.0 to undo an installation; upgrade it first",
+                           node_name(n));
+}
+
+struct installation installation_begin(struct plan *p, const struct volume *v,
+                                       const struct id *node)
+{
+    return (struct installation){ .may_grow = volume_is_mirrored(v) &&
+                                              id_equal(node, &v->node_id) &&
+                                              check_undoes(p, node, &(struct errmsg){ "" }) == 0 &&
+                                              protection_chooses_size(p, v) };
+}
+
+bool installation_gets_room(const struct volume *v)
+{
+    const struct installation *i = volume_installation(v);
+
+    if (i == NULL || i->needed_size == 0 || !volume_is_mirrored(v) || v->mirror->size == 0)
+        return false;
+    return v->mirror->size >= i->needed_size
+               ? str_is_empty(v->mirror->failure)
+               : i->may_grow && v->mirror->refused_size != i->needed_size;
+}
+
+void installation_note_need(struct plan *p, const struct volume *seen, const struct copy_report *r)
+{
+    const struct installation *stored = volume_installation(seen);
+    const uint64_t needed =
+        MIN(r->needed_size / MIRROR_EXTENT_LEN * MIRROR_EXTENT_LEN, MIRROR_SIZE_MAX);
+    struct volume *v;
+
+    if (stored == NULL || !volume_is_mirrored(seen) || needed == stored->needed_size ||
+        (r->command.backup == NULL && str_is_empty(r->command.source)) ||
+        (!r->has_ended && str_is_empty(r->obstacle)) ||
+        (v = plan_edit_volume(p, &seen->id)) == NULL)
+        return;
+    ((struct installation *)unconst(volume_installation(v)))->needed_size = needed;
+    v->mirror->refused_size = 0; /* the disks may have room by now */
+}
+
+int installation_check_room(const struct volume *v, struct errmsg *why)
+{
+    const uint64_t needed = volume_installation(v)->needed_size;
+
+    if (!volume_is_mirrored(v) || needed <= v->mirror->set.size)
+        return 1;
+    if (installation_gets_room(v))
+        return 0;
+    return errmsg_set(
+        why, ERR_CONFLICT, "the volume cannot grow to the %.0f MiB that the files need: %.500s",
+        (double)needed / MIB, str_or(v->mirror->failure, "its mirror is being removed"));
+}
+
+bool installation_may_remount(const struct plan *p, const struct volume *v)
+{
+    return (volume_is_adopting(v) ||
+            (volume_is_restored(v) && v->backup.job->step >= BACKUP_STOPPING)) &&
+           volume_may_begin(p->store, v, ACTIVITY_GROWTH) &&
+           check_undoes(p, &v->node_id, &(struct errmsg){ "" }) == 0;
+}
+
+/* Forgets that the volume was too small, also for the other volumes of the set, which have got that text too. */
+static void forget_obstacle(struct plan *p, struct volume *v)
+{
+    struct volume *each;
+    struct group g;
+
+    if (volume_is_adopting(v)) {
+        str_clear(&v->move->obstacle);
+        return;
+    }
+    if (str_is_empty(v->backup.job->obstacle))
+        return;
+    g = group_by_set(p, v, &v->backup.job->set);
+    for (size_t i = 0; (each = group_edit(p, &g, i)) != NULL; i++)
+        if (each != v &&
+            strcmp(str_or_empty(each->backup.job->obstacle), v->backup.job->obstacle) == 0)
+            str_clear(&each->backup.job->obstacle);
+    str_clear(&v->backup.job->obstacle);
+}
+
+/* A node that was downgraded cannot undo, so it finishes the installation instead. */
+static void follow_version(const struct plan *p, struct volume *v)
+{
+    const bool adopts = volume_is_adopting(v);
+    const struct node *n =
+        plan_get_node(p, adopts ? &v->move->copy.node_id : &v->backup.job->node_id);
+
+    if (n == NULL || node_has(&n->description, CAPABILITY_UNDO))
+        return;
+    if (adopts)
+        v->move->installation.is_cancelled = v->move->copy.is_done = false;
+    else
+        v->backup.job->installation.is_cancelled = v->backup.job->is_done = false;
+}
+
+void installation_reconcile(struct plan *p, const struct volume *seen)
+{
+    const struct installation *i = volume_installation(seen);
+    struct volume *v = i != NULL && (i->is_cancelled || i->needed_size != 0)
+                           ? plan_edit_volume(p, &seen->id)
+                           : NULL;
+    uint64_t needed;
+
+    if (v == NULL)
+        return;
+    needed = i->needed_size;
+    if (i->is_cancelled)
+        follow_version(p, v);
+    if (!installation_gets_room(v))
+        return;
+    forget_obstacle(p, v);
+    /* If the nodes refuse an ample size, the needed one is tried. A failure is kept in p->err. */
+    if (v->mirror->size < needed && !mirror_is_in_doubt(v->mirror))
+        (void)volume_want_mirror(
+            p, v, v->mirror->refused_size > needed ? needed : mirror_size_to_hold(p, v, needed));
+}

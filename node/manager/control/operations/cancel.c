@@ -1,0 +1,95 @@
+/* Finds the activity that the ID of an operation names, and has copies/cancel.c end it. */
+#include "node/manager/control/operations/cancel.h"
+
+#include <string.h>
+
+#include "base/err.h"
+#include "node/manager/control/copies/copies.h"
+
+/* Whether the record names the activity: by the ID that activity_id() gives, by the ID of its move or job, or as
+ * whatever changes the mirror. */
+static bool names_activity(const struct operation *op, const struct volume *v, enum activity a)
+{
+    const char *instance = str_or_empty(op->instance);
+
+    if (strcmp(op->id, activity_id(v, a).text) == 0)
+        return true;
+    if (a <= ACTIVITY_ADOPTION)
+        return (op->kind == OPERATION_MOVE || op->kind == OPERATION_FAILOVER) &&
+               strcmp(instance, v->move->id.text) == 0;
+    if (a <= ACTIVITY_LISTING)
+        return (op->kind == OPERATION_BACKUP || op->kind == OPERATION_RESTORE) &&
+               strcmp(instance, v->backup.job->id.text) == 0;
+    return a >= ACTIVITY_MIRRORING && op->kind == OPERATION_MIRROR && instance[0] == '\0';
+}
+
+enum activity operation_activity(const struct operation *op, const struct volume *v)
+{
+    for (enum activity a = 0; a < ACTIVITY_OPERATION_COUNT; a++)
+        if (volume_is_doing(v, a) && names_activity(op, v, a))
+            return a;
+    return ACTIVITY_COUNT;
+}
+
+/* The operations on other targets than volumes follow a setting, and end when that is changed back. */
+static int refuse_other_kind(const struct operation *op, struct errmsg *why)
+{
+    static const char *const commands[] = {
+        [OPERATION_UPDATE] = "service rollback",
+        [OPERATION_DEPLOY] = "stack rollback",
+        [OPERATION_DRAIN] = "node update --availability active",
+        [OPERATION_UPGRADE] = "upgrade --stop",
+        [OPERATION_REBOOT] = "node reboot --stop",
+    };
+    const bool is_of_cluster = strcmp(op->target, OPERATION_CLUSTER) == 0;
+
+    if ((size_t)op->kind >= ARRAY_LEN(commands) || commands[op->kind] == NULL)
+        return errmsg_set(why, ERR_CONFLICT,
+                          "this kind cannot be cancelled; it stops no task meanwhile");
+    return errmsg_set(why, ERR_CONFLICT, "this kind is ended by `shoal %s%s%s`", commands[op->kind],
+                      is_of_cluster ? "" : " ", is_of_cluster ? "" : op->target);
+}
+
+static int cancel(struct plan *p, const struct operation *op, struct errmsg *why)
+{
+    const struct volume *v = object_volume(store_find_name(p->store, OBJECT_VOLUME, op->target));
+    const bool is_of_volume = (op->kind >= OPERATION_MOVE && op->kind <= OPERATION_RESTORE) ||
+                              op->kind == OPERATION_MIRROR || op->kind == OPERATION_TRIAL ||
+                              op->kind == OPERATION_REMOVAL;
+    enum activity a;
+
+    if (!is_of_volume)
+        return refuse_other_kind(op, why);
+    if (v == NULL)
+        return errmsg_set(why, ERR_NOT_FOUND,
+                          "volume %.100s has no claim; `shoal operation ls` lists the operations",
+                          op->target);
+    if (op->kind == OPERATION_REMOVAL)
+        return removal_cancel(p, v, why);
+    a = operation_activity(op, v);
+    if (a == ACTIVITY_COUNT)
+        return errmsg_set(
+            why, ERR_CONFLICT,
+            "it has no work in progress that can be cancelled; see `shoal operation ls`");
+    return activity_cancel(p, v, a, why);
+}
+
+int admit_operation_cancel(struct admit *a, const char *id)
+{
+    struct operation op = { 0 };
+    int rc = operation_parse(&op, id, a->err), result = 0;
+    struct plan p;
+
+    plan_init(&p, a->store, (struct control_time){ .wall = a->wall }, a->ids);
+    if (rc == 0 && (result = cancel(&p, &op, a->err)) < 0)
+        rc = errmsg_prefix(a->err, result, "operation %.200s", op.id);
+    if (rc == 0)
+        rc = plan_finish(&p, a->out);
+    /* A transaction has at least one change. */
+    if (rc == 0 && a->out->changes.count == 0)
+        rc = transaction_update(a->out, OBJECT_VOLUME,
+                                store_find_name(a->store, OBJECT_VOLUME, op.target));
+    plan_deinit(&p);
+    fields_deinit(&operation_type, &op);
+    return rc < 0 ? rc : result;
+}

@@ -1,0 +1,18 @@
+/* node/manager/control/operations/cancel.h - Admits the request to cancel a long operation. Pure. */
+#ifndef NODE_MANAGER_CONTROL_OPERATIONS_CANCEL_H
+#define NODE_MANAGER_CONTROL_OPERATIONS_CANCEL_H
+
+#include "node/manager/control/admit/admit.h"
+#include "node/manager/control/volumes/activity.h"
+#include "node/shared/object/operation.h"
+
+/* Returns the present activity of `v` that the record's kind and instance name, or ACTIVITY_COUNT. */
+enum activity operation_activity(const struct operation *op, const struct volume *v);
+
+/* Returns 0 if the operation ends with the transaction, and 1 if a node then has to undo it.
+ *   ERR_INVALID    it is no ID
+ *   ERR_NOT_FOUND  its target does not exist
+ *   ERR_CONFLICT   it is not in progress, or has another way to end, which the error names */
+NODISCARD int admit_operation_cancel(struct admit *a, const char *id);
+
+#endif /* NODE_MANAGER_CONTROL_OPERATIONS_CANCEL_H */

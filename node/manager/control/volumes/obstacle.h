@@ -1,0 +1,25 @@
+/* node/manager/control/volumes/obstacle.h - Says what holds up an activity of a volume, and how a user gets out of
+ * it. The record of the operation, `service why` and `doctor` all show this. Pure. */
+#ifndef NODE_MANAGER_CONTROL_VOLUMES_OBSTACLE_H
+#define NODE_MANAGER_CONTROL_VOLUMES_OBSTACLE_H
+
+#include "node/manager/control/volumes/activity.h"
+
+struct obstacle {
+    struct errmsg error; /* the last that a node has reported; "": none. Every role may see it */
+    struct errmsg way_out;
+};
+
+/* For an activity that is present. The way out is also set without an error. */
+struct obstacle activity_obstacle(const struct store *s, const struct volume *v, enum activity a);
+
+/* The same for old data of the volume that a node has to put away. */
+struct obstacle removal_obstacle(const struct volume *v);
+
+/* Returns the leftover that `leftover_obstacle` is about, or NULL. */
+const struct volume_leftover *volume_stuck_leftover(const struct volume *v);
+
+/* Whether the mirror could finish a rewind in place of the holder. */
+bool rewind_may_leave_holder(const struct volume *v);
+
+#endif /* NODE_MANAGER_CONTROL_VOLUMES_OBSTACLE_H */

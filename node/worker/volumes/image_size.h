@@ -1,0 +1,16 @@
+/* node/worker/volumes/image_size.h - Estimates the size that a mirrored volume needs for a tree of files.
+ *
+ * The estimate is generous, and each failure raises it. So a volume that follows it ends up large enough. */
+#ifndef NODE_WORKER_VOLUMES_IMAGE_SIZE_H
+#define NODE_WORKER_VOLUMES_IMAGE_SIZE_H
+
+#include "node/worker/volumes/changes.h"
+
+/* `too_small`: the bytes of a file system in which the files do not fit. `inodes_per_group`: of the file system that
+ * is to grow; 0: a new one is made. */
+uint64_t image_size_for(struct tree_size files, uint64_t too_small, uint32_t inodes_per_group);
+
+/* The same for the file system that is mounted on `dir`. `image` is its file, or NULL if it is made again. Blocks. */
+uint64_t image_size_needed(struct tree_size files, const char *dir, const char *image);
+
+#endif /* NODE_WORKER_VOLUMES_IMAGE_SIZE_H */

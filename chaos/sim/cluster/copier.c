@@ -2,7 +2,7 @@
  *
  * A command has a beginning and, a random time later, an end. Faults come in between, and the adversary
  * also aims at that time. A pass carries what the volume had at its beginning. Commands are lost with the
- * daemon; struct sim_copy stays. No user asks for backups, and only a mirrored volume is restored:
+ * daemon; struct sim_copy stays. Only a mirrored volume is backed up or restored:
  * mirror_commands.c has the work for that volume. */
 #include "node/worker/volumes/copier.h"
 
@@ -232,8 +232,10 @@ static int end_work(const struct copier *c, struct job *j)
         j->report.lacks_copy = copy->staged != STAGED_COMPLETE;
         return 0;
     }
+    if (command->action == COPY_FETCH || command->action == COPY_SAVE)
+        return mirror_job_hangs(c->computer->world, command) ? -EINPROGRESS : 0;
     if (command->backup != NULL)
-        return command->action == COPY_FETCH ? 0 : mirror_install(c->computer, command);
+        return mirror_install(c->computer, &j->report);
     if (disk_fails(c->computer))
         return -EIO;
     if (command->action == COPY_RECEIVE)

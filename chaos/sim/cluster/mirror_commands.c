@@ -6,6 +6,7 @@
 
 #include "base/err.h"
 #include "base/hash.h"
+#include "base/unconst.h"
 #include "chaos/sim/cluster/mirrors.h"
 #include "node/worker/mirror/protocol/mounting.h"
 
@@ -56,7 +57,8 @@ static void follow_status(struct sim_image *m, const struct mirror_command *comm
         kill_users(m);
         m->has_mount = false;
     } else if (action == ACTION_UNMOUNT) {
-        if (m->flush == 0 && !volume_is_written(m->computer, m->volume))
+        if (m->flush == 0 && !volume_is_written(m->computer, m->volume) &&
+            !(m->computer->world->mirrors->failing & FAILS_UNMOUNT))
             m->has_mount = m->is_attached = false;
     } else if (action == ACTION_LEAVE_NAME) {
         leave_name(m);
@@ -86,6 +88,9 @@ static int allocate(struct sim_image *m, const struct mirror_command *command)
 {
     const uint64_t wanted = MAX(command->room, command->set.size);
 
+    if (m->computer->world->mirrors->failing & FAILS_ALLOCATION &&
+        m->computer == m->computer->world->mirrors->mirror && wanted > command->set.size)
+        return 0;
     if (wanted > m->allocated && wanted - m->allocated > mirrors_room(m->computer))
         return -ENOSPC;
     m->allocated = wanted;
@@ -101,6 +106,27 @@ static void describe_file_system(const struct sim_image *m, const struct mirror_
         v->size = command->set.size;
     out->has_grown = v->size == command->set.size;
     out->used_percent = (uint32_t)(MIN(v->files, v->size) * 100 / v->size);
+}
+
+/* Points have no data here; chaos/sim/mirror has that. So a rewind has only its steps. */
+static int describe_rewind(const struct sim_image *m, const struct mirror_command *command,
+                           struct mirror_status *out)
+{
+    const struct mirrors *all = m->computer->world->mirrors;
+    const struct points_command *c = &command->points;
+
+    if (c->step == REWIND_NONE)
+        return 0;
+    out->points = (struct points_status){ .has_target = true,
+                                          .has_origin = c->step == REWIND_WRITING,
+                                          .current = c->step >= REWIND_MARKING };
+    if (c->step != REWIND_WRITING || !out->is_serving)
+        return 0;
+    if (c->target != c->origin ? all->failing & FAILS_REWIND
+                               : all->failing & FAILS_RETURN && m->computer == all->holder)
+        return -EIO;
+    out->points.outcome = REWIND_WRITTEN;
+    return 0;
 }
 
 int mirror_round(struct computer *c, const struct copy_command *command, struct mirror_status *out)
@@ -127,6 +153,10 @@ int mirror_round(struct computer *c, const struct copy_command *command, struct 
     out->room = m->allocated;
     if (m->is_attached)
         describe_file_system(m, command->mirror, out);
+    if (rc == 0)
+        rc = describe_rewind(m, command->mirror, out);
+    if (command->mirror->fsck != 0 && !m->is_attached && !(c->world->mirrors->failing & FAILS_FSCK))
+        out->fsck = (struct fsck_result){ command->mirror->fsck, FSCK_CLEAN };
     follow_status(m, command->mirror, out);
     return rc < 0 ? rc : space;
 }
@@ -154,19 +184,52 @@ bool mirror_is_mounted(const struct computer *c, const char *name)
     return image_mounted_on(c, name) != NULL;
 }
 
-int mirror_install(struct computer *c, const struct copy_command *restore)
+/* Returns the restore whose files the command puts into the image. */
+static uint64_t files_to_write(const struct sim_image *m, const struct copy_command *restore)
 {
-    uint64_t number = hash_bytes(&(struct hash_seed){ 0 }, id_slice(&restore->copy_id));
+    struct mirrors *all = m->computer->world->mirrors;
+
+    if (!id_equal(&all->installed, &restore->copy_id))
+        all->former = m->cache.files[0];
+    all->installed = restore->copy_id;
+    return restore->action == COPY_UNINSTALL
+               ? all->former
+               : hash_bytes(&(struct hash_seed){ 0 }, id_slice(&restore->copy_id));
+}
+
+int mirror_install(struct computer *c, struct copy_report *r)
+{
+    const struct copy_command *restore = &r->command;
+    const struct mirrors *all = c->world->mirrors;
+    const bool undoes = restore->action == COPY_UNINSTALL;
+    const uint64_t needed = undoes ? all->former_size : all->backup_size;
     struct sim_image *m = image_mounted_on(c, restore->volume);
+    uint64_t number;
 
     if (m == NULL || m->flush != 0 || volume_is_written(c, m->volume))
         return -EINPROGRESS;
+    number = files_to_write(m, restore);
+    r->obstacle = NULL;
+    r->needed_size = 0;
     for (size_t i = 0; i < IMAGE_FILES; i++) {
         if (m->cache.files[i] == number)
             continue;
-        image_write(m, &m->cache.files[i], number);
+        if (i > 0 && needed > mirrored_of(c->world, m->volume)->size) {
+            r->obstacle = unconst("the volume is too small");
+            r->needed_size = needed;
+        } else if (i == IMAGE_FILES - 1 && !undoes && all->failing & FAILS_INSTALL) {
+            r->obstacle = unconst(err_text(-EIO));
+        } else {
+            image_write(m, &m->cache.files[i], number);
+        }
         return -EINPROGRESS;
     }
-    c->world->result.tallies[TALLY_VOLUME_RESTORES]++;
+    c->world->result.tallies[TALLY_VOLUME_RESTORES] += !undoes;
     return 0;
+}
+
+bool mirror_job_hangs(const struct world *w, const struct copy_command *job)
+{
+    return w->mirrors != NULL &&
+           w->mirrors->failing & (job->action == COPY_FETCH ? FAILS_FETCH : FAILS_SAVE);
 }

@@ -8,11 +8,11 @@
 #include "chaos/sim/cluster/mirrors.h"
 #include "node/manager/control/explain/survival.h"
 
-#define MIRRORED_VOLUME "v0"
-#define STEP_NS         (25 * NS_PER_MS)
-#define FAILOVER_NS     (10 * NS_PER_S)
-#define PROTECT_NS      (30 * NS_PER_S)
-#define SECRET_NAME     "password"
+#define STEP_NS        (25 * NS_PER_MS)
+#define FAILOVER_NS    (10 * NS_PER_S)
+#define PROTECT_NS     (30 * NS_PER_S)
+#define EXITS_PER_SEED 4
+#define SECRET_NAME    "password"
 
 void mirrors_narrow(struct cluster_options *o)
 {
@@ -21,12 +21,11 @@ void mirrors_narrow(struct cluster_options *o)
     drill_narrow(o);
     o->services = 0;
     o->power = MAX(o->power, UINT64_C(2));
-    o->duration_ms *= 2;
+    o->duration_ms = o->mirrors == 2 ? o->duration_ms / 8 : o->duration_ms * 2;
     o->fault_gap_ms *= 3;
 }
 
-/* NULL: there is no leader, or no claim yet. */
-static const struct volume *claim(struct world *w)
+const struct volume *mirror_claim(struct world *w)
 {
     const struct store *s = leading_store(w);
 
@@ -38,7 +37,7 @@ static const struct volume *claim(struct world *w)
 static void on_step(void *world, UNUSED uint64_t arg)
 {
     struct world *w = world;
-    const struct volume *v = w->over ? NULL : claim(w);
+    const struct volume *v = w->over ? NULL : mirror_claim(w);
 
     if (w->over)
         return;
@@ -47,9 +46,9 @@ static void on_step(void *world, UNUSED uint64_t arg)
     sim_clock_after(&w->clock, STEP_NS, on_step, w, 0);
 }
 
-static const char *is_unprotected(struct world *w)
+const char *mirror_unprotected(struct world *w)
 {
-    const struct volume *v = claim(w);
+    const struct volume *v = mirror_claim(w);
 
     if (!volume_mirror_works(v))
         return "the mirror cannot take over";
@@ -71,7 +70,7 @@ static int create_secret(struct admit *a, UNUSED const void *ctx)
     return admit_data_create(a, OBJECT_SECRET, &spec, &id);
 }
 
-static int create_service(struct admit *a, UNUSED const void *ctx)
+static int create_service(struct admit *a, const void *world)
 {
     struct volume_options options = { 0 };
     struct mount mount = { .type = MOUNT_VOLUME,
@@ -90,12 +89,15 @@ static int create_service(struct admit *a, UNUSED const void *ctx)
     int rc;
 
     CHECK(str_map_set(&options.labels, LABEL_VOLUME_MIRROR, "64M") == 0);
+    if (((const struct world *)world)->options.mirrors == 2)
+        CHECK(str_map_set(&spec.labels, LABEL_VOLUME_REWIND, "1h") == 0);
     rc = admit_service_create(a, &spec, &id);
+    str_map_clear(&spec.labels);
     fields_deinit(&volume_options_type, &options);
     return rc;
 }
 
-static int restore(struct admit *a, UNUSED const void *ctx)
+int mirror_request_restore(struct admit *a, UNUSED const void *ctx)
 {
     struct backup_settings settings = { .repository = (char[]){ "/backups" },
                                         .password = (char[]){ SECRET_NAME } };
@@ -130,7 +132,7 @@ static void move_or_restore(struct world *w, struct daemon *leader)
     manager_admit(manager_of(leader), &a, &t, &refusal);
     rc = moves
              ? admit_volume_copy(&a, REQUEST_MOVE, MIRRORED_VOLUME, target->cert.node.text, 0, &id)
-             : restore(&a, NULL);
+             : mirror_request_restore(&a, NULL);
     if (rc == 0)
         manager_propose(manager_of(leader), &t, on_proposed, w);
     w->result.tallies[TALLY_MOVE_REQUESTS] += moves && rc == 0;
@@ -146,7 +148,7 @@ static void on_thought(void *world, UNUSED uint64_t arg)
 {
     struct world *w = world;
     struct prng *p = &w->mirrors->prng;
-    const struct volume *v = w->over ? NULL : claim(w);
+    const struct volume *v = w->over ? NULL : mirror_claim(w);
     struct computer *victim;
 
     if (w->over || w->healing)
@@ -168,8 +170,8 @@ void mirrors_begin(struct world *w)
     mirrors_open(w);
     on_step(w, 0);
     drill_request(w, create_secret, NULL);
-    drill_request(w, create_service, NULL);
-    world_await(w, is_unprotected, PROTECT_NS, "after the service was created");
+    drill_request(w, create_service, w);
+    world_await(w, mirror_unprotected, PROTECT_NS, "after the service was created");
     sim_clock_after(&w->clock, NS_PER_S, on_thought, w, 0);
 }
 
@@ -218,7 +220,7 @@ static void lose_holder(struct world *w)
 
 static const char *is_not_behind(struct world *w)
 {
-    const struct volume *v = claim(w);
+    const struct volume *v = mirror_claim(w);
     const struct sim_image *m =
         v == NULL ? NULL : image_find(w->mirrors->mirror, &v->mirror->set.mirror.id);
 
@@ -248,7 +250,7 @@ static const char *is_not_half_restored(struct world *w)
 
 static void lose_holder_during_restore(struct world *w)
 {
-    drill_request(w, restore, NULL);
+    drill_request(w, mirror_request_restore, NULL);
     world_await(w, is_not_half_restored, PROTECT_NS, "when a restore is requested");
     drill_switch_off(w->mirrors->holder);
     drill_wait(w, FAILOVER_NS);
@@ -259,16 +261,16 @@ static void run_drill(struct world *w, void (*drill)(struct world *w))
     const struct volume *v;
 
     drill_activate_all(w);
-    world_await(w, is_unprotected, PROTECT_NS, "before a drill");
+    world_await(w, mirror_unprotected, PROTECT_NS, "before a drill");
     drill_wait(w, 2 * NS_PER_S); /* a request would conflict with the last reports of the copies */
-    v = claim(w);
+    v = mirror_claim(w);
     if (w->result.failed || v == NULL)
         return;
     w->mirrors->holder = computer_by_id(w, &v->node_id);
     w->mirrors->mirror = computer_by_id(w, &v->mirror->set.mirror.node_id);
     drill(w);
     drill_heal(w);
-    world_await(w, is_unprotected, PROTECT_NS, "after a drill");
+    world_await(w, mirror_unprotected, PROTECT_NS, "after a drill");
 }
 
 /* Each seed has one loss of the holder that must cause a failover, and one that must not. */
@@ -276,6 +278,11 @@ void mirrors_drill(struct world *w)
 {
     if (w->options.mirrors == 0)
         return;
+    if (w->options.mirrors == 2) {
+        for (unsigned i = 0; i < EXITS_PER_SEED; i++)
+            run_drill(w, exits_drill);
+        return;
+    }
     run_drill(w, lose_holder);
     run_drill(w,
               w->options.seed % 2 == 0 ? lose_holder_of_stale_mirror : lose_holder_during_restore);

@@ -3,12 +3,15 @@
  *     mirror_process.c     the process `shoal-mirror`, around the real protocol
  *     mirror_commands.c    the daemon's part, as in node/worker/volumes/mirror.c
  *     mirror_rules.c       what must hold for each volume
- *     mirror_user.c        a user of one volume, and the drills */
+ *     mirror_user.c        a user of one volume, and the drills
+ *     mirror_exits.c       steps that fail for good, and an owner who does what `doctor` says */
 #ifndef SIM_CLUSTER_MIRRORS_H
 #define SIM_CLUSTER_MIRRORS_H
 
 #include "chaos/sim/cluster/sim.h"
 #include "node/worker/mirror/protocol/replica.h"
+
+#define MIRRORED_VOLUME "v0"
 
 enum { IMAGE_FILES = 3, IMAGE_INBOX_LEN = 64 };
 
@@ -61,7 +64,24 @@ struct sim_mirrored {
     uint64_t files; /* bytes that the application wants to store; it stops if they do not fit */
 };
 
+/* Steps that fail for good, as bits. */
+enum {
+    FAILS_FETCH = 1 << 0,      /* it never ends */
+    FAILS_SAVE = 1 << 1,       /* the same */
+    FAILS_INSTALL = 1 << 2,    /* at the last file */
+    FAILS_FSCK = 1 << 3,       /* it never ends */
+    FAILS_ALLOCATION = 1 << 4, /* the same, on the mirror's computer */
+    FAILS_UNMOUNT = 1 << 5,    /* the same */
+    FAILS_REWIND = 1 << 6,     /* writing the target */
+    FAILS_RETURN = 1 << 7,     /* writing the origin, on the first holder */
+};
+
 struct mirrors {
+    unsigned failing;
+    uint64_t backup_size,
+        former_size; /* that the volume needs for the backup's files, and for those it replaces */
+    struct id installed; /* the last restore that has begun to install */
+    uint64_t former;     /* the files that it has set aside */
     struct prng prng;
     struct sim_image *images; /* owned */
     uint64_t connections;
@@ -78,6 +98,15 @@ void image_command(struct sim_image *m,
 void image_stop(struct sim_image *m); /* ends the process, and loses what was not synced */
 /* Writes a new content and, unless `file` is NULL, that file of `m->cache`. Then it flushes. */
 void image_write(struct sim_image *m, const uint64_t *file, uint64_t restore);
+
+/* --- mirror_user.c */
+const struct volume *mirror_claim(struct world *w); /* NULL: there is no leader, or no claim yet */
+const char *
+mirror_unprotected(struct world *w); /* NULL: a task runs, and the mirror could take over */
+int mirror_request_restore(struct admit *a, const void *ctx);
+
+/* --- mirror_exits.c */
+void exits_drill(struct world *w);
 
 /* --- mirror_rules.c */
 struct sim_mirrored *mirrored_of(const struct world *w, const char *volume);

@@ -334,8 +334,10 @@ bool mirror_is_mounted(const struct computer *c, const char *name);
 uint64_t mirrors_room(const struct computer *c); /* that they leave on its disk */
 /* One round of a command COPY_MIRROR. It writes the status also after an error.  -EIO */
 int mirror_round(struct computer *c, const struct copy_command *command, struct mirror_status *out);
-int mirror_install(struct computer *c,
-                   const struct copy_command *restore); /* one file; -EINPROGRESS */
+/* Installs one file of a restore, or undoes that, and notes an obstacle in the report.  -EINPROGRESS */
+int mirror_install(struct computer *c, struct copy_report *r);
+bool mirror_job_hangs(const struct world *w,
+                      const struct copy_command *job); /* a fetch or a backup */
 void check_mirrored_start(struct computer *c, const struct sim_container *k, const char *name);
 
 /* --- year.h has the rest: an owner's year, and whether "survives" is true */

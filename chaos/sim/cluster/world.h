@@ -56,7 +56,7 @@
     X(mix, "1: three more users mix all kinds of change")                          \
     X(recovery, "1: the only user keeps and recovers data; no seed draws it")      \
     X(addresses, "a floating address: 1 on the cluster's network, 2 on another")   \
-    X(mirrors, "1: the only user has a mirrored volume, and restores it")          \
+    X(mirrors, "1: the only user has a mirrored volume; 2: its steps fail")        \
     X(receivers, "1: the managers send notifications to a receiver")               \
     X(year, "so many acts of an owner, each followed by the loss of each machine") \
     X(overload, "processors are so many times slower for duration_ms")             \
@@ -101,6 +101,7 @@
     X(TALLY_ADDRESS_MOVES, "moves of the address")           \
     X(TALLY_MIRRORED_WRITES, "mirrored writes")              \
     X(TALLY_VOLUME_RESTORES, "restores of a volume")         \
+    X(TALLY_EXITS, "exits that doctor advised")              \
     X(TALLY_OUTAGES_TOLD, "outages told")                    \
     X(TALLY_OUTAGES_ENDED, "outages called over")            \
     X(TALLY_REPLACED_MACHINES, "machines replaced")          \

@@ -39,6 +39,10 @@ TEST(test_a_received_copy_is_on_disk_before_it_is_complete_and_installed)
     assert_int_equal(staging_install("copy", "db/_data", &c.job), 0);
     expect_saved("copy", "installed");
     expect_flush("rename * */db/_data", "flush */db", NULL);
+    assert_int_equal(staging_uninstall("copy", "db/_data", &c.job), 1);
+    assert_int_equal(dir_make("source/_data", 0700), 0);
+    assert_int_equal(staging_give_back("copy", "source/_data", &c.job), 0);
+    expect_flush("remove */copy/installed", "flush */copy", "rename * */source/_data");
 }
 
 TEST(test_a_copy_of_a_set_is_not_ready_again_after_a_crash)

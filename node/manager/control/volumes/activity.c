@@ -190,9 +190,9 @@ static int explain(const struct store *s, const struct volume *v, enum activity 
 
     if (blocker == ACTIVITY_COUNT)
         return 0;
-    if (blocker >= ACTIVITY_OPERATION_COUNT)
+    if (blocker >= ACTIVITY_OPERATION_COUNT) /* a blocker is a column, so it has a name */
         return errmsg_set(why, ERR_CONFLICT, "it %s; see `shoal operation ls`",
-                          names[blocker].doing);
+                          names[blocker].doing); /* cppcheck-suppress arrayIndexOutOfBoundsCond */
     if (n != NULL && node_is_down(n))
         return errmsg_set(why, ERR_CONFLICT,
                           "its restore is being installed on %.64s; wait for that node, or give it "

@@ -226,9 +226,8 @@ static void end_requests(void)
 
     list_init(&ended);
     disk_collect(&ended);
-    while (!list_is_empty(&ended)) {
-        struct disk_request *request =
-            CONTAINER_OF(list_pop_front(&ended), struct disk_request, link);
+    for (struct list *it; (it = list_pop_front(&ended)) != NULL;) {
+        struct disk_request *request = CONTAINER_OF(it, struct disk_request, link);
 
         replica_end_request(server.replica, request, request->result);
     }

@@ -127,6 +127,11 @@ struct image host_image(const struct host *h)
     return image;
 }
 
+bool host_has_summed(const struct host *h, size_t sector)
+{
+    return !has_bit(h->replica->checksums.stale, sector / (SECTORS / EXTENTS));
+}
+
 static int open_log(struct host *h)
 {
     const struct point_log_config cfg = { .store = { &point_disk_io, h, SECTOR_LEN },

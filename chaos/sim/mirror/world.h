@@ -219,6 +219,7 @@ void host_write_back(struct host *h);
 
 /* host.c */
 struct image host_image(const struct host *h); /* with the writes that wait in its queue */
+bool host_has_summed(const struct host *h, size_t sector); /* since its process has started */
 void host_start_replica(struct host *h);
 void host_stop_replica(struct host *h, bool loses_power);
 void host_use_network(struct host *h);

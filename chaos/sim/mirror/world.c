@@ -269,9 +269,14 @@ bool world_happens(struct host *h, uint64_t chance, const char *what)
     return does;
 }
 
-/* Without this condition, replacing the mirror would destroy the only good copy. */
+/* Without this condition, replacing the mirror would destroy the only good copy. The holder must also know of its role,
+ * because a copy that gets a role and a new peer at once takes that for a user's choice of its data. */
 static bool can_fill_mirror(struct mirror_world *w)
 {
+    const struct host *holder = host_with(w, &w->command.set.holder);
+
+    if (holder == NULL || host_with(w, &holder->disk.state.set.holder) != holder)
+        return false;
     for (const struct host *h = w->hosts; h < w->hosts + HOSTS; h++)
         if (h->has_gone_back || has_damage(h, 0, SECTORS) || h->is_departing ||
             h->disk.state.is_behind)

@@ -4,6 +4,7 @@
 
 #include "base/err.h"
 #include "base/unconst.h"
+#include "node/manager/control/operations/cancel.h"
 #include "node/manager/control/stacks/stacks.h"
 #include "node/shared/object/answers.h"
 #include "tests/support/unit.h"
@@ -98,7 +99,13 @@ static void expect_end(const char *name, enum outcome_state state, const char *w
 
 static void cancel(const char *name)
 {
-    assert_int_equal(world_apply(&t.l.w, admit_stack_cancel(world_admit(&t.l.w), stack(name))), 0);
+    char id[80];
+    int rc;
+
+    (void)snprintf(id, sizeof(id), "deploy:%s", name);
+    rc = admit_operation_cancel(world_admit(&t.l.w), id);
+    assert_int_equal(rc, 1);
+    assert_int_equal(world_apply(&t.l.w, 0), 0);
 }
 
 /* --- Rollbacks */
@@ -176,6 +183,18 @@ TEST(test_a_rollback_that_is_cancelled_leaves_the_state_before_it)
     expect_end("blog", OUTCOME_ROLLED_BACK, "cancelled");
     assert_string_equal(version_of("blog_db"), "2");
     assert_true(id_is_none(&points()->rewind.id));
+}
+
+TEST(test_a_rollback_can_also_be_cancelled_while_its_rewind_writes)
+{
+    (void)begin_rollback();
+    stack_run(30);
+    assert_int_equal(points()->rewind.step, REWIND_WRITING);
+    cancel("blog");
+    stack_run(1);
+    let_rewind_end(REWIND_WRITTEN);
+    expect_end("blog", OUTCOME_ROLLED_BACK, "cancelled");
+    assert_string_equal(version_of("blog_db"), "2");
 }
 
 TEST(test_a_pin_ends_with_its_stack)
@@ -311,6 +330,8 @@ int main(void)
                                         tear_down),
         cmocka_unit_test_setup_teardown(
             test_a_rollback_that_is_cancelled_leaves_the_state_before_it, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            test_a_rollback_can_also_be_cancelled_while_its_rewind_writes, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_a_pin_ends_with_its_stack, set_up, tear_down),
         cmocka_unit_test_setup_teardown(
             test_a_clone_has_the_spec_of_its_time_and_starts_on_its_copy, set_up, tear_down),

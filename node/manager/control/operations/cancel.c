@@ -5,6 +5,7 @@
 
 #include "base/err.h"
 #include "node/manager/control/copies/copies.h"
+#include "node/manager/control/stacks/stacks.h"
 
 /* Whether the record names the activity: by the ID that activity_id() gives, by the ID of its move or job, or as
  * whatever changes the mirror. */
@@ -50,14 +51,37 @@ static int refuse_other_kind(const struct operation *op, struct errmsg *why)
                       is_of_cluster ? "" : " ", is_of_cluster ? "" : op->target);
 }
 
+/* Returns the stack if the operation is its rollback with data, or a clone that has no services yet. */
+static const struct stack *stack_awaiting_data(const struct store *s, const struct operation *op)
+{
+    const struct stack *st = stack_named(s, op->target);
+
+    return op->kind == OPERATION_DEPLOY && st != NULL && st->deploy.data.phase != DATA_NONE ? st
+                                                                                            : NULL;
+}
+
+/* The volumes of a rollback are rewound together, so the first stands for all. */
+static int cancel_rewind_of_stack(struct plan *p, const struct stack *st, struct errmsg *why)
+{
+    const struct volume *v = object_volume(
+        store_find_name(p->store, OBJECT_VOLUME, st->deploy.data.points.items[0].volume));
+
+    if (v == NULL || !volume_is_doing(v, ACTIVITY_REWIND))
+        return errmsg_set(why, ERR_CONFLICT, "its rewind has just ended; see `shoal operation ls`");
+    return activity_cancel(p, v, ACTIVITY_REWIND, why);
+}
+
 static int cancel(struct plan *p, const struct operation *op, struct errmsg *why)
 {
     const struct volume *v = object_volume(store_find_name(p->store, OBJECT_VOLUME, op->target));
     const bool is_of_volume = (op->kind >= OPERATION_MOVE && op->kind <= OPERATION_RESTORE) ||
                               op->kind == OPERATION_MIRROR || op->kind == OPERATION_TRIAL ||
                               op->kind == OPERATION_REMOVAL;
+    const struct stack *st = stack_awaiting_data(p->store, op);
     enum activity a;
 
+    if (st != NULL)
+        return cancel_rewind_of_stack(p, st, why);
     if (!is_of_volume)
         return refuse_other_kind(op, why);
     if (v == NULL)
@@ -78,8 +102,14 @@ int admit_operation_cancel(struct admit *a, const char *id)
 {
     struct operation op = { 0 };
     int rc = operation_parse(&op, id, a->err), result = 0;
+    const struct stack *st = rc < 0 ? NULL : stack_awaiting_data(a->store, &op);
     struct plan p;
 
+    if (st != NULL && st->deploy.data.phase != DATA_REWINDING) {
+        fields_deinit(&operation_type, &op);
+        rc = admit_stack_cancel(a, st);
+        return rc < 0 ? rc : 1;
+    }
     plan_init(&p, a->store, (struct control_time){ .wall = a->wall }, a->ids);
     if (rc == 0 && (result = cancel(&p, &op, a->err)) < 0)
         rc = errmsg_prefix(a->err, result, "operation %.200s", op.id);
@@ -87,8 +117,10 @@ int admit_operation_cancel(struct admit *a, const char *id)
         rc = plan_finish(&p, a->out);
     /* A transaction has at least one change. */
     if (rc == 0 && a->out->changes.count == 0)
-        rc = transaction_update(a->out, OBJECT_VOLUME,
-                                store_find_name(a->store, OBJECT_VOLUME, op.target));
+        rc = transaction_update(
+            a->out, OBJECT_VOLUME,
+            store_find_name(a->store, OBJECT_VOLUME,
+                            st == NULL ? op.target : st->deploy.data.points.items[0].volume));
     plan_deinit(&p);
     fields_deinit(&operation_type, &op);
     return rc < 0 ? rc : result;

@@ -10,13 +10,18 @@ ANSWER = {
     **dict.fromkeys(["ID", "Id", "Name", "Node", "Version", "Level", "Message", "Warning"], ODD),
     "Action": "upgrade",
     "State": "refused",
-    "LastMove": {"Error": "one\n\ttwo " + ODD},
-    "Standby": {"Copy": {"NodeID": "n", "Error": ODD}},
     "Warnings": [ODD],
     "VolumesDeleted": [ODD],
     "status": ODD,
     "error": ODD,
     "message": ODD,
+}
+# The client reads a claim by its table, which refuses an ID of another form.
+CLAIM = {
+    "ID": "c" * 25,
+    "Name": ODD,
+    "LastMove": {"Error": "one\n\ttwo " + ODD},
+    "Standby": {"Copy": {"NodeID": "n" * 25, "Error": ODD}},
 }
 OPERATION = {
     "ID": "upgrade:cluster:r",
@@ -29,6 +34,8 @@ OPERATION = {
 def answer_to(path):
     if "/operations" in path:
         return [OPERATION] if path.endswith("/operations") else OPERATION
+    if "/cluster/volumes/" in path:
+        return CLAIM
     return [NODE] if path.endswith("/nodes") else ANSWER
 
 

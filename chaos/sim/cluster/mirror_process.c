@@ -106,9 +106,8 @@ static void end_sync(struct sim_image *m)
 static void run_replica(struct sim_image *m)
 {
     do {
-        while (!list_is_empty(&m->ended)) {
-            struct disk_request *q =
-                CONTAINER_OF(list_pop_front(&m->ended), struct disk_request, link);
+        for (struct list *it; (it = list_pop_front(&m->ended)) != NULL;) {
+            struct disk_request *q = CONTAINER_OF(it, struct disk_request, link);
 
             replica_end_request(m->replica, q, q->result);
         }

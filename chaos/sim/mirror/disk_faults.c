@@ -113,11 +113,10 @@ void add_disk_faults(struct mirror_world *w, struct host *h)
         w->command.points.mark_at = world_wall_time(w) + (wall_ns)prng_below(&w->random, NS_PER_S);
     if (!is_calm(w) || h->connection == 0 || is_any_damaged(w))
         return;
-    if (is_on_both_disks(h, sector) && world_happens(h, 20 * o->damage, "has a damaged sector")) {
-        /* Until the checksums are computed again after a crash, rot cannot be told from data. */
-        const bool rots = prng_chance(&w->random, 0.5) && host_has_summed(h, sector);
-
-        h->disk.damage[sector] = rots ? DAMAGE_ROT : DAMAGE_UNREADABLE;
+    /* After a crash, a damaged sector has no checksum that could expose it, or confirm the mirror's, until it is summed. */
+    if (is_on_both_disks(h, sector) && host_has_summed(h, sector) &&
+        world_happens(h, 20 * o->damage, "has a damaged sector")) {
+        h->disk.damage[sector] = prng_chance(&w->random, 0.5) ? DAMAGE_ROT : DAMAGE_UNREADABLE;
         w->damages++;
     } else if (!h->has_snapshot && world_happens(h, 100 * o->snapshot, "gets a snapshot")) {
         h->snapshot = h->disk;

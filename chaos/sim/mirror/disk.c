@@ -122,16 +122,23 @@ static void have_effect(struct host *h, struct open_request *o)
 
 /* --- The queue */
 
+static bool has_saved_bit(const struct host *h, enum replica_bitmap which, size_t extent)
+{
+    return (h->disk.bitmaps[which][extent / 8] >> (extent % 8) & 1) != 0;
+}
+
 /* Zeros may be written ahead of a log without changing anything. */
-static void check_dirty_bits(struct host *h, const struct disk_request *q)
+static void check_bits(struct host *h, const struct disk_request *q)
 {
     for (size_t at = 0; at < q->len; at += SECTOR_LEN) {
         const size_t extent = (q->offset + at) / SECTOR_LEN / (SECTORS / EXTENTS);
 
-        world_demand(h->world,
-                     (h->disk.bitmaps[BITMAP_DIRTY][extent / 8] >> (extent % 8) & 1) != 0 ||
-                         memcmp(q->data + at, (uint8_t[SECTOR_LEN]){ 0 }, SECTOR_LEN) == 0,
+        if (memcmp(q->data + at, (uint8_t[SECTOR_LEN]){ 0 }, SECTOR_LEN) == 0)
+            continue;
+        world_demand(h->world, has_saved_bit(h, BITMAP_DIRTY, extent),
                      "a write reaches the disk before its dirty bit");
+        world_demand(h->world, h->epoch == 0 || has_saved_bit(h, BITMAP_MARKS, extent),
+                     "a write reaches the holder's disk before its mark");
     }
 }
 
@@ -142,7 +149,7 @@ static void submit(void *ctx, struct disk_request *q)
     CHECK(h->request_count < ARRAY_LEN(h->requests));
     h->requests[h->request_count++] = (struct open_request){ .request = q };
     if (q->verb == VERB_WRITE)
-        check_dirty_bits(h, q);
+        check_bits(h, q);
     else if (q->verb == VERB_SYNC)
         h->syncing = h->cache;
     else if (q->verb == VERB_SYNC_POINTS)

@@ -6,7 +6,7 @@ cd "$(dirname "$0")"
 . ../e2e/lib_cluster.sh
 . ./lib_debian.sh
 
-need git
+need git dpkg-shlibdeps
 released=$(bash ../e2e/lib_build_released.sh newest) || { [ $? = 77 ] && skip "the git history lacks the newest release"; } ||
     fail "the newest release does not build"
 
@@ -28,7 +28,13 @@ upgrade_to() { # VERSION: the daemon is replaced, and the container is not
     expect_prints "$before" task_process
 }
 
-make_released_package() { # with the programs, the scripts and the units of that commit
+released_libraries() { # as a package's dependencies; this build need not use the same
+    mkdir -p "$WORK/source/debian"
+    touch "$WORK/source/debian/control"
+    env -C "$WORK/source" dpkg-shlibdeps -O "$released" "$released-mirror" 2>/dev/null | sed 's/^shlibs:Depends=//' | grep .
+}
+
+make_released_package() { # with the programs, the libraries, the scripts and the units of that commit
     local commit file
     commit=$(basename "${released%/*}")
     install -s "$released" "$WORK/deb/usr/bin/shoal"
@@ -37,6 +43,7 @@ make_released_package() { # with the programs, the scripts and the units of that
     for file in shoal{,-containers}.service; do
         git -C ../.. archive "$commit" "*/$file" | tar -xO | sed 's|@CMAKE_INSTALL_PREFIX@|/usr|' >"$WORK/deb/usr/lib/systemd/system/$file"
     done
+    sed -i "s/^Depends: /&$libraries, /" "$WORK/deb/DEBIAN/control"
     make_package 0
 }
 
@@ -58,7 +65,8 @@ volumes:
 COMPOSE
 }
 
-debian_up
+libraries=$(released_libraries) || fail "dpkg-shlibdeps does not find the libraries of $released"
+DEBIAN_EXTRAS=$libraries debian_up
 make_newer
 make_package "$NEWER~$SYSTEM"
 make_released_package

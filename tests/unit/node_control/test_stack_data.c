@@ -185,6 +185,17 @@ TEST(test_a_rollback_that_is_cancelled_leaves_the_state_before_it)
     assert_true(id_is_none(&points()->rewind.id));
 }
 
+TEST(test_the_id_of_an_earlier_revision_cancels_no_rollback)
+{
+    (void)begin_rollback();
+    assert_int_equal(stack_last(stack("blog"))->number, 5);
+    assert_int_equal(admit_operation_cancel(world_admit(&t.l.w), "deploy:blog:4"), ERR_CONFLICT);
+    assert_non_null(strstr(world_error.text, "deploy:blog:5"));
+    cancel("blog:5");
+    stack_run(15);
+    expect_end("blog", OUTCOME_ROLLED_BACK, "cancelled");
+}
+
 TEST(test_a_rollback_can_also_be_cancelled_while_its_rewind_writes)
 {
     (void)begin_rollback();
@@ -338,6 +349,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_the_specs_of_a_removed_stack_go_with_its_points,
                                         set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_a_missing_secret_is_refused_before_anything_is_copied,
+                                        set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_the_id_of_an_earlier_revision_cancels_no_rollback,
                                         set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_a_failed_clone_does_not_block_the_next, set_up,
                                         tear_down),

@@ -1,9 +1,11 @@
 /* Finds the activity that the ID of an operation names, and has copies/cancel.c end it. */
 #include "node/manager/control/operations/cancel.h"
 
+#include <inttypes.h>
 #include <string.h>
 
 #include "base/err.h"
+#include "base/text/parse.h"
 #include "node/manager/control/copies/copies.h"
 #include "node/manager/control/stacks/stacks.h"
 
@@ -60,6 +62,19 @@ static const struct stack *stack_awaiting_data(const struct store *s, const stru
                                                                                             : NULL;
 }
 
+/* An ID that names another revision must not end the present one. */
+static int check_revision(const struct stack *st, const struct operation *op, struct errmsg *why)
+{
+    const uint64_t present = stack_last(st)->number;
+    uint64_t named;
+
+    if (str_is_empty(op->instance) || parse_uint(op->instance, present, present, &named))
+        return 0;
+    return errmsg_set(why, ERR_CONFLICT,
+                      "operation %.200s is not in progress; the present one is deploy:%s:%" PRIu64,
+                      op->id, st->name, present);
+}
+
 /* The volumes of a rollback are rewound together, so the first stands for all. */
 static int cancel_rewind_of_stack(struct plan *p, const struct stack *st, struct errmsg *why)
 {
@@ -105,7 +120,9 @@ int admit_operation_cancel(struct admit *a, const char *id)
     const struct stack *st = rc < 0 ? NULL : stack_awaiting_data(a->store, &op);
     struct plan p;
 
-    if (st != NULL && st->deploy.data.phase != DATA_REWINDING) {
+    if (st != NULL)
+        rc = check_revision(st, &op, a->err);
+    if (rc == 0 && st != NULL && st->deploy.data.phase != DATA_REWINDING) {
         fields_deinit(&operation_type, &op);
         rc = admit_stack_cancel(a, st);
         return rc < 0 ? rc : 1;

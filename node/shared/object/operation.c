@@ -344,6 +344,10 @@ int operation_of_mirror(struct operation *op, const struct volume *v)
     if (m->phase != MIRROR_ON || m->size != m->set.size)
         return proceed(op, m->phase == MIRROR_ON ? "preparing"
                                                  : enum_text(&mirror_phase_names, (int)m->phase));
+    if (mirror_is_rewound(m))
+        return describe_rewind(op, v);
+    if (m->fsck_due != 0)
+        return describe_fsck(op, v);
     if (m->set.is_in_sync)
         return !m->is_mounted || m->syncs_writes != m->of_holder.syncs_writes
                    ? proceed(op, "mounting")

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "node/manager/control/operations/operations.h"
 #include "node/shared/object/operation.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_mirrors.h"
@@ -104,6 +105,27 @@ TEST(test_the_volumes_stay_unmounted_until_all_are_written)
     t.says[t.holder].is_attached = false;
     expect_end(OUTCOME_DONE, "has the data of");
     assert_int_equal(mirror_of("a")->points.undo_to, ORIGIN);
+}
+
+/* Programs written for 0.14.0 look for this ID. */
+TEST(test_a_list_shows_a_rewind_under_the_id_of_the_mirror)
+{
+    struct operation_list all;
+    size_t found = 0;
+
+    begin_with_points();
+    assert_int_equal(ask_rewind(target), 0);
+    assert_int_equal(operations_list(t.l.w.store, t.l.w.now.wall, ACCESS_READ, &all), 0);
+    for (const struct operation *op = all.items; op < all.items + all.count; op++) {
+        if (op->kind != OPERATION_MIRROR || strcmp(op->target, "b") != 0)
+            continue;
+        found++;
+        assert_string_equal(op->id, "mirror:b");
+        assert_int_equal(op->state, OUTCOME_IN_PROGRESS);
+        assert_string_equal(op->phase, enum_text(&rewind_step_names, (int)rewind_of("b")->step));
+    }
+    assert_int_equal(found, 1);
+    operations_deinit(&all);
 }
 
 TEST(test_a_missing_point_or_a_full_disk_stops_no_task)
@@ -229,6 +251,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(test_labels_turn_points_on_and_off, end),
         cmocka_unit_test_teardown(test_the_volumes_stay_unmounted_until_all_are_written, end),
+        cmocka_unit_test_teardown(test_a_list_shows_a_rewind_under_the_id_of_the_mirror, end),
         cmocka_unit_test_teardown(test_a_missing_point_or_a_full_disk_stops_no_task, end),
         cmocka_unit_test_teardown(test_a_container_that_keeps_the_mount_ends_the_rewind, end),
         cmocka_unit_test_teardown(test_one_unreadable_point_returns_all_volumes_to_their_origin,

@@ -269,16 +269,9 @@ static int derive_standby(UNUSED struct walk *w, const struct object *o, struct 
     return operation_of_standby(op, object_volume(o));
 }
 
-static int derive_mirror(struct walk *w, const struct object *o, struct operation *op)
+static int derive_mirror(UNUSED struct walk *w, const struct object *o, struct operation *op)
 {
-    const struct volume *v = object_volume(o);
-    const char *present = volume_is_doing(v, ACTIVITY_REWIND) ? "rewind"
-                          : volume_is_doing(v, ACTIVITY_FSCK) ? "fsck"
-                                                              : NULL;
-
-    if (w->is_listing && present != NULL && operation_rename(op, op->target, present) < 0)
-        return -ENOMEM;
-    return operation_of_mirror(op, v);
+    return operation_of_mirror(op, object_volume(o));
 }
 
 /* A list has it only while a node fails at it, because it usually takes an instant. */

@@ -256,10 +256,17 @@ expect_all_answered() { # LOAD
     [ "$bad" = 0 ] || fail "requests of the load $1 failed"
 }
 
+explain_loss() { # TASK: the ends of the logs, which `fail` shows, rarely reach back to the loss
+    all_containers | grep "^$1 "
+    shoal 1 service ps web
+    shoal 1 service ps db
+    grep -h "$1" "$WORK"/*/log | grep -v ' audit: \| exec: ' | tail -n 8
+} 2>&1
+
 expect_work_undisturbed() {
     local i lost
     lost=$(comm -23 - <(all_containers) <<<"$CONTAINERS")
-    [ -z "$lost" ] || fail "containers were replaced: $lost"
+    [ -z "$lost" ] || fail "containers were replaced: $lost"$'\n'"$(explain_loss "${lost%% *}")"
     for i in 1 2 3 4; do expect_all_answered "host$i"; done
 }
 

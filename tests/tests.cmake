@@ -294,6 +294,12 @@ foreach(script ${scripts})
   endif()
 endforeach()
 
+# A leader of the early build replaces the tasks of a daemon that is away for 3 s, and has no setting for that time.
+# Beside the other upgrades, on two cores, a restart can take longer.
+if(TEST ${SHOAL_TEST_PREFIX}e2e/upgrade/cluster_4af5701)
+  set_tests_properties(${SHOAL_TEST_PREFIX}e2e/upgrade/cluster_4af5701 PROPERTIES RUN_SERIAL TRUE)
+endif()
+
 # Of the scripts that plant bugs, only these are quick enough for every change.
 shoal_add_test(mutation/selftest 300 bash ${CMAKE_SOURCE_DIR}/tests/mutation/selftest.sh)
 shoal_add_test(mutation/gossip 3000 bash ${CMAKE_SOURCE_DIR}/tests/mutation/gossip.sh)

@@ -27,7 +27,16 @@ say "-- a backup, and what can go wrong"
 expect_error 'it has no repository' shoal 1 volume backup data
 expect_error 'create or mount it' backup_to "$WORK/absent" word
 expect_match_within 30 'no good backup; its backups fail' shoal 1 doctor
-expect_success 'is backed up' backup_to "$WORK/repository" word --schedule '@every 24h' --hook 'echo dumped >/data/dump'
+touch "$(data_on 1)/hold"
+backup_to "$WORK/repository" word --schedule '@every 24h' \
+    --hook 'echo dumped >/data/dump; while [ -e /data/hold ]; do sleep 0.1; done' >"$WORK/saving" 2>&1 &
+saving=$!
+expect_within 60 test -s "$(data_on 1)/dump"
+expect_exit 0 shoal 1 volume backups data
+expect_match 'this list was read before it began'
+rm "$(data_on 1)/hold"
+wait "$saving" || fail "the backup has failed: $(cat "$WORK/saving")"
+expect_success 'is backed up' cat "$WORK/saving"
 expect_match_within 30 'volume data has a good backup that is .* old' shoal 1 doctor
 expect_success '^shoal_volume_backup_timestamp_seconds\{volume="data"\} [1-9]' api 1 GET /metrics
 expect_error 'in use by the backups of volume data' shoal 1 secret rm word

@@ -221,6 +221,10 @@ static int run_backups(struct invocation *in)
                          strcmp(v.backup.last_job.text, id) == 0
                              ? v.backup.last_job_error
                              : "it was cancelled, or a later request has overwritten its result");
+    if (id[0] == '\0')
+        (void)fputs(
+            "shoal: a backup or restore is in progress; this list was read before it began\n",
+            stderr);
     result = result == EXIT_OK ? print_backups(in, &v.backup) : EXIT_ERROR;
     fields_deinit(&volume_type, &v);
     return result;

@@ -219,6 +219,38 @@ TEST(test_a_pin_ends_with_its_stack)
     assert_int_equal(points()->pins.count, 0);
 }
 
+TEST(test_a_write_delay_gives_the_holder_longer_before_the_point_of_a_deploy)
+{
+    static const struct {
+        const char *labels;
+        wall_ns lead;
+    } rows[] = { { KEEPS("1h"), 750 * (wall_ns)NS_PER_MS },
+                 { KEEPS("1h") ",'" LABEL_VOLUME_WRITE_DELAY "':'30s'", 10 * SECOND } };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        struct stack_service same = { .name = unconst("blog_db") };
+        struct service_spec spec;
+        wall_ns began;
+
+        update(rows[i].labels, DB("1", ""));
+        spec = service("blog_db")->spec; /* borrows */
+        spec.task.force_update++;
+        same.spec = &spec;
+        began = t.l.w.now.wall;
+        assert_int_equal(
+            world_apply(&t.l.w, admit_stack_deploy(
+                                    world_admit(&t.l.w), "blog",
+                                    &(struct stack_request){ .services = { &same, 1 },
+                                                             .sequence = stack("blog")->sequence },
+                                    &(uint64_t){ 0 })),
+            0);
+        stack_run(40);
+        assert_in_range(stack_last(stack("blog"))->point_at - began, rows[i].lead,
+                        rows[i].lead + SECOND);
+        assert_int_equal(points()->mark_at, stack_last(stack("blog"))->point_at);
+    }
+}
+
 /* --- Clones */
 
 static int ask_clone(const char *name, wall_ns time)
@@ -352,6 +384,9 @@ int main(void)
                                         set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_the_id_of_an_earlier_revision_cancels_no_rollback,
                                         set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            test_a_write_delay_gives_the_holder_longer_before_the_point_of_a_deploy, set_up,
+            tear_down),
         cmocka_unit_test_setup_teardown(test_a_failed_clone_does_not_block_the_next, set_up,
                                         tear_down),
     };

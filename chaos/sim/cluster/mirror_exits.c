@@ -94,7 +94,7 @@ static int follow_advice(struct admit *a, const void *remedy)
     uint64_t size;
 
     if (command != NULL && sscanf(command, "`shoal operation cancel %127[^`]", word) == 1)
-        return MIN(admit_operation_cancel(a, word), 0);
+        return MIN(admit_operation_cancel(a, word, &(enum outcome_state){ OUTCOME_UNKNOWN }), 0);
     if (command != NULL && sscanf(command, "`shoal volume mirror --size %127s", word) == 1 &&
         parse_size(word, &size))
         return change_mirror(a, &(struct mirror_request){ .size = size });

@@ -24,6 +24,7 @@ services:
     command: [sleep, "1000"]
     environment: {VERSION: "$1"}
     volumes: ["data:/data"]
+    healthcheck: {test: "[ ! -e /data/hold$1 ]", interval: 200ms, start_period: 1h, start_interval: 200ms}
     deploy: {update_config: {monitor: 1s}, labels: {shoal.volume.mirror: 64M, $2}}
 volumes: {data: {}}
 YAML
@@ -62,6 +63,12 @@ kill_at 'rewinding volume|has gone back' stack rollback --with-data --yes shop
 expect_end shop '1 data1'
 expect_exit 0 api 1 GET /stacks/shop
 expect_json '[.Revisions[] | .DataAt != null] == [false, false, true, true, true]'
+
+say "-- a rollback that is cancelled leaves the services and the data as they were"
+expect_exit 0 shoal 1 exec shop_db.1 sh -c ': >/data/hold2'
+kill_at 'shop_db: updating' stack rollback --with-data --yes shop
+expect_success 'it was cancelled' shoal 1 operation cancel deploy:shop
+expect_within 60 has shop '1 data1'
 
 say "-- a clone has what an update has changed, also after the removal of the stack"
 expect_exit 0 shoal 1 service update --env-add VERSION=3 shop_db

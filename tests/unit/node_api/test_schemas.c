@@ -49,7 +49,7 @@ static const struct own_route {
     { "GET /survival", "What the loss of each node would cost each stack", .out.type = &survival_type },
     { "GET /operations", "List the long operations", .out = { &operation_type, .is_list = true } },
     { "GET /operations/{id}", "The progress and outcome of one", .out.type = &operation_type },
-    { "POST /operations/{id}/cancel", "Cancel one on a volume", .out.more = "Returning:boolean" },
+    { "POST /operations/{id}/cancel", "Cancel one on a volume or a stack's data", .out.more = "Returning:boolean EndsAs" },
     { "GET /metrics", "The metrics, in the format of Prometheus", .out.media = "text/plain" },
     { "GET /log-level", "The daemon's log level", .out.more = "Level" },
     { "POST /log-level", "Change it until the daemon restarts", .query = "level!", .out.more = "Level" },

@@ -97,15 +97,18 @@ static void expect_end(const char *name, enum outcome_state state, const char *w
     assert_int_equal(points()->pins.count, 0);
 }
 
-static void cancel(const char *name)
+/* Returns the state in which the managers say that it will end. */
+static enum outcome_state cancel(const char *name)
 {
+    enum outcome_state promised;
     char id[80];
     int rc;
 
     (void)snprintf(id, sizeof(id), "deploy:%s", name);
-    rc = admit_operation_cancel(world_admit(&t.l.w), id);
+    rc = admit_operation_cancel(world_admit(&t.l.w), id, &promised);
     assert_int_equal(rc, 1);
     assert_int_equal(world_apply(&t.l.w, 0), 0);
+    return promised;
 }
 
 /* --- Rollbacks */
@@ -179,7 +182,7 @@ TEST(test_a_rollback_that_is_cancelled_leaves_the_state_before_it)
     (void)begin_rollback();
     while (strcmp(version_of("blog_db"), "1") != 0 && stack_is_deploying(stack("blog")))
         stack_run(1);
-    cancel("blog");
+    assert_int_equal(cancel("blog"), OUTCOME_ROLLED_BACK);
     expect_end("blog", OUTCOME_ROLLED_BACK, "cancelled");
     assert_string_equal(version_of("blog_db"), "2");
     assert_true(id_is_none(&points()->rewind.id));
@@ -189,9 +192,11 @@ TEST(test_the_id_of_an_earlier_revision_cancels_no_rollback)
 {
     (void)begin_rollback();
     assert_int_equal(stack_last(stack("blog"))->number, 5);
-    assert_int_equal(admit_operation_cancel(world_admit(&t.l.w), "deploy:blog:4"), ERR_CONFLICT);
+    assert_int_equal(admit_operation_cancel(world_admit(&t.l.w), "deploy:blog:4",
+                                            &(enum outcome_state){ OUTCOME_UNKNOWN }),
+                     ERR_CONFLICT);
     assert_non_null(strstr(world_error.text, "deploy:blog:5"));
-    cancel("blog:5");
+    assert_int_equal(cancel("blog:5"), OUTCOME_ROLLED_BACK);
     stack_run(15);
     expect_end("blog", OUTCOME_ROLLED_BACK, "cancelled");
 }
@@ -201,7 +206,7 @@ TEST(test_a_rollback_can_also_be_cancelled_while_its_rewind_writes)
     (void)begin_rollback();
     stack_run(30);
     assert_int_equal(points()->rewind.step, REWIND_WRITING);
-    cancel("blog");
+    assert_int_equal(cancel("blog"), OUTCOME_ROLLED_BACK);
     stack_run(1);
     let_rewind_end(REWIND_WRITTEN);
     expect_end("blog", OUTCOME_ROLLED_BACK, "cancelled");
@@ -348,7 +353,7 @@ TEST(test_a_failed_clone_does_not_block_the_next)
     assert_int_equal(stack("old")->deploy.data.phase, DATA_INSTALLING);
     assert_null(service("old_db"));
     assert_int_equal(ask_clone("old", time), ERR_CONFLICT);
-    cancel("old");
+    assert_int_equal(cancel("old"), OUTCOME_FAILED);
     expect_end("old", OUTCOME_FAILED, "cancelled");
     t.never_installs = false;
 

@@ -12,6 +12,7 @@
 struct followed {
     struct invocation *in;
     enum operation_shown shown;
+    enum outcome_state good_end;
     char id[OPERATION_ID_LEN_MAX + 1];
     json_t *details; /* an object whose keys are the lines that were printed */
     wall_ns idle;    /* for drain_progress_read() */
@@ -135,24 +136,38 @@ static int look(struct waiter *w)
     (void)snprintf(f->id, sizeof(f->id), "%s", text_at(record, "ID"));
     if (enum_parse(&outcome_state_names, text_at(record, "State"), &state) < 0)
         state = OUTCOME_UNKNOWN;
-    status = f->shown == SHOWS_RETURN && state == OUTCOME_FAILED
-                 ? EXIT_OK
-                 : wait_exit_status((enum outcome_state)state);
+    status = state == (int)f->good_end ? EXIT_OK : wait_exit_status((enum outcome_state)state);
     show(w, f, record, status);
     return status;
+}
+
+static int follow(struct followed *f, bool detaches)
+{
+    json_auto_t *details = json_object();
+
+    f->details = details;
+    return wait_for(
+        &(struct waiter){ f->in->client, look, f, detaches, .may_reboot = is_maintenance(f->id) },
+        "%s", f->id);
 }
 
 int operation_wait(struct invocation *in, enum operation_shown shown, bool detaches,
                    const char *format, ...)
 {
-    json_auto_t *details = json_object();
-    struct followed f = { .in = in, .shown = shown, .details = details };
+    struct followed f = { .in = in, .shown = shown, .good_end = OUTCOME_DONE };
     va_list args;
 
     va_start(args, format);
     (void)vsnprintf(f.id, sizeof(f.id), format, args);
     va_end(args);
-    return wait_for(
-        &(struct waiter){ in->client, look, &f, detaches, .may_reboot = is_maintenance(f.id) },
-        "%s", f.id);
+    return follow(&f, detaches);
+}
+
+int operation_await_return(struct invocation *in, const char *id, enum outcome_state end,
+                           bool detaches)
+{
+    struct followed f = { .in = in, .shown = SHOWS_PROGRESS, .good_end = end };
+
+    (void)snprintf(f.id, sizeof(f.id), "%s", id);
+    return follow(&f, detaches);
 }

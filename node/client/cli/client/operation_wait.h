@@ -14,13 +14,16 @@ enum operation_shown {
     SHOWS_FAILURE,
     SHOWS_RESULT,
     SHOWS_PROGRESS,
-    SHOWS_RETURN, /* The operation was cancelled, so its failure is the expected end. */
     SHOWS_RECORD, /* Each line begins with the ID, the state, the phase and the numbers. */
 };
 
 /* The format spells the operation's ID. Returns the exit status. */
 int operation_wait(struct invocation *in, enum operation_shown shown, bool detaches,
                    const char *format, ...) PRINTF_LIKE(4, 5);
+
+/* Follows an operation that was cancelled. It succeeds if that ends in the state `end`. */
+int operation_await_return(struct invocation *in, const char *id, enum outcome_state end,
+                           bool detaches);
 
 /* Completes the record of a move, a standby copy or a backup from the answer to GET /cluster/volumes/NAME. */
 bool operation_from_volume(struct operation *op, json_t *json, struct errmsg *why);

@@ -76,6 +76,7 @@ static int run_cancel(struct invocation *in)
     const char *id = str_or(in->args.positional[0], "-");
     json_auto_t *answer = NULL;
     char why[1024];
+    int end;
     int status = client_try(in->client, "POST",
                             path_of("/operations/%.1024s/cancel", in_url(in, id).text).text, NULL,
                             &answer, why, sizeof(why));
@@ -87,8 +88,11 @@ static int run_cancel(struct invocation *in)
         printable_printf(stderr, "shoal: %s\n", why);
     if (status < 0 || status >= 400)
         return EXIT_ERROR;
+    if (enum_parse(&outcome_state_names, text_at(answer, "EndsAs"), &end) < 0)
+        end = OUTCOME_FAILED;
     if (json_is_true(at(answer, "Returning")))
-        return operation_wait(in, SHOWS_RETURN, args_flag(&in->args, "detach"), "%s", id);
+        return operation_await_return(in, id, (enum outcome_state)end,
+                                      args_flag(&in->args, "detach"));
     printable_printf(stdout, "operation %s is cancelled\n", id);
     return EXIT_OK;
 }

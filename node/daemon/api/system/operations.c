@@ -50,9 +50,12 @@ void handle_operation_inspect(struct request *r)
 void handle_operation_cancel(struct request *r)
 {
     struct admit a = { 0 };
+    enum outcome_state end;
     int rc;
 
     request_admit(r, &a);
-    rc = admit_operation_cancel(&a, r->args[0]);
-    request_commit(r, MIN(rc, 0), MHD_HTTP_OK, json_pack("{s:b}", "Returning", rc == 1));
+    rc = admit_operation_cancel(&a, r->args[0], &end);
+    request_commit(r, MIN(rc, 0), MHD_HTTP_OK,
+                   json_pack("{s:b,s:s}", "Returning", rc == 1, "EndsAs",
+                             enum_text(&outcome_state_names, (int)end)));
 }

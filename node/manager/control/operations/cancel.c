@@ -113,13 +113,16 @@ static int cancel(struct plan *p, const struct operation *op, struct errmsg *why
     return activity_cancel(p, v, a, why);
 }
 
-int admit_operation_cancel(struct admit *a, const char *id)
+int admit_operation_cancel(struct admit *a, const char *id, enum outcome_state *out_end)
 {
     struct operation op = { 0 };
     int rc = operation_parse(&op, id, a->err), result = 0;
     const struct stack *st = rc < 0 ? NULL : stack_awaiting_data(a->store, &op);
     struct plan p;
 
+    /* A rollback that has failed has left its services in between. */
+    *out_end = st != NULL && stack_last(st)->cause == STACK_ROLLBACK ? OUTCOME_ROLLED_BACK
+                                                                     : OUTCOME_FAILED;
     if (st != NULL)
         rc = check_revision(st, &op, a->err);
     if (rc == 0 && st != NULL && st->deploy.data.phase != DATA_REWINDING) {

@@ -31,6 +31,19 @@ struct id admit_fresh_id(struct admit *a)
     return id_from_random(bits);
 }
 
+void admit_plan_begin(struct admit *a, struct plan *p)
+{
+    plan_init(p, a->store, (struct control_time){ .wall = a->wall }, a->ids);
+}
+
+int admit_plan_end(struct admit *a, struct plan *p, int rc)
+{
+    const int finished = rc < 0 ? 0 : plan_finish(p, a->out);
+
+    plan_deinit(p);
+    return finished < 0 ? finished : rc;
+}
+
 int check_version(struct admit *a, const struct version *stored, uint64_t version)
 {
     if (stored->index == version)

@@ -86,7 +86,7 @@ int admit_volume_backup(struct admit *a, enum backup_step step, const char *name
         rc = admit_resolve(a->store, OBJECT_NODE, r->node, &n, a->err);
     if (rc < 0)
         return rc;
-    plan_init(&p, a->store, (struct control_time){ .wall = a->wall }, a->ids);
+    admit_plan_begin(a, &p);
     if (stored != NULL)
         protection_before_backup(&p, object_volume(stored), step, r);
     rc = ask(&p, step, name, object_node(n), r, a->err);
@@ -94,8 +94,7 @@ int admit_volume_backup(struct admit *a, enum backup_step step, const char *name
     *out_job = (struct id){ "" };
     if (rc == 0 && v->backup.job != NULL && v->backup.job->step == step)
         *out_job = v->backup.job->id;
-    rc = rc < 0 ? errmsg_prefix(a->err, rc, "volume %.100s", name) : plan_finish(&p, a->out);
-    plan_deinit(&p);
+    rc = admit_plan_end(a, &p, rc < 0 ? errmsg_prefix(a->err, rc, "volume %.100s", name) : 0);
     /* A transaction has at least one change. */
     return rc == 0 && a->out->changes.count == 0 ? transaction_update(a->out, OBJECT_VOLUME, stored)
                                                  : rc;

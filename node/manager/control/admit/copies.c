@@ -47,10 +47,9 @@ static int admit(struct admit *a, struct wish w, const char *name, const char *n
     rc = str_is_empty(node) ? 0 : admit_resolve(a->store, OBJECT_NODE, node, &n, a->err);
     if (rc < 0)
         return rc;
-    plan_init(&p, a->store, (struct control_time){ .wall = a->wall }, a->ids);
+    admit_plan_begin(a, &p);
     rc = ask(&p, w, v, object_node(n), out_move, a->err);
-    rc = rc < 0 ? errmsg_prefix(a->err, rc, "volume %.100s", name) : plan_finish(&p, a->out);
-    plan_deinit(&p);
+    rc = admit_plan_end(a, &p, rc < 0 ? errmsg_prefix(a->err, rc, "volume %.100s", name) : 0);
     /* A transaction has at least one change. */
     return rc == 0 && a->out->changes.count == 0
                ? transaction_update(a->out, OBJECT_VOLUME,
@@ -80,11 +79,9 @@ int admit_volume_adopt(struct admit *a, const char *name, const char *source, co
         rc = check_name_up_to(a, "volume", name, VOLUME_NAME_LEN_MAX);
     if (rc < 0)
         return rc;
-    plan_init(&p, a->store, (struct control_time){ .wall = a->wall }, a->ids);
+    admit_plan_begin(a, &p);
     rc = adopt_request(&p, source, object_node(n), name, out_move, a->err);
-    rc = rc < 0 ? errmsg_prefix(a->err, rc, "volume %.100s", source) : plan_finish(&p, a->out);
-    plan_deinit(&p);
-    return rc;
+    return admit_plan_end(a, &p, rc < 0 ? errmsg_prefix(a->err, rc, "volume %.100s", source) : 0);
 }
 
 /* --- Points */
@@ -108,7 +105,7 @@ int admit_volume_rewind(struct admit *a, const struct rewind_request *r, struct 
     struct plan p;
 
     *out_id = admit_fresh_id(a);
-    plan_init(&p, a->store, (struct control_time){ .wall = a->wall }, a->ids);
+    admit_plan_begin(a, &p);
     for (size_t i = 0; i < r->targets.count && rc == 0; i++) {
         const struct rewind_target *t = &r->targets.items[i];
         const struct volume *v;
@@ -118,10 +115,7 @@ int admit_volume_rewind(struct admit *a, const struct rewind_request *r, struct 
                                             (uint32_t)r->targets.count, a->err)) < 0)
             errmsg_prefix(a->err, rc, "volume %.100s", t->volume);
     }
-    if (rc == 0)
-        rc = plan_finish(&p, a->out);
-    plan_deinit(&p);
-    return rc;
+    return admit_plan_end(a, &p, rc);
 }
 
 int admit_volume_name(struct admit *a, const char *name)
@@ -129,7 +123,7 @@ int admit_volume_name(struct admit *a, const char *name)
     int rc = check_name_up_to(a, "volume", name, VOLUME_NAME_LEN_MAX);
     struct plan p;
 
-    plan_init(&p, a->store, (struct control_time){ .wall = a->wall }, a->ids);
+    admit_plan_begin(a, &p);
     if (rc == 0)
         rc = volume_check_name_is_free(&p, name, a->err);
     plan_deinit(&p);

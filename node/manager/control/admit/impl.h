@@ -11,6 +11,12 @@ int refuse(struct admit *a, int code, const char *format, ...) PRINTF_LIKE(3, 4)
 
 struct id admit_fresh_id(struct admit *a);
 
+/* For a request that uses the reconcilers' functions. The second appends the plan to the transaction unless `rc` is an
+ * error, and frees it. It returns `rc`, or -ENOMEM. */
+struct plan;
+void admit_plan_begin(struct admit *a, struct plan *p);
+NODISCARD int admit_plan_end(struct admit *a, struct plan *p, int rc);
+
 /* "update out of sequence": the version given is not the stored one. */
 NODISCARD int check_version(struct admit *a, const struct version *stored, uint64_t version);
 /* The same for an object whose spec is unchanged since a version: what the managers have changed besides

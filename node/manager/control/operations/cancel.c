@@ -6,6 +6,7 @@
 
 #include "base/err.h"
 #include "base/text/parse.h"
+#include "node/manager/control/admit/impl.h"
 #include "node/manager/control/copies/copies.h"
 #include "node/manager/control/stacks/stacks.h"
 
@@ -130,18 +131,16 @@ int admit_operation_cancel(struct admit *a, const char *id, enum outcome_state *
         rc = admit_stack_cancel(a, st);
         return rc < 0 ? rc : 1;
     }
-    plan_init(&p, a->store, (struct control_time){ .wall = a->wall }, a->ids);
+    admit_plan_begin(a, &p);
     if (rc == 0 && (result = cancel(&p, &op, a->err)) < 0)
         rc = errmsg_prefix(a->err, result, "operation %.200s", op.id);
-    if (rc == 0)
-        rc = plan_finish(&p, a->out);
+    rc = admit_plan_end(a, &p, rc);
     /* A transaction has at least one change. */
     if (rc == 0 && a->out->changes.count == 0)
         rc = transaction_update(
             a->out, OBJECT_VOLUME,
             store_find_name(a->store, OBJECT_VOLUME,
                             st == NULL ? op.target : st->deploy.data.points.items[0].volume));
-    plan_deinit(&p);
     fields_deinit(&operation_type, &op);
     return rc < 0 ? rc : result;
 }

@@ -21,16 +21,6 @@ struct cloning {
     struct clone_answer *answer;
 };
 
-static bool has_services(const struct store *s, const char *stack)
-{
-    struct store_iter it;
-
-    STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service)
-        if (is_of_stack(&service->spec.labels, stack))
-            return true;
-    return false;
-}
-
 /* A clone that has failed may be replaced, unless a user has mended it since. */
 static int check_stack_is_new(struct admit *a, const char *name)
 {
@@ -45,7 +35,7 @@ static int check_stack_is_new(struct admit *a, const char *name)
     if (st != NULL && st->good == 0 && !str_is_empty(stack_last(st)->clone_of) &&
         stack_is_partial(a->store, st, a->wall, &is_partial) < 0)
         return -ENOMEM;
-    return is_partial || !has_services(a->store, name)
+    return is_partial || !stack_has_services(a->store, name)
                ? 0
                : refuse(a, ERR_CONFLICT,
                         "stack %s exists; remove it and its volumes, or choose another name", name);

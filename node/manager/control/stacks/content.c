@@ -88,6 +88,16 @@ const struct stack_service *content_find(const struct stack_content *c, const ch
     return find_in(&c->services, service);
 }
 
+bool stack_has_services(const struct store *s, const char *stack)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service)
+        if (is_of_stack(&service->spec.labels, stack))
+            return true;
+    return false;
+}
+
 bool content_has_used(const struct stack_content *c, const struct volume *v)
 {
     for (size_t i = 0; i < v->services.count; i++)

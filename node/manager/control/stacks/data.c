@@ -27,20 +27,6 @@
 
 #define SLOW_BYTES_PER_S 5000000 /* a copy or rewind that is slower counts as stuck */
 
-static void begin_plan(struct plan *p, const struct admit *a)
-{
-    plan_init(p, a->store, (struct control_time){ .wall = a->wall }, a->ids);
-}
-
-/* Appends the plan, unless `rc` is an error. Returns `rc`, or -ENOMEM. */
-static int end_plan(struct plan *p, struct admit *a, int rc)
-{
-    const int finished = rc < 0 ? 0 : plan_finish(p, a->out);
-
-    plan_deinit(p);
-    return finished < 0 ? finished : rc;
-}
-
 /* --- The phases of one volume. They return as the functions of pins.h. */
 
 static int await_clone(struct plan *p, const struct stack *st, const struct rewind_target *point,
@@ -184,9 +170,9 @@ int data_advance(struct admit *a, struct stack *st, wall_ns listens_since, struc
     int rc;
 
     if (d->is_cancelled)
-        return errmsg_set(why, -ECANCELED, "it was cancelled");
-    begin_plan(&p, a);
-    rc = end_plan(&p, a, advance_volumes(&p, st, why));
+        return errmsg_set(why, -ECANCELED, WAS_CANCELLED);
+    admit_plan_begin(a, &p);
+    rc = admit_plan_end(a, &p, advance_volumes(&p, st, why));
     if (rc == ERR_UNAVAILABLE)
         return endure(a, &st->deploy, listens_since, why);
     d->blocked_since = 0;
@@ -203,9 +189,9 @@ int data_release(struct admit *a)
 
     if (store_count(a->store, OBJECT_VOLUME) == 0)
         return 0;
-    begin_plan(&p, a);
+    admit_plan_begin(a, &p);
     pins_release(&p);
-    return end_plan(&p, a, 0);
+    return admit_plan_end(a, &p, 0);
 }
 
 int64_t stack_data_delay(const struct store *s, const struct stack *st)
@@ -253,8 +239,8 @@ int data_begin_rollback(struct admit *a, struct stack *st, const struct rewind_t
     struct plan p;
 
     st->deploy.data.phase = DATA_CHECKING;
-    begin_plan(&p, a);
-    return end_plan(&p, a, pin_all(a, &p, st, points));
+    admit_plan_begin(a, &p);
+    return admit_plan_end(a, &p, pin_all(a, &p, st, points));
 }
 
 int data_begin_clone(struct admit *a, struct stack *st, const struct clone_source *source)
@@ -271,10 +257,10 @@ int data_begin_clone(struct admit *a, struct stack *st, const struct clone_sourc
     }
     d->data.phase = DATA_COPYING;
     d->data.has_egress = source->has_egress;
-    begin_plan(&p, a);
+    admit_plan_begin(a, &p);
     if (rc == 0)
         rc = pin_all(a, &p, st, &source->points);
     if (rc == 0)
         rc = advance_volumes(&p, st, a->err); /* reserves the names of the new volumes */
-    return end_plan(&p, a, MIN(rc, 0));
+    return admit_plan_end(a, &p, MIN(rc, 0));
 }

@@ -66,6 +66,8 @@ const struct stack_content *stack_content_of(const struct store *s, const struct
                                              uint64_t number);
 const struct stack_service *content_find(const struct stack_content *c, const char *service);
 
+bool stack_has_services(const struct store *s, const char *stack);
+
 /* Whether one of its services has used the volume. */
 bool content_has_used(const struct stack_content *c, const struct volume *v);
 

@@ -205,12 +205,10 @@ int stack_former_services(const struct store *s, const char *name, struct str_li
 {
     struct states all = { 0 };
     struct str_map names = { 0 };
-    struct store_iter it;
     int rc = 0;
 
-    STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service)
-        if (is_of_stack(&service->spec.labels, name))
-            return 0;
+    if (stack_has_services(s, name))
+        return 0;
     add_record(s, find_record(s, name), &all);
     add_revisions(s, stack_named(s, name), &all);
     for (size_t k = 0; k < all.count; k++)

@@ -19,6 +19,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "node/manager/control/admit/impl.h"
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/plan/reach.h"
 #include "node/manager/control/stacks/impl.h"
@@ -350,21 +351,6 @@ static void forget_failures(struct plan *p, const struct asker *a)
     }
 }
 
-static void begin_plan(struct plan *p, const struct admit *a)
-{
-    plan_init(p, a->store, (struct control_time){ .wall = a->wall }, a->ids);
-}
-
-/* Frees the plan and the askers. */
-static int end_plan(struct plan *p, struct admit *a, struct askers *all)
-{
-    int rc = plan_finish(p, a->out);
-
-    free(all->items);
-    plan_deinit(p);
-    return rc;
-}
-
 int protect_with_spec(struct admit *a, const struct service_spec *spec)
 {
     const struct service *live = service_named(a->store, spec->name);
@@ -373,11 +359,12 @@ int protect_with_spec(struct admit *a, const struct service_spec *spec)
     struct askers all = { 0 };
     struct plan p;
 
-    begin_plan(&p, a);
+    admit_plan_begin(a, &p);
     add_service(&p, &next, &all);
     for (size_t i = 0; i < all.count; i++)
         forget_failures(&p, &all.items[i]);
-    return end_plan(&p, a, &all);
+    free(all.items);
+    return admit_plan_end(a, &p, 0);
 }
 
 static bool serves_stack(const struct store *s, const struct volume *v, const char *stack)
@@ -407,9 +394,8 @@ int protect_mark_point(struct admit *a, const char *stack, wall_ns at)
     struct store_iter it;
     struct volume *edited;
     struct plan p;
-    int rc;
 
-    begin_plan(&p, a);
+    admit_plan_begin(a, &p);
     STORE_EACH (&it, a->store, OBJECT_VOLUME, struct volume, v) {
         if (!volume_is_mirrored(v) || !points_are_kept(&v->mirror->points) ||
             !serves_stack(a->store, v, stack) || (edited = plan_edit_volume(&p, &v->id)) == NULL)
@@ -417,8 +403,7 @@ int protect_mark_point(struct admit *a, const char *stack, wall_ns at)
         edited->mirror->points.mark_at = at;
         has_points = true;
     }
-    rc = end_plan(&p, a, &(struct askers){ 0 });
-    return rc < 0 ? rc : has_points;
+    return admit_plan_end(a, &p, has_points);
 }
 
 /* Whether the deploy has sent the spec of a service that asks for a copy of `v`. */
@@ -439,7 +424,7 @@ int protect_begin(struct admit *a, struct stack *st)
     struct askers all;
     struct plan p;
 
-    begin_plan(&p, a);
+    admit_plan_begin(a, &p);
     all = askers_of(&p, st->name);
     for (size_t i = 0; i < all.count; i++)
         if (!was_tried(st, &all, all.items[i].volume))
@@ -449,7 +434,8 @@ int protect_begin(struct admit *a, struct stack *st)
         st->deploy.least_to_protect = UINT64_MAX;
         st->deploy.protection_progressed_at = a->wall;
     }
-    return end_plan(&p, a, &all);
+    free(all.items);
+    return admit_plan_end(a, &p, 0);
 }
 
 /* The scheduler applies the label of a mount only when it places a task, and this deploy may have
@@ -459,7 +445,7 @@ static int request_mirrors(struct admit *a, const struct stack *st)
     struct askers all;
     struct plan p;
 
-    begin_plan(&p, a);
+    admit_plan_begin(a, &p);
     all = askers_of(&p, st->name);
     for (size_t i = 0; i < all.count; i++) {
         const struct volume *v = plan_get_volume(&p, &all.items[i].volume->id);
@@ -473,7 +459,8 @@ static int request_mirrors(struct admit *a, const struct stack *st)
                                   : check_converts_to_mirror(holder, &(struct errmsg){ "" }) == 0)
             volume_follow_label(&p, &all.items[i].mount, holder);
     }
-    return end_plan(&p, a, &all);
+    free(all.items);
+    return admit_plan_end(a, &p, 0);
 }
 
 /* --- Waiting */

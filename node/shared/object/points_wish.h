@@ -2,8 +2,7 @@
  * Pure.
  *
  * The managers use these functions to configure a volume's points and to count its disk space.
- * Only a mirrored volume gets
- * the points that are asked for. */
+ * Only a mirrored volume gets the points that are asked for. */
 #ifndef NODE_SHARED_OBJECT_POINTS_WISH_H
 #define NODE_SHARED_OBJECT_POINTS_WISH_H
 

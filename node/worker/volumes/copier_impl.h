@@ -54,8 +54,8 @@ struct copy {
     struct copy_report report;  /* of the one that was begun last */
     char *obstacle;             /* why `wanted` has to be repeated */
     uint64_t needed_size;       /* the job has found the mirrored volume too small */
-    struct id
-        image; /* the mirrored copy that a restore or adoption fills; none: a plain directory */
+    /* The mirrored copy that a restore or adoption fills; none: a plain directory. */
+    struct id image;
     bool is_wanted, is_busy, is_swept;
     mono_ns retry_at, sweep_at;
     struct background_job job;

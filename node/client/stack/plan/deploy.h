@@ -1,7 +1,6 @@
 /* node/client/stack/plan/deploy.h - Hands a plan to the managers, and shows what they make of it.
  *
- * Results are owned. NULL or false:
- * the error has been printed. */
+ * Results are owned. NULL or false: the error has been printed. */
 #ifndef NODE_CLIENT_STACK_PLAN_DEPLOY_H
 #define NODE_CLIENT_STACK_PLAN_DEPLOY_H
 

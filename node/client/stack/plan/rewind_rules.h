@@ -23,8 +23,8 @@ bool undo_choose_volumes(struct last_rewind *volumes, size_t count);
 
 struct rollback_aim {
     uint64_t revision;
-    bool
-        has_specs; /* the last deploy has reverted its services by itself, and has left only its data */
+    /* The last deploy has reverted its services by itself, and has left only its data. */
+    bool has_specs;
     wall_ns time; /* 0: the deploy to revert has taken no point */
 };
 

@@ -1,5 +1,5 @@
-/* node/manager/control/admit/impl.h - The files that admit users' requests share these checks; no other folder uses
- * them. */
+/* node/manager/control/admit/impl.h - The files that admit users' requests share these checks, also those for
+ * stacks, operations and maintenance. */
 #ifndef NODE_MANAGER_CONTROL_ADMIT_IMPL_H
 #define NODE_MANAGER_CONTROL_ADMIT_IMPL_H
 

@@ -25,9 +25,9 @@ bool claim_is_in_use(const struct store *s, const struct volume *v);
 
 bool node_holds_volumes(const struct store *s, const struct id *node);
 
-/* `v` has a record of a mirror. */
 void health_check_activities(const struct store *s, const struct volume *v, wall_ns now,
                              struct cluster_health *out);
+/* `v` has a record of a mirror. */
 void health_check_mirror(const struct store *s, const struct volume *v, struct cluster_health *out);
 
 #endif /* NODE_MANAGER_CONTROL_EXPLAIN_VOLUMES_H */

@@ -15,8 +15,8 @@ struct point_log_config {
     int64_t interval;      /* between two points of a volume that changes; the unit of thinning */
     size_t points_max;     /* at least 4 */
     size_t draft_sync_len; /* a merged file is synced after so many bytes */
-    size_t
-        padding_len; /* at most so many bytes are written ahead of the records; less than 63 sectors */
+    /* At most so many bytes are written ahead of the records; less than 63 sectors. */
+    size_t padding_len;
     size_t cache_len; /* entries of each set of saved sectors; a power of two */
 };
 

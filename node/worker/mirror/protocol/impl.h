@@ -102,8 +102,8 @@ struct session {
 
     /* The mirror's: the newest FLUSH, and the one for which it syncs. */
     struct message requested, syncing;
-    bool
-        has_heard_holder; /* after READY; the first message says whether the mirror has gone back */
+    /* After READY. The holder's first message says whether the mirror has gone back. */
+    bool has_heard_holder;
 };
 
 /* checksums.c */

@@ -68,8 +68,8 @@ struct queue {
     struct list running; /* operations, oldest first */
     struct operation sync, points_syncs[2];
     bool is_sync_waiting;
-    bool
-        is_image_synced; /* each write that has ended is durable, or will be by the sync that runs */
+    /* Each write that has ended is durable, or will be by the sync that runs. */
+    bool is_image_synced;
     size_t writes_before_sync;
 
     size_t unwritten; /* bytes of the unfinished writes */

@@ -82,8 +82,8 @@ struct replica_config {
 struct replica;
 
 NODISCARD int replica_new(const struct replica_config *cfg, struct replica **out); /* -ENOMEM */
-void replica_free(
-    struct replica *r); /* accepts NULL; the disk must have finished with all requests */
+/* Accepts NULL. The disk must have finished with all requests. */
+void replica_free(struct replica *r);
 
 /* From the managers. A set is ignored if it is not newer, or does not have this copy's key. */
 void replica_command(struct replica *r, const struct mirror_command *command);

@@ -4,11 +4,13 @@
  * the cluster has healed. It has only one fault at a time, and the cluster must react within a bound.
  * So each seed also proves that its feature was at work. The functions here advance the clock, and
  * must not be called from an event. The clock stands still once a rule is broken. */
+#include "base/err.h"
 #include "chaos/sim/cluster/sim.h"
 
-#define ANSWER_NS  (10 * NS_PER_S)
-#define SETTLE_NS  (60 * NS_PER_S)
-#define LONGEST_NS (3600 * NS_PER_S) /* no drill takes so long */
+#define ANSWER_NS    (10 * NS_PER_S)
+#define ATTEMPTS_MAX 5 /* REQUEST_RETRIES_MAX of the API */
+#define SETTLE_NS    (60 * NS_PER_S)
+#define LONGEST_NS   (3600 * NS_PER_S) /* no drill takes so long */
 
 /* A drill needs a cluster that keeps its quorum when any one computer is lost. */
 void drill_narrow(struct cluster_options *o)
@@ -37,8 +39,8 @@ static void on_answer(void *world, int err, const struct errmsg *why)
         w->answer.why = *why;
 }
 
-bool drill_try(struct world *w, int (*admit)(struct admit *a, const void *ctx), const void *ctx,
-               struct errmsg *why)
+static bool try_once(struct world *w, int (*admit)(struct admit *a, const void *ctx),
+                     const void *ctx, struct errmsg *why)
 {
     const mono_ns limit = w->clock.now + ANSWER_NS;
     struct daemon *at = leading_daemon(w);
@@ -48,6 +50,7 @@ bool drill_try(struct world *w, int (*admit)(struct admit *a, const void *ctx), 
     int rc;
 
     errmsg_set(why, 0, "there is no leader");
+    w->answer.err = 0;
     if (at == NULL || w->result.failed)
         return false;
     w->answer.is_open = true;
@@ -65,6 +68,16 @@ bool drill_try(struct world *w, int (*admit)(struct admit *a, const void *ctx), 
         drill_wait(w, 50 * NS_PER_MS);
     *why = w->answer.is_open ? (struct errmsg){ "it has no answer" } : w->answer.why;
     return !w->answer.is_open && w->answer.err == 0;
+}
+
+/* As the API does, it admits a request again that has lost a race with another change. */
+bool drill_try(struct world *w, int (*admit)(struct admit *a, const void *ctx), const void *ctx,
+               struct errmsg *why)
+{
+    for (int attempts = 1; !try_once(w, admit, ctx, why); attempts++)
+        if (w->answer.err != ERR_STALE || attempts == ATTEMPTS_MAX)
+            return false;
+    return true;
 }
 
 void drill_request(struct world *w, int (*admit)(struct admit *a, const void *ctx), const void *ctx)

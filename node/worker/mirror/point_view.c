@@ -15,6 +15,14 @@
 
 #define EXIT_WAIT_MS 5000
 #define EXIT_POLL_MS 5
+#define MARGIN_MAX   ((uint64_t)64 << 20)
+
+/* A disk that has no room left makes the mirror's process delete the oldest points, which may be
+ * the ones that are being read. So the view leaves a margin for the disk's other writers. */
+static uint64_t without_margin(uint64_t room)
+{
+    return room - MIN(room / 2, MARGIN_MAX);
+}
 
 /* Starts the view's server, and returns the descriptor of the FUSE file that it serves. The FUSE
  * file is mounted over the copy's file `volume`, which the server does not need. The mount is
@@ -48,7 +56,7 @@ int point_view_open(struct point_view *v, const char *dir, wall_ns time, uint64_
     int file, device, rc = point_files_find(dir, time, &found, &newest, why);
 
     *v = (struct point_view){ .files = path_of("%s/" EXT4_DATA_DIR, dir) };
-    file = rc < 0 ? rc : open_served_file(v, dir, time, room, why);
+    file = rc < 0 ? rc : open_served_file(v, dir, time, without_margin(room), why);
     device = file < 0 ? file : ext4_open_device(file, &device_name, why);
     rc = device < 0 ? device : ext4_mount(device_name.text, dir, why);
     if (rc == 0)

@@ -20,7 +20,8 @@ struct point_view {
 };
 
 /* `dir` is the copy's, and is covered by the mount. Reads fail once the blocks that have changed since
- * the point take more than `room` bytes in a temporary file there. Call point_view_close() also after an error.
+ * the point take more than `room` bytes, less a margin, in a temporary file there.
+ * Call point_view_close() also after an error.
  *   ERR_NOT_FOUND: no point covers the time */
 NODISCARD int point_view_open(struct point_view *v, const char *dir, wall_ns time, uint64_t room,
                               struct errmsg *why);

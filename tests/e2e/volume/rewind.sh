@@ -100,7 +100,8 @@ expect_within 60 table_is 'two two'
 refused=$(date -u +%FT%T.%NZ) disk=$WORK/$(holder_of blog_db "$at")/state
 write_large 14
 sync -f "$disk"
-fallocate -l $(($(df -m --output=avail "$disk" | tail -n 1) - 19))M "$disk/filler"
+# The 14 MB would just fit above the reserve of 10 MB, but the next writes would then cost the points.
+fallocate -l $(($(df -m --output=avail "$disk" | tail -n 1) - 30))M "$disk/filler"
 expect_error 'below --disk-min-free' shoal 1 volume extract --at "$refused" blog_db /table
 rm "$disk/filler"
 sync -f "$disk"

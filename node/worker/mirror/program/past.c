@@ -80,7 +80,7 @@ int past_copy(struct past *p, int target, struct errmsg *why)
         rc = copy_record(p, target, &record);
         if (p->written > p->written_max)
             return errmsg_set(why, rc,
-                              "a copy of the blocks that have changed since then would take its "
+                              "a copy of the blocks that have changed since then could take its "
                               "holder's disk below --disk-min-free; free some space there");
         if (rc < 0)
             return errmsg_system(why, rc, "cannot write the blocks of the point");

@@ -30,6 +30,7 @@
 #include "node/worker/volumes/copier_impl.h"
 #include "node/worker/volumes/data_dir.h"
 #include "node/worker/volumes/mirror.h"
+#include "node/worker/volumes/reserve.h"
 #include "node/worker/volumes/set.h"
 #include "node/worker/volumes/staging.h"
 #include "runtime/host/tree.h"
@@ -417,9 +418,11 @@ static void remove_left(struct copier *c, const struct deletion *d)
     runtime_volume_remove(c->cfg.runtime, d->volume, on_call_done, c);
 }
 
+/* The description can be seconds old. Data must not be deleted for space that a user has just freed. */
 static bool is_disk_full(const struct copier *c)
 {
-    return c->cfg.description != NULL && c->cfg.description->problems.disk_full;
+    return c->cfg.description != NULL && c->cfg.description->problems.disk_full &&
+           reserve_is_still_full(c->cfg.state_dir, &c->cfg.min_free);
 }
 
 static void note_if_expired(void *owner, const struct volume_info *v)

@@ -8,17 +8,32 @@
 #define BYTES_PER_MS_MAX (4 * MIB) /* that a program writes to the page cache */
 #define WAIT_MS_MAX      50
 
-uint64_t reserve_room(const char *dir, const struct disk_limit *min_free)
+static bool measure(const char *dir, struct disk_usage *out)
 {
-    struct disk_usage usage;
     struct statvfs fs;
 
     if (statvfs(dir, &fs) < 0 || fs.f_blocks == 0)
+        return false;
+    *out = (struct disk_usage){ .bytes = (uint64_t)fs.f_blocks * fs.f_frsize,
+                                .free_bytes = (uint64_t)fs.f_bavail * fs.f_frsize,
+                                .inodes = fs.f_files,
+                                .free_inodes = fs.f_favail };
+    return true;
+}
+
+bool reserve_is_still_full(const char *dir, const struct disk_limit *min_free)
+{
+    struct disk_usage usage;
+
+    return measure(dir, &usage) && disk_level_of(min_free, &usage, DISK_FULL) == DISK_FULL;
+}
+
+uint64_t reserve_room(const char *dir, const struct disk_limit *min_free)
+{
+    struct disk_usage usage;
+
+    if (!measure(dir, &usage))
         return INT64_MAX;
-    usage = (struct disk_usage){ .bytes = (uint64_t)fs.f_blocks * fs.f_frsize,
-                                 .free_bytes = (uint64_t)fs.f_bavail * fs.f_frsize,
-                                 .inodes = fs.f_files,
-                                 .free_inodes = fs.f_favail };
     if (min_free == NULL)
         return usage.free_bytes;
     if (disk_level_of(min_free, &usage, DISK_OK) == DISK_FULL)

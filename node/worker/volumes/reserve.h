@@ -7,6 +7,9 @@
 
 #include "node/worker/space/space_rules.h"
 
+/* Whether a file system that has counted as full still does. */
+bool reserve_is_still_full(const char *dir, const struct disk_limit *min_free);
+
 /* The bytes above the reserve on the file system of `dir`, at most INT64_MAX; none if inodes are short. */
 uint64_t reserve_room(const char *dir, const struct disk_limit *min_free);
 

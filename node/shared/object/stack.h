@@ -167,6 +167,8 @@ FIELDS_ENUM(stack_protection, STACK_PROTECTION_LIST);
     X(S, 12, TIME, ANY, point_at, "PointAt", OPTIONAL) /* of its volumes, before any update */ \
     X(S, 60, TIME, ANY, data_at, "DataAt", OPTIONAL)   /* it brings the data of that time */   \
     X(S, 61, STR, LEN(OBJECT_NAME_LEN_MAX), clone_of, "CloneOf", OPTIONAL)                     \
+    /* Volumes whose holder has not confirmed a point of this revision. */                     \
+    X(S, 70, LIST_STR, COUNT(STACK_SERVICES_MAX), without_point, "WithoutPoint", OPTIONAL)     \
     X(S, 11, ENUM, stack_protection, protection, "Protection", OPTIONAL)
 FIELDS_STRUCT(stack_revision, STACK_REVISION_FIELDS);
 

@@ -8,6 +8,8 @@
  *   - The origin of a rewind is a point of the state just before. A rewind that fails returns to its
  *     origin, and so does a user who undoes a rewind.
  *   - Points are set aside when the labels no longer ask for them. They stay under the former limits.
+ *   - The present is the origin of the first of several rewinds that follow each other.
+ *   - A mark says what a point was taken for, such as a deploy.
  *   - A pin keeps a point, whatever the labels and limits say, while a deploy needs it. */
 #ifndef NODE_SHARED_OBJECT_VOLUME_POINTS_H
 #define NODE_SHARED_OBJECT_VOLUME_POINTS_H
@@ -18,6 +20,8 @@
 #define POINTS_OF_SURVIVOR_NS (24 * 3600 * (int64_t)NS_PER_S) /* kept with `survive: true` */
 #define REWIND_VOLUMES_MAX    1024
 #define POINT_PINS_MAX        16 /* of one volume */
+#define POINT_MARKS_MAX       32 /* of one volume */
+#define POINT_MARK_NAME_MAX   128
 #define REWIND_ERROR_MAX      1024
 
 /* A format for a time. */
@@ -38,7 +42,9 @@ FIELDS_ENUM(rewind_step, REWIND_STEP_LIST);
     X(S, 3, TIME, ANY, mark_at, NULL, OPTIONAL) /* a point that thinning is to spare */ \
     X(S, 4, ENUM, rewind_step, step, NULL, OPTIONAL)                                    \
     X(S, 5, TIME, ANY, target, NULL, OPTIONAL) /* the copies keep it, in any step */    \
-    X(S, 6, TIME, ANY, origin, NULL, OPTIONAL)
+    X(S, 6, TIME, ANY, origin, NULL, OPTIONAL)                                          \
+    X(S, 7, BOOL, ANY, is_mark_minor, NULL, OPTIONAL) /* it is for a job */             \
+    X(S, 8, BOOL, ANY, follows_disk, NULL, OPTIONAL)  /* no label sets the budget */
 FIELDS_STRUCT(points_command, POINTS_COMMAND_FIELDS);
 
 #define REWIND_OUTCOME_LIST(E)      \
@@ -47,15 +53,26 @@ FIELDS_STRUCT(points_command, POINTS_COMMAND_FIELDS);
     E(REWIND_UNREADABLE, 2, "unreadable") /* the target's files are missing or damaged */
 FIELDS_ENUM(rewind_outcome, REWIND_OUTCOME_LIST);
 
-/* What a node says of its copy's points. All but the first field are set only during a rewind. */
-#define POINTS_STATUS_FIELDS(X, S)                                                     \
-    X(S, 1, TIME, ANY, oldest, NULL, OPTIONAL)                                         \
-    X(S, 2, TIME, ANY, current, NULL, OPTIONAL) /* a point that equals the image */    \
-    X(S, 3, BOOL, ANY, has_target, NULL, OPTIONAL)                                     \
-    X(S, 4, BOOL, ANY, has_origin, NULL, OPTIONAL)                                     \
-    X(S, 5, U64, ANY, rewind_len, NULL, OPTIONAL)  /* the most bytes that it writes */ \
-    X(S, 6, BOOL, ANY, lacks_room, NULL, OPTIONAL) /* to record what those replace */  \
-    X(S, 7, ENUM, rewind_outcome, outcome, NULL, OPTIONAL)
+/* What a node says of its copy's points. Fields 2 to 7 are set only during a rewind. */
+#define POINTS_STATUS_FIELDS(X, S)                                                               \
+    X(S, 1, TIME, ANY, oldest, NULL, OPTIONAL)                                                   \
+    X(S, 2, TIME, ANY, current, NULL, OPTIONAL) /* a point that equals the image */              \
+    X(S, 3, BOOL, ANY, has_target, NULL, OPTIONAL)                                               \
+    X(S, 4, BOOL, ANY, has_origin, NULL, OPTIONAL)                                               \
+    X(S, 5, U64, ANY, rewind_len, NULL, OPTIONAL)  /* the most bytes that it writes */           \
+    X(S, 6, BOOL, ANY, lacks_room, NULL, OPTIONAL) /* to record what those replace */            \
+    X(S, 7, ENUM, rewind_outcome, outcome, NULL, OPTIONAL)                                       \
+    /* The last `mark_at` whose point is on the holder's disk. */                                \
+    X(S, 8, TIME, ANY, mark_served, NULL, OPTIONAL)                                              \
+    /* A time that this point covers by the holder's clock; 0: the holder had no room for it. */ \
+    X(S, 9, TIME, ANY, mark_time, NULL, OPTIONAL)                                                \
+    X(S, 10, BOOL, ANY, lacks_past, NULL, OPTIONAL) /* it has yet to fetch earlier points */     \
+    X(S, 11, U32, ANY, damaged, NULL, OPTIONAL)     /* files, on both copies */                  \
+    X(S, 12, U64, ANY, used, NULL, OPTIONAL)        /* bytes */                                  \
+    X(S, 13, DURATION, RANGE(0, INT64_MAX), reach, NULL, OPTIONAL) /* predicted */               \
+    X(S, 14, U64, ANY, needed, NULL, OPTIONAL) /* predicted bytes for all of `keep` */           \
+    /* The process fills in `mark_served`. It may be older than its daemon. */                   \
+    X(S, 15, BOOL, ANY, confirms_marks, NULL, OPTIONAL)
 FIELDS_STRUCT(points_status, POINTS_STATUS_FIELDS);
 
 /* The present or last rewind of a volume. All volumes that go back together have the same ID. */
@@ -90,18 +107,51 @@ FIELDS_STRUCT(points_aside, POINTS_ASIDE_FIELDS);
     X(S, 5, STR, LEN(REWIND_ERROR_MAX), error, NULL, OPTIONAL)
 FIELDS_STRUCT(point_pin, POINT_PIN_FIELDS);
 
-#define VOLUME_POINTS_FIELDS(X, S)                                                            \
-    X(S, 1, DURATION, RANGE(0, INT64_MAX), keep, "Keep", OPTIONAL)                            \
-    X(S, 2, U64, ANY, budget, "Budget", OPTIONAL)   /* 0: the volume's size */                \
-    X(S, 3, TIME, ANY, kept_since, NULL, OPTIONAL)  /* no earlier point was asked for */      \
-    X(S, 4, TIME, ANY, oldest, "Oldest", OPTIONAL)  /* on the holder; not up to the minute */ \
-    X(S, 5, BOOL, ANY, is_short, "Short", OPTIONAL) /* of what `keep` asks for */             \
-    X(S, 6, TIME, ANY, mark_at, NULL, OPTIONAL)                                               \
-    X(S, 7, STRUCT, volume_rewind, rewind, "Rewind", OPTIONAL)                                \
-    X(S, 8, TIME, ANY, undo_to, "UndoTo", OPTIONAL) /* the origin of the last good rewind */  \
-    X(S, 10, STRUCT, points_aside, aside, "SetAside", OPTIONAL)                               \
-    X(S, 60, LIST, OF(point_pin, POINT_PINS_MAX), pins, "Pins", OPTIONAL)                     \
-    /* The mirror has not been in sync since a rewind began to write. */                      \
+#define MARK_CAUSE_LIST(E)        \
+    E(MARK_DEPLOY, 0, "deploy")   \
+    E(MARK_JOB, 1, "job")         \
+    E(MARK_RESTORE, 2, "restore") \
+    E(MARK_BACKUP, 3, "backup")   \
+    E(MARK_REWIND, 4, "rewind")
+FIELDS_ENUM(mark_cause, MARK_CAUSE_LIST);
+
+#define MARK_STATE_LIST(E)                                                                     \
+    E(MARK_ASKED, 0, "asked") /* it stays so if the holder's version does not confirm marks */ \
+    E(MARK_TAKEN, 1, "taken")                                                                  \
+    E(MARK_MISSED, 2, "missed") /* the holder had no room, or did not answer in time */
+FIELDS_ENUM(mark_state, MARK_STATE_LIST);
+
+#define POINT_MARK_FIELDS(X, S)                                                              \
+    X(S, 1, TIME, ANY, time, "Time", ALWAYS)                /* by the managers' clock */     \
+    X(S, 2, TIME, ANY, holder_time, "HolderTime", OPTIONAL) /* 0: the same */                \
+    X(S, 3, ENUM, mark_cause, cause, "Cause", ALWAYS)                                        \
+    X(S, 4, ENUM, mark_state, state, "State", ALWAYS)                                        \
+    X(S, 5, STR, LEN(POINT_MARK_NAME_MAX), name, "Name", OPTIONAL) /* of the stack or job */ \
+    X(S, 6, U64, ANY, revision, "Revision", OPTIONAL)              /* of the stack */        \
+    X(S, 7, TIME, ANY, target, "Target", OPTIONAL)                 /* of the rewind */
+FIELDS_STRUCT(point_mark, POINT_MARK_FIELDS);
+
+#define VOLUME_POINTS_FIELDS(X, S)                                                               \
+    X(S, 1, DURATION, RANGE(0, INT64_MAX), keep, "Keep", OPTIONAL)                               \
+    X(S, 2, U64, ANY, budget, "Budget", OPTIONAL)   /* 0: the volume's size */                   \
+    X(S, 3, TIME, ANY, kept_since, NULL, OPTIONAL)  /* no earlier point was asked for */         \
+    X(S, 4, TIME, ANY, oldest, "Oldest", OPTIONAL)  /* on the holder; not up to the minute */    \
+    X(S, 5, BOOL, ANY, is_short, "Short", OPTIONAL) /* of what `keep` asks for */                \
+    X(S, 6, TIME, ANY, mark_at, NULL, OPTIONAL)                                                  \
+    X(S, 7, STRUCT, volume_rewind, rewind, "Rewind", OPTIONAL)                                   \
+    X(S, 8, TIME, ANY, undo_to, "UndoTo", OPTIONAL) /* the origin of the last good rewind */     \
+    X(S, 10, STRUCT, points_aside, aside, "SetAside", OPTIONAL)                                  \
+    X(S, 60, LIST, OF(point_pin, POINT_PINS_MAX), pins, "Pins", OPTIONAL)                        \
+    X(S, 20, BOOL, ANY, holder_lacks_past, NULL, OPTIONAL)                                       \
+    X(S, 21, BOOL, ANY, mirror_lacks_past, "Copying", OPTIONAL)                                  \
+    X(S, 22, U32, ANY, damaged, "Damaged", OPTIONAL)                                             \
+    X(S, 23, DURATION, RANGE(0, INT64_MAX), reach, "Reach", OPTIONAL)                            \
+    X(S, 24, U64, ANY, needed, "Needed", OPTIONAL)                                               \
+    X(S, 30, LIST, OF(point_mark, POINT_MARKS_MAX), marks, "Marks", OPTIONAL) /* oldest first */ \
+    X(S, 31, BOOL, ANY, confirms_marks, NULL, OPTIONAL)                       /* the holder */   \
+    X(S, 32, TIME, ANY, present, "Present", OPTIONAL) /* 0: no rewind has left it */             \
+    X(S, 33, TIME, ANY, rewound_at, NULL, OPTIONAL)   /* the end of the last good rewind */      \
+    /* The mirror has not been in sync since a rewind began to write. */                         \
     X(S, 9, BOOL, ANY, is_mirror_mixed, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_points, VOLUME_POINTS_FIELDS);
 
@@ -116,10 +166,12 @@ FIELDS_STRUCT(rewind_target, REWIND_TARGET_FIELDS);
 FIELDS_STRUCT(rewind_request, REWIND_REQUEST_FIELDS);
 
 /* The volume had one state from `since` to `until`. Without `until`, it still has that state. */
-#define POINT_SPAN_FIELDS(X, S)                  \
-    X(S, 1, TIME, ANY, since, "Since", ALWAYS)   \
-    X(S, 2, TIME, ANY, until, "Until", OPTIONAL) \
-    X(S, 3, BOOL, ANY, is_marked, "Marked", OPTIONAL)
+#define POINT_SPAN_FIELDS(X, S)                                            \
+    X(S, 1, TIME, ANY, since, "Since", ALWAYS)                             \
+    X(S, 2, TIME, ANY, until, "Until", OPTIONAL)                           \
+    X(S, 3, BOOL, ANY, is_marked, "Marked", OPTIONAL)                      \
+    /* The bytes that were replaced until the next point, or until now. */ \
+    X(S, 4, U64, ANY, changed, "Changed", OPTIONAL)
 FIELDS_STRUCT(point_span, POINT_SPAN_FIELDS);
 
 /* The answer to GET /volumes/NAME/points. */

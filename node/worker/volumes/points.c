@@ -80,7 +80,8 @@ static int describe(const struct point_list *all, struct point_spans *out)
             continue;
         if ((span = LIST_ADD(&out->spans)) == NULL)
             return -ENOMEM;
-        *span = (struct point_span){ p->since, p->until, p->is_marked };
+        *span =
+            (struct point_span){ .since = p->since, .until = p->until, .is_marked = p->is_marked };
     }
     return 0;
 }

@@ -235,8 +235,10 @@ TEST(test_points_that_reach_less_far_than_asked_are_a_finding)
 
 TEST(test_the_common_time_is_one_that_every_volume_has)
 {
-    struct point_span busy[] = { { 60, 61, false }, { 120, 121, false }, { 180, 181, false } };
-    struct point_span idle[] = { { 10, 130, false }, { 190, 0, false } };
+    struct point_span busy[] = { { .since = 60, .until = 61 },
+                                 { .since = 120, .until = 121 },
+                                 { .since = 180, .until = 181 } };
+    struct point_span idle[] = { { .since = 10, .until = 130 }, { .since = 190, .until = 0 } };
     const struct point_spans all[] = { { { busy, 3 }, 200, 0 }, { { idle, 2 }, 200, 0 } };
 
     begin_plain();

@@ -605,11 +605,13 @@ static int judge_volumes(struct operation *op, const struct node *n,
     wall_ns active_at = n->updated_at;
     int rc = proceed(op, "moving volumes");
 
-    for (size_t i = 0; i < left->volume_count; i++)
-        active_at =
-            MAX(active_at, left->volumes[i].move != NULL || volume_is_restored(&left->volumes[i])
-                               ? now
-                               : left->volumes[i].last_move.ended_at);
+    for (size_t i = 0; i < left->volume_count; i++) {
+        const struct volume *v = &left->volumes[i];
+        const bool is_busy = v->move != NULL || volume_is_restored(v) ||
+                             (volume_is_mirrored(v) && mirror_is_rewound(v->mirror));
+
+        active_at = MAX(active_at, is_busy ? now : v->last_move.ended_at);
+    }
     for (size_t i = 0; rc == 0 && i < left->volume_count; i++) {
         const char *why = is_up ? obstacle_of(&left->volumes[i], now - active_at) : "which is down";
 

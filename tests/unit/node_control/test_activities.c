@@ -68,7 +68,7 @@ static const struct {
     [ACTIVITY_REWIND] = { .waits_for = UNSETTLED | ONE(UNMIRRORING) | ONE(REWIND) },
     [ACTIVITY_PIN] = { .waits_for = ONE(UNMIRRORING) },
     [ACTIVITY_CLONE] = { .waits_for = ~0u },
-    [ACTIVITY_UNASKED_MOVE] = { .waits_for = UNSETTLED | ONE(PIN) | ONE(MIRRORING) | ONE(REWIND),
+    [ACTIVITY_UNASKED_MOVE] = { .waits_for = UNSETTLED | ONE(MIRRORING) | ONE(REWIND),
                                 .displaces = ONE(REFRESH) | CHANGES },
     [ACTIVITY_AT_REST] = { .waits_for = UNSETTLED },
     [ACTIVITY_LABELLED_SIZE] = { .waits_for = ONE(MOVE) | ONE(FAILOVER),

@@ -213,6 +213,18 @@ TEST(test_a_rollback_can_also_be_cancelled_while_its_rewind_writes)
     assert_string_equal(version_of("blog_db"), "2");
 }
 
+TEST(test_a_rollback_follows_its_volume_off_a_drained_node)
+{
+    (void)begin_rollback();
+    set_node(&t.l.w, t.holder, AVAILABILITY_DRAIN);
+    stack_run(40);
+    assert_int_not_equal(holder_of("blog_data"), t.holder);
+    assert_int_equal(points()->rewind.step, REWIND_WRITING);
+    let_rewind_end(REWIND_WRITTEN);
+    expect_end("blog", OUTCOME_DONE, "");
+    assert_int_equal(running_on(&db, holder_of("blog_data")), 1);
+}
+
 TEST(test_a_pin_ends_with_its_stack)
 {
     (void)begin_rollback();
@@ -394,6 +406,8 @@ int main(void)
             tear_down),
         cmocka_unit_test_setup_teardown(test_a_failed_clone_does_not_block_the_next, set_up,
                                         tear_down),
+        cmocka_unit_test_setup_teardown(test_a_rollback_follows_its_volume_off_a_drained_node,
+                                        set_up, tear_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -61,7 +61,7 @@ static const struct {
     [ACTIVITY_TRIAL] = { .waits_for = ONE(ADOPTION) | ONE(RESTORE) | JOBS | ONE(TRIAL) },
     [ACTIVITY_REFRESH] = { .waits_for = UNSETTLED | ONE(REFRESH) },
     [ACTIVITY_MIRRORING] = { .waits_for = UNSETTLED | ONE(UNMIRRORING) },
-    [ACTIVITY_UNMIRRORING] = { .waits_for = ONE(PIN), .queues_behind = UNSETTLED | ONE(REWIND) },
+    [ACTIVITY_UNMIRRORING] = { .queues_behind = UNSETTLED | ONE(REWIND) | ONE(PIN) },
     [ACTIVITY_GROWTH] = { .waits_for = ONE(MOVE) | ONE(FAILOVER) | ONE(UNMIRRORING),
                           .queues_behind = ONE(REWIND) },
     [ACTIVITY_FSCK] = { .waits_for = UNSETTLED | ONE(UNMIRRORING), .queues_behind = ONE(REWIND) },
@@ -75,6 +75,7 @@ static const struct {
                                  .queues_behind = ONE(REWIND) },
     [ACTIVITY_STANDBY_CHANGE] = { .waits_for = ONE(FAILOVER), .displaces = ONE(REFRESH) },
     [ACTIVITY_POINTS_CHANGE] = { .waits_for = ONE(REWIND) | ONE(PIN) },
+    [ACTIVITY_POINTS_FREEING] = { .waits_for = ONE(REWIND), .queues_behind = ONE(PIN) },
     [ACTIVITY_UNBINDING] = { .waits_for = ONE(ADOPTION), .displaces = ONE(RESTORE) },
 };
 
@@ -175,10 +176,23 @@ TEST(test_each_pair_of_activities_meets_by_its_rule)
     }
 }
 
+TEST(test_a_conversion_that_waits_for_a_pin_lets_its_rewind_begin)
+{
+    const struct id id = sketch_id("v1");
+    struct sketch sk = { 0 };
+    struct store *s = sketch_store(&sk, BASELINE, "v1.mirror.size=0 v1.points.pins.0.time=-1m");
+
+    assert_true(volume_may_begin(s, store_volume(s, &id), ACTIVITY_REWIND));
+    assert_false(volume_may_begin(s, store_volume(s, &id), ACTIVITY_PIN));
+    sketch_clear(&sk);
+    store_free(s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_each_pair_of_activities_meets_by_its_rule),
+        cmocka_unit_test(test_a_conversion_that_waits_for_a_pin_lets_its_rewind_begin),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -225,12 +225,23 @@ TEST(test_a_rollback_follows_its_volume_off_a_drained_node)
     assert_int_equal(running_on(&db, holder_of("blog_data")), 1);
 }
 
+TEST(test_points_are_freed_once_no_pin_needs_them)
+{
+    update(KEEPS("3h"), DB("1", ""));
+    deploy();
+    (void)begin_rollback();
+    assert_int_equal(ask("blog_data", (struct mirror_request){ .frees_points = true }), 0);
+    stack_run(3);
+    assert_int_equal(points_command_of(points(), 0).keep, 3 * 3600 * SECOND);
+    (void)cancel("blog");
+    expect_end("blog", OUTCOME_ROLLED_BACK, "cancelled");
+    assert_int_equal(points_command_of(points(), 0).keep, 2 * 3600 * SECOND);
+}
+
 TEST(test_a_pin_ends_with_its_stack)
 {
     (void)begin_rollback();
-    assert_int_equal(ask("blog_data", (struct mirror_request){ .frees_points = true }),
-                     ERR_CONFLICT);
-    assert_non_null(strstr(world_error.text, "a clone or a rollback needs"));
+    assert_int_equal(points()->pins.count, 1);
     assert_int_equal(world_apply(&t.l.w, admit_stack_remove(world_admit(&t.l.w), "blog")), 0);
     stack_run(2);
     assert_int_equal(points()->pins.count, 0);
@@ -269,6 +280,13 @@ TEST(test_a_write_delay_gives_the_holder_longer_before_the_point_of_a_deploy)
 }
 
 /* --- Clones */
+
+static void remove_stack(void)
+{
+    assert_int_equal(world_apply(&t.l.w, admit_stack_remove(world_admit(&t.l.w), "blog")), 0);
+    assert_int_equal(world_apply(&t.l.w, admit_service_remove(world_admit(&t.l.w), &db)), 0);
+    stack_run(70);
+}
 
 static int ask_clone(const char *name, wall_ns time)
 {
@@ -310,18 +328,14 @@ TEST(test_a_clone_has_the_spec_of_its_time_and_starts_on_its_copy)
     assert_int_equal(ask_clone("c", times[2]), ERR_CONFLICT);
 
     /* The history of a service ends with it, so the version in between is lost. */
-    assert_int_equal(world_apply(&t.l.w, admit_stack_remove(world_admit(&t.l.w), "blog")), 0);
-    assert_int_equal(world_apply(&t.l.w, admit_service_remove(world_admit(&t.l.w), &db)), 0);
-    stack_run(70);
+    remove_stack();
     expect_clone("d", times[1], "1", 1);
     expect_clone("e", times[2], "3", 0);
 }
 
 TEST(test_the_specs_of_a_removed_stack_go_with_its_points)
 {
-    assert_int_equal(world_apply(&t.l.w, admit_stack_remove(world_admit(&t.l.w), "blog")), 0);
-    assert_int_equal(world_apply(&t.l.w, admit_service_remove(world_admit(&t.l.w), &db)), 0);
-    stack_run(70);
+    remove_stack();
     assert_true(store_count(t.l.w.store, OBJECT_STACK_CONTENT) > 0);
     assert_int_equal(world_apply(&t.l.w, admit_volume_unbind(world_admit(&t.l.w), "blog_data")), 0);
     stack_run(70);
@@ -347,6 +361,22 @@ TEST(test_a_missing_secret_is_refused_before_anything_is_copied)
     assert_non_null(strstr(world_error.text, "secret word not found"));
     assert_null(claim("old_data"));
     assert_null(stack("old"));
+}
+
+TEST(test_a_volume_becomes_plain_once_its_clone_is_copied)
+{
+    const wall_ns time = t.l.w.now.wall;
+
+    remove_stack();
+    t.never_installs = true;
+    assert_int_equal(ask_clone("old", time), 0);
+    assert_int_equal(ask("blog_data", (struct mirror_request){ .is_off = true }), 0);
+    stack_run(10);
+    assert_int_equal(claim("blog_data")->mirror->phase, MIRROR_ON);
+    t.never_installs = false;
+    stack_run(25);
+    assert_int_equal(stack_last(stack("old"))->state, OUTCOME_DONE);
+    assert_null(claim("blog_data")->mirror);
 }
 
 TEST(test_a_failed_clone_does_not_block_the_next)
@@ -407,6 +437,10 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_failed_clone_does_not_block_the_next, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(test_a_rollback_follows_its_volume_off_a_drained_node,
+                                        set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_points_are_freed_once_no_pin_needs_them, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(test_a_volume_becomes_plain_once_its_clone_is_copied,
                                         set_up, tear_down),
     };
 

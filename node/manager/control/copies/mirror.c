@@ -219,14 +219,18 @@ static int request_free_points(const struct plan *p, struct volume *v,
                           "a request with FreePoints cannot do anything else; send two requests");
     if (!volume_is_mirrored(v))
         return errmsg_set(why, ERR_CONFLICT, "it is not mirrored, so it has no points");
-    if (volume_check_begin(p->store, v, ACTIVITY_POINTS_CHANGE, why) < 0)
+    if (volume_check_begin(p->store, v, ACTIVITY_POINTS_FREEING, why) < 0)
         return ERR_CONFLICT;
     if (v->mirror->points.aside.keep == 0)
         return errmsg_set(
             why, ERR_CONFLICT,
             "none of its points are set aside; to keep fewer, lower the label " LABEL_VOLUME_REWIND
             " first");
-    v->mirror->points.aside = (struct points_aside){ 0 };
+    /* Points that have expired go once nothing needs them: see protection.c. */
+    if (activity_meets(p->store, v, ACTIVITY_POINTS_FREEING, ACTIVITY_PIN) == ENCOUNTER_QUEUED)
+        v->mirror->points.aside.until = p->now.wall;
+    else
+        v->mirror->points.aside = (struct points_aside){ 0 };
     return 0;
 }
 
@@ -387,11 +391,13 @@ static bool must_unmount(const struct plan *p, const struct volume *v, const str
 {
     const struct volume_mirror *m = v->mirror;
     const bool grows = can_grow(m) || (m->growth == GROWTH_REMOUNTING && str_is_empty(m->failure));
+    const bool ends = m->size == 0 && activity_meets(p->store, v, ACTIVITY_UNMIRRORING,
+                                                     ACTIVITY_PIN) == ENCOUNTER_BESIDE;
 
     if (m->points.rewind.step >= REWIND_STOPPING || (grows && installation_may_remount(p, v)))
         return true;
     return volume_may_begin(p->store, v, ACTIVITY_AT_REST) &&
-           (m->size == 0 || grows || m->fsck_due != 0 ||
+           (ends || grows || m->fsck_due != 0 ||
             (holder != NULL && holder->description.is_departing));
 }
 
@@ -399,7 +405,7 @@ static bool must_unmount(const struct plan *p, const struct volume *v, const str
  * stays unmounted until it fails over or the holder returns. */
 static void after_unmounting(struct volume_mirror *m)
 {
-    if (m->size == 0) {
+    if (m->size == 0 && m->points.pins.count == 0) {
         m->phase = MIRROR_EXTRACTING;
         /* Extracting changes the image without replication, so the mirror must leave the in-sync
          * set. */

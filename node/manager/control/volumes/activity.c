@@ -38,7 +38,7 @@ static const char table[ACTIVITY_COUNT][2 * ACTIVITY_LASTING_COUNT] = {
     [ACTIVITY_TRIAL] =          ". . w w w w w w . . . . . . . w",
     [ACTIVITY_REFRESH] =        "w w w w . . . . w . . . . . . w",
     [ACTIVITY_MIRRORING] =      "w w w w . . . . . . w . . . . w",
-    [ACTIVITY_UNMIRRORING] =    "q q q q . . . . . . . . . q w w",
+    [ACTIVITY_UNMIRRORING] =    "q q q q . . . . . . . . . q q w",
     [ACTIVITY_GROWTH] =         "w w . . . . . . . . w . . q . w",
     [ACTIVITY_FSCK] =           "w w w w . . . . . . w . . q . w",
     [ACTIVITY_REWIND] =         "w w w w . . . . . . w . . w . w",
@@ -49,6 +49,7 @@ static const char table[ACTIVITY_COUNT][2 * ACTIVITY_LASTING_COUNT] = {
     [ACTIVITY_LABELLED_SIZE] =  "w w . . . . . . . . . . . q . w",
     [ACTIVITY_STANDBY_CHANGE] = ". w . . . . . . d . . . . . . w",
     [ACTIVITY_POINTS_CHANGE] =  ". . . . . . . . . . . . . w w w",
+    [ACTIVITY_POINTS_FREEING] = ". . . . . . . . . . . . . w q w",
     [ACTIVITY_UNBINDING] =      ". . w d . . . . . . . . . . . w",
 };
 /* clang-format on */
@@ -160,6 +161,10 @@ enum encounter activity_meets(const struct store *s, const struct volume *v, enu
                               enum activity present)
 {
     if (!volume_is_doing(v, present))
+        return ENCOUNTER_BESIDE;
+    /* A conversion that is queued behind a pin must not hold up the rewind that the pin is for. */
+    if (wanted == ACTIVITY_REWIND && present == ACTIVITY_UNMIRRORING &&
+        volume_is_doing(v, ACTIVITY_PIN))
         return ENCOUNTER_BESIDE;
     switch (table[wanted][2 * (size_t)present]) {
     case '.':

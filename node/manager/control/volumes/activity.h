@@ -33,7 +33,8 @@ enum activity {
     ACTIVITY_AT_REST, /* whatever needs the data to stay where it is, such as deleting another copy */
     ACTIVITY_LABELLED_SIZE, /* a conversion or growth for the labels of a task that is placed */
     ACTIVITY_STANDBY_CHANGE,
-    ACTIVITY_POINTS_CHANGE, /* of how long points are kept */
+    ACTIVITY_POINTS_CHANGE,  /* of how long points are kept */
+    ACTIVITY_POINTS_FREEING, /* of those that are set aside */
     ACTIVITY_UNBINDING,
     ACTIVITY_COUNT
 };

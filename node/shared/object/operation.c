@@ -249,6 +249,9 @@ static int describe_verification(struct operation *op, const struct volume *v)
     if (!str_is_empty(m->of_holder.error))
         return operation_say(op, OUTCOME_FAILED, "the mirror of volume %s: %s", v->name,
                              m->of_holder.error);
+    if (!m->is_verifying && m->verified_at == 0 && !str_is_empty(m->failure))
+        return operation_say(op, OUTCOME_FAILED, "volume %s is not verified: %s", v->name,
+                             m->failure);
     if (!m->is_verifying)
         return m->verified_at == 0 ? 0 : describe_verified(op, v);
     if (!m->set.is_in_sync)

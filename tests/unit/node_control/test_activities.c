@@ -40,6 +40,7 @@ static const char *const stages[ACTIVITY_LASTING_COUNT][2] = {
     [ACTIVITY_GROWTH] = { "v1.growth=resizing", STOPS "v1.growth=remounting" },
     [ACTIVITY_FSCK] = { "v1.fsck_due=1", STOPS "v1.fsck_due=1" },
     [ACTIVITY_REWIND] = { "v1.rewind.step=checking", STOPS "v1.rewind.step=writing" },
+    [ACTIVITY_VERIFICATION] = { "v1.is_verifying" },
     [ACTIVITY_PIN] = { "v1.points.pins.0.time=-1m" },
     [ACTIVITY_CLONE] = { "v1.clone.action=point" },
 };

@@ -79,7 +79,10 @@ static int cancel_change_of_mirror(struct plan *p, struct volume *v, enum activi
         mirror_give_up(p, v, WAS_CANCELLED);
         return 0;
     }
-    if (a == ACTIVITY_FSCK) {
+    if (a == ACTIVITY_VERIFICATION) {
+        m->is_verifying = false;
+        m->verified_at = 0; /* or the result of an earlier one would pass for its own */
+    } else if (a == ACTIVITY_FSCK) {
         m->fsck = (struct fsck_result){ .number = m->fsck_due, .outcome = FSCK_FAILED };
         m->fsck_due = 0;
     } else {

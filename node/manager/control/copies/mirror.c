@@ -18,6 +18,7 @@
  *   - While the set is in doubt, no resize, conversion or replacement changes it. */
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/err.h"
 #include "node/manager/control/copies/mirror.h"
@@ -206,6 +207,8 @@ static int request_verification(struct volume *v, const struct mirror_request *r
      * `compared_at` identifies the comparison, so changing the value makes the holder start
      * over. */
     m->compared_at++;
+    if (strcmp(str_or_empty(m->failure), WAS_CANCELLED) == 0)
+        str_clear(&m->failure);
     m->is_verifying = m->is_comparing = true;
     return 0;
 }

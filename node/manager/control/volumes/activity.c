@@ -26,31 +26,33 @@ static const char table[ACTIVITY_COUNT][2 * ACTIVITY_LASTING_COUNT] = {
      *                           | | | | | | | | | | | growth
      *                           | | | | | | | | | | | | fsck
      *                           | | | | | | | | | | | | | rewind
-     *                           | | | | | | | | | | | | | | pin
-     *                           | | | | | | | | | | | | | | | clone */
-    [ACTIVITY_MOVE] =           "d w d d . . . . d w d d d d . w",
-    [ACTIVITY_FAILOVER] =       "w w w d . . . . d . . . . . . w",
-    [ACTIVITY_ADOPTION] =       "w w w w w w w d d . . . . w . w",
-    [ACTIVITY_RESTORE] =        "w w w w w d w d d . . . . w . w",
-    [ACTIVITY_RESTORE_AS] =     "w w w w w w w d . . . . . w . w",
-    [ACTIVITY_BACKUP] =         "w w w w w w w d . . . . . w . w",
-    [ACTIVITY_LISTING] =        ". . . w w w w d . . . . . . . .",
-    [ACTIVITY_TRIAL] =          ". . w w w w w w . . . . . . . w",
-    [ACTIVITY_REFRESH] =        "w w w w . . . . w . . . . . . w",
-    [ACTIVITY_MIRRORING] =      "w w w w . . . . . . w . . . . w",
-    [ACTIVITY_UNMIRRORING] =    "q q q q . . . . . . . . . q q w",
-    [ACTIVITY_GROWTH] =         "w w . . . . . . . . w . . q . w",
-    [ACTIVITY_FSCK] =           "w w w w . . . . . . w . . q . w",
-    [ACTIVITY_REWIND] =         "w w w w . . . . . . w . . w . w",
-    [ACTIVITY_PIN] =            ". . . . . . . . . . w . . . . w",
-    [ACTIVITY_CLONE] =          "w w w w w w w w w w w w w w w w",
-    [ACTIVITY_UNASKED_MOVE] =   "w w w w . . . . d w d d d w . w",
-    [ACTIVITY_AT_REST] =        "w w w w . . . . . . . . . . . w",
-    [ACTIVITY_LABELLED_SIZE] =  "w w . . . . . . . . . . . q . w",
-    [ACTIVITY_STANDBY_CHANGE] = ". w . . . . . . d . . . . . . w",
-    [ACTIVITY_POINTS_CHANGE] =  ". . . . . . . . . . . . . w w w",
-    [ACTIVITY_POINTS_FREEING] = ". . . . . . . . . . . . . w q w",
-    [ACTIVITY_UNBINDING] =      ". . w d . . . . . . . . . . . w",
+     *                           | | | | | | | | | | | | | | verification
+     *                           | | | | | | | | | | | | | | | pin
+     *                           | | | | | | | | | | | | | | | | clone */
+    [ACTIVITY_MOVE] =           "d w d d . . . . d w d d d d . . w",
+    [ACTIVITY_FAILOVER] =       "w w w d . . . . d . . . . . . . w",
+    [ACTIVITY_ADOPTION] =       "w w w w w w w d d . . . . w . . w",
+    [ACTIVITY_RESTORE] =        "w w w w w d w d d . . . . w . . w",
+    [ACTIVITY_RESTORE_AS] =     "w w w w w w w d . . . . . w . . w",
+    [ACTIVITY_BACKUP] =         "w w w w w w w d . . . . . w . . w",
+    [ACTIVITY_LISTING] =        ". . . w w w w d . . . . . . . . .",
+    [ACTIVITY_TRIAL] =          ". . w w w w w w . . . . . . . . w",
+    [ACTIVITY_REFRESH] =        "w w w w . . . . w . . . . . . . w",
+    [ACTIVITY_MIRRORING] =      "w w w w . . . . . . w . . . . . w",
+    [ACTIVITY_UNMIRRORING] =    "q q q q . . . . . . . . . q . q w",
+    [ACTIVITY_GROWTH] =         "w w . . . . . . . . w . . q . . w",
+    [ACTIVITY_FSCK] =           "w w w w . . . . . . w . . q . . w",
+    [ACTIVITY_REWIND] =         "w w w w . . . . . . w . . w . . w",
+    [ACTIVITY_VERIFICATION] =   ". . . . . . . . . . . . . . . . w",
+    [ACTIVITY_PIN] =            ". . . . . . . . . . w . . . . . w",
+    [ACTIVITY_CLONE] =          "w w w w w w w w w w w w w w w w w",
+    [ACTIVITY_UNASKED_MOVE] =   "w w w w . . . . d w d d d w . . w",
+    [ACTIVITY_AT_REST] =        "w w w w . . . . . . . . . . . . w",
+    [ACTIVITY_LABELLED_SIZE] =  "w w . . . . . . . . . . . q . . w",
+    [ACTIVITY_STANDBY_CHANGE] = ". w . . . . . . d . . . . . . . w",
+    [ACTIVITY_POINTS_CHANGE] =  ". . . . . . . . . . . . . w . w w",
+    [ACTIVITY_POINTS_FREEING] = ". . . . . . . . . . . . . w . q w",
+    [ACTIVITY_UNBINDING] =      ". . w d . . . . . . . . . . . . w",
 };
 /* clang-format on */
 
@@ -72,6 +74,7 @@ static const struct {
     [ACTIVITY_GROWTH] = { "is growing", "mirror", "" },
     [ACTIVITY_FSCK] = { "is having its file system checked", "mirror", "fsck" },
     [ACTIVITY_REWIND] = { "is being rewound", "mirror", "rewind" },
+    [ACTIVITY_VERIFICATION] = { "is being verified", "mirror", "verify" },
     [ACTIVITY_PIN] = { .doing = "has a point that a clone or a rollback needs" },
     [ACTIVITY_CLONE] = { .doing = "is being filled for a clone" },
 };
@@ -114,6 +117,8 @@ bool volume_is_doing(const struct volume *v, enum activity a)
         return m != NULL && m->fsck_due != 0;
     case ACTIVITY_REWIND:
         return mirror_is_rewound(m);
+    case ACTIVITY_VERIFICATION:
+        return m != NULL && m->is_verifying;
     case ACTIVITY_PIN:
         return m != NULL && m->points.pins.count > 0;
     case ACTIVITY_CLONE:

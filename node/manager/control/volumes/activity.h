@@ -24,6 +24,7 @@ enum activity {
     ACTIVITY_GROWTH,
     ACTIVITY_FSCK,
     ACTIVITY_REWIND,
+    ACTIVITY_VERIFICATION,
     ACTIVITY_PIN,   /* a clone or a rollback needs its points */
     ACTIVITY_CLONE, /* it is being filled from the point of another volume */
     ACTIVITY_LASTING_COUNT,

@@ -336,7 +336,9 @@ int operation_of_mirror(struct operation *op, const struct volume *v)
         return str_is_empty(op->instance)
                    ? 0
                    : operation_say(op, OUTCOME_DONE, "volume %s is a plain volume", v->name);
-    error = str_or(m->failure, m->size == 0 ? "" : str_or(m->of_holder.error, m->of_mirror.error));
+    error = str_or(m->failure, m->size == 0 || m->phase == MIRROR_EXTRACTING
+                                   ? ""
+                                   : str_or(m->of_holder.error, m->of_mirror.error));
     if (!str_is_empty(error) || mirror_is_in_doubt(m))
         return operation_say(op, OUTCOME_FAILED, "the mirror of volume %s: %s", v->name,
                              str_or(error, MIRROR_IN_DOUBT));

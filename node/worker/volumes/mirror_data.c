@@ -432,6 +432,15 @@ static int stage_files(struct copy *c, const char *volume)
     return rc;
 }
 
+/* Whether the managers ask for an image again, and the files are not all out of it yet. */
+static bool is_extraction_cancelled(const struct copy *c)
+{
+    const struct mirror_command *command = c->report.command.mirror;
+
+    return command != NULL && command->room != 0 &&
+           staging_describe(c->dir.text, NULL, &(struct errmsg){ "" }) == ERR_NOT_FOUND;
+}
+
 int mirror_extract(struct copy *c, bool is_orphan)
 {
     struct deletion empty = { 0 };
@@ -442,6 +451,10 @@ int mirror_extract(struct copy *c, bool is_orphan)
 
     if (access(dir.text, F_OK) < 0)
         return 0;
+    if (!is_orphan && is_extraction_cancelled(c)) {
+        tree_remove_leftover(path_of("%s/data", c->dir.text).text);
+        return errmsg_set(&c->job.errmsg, -ECANCELED, "it stays mirrored");
+    }
     rc = mirror_release(c);
     if (rc < 0)
         return rc;

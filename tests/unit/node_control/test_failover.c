@@ -450,11 +450,13 @@ TEST(test_a_mirror_ends_only_when_its_files_are_extracted)
 {
     static const struct {
         const char *why, *error;
-        bool has_ended, stays;
+        bool has_ended, stays, is_cancelled;
     } cases[] = {
-        { "the extraction continues", "", false, true },
-        { "the extraction has failed", "no space", true, true },
-        { "the extraction has succeeded", "", true, false },
+        { "the extraction continues", "", false, true, false },
+        { "the extraction has failed", "no space", true, true, false },
+        { "the extraction has succeeded", "", true, false, false },
+        { "the holder has kept its image", "it stays mirrored", true, true, true },
+        { "a request to cancel has come too late", "", true, true, true },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
@@ -463,10 +465,17 @@ TEST(test_a_mirror_ends_only_when_its_files_are_extracted)
                                        .has_ended = cases[i].has_ended };
 
         begin(cases[i].why, 0);
+        plan_edit_volume(&plan, &volume()->id)->mirror->size = cases[i].is_cancelled ? SIZE : 0;
         assert_true(mirror_reported(&plan, volume(), &r, cases[i].error));
         assert_int_equal(volume_is_mirrored(volume()), cases[i].stays);
-        if (cases[i].stays)
-            assert_string_equal(str_or_empty(volume()->mirror->failure), cases[i].error);
+        if (cases[i].stays) {
+            const struct id image = state_id(11);
+
+            assert_string_equal(str_or_empty(volume()->mirror->failure),
+                                cases[i].is_cancelled ? "it was cancelled" : cases[i].error);
+            assert_int_equal(id_equal(&volume()->mirror->set.holder.id, &image),
+                             !cases[i].has_ended || cases[i].error[0] != '\0');
+        }
         end();
     }
 }

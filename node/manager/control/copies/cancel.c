@@ -1,7 +1,8 @@
 /* Ends an activity of a volume at a user's request, and returns to the state before it.
  *
- * An activity that has not changed the data ends at once, as if it had failed. The other two are undone by their
- * node: an installation (names.c of the worker), and a rewind that writes (rewind.c). Their tasks wait meanwhile. */
+ * An activity that has not changed the data ends at once, as if it had failed. The others are undone by their
+ * node: an installation and an extraction (names.c of the worker), and a rewind that writes (rewind.c). Their tasks
+ * wait meanwhile. */
 #include <errno.h>
 
 #include "base/err.h"
@@ -66,15 +67,15 @@ static void cancel_refresh(struct plan *p, struct volume *v)
     }
 }
 
-static int cancel_change_of_mirror(struct plan *p, struct volume *v, enum activity a,
-                                   struct errmsg *why)
+static int cancel_change_of_mirror(struct plan *p, struct volume *v, enum activity a)
 {
     struct volume_mirror *m = v->mirror;
 
-    if (m->phase == MIRROR_EXTRACTING)
-        return errmsg_set(why, ERR_CONFLICT,
-                          "its holder may have deleted the image already; wait until the files are "
-                          "in place, and then mirror the volume again");
+    /* Only the holder knows whether it still has the image. It sees the size in its command. */
+    if (a == ACTIVITY_UNMIRRORING && m->phase == MIRROR_EXTRACTING) {
+        m->size = m->set.size;
+        return 1;
+    }
     if (a == ACTIVITY_MIRRORING) {
         mirror_give_up(p, v, WAS_CANCELLED);
         return 0;
@@ -110,7 +111,7 @@ int activity_cancel(struct plan *p, const struct volume *seen, enum activity a, 
     if (a == ACTIVITY_REWIND)
         return rewind_cancel(p, v, why) < 0 ? ERR_CONFLICT : 1;
     if (a != ACTIVITY_REFRESH)
-        return cancel_change_of_mirror(p, v, a, why);
+        return cancel_change_of_mirror(p, v, a);
     cancel_refresh(p, v);
     return 0;
 }

@@ -660,17 +660,27 @@ static void refuse_unmount(struct plan *p, struct volume_mirror *m, const char *
     copy_set_error(p, &m->failure, error);
 }
 
-/* Handles the result of converting the holder's image back to plain files. */
+/* Handles the result of converting the holder's image back to plain files. If a user has cancelled that, but the holder
+ * had deleted its image already or is older than 0.15.0, the files are mirrored again. */
 static void end_extracting(struct plan *p, struct volume *v, const char *error)
 {
-    if (str_is_empty(error)) {
-        volume_end_mirror(p, v);
-        /* The plain volume is new. Its creation time comes with the holder's next list of
-         * volumes. */
-        v->made_at = 0;
-    } else {
-        mirror_refuse_change(p, v->mirror, error);
+    const uint64_t size = v->mirror->size;
+    const bool needs_both = v->mirror->set.needs_both, syncs_writes = v->mirror->syncs_writes;
+
+    if (!str_is_empty(error)) {
+        if (size != 0)
+            str_clear(&v->mirror->of_holder.error);
+        mirror_refuse_change(p, v->mirror, size != 0 ? WAS_CANCELLED : error);
+        return;
     }
+    volume_end_mirror(p, v);
+    /* The plain volume is new. Its creation time comes with the holder's next list of volumes. */
+    v->made_at = 0;
+    if (size == 0 || !volume_want_mirror(p, v, size))
+        return;
+    v->mirror->set.needs_both = needs_both;
+    v->mirror->syncs_writes = syncs_writes;
+    copy_set_error(p, &v->mirror->failure, WAS_CANCELLED);
 }
 
 static void take_status(struct plan *p, struct volume *v, const struct copy_report *r,

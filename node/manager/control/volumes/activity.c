@@ -110,7 +110,7 @@ bool volume_is_doing(const struct volume *v, enum activity a)
     case ACTIVITY_MIRRORING:
         return m != NULL && m->phase != MIRROR_ON && !mirror_copy_is_made(&m->set.holder);
     case ACTIVITY_UNMIRRORING:
-        return m != NULL && m->size == 0;
+        return m != NULL && (m->size == 0 || m->phase == MIRROR_EXTRACTING);
     case ACTIVITY_GROWTH:
         return m != NULL && (m->size > m->set.size || m->growth != GROWTH_NONE);
     case ACTIVITY_FSCK:

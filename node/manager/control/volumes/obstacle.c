@@ -98,7 +98,8 @@ struct obstacle activity_obstacle(const struct store *s, const struct volume *v,
         examine_rewind(s, v, &out);
     else if (a >= ACTIVITY_MIRRORING)
         errmsg_set(&out.error, 0, "%s", str_or_empty(v->mirror->of_holder.error));
-    if (a == ACTIVITY_UNMIRRORING && v->mirror->phase == MIRROR_EXTRACTING)
+    if (a == ACTIVITY_UNMIRRORING && v->mirror->phase == MIRROR_EXTRACTING &&
+        (v->mirror->size != 0 || out.error.text[0] != '\0'))
         advise_repair(v->node_name, &out);
     return out;
 }

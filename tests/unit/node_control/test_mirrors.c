@@ -592,18 +592,42 @@ static void test_a_holder_that_is_lost_while_it_installs_leaves_the_tasks_waitin
     }
 }
 
-/* The restore ends the mirror, and the holder turns its image into a volume of another name. */
-static void test_a_restore_that_is_lost_on_another_node_leaves_no_empty_volume(UNUSED void **state)
+TEST(test_a_restore_that_is_lost_on_another_node_leaves_the_mirrored_data)
 {
+    struct id image;
+
     begin_with_password();
-    restore_on(t.holder);
+    image = mirror_of("a")->set.holder.id;
     t.never_installs = true;
     restore_on(t.holder == 1 ? 2 : 1);
-    list_volume(&t.l.w, &t.l.w.nodes[t.holder], NULL);
-    remove_node(t.holder == 1 ? 2 : 1);
-    run(30);
-    assert_int_equal(claim_of(&t.l.w, "a")->state, VOLUME_MISSING);
     assert_int_equal(placed_tasks(), 0);
+    remove_node(t.holder == 1 ? 2 : 1);
+    assert_held_by(t.holder);
+    assert_true(id_equal(&mirror_of("a")->set.holder.id, &image));
+    assert_int_equal(placed_tasks(), 1);
+}
+
+TEST(test_a_mirror_ends_only_when_another_node_has_installed_its_files)
+{
+    void (*const installs[])(size_t) = { restore_on, adopt_on };
+
+    for (size_t i = 0; i < ARRAY_LEN(installs); i++) {
+        if (i > 0)
+            end(NULL);
+        begin_with_password();
+        t.never_installs = true;
+        installs[i](t.third);
+        assert_true(mirror_of("a")->set.is_in_sync);
+        set_down(&t.l, t.holder, true);
+        run(30);
+        assert_int_equal(request(&t.l, REQUEST_FAILOVER, "a", 0), ERR_CONFLICT);
+        assert_non_null(strstr(world_error.text, "shoal operation cancel"));
+        assert_int_equal(number_of(&t.l, &claim_of(&t.l.w, "a")->node_id), t.holder);
+        t.never_installs = false;
+        run(30);
+        assert_int_equal(number_of(&t.l, &claim_of(&t.l.w, "a")->node_id), t.third);
+        assert_false(volume_is_mirrored(claim_of(&t.l.w, "a")));
+    }
 }
 
 /* --- Nodes that cannot mount a mirrored volume */
@@ -789,7 +813,9 @@ int main(void)
         cmocka_unit_test_teardown(
             test_a_holder_that_is_lost_while_it_installs_leaves_the_tasks_waiting, end),
         cmocka_unit_test_teardown(
-            test_a_restore_that_is_lost_on_another_node_leaves_no_empty_volume, end),
+            test_a_restore_that_is_lost_on_another_node_leaves_the_mirrored_data, end),
+        cmocka_unit_test_teardown(test_a_mirror_ends_only_when_another_node_has_installed_its_files,
+                                  end),
         cmocka_unit_test_teardown(test_a_holder_that_cannot_mount_refuses_before_its_task_stops,
                                   end),
         cmocka_unit_test_teardown(test_a_node_that_cannot_mount_gets_no_mirror, end),

@@ -334,9 +334,13 @@ void mirror_give_up(struct plan *p, struct volume *v, const char *failure)
 /* Returns whether the mirror's images are no longer the volume's data. There are two cases. The
  * claim has another holder or none. Or a failover, adoption or restore is installing plain files,
  * either on another node or in place of a missing image. Installing into the mounted image does not
- * count, because the mirror receives those writes like any others. */
+ * count, because the mirror receives those writes like any others. A restore or adoption elsewhere may be
+ * cancelled, so a mirror that is not being converted stays until the handover. */
 static bool is_replaced(const struct volume *v)
 {
+    const bool may_return = volume_installation(v) != NULL &&
+                            !volume_is_doing(v, ACTIVITY_UNMIRRORING) &&
+                            mirror_copy_is_made(&v->mirror->set.holder);
     const struct id *target = NULL;
 
     if (v->move != NULL && !volume_swaps(v))
@@ -344,7 +348,8 @@ static bool is_replaced(const struct volume *v)
     if (volume_is_restored(v) && v->backup.job->step >= BACKUP_STOPPING)
         target = &v->backup.job->node_id;
     return !id_equal(&v->node_id, &v->mirror->set.holder.node_id) ||
-           (target != NULL && (v->state == VOLUME_MISSING || !id_equal(target, &v->node_id)));
+           (target != NULL &&
+            (v->state == VOLUME_MISSING || (!id_equal(target, &v->node_id) && !may_return)));
 }
 
 /* Returns whether a larger size is requested and the nodes have allocated the space for it. Tasks

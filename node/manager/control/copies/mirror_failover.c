@@ -326,6 +326,11 @@ int mirror_force_failover(struct plan *p, const struct volume *v, struct id *out
                 "only a part of the files; bring that node back, or run `shoal node rm %.64s` and "
                 "restore a backup",
                 v->node_name, each->name, v->node_name);
+        /* Another node that installs may have the new data already, and becomes the holder. */
+        if ((volume_is_adopting(each) ||
+             (volume_is_restored(each) && each->backup.job->step == BACKUP_INSTALLING)) &&
+            volume_check_begin(p->store, each, ACTIVITY_FAILOVER, why) < 0)
+            return ERR_CONFLICT;
         /* The failover is refused if the mirror is not whole, because its image then mixes old and
          * new blocks. It is also refused if the mirror's node has not confirmed the set since a
          * restore of the cluster. A missing confirmation by the holder is accepted: forcing a

@@ -379,6 +379,81 @@ TEST(test_a_volume_becomes_plain_once_its_clone_is_copied)
     assert_null(claim("blog_data")->mirror);
 }
 
+static struct id add_own_secret(const char *value)
+{
+    struct str_map_item label = { unconst(STACK_LABEL), unconst("blog") };
+    const struct secret_spec word = { .name = unconst("word"),
+                                      .labels = { &label, 1 },
+                                      .data = { unconst(value), strlen(value) } };
+    struct id id;
+
+    assert_int_equal(
+        world_apply(&t.l.w, admit_data_create(world_admit(&t.l.w), OBJECT_SECRET, &word, &id)), 0);
+    return id;
+}
+
+/* Docker's client does not tell the managers of the stack's removal. Returns a time before that. */
+static wall_ns remove_stack_with_secret(bool is_told)
+{
+    const struct id id = add_own_secret("a");
+    char task[400];
+    wall_ns time;
+
+    (void)snprintf(task, sizeof(task), DB("2", WORD), id.text);
+    update(KEEPS("1h"), task);
+    deploy();
+    time = t.l.w.now.wall;
+    if (is_told)
+        assert_int_equal(world_apply(&t.l.w, admit_stack_remove(world_admit(&t.l.w), "blog")), 0);
+    assert_int_equal(world_apply(&t.l.w, admit_service_remove(world_admit(&t.l.w), &db)), 0);
+    stack_run(5);
+    assert_int_equal(
+        world_apply(&t.l.w, admit_data_remove(world_admit(&t.l.w), OBJECT_SECRET, &id)), 0);
+    stack_run(is_told ? 70 : 700);
+    assert_null(store_find_name(t.l.w.store, OBJECT_SECRET, "word"));
+    return time;
+}
+
+static void expect_secret(const char *name, const char *value)
+{
+    const struct secret *s = object_secret(
+        store_find_name(t.l.w.store, OBJECT_SECRET,
+                        service(name)->spec.task.container->secrets.items[0].secret_name));
+
+    assert_true(slice_equal(bytes_slice(&s->spec.data), slice_of_str(value)));
+    assert_string_equal(str_map_get(&s->spec.labels, STACK_LABEL), stack_of(&service(name)->spec));
+}
+
+TEST(test_a_clone_gets_the_secret_that_was_removed_with_the_stack)
+{
+    const wall_ns time = remove_stack_with_secret(/*is_told=*/true);
+
+    expect_clone("old", time, "2", 0);
+    expect_secret("old_db", "a");
+    (void)add_own_secret("b");
+    expect_clone("older", time, "2", 0);
+    expect_secret("older_db", "a");
+}
+
+TEST(test_the_secret_of_a_removed_stack_goes_with_its_points)
+{
+    (void)remove_stack_with_secret(/*is_told=*/false);
+    assert_null(stack("blog"));
+    assert_int_equal(store_count(t.l.w.store, OBJECT_SECRET), 1);
+    assert_int_equal(world_apply(&t.l.w, admit_volume_unbind(world_admit(&t.l.w), "blog_data")), 0);
+    stack_run(70);
+    assert_int_equal(store_count(t.l.w.store, OBJECT_SECRET), 0);
+}
+
+TEST(test_a_secret_of_a_running_stack_is_deleted_at_once)
+{
+    const struct id id = add_own_secret("a");
+
+    assert_int_equal(
+        world_apply(&t.l.w, admit_data_remove(world_admit(&t.l.w), OBJECT_SECRET, &id)), 0);
+    assert_int_equal(store_count(t.l.w.store, OBJECT_SECRET), 0);
+}
+
 TEST(test_a_failed_clone_does_not_block_the_next)
 {
     const wall_ns time = t.l.w.now.wall;
@@ -442,6 +517,12 @@ int main(void)
                                         tear_down),
         cmocka_unit_test_setup_teardown(test_a_volume_becomes_plain_once_its_clone_is_copied,
                                         set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            test_a_clone_gets_the_secret_that_was_removed_with_the_stack, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_the_secret_of_a_removed_stack_goes_with_its_points,
+                                        set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_secret_of_a_running_stack_is_deleted_at_once, set_up,
+                                        tear_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -303,7 +303,7 @@ int admit_data_remove(struct admit *a, unsigned kind, const struct id *id)
                           stored->spec.name, s->spec.name);
     if (kind == OBJECT_SECRET && check_backups_spare(a, id, stored->spec.name) < 0)
         return ERR_INVALID;
-    if (rollback_needs(a->store, kind, id))
+    if (rollback_needs(a->store, kind, id) || clone_needs(a->store, kind, &stored->head))
         return retire(a, kind, stored, REMOVED);
     return transaction_remove(a->out, kind, &stored->head);
 }

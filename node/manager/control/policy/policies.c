@@ -63,6 +63,8 @@ static void remove_replaced(struct timers *replaced, struct plan *p)
             continue;
         }
         p->err = timers_set(replaced, &id, p->now.mono + REPLACED_CHECK_NS);
+        if (object_is_removed(kind, o) && clone_needs(p->store, kind, o))
+            continue;
         if (!data_is_needed(p, kind, &id) &&
             !(object_is_removed(kind, o) && rollback_needs(p->store, kind, &id)))
             plan_remove(p, kind, &id);

@@ -7,6 +7,7 @@
 #include "node/manager/control/policy/data_versions.h"
 #include "node/manager/control/tasks/revisions.h"
 #include "node/manager/control/tasks/service.h"
+#include "node/shared/object/volume_mirror.h"
 
 bool object_is_removed(unsigned kind, const struct object *o)
 {
@@ -72,6 +73,45 @@ static bool deploy_needs(const struct store *store, unsigned kind, const struct 
                 return true;
     }
     return false;
+}
+
+/* Docker's client removes a stack without telling the managers, who make its record later. */
+static bool awaits_record(const struct store *store, const char *stack)
+{
+    struct store_iter it;
+
+    if (store_find_name(store, OBJECT_STACK, stack) == NULL)
+        return false;
+    STORE_EACH (&it, store, OBJECT_SERVICE, struct service, s)
+        if (!s->pending_delete && strcmp(stack_of(&s->spec), stack) == 0)
+            return false;
+    STORE_EACH (&it, store, OBJECT_VOLUME, struct volume, v)
+        if (volume_is_mirrored(v) && points_are_kept(&v->mirror->points) &&
+            strcmp(str_or_empty(v->stack), stack) == 0)
+            return true;
+    return false;
+}
+
+const char *data_stack(unsigned kind, const struct object *o)
+{
+    return str_or_empty(str_map_get(kind == OBJECT_SECRET ? &object_secret(o)->spec.labels
+                                                          : &object_config(o)->spec.labels,
+                                    STACK_LABEL));
+}
+
+bool clone_needs(const struct store *store, unsigned kind, const struct object *o)
+{
+    const char *stack = data_stack(kind, o);
+    struct store_iter it;
+
+    if (stack[0] == '\0' ||
+        (object_is_removed(kind, o) && removed_find_name(store, kind, former_name(kind, o)) != o))
+        return false;
+    STORE_EACH (&it, store, OBJECT_STACK_CONTENT, struct stack_content, record)
+        if (strcmp(str_or_empty(record->removed_stack), stack) == 0 &&
+            o->created_at <= record->created_at)
+            return true;
+    return awaits_record(store, stack);
 }
 
 /* Returns whether the service may still return to its previous spec. An update that tolerates

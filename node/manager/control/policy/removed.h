@@ -1,7 +1,7 @@
 /* node/manager/control/policy/removed.h - Keeps a removed secret, config or network while an update may
- * roll back to it. Pure.
+ * roll back to it, or a clone of its removed stack may copy it. Pure.
  *
- *     present -> removed -> deleted    when no update and no task needs it
+ *     present -> removed -> deleted    when no update, clone or task needs it
  *                   `-> present        when a rollback has made a service use it again
  *
  * Users do not see a removed object. It is named by its id, so that its name is free. */
@@ -18,6 +18,12 @@ const struct object *removed_find_name(const struct store *store, unsigned kind,
 
 /* Whether an update that is not done, or a deploy in progress, may return to it. */
 bool rollback_needs(const struct store *store, unsigned kind, const struct id *id);
+
+/* Borrows the name of the stack of a secret or config, also of a removed one; "" if it is in none. */
+const char *data_stack(unsigned kind, const struct object *o);
+
+/* Whether the secret or config is the last of its name in a stack that was removed, and can still be cloned. */
+bool clone_needs(const struct store *store, unsigned kind, const struct object *o);
 
 /* Brings back what the service uses, under its former name if that is free. Accepts NULL. */
 void removed_restore(struct plan *p, const struct service *s);

@@ -1,12 +1,16 @@
 /* Admits a clone, which is a deploy whose services and data come from another stack at a past time. All that
  * can be known to fail is refused here, before anything is copied. data.c carries it out. */
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
+#include "base/unconst.h"
 #include "node/manager/control/admit/impl.h"
 #include "node/manager/control/copies/pins.h"
 #include "node/manager/control/plan/nodes.h"
+#include "node/manager/control/policy/data_versions.h"
+#include "node/manager/control/policy/removed.h"
 #include "node/manager/control/stacks/impl.h"
 #include "node/shared/object/answers.h"
 #include "node/shared/object/stack_clone.h"
@@ -18,6 +22,7 @@ struct cloning {
     wall_ns time;
     struct stack_content original, clone; /* both are owned */
     struct rewind_request copied;         /* the points; owned */
+    struct stack_part_list created;       /* owned */
     struct clone_answer *answer;
 };
 
@@ -41,7 +46,7 @@ static int check_stack_is_new(struct admit *a, const char *name)
                         "stack %s exists; remove it and its volumes, or choose another name", name);
 }
 
-static int check_networks(const struct cloning *k)
+static int choose_networks(struct cloning *k)
 {
     for (size_t i = 0; i < k->clone.parts.count; i++) {
         const char *name = k->clone.parts.items[i].name;
@@ -51,30 +56,74 @@ static int check_networks(const struct cloning *k)
         if (rc == 0 && n != NULL && !is_of_stack(part_labels(OBJECT_NETWORK, n), k->names.to))
             rc = refuse(k->a, ERR_CONFLICT,
                         "network %s exists; remove it, or choose another name for the clone", name);
+        if (rc == 0)
+            rc = parts_add(&k->created, OBJECT_NETWORK, name);
         if (rc < 0 || (rc = str_list_append(&k->answer->networks, name)) < 0)
             return rc;
     }
     return 0;
 }
 
-static int check_secrets(const struct cloning *k)
+/* --- Secrets and configs */
+
+/* The copy belongs to the clone, and goes with it. A failed clone may have left it. */
+static int copy_data(struct cloning *k, unsigned kind, const struct object *kept, char *name)
 {
+    const struct object *left = store_find_name(k->a->store, kind, name);
+    struct str_map_item label = { unconst(STACK_LABEL), unconst(k->names.to) };
+    struct secret_spec secret; /* both borrow */
+    struct config_spec config;
+    struct id id;
+
+    if (parts_have(&k->created, kind, name))
+        return 0;
+    if (parts_add(&k->created, kind, name) < 0)
+        return -ENOMEM;
+    if (left != NULL && strcmp(data_stack(kind, left), k->names.to) == 0)
+        return 0;
+    if (kind == OBJECT_SECRET) {
+        secret = object_secret(kept)->spec;
+        secret.name = name;
+        secret.labels = (struct str_map){ &label, 1 };
+        return admit_data_create(k->a, kind, &secret, &id);
+    }
+    config = object_config(kept)->spec;
+    config.name = name;
+    config.labels = (struct str_map){ &label, 1 };
+    return admit_data_create(k->a, kind, &config, &id);
+}
+
+/* One that was removed with the stack comes before a later one of its name, whose password may not fit the data. */
+static int choose_data(struct cloning *k, const char *service, unsigned kind, char **name)
+{
+    const struct object *live = store_find_name(k->a->store, kind, *name),
+                        *kept = removed_find_name(k->a->store, kind, *name);
+    struct clone_name copy = stack_clone_name(&k->names, *name);
+    int rc;
+
+    if (kept != NULL && strcmp(data_stack(kind, kept), k->names.from) == 0 &&
+        (live == NULL || live->created_at > k->time)) {
+        rc = copy_data(k, kind, kept, copy.text);
+        return rc < 0 ? rc : str_set(name, copy.text);
+    }
+    return live != NULL ? 0
+                        : refuse(k->a, ERR_INVALID,
+                                 "%s %.64s not found, which service %s needs for the version of "
+                                 "that time; create it again, or choose another time",
+                                 object_kind_text(kind), *name, service);
+}
+
+static int choose_all_data(struct cloning *k)
+{
+    struct data_reference ref;
     int rc = 0;
 
-    for (size_t i = 0; rc == 0 && i < k->clone.services.count; i++) {
-        struct service_spec spec;
-        struct errmsg cause;
+    for (size_t i = 0; i < k->clone.services.count; i++) {
+        const struct service_spec *spec = k->clone.services.items[i].spec;
 
-        rc = fields_copy(&service_spec_type, k->clone.services.items[i].spec, &spec);
-        if (rc == 0)
-            rc = spec_find_data(k->a, &spec);
-        cause = *k->a->err;
-        if (rc == ERR_NOT_FOUND)
-            rc = refuse(k->a, ERR_INVALID,
-                        "%.200s, which service %s needs for the version of that time; create it "
-                        "again, or choose another time",
-                        cause.text, spec.name);
-        fields_deinit(&service_spec_type, &spec);
+        for (unsigned kind = OBJECT_SECRET; kind <= OBJECT_CONFIG; kind++)
+            for (size_t n = 0; rc == 0 && data_reference_at(&spec->task, kind, n, &ref); n++)
+                rc = choose_data(k, spec->name, kind, ref.name);
     }
     return rc;
 }
@@ -177,7 +226,7 @@ static int begin(const struct cloning *k, char *token)
     const struct stack_request r = {
         .services = k->clone.services,
         .parts = k->clone.parts,
-        .created = k->clone.parts,
+        .created = k->created,
         .settings = { .prunes = true, .keeps_failure = true, .timeout = TIMEOUT_DEFAULT_NS },
         .sequence = st == NULL ? 0 : st->sequence,
         .token = token,
@@ -212,13 +261,15 @@ int admit_stack_clone(struct admit *a, const char *name, const struct clone_requ
     if (rc == 0)
         rc = choose_volumes(&k);
     if (rc == 0)
-        rc = check_networks(&k);
+        rc = choose_networks(&k);
     if (rc == 0)
-        rc = check_secrets(&k);
+        rc = choose_all_data(&k);
     if (rc == 0)
         rc = begin(&k, r->token);
     fields_deinit(&stack_content_type, &k.original);
     fields_deinit(&stack_content_type, &k.clone);
     fields_deinit(&rewind_request_type, &k.copied);
+    parts_clear(&k.created);
+    free(k.created.items);
     return rc;
 }

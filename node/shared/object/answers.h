@@ -11,7 +11,9 @@
     X(S, 2, BOOL, ANY, reads_as_compose, "ReadsAsCompose", ALWAYS)                                \
     X(S, 3, BOOL, ANY, pins_points, "PinsPoints", OPTIONAL)                                       \
     X(S, 4, LIST_STR, COUNT(INT32_MAX), former_services, "FormerServices",                        \
-      OPTIONAL) /* if it has none now */
+      OPTIONAL) /* if it has none now */                                                          \
+    X(S, 5, LIST_STR, COUNT(INT32_MAX), unkept_services, "UnkeptServices",                        \
+      OPTIONAL) /* of a removed stack */
 FIELDS_STRUCT(stack_support, STACK_SUPPORT_FIELDS);
 
 #define STACK_STANDING_FIELDS(X, S)                           \

@@ -454,6 +454,41 @@ TEST(test_a_secret_of_a_running_stack_is_deleted_at_once)
     assert_int_equal(store_count(t.l.w.store, OBJECT_SECRET), 0);
 }
 
+TEST(test_a_stack_that_is_too_large_keeps_what_fits_and_names_the_rest)
+{
+    static char text[60000];
+    struct str_map_item labels[] = { { unconst(STACK_LABEL), unconst("blog") },
+                                     { unconst("text"), text } };
+    struct service_spec spec = service("blog_db")->spec; /* borrows */
+    struct task_container container = { .image = spec.task.container->image };
+    struct str_list unkept = { 0 };
+    struct id ids[24];
+    char name[16];
+    wall_ns time;
+
+    memset(text, 'x', sizeof(text) - 1);
+    spec.name = name;
+    spec.labels = (struct str_map){ labels, ARRAY_LEN(labels) };
+    spec.task.container = &container;
+    for (size_t i = 0; i < ARRAY_LEN(ids); i++) {
+        (void)snprintf(name, sizeof(name), "blog_%zu", i);
+        assert_int_equal(
+            world_apply(&t.l.w, admit_service_create(world_admit(&t.l.w), &spec, &ids[i])), 0);
+    }
+    remove_stack();
+    time = t.l.w.now.wall;
+    for (size_t i = 0; i < ARRAY_LEN(ids); i++)
+        assert_int_equal(world_apply(&t.l.w, admit_service_remove(world_admit(&t.l.w), &ids[i])),
+                         0);
+    stack_run(10);
+    assert_int_equal(stack_unkept_services(t.l.w.store, "blog", &unkept), 0);
+    assert_in_range(unkept.count, 1, ARRAY_LEN(ids) / 2);
+    assert_int_equal(ask_clone("old", time), 0);
+    assert_int_equal(answer.warnings.count, unkept.count);
+    assert_int_equal(answer.services.count + unkept.count, ARRAY_LEN(ids) + 1);
+    str_list_clear(&unkept);
+}
+
 TEST(test_a_failed_clone_does_not_block_the_next)
 {
     const wall_ns time = t.l.w.now.wall;
@@ -523,6 +558,8 @@ int main(void)
                                         set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_a_secret_of_a_running_stack_is_deleted_at_once, set_up,
                                         tear_down),
+        cmocka_unit_test_setup_teardown(
+            test_a_stack_that_is_too_large_keeps_what_fits_and_names_the_rest, set_up, tear_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

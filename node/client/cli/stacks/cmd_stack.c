@@ -495,6 +495,18 @@ static int run_rollback(struct invocation *in)
     return result;
 }
 
+static void warn_of_unkept(struct stack_api *api, const char *name)
+{
+    struct stack_status status;
+    const struct str_list *unkept = &status.support.unkept_services;
+
+    if (stack_status_read(api, name, &status) && unkept->count > 0)
+        (void)stack_report("warning: stack %s is too large to be kept whole, so a clone would lack "
+                           "the last version of %zu of its services, such as %s",
+                           name, unkept->count, unkept->items[0]);
+    stack_status_deinit(&status);
+}
+
 /* First, or a deploy would go on creating services. */
 static bool forget(struct stack_api *api, const char *name)
 {
@@ -507,7 +519,10 @@ static bool forget(struct stack_api *api, const char *name)
     if (!has_history)
         return is_read;
     code = stack_api_try(api, "DELETE", "stacks", name, "", NULL, NULL);
-    return code == HTTP_NOT_FOUND || stack_api_check(api, code, name);
+    if (code != HTTP_NOT_FOUND && !stack_api_check(api, code, name))
+        return false;
+    warn_of_unkept(api, name);
+    return true;
 }
 
 bool stack_remove(struct stack_api *api, const char *name)

@@ -74,7 +74,28 @@ static int capture_present(const struct store *s, const char *name, const struct
                       : content_capture(s, st, &stack_content_of(s, st, st->good)->services, out);
 }
 
+/* Whether one of the states has the very spec that the service is listed with. */
+static bool has_spec_of(const struct states *all, const struct stack_service *listed)
+{
+    for (size_t i = 0; i < all->count; i++) {
+        const struct stack_service *s = content_find(all->items[i].content, listed->name);
+
+        if (s != NULL && s->spec != NULL && s->revision == listed->revision &&
+            s->since == listed->since)
+            return true;
+    }
+    return false;
+}
+
 /* --- One service */
+
+static void drop_spec(struct stack_service *s)
+{
+    if (s->spec != NULL)
+        fields_deinit(&service_spec_type, s->spec);
+    free(s->spec);
+    s->spec = NULL;
+}
 
 struct sighting {
     wall_ns since;
@@ -86,6 +107,7 @@ struct sighting {
 struct sightings {
     wall_ns time;
     struct sighting last, next;
+    wall_ns unkept_since; /* of the last spec up to the time that was too large to be kept */
 };
 
 static void consider(struct sightings *all, struct sighting s)
@@ -107,6 +129,8 @@ static struct sightings sight(const struct states *states, const struct service 
         if (s != NULL && s->spec != NULL)
             consider(&all, (struct sighting){ s->since != 0 ? s->since : states->items[i].at,
                                               s->revision, s->spec });
+        else if (s != NULL && s->since <= time)
+            all.unkept_since = MAX(all.unkept_since, s->since);
     }
     for (size_t i = 0; live != NULL && i < live->revisions.count; i++)
         if (live->revisions.items[i].spec.len > 0)
@@ -118,7 +142,7 @@ static struct sightings sight(const struct states *states, const struct service 
 /* Whether the service may have had a spec at that time of which nothing is kept. */
 static bool has_gap(const struct sightings *all)
 {
-    return all->last.since == 0 ||
+    return all->last.since == 0 || all->unkept_since > all->last.since ||
            (all->last.revision != 0 && all->next.revision > all->last.revision + 1);
 }
 
@@ -158,13 +182,18 @@ static int add_service(const struct reading *r, const struct stack_service *list
     struct errmsg text;
     int rc;
 
-    if (listed->spec == NULL || content_find(r->out, listed->name) != NULL ||
-        (must_be_seen && all.last.since == 0))
+    if (content_find(r->out, listed->name) != NULL || (must_be_seen && all.last.since == 0))
         return 0;
+    errmsg_set(&text, 0, "service %s is left out, because its spec was too large to be kept",
+               listed->name);
+    if (all.last.since == 0 && all.next.since == 0)
+        return str_list_append(r->warnings, text.text);
     if ((s = LIST_ADD(&r->out->services)) == NULL ||
         fields_copy(&stack_service_type, listed, s) < 0)
         return -ENOMEM;
-    fields_deinit(&service_spec_type, s->spec);
+    drop_spec(s);
+    if ((s->spec = calloc(1, sizeof(*s->spec))) == NULL)
+        return -ENOMEM;
     rc = read_spec(r->store, live, all.last.since != 0 ? &all.last : &all.next, s->spec);
     errmsg_set(&text, 0,
                "service %s may have run another version at that time, which is no longer kept; its "
@@ -220,6 +249,20 @@ int stack_former_services(const struct store *s, const char *name, struct str_li
     return rc;
 }
 
+int stack_unkept_services(const struct store *s, const char *name, struct str_list *out)
+{
+    const struct stack_content *record = stack_named(s, name) == NULL ? find_record(s, name) : NULL;
+    struct states all = { 0 };
+    int rc = 0;
+
+    add_record(s, record, &all);
+    for (size_t i = 0; rc == 0 && record != NULL && i < record->services.count; i++)
+        if (record->services.items[i].spec == NULL &&
+            !has_spec_of(&all, &record->services.items[i]))
+            rc = str_list_append(out, record->services.items[i].name);
+    return rc;
+}
+
 /* Whether a volume of those services may have a point at or before the time. */
 static bool has_points_until(const struct store *s, const struct states *all, wall_ns time)
 {
@@ -250,22 +293,44 @@ static int remove_record(struct admit *a, const struct stack_content *record)
     return rc;
 }
 
-static int store_record(struct admit *a, const struct stack *st,
-                        const struct stack_content *present)
+/* A record that is too large loses first the specs that a revision has too, and then the last of the others. */
+static int store_what_fits(struct admit *a, const struct states *revisions,
+                           struct stack_content *record)
+{
+    struct stack_service_list *services = &record->services;
+    struct id id;
+    int rc = content_store(a, record, &id);
+
+    for (size_t i = 0; rc == ERR_TOO_LARGE && i < services->count; i++)
+        if (has_spec_of(revisions, &services->items[i]))
+            drop_spec(&services->items[i]);
+    for (size_t left = services->count; rc == ERR_TOO_LARGE; left = left * 3 / 4) {
+        for (size_t i = left; i < services->count; i++)
+            drop_spec(&services->items[i]);
+        rc = content_store(a, record, &id);
+        if (left == 0)
+            break;
+    }
+    return rc;
+}
+
+/* It may take specs out of `present`. */
+static int store_record(struct admit *a, const struct stack *st, struct stack_content *present)
 {
     const struct stack_content *earlier = find_record(a->store, st->name);
     struct kept_revision kept[STACK_REVISIONS_MAX];
     struct stack_content record = { .services = present->services,
                                     .removed_stack = st->name,
                                     .kept.items = kept }; /* borrows */
-    struct id id;
+    struct states revisions = { 0 };
     int rc;
 
     for (size_t i = 0; i < st->revisions.count && record.kept.count < ARRAY_LEN(kept); i++)
         if (st->revisions.items[i].state == OUTCOME_DONE)
             kept[record.kept.count++] = (struct kept_revision){ st->revisions.items[i].ended_at,
                                                                 st->revisions.items[i].content };
-    rc = content_store(a, &record, &id);
+    add_revisions(a->store, st, &revisions);
+    rc = store_what_fits(a, &revisions, &record);
     if (rc == 0 && earlier != NULL)
         rc = remove_record(a, earlier);
     /* A stack that is too large to be kept can still be removed. */

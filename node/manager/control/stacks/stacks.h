@@ -84,6 +84,8 @@ int64_t stack_step_delay(const struct store *s, const struct stack_step *step);
 int64_t stack_data_delay(const struct store *s, const struct stack *st);
 /* Appends the services that a stack has had, if it has none now.  -ENOMEM */
 NODISCARD int stack_former_services(const struct store *s, const char *name, struct str_list *out);
+/* Appends the services of a removed stack whose last specs were too large to be kept for a clone.  -ENOMEM */
+NODISCARD int stack_unkept_services(const struct store *s, const char *name, struct str_list *out);
 
 /* Whether its services are in a state that no revision wanted: a deploy has not ended, or has failed
  * and was neither undone nor mended by other commands.  -ENOMEM */

@@ -11,13 +11,22 @@
 
 void stacks_start(struct stacks *all, mono_ns now)
 {
-    *all = (struct stacks){ .led_since = now };
+    *all = (struct stacks){ .led_since = now, .may_release = true };
 }
 
 void stacks_changed(struct stacks *all, const struct store_change *change)
 {
-    if (change->kind == OBJECT_STACK)
-        all->due = 0;
+    const struct stack *before, *after;
+
+    if (change->kind != OBJECT_STACK)
+        return;
+    before = object_stack(change->before);
+    after = object_stack(change->after);
+    all->due = 0;
+    /* A volume keeps the mark of its clone until the stack's first success. */
+    if (before != NULL && (before->deploy.data.phase != DATA_NONE ||
+                           (before->good == 0 && after != NULL && after->good != 0)))
+        all->may_release = true;
 }
 
 /* `docker stack rm` removes the parts one by one, and knows nothing of the history. */
@@ -85,7 +94,8 @@ int stacks_pass(struct stacks *all, const struct store *s, struct control_time n
     int rc;
 
     all->due = MONO_NEVER;
-    rc = data_release(&a);
+    rc = all->may_release ? data_release(&a) : 0;
+    all->may_release = rc < 0 || out->changes.count > 0; /* the entry may be lost */
     if (out->changes.count > 0)
         all->due = now.mono;
     else if (rc == 0)

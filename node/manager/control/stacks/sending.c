@@ -1,0 +1,289 @@
+/* Sends the specs of a deploy through admission, and removes its obsolete services. deploy.c defines the terms. */
+#include <errno.h>
+
+#include "base/err.h"
+#include "node/manager/control/plan/nodes.h"
+#include "node/manager/control/stacks/run.h"
+#include "node/manager/control/tasks/periodic.h"
+#include "node/shared/object/image_volumes.h"
+#include "node/shared/object/labels.h"
+
+/* How long a step waits for a port to become free. Then its spec is sent, and may be refused. */
+#define HANDOVER_NS (30 * (int64_t)NS_PER_S)
+/* A deploy asks for a point this far in the future, so that each holder hears of the request in time.
+ * After that time the deploy waits as long again, because a holder's clock may be behind. */
+#define POINT_LEAD_NS (750 * (int64_t)NS_PER_MS)
+/* A holder with a write delay starts to flush when it hears of the request. A slow SD card takes this long for the most
+ * that a volume may have dirty. */
+#define FLUSH_LEAD_NS (10 * (int64_t)NS_PER_S)
+/* Each entry of the log holds the whole stack. With one spec in each, a deploy would cost the square
+ * of its size. So an entry may send one more spec for every so many steps. */
+#define STEPS_PER_SPEC 32
+#define SPECS_LEN_MAX  (256 * KIB) /* an entry with so many bytes of services takes no further one */
+
+int deploy_remove_services(struct run *r)
+{
+    struct str_list *names = &r->st.deploy.removals;
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && i < names->count; i++) {
+        const struct service *s = service_named(r->a->store, names->items[i]);
+
+        if (s != NULL && is_of_stack(&s->spec.labels, r->st.name))
+            rc = admit_service_remove(r->a, &s->id);
+    }
+    str_list_clear(names);
+    r->st.sequence++;
+    return rc;
+}
+
+/* Returns whether a service that is not declared as a job has behaved like one with the container
+ * of `spec`. Its restart policy alone does not tell: a server may have the same policy, and a
+ * rollback must start that server again. So the last earlier task with that container must have
+ * completed by itself, and no such task may still be running. */
+static bool has_completed(const struct store *store, const struct service *s,
+                          const struct service_spec *spec)
+{
+    const struct task *last = NULL;
+    struct store_iter it;
+
+    STORE_EACH_OF_SERVICE (&it, store, &s->id, t) {
+        if (t->spec_version >= s->spec_version || t->spec.container == NULL ||
+            spec->task.container == NULL ||
+            !fields_equal(&task_container_type, t->spec.container, spec->task.container))
+            continue;
+        if (!task_state_is_terminal(t->status.state))
+            return false;
+        if (last == NULL || t->status.timestamp > last->status.timestamp)
+            last = t;
+    }
+    return last != NULL && last->status.state == TASK_COMPLETE;
+}
+
+/* Returns whether the spec is to be restored without starting a task. A scheduled job needs no such
+ * care, because it runs only at its times. All managers must know the feature, or an older manager
+ * would start the task once it leads. */
+static bool skips_run(struct run *r, const struct service *live, const struct service_spec *spec)
+{
+    if (!restores(r) || periodic_is_wanted(spec) ||
+        manager_lacking(r->a->store, CAPABILITY_SKIPPED_RUNS) != NULL ||
+        strcmp(str_or_empty(str_map_get(&spec->labels, LABEL_JOB_ON_ROLLBACK)), "run") == 0)
+        return false;
+    return service_is_job(spec) ||
+           (live != NULL && spec->task.restart != NULL &&
+            spec->task.restart->condition != RESTART_ANY && has_completed(r->a->store, live, spec));
+}
+
+/* In a service that is read as Compose does, the mounts depend on the image. */
+static int take_image(const struct service_spec *from, struct service_spec *to)
+{
+    struct task_container *c = to->task.container, copy;
+    const struct mount_list former = c->mounts;
+    int rc = str_set(&c->image, from->task.container->image);
+
+    if (rc < 0 || !service_is_read_as_compose(to))
+        return rc;
+    rc = fields_copy(&task_container_type, from->task.container, &copy);
+    if (rc < 0)
+        return rc;
+    c->mounts = copy.mounts;
+    copy.mounts = former;
+    fields_deinit(&task_container_type, &copy);
+    return 0;
+}
+
+/* Creates the service, or updates the existing service `live`, through admission as for a user. */
+static int put_service(struct run *r, const struct service *live, const struct service_spec *wanted)
+{
+    struct service_spec spec;
+    struct id id;
+    bool is_image = live != NULL && follows_tag(r);
+    int rc = fields_copy(&service_spec_type, is_image ? &live->spec : wanted, &spec);
+
+    /* An earlier spec may use objects that were removed since, and are kept only for a rollback. */
+    r->a->sees_removed = restores(r);
+    if (rc == 0 && is_image)
+        rc = take_image(wanted, &spec);
+    else if (rc == 0 && (live == NULL || wanted != &live->spec))
+        rc = spec_find_data(r->a, &spec);
+    r->a->skips_run = rc == 0 && skips_run(r, live, &spec);
+    /* A spec without registry credentials keeps the service's credentials, as in an update through
+     * the API. Undoing does not keep them, because they may have come with the failed deploy. */
+    if (rc == 0 && live != NULL && spec.image_login.len == 0 && !r->st.deploy.is_undoing)
+        rc = bytes_set(&spec.image_login, bytes_slice(&live->spec.image_login));
+    if (rc == 0 && live != NULL && is_of_stack(&live->spec.labels, r->st.name))
+        rc = restores(r) ? admit_service_return(r->a, &live->id, live->version.index, &spec)
+                         : admit_service_update(r->a, &live->id, live->version.index, &spec);
+    else if (rc == 0)
+        rc = admit_service_create(r->a, &spec, &id);
+    fields_deinit(&service_spec_type, &spec);
+    return rc;
+}
+
+const struct service_spec *deploy_spec_of(const struct run *r, const struct stack_step *s)
+{
+    const struct stack_service *wanted = content_find(r->wanted, s->name);
+    const struct service *live = service_named(r->a->store, s->name);
+
+    return wanted != NULL && wanted->spec != NULL ? wanted->spec
+           : live != NULL                         ? &live->spec
+                                                  : NULL;
+}
+
+/* For a deploy that follows a tag: returns whether the service still has the image that the deploy,
+ * or its undoing, starts from. If a user has set another image meanwhile, that image must stay. */
+static bool has_image_to_replace(const struct run *r, const char *name)
+{
+    uint64_t from = r->st.deploy.is_undoing ? stack_last(&r->st)->number : r->st.good;
+    const struct stack_service *was =
+        content_find(stack_content_of(r->a->store, &r->st, from), name);
+    const struct service *live = service_named(r->a->store, name);
+
+    return live != NULL && was != NULL && was->spec != NULL &&
+           strcmp(was->spec->task.container->image, live->spec.task.container->image) == 0;
+}
+
+/* Starts a step: sends its spec if the spec has changed, and decides whether to wait for the
+ * service. A scheduled job is never awaited, because its next run may be hours away.
+ *
+ * A spec that is refused after others were sent stays blocked until a later entry, because failing the
+ * step would discard those others too. Returns 1 after any refusal. */
+static int start(struct run *r, struct stack_step *s, const struct service_spec *spec)
+{
+    const struct service *live = service_named(r->a->store, s->name);
+    bool is_awaited = s->is_changed || s->is_checked || !restores(r);
+    struct change_list *changes = &r->a->out->changes;
+    const size_t sent = changes->count;
+    int rc = s->is_changed ? put_service(r, live, spec) : 0;
+
+    s->skips_run = r->a->skips_run;
+    r->a->skips_run = false;
+    if (rc < 0 && rc != -ENOMEM && sent > 0) {
+        while (changes->count > sent)
+            fields_deinit(&change_type, &changes->items[--changes->count]);
+        return 1;
+    }
+    if (rc < 0) {
+        rc = deploy_fail_refused(r, s, rc);
+        return rc < 0 ? rc : 1;
+    }
+    if (s->is_changed) {
+        s->revision = live == NULL ? 1 : live->spec_version + 1;
+        r->st.sequence++;
+    }
+    step_start(s, is_awaited && !periodic_is_wanted(spec), r->a->wall);
+    return s->is_changed && protects(r) ? protect_with_spec(r->a, spec) : 0;
+}
+
+static bool waits_for_port(struct run *r, struct stack_step *s, const struct service_spec *spec)
+{
+    if (!handover_is_pending(r->a->store, spec))
+        return false;
+    if (s->progressed_at == 0)
+        s->progressed_at = r->a->wall;
+    return r->a->wall - MAX(s->progressed_at, r->listens_since) < HANDOVER_NS;
+}
+
+/* Asks the stack's volumes for a point before the deploy's first change, and before each job, which
+ * may be a migration. Returns 1 if the step has to wait for that point. */
+static int await_point(struct run *r, struct stack_step *s)
+{
+    struct stack_revision *last = history_last(&r->st);
+    struct stack_deploy *d = &r->st.deploy;
+    wall_ns at;
+    int rc;
+
+    if (d->point_at != 0 && r->a->wall < d->point_at + POINT_LEAD_NS)
+        return 1;
+    if (s->has_point || d->is_undoing || (last->point_at != 0 && !s->is_job))
+        return 0;
+    at = r->a->wall +
+         (protect_has_write_delay(r->a->store, r->st.name) ? FLUSH_LEAD_NS : POINT_LEAD_NS);
+    rc = protect_mark_point(r->a, r->st.name, at);
+    if (rc <= 0)
+        return rc;
+    s->has_point = true;
+    d->point_at = at;
+    last->point_at = last->point_at != 0 ? last->point_at : d->point_at;
+    return 1;
+}
+
+static bool has_own_label(const struct str_map *labels)
+{
+    for (size_t i = 0; i < labels->count; i++)
+        if (strncmp(labels->items[i].key, LABEL_PREFIX, strlen(LABEL_PREFIX)) == 0 &&
+            strcmp(labels->items[i].key, LABEL_SURVIVE) != 0) /* it acts only on volumes */
+            return true;
+    return false;
+}
+
+/* Returns whether an admitted spec may matter to the admission of another service: by a port, a
+ * volume, or a label of Shoal, which may hold a host name or the volumes of a sidecar. */
+static bool concerns_others(const struct service_spec *spec)
+{
+    return (spec->endpoint != NULL && spec->endpoint->ports.count > 0) ||
+           spec->task.container->mounts.count > 0 || has_own_label(&spec->labels) ||
+           has_own_label(&spec->task.container->labels);
+}
+
+size_t deploy_specs_per_entry(const struct stack *st)
+{
+    return 1 + st->deploy.steps.count / STEPS_PER_SPEC;
+}
+
+/* Returns whether another spec may follow `last` in this entry. Admission does not see the rest of
+ * the transaction, so it could give the next service what `last` has just taken. */
+static bool has_room_after(const struct run *r, const struct service_spec *last)
+{
+    const struct change_list *changes = &r->a->out->changes;
+    size_t len = 0;
+
+    for (size_t i = 0; i < changes->count; i++)
+        len += changes->items[i].object.len;
+    return changes->count < deploy_specs_per_entry(&r->st) && len < SPECS_LEN_MAX &&
+           !follows_tag(r) && !concerns_others(last);
+}
+
+int deploy_start_next(struct run *r)
+{
+    const struct stack_step_list *steps = &r->st.deploy.steps;
+    const struct service *holder = NULL;
+    struct stack_step *taker = NULL;
+    int rc;
+
+    for (size_t i = 0; i < steps->count; i++) {
+        struct stack_step *s = &steps->items[i];
+        const struct service_spec *spec =
+            order_may_start(r->a, r->wanted, steps, s) ? deploy_spec_of(r, s) : NULL;
+        const struct service *other;
+
+        if (spec == NULL)
+            continue;
+        if (follows_tag(r) && !has_image_to_replace(r, s->name))
+            s->is_changed = false;
+        other = s->is_changed && !follows_tag(r)
+                    ? handover_holder(r->a->store, &r->st, r->wanted, spec)
+                    : NULL;
+        if (other != NULL) {
+            holder = other;
+            taker = s;
+        } else if (!s->is_changed) {
+            (void)start(r, s, spec); /* it sends nothing, so it cannot fail */
+        } else if (!waits_for_port(r, s, spec)) {
+            rc = await_point(r, s);
+            if (rc == 0)
+                rc = start(r, s, spec);
+            if (rc != 0 || !has_room_after(r, spec))
+                return rc < 0 ? rc : 1;
+        }
+    }
+    if (r->a->out->changes.count > 0)
+        return 1;
+    if (holder == NULL)
+        return 0;
+    r->st.sequence++;
+    rc = handover_release(r->a, holder, deploy_spec_of(r, taker));
+    if (rc < 0)
+        rc = deploy_fail_refused(r, taker, rc);
+    return rc < 0 ? rc : 1;
+}

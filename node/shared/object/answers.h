@@ -60,4 +60,56 @@ FIELDS_STRUCT(volume_rows, VOLUME_ROWS_FIELDS);
 #define SERVICE_ROWS_FIELDS(X, S) X(S, 1, LIST, OF(service, INT32_MAX), list, "Items", ALWAYS)
 FIELDS_STRUCT(service_rows, SERVICE_ROWS_FIELDS);
 
+/* What `stack ls` reads of GET /services?status=true. */
+#define TASK_COUNTS_FIELDS(X, S)                       \
+    X(S, 1, U64, ANY, running, "RunningTasks", ALWAYS) \
+    X(S, 2, U64, ANY, desired, "DesiredTasks", ALWAYS)
+FIELDS_STRUCT(task_counts, TASK_COUNTS_FIELDS);
+
+#define COUNTED_SERVICE_FIELDS(X, S)                    \
+    X(S, 1, STRUCT, service_spec, spec, "Spec", ALWAYS) \
+    X(S, 2, STRUCT, task_counts, tasks, "ServiceStatus", OPTIONAL)
+FIELDS_STRUCT(counted_service, COUNTED_SERVICE_FIELDS);
+
+#define COUNTED_SERVICES_FIELDS(X, S) \
+    X(S, 1, LIST, OF(counted_service, INT32_MAX), list, "Items", ALWAYS)
+FIELDS_STRUCT(counted_services, COUNTED_SERVICES_FIELDS);
+
+/* What the commands read of a node's own volume, and of GET /volumes. */
+#define OWN_VOLUME_FIELDS(X, S)                 \
+    X(S, 1, STR, ANY, name, "Name", ALWAYS)     \
+    X(S, 2, STR, ANY, driver, "Driver", ALWAYS) \
+    X(S, 3, STR, ANY, mountpoint, "Mountpoint", ALWAYS)
+FIELDS_STRUCT(own_volume, OWN_VOLUME_FIELDS);
+
+#define OWN_VOLUMES_FIELDS(X, S) X(S, 1, LIST, OF(own_volume, INT32_MAX), list, "Volumes", ALWAYS)
+FIELDS_STRUCT(own_volumes, OWN_VOLUMES_FIELDS);
+
+/* What they read of GET /info. */
+#define INFO_SWARM_FIELDS(X, S)                  \
+    X(S, 1, STR, ANY, node_id, "NodeID", ALWAYS) \
+    X(S, 2, U64, ANY, nodes, "Nodes", OPTIONAL)
+FIELDS_STRUCT(info_swarm, INFO_SWARM_FIELDS);
+
+#define INFO_ANSWER_FIELDS(X, S)            \
+    X(S, 1, STR, ANY, name, "Name", ALWAYS) \
+    X(S, 2, STRUCT, info_swarm, swarm, "Swarm", ALWAYS)
+FIELDS_STRUCT(info_answer, INFO_ANSWER_FIELDS);
+
+/* What they read of GET /nodes. */
+#define NAMED_HOST_FIELDS(X, S) X(S, 1, STR, ANY, hostname, "Hostname", ALWAYS)
+FIELDS_STRUCT(named_host, NAMED_HOST_FIELDS);
+
+#define NAMED_NODE_FIELDS(X, S)         \
+    X(S, 1, STR, ANY, id, "ID", ALWAYS) \
+    X(S, 2, STRUCT, named_host, description, "Description", ALWAYS)
+FIELDS_STRUCT(named_node, NAMED_NODE_FIELDS);
+
+#define NAMED_NODES_FIELDS(X, S) X(S, 1, LIST, OF(named_node, INT32_MAX), list, "Items", ALWAYS)
+FIELDS_STRUCT(named_nodes, NAMED_NODES_FIELDS);
+
+/* The answer to a request that begins a move or a job. It has no ID if there was nothing to begin. */
+#define BEGUN_ANSWER_FIELDS(X, S) X(S, 1, STR, ANY, id, "ID", OPTIONAL)
+FIELDS_STRUCT(begun_answer, BEGUN_ANSWER_FIELDS);
+
 #endif /* NODE_SHARED_OBJECT_ANSWERS_H */

@@ -37,6 +37,17 @@ bool get_volume_rows(struct invocation *in, struct volume_rows *out)
     return answer_read(&volume_rows_type, json, out);
 }
 
+struct id begun_id(const json_t *answer)
+{
+    struct begun_answer begun;
+    struct id id = { "" };
+
+    if (answer_read(&begun_answer_type, answer, &begun))
+        (void)snprintf(id.text, sizeof(id.text), "%s", begun.id);
+    fields_deinit(&begun_answer_type, &begun);
+    return id;
+}
+
 const char *answer_text(const struct enum_names *names, int value)
 {
     return value == FIELDS_ENUM_UNKNOWN ? "unknown" : enum_text(names, value);

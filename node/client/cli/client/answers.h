@@ -16,6 +16,9 @@ bool answer_read(const struct fields *type, const json_t *json, void *out);
 bool get_claim(struct invocation *in, const char *volume, struct volume *out);
 bool get_volume_rows(struct invocation *in, struct volume_rows *out);
 
+/* The instance of the operation that a request has begun; "" if there is none. Accepts NULL. */
+struct id begun_id(const json_t *answer);
+
 /* As enum_text(), but "unknown" for a value that only a newer daemon has. */
 const char *answer_text(const struct enum_names *names, int value);
 

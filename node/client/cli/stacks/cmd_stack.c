@@ -553,45 +553,49 @@ static int run_remove(struct invocation *in)
 
 /* --- Lists */
 
-static void add_stack(struct listing *t, const char *name, const json_t *services)
+static void add_stack(struct listing *t, const char *name,
+                      const struct counted_service_list *services)
 {
-    long long count = 0, running = 0, desired = 0;
+    unsigned long long count = 0, running = 0, desired = 0;
 
-    EACH_ITEM (s, services) {
-        if (strcmp(stack_label(at(s.value, "Spec"), STACK_LABEL), name) != 0)
+    for (size_t i = 0; i < services->count; i++) {
+        const struct counted_service *s = &services->items[i];
+
+        if (strcmp(stack_of(&s->spec), name) != 0)
             continue;
         count++;
-        if (stack_is_job(at(s.value, "Spec")))
+        if (service_is_job(&s->spec))
             continue;
-        running += number_at(s.value, "ServiceStatus.RunningTasks");
-        desired += number_at(s.value, "ServiceStatus.DesiredTasks");
+        running += s->tasks.running;
+        desired += s->tasks.desired;
     }
     listing_add(t, name);
-    listing_addf(t, "%lld", count);
-    listing_addf(t, "%lld/%lld", running, desired);
+    listing_addf(t, "%llu", count);
+    listing_addf(t, "%llu/%llu", running, desired);
 }
 
 static int run_list(struct invocation *in)
 {
     static const char *const titles[] = { "NAME", "SERVICES", "TASKS", NULL };
     struct stack_api api = { .client = in->client };
-    json_auto_t *services =
+    json_auto_t *json =
         stack_api_filter(&api, "services", json_pack("{s:[s]}", "label", STACK_LABEL));
     struct str_map names = { 0 }; /* sorted */
-    bool is_good = services != NULL;
+    struct counted_services services;
+    bool is_good = answer_read(&counted_services_type, json, &services);
     struct listing t;
 
-    EACH_ITEM (s, services) {
-        if (str_map_set(&names, stack_label(at(s.value, "Spec"), STACK_LABEL), "") < 0)
+    for (size_t i = 0; i < services.list.count; i++)
+        if (str_map_set(&names, stack_of(&services.list.items[i].spec), "") < 0)
             is_good = stack_report("out of memory");
-    }
     listing_init(&t, titles);
     for (size_t i = 0; i < names.count; i++)
-        add_stack(&t, names.items[i].key, services);
+        add_stack(&t, names.items[i].key, &services.list);
     if (is_good)
         listing_print(&t, format_of(in));
     listing_deinit(&t);
     str_map_clear(&names);
+    fields_deinit(&counted_services_type, &services);
     return is_good ? EXIT_OK : EXIT_ERROR;
 }
 
@@ -667,14 +671,15 @@ static int run_services(struct invocation *in)
 
 static int run_tasks(struct invocation *in)
 {
-    json_auto_t *services = fetch_services(in);
+    json_auto_t *json = fetch_services(in);
     struct str_list ids = { 0 };
-    bool is_good = services != NULL;
+    struct service_rows services;
+    bool is_good = answer_read(&service_rows_type, json, &services);
 
-    EACH_ITEM (s, services) {
-        if (str_list_append(&ids, text_at(s.value, "ID")) < 0)
+    for (size_t i = 0; i < services.list.count; i++)
+        if (str_list_append(&ids, services.list.items[i].id.text) < 0)
             is_good = stack_report("out of memory");
-    }
+    fields_deinit(&service_rows_type, &services);
     is_good = is_good && service_listing_print_tasks(in, ids.items, ids.count) == EXIT_OK;
     str_list_clear(&ids);
     return is_good ? EXIT_OK : EXIT_ERROR;

@@ -46,11 +46,16 @@ static int run_create(struct invocation *in)
                   pairs_of(args_list(&in->args, "opt")));
     json_auto_t *created = NULL;
     int result = exit_of(call(in, "POST", body, &created, "/volumes/create"));
+    struct own_volume volume;
 
     spec_labels_warn(args_list(&in->args, "label"), LABEL_ON_VOLUME);
-    if (result == EXIT_OK)
-        printable_printf(stdout, "%s\n", text_at(created, "Name"));
-    return result;
+    if (result != EXIT_OK)
+        return result;
+    if (!answer_read(&own_volume_type, created, &volume))
+        return EXIT_ERROR;
+    printable_printf(stdout, "%s\n", volume.name);
+    fields_deinit(&own_volume_type, &volume);
+    return EXIT_OK;
 }
 
 static int compare_volumes(const void *a, const void *b)
@@ -92,19 +97,18 @@ static int list_local(struct invocation *in)
 {
     static const char *const titles[] = { "NAME", "DRIVER", "MOUNTPOINT", NULL };
     json_auto_t *answer = get_json(in, "/volumes");
-    const json_t *volumes = at(answer, "Volumes");
+    struct own_volumes volumes;
     struct listing t;
 
-    if (answer == NULL)
+    if (!answer_read(&own_volumes_type, answer, &volumes))
         return EXIT_ERROR;
     listing_init(&t, titles);
-    for (size_t i = 0; i < json_array_size(volumes); i++) {
-        const json_t *v = json_array_get(volumes, i);
-
-        listing_add(&t, text_at(v, "Name"));
-        listing_add(&t, text_at(v, "Driver"));
-        listing_add(&t, text_at(v, "Mountpoint"));
+    for (size_t i = 0; i < volumes.list.count; i++) {
+        listing_add(&t, volumes.list.items[i].name);
+        listing_add(&t, volumes.list.items[i].driver);
+        listing_add(&t, volumes.list.items[i].mountpoint);
     }
+    fields_deinit(&own_volumes_type, &volumes);
     return print_listing(in, &t);
 }
 

@@ -155,7 +155,7 @@ static int begin(struct invocation *in, const char *action, size_t count, json_t
 static int await_job(struct invocation *in, const char *kind, const json_t *begun)
 {
     return operation_wait(in, SHOWS_RESULT, args_flag(&in->args, "detach"), "%s:%s:%s", kind,
-                          in->args.positional[0], text_at(begun, "ID"));
+                          in->args.positional[0], begun_id(begun).text);
 }
 
 static int run_backup(struct invocation *in)
@@ -208,7 +208,8 @@ static int run_backups(struct invocation *in)
     json_auto_t *begun = NULL;
     struct volume v;
     int result = begin(in, "backups", REPOSITORY_SETTINGS, body, &begun);
-    const char *name = in->args.positional[0], *id = text_at(begun, "ID");
+    const struct id job = begun_id(begun);
+    const char *name = in->args.positional[0], *id = job.text;
 
     if (result != EXIT_OK)
         return result;

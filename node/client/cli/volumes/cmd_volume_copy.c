@@ -100,7 +100,7 @@ static int wait_for_move(struct invocation *in, const char *kind, const json_t *
 {
     print_warnings(begun);
     return operation_wait(in, SHOWS_PROGRESS, args_flag(&in->args, "detach"), "%s:%s:%s", kind,
-                          in->args.positional[0], text_at(begun, "ID"));
+                          in->args.positional[0], begun_id(begun).text);
 }
 
 static int run_move(struct invocation *in)
@@ -108,7 +108,7 @@ static int run_move(struct invocation *in)
     json_auto_t *begun = NULL;
     int result = post(in, "move", json_pack("{s:s}", "Node", in->args.positional[1]), &begun);
 
-    if (text_at(begun, "ID")[0] != '\0')
+    if (begun_id(begun).text[0] != '\0')
         return wait_for_move(in, "move", begun);
     if (result != EXIT_OK || args_flag(&in->args, "detach"))
         return result;
@@ -137,7 +137,7 @@ static int run_adopt(struct invocation *in)
         return EXIT_ERROR;
     print_warnings(begun);
     return operation_wait(in, SHOWS_PROGRESS, args_flag(&in->args, "detach"), "move:%s:%s", name,
-                          text_at(begun, "ID"));
+                          begun_id(begun).text);
 }
 
 /* An older leader skips the field that it does not know. */
@@ -331,13 +331,16 @@ static void print_protection(const char *name, const struct volume_protection *p
 
 static void print_node(struct invocation *in, const char *what, const char *id)
 {
-    json_auto_t *nodes = get_json(in, "/nodes");
+    json_auto_t *json = get_json(in, "/nodes");
     const char *name = id;
+    struct named_nodes nodes;
 
-    for (size_t i = 0; i < json_array_size(nodes); i++)
-        if (strcmp(text_at(json_array_get(nodes, i), "ID"), id) == 0)
-            name = text_at(json_array_get(nodes, i), "Description.Hostname");
+    (void)answer_read(&named_nodes_type, json, &nodes); /* the ID will do */
+    for (size_t i = 0; i < nodes.list.count; i++)
+        if (strcmp(nodes.list.items[i].id, id) == 0)
+            name = nodes.list.items[i].description.hostname;
     printable_printf(stdout, "%s %s", what, name);
+    fields_deinit(&named_nodes_type, &nodes);
 }
 
 static void print_writes(const struct volume_mirror *m)

@@ -29,10 +29,11 @@ const struct option_def volume_inspect_options[] = {
 
 /* What is known before the first volume is looked at. */
 struct cluster_view {
-    json_t *info;            /* of the node that answers */
+    struct info_answer info; /* of the node that answers */
     struct volume_rows rows; /* empty if that node is no manager, refuses or fails */
-    bool has_list_failed;    /* for example without a leader, or while the daemon stops */
-    char why[256];           /* the node's reason for that failure */
+    bool is_loaded;
+    bool has_list_failed; /* for example without a leader, or while the daemon stops */
+    char why[256];        /* the node's reason for that failure */
 };
 
 struct place {
@@ -51,12 +52,14 @@ static bool ask(struct invocation *in, const char *path, json_t **out)
 /* A manager without a leader cannot list the volumes of others; it need not be asked if it is alone. */
 static bool load_view(struct invocation *in, struct cluster_view *v)
 {
-    json_auto_t *rows = NULL;
+    json_auto_t *info = NULL, *rows = NULL;
     int status = 0;
 
-    if (!ask(in, "/info", &v->info))
+    if (!ask(in, "/info", &info) ||
+        (info != NULL && !answer_read(&info_answer_type, info, &v->info)))
         return false;
-    if (number_at(v->info, "Swarm.Nodes") >= 2)
+    v->is_loaded = info != NULL;
+    if (v->info.swarm.nodes >= 2)
         status =
             client_try(in->client, "GET", "/cluster/volumes", NULL, &rows, v->why, sizeof(v->why));
     v->has_list_failed = status >= HTTP_SERVER_ERROR;
@@ -84,7 +87,8 @@ static int locate(struct invocation *in, const struct cluster_view *v, const cha
         const struct volume_row *row = &v->rows.list.items[i];
         const size_t len = strlen(out->others);
 
-        if (!has_data(row, volume) || text_is(v->info, "Swarm.NodeID", row->node_id))
+        if (!has_data(row, volume) ||
+            strcmp(str_or_empty(v->info.swarm.node_id), row->node_id) == 0)
             continue;
         (void)snprintf(out->others + len, sizeof(out->others) - len, "%s%s", len == 0 ? "" : ", ",
                        row->node);
@@ -123,7 +127,7 @@ static bool find_place(struct invocation *in, const struct cluster_view *v, cons
         stderr,
         "shoal: volume %s is on several nodes (%s%s%s): choose one with --node; `shoal "
         "volume ls --cluster` shows their states and sizes\n",
-        volume, out->node_id == NULL ? text_at(v->info, "Name") : "",
+        volume, out->node_id == NULL ? str_or_empty(v->info.name) : "",
         out->node_id == NULL ? ", " : "", out->others);
     return false;
 }
@@ -138,7 +142,7 @@ static json_t *inspect_one(struct invocation *in, struct cluster_view *v, const 
     if (!args_given(&in->args, "node")) {
         if (!ask(in, path, &found) || found != NULL)
             return found;
-        if (v->info == NULL && !load_view(in, v))
+        if (!v->is_loaded && !load_view(in, v))
             return NULL;
     }
     if (!find_place(in, v, volume, /*removes=*/false, &at))
@@ -161,7 +165,7 @@ int volume_inspect_run(struct invocation *in)
             result = EXIT_ERROR;
     if (json_array_size(all) > 0)
         (void)print_inspected(all);
-    json_decref(v.info);
+    fields_deinit(&info_answer_type, &v.info);
     fields_deinit(&volume_rows_type, &v.rows);
     return result;
 }
@@ -178,7 +182,7 @@ static bool remove_one(struct invocation *in, const struct cluster_view *v, cons
             return false;
         if (at.others[0] != '\0')
             printable_printf(stderr, "shoal: removed %s from %s; that name is also on %s\n", volume,
-                             text_at(v->info, "Name"), at.others);
+                             str_or_empty(v->info.name), at.others);
         return true;
     }
     if (exit_of(call(in, "DELETE", NULL, &answer, "/nodes/%s/volumes/%s",
@@ -199,7 +203,7 @@ int volume_remove_run(struct invocation *in)
     for (size_t i = 0; has_node && i < in->args.count; i++)
         if (!remove_one(in, &v, in->args.positional[i]))
             result = EXIT_ERROR;
-    json_decref(v.info);
+    fields_deinit(&info_answer_type, &v.info);
     fields_deinit(&volume_rows_type, &v.rows);
     return result;
 }

@@ -4,6 +4,7 @@
 
 #include "base/err.h"
 #include "base/unconst.h"
+#include "node/manager/control/explain/health.h"
 #include "node/manager/control/operations/cancel.h"
 #include "node/manager/control/stacks/stacks.h"
 #include "node/shared/object/answers.h"
@@ -489,6 +490,21 @@ TEST(test_a_stack_that_is_too_large_keeps_what_fits_and_names_the_rest)
     str_list_clear(&unkept);
 }
 
+TEST(test_doctor_advises_to_cancel_a_clone_that_makes_no_progress)
+{
+    struct cluster_health health = { 0 };
+
+    t.never_installs = true;
+    assert_int_equal(ask_clone("old", t.l.w.now.wall), 0);
+    stack_run(10);
+    assert_int_equal(health_check_stacks(t.l.w.store, t.l.w.now.wall, &health), 0);
+    assert_int_equal(health.findings.count, 0);
+    assert_int_equal(health_check_stacks(t.l.w.store, t.l.w.now.wall + 1000 * SECOND, &health), 0);
+    assert_int_equal(health.findings.count, 1);
+    assert_non_null(strstr(health.findings.items[0].remedy, "`shoal operation cancel deploy:old`"));
+    fields_deinit(&cluster_health_type, &health);
+}
+
 TEST(test_a_failed_clone_does_not_block_the_next)
 {
     const wall_ns time = t.l.w.now.wall;
@@ -560,6 +576,8 @@ int main(void)
                                         tear_down),
         cmocka_unit_test_setup_teardown(
             test_a_stack_that_is_too_large_keeps_what_fits_and_names_the_rest, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            test_doctor_advises_to_cancel_a_clone_that_makes_no_progress, set_up, tear_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,6 +1,7 @@
 /* Reports the stacks whose last deploy has failed, was rolled back, or does not move. */
 #include "node/manager/control/stacks/stacks.h"
 
+#include "base/err.h"
 #include "node/manager/control/explain/health.h"
 
 #define STUCK_NS (900 * (int64_t)NS_PER_S) /* longer than a deploy's default timeout */
@@ -12,6 +13,22 @@ static bool is_stuck(const struct store *s, const struct stack *st, wall_ns now)
     for (size_t i = 0; i < st->deploy.steps.count; i++)
         delay = MAX(delay, stack_step_delay(s, &st->deploy.steps.items[i]));
     return now - st->updated_at > STUCK_NS + delay;
+}
+
+/* Another deploy or a plain rollback would leave services on data that is not theirs. */
+static void add_stuck_data(const struct stack *st, struct cluster_health *out)
+{
+    const char *reason = stack_last(st)->reason;
+    struct errmsg id, way_out;
+
+    errmsg_set(&id, 0, "deploy:%s", st->name);
+    errmsg_set(
+        &way_out, 0,
+        "fix the cause, or return to the state before it with `shoal operation cancel deploy:%s`; ",
+        st->name);
+    finding_add_with(out, FINDING_OPERATION_STUCK, &st->id, PARTICULARS(way_out.text, id.text),
+                     "operation deploy:%s makes no progress%s%s", st->name,
+                     str_is_empty(reason) ? "" : ": ", str_or_empty(reason));
 }
 
 static void check_stack(const struct store *s, const struct stack *st, wall_ns now,
@@ -43,7 +60,11 @@ int health_check_stacks(const struct store *s, wall_ns now, struct cluster_healt
 {
     struct store_iter it;
 
-    STORE_EACH (&it, s, OBJECT_STACK, struct stack, st)
-        check_stack(s, st, now, out);
+    STORE_EACH (&it, s, OBJECT_STACK, struct stack, st) {
+        if (st->deploy.data.phase != DATA_NONE && is_stuck(s, st, now))
+            add_stuck_data(st, out);
+        else
+            check_stack(s, st, now, out);
+    }
     return out->err;
 }

@@ -232,7 +232,8 @@ static int end_work(const struct copier *c, struct job *j)
         j->report.lacks_copy = copy->staged != STAGED_COMPLETE;
         return 0;
     }
-    if (command->action == COPY_FETCH || command->action == COPY_SAVE)
+    if (command->action == COPY_FETCH || command->action == COPY_SAVE ||
+        command->action == COPY_POINT)
         return mirror_job_hangs(c->computer->world, command) ? -EINPROGRESS : 0;
     if (command->backup != NULL)
         return mirror_install(c->computer, &j->report);

@@ -151,6 +151,8 @@ int mirror_round(struct computer *c, const struct copy_command *command, struct 
         *out = (struct mirror_status){ .wish = WISH_RESIGN };
     out->is_attached = out->is_mounted = m->is_attached;
     out->room = m->allocated;
+    if (c->world->mirrors->failing & FAILS_COMPARISON)
+        out->comparison = 0;
     if (m->is_attached)
         describe_file_system(m, command->mirror, out);
     if (rc == 0)
@@ -206,6 +208,11 @@ int mirror_install(struct computer *c, struct copy_report *r)
     struct sim_image *m = image_mounted_on(c, restore->volume);
     uint64_t number;
 
+    /* A success on another computer would end the mirror, so installing always fails there. */
+    if (all->elsewhere == c) {
+        r->obstacle = undoes ? NULL : unconst(err_text(-EIO));
+        return undoes ? 0 : -EINPROGRESS;
+    }
     if (m == NULL || m->flush != 0 || volume_is_written(c, m->volume))
         return -EINPROGRESS;
     number = files_to_write(m, restore);
@@ -230,6 +237,7 @@ int mirror_install(struct computer *c, struct copy_report *r)
 
 bool mirror_job_hangs(const struct world *w, const struct copy_command *job)
 {
-    return w->mirrors != NULL &&
-           w->mirrors->failing & (job->action == COPY_FETCH ? FAILS_FETCH : FAILS_SAVE);
+    return w->mirrors != NULL && w->mirrors->failing & (job->action == COPY_FETCH   ? FAILS_FETCH
+                                                        : job->action == COPY_POINT ? FAILS_POINT
+                                                                                    : FAILS_SAVE);
 }

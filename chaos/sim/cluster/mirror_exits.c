@@ -14,6 +14,7 @@
 #include "chaos/sim/cluster/mirrors.h"
 #include "node/manager/control/explain/health.h"
 #include "node/manager/control/operations/cancel.h"
+#include "node/manager/control/stacks/stacks.h"
 #include "node/shared/object/volume_mirror.h"
 
 #define LOOKS_MAX 12
@@ -57,12 +58,30 @@ static int go_back(struct admit *a, UNUSED const void *ctx)
     return admit_volume_rewind(a, &(struct rewind_request){ { &target, 1 } }, &id);
 }
 
+/* The service keeps its spec, so only the data goes back. */
+static int roll_back_with_data(struct admit *a, UNUSED const void *ctx)
+{
+    const struct stack *st = stack_named(a->store, MIRRORED_STACK);
+    struct rewind_target point = { (char[]){ MIRRORED_VOLUME }, a->wall - 1 };
+    struct stack_service same = { .name = (char[]){ "db" } };
+    char token[32];
+    const struct stack_request r = { .services = { &same, 1 },
+                                     .token = token,
+                                     .rollback_to = &(uint64_t){ 1 },
+                                     .rewind = { &point, 1 },
+                                     .sequence = st == NULL ? 0 : st->sequence };
+
+    /* The rule for deploys reads the images of the mix's services before the '#'. */
+    (void)snprintf(token, sizeof(token), "#%llu", (unsigned long long)r.sequence);
+    return admit_stack_deploy(a, MIRRORED_STACK, &r, &(uint64_t){ 0 });
+}
+
 static void begin_operation(struct world *w, uint64_t size)
 {
     struct mirrors *all = w->mirrors;
     struct prng *p = &all->prng;
 
-    switch (prng_below(p, 8)) {
+    switch (prng_below(p, 12)) {
     case 0:
         drill_request(w, back_up, NULL);
         break;
@@ -77,6 +96,17 @@ static void begin_operation(struct world *w, uint64_t size)
         break;
     case 4:
         drill_request(w, go_back, NULL);
+        break;
+    case 5:
+        drill_request(w, change_mirror, &(struct mirror_request){ .verifies = true });
+        break;
+    case 6:
+        all->elsewhere = all->mirror;
+        drill_request(w, mirror_request_restore, &all->mirror->cert.node);
+        break;
+    case 7:
+    case 8:
+        drill_request(w, roll_back_with_data, NULL);
         break;
     default:
         /* The former files may not fit again either. The owner cannot help that on a disk that allocates nothing. */
@@ -167,7 +197,7 @@ void exits_drill(struct world *w)
     const struct volume_backup *b;
     const char *unmet = NULL;
 
-    all->failing = (unsigned)prng_below(&all->prng, 2 * FAILS_RETURN);
+    all->failing = (unsigned)prng_below(&all->prng, FAILS_END);
     /* These two would mostly hide the later steps. */
     if (prng_chance(&all->prng, 0.7))
         all->failing &= ~(unsigned)(FAILS_FETCH | FAILS_UNMOUNT);
@@ -192,5 +222,6 @@ void exits_drill(struct world *w)
          str_is_empty(b->last_job_error)))
         world_fail(w, "the volume has other files than the outcome of its operation says");
     all->failing = 0;
+    all->elsewhere = NULL;
     all->backup_size = all->former_size = 0;
 }

@@ -89,26 +89,28 @@ static int create_service(struct admit *a, const void *world)
     int rc;
 
     CHECK(str_map_set(&options.labels, LABEL_VOLUME_MIRROR, "64M") == 0);
-    if (((const struct world *)world)->options.mirrors == 2)
+    if (((const struct world *)world)->options.mirrors == 2) {
         CHECK(str_map_set(&spec.labels, LABEL_VOLUME_REWIND, "1h") == 0);
+        CHECK(str_map_set(&spec.labels, STACK_LABEL, MIRRORED_STACK) == 0);
+    }
     rc = admit_service_create(a, &spec, &id);
     str_map_clear(&spec.labels);
     fields_deinit(&volume_options_type, &options);
     return rc;
 }
 
-int mirror_request_restore(struct admit *a, UNUSED const void *ctx)
+int mirror_request_restore(struct admit *a, const void *node)
 {
     struct backup_settings settings = { .repository = (char[]){ "/backups" },
                                         .password = (char[]){ SECRET_NAME } };
     const struct volume *v =
         object_volume(store_find_name(a->store, OBJECT_VOLUME, MIRRORED_VOLUME));
+    const struct id *on = node != NULL ? node : &v->node_id;
     struct id job;
 
-    /* A restore on another node would end the mirror, so the request names the holder. */
     return admit_volume_backup(a, BACKUP_FETCHING, MIRRORED_VOLUME,
                                &(struct backup_request){ .settings = &settings,
-                                                         .node = unconst(v->node_id.text),
+                                                         .node = unconst(on->text),
                                                          .replaces = true },
                                &job);
 }

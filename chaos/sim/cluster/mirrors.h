@@ -12,6 +12,7 @@
 #include "node/worker/mirror/protocol/replica.h"
 
 #define MIRRORED_VOLUME "v0"
+#define MIRRORED_STACK  "shop" /* of its service */
 
 enum { IMAGE_FILES = 3, IMAGE_INBOX_LEN = 64 };
 
@@ -74,14 +75,18 @@ enum {
     FAILS_UNMOUNT = 1 << 5,    /* the same */
     FAILS_REWIND = 1 << 6,     /* writing the target */
     FAILS_RETURN = 1 << 7,     /* writing the origin, on the first holder */
+    FAILS_POINT = 1 << 8,      /* confirming a pinned point never ends */
+    FAILS_COMPARISON = 1 << 9, /* it never ends */
+    FAILS_END = 1 << 10,
 };
 
 struct mirrors {
     unsigned failing;
     uint64_t backup_size,
         former_size; /* that the volume needs for the backup's files, and for those it replaces */
-    struct id installed; /* the last restore that has begun to install */
-    uint64_t former;     /* the files that it has set aside */
+    struct id installed;              /* the last restore that has begun to install */
+    uint64_t former;                  /* the files that it has set aside */
+    const struct computer *elsewhere; /* of a restore that is not on the holder; NULL: none */
     struct prng prng;
     struct sim_image *images; /* owned */
     uint64_t connections;
@@ -103,7 +108,7 @@ void image_write(struct sim_image *m, const uint64_t *file, uint64_t restore);
 const struct volume *mirror_claim(struct world *w); /* NULL: there is no leader, or no claim yet */
 const char *
 mirror_unprotected(struct world *w); /* NULL: a task runs, and the mirror could take over */
-int mirror_request_restore(struct admit *a, const void *ctx);
+int mirror_request_restore(struct admit *a, const void *node); /* a struct id; NULL: the holder */
 
 /* --- mirror_exits.c */
 void exits_drill(struct world *w);

@@ -163,8 +163,12 @@ static int retire(void *job)
     struct background_job *bg = job;
     const struct copy_command *command = &copy_of(bg)->report.command;
     struct path data_dir = copy_data_dir(copy_of(bg), command->volume);
-    int rc = names_set_aside(bg, data_dir.text, command->action);
+    int rc;
 
+    /* The image is about to be unmounted, which would cut a copy short. Its files are set aside afterwards. */
+    if (mirrored_is_set(data_dir.text) && dir_is_mount_point(data_dir.text))
+        return errmsg_set(&bg->errmsg, ERR_IN_USE, "its former image is still mounted");
+    rc = names_set_aside(bg, data_dir.text, command->action);
     if (rc == 0)
         rc = remove_if_empty(bg, command->volume);
     /* A repeated command finds new data under the name, which stays. */

@@ -92,4 +92,6 @@ expect_within 60 has_rows reader present
 say "-- a restore that ends on the mirror's node replaces the mirror"
 expect_exit 0 shoal 1 volume restore --replace --node "h$((3 - holder))" --repository "$WORK/repository" --password-secret word shop_data
 expect_within 60 has_rows reader saved
-expect_match_within 120 'shop_data\.(copied|diverged)-' shoal 1 volume ls --cluster
+expect_match_within 120 "shop_data\.copied-[^ ]* +h$holder" shoal 1 volume ls --cluster
+expect_prints present cat "$(volumes_of "$holder")"/shop_data.copied-*/_data/rows
+expect_absent diverged shoal 1 volume ls --cluster

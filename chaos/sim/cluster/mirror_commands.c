@@ -115,11 +115,12 @@ static int describe_rewind(const struct sim_image *m, const struct mirror_comman
     const struct mirrors *all = m->computer->world->mirrors;
     const struct points_command *c = &command->points;
 
-    if (c->step == REWIND_NONE)
-        return 0;
-    out->points = (struct points_status){ .has_target = true,
+    out->points = (struct points_status){ .has_target = c->step != REWIND_NONE,
                                           .has_origin = c->step == REWIND_WRITING,
-                                          .current = c->step >= REWIND_MARKING };
+                                          .current = c->step >= REWIND_MARKING,
+                                          .confirms_marks = true,
+                                          .mark_served = c->mark_at,
+                                          .mark_time = c->mark_at };
     if (c->step != REWIND_WRITING || !out->is_serving)
         return 0;
     if (c->target != c->origin ? all->failing & FAILS_REWIND

@@ -84,6 +84,9 @@ struct points_command points_command_of(const struct volume_points *p, uint64_t 
                                       .mark_at = p->mark_at,
                                       .step = r->step };
 
+    for (size_t i = 0; i < p->marks.count; i++)
+        if (p->marks.items[i].time == p->mark_at)
+            command.is_mark_minor = p->marks.items[i].cause == MARK_JOB;
     for (size_t i = 0; i < p->pins.count; i++)
         if (command.target == 0 || p->pins.items[i].time < command.target)
             command.target = p->pins.items[i].time;

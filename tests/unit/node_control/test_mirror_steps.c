@@ -388,7 +388,10 @@ TEST(test_a_rewind_goes_from_step_to_step)
         { "stopped", STEP("stopping") UNMOUNTED, ENTERS("marking") },
         { "marked", STEP("marking") ".is_done .origin=-2m",
           ENTERS("writing") "v1.is_mirror_mixed" },
-        { "written", WRITING "v1.rewind.is_done", ENTERS("none") "v1.undo_to=-2m" },
+        { "written", WRITING "v1.rewind.is_done",
+          ENTERS("none") "v1.undo_to=-2m .present=-2m .rewound_at=+0s v1.marks.0.time=-1m "
+                         ".holder_time=-2m "
+                         ".cause=rewind .state=taken .target=-1h" },
         { "an error before the writing", STEP("marking") ".error=a .origin=-2m", ENTERS("none") },
         { "an error in it", WRITING "v1.rewind.error=a", ENTERS("writing") ".is_returning" },
         { "the return goes on", WRITING "v1.rewind.error=a .is_returning", "" },

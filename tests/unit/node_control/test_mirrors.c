@@ -765,6 +765,31 @@ TEST(test_only_the_holder_of_a_plain_volume_needs_rsync)
     assert_non_null(strstr(world_error.text, "install rsync"));
 }
 
+TEST(test_a_restore_replaces_no_data_until_the_holder_has_its_point)
+{
+    struct id service;
+
+    begin_with_password();
+    assert_int_equal(
+        create_from(
+            &t.l.w,
+            "'Name':'past','Mode':{'Replicated':{'Replicas':1}},'Labels':{'" LABEL_VOLUME_REWIND
+            "':'1h'},"
+            "'TaskTemplate':{'ContainerSpec':{'Mounts':[{'Type':'volume','Source':'a','Target':'/"
+            "a'}]}}",
+            &service),
+        0);
+    t.says[t.holder].points.confirms_marks = true;
+    run(5);
+    restore_on(t.holder);
+    assert_int_equal(claim_of(&t.l.w, "a")->backup.job->step, BACKUP_STOPPING);
+    assert_int_equal(mirror_of("a")->points.marks.items[0].cause, MARK_RESTORE);
+    t.says[t.holder].points.mark_served = t.says[t.holder].points.mark_time =
+        mirror_of("a")->points.mark_at;
+    run(10);
+    assert_null(claim_of(&t.l.w, "a")->backup.job);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -830,6 +855,8 @@ int main(void)
                                   end),
         cmocka_unit_test_teardown(test_only_a_user_fails_over_to_a_mirror_that_cannot_mount, end),
         cmocka_unit_test_teardown(test_only_the_holder_of_a_plain_volume_needs_rsync, end),
+        cmocka_unit_test_teardown(test_a_restore_replaces_no_data_until_the_holder_has_its_point,
+                                  end),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -4,6 +4,7 @@
 #include "base/err.h"
 #include "node/manager/control/operations/operations.h"
 #include "node/shared/object/operation.h"
+#include "node/shared/object/point_marks.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_mirrors.h"
 
@@ -248,6 +249,44 @@ TEST(test_the_common_time_is_one_that_every_volume_has)
     assert_int_equal(points_common_time(&all[1], 1, 500), 200);
 }
 
+/* Returns the present after a rewind from `origin` to `time`. */
+static wall_ns rewind_from(wall_ns origin, wall_ns time)
+{
+    t.says[t.holder].points.current = origin;
+    t.says[t.holder].points.outcome = REWIND_WRITTEN;
+    assert_int_equal(ask_rewind(time), 0);
+    run(20);
+    expect_end(OUTCOME_DONE, "has the data of");
+    assert_int_equal(mirror_of("a")->points.undo_to, origin);
+    return mirror_of("a")->points.present;
+}
+
+TEST(test_the_present_is_the_state_before_the_first_of_several_rewinds)
+{
+    const int64_t hour = 3600 * (int64_t)NS_PER_S;
+    wall_ns ahead;
+
+    begin_with_points();
+    assert_int_equal(update_from(&t.l.w, &service, SPEC("'" LABEL_VOLUME_REWIND "':'3h'")), 0);
+    ahead = target + hour; /* by the holder's clock */
+    assert_int_equal(rewind_from(ahead, target), ahead);
+    assert_int_equal(rewind_from(target + 2, target + 1), ahead);
+    assert_int_equal(rewind_from(target + 3, target + 2), ahead);
+    assert_int_equal(rewind_from(target + 4, ahead), 0);
+    assert_int_equal(
+        marks_holder_time(&mirror_of("b")->points, mirror_of("a")->points.marks.items[0].time),
+        ahead);
+
+    assert_int_equal(rewind_from(target + 5, target), target + 5);
+    t.l.w.now.wall += 2 * hour;
+    assert_int_equal(rewind_from(target + 6, target), target + 5);
+    t.l.w.now.wall += 2 * hour;
+    assert_int_equal(rewind_from(target + 7, t.l.w.now.wall), target + 7);
+    t.l.w.now.wall += 4 * hour;
+    run(2);
+    assert_int_equal(mirror_of("a")->points.present, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -266,6 +305,8 @@ int main(void)
         cmocka_unit_test_teardown(test_no_conversion_begins_on_a_mixture, end),
         cmocka_unit_test_teardown(test_points_that_reach_less_far_than_asked_are_a_finding, end),
         cmocka_unit_test_teardown(test_the_common_time_is_one_that_every_volume_has, end),
+        cmocka_unit_test_teardown(test_the_present_is_the_state_before_the_first_of_several_rewinds,
+                                  end),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -8,6 +8,7 @@
 #include "node/manager/control/operations/cancel.h"
 #include "node/manager/control/stacks/stacks.h"
 #include "node/shared/object/answers.h"
+#include "node/shared/object/point_marks.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_stack.h"
 
@@ -535,6 +536,77 @@ TEST(test_a_failed_clone_does_not_block_the_next)
     expect_clone("old", time, "1", 0);
 }
 
+/* --- Confirmed points */
+
+/* Returns the time of the deploy's point, for which it waits. */
+static wall_ns deploy_unconfirmed(void)
+{
+    struct service_spec spec;
+    struct stack_service changed = { .name = unconst("blog_db"), .spec = &spec };
+
+    t.says[t.holder].points.confirms_marks = true;
+    stack_run(2);
+    spec = service("blog_db")->spec; /* borrows */
+    spec.task.force_update = 1;
+    assert_int_equal(
+        world_apply(&t.l.w, admit_stack_deploy(
+                                world_admit(&t.l.w), "blog",
+                                &(struct stack_request){ .services = { &changed, 1 },
+                                                         .sequence = stack("blog")->sequence },
+                                &(uint64_t){ 0 })),
+        0);
+    stack_run(20);
+    assert_int_equal(service("blog_db")->spec.task.force_update, 0);
+    assert_int_not_equal(points()->mark_at, 0);
+    return stack_last(stack("blog"))->point_at;
+}
+
+static void confirm(wall_ns asked, wall_ns own)
+{
+    t.says[t.holder].points.mark_served = asked;
+    t.says[t.holder].points.mark_time = own;
+}
+
+static void expect_deployed(size_t without_point)
+{
+    expect_end("blog", OUTCOME_DONE, "");
+    assert_int_equal(service("blog_db")->spec.task.force_update, 1);
+    assert_int_equal(stack_last(stack("blog"))->without_point.count, without_point);
+}
+
+TEST(test_a_deploy_waits_for_its_point_and_requests_get_the_holders_time_of_it)
+{
+    const wall_ns asked = deploy_unconfirmed(), own = asked + 3600 * SECOND;
+    struct rewind_target target = { unconst("blog_data"), asked };
+
+    confirm(asked, own);
+    expect_deployed(0);
+    assert_string_equal(marks_find(points(), asked)->name, "blog");
+    assert_int_equal(ask_clone("old", asked), 0);
+    assert_int_equal(points()->pins.items[0].time, own);
+    assert_int_equal(claim("old_data")->clone.point.time, own);
+    expect_end("old", OUTCOME_DONE, "");
+    assert_int_equal(
+        world_apply(&t.l.w, admit_volume_rewind(world_admit(&t.l.w),
+                                                &(struct rewind_request){ { &target, 1 } },
+                                                &(struct id){ "" })),
+        0);
+    assert_int_equal(points()->rewind.target, own);
+}
+
+TEST(test_a_deploy_names_a_volume_whose_holder_has_no_room_for_its_point)
+{
+    confirm(deploy_unconfirmed(), 0);
+    expect_deployed(1);
+}
+
+TEST(test_a_deploy_waits_only_so_long_for_its_point)
+{
+    (void)deploy_unconfirmed();
+    stack_run(45);
+    expect_deployed(1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -578,6 +650,13 @@ int main(void)
             test_a_stack_that_is_too_large_keeps_what_fits_and_names_the_rest, set_up, tear_down),
         cmocka_unit_test_setup_teardown(
             test_doctor_advises_to_cancel_a_clone_that_makes_no_progress, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            test_a_deploy_waits_for_its_point_and_requests_get_the_holders_time_of_it, set_up,
+            tear_down),
+        cmocka_unit_test_setup_teardown(
+            test_a_deploy_names_a_volume_whose_holder_has_no_room_for_its_point, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_deploy_waits_only_so_long_for_its_point, set_up,
+                                        tear_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

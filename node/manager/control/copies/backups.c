@@ -39,6 +39,7 @@
 #include "node/manager/control/copies/protection.h"
 #include "node/manager/control/plan/invariants.h"
 #include "node/manager/control/volumes/claim.h"
+#include "node/shared/object/point_marks.h"
 #include "node/shared/object/volume_mirror.h"
 
 #define RETRY_NS ((int64_t)timer_scaled(300 * NS_PER_S))
@@ -415,6 +416,39 @@ static void reported(struct plan *p, struct volume *v, const struct copy_report 
         take_listing(p, &v->backup, r);
 }
 
+static bool keeps_points(const struct volume *v)
+{
+    return volume_is_mirrored(v) && points_are_kept(&v->mirror->points);
+}
+
+/* The holder has taken a point for the backup by itself. */
+static void mark_backup(struct plan *p, struct volume *v, wall_ns taken_at)
+{
+    const struct backup_snapshot_list *all = &v->backup.snapshots;
+    char id[9] = ""; /* as lists show it */
+    const struct point_mark mark = { .time = MIN(taken_at, p->now.wall),
+                                     .holder_time = taken_at > p->now.wall ? taken_at : 0,
+                                     .cause = MARK_BACKUP,
+                                     .state = MARK_TAKEN,
+                                     .name = id };
+
+    for (size_t i = 0; i < all->count; i++)
+        if (all->items[i].time / (wall_ns)NS_PER_S == taken_at / (wall_ns)NS_PER_S)
+            (void)snprintf(id, sizeof(id), "%.8s", all->items[i].id);
+    if (keeps_points(v) && marks_add(&v->mirror->points, &mark) < 0)
+        p->err = -ENOMEM;
+}
+
+/* Asks the holder for a point, so that a rewind can undo the restore. */
+static void mark_restore(struct plan *p, struct volume *v)
+{
+    if (keeps_points(v) && marks_ask(&v->mirror->points,
+                                     &(struct point_mark){ .time = p->now.wall,
+                                                           .cause = MARK_RESTORE,
+                                                           .target = v->backup.job->taken_at }) < 0)
+        p->err = -ENOMEM;
+}
+
 static void finish(struct plan *p, struct volume *v)
 {
     /* end() frees the job. After that call the pointers in this copy dangle, and only its numbers
@@ -432,6 +466,7 @@ static void finish(struct plan *p, struct volume *v)
     end(p, v, str_or_empty(job.error));
     if (job.step != BACKUP_SAVING || job.taken_at <= 0)
         return;
+    mark_backup(p, v, job.taken_at);
     /* `taken_at` is set, so the backup was saved, even if the removal of old backups has then
      * failed. After such a failure, end() has scheduled an early retry. The retry is cancelled
      * below, since it would only add more backups. */
@@ -456,6 +491,11 @@ static int decide_fetched(const struct volume *v, struct errmsg *why)
 static bool awaits_growth(const struct volume *v)
 {
     return installation_gets_room(v) && v->mirror->growth != GROWTH_NONE;
+}
+
+static bool awaits_point(const struct volume *v)
+{
+    return keeps_points(v) && marks_are_awaited(&v->mirror->points);
 }
 
 static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
@@ -491,8 +531,9 @@ static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
         return decide_fetched(v, why);
     /* The tasks stop before their data is replaced. An unavailable holder cannot confirm the stop,
      * and waiting for it would block the recovery from its loss. */
-    if (job->step == BACKUP_STOPPING && (check_copies(plan_get_node(p, &v->node_id), why) < 0 ||
-                                         (!volume_has_tasks(p, v) && !awaits_growth(v))))
+    if (job->step == BACKUP_STOPPING &&
+        (check_copies(plan_get_node(p, &v->node_id), why) < 0 ||
+         (!volume_has_tasks(p, v) && !awaits_growth(v) && !awaits_point(v))))
         return BACKUP_INSTALLING;
     return job->step == BACKUP_SAVING && backup_check_source(p, v, why) < 0 ? ERR_CONFLICT : STAY;
 }
@@ -537,10 +578,8 @@ static void enter(struct plan *p, struct volume *v, int step)
     } else {
         v->backup.job->step = (enum backup_step)step;
         v->backup.job->is_done = false;
-        /* Ask the holder for a point (a saved past state of the volume), so that a rewind can undo
-         * the restore. */
-        if (step == BACKUP_STOPPING && volume_is_mirrored(v) && points_are_kept(&v->mirror->points))
-            v->mirror->points.mark_at = p->now.wall;
+        if (step == BACKUP_STOPPING)
+            mark_restore(p, v);
     }
 }
 

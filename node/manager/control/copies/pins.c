@@ -18,6 +18,7 @@
 #include "base/err.h"
 #include "node/manager/control/copies/impl.h"
 #include "node/manager/control/volumes/activity.h"
+#include "node/shared/object/point_marks.h"
 #include "node/shared/object/volume_mirror.h"
 
 static const struct point_pin *find_pin(const struct volume *v, const struct id *owner)
@@ -64,7 +65,8 @@ int pin_request(struct plan *p, const struct rewind_target *point, const struct 
     if ((v = plan_edit_volume(p, &seen->id)) == NULL ||
         (pin = LIST_ADD(&v->mirror->points.pins)) == NULL)
         return -ENOMEM;
-    *pin = (struct point_pin){ .owner = *owner, .time = point->time };
+    *pin = (struct point_pin){ .owner = *owner,
+                               .time = marks_holder_time(&v->mirror->points, point->time) };
     return 0;
 }
 
@@ -181,7 +183,8 @@ int clone_await_copy(struct plan *p, const struct rewind_target *point,
     v->clone.id = fresh_id(p);
     v->clone.owner = *to->owner;
     v->clone.point =
-        (struct point_source){ .image = source->mirror->set.holder.id, .time = point->time };
+        (struct point_source){ .image = source->mirror->set.holder.id,
+                               .time = marks_holder_time(&source->mirror->points, point->time) };
     set_action(v, COPY_POINT);
     return 0;
 }

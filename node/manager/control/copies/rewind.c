@@ -19,12 +19,15 @@
 #include "node/manager/control/copies/mirror.h"
 #include "node/manager/control/plan/invariants.h"
 #include "node/manager/control/volumes/obstacle.h"
+#include "node/shared/object/point_marks.h"
 
 /* The time limit of each step before the writing. Tasks may take minutes to stop. */
 #define STEP_NS (600 * (int64_t)NS_PER_S)
 /* The time of the oldest point advances each minute. It is stored only in steps of this size, since
  * each stored value costs a log entry. */
 #define OLDEST_STEP_NS (10 * POINTS_INTERVAL_NS)
+/* A rewind to a time so long after the end of the last one means that the user has kept the result of that one. */
+#define KEPT_AFTER_NS (60 * POINTS_INTERVAL_NS)
 
 static struct volume_rewind *rewind_of(const struct volume *v)
 {
@@ -99,15 +102,21 @@ int rewind_request(struct plan *p, const struct volume *seen, wall_ns target, co
         volume_check_begin(p->store, seen, ACTIVITY_REWIND, why) < 0 ||
         check_at_rest(p, seen, why) < 0)
         return ERR_CONFLICT;
-    /* Refuse a time in the future, which would otherwise match the current point. */
-    if (target <= 0 || target > p->now.wall + POINTS_INTERVAL_NS)
+    /* Refuse a time in the future, which would otherwise match the current point. An origin has its time from the
+     * holder, whose clock may be ahead. */
+    if (target <= 0 ||
+        (target > p->now.wall + POINTS_INTERVAL_NS && target != seen->mirror->points.undo_to &&
+         target != seen->mirror->points.present))
         return errmsg_set(why, ERR_INVALID, "the time must lie in the past");
     if ((v = plan_edit_volume(p, &seen->id)) == NULL)
         return -ENOMEM;
     fields_deinit(&volume_rewind_type, rewind_of(v));
-    *rewind_of(v) = (struct volume_rewind){
-        .id = *id, .size = size, .step = REWIND_CHECKING, .since = p->now.wall, .target = target
-    };
+    *rewind_of(v) =
+        (struct volume_rewind){ .id = *id,
+                                .size = size,
+                                .step = REWIND_CHECKING,
+                                .since = p->now.wall,
+                                .target = marks_holder_time(&v->mirror->points, target) };
     return 0;
 }
 
@@ -158,6 +167,7 @@ void rewind_follow_holder(struct plan *p, struct volume *v, const struct mirror_
     if (!s->is_serving)
         return;
     follow_oldest(p, &v->mirror->points, s->points.oldest);
+    marks_follow_holder(&v->mirror->points, &s->points, p->now.wall);
     switch (r->step) {
     case REWIND_CHECKING:
         follow_check(p, v, s);
@@ -220,6 +230,26 @@ bool rewind_allows_failover(const struct volume_mirror *m)
 
 /* --- Steps */
 
+/* Records a rewind that has succeeded. The origin is another time on each volume, but its mark has the same. */
+static void note_success(struct plan *p, struct volume_points *points)
+{
+    const struct volume_rewind *r = &points->rewind;
+
+    if (r->target == points->present)
+        points->present = 0;
+    else if (points->present == 0 || points->present < points->oldest ||
+             r->target - points->rewound_at > KEPT_AFTER_NS)
+        points->present = r->origin;
+    points->undo_to = r->origin;
+    points->rewound_at = p->now.wall;
+    if (marks_add(points, &(struct point_mark){ .time = r->since,
+                                                .holder_time = r->origin,
+                                                .cause = MARK_REWIND,
+                                                .state = MARK_TAKEN,
+                                                .target = r->target }) < 0)
+        p->err = -ENOMEM;
+}
+
 static void enter(struct plan *p, const struct group *g, enum rewind_step step, const char *error)
 {
     struct volume *v;
@@ -232,7 +262,7 @@ static void enter(struct plan *p, const struct group *g, enum rewind_step step, 
         PLAN_REQUIRE(p, v->name,
                      IMPLIES(r->step == REWIND_WRITING && step == REWIND_NONE, r->is_done));
         if (r->step == REWIND_WRITING && step == REWIND_NONE && !r->is_returning)
-            points->undo_to = r->origin;
+            note_success(p, points);
         r->is_returning = r->step == REWIND_WRITING && step == REWIND_WRITING;
         points->is_mirror_mixed = points->is_mirror_mixed || step == REWIND_WRITING;
         r->step = step;
@@ -262,6 +292,24 @@ static bool has_finished(struct plan *p, const struct volume *v, struct errmsg *
                : r->is_done;
 }
 
+/* Nothing waits for a holder that is down, nor for long. */
+static void limit_wait_for_marks(struct plan *p, struct volume *v)
+{
+    struct volume_points *points = &v->mirror->points;
+
+    if (marks_are_awaited(points) &&
+        (check_copies(plan_get_node(p, &v->node_id), &(struct errmsg){ "" }) < 0 ||
+         points->mark_at > p->now.wall + MARK_WAIT_NS || /* the clock was set back */
+         plan_is_due(p, points->mark_at + MARK_WAIT_NS)))
+        marks_give_up(points);
+}
+
+static void forget_expired_present(const struct plan *p, struct volume_points *points)
+{
+    if (p->now.wall - points->rewound_at > MAX(points->keep, points->aside.keep))
+        points->present = 0;
+}
+
 void rewind_reconcile(struct plan *p, struct volume *v)
 {
     /* Only the numbers and IDs of this copy are read; enter() may free its `error`. */
@@ -270,7 +318,9 @@ void rewind_reconcile(struct plan *p, struct volume *v)
     bool have_all_finished = true;
     struct group g;
 
+    limit_wait_for_marks(p, v);
     if (r.step == REWIND_NONE) {
+        forget_expired_present(p, &v->mirror->points);
         v->mirror->points.is_mirror_mixed =
             v->mirror->points.is_mirror_mixed && !v->mirror->set.is_in_sync;
         return;

@@ -152,8 +152,10 @@ NODISCARD int rehearse(struct admit *a, const char *stack, const struct stack_re
  * when all are done. The second also begins the wait, if a label asks for anything. */
 NODISCARD int protect_with_spec(struct admit *a, const struct service_spec *spec);
 NODISCARD int protect_begin(struct admit *a, struct stack *st);
-/* Asks the stack's volumes that keep points for a point at that time. Returns 1 if there are any. */
-NODISCARD int protect_mark_point(struct admit *a, const char *stack, wall_ns at);
+/* Asks the stack's volumes that keep points for a point. Returns 1 if there are any. */
+NODISCARD int protect_mark_point(struct admit *a, const char *stack, const struct point_mark *mark);
+/* Returns 1 while a holder has yet to confirm the deploy's point. Then notes the volumes that have none. */
+NODISCARD int protect_await_point(const struct store *s, struct stack *st);
 bool protect_has_write_delay(const struct store *s, const char *stack); /* any of its volumes */
 
 /* As deploy_advance(), for a stack whose last revision is STACK_PROTECTING. */

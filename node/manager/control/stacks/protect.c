@@ -25,6 +25,7 @@
 #include "node/manager/control/stacks/impl.h"
 #include "node/manager/control/volumes/claim.h"
 #include "node/shared/object/operation.h"
+#include "node/shared/object/point_marks.h"
 #include "node/shared/object/volume_mirror.h"
 
 /* Labels are applied by another pass, and a mirror that a node refuses may go to another node. */
@@ -388,7 +389,7 @@ bool protect_has_write_delay(const struct store *s, const char *stack)
     return false;
 }
 
-int protect_mark_point(struct admit *a, const char *stack, wall_ns at)
+int protect_mark_point(struct admit *a, const char *stack, const struct point_mark *mark)
 {
     bool has_points = false;
     struct store_iter it;
@@ -400,10 +401,43 @@ int protect_mark_point(struct admit *a, const char *stack, wall_ns at)
         if (!volume_is_mirrored(v) || !points_are_kept(&v->mirror->points) ||
             !serves_stack(a->store, v, stack) || (edited = plan_edit_volume(&p, &v->id)) == NULL)
             continue;
-        edited->mirror->points.mark_at = at;
+        if (marks_ask(&edited->mirror->points, mark) < 0)
+            p.err = -ENOMEM;
         has_points = true;
     }
     return admit_plan_end(a, &p, has_points);
+}
+
+static const struct point_mark *mark_of_deploy(const struct volume *v, const struct stack *st)
+{
+    return volume_is_mirrored(v) ? marks_find(&v->mirror->points, st->deploy.point_at) : NULL;
+}
+
+static int note_missed(struct str_list *names, const char *volume)
+{
+    for (size_t i = 0; i < names->count; i++)
+        if (strcmp(names->items[i], volume) == 0)
+            return 0;
+    return names->count < STACK_SERVICES_MAX ? str_list_append(names, volume) : 0;
+}
+
+int protect_await_point(const struct store *s, struct stack *st)
+{
+    struct store_iter it;
+    int rc = 0;
+
+    STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v) {
+        const struct point_mark *mark = mark_of_deploy(v, st);
+
+        if (mark == NULL || !serves_stack(s, v, st->name))
+            continue;
+        if (mark_is_awaited(&v->mirror->points, mark))
+            rc = 1;
+        else if (mark->state == MARK_MISSED &&
+                 note_missed(&history_last(st)->without_point, v->name) < 0)
+            return -ENOMEM;
+    }
+    return rc;
 }
 
 /* Whether the deploy has sent the spec of a service that asks for a copy of `v`. */

@@ -11,7 +11,7 @@
 /* How long a step waits for a port to become free. Then its spec is sent, and may be refused. */
 #define HANDOVER_NS (30 * (int64_t)NS_PER_S)
 /* A deploy asks for a point this far in the future, so that each holder hears of the request in time.
- * After that time the deploy waits as long again, because a holder's clock may be behind. */
+ * After that time the deploy waits as long again, for holders that are too old to confirm a point. */
 #define POINT_LEAD_NS (750 * (int64_t)NS_PER_MS)
 /* A holder with a write delay starts to flush when it hears of the request. A slow SD card takes this long for the most
  * that a volume may have dirty. */
@@ -195,11 +195,19 @@ static int await_point(struct run *r, struct stack_step *s)
 
     if (d->point_at != 0 && r->a->wall < d->point_at + POINT_LEAD_NS)
         return 1;
+    if (d->point_at != 0 && (rc = protect_await_point(r->a->store, &r->st)) != 0)
+        return rc;
+    d->point_at = 0;
     if (s->has_point || d->is_undoing || (last->point_at != 0 && !s->is_job))
         return 0;
     at = r->a->wall +
          (protect_has_write_delay(r->a->store, r->st.name) ? FLUSH_LEAD_NS : POINT_LEAD_NS);
-    rc = protect_mark_point(r->a, r->st.name, at);
+    rc = protect_mark_point(
+        r->a, r->st.name,
+        &(struct point_mark){ .time = at,
+                              .cause = last->point_at == 0 ? MARK_DEPLOY : MARK_JOB,
+                              .name = last->point_at == 0 ? r->st.name : s->name,
+                              .revision = last->number });
     if (rc <= 0)
         return rc;
     s->has_point = true;

@@ -1,0 +1,128 @@
+/* Keeps a volume's record of what its points were taken for, and of the holder's confirmations. */
+#include "node/shared/object/point_marks.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+FIELDS_DEFINE(point_marks, POINT_MARKS_FIELDS);
+
+/* --- The list */
+
+static bool is_pinned(const struct volume_points *p, const struct point_mark *mark)
+{
+    for (size_t i = 0; i < p->pins.count; i++)
+        if (p->pins.items[i].time == marks_holder_time(p, mark->time))
+            return true;
+    return false;
+}
+
+static void remove_mark(struct point_mark_list *all, size_t index)
+{
+    fields_deinit(&point_mark_type, &all->items[index]);
+    memmove(&all->items[index], &all->items[index + 1],
+            (--all->count - index) * sizeof(*all->items));
+}
+
+static int worth_of(const struct volume_points *p, const struct point_mark *mark)
+{
+    return is_pinned(p, mark) ? 2 : mark->cause != MARK_BACKUP && mark->cause != MARK_JOB;
+}
+
+static void make_room(struct volume_points *p, wall_ns now)
+{
+    struct point_mark_list *all = &p->marks;
+    size_t least = 0;
+
+    while (all->count > 0 && now - all->items[0].time > MAX(p->keep, p->aside.keep) &&
+           !is_pinned(p, &all->items[0]))
+        remove_mark(all, 0);
+    if (all->count < POINT_MARKS_MAX)
+        return;
+    for (size_t i = 1; i < all->count; i++)
+        if (worth_of(p, &all->items[i]) < worth_of(p, &all->items[least]))
+            least = i;
+    remove_mark(all, least);
+}
+
+int marks_add(struct volume_points *p, const struct point_mark *mark)
+{
+    char name[POINT_MARK_NAME_MAX + 1];
+    struct point_mark *added;
+
+    (void)snprintf(name, sizeof(name), "%s", str_or_empty(mark->name));
+    make_room(p, mark->time);
+    if ((added = LIST_ADD(&p->marks)) == NULL)
+        return -ENOMEM;
+    *added = *mark;
+    added->name = NULL;
+    return str_set(&added->name, name);
+}
+
+int marks_ask(struct volume_points *p, const struct point_mark *mark)
+{
+    p->mark_at = mark->time;
+    return marks_add(p, mark);
+}
+
+const struct point_mark *marks_find(const struct volume_points *p, wall_ns time)
+{
+    for (size_t i = p->marks.count; i-- > 0;)
+        if (p->marks.items[i].time == time)
+            return &p->marks.items[i];
+    return NULL;
+}
+
+wall_ns marks_holder_time(const struct volume_points *p, wall_ns time)
+{
+    const struct point_mark *mark = marks_find(p, time);
+
+    return mark != NULL && mark->holder_time != 0 ? mark->holder_time : time;
+}
+
+/* --- Confirmations */
+
+/* The holder hears only of the last request. A request that this one has just replaced gets the same point, because
+ * its deploy or restore still waits. */
+bool mark_is_awaited(const struct volume_points *p, const struct point_mark *mark)
+{
+    return p->confirms_marks && p->mark_at != 0 && mark->state == MARK_ASKED &&
+           mark->time > p->mark_at - MARK_WAIT_NS;
+}
+
+bool marks_are_awaited(const struct volume_points *p)
+{
+    for (size_t i = 0; i < p->marks.count; i++)
+        if (mark_is_awaited(p, &p->marks.items[i]))
+            return true;
+    return false;
+}
+
+/* The request is withdrawn, or a holder that starts later would take its point again. */
+static void settle(struct volume_points *p, wall_ns holder_time)
+{
+    for (size_t i = 0; i < p->marks.count; i++) {
+        struct point_mark *mark = &p->marks.items[i];
+
+        if (!mark_is_awaited(p, mark))
+            continue;
+        mark->state = holder_time == 0 ? MARK_MISSED : MARK_TAKEN;
+        mark->holder_time = holder_time == mark->time ? 0 : holder_time;
+    }
+    p->mark_at = 0;
+}
+
+void marks_follow_holder(struct volume_points *p, const struct points_status *s, wall_ns now)
+{
+    /* Nothing has waited for the marks of an older holder, so a point that is taken now would come too late. */
+    if (s->confirms_marks && !p->confirms_marks && p->mark_at < now)
+        p->mark_at = 0;
+    p->confirms_marks = s->confirms_marks;
+    if (p->mark_at != 0 && s->mark_served == p->mark_at)
+        settle(p, s->mark_time);
+}
+
+void marks_give_up(struct volume_points *p)
+{
+    settle(p, 0);
+}

@@ -189,6 +189,8 @@ void handle_volume_mirror(struct request *r);
 void handle_volume_rewind(struct request *r);
 void handle_volume_points(struct request *r);
 void handle_volume_point_file(struct request *r);
+void handle_volume_point_marks(struct request *r);
+void handle_volume_point_changes(struct request *r);
 void handle_volume_point_copy(struct request *r);
 void handle_volume_failover(struct request *r);
 void handle_volume_adopt(struct request *r);

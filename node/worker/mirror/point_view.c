@@ -66,18 +66,23 @@ int point_view_open(struct point_view *v, const char *dir, wall_ns time, uint64_
     return rc;
 }
 
+void point_view_detach(struct point_view *v)
+{
+    if (v->mount_point.text[0] != '\0')
+        (void)umount2(v->mount_point.text, MNT_DETACH);
+    v->mount_point.text[0] = '\0';
+}
+
 int point_view_close(struct point_view *v, int err, struct errmsg *why)
 {
     struct errmsg complaint;
     int state = 0;
 
-    if (v->mount_point.text[0] != '\0')
-        (void)umount2(v->mount_point.text, MNT_DETACH);
+    point_view_detach(v);
     for (int ms = 0; ms < EXIT_WAIT_MS && (state = process_child_poll(&v->server, &complaint)) > 0;
          ms += EXIT_POLL_MS)
         (void)usleep(EXIT_POLL_MS * 1000);
     process_child_forget(&v->server);
-    v->mount_point.text[0] = '\0';
     if (err < 0 && state < 0)
         *why = complaint;
     return err;

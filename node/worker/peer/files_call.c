@@ -23,6 +23,7 @@ void files_call_run(struct runtime *rt, const char *id, const struct files_call 
     case FILES_LIST_POINTS:
     case FILES_READ_POINT:
     case FILES_COPY_POINT:
+    case FILES_COMPARE_POINTS:
         UNREACHABLE("the callers pass these to the copier");
     }
 }

@@ -16,6 +16,7 @@ enum files_kind {
     FILES_LIST_POINTS,
     FILES_READ_POINT,
     FILES_COPY_POINT, /* into the new volume that `path` names */
+    FILES_COMPARE_POINTS,
 };
 
 struct files_call {
@@ -24,6 +25,7 @@ struct files_call {
     const char *path; /* STAT, READ, WRITE; borrowed until the call has begun */
     unsigned flags;   /* WRITE: enum files_write_flag */
     wall_ns time;     /* of a point */
+    wall_ns later;    /* COMPARE_POINTS: of the other point; 0: the files that are in use */
     int socket;       /* of the archive; -1 for STAT, CHANGES and COPY_POINT */
     void (*on_found)(void *owner,
                      const struct path_info *info); /* STAT, READ, and before bytes of points */

@@ -18,9 +18,10 @@
 
 #define FILES_REQUEST_FIELDS(X, S)                                         \
     X(S, 1, ID, ANY, task_id, NULL, REQUIRED)                              \
-    X(S, 57, U32, RANGE(1, 8), kind, NULL, REQUIRED) /* enum files_kind */ \
+    X(S, 57, U32, RANGE(1, 9), kind, NULL, REQUIRED) /* enum files_kind */ \
     X(S, 58, STR, LEN(1, FILES_PATH_LEN_MAX), path, NULL, REQUIRED)        \
     X(S, 60, TIME, ANY, time, NULL, OPTIONAL)                              \
+    X(S, 61, TIME, ANY, later, NULL, OPTIONAL)                             \
     X(S, 59, U32, RANGE(0, 3), flags, NULL, OPTIONAL) /* enum files_write_flag */
 FIELDS_STRUCT(files_request, FILES_REQUEST_FIELDS);
 

@@ -106,9 +106,11 @@ static void on_closed(struct files_relay *r, int reason)
 
 static int open_stream(struct client *c, struct links *links, const struct id *container)
 {
-    struct files_request request = {
-        .task_id = *container, .kind = c->call.kind, .flags = c->call.flags, .time = c->call.time
-    };
+    struct files_request request = { .task_id = *container,
+                                     .kind = c->call.kind,
+                                     .flags = c->call.flags,
+                                     .time = c->call.time,
+                                     .later = c->call.later };
     int rc = str_set(&request.path, c->call.path != NULL ? c->call.path : "/");
 
     if (rc == 0)

@@ -125,6 +125,7 @@ static int serve(struct peer_server *server, const struct files_request *request
                                .path = str_or(request->path, NULL),
                                .flags = request->flags,
                                .time = request->time,
+                               .later = request->later,
                                .socket = -1,
                                .on_found = on_found,
                                .on_change = on_change,

@@ -1,5 +1,5 @@
 /* Answers requests about the past of a mirrored volume that this node holds: lists its points, sends
- * files from a point, and makes a new volume of a point. Each request has a thread of its own.
+ * files from a point, compares two points, and makes a new volume of a point. Each request has a thread of its own.
  * The managers' command COPY_POINT is carried out here too. */
 #include <errno.h>
 #include <fcntl.h>
@@ -21,6 +21,7 @@
 #include "node/worker/volumes/reserve.h"
 #include "node/worker/volumes/rsync.h"
 #include "node/worker/volumes/staging.h"
+#include "node/worker/volumes/tree_diff.h"
 #include "runtime/copy/tar.h"
 #include "runtime/host/tree.h"
 
@@ -34,6 +35,7 @@ struct point_call {
     struct copier *copier;
     struct files_call call;
     struct path dir, path;
+    struct path in_use; /* where the volume is mounted, if it is */
     struct channel channel;
 };
 
@@ -73,15 +75,20 @@ static int send_all(struct channel *to, struct slice bytes)
 static int describe(const struct point_list *all, struct point_spans *out)
 {
     for (const struct point *p = all->items; p < all->items + all->count; p++) {
+        const uint64_t len = p->next != 0 ? p->len : p->synced_len;
         struct point_span *span;
 
         out->size += p->len;
-        if (!p->is_confirmed)
-            continue;
-        if ((span = LIST_ADD(&out->spans)) == NULL)
-            return -ENOMEM;
-        *span =
-            (struct point_span){ .since = p->since, .until = p->until, .is_marked = p->is_marked };
+        if (p->is_confirmed) {
+            if ((span = LIST_ADD(&out->spans)) == NULL)
+                return -ENOMEM;
+            *span = (struct point_span){ .since = p->since,
+                                         .until = p->until,
+                                         .is_marked = p->is_marked };
+        }
+        /* A point's file has what the writes after that point have replaced. */
+        if (out->spans.count > 0 && len > POINT_HEADER_LEN)
+            out->spans.items[out->spans.count - 1].changed += len - POINT_HEADER_LEN;
     }
     return 0;
 }
@@ -147,6 +154,84 @@ static int send_path(struct point_call *c, const char *files)
     fd_close(fd);
     fd_close(root);
     return rc;
+}
+
+/* --- Comparisons */
+
+/* Opens the top of the files of a point. Its mount then ends, and lives on through the descriptor, because it
+ * covers the directory that the other point needs. */
+static int open_point(struct point_call *c, wall_ns time, struct point_view *view)
+{
+    const uint64_t room = reserve_room(c->dir.text, &c->copier->cfg.min_free);
+    int fd = point_view_open(view, c->dir.text, time, c->call.later != 0 ? room / 2 : room,
+                             &c->reading.job.errmsg);
+
+    if (fd == 0 && (fd = open(view->files.text, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)) < 0)
+        fd = err_errno();
+    point_view_detach(view);
+    return fd;
+}
+
+static int open_in_use(struct point_call *c)
+{
+    int fd;
+
+    if (!dir_is_mount_point(c->in_use.text))
+        return errmsg_set(&c->reading.job.errmsg, ERR_CONFLICT,
+                          "it is not mounted, so only two points can be compared; give --to");
+    if ((fd = open(c->in_use.text, O_PATH | O_DIRECTORY | O_CLOEXEC)) < 0)
+        return err_errno();
+    return fd;
+}
+
+static int send_change(void *call, enum tree_change change, const char *path)
+{
+    struct channel *to = &((struct point_call *)call)->channel;
+    const int rc = send_all(to, slice_of((char[]){ (char)change, ' ' }, 2));
+
+    return rc < 0 ? rc : send_all(to, slice_of(path, strlen(path) + 1));
+}
+
+static int open_path(const struct point_call *c, int root)
+{
+    const int fd = file_open_in_root(root, c->path.text, O_PATH, 0);
+
+    return fd == -ENOTDIR ? -ENOENT : fd;
+}
+
+static int send_changes(struct point_call *c, int earlier_root, int later_root)
+{
+    struct background_job *bg = &c->reading.job;
+    const int before = open_path(c, earlier_root), after = open_path(c, later_root);
+    int rc =
+        before == -ENOENT && after == -ENOENT
+            ? errmsg_set(
+                  &bg->errmsg, ERR_NOT_FOUND,
+                  "it had no file %.300s at either time; give the path from the top of the volume",
+                  c->path.text)
+            : background_job_call(bg, tell_found, &(mode_t){ S_IFREG });
+
+    if (rc == 0)
+        rc = tree_diff(&(struct tree_diff){ send_change, c, &bg->is_cancelled }, before, after,
+                       c->path.text);
+    fd_close(before);
+    fd_close(after);
+    return rc;
+}
+
+static int compare_points(struct point_call *c)
+{
+    struct errmsg *why = &c->reading.job.errmsg;
+    struct point_view earlier, later = { 0 };
+    const int before = open_point(c, c->call.time, &earlier),
+              after = before < 0           ? before
+                      : c->call.later == 0 ? open_in_use(c)
+                                           : open_point(c, c->call.later, &later);
+    const int rc = after < 0 ? after : send_changes(c, before, after);
+
+    fd_close(before);
+    fd_close(after);
+    return point_view_close(&earlier, point_view_close(&later, rc, why), why);
 }
 
 /* --- New volumes */
@@ -284,6 +369,8 @@ static int run_call(struct background_job *bg)
 
     if (c->call.kind == FILES_LIST_POINTS)
         return send_listing(c);
+    if (c->call.kind == FILES_COMPARE_POINTS)
+        return compare_points(c);
     rc = point_view_open(&view, c->dir.text, c->call.time,
                          reserve_room(c->dir.text, &c->copier->cfg.min_free), &bg->errmsg);
     if (rc == 0)
@@ -330,6 +417,7 @@ int copier_read_points(struct copier *copier, const struct id *copy_id,
     c->copier = copier;
     c->call = *call;
     c->dir = mirror_dir(copy);
+    c->in_use = copy_data_dir(copy, copy->wanted.volume);
     c->path = path_of("%s", str_or_empty(call->path));
     c->channel = (struct channel){ .socket = call->socket,
                                    .is_cancelled = is_cancelled,

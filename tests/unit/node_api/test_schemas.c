@@ -8,7 +8,7 @@
 #include "node/daemon/api/routes/routes.h"
 #include "node/shared/object/answers.h"
 #include "node/shared/object/labels.h"
-#include "node/shared/object/volume_points.h"
+#include "node/shared/object/point_marks.h"
 #include "node/shared/report/timeline_report.h"
 #include "tests/support/generated.h"
 
@@ -146,6 +146,11 @@ static const struct own_route {
     { "GET /cluster/volumes/{id}/points", "The times to which it can go back", .out.type = &point_spans_type },
     { "GET /cluster/volumes/{id}/points/file", "The file `path` as it was at `time`; a directory as a tar archive",
       .query = "time! path", .out.media = BINARY },
+    { "GET /cluster/volumes/{id}/points/marks", "The deploys, jobs, restores, backups and rewinds that have taken points",
+      .out.type = &point_marks_type },
+    { "GET /cluster/volumes/{id}/points/changes",
+      "The files below `path` that differ between `from` and `to`, or now; each as A, C or D, a space, its path and a NUL",
+      .query = "from! to path", .out.media = BINARY },
     { "POST /cluster/volumes/{id}/points/copy", "Make the new volume `as` of its files at `time`", "204", "time! as!", .in.more = NULL },
     { "GET /cluster/volumes/{id}", "The claim of a volume, with its moves, copies and backups", .out.type = &volume_type },
     { "GET /cluster/volumes", "List the named volumes of all nodes",

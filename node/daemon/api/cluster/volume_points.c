@@ -7,6 +7,7 @@
 #include "node/daemon/api/handlers.h"
 #include "node/daemon/api/http/download.h"
 #include "node/shared/object/capability.h"
+#include "node/shared/object/point_marks.h"
 #include "node/shared/object/volume_mirror.h"
 #include "node/worker/peer/files_call.h"
 
@@ -36,11 +37,11 @@ static const struct volume *find_volume(struct request *r)
     return rc < 0 ? NULL : v;
 }
 
-static bool read_time(struct request *r, wall_ns *out)
+static bool read_time(struct request *r, const char *key, wall_ns *out)
 {
-    if (time_parse(slice_of_str(str_or_empty(request_query(r, "time"))), out) == 0 && *out > 0)
+    if (time_parse(slice_of_str(str_or_empty(request_query(r, key))), out) == 0 && *out > 0)
         return true;
-    reply_status(r, MHD_HTTP_BAD_REQUEST, "time: must be a time such as 2026-12-31T14:06:00Z");
+    reply_status(r, MHD_HTTP_BAD_REQUEST, "%s: must be a time such as 2026-12-31T14:06:00Z", key);
     return false;
 }
 
@@ -68,6 +69,8 @@ static void ask_holder(struct request *r, const struct volume *v, struct files_c
     call->loop = r->api->cfg.loop;
     call->done = on_done;
     call->owner = r;
+    call->time = marks_holder_time(&v->mirror->points, call->time);
+    call->later = marks_holder_time(&v->mirror->points, call->later);
     rc = b->task_files == NULL
              ? ERR_UNSUPPORTED
              : b->task_files(b->ctx, &v->node_id, &v->mirror->set.holder.id, call);
@@ -93,6 +96,14 @@ void handle_volume_points(struct request *r)
         ask_holder(r, v, &call);
 }
 
+void handle_volume_point_marks(struct request *r)
+{
+    const struct volume *v = find_volume(r);
+
+    if (v != NULL)
+        reply_object(r, &point_marks_type, &(struct point_marks){ v->mirror->points.marks });
+}
+
 static void on_file(void *owner, const struct path_info *info)
 {
     if (!request_is_over(owner)) /* a failure shows at the first write */
@@ -104,8 +115,30 @@ void handle_volume_point_file(struct request *r)
     struct files_call call = { .kind = FILES_READ_POINT,
                                .path = str_or(request_query(r, "path"), "/"),
                                .on_found = on_file };
-    const struct volume *v = read_time(r, &call.time) ? find_volume(r) : NULL;
+    const struct volume *v = read_time(r, "time", &call.time) ? find_volume(r) : NULL;
 
+    call.socket = v == NULL ? -1 : download_open(r);
+    if (call.socket >= 0)
+        ask_holder(r, v, &call);
+}
+
+void handle_volume_point_changes(struct request *r)
+{
+    struct files_call call = { .kind = FILES_COMPARE_POINTS,
+                               .path = str_or(request_query(r, "path"), "/"),
+                               .on_found = on_file };
+    const bool has_times = read_time(r, "from", &call.time) &&
+                           (request_query(r, "to") == NULL || read_time(r, "to", &call.later));
+    const struct volume *v = has_times ? find_volume(r) : NULL;
+
+    if (v != NULL &&
+        !node_has(&store_node(request_store(r), &v->node_id)->description, CAPABILITY_PINS)) {
+        reply_status(
+            r, MHD_HTTP_CONFLICT,
+            "volume %s: the version of Shoal on %s cannot compare points; upgrade that node",
+            v->name, v->node_name);
+        return;
+    }
     call.socket = v == NULL ? -1 : download_open(r);
     if (call.socket >= 0)
         ask_holder(r, v, &call);
@@ -116,7 +149,7 @@ void handle_volume_point_copy(struct request *r)
     struct files_call call = { .kind = FILES_COPY_POINT,
                                .path = str_or_empty(request_query(r, "as")),
                                .socket = -1 };
-    const struct volume *v = read_time(r, &call.time) ? find_volume(r) : NULL;
+    const struct volume *v = read_time(r, "time", &call.time) ? find_volume(r) : NULL;
     struct admit a = { 0 };
     int rc;
 

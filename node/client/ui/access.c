@@ -50,6 +50,14 @@ static bool parse_timeline(const char *text, int64_t *hours, struct id *subject)
            (text[0] == '\0' || (text[0] == '/' && id_parse(slice_of_str(text + 1), subject) == 0));
 }
 
+static bool is_volume_name(const char *text)
+{
+    const size_t len =
+        strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-");
+
+    return len > 0 && len <= UI_VOLUME_LEN_MAX && text[len] == '\0' && text[0] != '.';
+}
+
 struct ui_decision ui_decide(const struct ui_request *r, const char *token)
 {
     struct ui_decision d = { 0 };
@@ -80,6 +88,11 @@ struct ui_decision ui_decide(const struct ui_request *r, const char *token)
         (void)snprintf(d.api_path, sizeof(d.api_path),
                        "/services/%s/logs?stdout=1&stderr=1&timestamps=1&details=1&tail=%d",
                        id.text, (int)lines);
+    else if (strncmp(name, "points/", 7) == 0 && is_volume_name(name + 7))
+        (void)snprintf(d.api_path, sizeof(d.api_path), "/cluster/volumes/%.253s/points", name + 7);
+    else if (strncmp(name, "marks/", 6) == 0 && is_volume_name(name + 6))
+        (void)snprintf(d.api_path, sizeof(d.api_path), "/cluster/volumes/%.253s/points/marks",
+                       name + 6);
     else if (d.file == NULL)
         return refuse(MHD_HTTP_NOT_FOUND, "Page not found.");
     return d;

@@ -66,7 +66,7 @@ done
 expect_error 403 get http://127.0.0.1:7948/
 expect_error 403 get "${url%??}x/overview"
 expect_error read-only get -X POST "${url}overview"
-for path in services swarm ../swarm 'logs/web%3F' usage/web timeline/169 timeline/1/web "logs/$(id_of web)/5001" "usage/$(id_of ingress)"; do
+for path in services swarm ../swarm 'logs/web%3F' usage/web timeline/169 points/.. 'marks/a%3Fb' timeline/1/web "logs/$(id_of web)/5001" "usage/$(id_of ingress)"; do
     expect_error 404 get "$url$path"
 done
 within 60 overview_has '[.Tasks[] | select(.Current and .State == "running") | .Outdated] |
@@ -165,6 +165,17 @@ say "-- a mirror"
 expect_exit 0 shoal 1 volume mirror --size 64M blog_data
 page volumes /volumes light
 expect_all '>Mirror<.*>blog_data<.*>in sync<[^·]*>h[1-4]<'
+
+say "-- the past"
+expect_exit 0 shoal 1 service update --volume-rewind 1h blog_db
+expect_match_within 60 'it can go back to' shoal 1 volume status blog_data
+sed -i 's/deploy: {/&labels: {shoal.volume.rewind: 1h}, /' "$WORK/compose.yaml"
+TAG=1 expect_exit 0 shoal 1 stack deploy -c "$WORK/compose.yaml"
+expect_within 60 shoal 1 exec blog_db.1 sh -c 'echo x >/data/file; busybox sync -f /data'
+for path in /stacks/blog/past /volumes/blog_data; do
+    page past $path light
+    expect_all "shoal [a-z]+ points $(cut -d/ -f3 <<<$path) " '>before a deploy: revision [0-9] of blog<' 'iB changed in blog_data<' '<line class="c0"'
+done
 
 say "-- a manager that falls silent costs no request"
 mkdir -p "$WORK/config/shoal"

@@ -30,6 +30,14 @@ static void check(const char *host, const char *path)
         CHECK(strpbrk(d.api_path + strlen("/overview/usage/"), "/?#%. ") == NULL);
         return;
     }
+    if (strstr(d.api_path, "/cluster/volumes/") == d.api_path) {
+        const char *name = d.api_path + strlen("/cluster/volumes/"),
+                   *rest = name + strcspn(name, "/?#% ");
+
+        CHECK(name[0] != '.' &&
+              (strcmp(rest, "/points") == 0 || strcmp(rest, "/points/marks") == 0));
+        return;
+    }
     CHECK(strstr(d.api_path, "/services/") == d.api_path);
     CHECK(strstr(id, "/logs?") == id + strcspn(id, "/?#%. "));
 }

@@ -208,7 +208,7 @@ const backup = ({ BackedUpAt, Trial }) => h('', h('.soft', BackedUpAt && `taken 
 export function volumes(all) {
   const found = all.filter(v => matches(v.Name, v.Node, v.State, v.Mirror?.state[1], v.services.map(s => s.Name)));
   return section('Volumes', found.length, table(['Name', 'State', 'Node', 'Mirror', 'Size', 'Services', 'Backup'], found, v => [
-    h('.mono.cut', v.Name), badge(v.state), v.node ? linkTo(v.node, v.Node, 'a') : v.Node,
+    v.Mirror ? linkTo(v, v.Name, 'a.mono.cut') : h('.mono.cut', v.Name), badge(v.state), v.node ? linkTo(v.node, v.Node, 'a') : v.Node,
     v.Mirror ? mirror(v.Mirror) : h('.soft', 'none'), h('.soft', v.Size > 0 && size(v.Size)), links(v.services), backup(v),
   ], 'No named volumes.'));
 }

@@ -145,7 +145,7 @@ function linkVolumes(data) {
     for (const name of new Set([...s.Volumes ?? [], ...s.tasks.flatMap(task => task.Volumes ?? [])]))
       users.set(name, [...users.get(name) ?? [], s]);
   for (const v of data.Volumes)
-    Object.assign(v, { state: [VOLUME_TONES[v.State] ?? 'idle', v.State], node: data.byId.get(v.NodeID), services: users.get(v.Name) ?? [] });
+    Object.assign(v, { href: `#/volumes/${v.Name}`, state: [VOLUME_TONES[v.State] ?? 'idle', v.State], node: data.byId.get(v.NodeID), services: users.get(v.Name) ?? [] });
   for (const { Mirror: m } of data.Volumes)
     if (m) Object.assign(m, { state: MIRRORS[m.State] ?? ['idle', m.State], node: data.byId.get(m.NodeID) });
   data.Volumes.sort(worstFirst);
@@ -221,7 +221,7 @@ function link(answer) {
   linkAddresses(data);
   linkOperations(data);
   data.findings = collectFindings(data);
-  data.byHref = new Map([...data.Nodes, ...data.Services, ...data.Stacks, ...data.Networks].map(item => [item.href, item]));
+  data.byHref = new Map([...data.Nodes, ...data.Services, ...data.Stacks, ...data.Networks, ...data.Volumes].map(item => [item.href, item]));
   return data;
 }
 

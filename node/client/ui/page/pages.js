@@ -3,7 +3,8 @@ import { get, h, joined, plural, shortImage } from './elements.js';
 import * as lists from './lists.js';
 import { loadLastWords, loadSearch, loadTail, searchLink, searchPage, tail } from './logs.js';
 import { ago, cluster, current, isWrong, sum } from './model.js';
-import { bar, between, empty, figure, heading, linkTo, list, nothing, pressure, ratio } from './parts.js';
+import { anchor, bar, between, empty, figure, heading, linkTo, list, nothing, pressure, ratio } from './parts.js';
+import { pointsPage } from './points.js';
 import { loadTimeline, timelineOf, timelinePage } from './timeline.js';
 import { loadUsage, usageCharts } from './usage.js';
 
@@ -52,7 +53,8 @@ const problemsPage = () => [
   lists.notes(cluster.findings)];
 
 const stackPage = stack => [
-  heading(stack.Name, stack.state, between(' · ', ['stack', lists.lastDeploy(stack), searchLink(stack)])),
+  heading(stack.Name, stack.state, between(' · ', ['stack', lists.lastDeploy(stack), searchLink(stack),
+    volumesOf(stack.services).some(v => v.Mirror) && anchor(`${stack.href}/past`, 'See its past')])),
   lists.findings(findingsOf(stack, ...stack.services), FIRST_FINDINGS),
   lists.operations(unfinished(operationsOf(stack, ...stack.services))),
   lists.services(stack.services), unlessEmpty(hostsOf(stack.services), lists.hosts), lists.history(stack),
@@ -104,6 +106,7 @@ export const PAGES = new Map([
   ['stacks', { draw: () => lists.stacks(cluster.Stacks) }],
   ['stacks/*', { draw: stackPage, load: loadLastWords }],
   ['stacks/*/logs', { draw: searchPage, load: loadSearch, isSearch: true }],
+  ['stacks/*/past', pointsPage],
   ['services', { draw: () => [lists.operations(unfinished(cluster.Operations.filter(op => op.Kind === 'update'))), lists.services(cluster.Services)] }],
   ['services/*', { draw: servicePage, load: s => Promise.all([loadUsage(s), loadTimeline(24, s), loadTail(s)]) }],
   ['services/*/logs', { draw: searchPage, load: loadSearch, isSearch: true }],
@@ -113,4 +116,5 @@ export const PAGES = new Map([
   ['networks/*', { draw: networkPage }],
   ['addresses', { draw: () => [lists.floating(cluster.Addresses), lists.hosts(cluster.hosts)] }],
   ['volumes', { draw: () => lists.volumes(cluster.Volumes) }],
+  ['volumes/*', pointsPage],
 ]);

@@ -40,8 +40,8 @@ function axisOf(series) {
   return { start, end, x: time => Math.min(100, Math.max(0, 100 * (time - start) / (end - start))).toFixed(2) };
 }
 
-const canvas = (name, ...shapes) => svg('svg', { class: name, viewBox: '0 0 100 100', preserveAspectRatio: 'none' }, shapes);
-const upright = (name, x, top, text) => svg('line', { class: name, x1: x, x2: x, y1: top, y2: 100 }, text && svg('title', {}, text));
+export const canvas = (name, ...shapes) => svg('svg', { class: name, viewBox: '0 0 100 100', preserveAspectRatio: 'none' }, shapes);
+export const upright = (name, x, top, text) => svg('line', { class: name, x1: x, x2: x, y1: top, y2: 100 }, text && svg('title', {}, text));
 const toneOf = event => ({ error: 'bad', warning: 'warn' })[event.Severity] ?? (event.Kind === 'ended' ? 'good' : 'idle');
 const local = time => new Date(time).toLocaleString();
 
@@ -74,7 +74,7 @@ function plot(measure, series, axis, events) {
       series.flatMap((s, i) => shapes(s, `c${i % COLOURS}`)))];
 }
 
-function times({ start, end }) {
+export function times({ start, end }) {
   const span = end - start, form = { hour: '2-digit', minute: '2-digit', second: span < 600e3 ? '2-digit' : undefined, weekday: span > 12 * 3600e3 ? 'short' : undefined };
   return h('.times', [0, 1, 2, 3, 4].map(i => h('span', new Date(start + i * span / 4).toLocaleString([], form))));
 }

@@ -422,8 +422,8 @@ shoal_library(node_stack_file DIR node/client/stack/file
   PURE_FILES as_compose.c build.c clone.c container.c file.c mounts.c paths.c paths_apply.c paths_writers.c reader.c
              service.c settings.c stack.c)
 shoal_library(node_stack_plan DIR node/client/stack/plan
-  USES base base_sys node_object node_https node_cli_output node_cli_client
-       node_stack_compose node_stack_file PURE_FILES diff.c kept.c rewind_rules.c warnings.c)
+  USES base base_sys node_object node_https node_cli_output node_cli_client node_cli_spec
+       node_stack_compose node_stack_file PURE_FILES diff.c kept.c point_rows.c rewind_rules.c warnings.c)
 shoal_library(node_stack_build DIR node/client/stack/build
   USES base base_sys runtime_dockerfile node_object node_cli_client node_stack_file node_stack_plan
   LIBS PkgConfig::ARCHIVE PURE_FILES ignore.c)

@@ -26,7 +26,7 @@ guides_end() {
 guide_yaml() { awk '/^```/ { if (open) exit; open = $0 == "```yaml"; next } open' "$GUIDE"; } # its first such block
 
 as_user() { # LINE: after the sed script $REPLACE
-    host client env PATH="$SHOAL_BUILD:$PATH" HOME="$WORK" SHOAL_HOST="$WORK/$AT/run/shoal.sock" \
+    host client env TZ=UTC PATH="$SHOAL_BUILD:$PATH" HOME="$WORK" SHOAL_HOST="$WORK/$AT/run/shoal.sock" \
         DOCKER_HOST="unix://$WORK/$AT/run/shoal.sock" bash -eo pipefail -c "$(sed "${REPLACE:-}" <<<"$1")" </dev/null
 }
 

@@ -278,6 +278,7 @@ YAML
     run 1
     expect_state blog_db 2 good
     store bad
+    run 2
     run 1
     expect_state blog_db 1 good
     store bad

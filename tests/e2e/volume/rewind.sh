@@ -116,6 +116,7 @@ expect_exit 0 shoal 1 secret create word - <<<"hidden-word"
 since=$(date +%s)
 expect_exit 0 shoal 1 volume backup --repository "$WORK/repository" --password-secret word --hook 'echo dumped >/db/dump' blog_db
 RESTIC_PASSWORD=hidden-word expect_prints dumped restic -q --no-cache -r repository/blog_db dump latest /data/dump
+expect_success ' backup [0-9a-f]{8}$' shoal 1 volume points blog_db
 expect_absent pause docker_on "$(holder_of blog_db "$at")" events --since "$since" --until "$(date +%s)"
 
 say "-- an undo reverts only the last rewind"

@@ -81,6 +81,7 @@ say "-- points: the undo log, the mount of a past state, and a rewind"
 expect_exit 0 shoal 1 service update --volume-rewind 1h db
 expect_match_within 30 'can go back to' shoal 1 volume status data
 expect_prints before shoal 1 volume extract data /plain
+expect_exit 0 shoal 1 volume diff --from 0s --to 0s data
 expect_exit 0 shoal 1 volume rewind --yes --to 0s data
 expect_within 60 db_is_on 2
 

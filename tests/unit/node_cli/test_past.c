@@ -1,4 +1,5 @@
 /* Times as people give them, the point of a rollback, the volumes of an undo, and the clone of a stack. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -7,6 +8,7 @@
 #include "node/client/cli/client/answers.h"
 #include "node/client/cli/spec/moment.h"
 #include "node/client/stack/file/clone.h"
+#include "node/client/stack/plan/point_rows.h"
 #include "node/client/stack/plan/rewind_rules.h"
 #include "tests/support/unit.h"
 
@@ -319,6 +321,70 @@ TEST(test_an_undo_changes_only_the_volumes_of_the_last_rewind)
     }
 }
 
+TEST(test_the_times_of_a_message_are_shown_in_the_users_zone)
+{
+    static const char *const rows[][2] = {
+        { "as of 2026-12-31T13:06:00.25Z.", "as of 2026-12-31 09:36:00 NST." },
+        { "`rewind --to 2026-12-31T13:06:00.25Z` or 2026-12-31T01:00:00Z",
+          "`rewind --to 2026-12-31T09:36:00.25-03:30` or 2026-12-30 21:30:00 NST" },
+        { "Z 2026-13-31T13:06:00Z db-2026-12-31T13:06:00Z 12",
+          "Z 2026-13-31T13:06:00Z db-2026-12-31T13:06:00Z 12" },
+    };
+    const wall_ns time = 1798722360123456789;
+    wall_ns read;
+
+    assert_int_equal(setenv("TZ", "NST3:30", 1), 0);
+    tzset();
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++)
+        assert_string_equal(moment_localize(rows[i][0]).text, rows[i][1]);
+    assert_true(moment_read(moment_as_argument(time).text, time, &read) && read == time);
+    assert_true(moment_read(moment_show_exactly(time).text, time, &read) && read == time);
+    assert_true(moment_is_time_of_day(" 9:05 pm UTC"));
+    assert_false(moment_is_time_of_day("2026-12-31 14:06") || moment_is_time_of_day("10m"));
+}
+
+#define MS(n) ((wall_ns)(n) * (wall_ns)NS_PER_MS)
+
+TEST(test_a_list_gives_each_change_to_the_last_time_before_it)
+{
+    struct point_span db[] = { { MS(10000), MS(130000), false, 1 }, /* idle for two minutes */
+                               { MS(150200), MS(151000), true, 50 },
+                               { MS(180000), MS(180100), false, 2 },
+                               { MS(239500), MS(239600), true, 3 },
+                               { MS(240000), 0, false, 0 } },
+                      files[] = { { MS(120000), MS(185000), true, 7 } };
+    struct point_mark marks[] = { { .time = MS(5000) },
+                                  { .time = MS(150200) },
+                                  { .time = MS(200300) } },
+                      shifted[] = { { .time = MS(150200), .holder_time = MS(125000) } };
+    const struct point_spans spans[] = { { .spans = { db, ARRAY_LEN(db) } },
+                                         { .spans = { files, 1 } } };
+    const struct volume_points points[] = { { .marks = { marks, ARRAY_LEN(marks) } },
+                                            { .marks = { shifted, 1 } } };
+    struct point_rows rows;
+    char text[256] = "";
+
+    assert_int_equal(point_rows_make(spans, points, 2, &rows), 0);
+    for (size_t i = 0; i < rows.count; i++) {
+        const struct point_row *r = &rows.items[i];
+
+        (void)snprintf(text + strlen(text), sizeof(text) - strlen(text), "%d:%d/%zu%s%s ",
+                       (int)(r->name / MS(1)), (int)r->changed, r->volume,
+                       r->mark != NULL ? "m"
+                       : r->is_marked  ? "?"
+                                       : "",
+                       r->lacks_point ? "!" : "");
+    }
+    free(rows.items);
+    assert_string_equal(
+        text, "10000:0/0 120000:1/0 151000:50/0m 180000:9/1 201000:0/0m! 239500:3/0? 240000:0/0 ");
+    assert_int_equal(point_rows_exact_time(spans, points, 2, MS(151000)), MS(150200));
+    assert_int_equal(point_rows_exact_time(spans, points, 2, MS(150000)), MS(150000));
+    assert_int_equal(point_rows_exact_time(spans, points, 2, MS(201000)), MS(201000));
+    db[2].since = MS(150900);
+    assert_int_equal(point_rows_exact_time(spans, points, 2, MS(151000)), MS(151000));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -332,6 +398,8 @@ int main(void)
         cmocka_unit_test(test_older_managers_get_no_rollback_that_lowers_the_labels_of_points),
         cmocka_unit_test(test_an_answer_may_have_new_names_and_states_and_lack_old_names),
         cmocka_unit_test(test_an_undo_changes_only_the_volumes_of_the_last_rewind),
+        cmocka_unit_test(test_the_times_of_a_message_are_shown_in_the_users_zone),
+        cmocka_unit_test(test_a_list_gives_each_change_to_the_last_time_before_it),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

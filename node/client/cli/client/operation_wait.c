@@ -8,6 +8,7 @@
 #include "node/client/cli/client/bound_volumes.h"
 #include "node/client/cli/client/drain_progress.h"
 #include "node/client/cli/output/printable.h"
+#include "node/client/cli/spec/moment.h"
 
 struct followed {
     struct invocation *in;
@@ -87,7 +88,8 @@ static void show_details(const struct followed *f, const json_t *record, FILE *o
         const char *line = text_at(detail.value, "");
 
         if (json_object_get(f->details, line) == NULL)
-            printable_printf(out, "%s%s\n", out == stderr ? "shoal: " : "", line);
+            printable_printf(out, "%s%s\n", out == stderr ? "shoal: " : "",
+                             moment_localize(line).text);
         (void)json_object_set(f->details, line, json_true()); /* or it is shown twice */
     }
     (void)fflush(stdout); /* An error may follow. */
@@ -96,9 +98,9 @@ static void show_details(const struct followed *f, const json_t *record, FILE *o
 static void show(struct waiter *w, const struct followed *f, const json_t *record, int status)
 {
     char numbers[64], line[OPERATION_TEXT_MAX + 512] = "";
+    const struct moment_message message = moment_localize(text_at(record, "Message"));
     const char *parts[] = { f->id, text_at(record, "State"), text_at(record, "Phase"),
-                            operation_progress(record, numbers, sizeof(numbers)),
-                            text_at(record, "Message") };
+                            operation_progress(record, numbers, sizeof(numbers)), message.text };
 
     if (f->shown < (status == EXIT_ERROR ? SHOWS_FAILURE
                     : status == EXIT_OK  ? SHOWS_RESULT

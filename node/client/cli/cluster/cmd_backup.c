@@ -7,10 +7,10 @@
 #include <unistd.h>
 
 #include "base/err.h"
-#include "base/time/time_text.h"
 #include "node/client/cli/commands.h"
 #include "node/client/cli/output/printable.h"
 #include "node/client/cli/prompt.h"
+#include "node/client/cli/spec/moment.h"
 #include "node/shared/backup/backup_file.h"
 
 static const struct option_def backup_options[] = {
@@ -51,11 +51,9 @@ static int refuse_file(const struct invocation *in, const char *why)
 static void print_contents(const struct backup *b)
 {
     const char *manager = store_node(b->store, &b->node)->description.hostname;
-    char time[TIME_TEXT_MAX];
 
-    time_format(b->created_at - b->created_at % (wall_ns)NS_PER_S, time);
     (void)printf("Verified backup of cluster %s, made %s on ", store_the_cluster(b->store)->id.text,
-                 time);
+                 moment_show(b->created_at).text);
     printable_put(str_or(manager, b->node.text), stdout);
     (void)printf("\nNodes: %zu, services: %zu, networks: %zu, secrets: %zu, configs: %zu\n",
                  store_count(b->store, OBJECT_NODE), store_count(b->store, OBJECT_SERVICE),

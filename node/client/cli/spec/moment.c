@@ -4,6 +4,7 @@
 #include "node/client/cli/spec/moment.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <time.h>
@@ -294,6 +295,14 @@ bool moment_read(const char *given, wall_ns now, wall_ns *out)
            read_time_of_day(text, now, out);
 }
 
+bool moment_is_time_of_day(const char *given)
+{
+    const struct moment_text plain = trimmed(given);
+    const char *at = plain.text;
+
+    return take_clock(&at, &(wall_ns){ 0 });
+}
+
 struct moment_text moment_for_api(const char *text, wall_ns now)
 {
     struct moment_text result;
@@ -311,14 +320,71 @@ struct moment_text moment_for_api(const char *text, wall_ns now)
     return result;
 }
 
-struct moment_text moment_show(wall_ns time)
+/* --- Printing */
+
+static struct moment_text format_local(wall_ns time, bool is_exact, bool is_word)
 {
-    const time_t seconds = (time_t)(time / (wall_ns)NS_PER_S);
+    const time_t seconds = (time_t)(time / SECOND_NS);
+    char clock[24] = "", zone[16] = "", utc[TIME_TEXT_MAX];
     struct moment_text shown = { "" };
+    const char *decimals;
     struct tm local;
 
-    if (localtime_r(&seconds, &local) != NULL)
-        (void)strftime(shown.text, sizeof(shown.text), "%Y-%m-%d %H:%M:%S %Z",
-                       &local); /* it fits */
+    time_format(time, utc);
+    decimals = is_exact ? utc + strcspn(utc, ".Z") : "";
+    if (localtime_r(&seconds, &local) == NULL)
+        return shown;
+    /* They fit. */
+    (void)strftime(clock, sizeof(clock), "%Y-%m-%d %H:%M:%S", &local);
+    if (is_word) {
+        const long minutes = labs(local.tm_gmtoff) / 60;
+
+        clock[DATE_LEN] = 'T';
+        (void)snprintf(zone, sizeof(zone), "%c%02d:%02d", local.tm_gmtoff < 0 ? '-' : '+',
+                       (int)(minutes / 60 % 24), (int)(minutes % 60));
+    } else {
+        (void)strftime(zone, sizeof(zone), " %Z", &local);
+    }
+    (void)snprintf(shown.text, sizeof(shown.text), "%s%.*s%s", clock,
+                   (int)MIN(strcspn(decimals, "Z"), (size_t)10), decimals,
+                   is_word && local.tm_gmtoff == 0 ? "Z" : zone);
     return shown;
+}
+
+struct moment_text moment_show(wall_ns time)
+{
+    return format_local(time, /*is_exact=*/false, /*is_word=*/false);
+}
+
+struct moment_text moment_show_exactly(wall_ns time)
+{
+    return format_local(time, /*is_exact=*/true, /*is_word=*/false);
+}
+
+struct moment_text moment_as_argument(wall_ns time)
+{
+    return format_local(time, /*is_exact=*/true, /*is_word=*/true);
+}
+
+struct moment_message moment_localize(const char *message)
+{
+    struct moment_message out = { "" };
+    bool is_in_command = false;
+    size_t used = 0;
+
+    for (const char *at = message;
+         *at != '\0' && used + sizeof(struct moment_text) < sizeof(out.text);) {
+        const size_t len = at == message || at[-1] == ' ' ? strspn(at, DIGITS "-:.T") : 0;
+        wall_ns time;
+
+        if (at[len] == 'Z' && time_parse(slice_of(at, len + 1), &time) == 0 && time > 0) {
+            used += (size_t)snprintf(out.text + used, sizeof(out.text) - used, "%s",
+                                     (is_in_command ? moment_as_argument : moment_show)(time).text);
+            at += len + 1;
+        } else {
+            is_in_command = is_in_command != (*at == '`');
+            out.text[used++] = *at++;
+        }
+    }
+    return out;
 }

@@ -13,11 +13,23 @@
  * day means the last such time up to `now`. */
 bool moment_read(const char *given, wall_ns now, wall_ns *out);
 
+/* Whether the text, which moment_read() accepts, is a time without a date. */
+bool moment_is_time_of_day(const char *given);
+
 /* "2026-12-31 14:06:00 CET" */
 struct moment_text {
     char text[64];
 };
 struct moment_text moment_show(wall_ns time);
+struct moment_text moment_show_exactly(wall_ns time); /* with decimals, if it has any */
+/* As one exact word for a command line: "2026-12-31T14:06:00.25+01:00" */
+struct moment_text moment_as_argument(wall_ns time);
+
+/* A node does not know the user's zone. Returns its message with each time in that zone; a longer one is cut. */
+struct moment_message {
+    char text[4096];
+};
+struct moment_message moment_localize(const char *message);
 
 /* The text in a form that the API's `since` and `until` take. What moment_read() refuses is left for the API to judge. */
 struct moment_text moment_for_api(const char *text, wall_ns now);

@@ -1,9 +1,10 @@
 /* These commands go back in time with mirrored volumes, or look at their past. */
+#include <limits.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/sys/file.h"
-#include "base/time/time_text.h"
 #include "node/client/cli/client/answers.h"
 #include "node/client/cli/client/wait.h"
 #include "node/client/cli/commands.h"
@@ -11,6 +12,7 @@
 #include "node/client/cli/output/printable.h"
 #include "node/client/cli/prompt.h"
 #include "node/client/cli/spec/moment.h"
+#include "node/client/cli/stacks/point_list.h"
 #include "node/client/cli/stacks/rewind.h"
 #include "node/client/cli/stacks/stack_cloning.h"
 #include "node/client/stack/file/stack.h"
@@ -20,6 +22,9 @@ static const struct option_def rewind_options[] = {
     { .name = "undo",
       .kind = OPTION_FLAG,
       .help = "return to the data from just before the last rewind" },
+    { .name = "present",
+      .kind = OPTION_FLAG,
+      .help = "return to the data from before the first of several rewinds" },
     { .name = "dry-run", .kind = OPTION_FLAG, .help = "only show what would happen" },
     { .name = "yes", .letter = 'y', .kind = OPTION_FLAG, .help = "do not ask for confirmation" },
     { .include = detach_options },
@@ -48,6 +53,14 @@ static const struct option_def extract_options[] = {
     OPTIONS_END,
 };
 
+static const struct option_def diff_options[] = {
+    { .name = "from", .placeholder = "TIME", .help = MOMENT_FORMS },
+    { .name = "to",
+      .placeholder = "TIME",
+      .help = "the other time (default: the files as they are now)" },
+    OPTIONS_END,
+};
+
 static const struct option_def clone_options[] = {
     { .include = at_options },
     { .name = "egress",
@@ -64,16 +77,18 @@ static const struct option_def clone_options[] = {
 
 static int rewind_as_asked(struct invocation *in, struct rewind_plan *plan, const char *undo)
 {
-    const bool undoes = args_flag(&in->args, "undo");
+    const bool undoes = args_flag(&in->args, "undo"), returns = args_flag(&in->args, "present");
     wall_ns time;
 
-    if (undoes == args_given(&in->args, "to")) {
-        (void)stack_report("%s needs either --to TIME or --undo", in->command->name);
+    if (undoes + returns + args_given(&in->args, "to") != 1) {
+        (void)stack_report("%s needs either --to TIME or --undo or --present", in->command->name);
         return EXIT_USAGE;
     }
     if (!moment_of_option(&in->args, "to", &time))
         return EXIT_USAGE;
-    if (!(undoes ? rewind_plan_aim_at_undo(in, plan) : rewind_plan_aim(in, plan, time)))
+    if (!(undoes    ? rewind_plan_aim_at_undo(in, plan)
+          : returns ? rewind_plan_aim_at_present(in, plan)
+                    : rewind_plan_aim(in, plan, time)))
         return EXIT_ERROR;
     rewind_plan_print(plan);
     if (args_flag(&in->args, "dry-run"))
@@ -96,45 +111,17 @@ static int run_rewind(struct invocation *in)
 
 /* --- Listing */
 
-/* Returns the last point of the row that begins with `first`. Points that follow each other by the
- * minute share a row, but a marked point begins a new one. */
-static const struct point_span *end_of_row(const struct point_span *first,
-                                           const struct point_span *end)
-{
-    const struct point_span *last = first;
-
-    while (last + 1 < end && !last[1].is_marked &&
-           last[1].since - last->until <= POINTS_INTERVAL_NS)
-        last++;
-    return last;
-}
-
 static int list_points(struct invocation *in)
 {
-    static const char *const titles[] = { "FROM", "TO", "POINTS", "NOTE", NULL };
-    struct point_spans all;
-    struct listing t;
-    const bool is_good = points_fetch(in, in->args.positional[0], &all);
+    const char *name = in->args.positional[0];
+    const bool is_stack = strcmp(in->command->name, "stack points") == 0;
+    struct rewind_plan plan = { 0 };
+    int result = EXIT_ERROR;
 
-    listing_init(&t, titles);
-    for (size_t i = 0; i < all.spans.count;) {
-        const struct point_span *first = &all.spans.items[i],
-                                *last = end_of_row(first, all.spans.items + all.spans.count);
-        char exact[TIME_TEXT_MAX];
-
-        time_format(first->since, exact);
-        listing_add(&t, exact);
-        time_format(last->until, exact);
-        listing_add(&t, last->until == 0 ? "now" : exact);
-        listing_addf(&t, "%td", last - first + 1);
-        listing_add(&t, first->is_marked ? "before a deploy, job, backup, restore or rewind" : "");
-        i += (size_t)(last - first) + 1;
-    }
-    fields_deinit(&point_spans_type, &all);
-    if (is_good)
-        return print_listing(in, &t);
-    listing_deinit(&t);
-    return EXIT_ERROR;
+    if (is_stack ? rewind_plan_add_stack(in, &plan, name) : rewind_plan_add(&plan, name))
+        result = point_list_print(in, &plan, is_stack);
+    rewind_plan_deinit(&plan);
+    return result;
 }
 
 static int free_points(struct invocation *in)
@@ -167,25 +154,94 @@ static int run_points(struct invocation *in)
 
 /* --- Looking */
 
+/* Returns the latest time up to `asked` at which the volume has a point, or 0 after an error. */
+static wall_ns find_point(struct invocation *in, wall_ns asked)
+{
+    struct rewind_plan plan = { 0 };
+    const wall_ns time =
+        rewind_plan_add(&plan, in->args.positional[0]) && rewind_plan_aim(in, &plan, asked)
+            ? plan.request.targets.items[0].time
+            : 0;
+
+    rewind_plan_deinit(&plan);
+    return time;
+}
+
+/* After `2>&1`, a note would become a part of the extracted file. */
+static bool is_stderr_apart(void)
+{
+    struct stat out, err;
+
+    return fstat(STDOUT_FILENO, &out) == 0 && fstat(STDERR_FILENO, &err) == 0 &&
+           (out.st_dev != err.st_dev || out.st_ino != err.st_ino);
+}
+
 static int run_extract(struct invocation *in)
 {
     const char *volume = in->args.positional[0], *output = args_text(&in->args, "output", NULL);
-    struct rewind_plan plan = { 0 };
-    char exact[TIME_TEXT_MAX], url[3 * PATH_MAX_LEN];
-    int result = EXIT_ERROR;
+    char url[3 * PATH_MAX_LEN];
     wall_ns time;
+    int result;
 
     if (!moment_of_option(&in->args, "at", &time))
         return EXIT_USAGE;
-    if (rewind_plan_add(&plan, volume) && rewind_plan_aim(in, &plan, time)) {
-        time_format(plan.request.targets.items[0].time, exact);
-        (void)snprintf(url, sizeof(url), "/cluster/volumes/%s/points/file?time=%s&path=%s",
-                       in_url(in, volume).text, exact, in_url(in, in->args.positional[1]).text);
-        result = output == NULL ? container_tar_save(in->client, url, STDOUT_FILENO)
-                                : container_tar_save_as(in->client, url, output, 0600);
-    }
-    rewind_plan_deinit(&plan);
+    if ((time = find_point(in, time)) == 0)
+        return EXIT_ERROR;
+    (void)snprintf(url, sizeof(url), "/cluster/volumes/%s/points/file?time=%s&path=%s",
+                   in_url(in, volume).text, exact_time(time).text,
+                   in_url(in, in->args.positional[1]).text);
+    result = output == NULL ? container_tar_save(in->client, url, STDOUT_FILENO)
+                            : container_tar_save_as(in->client, url, output, 0600);
+    if (result == EXIT_OK && (output != NULL || is_stderr_apart()))
+        (void)stack_report("read volume %s as of %s", volume, moment_show(time).text);
     return result;
+}
+
+struct change_line {
+    char text[PATH_MAX + 3];
+    size_t len;
+};
+
+/* Each change ends with a NUL, because a file's name may have any other byte. */
+static bool print_changes(void *ctx, const uint8_t *bytes, size_t len)
+{
+    struct change_line *line = ctx;
+
+    for (size_t i = 0; i < len; i++) {
+        line->text[line->len] = (char)bytes[i];
+        if (bytes[i] != 0) {
+            line->len = MIN(line->len + 1, sizeof(line->text) - 1);
+            continue;
+        }
+        printable_put(line->text, stdout);
+        (void)putchar('\n');
+        line->len = 0;
+    }
+    return true;
+}
+
+static int run_diff(struct invocation *in)
+{
+    const bool has_to = args_given(&in->args, "to");
+    char url[3 * PATH_MAX_LEN];
+    wall_ns from, to;
+
+    if (!args_given(&in->args, "from")) {
+        (void)stack_report("volume diff needs --from TIME");
+        return EXIT_USAGE;
+    }
+    if (!moment_of_option(&in->args, "from", &from) || !moment_of_option(&in->args, "to", &to))
+        return EXIT_USAGE;
+    if ((from = find_point(in, from)) == 0 || (has_to && (to = find_point(in, to)) == 0))
+        return EXIT_ERROR;
+    (void)stack_report("the changes from %s to %s", moment_show(from).text,
+                       has_to ? moment_show(to).text : "now");
+    (void)snprintf(url, sizeof(url), "/cluster/volumes/%s/points/changes?from=%s%s%s&path=%s",
+                   in_url(in, in->args.positional[0]).text, exact_time(from).text,
+                   has_to ? "&to=" : "", exact_time(has_to ? to : 0).text,
+                   in_url(in, in->args.count > 1 ? in->args.positional[1] : "/").text);
+    return exit_of(
+        client_follow(in->client, url, print_changes, &(struct change_line){ .len = 0 }));
 }
 
 const struct command point_commands[] = {
@@ -196,6 +252,13 @@ const struct command point_commands[] = {
       .min_args = 1,
       .max_args = 1,
       .run = run_rewind },
+    { .name = "stack points",
+      .usage = "STACK",
+      .help = "list the minutes to which a stack can go back, and how much changed after each",
+      .options = list_options,
+      .min_args = 1,
+      .max_args = 1,
+      .run = list_points },
     { .name = "stack clone",
       .usage = "STACK NEW",
       .help = "run a second, isolated stack on a copy of the data of a past minute",
@@ -224,5 +287,13 @@ const struct command point_commands[] = {
       .min_args = 2,
       .max_args = 2,
       .run = run_extract },
+    { .name = "volume diff",
+      .usage = "VOLUME [PATH]",
+      .help = "list the files of a mirrored volume that were added, changed or deleted between two "
+              "times",
+      .options = diff_options,
+      .min_args = 1,
+      .max_args = 2,
+      .run = run_diff },
     COMMANDS_END,
 };

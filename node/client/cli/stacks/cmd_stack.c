@@ -9,6 +9,7 @@
 #include "node/client/cli/output/printable.h"
 #include "node/client/cli/prompt.h"
 #include "node/client/cli/services/service_listing.h"
+#include "node/client/cli/spec/moment.h"
 #include "node/client/cli/stacks/rewind.h"
 #include "node/client/cli/stacks/stack_files.h"
 #include "node/client/cli/stacks/stack_import.h"
@@ -407,7 +408,7 @@ static int roll_back_by_client(struct invocation *in, const struct stack_status 
                                struct rollback *specs, const struct rewind_plan *plan,
                                const char *undo)
 {
-    const struct exact_time time = exact_time(plan->request.targets.items[0].time);
+    const struct moment_text time = moment_as_argument(plan->request.targets.items[0].time);
     const char *name = in->args.positional[0];
     bool is_complete;
     int result;

@@ -11,12 +11,30 @@
 #include "node/client/cli/spec/moment.h"
 #include "node/client/stack/plan/api.h"
 #include "node/client/stack/plan/deploy.h"
+#include "node/client/stack/plan/point_rows.h"
 #include "node/client/stack/plan/rewind_rules.h"
+
+#define SLIP_NS (60 * POINTS_INTERVAL_NS)
 
 void rewind_plan_deinit(struct rewind_plan *plan)
 {
     fields_deinit(&rewind_request_type, &plan->request);
     str_list_clear(&plan->unchanged);
+}
+
+/* A time of day that has yet to come means yesterday. One that is nearly there is more likely a slip, or from a
+ * clock that is ahead. */
+static bool check_day(const char *option, const char *text, wall_ns time, wall_ns now)
+{
+    const struct moment_text shown = moment_show(time);
+    wall_ns next;
+
+    if (moment_read(text, now + SLIP_NS, &next) && next > now)
+        return stack_report("--%s %s: it is only %s; for the day before, give --%s \"%s\"", option,
+                            text, moment_show(now).text, option, shown.text);
+    if (strncmp(shown.text, moment_show(now).text, strlen("2026-12-31")) != 0)
+        (void)stack_report("warning: --%s %s means yesterday, %s", option, text, shown.text);
+    return true;
 }
 
 bool moment_of_option(const struct args *a, const char *option, wall_ns *out)
@@ -26,15 +44,52 @@ bool moment_of_option(const struct args *a, const char *option, wall_ns *out)
 
     if (!moment_read(text, now, out))
         return stack_report("--%s %s: must be " MOMENT_FORMS, option, text);
+    if (moment_is_time_of_day(text))
+        return check_day(option, text, *out, now);
     return *out <= now + POINTS_INTERVAL_NS ||
            stack_report("--%s %s: %s lies in the future", option, text, moment_show(*out).text);
 }
 
-bool points_fetch(struct invocation *in, const char *volume, struct point_spans *out)
+static bool fetch_past(struct invocation *in, const char *volume, struct point_spans *spans,
+                       struct volume_points *points)
 {
     json_auto_t *answer = get_json(in, "/cluster/volumes/%s/points", in_url(in, volume).text);
+    struct volume v = { 0 };
+    const bool is_good = answer_read(&point_spans_type, answer, spans) && get_claim(in, volume, &v);
 
-    return answer_read(&point_spans_type, answer, out);
+    if (is_good && v.mirror != NULL) {
+        *points = v.mirror->points;
+        v.mirror->points = (struct volume_points){ 0 };
+    }
+    fields_deinit(&volume_type, &v);
+    return is_good;
+}
+
+bool pasts_fetch(struct invocation *in, const struct rewind_plan *plan, struct pasts *out)
+{
+    const struct rewind_target_list *targets = &plan->request.targets;
+
+    *out = (struct pasts){ .spans = calloc(targets->count, sizeof(*out->spans)),
+                           .points = calloc(targets->count, sizeof(*out->points)) };
+    if (out->spans == NULL || out->points == NULL) {
+        (void)stack_report("out of memory");
+        return false;
+    }
+    out->count = targets->count;
+    for (size_t i = 0; i < out->count; i++)
+        if (!fetch_past(in, targets->items[i].volume, &out->spans[i], &out->points[i]))
+            return false;
+    return true;
+}
+
+void pasts_deinit(struct pasts *all)
+{
+    for (size_t i = 0; i < all->count; i++) {
+        fields_deinit(&point_spans_type, &all->spans[i]);
+        fields_deinit(&volume_points_type, &all->points[i]);
+    }
+    free(all->spans);
+    free(all->points);
 }
 
 /* --- Volumes */
@@ -153,7 +208,7 @@ static bool report_no_point(const struct rewind_target_list *targets, const stru
 }
 
 struct claim_times {
-    wall_ns created_at, undo_to;
+    wall_ns created_at, undo_to, present;
     struct last_rewind last;
 };
 
@@ -166,6 +221,7 @@ static bool fetch_times(struct invocation *in, const char *volume, struct claim_
 
     *out = (struct claim_times){ v.created_at,
                                  p->undo_to,
+                                 p->present,
                                  { .ended_at = p->rewind.since,
                                    .has_failed = !str_is_empty(p->rewind.error),
                                    .can_be_undone = p->undo_to != 0 } };
@@ -187,28 +243,49 @@ static bool leave_out_younger(struct invocation *in, struct rewind_plan *plan, w
     return true;
 }
 
-static bool aim_at_common_time(struct invocation *in, struct rewind_plan *plan, wall_ns time)
+/* The managers translate only the exact time of a mark for the holders, so no earlier time can stand in for it. */
+static bool check_mark(const struct rewind_target_list *targets, const struct pasts *all,
+                       wall_ns time)
 {
-    struct rewind_target_list *targets = &plan->request.targets;
-    struct point_spans *all = calloc(targets->count, sizeof(*all));
-    bool is_good = true;
-    wall_ns common = 0;
+    for (size_t i = 0; i < all->count; i++) {
+        const wall_ns own = marks_holder_time(&all->points[i], time);
 
-    if (all == NULL)
-        return stack_report("out of memory");
-    for (size_t i = 0; i < targets->count && is_good; i++)
-        is_good = points_fetch(in, targets->items[i].volume, &all[i]);
-    if (is_good && (common = points_common_time(all, targets->count, time)) == 0)
-        is_good = report_no_point(targets, all, time);
-    if (is_good && time - common > POINTS_INTERVAL_NS)
+        if (points_common_time(&all->spans[i], 1, own) != own)
+            return stack_report("volume %s: " POINT_IS_MISSING, targets->items[i].volume,
+                                moment_show(time).text);
+    }
+    return true;
+}
+
+/* Returns the time to ask for, or 0. */
+static wall_ns choose_time(const struct rewind_target_list *targets, const struct pasts *all,
+                           wall_ns asked)
+{
+    const wall_ns time = point_rows_exact_time(all->spans, all->points, all->count, asked);
+    wall_ns common;
+
+    for (size_t i = 0; i < all->count; i++)
+        if (marks_holder_time(&all->points[i], time) != time)
+            return check_mark(targets, all, time) ? time : 0;
+    common = points_common_time(all->spans, all->count, time);
+    if (common == 0)
+        (void)report_no_point(targets, all->spans, time);
+    else if (time - common > POINTS_INTERVAL_NS)
         (void)stack_report("warning: the latest point at or before %s is from %s",
                            moment_show(time).text, moment_show(common).text);
-    for (size_t i = 0; i < targets->count; i++) {
-        targets->items[i].time = common;
-        fields_deinit(&point_spans_type, &all[i]);
-    }
-    free(all);
-    return is_good;
+    return common;
+}
+
+static bool aim_at_common_time(struct invocation *in, struct rewind_plan *plan, wall_ns asked)
+{
+    struct rewind_target_list *targets = &plan->request.targets;
+    struct pasts all;
+    const wall_ns time = pasts_fetch(in, plan, &all) ? choose_time(targets, &all, asked) : 0;
+
+    for (size_t i = 0; i < targets->count; i++)
+        targets->items[i].time = time;
+    pasts_deinit(&all);
+    return time != 0;
 }
 
 bool rewind_plan_aim(struct invocation *in, struct rewind_plan *plan, wall_ns time)
@@ -263,6 +340,29 @@ bool rewind_plan_aim_at_undo(struct invocation *in, struct rewind_plan *plan)
     return true;
 }
 
+bool rewind_plan_aim_at_present(struct invocation *in, struct rewind_plan *plan)
+{
+    const struct rewind_target_list *targets = &plan->request.targets;
+
+    for (size_t i = targets->count; i-- > 0;) {
+        struct rewind_target *t = &targets->items[i];
+        struct claim_times times;
+
+        if (!fetch_times(in, t->volume, &times))
+            return false;
+        t->time = times.present;
+        if (t->time == 0 && targets->count == 1)
+            return stack_report(
+                "there is no present to return to: %s is there already, or its points of that time "
+                "have "
+                "expired, or a version before 0.15.0 has rewound it; --to takes any time",
+                in->args.positional[0]);
+        if (t->time == 0 && !leave_out(plan, i, "has not left the present"))
+            return false;
+    }
+    return true;
+}
+
 /* --- Going back */
 
 void rewind_plan_print(const struct rewind_plan *plan)
@@ -291,6 +391,7 @@ int rewind_plan_run(struct invocation *in, const struct rewind_plan *plan, const
 {
     const bool detaches = args_flag(&in->args, "detach");
     json_auto_t *body = NULL;
+    struct claim_times times;
     int result;
 
     if (fields_to_json(&rewind_request_type, &plan->request, FIELDS_JSON_PLAIN, &body) < 0) {
@@ -302,7 +403,13 @@ int rewind_plan_run(struct invocation *in, const struct rewind_plan *plan, const
     if (result == EXIT_OK)
         result = operation_wait(in, SHOWS_FAILURE, detaches, "mirror:%s:rewind",
                                 plan->request.targets.items[0].volume);
-    if (result == EXIT_OK && !detaches)
-        rewind_print_done(undo);
-    return result;
+    if (result != EXIT_OK || detaches)
+        return result;
+    rewind_print_done(undo);
+    if (fetch_times(in, plan->request.targets.items[0].volume, &times) && times.present != 0 &&
+        times.present != times.undo_to)
+        printable_printf(stdout,
+                         "`shoal %s --present` returns to the data from before the first rewind\n",
+                         undo);
+    return EXIT_OK;
 }

@@ -21,14 +21,23 @@ bool rewind_plan_add_stack(struct invocation *in, struct rewind_plan *plan, cons
 bool rewind_plan_aim(struct invocation *in, struct rewind_plan *plan, wall_ns time);
 /* Aims each volume at its state before its last rewind, and leaves out those that have had none. */
 bool rewind_plan_aim_at_undo(struct invocation *in, struct rewind_plan *plan);
+/* Aims each volume at its state before the first of its rewinds, and leaves out those that are there. */
+bool rewind_plan_aim_at_present(struct invocation *in, struct rewind_plan *plan);
 
 void rewind_plan_print(const struct rewind_plan *plan);
 /* `undo` is the command that reverts the rewind, without its option. The second returns the exit status. */
 void rewind_print_done(const char *undo);
 int rewind_plan_run(struct invocation *in, const struct rewind_plan *plan, const char *undo);
 
+/* For each volume of a plan, what its holder and what the managers know of its points. */
+struct pasts {
+    struct point_spans *spans;
+    struct volume_points *points;
+    size_t count;
+};
 /* The caller owns *out, also after an error. */
-bool points_fetch(struct invocation *in, const char *volume, struct point_spans *out);
+bool pasts_fetch(struct invocation *in, const struct rewind_plan *plan, struct pasts *out);
+void pasts_deinit(struct pasts *all);
 
 /* Reads the time of an option; an absent one is now. */
 bool moment_of_option(const struct args *a, const char *option, wall_ns *out);

@@ -8,6 +8,7 @@
 #include "node/client/cli/client/operation_wait.h"
 #include "node/client/cli/commands.h"
 #include "node/client/cli/output/printable.h"
+#include "node/client/cli/spec/moment.h"
 
 static const struct option_def repository_options[] = {
     { .name = "repository",
@@ -194,7 +195,10 @@ static int print_backups(struct invocation *in, const struct volume_backup *b)
         const struct backup_snapshot *s = &b->snapshots.items[i];
 
         listing_addf(&t, "%.8s", s->id);
-        listing_addf(&t, "%.19sZ", exact_time(s->time).text);
+        if (format_of(in) == LISTING_ALIGNED)
+            listing_add(&t, moment_show(s->time).text);
+        else
+            listing_addf(&t, "%.19sZ", exact_time(s->time).text);
         listing_add(&t, ago(exact_time(s->time).text, age, sizeof(age)));
         if (has_trials)
             add_trial(&t, b, s->time);

@@ -269,7 +269,7 @@ static void print_age(const struct volume *v)
 
     if (copy_time(v) != 0)
         printable_printf(stdout, "the standby copy of volume %s was taken %s (%s)\n", v->name,
-                         ago(taken.text, age, sizeof(age)), taken.text);
+                         ago(taken.text, age, sizeof(age)), moment_show(copy_time(v)).text);
 }
 
 static int run_failover(struct invocation *in)
@@ -283,7 +283,7 @@ static int run_failover(struct invocation *in)
     print_age(&v);
     if (v.mirror != NULL && v.mirror->alone_since != 0)
         printable_printf(stdout, "its mirror fell behind at %s\n",
-                         exact_time(v.mirror->alone_since).text);
+                         moment_show(v.mirror->alone_since).text);
     has_copy = copy_time(&v) != 0 || v.mirror != NULL;
     fields_deinit(&volume_type, &v);
     if (!args_flag(&in->args, "yes") && has_copy) {
@@ -379,10 +379,11 @@ static void print_points(const char *volume, const struct volume_points *points)
             moment_show(points->aside.until).text, volume);
     if (points->rewind.step != REWIND_NONE)
         printable_printf(stdout, "it is being rewound to %s: %s\n",
-                         exact_time(points->rewind.target).text,
+                         moment_show(points->rewind.target).text,
                          answer_text(&rewind_step_names, (int)points->rewind.step));
     if (!str_is_empty(points->rewind.error))
-        printable_printf(stdout, "its last rewind failed: %s\n", points->rewind.error);
+        printable_printf(stdout, "its last rewind failed: %s\n",
+                         moment_localize(points->rewind.error).text);
 }
 
 static void print_mirror(struct invocation *in, const struct volume_mirror *m)

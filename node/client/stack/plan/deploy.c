@@ -8,6 +8,7 @@
 #include "base/sys/clock.h"
 #include "node/client/cli/client/wait.h"
 #include "node/client/cli/output/printable.h"
+#include "node/client/cli/spec/moment.h"
 #include "node/client/stack/file/clone.h"
 #include "node/client/stack/file/paths.h"
 #include "node/client/stack/plan/progress.h"
@@ -465,7 +466,7 @@ static bool report_done(const struct display *d, const struct stack_revision *r)
             stack_say(d->name, "its volumes have their copies");
         stack_warn_of_volumes(d->api, d->name, d->revision);
         if (!str_is_empty(r->reason))
-            (void)stack_report("warning: stack %s: %s", d->name, r->reason);
+            (void)stack_report("warning: stack %s: %s", d->name, moment_localize(r->reason).text);
         return true;
     }
     if (report_volumes(d, "") == 0)
@@ -480,7 +481,7 @@ static bool report_failure(const struct display *d, const struct stack_status *s
                            const struct stack_revision *r)
 {
     if (!d->is_undoing || r->state != OUTCOME_ROLLED_BACK)
-        (void)stack_report("%s", r->reason);
+        (void)stack_report("%s", moment_localize(r->reason).text);
     if (!str_is_empty(r->clone_of))
         return stack_report(
             "the clone has failed; `shoal stack clone` with the name %s replaces what it has left",
@@ -491,7 +492,7 @@ static bool report_failure(const struct display *d, const struct stack_status *s
     if (r->point_at != 0 && r->cause == STACK_DEPLOY)
         (void)stack_report("the volumes keep what the failed deploy wrote; `shoal stack rewind %s "
                            "--to %s` takes them back to before the deploy",
-                           d->name, exact_time(r->point_at).text);
+                           d->name, moment_as_argument(r->point_at).text);
     return r->state == OUTCOME_ROLLED_BACK
                ? stack_report_rolled_back(d->name)
                : stack_report_partial(d->name, status->standing.rollback_to == 0 &&
@@ -503,6 +504,12 @@ static bool report(const struct display *d, const struct stack_status *status,
 {
     if (r == NULL)
         return stack_report("stack %s was removed during the deploy", d->name);
+    for (size_t i = 0; i < r->without_point.count; i++)
+        (void)stack_report(
+            "warning: volume %s has no point from just before this deploy or one of its jobs, "
+            "because its holder had no room or did not answer; `shoal stack points %s` lists the "
+            "points",
+            r->without_point.items[i], d->name);
     if (r->state == OUTCOME_DONE)
         return report_done(d, r);
     if (r->state == OUTCOME_AWAITING_PROMOTION) {

@@ -95,6 +95,25 @@ static bool is_on_both_disks(const struct host *h, size_t sector)
            h->peer->disk.files.image.sectors[sector] == write;
 }
 
+/* A copy follows a step that lasts for five intervals, or for as long as its process had run. */
+static void disturb_points(struct mirror_world *w, struct host *h)
+{
+    const struct mirror_options *o = &w->options;
+    const mono_ns interval = o->interval_ms * NS_PER_MS;
+
+    if (world_happens(h, o->mark, "is asked for a point")) {
+        w->command.points.mark_at = world_wall_time(w) + (wall_ns)prng_below(&w->random, NS_PER_S);
+        w->command.points.is_mark_minor = prng_chance(&w->random, 0.3);
+    }
+    if (w->now >
+            MAX(h->started_at + NS_PER_S, h->clock_wrong_until) + 6 * interval + 4 * NS_PER_S &&
+        world_happens(h, o->clock, "has a wrong clock")) {
+        h->clock_error = ((int64_t)prng_below(&w->random, 7) - 3) * CLOCK_ERROR_UNIT;
+        h->clock_wrong_until =
+            w->now + prng_below(&w->random, o->long_steps != 0 ? 30 * NS_PER_S : 4 * interval);
+    }
+}
+
 void add_disk_faults(struct mirror_world *w, struct host *h)
 {
     const struct mirror_options *o = &w->options;
@@ -109,8 +128,8 @@ void add_disk_faults(struct mirror_world *w, struct host *h)
     if (h->is_disk_full ? world_happens(h, 500, "has room again")
                         : world_happens(h, o->full, "has a full disk"))
         h->is_disk_full = !h->is_disk_full;
-    if (o->interval_ms != 0 && world_happens(h, o->mark, "is asked for a point"))
-        w->command.points.mark_at = world_wall_time(w) + (wall_ns)prng_below(&w->random, NS_PER_S);
+    if (o->interval_ms != 0)
+        disturb_points(w, h);
     if (!is_calm(w) || h->connection == 0 || is_any_damaged(w))
         return;
     /* After a crash, a damaged sector has no checksum that could expose it, or confirm the mirror's, until it is summed. */

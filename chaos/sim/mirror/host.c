@@ -104,7 +104,9 @@ static void detach(void *ctx)
 
 static wall_ns wall_time(void *ctx)
 {
-    return world_wall_time(((const struct host *)ctx)->world);
+    const struct host *h = ctx;
+
+    return world_wall_time(h->world) + (h->world->now < h->clock_wrong_until ? h->clock_error : 0);
 }
 
 static void release(UNUSED void *ctx, struct slice memory)
@@ -138,6 +140,8 @@ static int open_log(struct host *h)
                                           .interval =
                                               (int64_t)(h->world->options.interval_ms * NS_PER_MS),
                                           .points_max = POINTS_MAX,
+                                          .step_len = 8 * SECTOR_LEN,
+                                          .gap_len = POINTS_MAX,
                                           .draft_sync_len = 16 * SECTOR_LEN,
                                           .padding_len = 62 * SECTOR_LEN,
                                           .cache_len = 1 };
@@ -168,6 +172,9 @@ void host_start_replica(struct host *h)
                                   .bitmap_len = MARKS_LEN };
 
     disk_fill_io(&io);
+    h->started_at = h->world->now;
+    if (h->world->options.long_steps == 0)
+        h->clock_wrong_until = 0;
     memcpy(h->bitmaps, h->disk.bitmaps, sizeof(h->bitmaps));
     memcpy(cfg.key, h->copy.key, sizeof(cfg.key));
     if (open_log(h) < 0) {

@@ -10,17 +10,17 @@
     }
 
 static const struct sim_column columns[] = {
-    COLUMN(steps),  COLUMN(needs_both), COLUMN(interval_ms), COLUMN(budget),  COLUMN(disk_pace),
-    COLUMN(cold),   COLUMN(writes),     COLUMN(power),       COLUMN(kill),    COLUMN(disk_error),
-    COLUMN(stall),  COLUMN(reset),      COLUMN(promote),     COLUMN(replace), COLUMN(leap),
-    COLUMN(damage), COLUMN(snapshot),   COLUMN(depart),      COLUMN(grow),    COLUMN(full),
-    COLUMN(mark),   { NULL, 0 },
+    COLUMN(steps),      COLUMN(needs_both), COLUMN(interval_ms), COLUMN(budget),   COLUMN(has_room),
+    COLUMN(long_steps), COLUMN(disk_pace),  COLUMN(cold),        COLUMN(writes),   COLUMN(power),
+    COLUMN(kill),       COLUMN(disk_error), COLUMN(stall),       COLUMN(reset),    COLUMN(promote),
+    COLUMN(replace),    COLUMN(leap),       COLUMN(damage),      COLUMN(snapshot), COLUMN(depart),
+    COLUMN(grow),       COLUMN(full),       COLUMN(mark),        COLUMN(clock),    { NULL, 0 },
 };
 
 static struct mirror_options options, drawn;
 static struct mirror_world world;
 static uint64_t current_seed, acknowledged, promotions, restores, damages, departures, points_read,
-    thinnings;
+    thinnings, promises_kept;
 
 static void draw(uint64_t seed)
 {
@@ -31,7 +31,7 @@ static void draw(uint64_t seed)
     options.steps = STEPS_MAX;
     options.needs_both = prng_chance(&p, 0.2);
     options.writes = UINT64_C(10) << prng_below(&p, 9);
-    for (const struct sim_column *c = columns + 7; c->name != NULL; c++)
+    for (const struct sim_column *c = columns + 9; c->name != NULL; c++)
         *sim_column_in(&options, c) = sim_maybe(&p, 0.6, 1, UINT64_C(2) << prng_below(&p, 6));
     options.interval_ms = prng_chance(&p, 0.3) ? 0 : UINT64_C(20) << prng_below(&p, 8);
     options.budget = UINT64_C(512) << prng_below(&p, 8);
@@ -39,6 +39,14 @@ static void draw(uint64_t seed)
     options.cold = sim_maybe(&p, 0.5, 1, 50);
     options.stall *= 4;
     options.leap *= 4;
+    options.long_steps = prng_chance(&p, 0.5);
+    options.has_room = options.interval_ms != 0 && prng_chance(&p, 0.4);
+    if (options.has_room != 0) {
+        options.interval_ms = UINT64_C(1280) << prng_below(&p, 2);
+        options.budget = UINT64_C(12288) << prng_below(&p, 2);
+        options.mark = prng_range(&p, 4, 32);
+        options.full = options.disk_error = options.snapshot = 0;
+    }
     drawn = options;
 }
 
@@ -79,14 +87,16 @@ static void count(void)
     departures += world.departures;
     points_read += world.points_read;
     thinnings += world.thinnings;
+    promises_kept += world.promises_kept;
 }
 
 static void totals(void)
 {
     printf("%" PRIu64 " flushes, %" PRIu64 " failovers, %" PRIu64 " disks put back, %" PRIu64
            " damaged sectors, %" PRIu64 " shutdowns, %" PRIu64 " points read, %" PRIu64
-           " thinnings\n",
-           acknowledged, promotions, restores, damages, departures, points_read, thinnings);
+           " syncs of merged or fetched points, %" PRIu64 " promised points found\n",
+           acknowledged, promotions, restores, damages, departures, points_read, thinnings,
+           promises_kept);
 }
 
 int main(int argc, char **argv)

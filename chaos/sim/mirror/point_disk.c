@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/check.h"
 #include "chaos/sim/mirror/world.h"
 
 #define EACH_INODE(h, f)                           \
@@ -91,6 +90,7 @@ static int resize_file(void *host, uint64_t number, uint64_t len)
     }
     if (file == NULL)
         return -ENOSPC;
+    memset(file->bytes + len, 0, POINT_FILE_LEN - len); /* a later write may leave a hole */
     file->len = len;
     file->durable_len = MIN(file->durable_len, len);
     return 0;
@@ -105,25 +105,15 @@ static int remove_file(void *host, uint64_t number)
     return 0;
 }
 
-static int replace_file(void *host, uint64_t number)
-{
-    struct host *h = host;
-    struct point_inode *draft = find(h, POINT_DRAFT);
-
-    CHECK(draft != NULL);
-    (void)remove_file(h, number);
-    draft->name = number + 1;
-    h->world->thinnings++;
-    return 0;
-}
-
 /* --- Syncs */
 
 static void note_sync(struct host *h, struct point_sync which, struct synced_inode *out)
 {
+    h->world->points_syncs++;
     EACH_INODE(h, f)
     {
-        *out = (struct synced_inode){ .name = f->name,
+        *out = (struct synced_inode){ .sync = h->world->points_syncs,
+                                      .name = f->name,
                                       .len = f->len,
                                       .has_content =
                                           f->name > which.first && f->name <= which.last + 1,
@@ -140,10 +130,14 @@ static int apply_sync(struct host *h, const struct synced_inode *synced)
     {
         const struct synced_inode *s = synced++;
 
-        if (err == 0 && s->has_name)
+        /* A sync that has begun earlier must not bring back what a later one has replaced. */
+        if (err == 0 && s->has_name && s->sync > f->name_sync) {
             f->durable_name = s->name;
-        if (err < 0 || !s->has_content)
+            f->name_sync = s->sync;
+        }
+        if (err < 0 || !s->has_content || s->sync < f->content_sync)
             continue;
+        f->content_sync = s->sync;
         f->durable_len = MAX(f->durable_len, MIN(s->len, f->len));
         memcpy(f->durable_header, s->header, POINT_HEADER_LEN);
     }
@@ -152,7 +146,7 @@ static int apply_sync(struct host *h, const struct synced_inode *synced)
 
 static struct synced_inode *running_sync(struct host *h, struct point_sync which)
 {
-    return h->syncing_points[which.first == POINT_DRAFT];
+    return h->syncing_points[which.is_background];
 }
 
 void point_disk_begin_sync(struct host *h, struct point_sync which)
@@ -164,6 +158,7 @@ int point_disk_end_sync(struct host *h, struct point_sync which)
 {
     const int err = apply_sync(h, running_sync(h, which));
 
+    h->world->thinnings += which.is_background;
     memset(running_sync(h, which), 0, sizeof(h->syncing_points[0]));
     return err;
 }
@@ -174,15 +169,6 @@ static int sync_files(void *host, struct point_sync which)
     struct synced_inode synced[ARRAY_LEN(h->disk.points)];
 
     note_sync(h, which, synced);
-    /* A sync that runs in the background must not bring back what this one replaces. */
-    for (size_t n = 0; n < ARRAY_LEN(h->syncing_points); n++) {
-        for (size_t i = 0; i < ARRAY_LEN(synced); i++) {
-            struct synced_inode *s = &h->syncing_points[n][i];
-
-            s->has_name = s->has_name && !synced[i].has_name;
-            s->has_content = s->has_content && !synced[i].has_content;
-        }
-    }
     return apply_sync(h, synced);
 }
 
@@ -191,7 +177,6 @@ const struct point_io point_disk_io = { .list = list_files,
                                         .write = write_file,
                                         .resize = resize_file,
                                         .remove = remove_file,
-                                        .replace = replace_file,
                                         .sync = sync_files };
 
 /* --- A loss of power */
@@ -214,7 +199,6 @@ void point_disk_lose_power(struct host *h)
 {
     const uint64_t keeps = prng_below(&h->world->random, UINT64_MAX);
 
-    /* The choice is made for each name, so that a rename is kept or lost as a whole. */
     EACH_INODE(h, f)
     {
         const uint64_t name = f->name != 0 ? f->name : f->durable_name;
@@ -227,7 +211,7 @@ void point_disk_lose_power(struct host *h)
     }
     EACH_INODE(h, f)
     {
-        if (f->name != 0 && find(h, f->name - 1) != f) /* two drafts */
+        if (f->name != 0 && find(h, f->name - 1) != f) /* a number that was used again */
             f->name = f->durable_name = 0;
     }
 }

@@ -5,11 +5,17 @@
 
 #include "chaos/sim/mirror/world.h"
 
-#define FIRST_TIME (1000000 * (wall_ns)NS_PER_S)
+#define FIRST_TIME (10 * CLOCK_ERROR_UNIT)
 
 wall_ns world_wall_time(const struct mirror_world *w)
 {
     return FIRST_TIME + (wall_ns)w->now;
+}
+
+/* A wrong clock is off by whole units. */
+wall_ns points_true_time(wall_ns name)
+{
+    return FIRST_TIME + name % CLOCK_ERROR_UNIT;
 }
 
 void points_note_state(struct host *h)
@@ -41,6 +47,8 @@ static bool matches(const struct mirror_world *w, const struct image *found,
 /* Around a failover two holders may have had the volume mounted, and either one's state counts. */
 static bool had_state(const struct mirror_world *w, const struct image *image, wall_ns time)
 {
+    if (w->options.long_steps != 0)
+        time = points_true_time(time);
     for (size_t i = w->state_count; i-- > 0;)
         if (w->states[i].from <= time && time <= w->states[i].until &&
             matches(w, image, &w->states[i].image))
@@ -70,7 +78,7 @@ static int read_point(struct host *h, const struct point_store *store, const str
     return rc;
 }
 
-static size_t list_points(struct host *h, struct point items[2 * POINTS_MAX])
+size_t points_offered(struct host *h, struct point items[2 * POINTS_MAX])
 {
     struct point_list all = { .items = items, .cap = 2 * POINTS_MAX };
 
@@ -84,13 +92,14 @@ void points_check(struct host *h)
 {
     struct mirror_world *w = h->world;
     struct point items[2 * POINTS_MAX];
-    const size_t count = h->log == NULL || w->is_drilling ? 0 : list_points(h, items);
+    const size_t count = h->log == NULL || w->is_drilling ? 0 : points_offered(h, items);
     struct image image;
 
     for (const struct point *p = items; p < items + count && w->violation == NULL; p++) {
         if (!p->is_confirmed)
             continue;
         w->points_read++;
+        retention_note(h, p);
         sim_trace_line(&w->trace, w->now,
                        "host %td reads point %" PRIu64 " of epoch %" PRIu64 ", from %" PRId64
                        " to %" PRId64,
@@ -116,10 +125,16 @@ void points_check_settled(struct host *holder, struct host *mirror)
         return;
     points_check(holder);
     points_check(mirror);
+    retention_check(holder);
+    retention_check(mirror);
     own = point_log_current(holder->log);
     other = point_log_current(mirror->log);
     world_demand(holder->world,
                  own != NULL && other != NULL && own->is_confirmed && other->is_confirmed &&
                      own->since == other->since,
                  "the state of an idle volume is not a point of both copies");
+    world_demand(holder->world,
+                 !replica_status(holder->replica).points.lacks_past &&
+                     !replica_status(mirror->replica).points.lacks_past,
+                 "a copy fetches points for ever");
 }

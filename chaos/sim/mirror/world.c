@@ -306,7 +306,7 @@ static void add_faults(struct mirror_world *w, struct host *h)
         mirror_set_grow(&w->command.set, w->command.set.size + FULL_SIZE / EXTENTS);
     add_disk_faults(w, h);
     if (h != host_with(w, &w->command.set.holder) && can_fill_mirror(w) &&
-        world_happens(h, o->replace, "is the new mirror")) {
+        retention_allows_replacement(w) && world_happens(h, o->replace, "is the new mirror")) {
         make_copy(h);
         mirror_set_replace(&w->command.set, &h->copy);
     }
@@ -350,6 +350,8 @@ static void step_host(struct mirror_world *w, struct host *h)
     status = replica_status(h->replica);
     if (h->log != NULL && status.disk_error == 0 && world_happens(h, 50, NULL))
         points_check(h);
+    if (h->log != NULL && point_log_points(h->log)->count + 1 >= POINTS_MAX)
+        w->has_lacked_room = true;
     if (status.disk_error < 0 || (h->is_departing && world_happens(h, 200, "has shut down")))
         host_stop_replica(h, prng_chance(&w->random, 0.5));
 }
@@ -419,6 +421,8 @@ void mirror_world_run(struct mirror_world *w, uint64_t seed, FILE *text)
     mirror_set_replace(&w->command.set, &w->hosts[1].copy);
     world_run_steps(w, MIN(w->options.steps, STEPS_MAX));
     w->options = (struct mirror_options){ .interval_ms = w->options.interval_ms,
+                                          .has_room = w->options.has_room,
+                                          .long_steps = w->options.long_steps,
                                           .disk_pace = 100,
                                           .cold = w->options.cold };
     if (w->command.set.size < FULL_SIZE)

@@ -1,7 +1,7 @@
 /* chaos/sim/mirror/world.h - Simulates a mirrored volume: real replicas on three hosts, disks that lose any
  * part of what was not synced and end their requests in any order, connections that stall and break, and managers that suspect at random.
  *
- * Sectors rot or become unreadable, disks go back to a snapshot, mirrors shut down, and the volume grows.
+ * Sectors rot or become unreadable, disks go back to a snapshot, mirrors shut down, clocks are set, and the volume grows.
  *
  * Each write puts a new number into its sectors. The rules:
  *   - At all times, the disk of each member of the in-sync set is a state that a crash could leave: each sector
@@ -10,6 +10,7 @@
  *   - A former holder acknowledges only what its successor began with, and its later writes appear nowhere.
  *   - A read returns the last write. It fails only for a damaged sector, and only if the mirror could not help.
  *   - Each point that a copy offers, also after a crash, reads back as the volume was at the point's times.
+ *   - With enough room, both copies end up with the points that retention.c promises.
  *   - After the faults the copies become equal and lose their marks. drills.c then checks each kind of repair. */
 #ifndef CHAOS_SIM_MIRROR_WORLD_H
 #define CHAOS_SIM_MIRROR_WORLD_H
@@ -18,28 +19,32 @@
 #include "chaos/sim/trace.h"
 #include "node/worker/mirror/protocol/replica.h"
 
-#define HOSTS          3
-#define EXTENTS        12
-#define SECTORS        (4 * EXTENTS) /* two in a block */
-#define SECTOR_LEN     sizeof(uint32_t)
-#define MARKS_LEN      ((EXTENTS + 7) / 8)
-#define WIRE_LEN       256
-#define HISTORY_LEN    16
-#define STEPS_MAX      20000
-#define POINTS_MAX     24
-#define POINT_FILE_LEN 8192
-#define WRITE_SECTORS  3 /* at most */
-#define QUEUE_DEPTH    6
-#define REQUESTS_MAX   128
+#define HOSTS            3
+#define EXTENTS          12
+#define SECTORS          (4 * EXTENTS) /* two in a block */
+#define SECTOR_LEN       sizeof(uint32_t)
+#define MARKS_LEN        ((EXTENTS + 7) / 8)
+#define WIRE_LEN         256
+#define HISTORY_LEN      16
+#define STEPS_MAX        20000
+#define POINTS_MAX       24
+#define POINT_FILE_LEN   8192
+#define WRITE_SECTORS    3 /* at most */
+#define QUEUE_DEPTH      6
+#define SEEN_MAX         2048
+#define CLOCK_ERROR_UNIT (100000 * (int64_t)NS_PER_S) /* far longer than a run */
+#define REQUESTS_MAX     128
 
 /* From `writes` on, they are chances in 10000 steps. */
 struct mirror_options {
     uint64_t steps, needs_both;
     uint64_t interval_ms, budget; /* of points; without an interval there are none */
+    uint64_t has_room;            /* for the points, so that they are promised */
+    uint64_t long_steps;          /* a wrong clock may last for so long that it is followed */
     uint64_t disk_pace,
         cold; /* percent: of its turns that the disk works, of checksums that are not cached */
     uint64_t writes, power, kill, disk_error, stall, reset, promote, replace, leap;
-    uint64_t damage, snapshot, depart, grow, full, mark;
+    uint64_t damage, snapshot, depart, grow, full, mark, clock;
 };
 
 struct image {
@@ -55,6 +60,7 @@ struct files {
 struct point_inode {
     uint64_t name, durable_name; /* its number plus one; 0: none */
     size_t len, durable_len;
+    uint64_t name_sync, content_sync; /* the numbers of the syncs that made them durable */
     uint8_t durable_header[POINT_HEADER_LEN];
     uint8_t bytes[POINT_FILE_LEN];
 };
@@ -92,7 +98,7 @@ struct open_request {
 
 struct wire {
     struct {
-        uint8_t bytes[64];
+        uint8_t bytes[72];
         size_t len;
     } messages[WIRE_LEN];
     size_t first, count;
@@ -120,13 +126,15 @@ struct host {
     bool is_departing;
     struct point_log *log;
     bool is_disk_full;
-    /* What the running syncs of the records and of the draft cover, by the index of the inode */
+    /* What the running syncs of the records and in the background cover, by the index of the inode */
     struct synced_inode {
-        uint64_t name;
+        uint64_t sync, name;
         size_t len;
         bool has_content, has_name;
         uint8_t header[POINT_HEADER_LEN];
     } syncing_points[2][2 * POINTS_MAX];
+    mono_ns started_at, clock_wrong_until;
+    int64_t clock_error;
     wall_ns began_at;         /* its epoch */
     struct past_state *state; /* the last of this mount */
     uint64_t kept_count;      /* calls of `keep` */
@@ -175,7 +183,14 @@ struct mirror_world {
     bool is_forked[2 * STEPS_MAX]; /* by write */
     struct past_state states[2 * STEPS_MAX];
     size_t state_count;
-    uint64_t points_read, thinnings;
+    uint64_t points_syncs, points_read, thinnings, promises_kept;
+    struct seen_point {
+        wall_ns since; /* the true time */
+        unsigned hosts,
+            marking_hosts; /* a bit for each that has offered it, and as marked for a deploy */
+    } seen[SEEN_MAX];
+    size_t seen_count;
+    bool has_lacked_room;
 };
 
 /* world.c; only the options are set */
@@ -202,9 +217,16 @@ void point_disk_lose_power(struct host *h);
 
 /* points.c */
 wall_ns world_wall_time(const struct mirror_world *w);
+wall_ns points_true_time(wall_ns name);
+size_t points_offered(struct host *h, struct point items[2 * POINTS_MAX]);
 void points_note_state(struct host *h); /* after a mount or a write */
 void points_check(struct host *h);
 void points_check_settled(struct host *holder, struct host *mirror);
+
+/* retention.c */
+void retention_note(struct host *h, const struct point *p);
+bool retention_allows_replacement(struct mirror_world *w);
+void retention_check(struct host *h);
 
 /* drills.c */
 void run_drills(struct mirror_world *w);

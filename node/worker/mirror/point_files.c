@@ -124,16 +124,6 @@ static int remove_file(void *files, uint64_t number)
     return unlinkat(f->dir_fd, name_of(number).text, 0) < 0 && errno != ENOENT ? -errno : 0;
 }
 
-static int replace_file(void *files, uint64_t number)
-{
-    struct point_files *f = files;
-
-    point_files_close(f);
-    return renameat(f->dir_fd, name_of(POINT_DRAFT).text, f->dir_fd, name_of(number).text) < 0
-               ? -errno
-               : 0;
-}
-
 /* Records are seldom read again. The header and the end of the file stay cached, because they will be written again. */
 static void uncache_synced_records(int fd)
 {
@@ -172,7 +162,6 @@ struct point_store point_files_open(struct point_files *f, int dir_fd)
                                         .write = write_file,
                                         .resize = resize_file,
                                         .remove = remove_file,
-                                        .replace = replace_file,
                                         .sync = sync_files };
 
     *f = (struct point_files){ .dir_fd = dir_fd, .read.fd = -1, .written.fd = -1 };

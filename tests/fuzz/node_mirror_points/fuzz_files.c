@@ -45,8 +45,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 
     for (size_t offset = 0; offset <= POINT_HEADER_LEN && len > 0; offset += POINT_HEADER_LEN) {
         file_len = 0;
-        CHECK(point_header_write(&reader.store, 1, &(struct point){ .number = 1, .since = 1 }) ==
-              0);
+        CHECK(point_header_write(&reader.store, &(struct point){ .number = 1, .since = 1 }) == 0);
         (void)write_file(NULL, 1, offset, input);
         read_all(&reader);
     }

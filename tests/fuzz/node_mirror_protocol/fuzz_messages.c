@@ -1,4 +1,5 @@
 /* Messages of the other copy, in either role: none leads outside the image or its marks. */
+#include <errno.h>
 #include <string.h>
 
 #include "base/check.h"
@@ -89,6 +90,79 @@ static void ignore(UNUSED void *ctx)
 {
 }
 
+/* --- The points' files, by the last digits of their numbers */
+
+static struct {
+    size_t len;
+    uint8_t bytes[1024];
+} files[8];
+
+static int list_files(UNUSED void *ctx, UNUSED int (*each)(void *arg, uint64_t number),
+                      UNUSED void *arg)
+{
+    return 0;
+}
+
+static int read_file(UNUSED void *ctx, uint64_t number, uint64_t offset, uint8_t *out, size_t len)
+{
+    number %= ARRAY_LEN(files);
+    len = offset >= files[number].len ? 0 : MIN(len, files[number].len - offset);
+    if (len > 0)
+        memcpy(out, files[number].bytes + offset, len);
+    return (int)len;
+}
+
+static int write_file(UNUSED void *ctx, uint64_t number, uint64_t offset, struct slice bytes)
+{
+    number %= ARRAY_LEN(files);
+    if (offset + bytes.len > sizeof(files[0].bytes))
+        return -ENOSPC;
+    memcpy(files[number].bytes + offset, bytes.ptr, bytes.len);
+    files[number].len = MAX(files[number].len, offset + bytes.len);
+    return 0;
+}
+
+static int resize_file(UNUSED void *ctx, uint64_t number, uint64_t len)
+{
+    files[number % ARRAY_LEN(files)].len = MIN(len, sizeof(files[0].bytes));
+    return 0;
+}
+
+static int remove_file(void *ctx, uint64_t number)
+{
+    return resize_file(ctx, number, 0);
+}
+
+static int sync_files(UNUSED void *ctx, UNUSED struct point_sync which)
+{
+    return 0;
+}
+
+static wall_ns wall_time(UNUSED void *ctx)
+{
+    return 1000;
+}
+
+static struct point_log *open_points(void)
+{
+    static const struct point_io io = { list_files,  read_file,   write_file,
+                                        resize_file, remove_file, sync_files };
+    const struct point_log_config cfg = { .store = { &io, NULL, 4 },
+                                          .interval = 100,
+                                          .points_max = 6,
+                                          .step_len = 64,
+                                          .draft_sync_len = 64,
+                                          .gap_len = 3,
+                                          .cache_len = 1 };
+    struct point_log *log;
+
+    memset(files, 0, sizeof(files));
+    CHECK(point_log_open(&cfg, /*is_trusted=*/true, &log) == 0);
+    return log;
+}
+
+/* --- The replica */
+
 /* Each message follows a byte with its length. */
 static void feed(uint8_t key, const uint8_t *data, size_t len)
 {
@@ -103,7 +177,8 @@ static void feed(uint8_t key, const uint8_t *data, size_t len)
                                           .send = send,
                                           .can_send = can_send,
                                           .disconnect = ignore,
-                                          .detach = ignore };
+                                          .detach = ignore,
+                                          .wall_time = wall_time };
     const struct replica_config cfg = { .io = &io,
                                         .key = { key },
                                         .sector_len = 4,
@@ -113,11 +188,13 @@ static void feed(uint8_t key, const uint8_t *data, size_t len)
                                         .write_len_max = 128,
                                         .queue_depth = 4,
                                         .queue_len = 512,
+                                        .points = open_points(),
                                         .state.summed_extents = REPLICA_ALL_SUMMED,
                                         .bitmaps = { bitmaps[BITMAP_MARKS], bitmaps[BITMAP_DIRTY] },
                                         .bitmap_len = sizeof(bitmaps[0]) };
     const struct mirror_command command = { .set = { 1, 1, sizeof(image), .holder.key = { 1 },
-                                                     .mirror.key = { 2 } } };
+                                                     .mirror.key = { 2 } },
+                                            .points = { .keep = 10000, .budget = 2048 } };
     uint8_t hello[REPLICA_HELLO_LEN] = { [7] = 1 }, other[REPLICA_HEAD_LEN] = { 0 };
     struct replica_read read = { .offset = 20, .len = 4 };
     struct replica *r;
@@ -139,6 +216,7 @@ static void feed(uint8_t key, const uint8_t *data, size_t len)
     }
     run(r, &read, len);
     replica_free(r);
+    point_log_free(cfg.points);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)

@@ -13,7 +13,7 @@
 #define SECTORS    ((size_t)POINT_RECORD_SECTORS)
 #define POINTS_MAX 32
 #define FILES_MAX  48
-#define MINUTE     ((int64_t)60)
+#define MINUTE     ((int64_t)600)
 #define FOREVER    (100000 * MINUTE)
 #define POINT_LEN  (POINT_HEADER_LEN + POINT_RECORD_HEAD_LEN + SECTOR_LEN) /* with one sector */
 
@@ -30,6 +30,7 @@ static struct copy {
     int write_error; /* of the points' files */
     bool lists_backwards;
     uint8_t writes;
+    int64_t clock_ahead; /* minutes */
 } copy;
 
 static size_t used(void)
@@ -93,25 +94,17 @@ static int remove_file(UNUSED void *ctx, uint64_t number)
     return 0;
 }
 
-static int replace_file(void *ctx, uint64_t number)
-{
-    const struct file *draft = &copy.files[POINT_DRAFT];
-
-    memcpy(copy.files[number].bytes, draft->bytes, draft->len);
-    copy.files[number].len = draft->len;
-    return remove_file(ctx, POINT_DRAFT);
-}
-
 static int sync_files(UNUSED void *ctx, UNUSED struct point_sync which)
 {
     return 0;
 }
 
-static const struct point_io files_io = { list_files,  read_file,    write_file, resize_file,
-                                          remove_file, replace_file, sync_files };
+static const struct point_io files_io = { list_files,  read_file,   write_file,
+                                          resize_file, remove_file, sync_files };
 static const struct point_log_config config = { .store = { &files_io, NULL, SECTOR_LEN },
                                                 .interval = MINUTE,
                                                 .points_max = POINTS_MAX,
+                                                .step_len = 4 * SECTOR_LEN,
                                                 .draft_sync_len = 4 * SECTOR_LEN,
                                                 .cache_len = 4 };
 
@@ -134,6 +127,18 @@ static wall_ns time_of(int64_t minute)
     return (6000 + minute) * MINUTE; /* minute 0 is a full hour */
 }
 
+static void set_policy(struct point_policy policy)
+{
+    policy.volume_size = sizeof(copy.image);
+    point_log_set_policy(copy.log, &policy);
+}
+
+static bool take_at(int64_t minute)
+{
+    return point_log_take(copy.log, time_of(minute), 1,
+                          (mono_ns)time_of(minute - copy.clock_ahead));
+}
+
 /* Carries out the syncs that the log wants now, and returns whether there were any. */
 static bool run_syncs(void)
 {
@@ -154,7 +159,7 @@ static bool run_syncs(void)
 static void settle(int64_t minute)
 {
     for (int steps = 0; steps < 1000; steps++) {
-        const int rc = point_log_step(copy.log, time_of(minute));
+        const int rc = point_log_step(copy.log, (mono_ns)time_of(minute - copy.clock_ahead));
 
         assert_true(rc >= 0);
         if (!run_syncs() && rc == 0)
@@ -165,7 +170,7 @@ static void settle(int64_t minute)
 
 static void take(int64_t minute)
 {
-    assert_true(point_log_take(copy.log, time_of(minute), 1));
+    assert_true(take_at(minute));
     settle(minute);
     memcpy(copy.files[point_log_current(copy.log)->number].image, copy.image, sizeof(copy.image));
 }
@@ -183,10 +188,19 @@ static int overwrite(int64_t minute, size_t sector, size_t count)
     return rc;
 }
 
-/* Starts a log without a policy. `history` has the minute of each point: "8-12" lasts until minute 12, "8*" is
- * marked, "8+" is followed by a write to all sectors instead of one, and "8." stays current. */
+static bool has(const char *word, char sign)
+{
+    return memchr(word, sign, strcspn(word, " ")) != NULL;
+}
+
+/* Starts a log without a policy. `history` has the minute of each point, and then signs. "8-12" lasts until minute 12, and
+ * "8." stays current. The point is marked for a deploy by "*", for a job by "j", and for a rewind by "r". It is followed by a
+ * write to one of three sectors; with "+" to all, and with "n" to eight that are new. With "!" the clock was set to its
+ * minute, one minute after the previous point. */
 static void live_through(const char *history)
 {
+    int64_t previous = 0;
+    size_t new_sector = 0;
     char *end;
 
     (void)stop(NULL);
@@ -196,12 +210,20 @@ static void live_through(const char *history)
         const int64_t since = strtol(history, &end, 10);
         const int64_t until = *end == '-' ? strtol(end + 1, &end, 10) : since;
 
+        if (has(end, '!'))
+            copy.clock_ahead += since - previous - 1;
+        previous = since;
         take(since);
-        if (*end == '*')
-            assert_int_equal(point_log_mark(copy.log), 0);
-        if (*end == '+')
+        if (has(end, '*') || has(end, 'j') || has(end, 'r'))
+            assert_int_equal(point_log_mark(copy.log, has(end, '*')   ? POINT_FOR_DEPLOY
+                                                      : has(end, 'j') ? POINT_FOR_JOB
+                                                                      : POINT_FOR_REWIND),
+                             0);
+        if (has(end, '+'))
             assert_int_equal(overwrite(until, 0, SECTORS), 0);
-        else if (*end != '.')
+        else if (has(end, 'n'))
+            assert_int_equal(overwrite(until, 8 * new_sector++, 8), 0);
+        else if (!has(end, '.'))
             assert_int_equal(overwrite(until, copy.writes % 3, 1), 0);
         while (run_syncs())
             continue;
@@ -279,14 +301,13 @@ TEST(test_thinning_follows_the_guide)
         { "half of the list is free", "0 1 2 3 4 5 6 7 8 9 10 91 92 93 94 95.", 95, 1,
           "0 1 2 3 4 5 6 7 8 9 10 91 92 93 94 95" },
         { "less of it is free", "0 1 2 3 4 5 6 7 8 9 10 91 92 93 94 95 96.", 96, 1,
-          "0 10 91 92 93 94 95 96" },
+          "0 2 3 4 5 6 7 8 9 10 91 92 93 94 95 96" },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
         live_through(rows[i].history);
-        point_log_set_policy(
-            copy.log, &(struct point_policy){ .keep = FOREVER,
-                                              .budget = used() * 100 / rows[i].percent_used });
+        set_policy((struct point_policy){ .keep = FOREVER,
+                                          .budget = used() * 100 / rows[i].percent_used });
         settle(rows[i].now);
         assert_offers(rows[i].rule, rows[i].kept);
         reopen(true);
@@ -305,25 +326,27 @@ TEST(test_the_oldest_points_go_for_age_and_space)
         const char *kept;
     } rows[] = {
         { "all fit", 20, NO_PIN, ALL, false, "0 1 5 10 12" },
-        { "a byte too many", 20, NO_PIN, ALL - 1, false, "1 5 10 12" },
+        { "merging cannot make them fit", 20, NO_PIN, 2 * POINT_LEN + POINT_HEADER_LEN, false,
+          "5 10 12" },
         { "the current point takes no space", 20, NO_PIN, 1, false, "12" },
-        { "the age of its end counts", 16, NO_PIN, ALL, false, "1 5 10 12" },
+        { "it stands for the time until the next", 16, NO_PIN, ALL, false, "1 5 10 12" },
         { "a minute older", 15, NO_PIN, ALL, false, "5 10 12" },
         { "the current point does not age", 1, NO_PIN, ALL, false, "12" },
         { "points are turned off", 0, NO_PIN, ALL, false, "" },
         { "a pin beats age", 1, 4, ALL, false, "1 5 10 12" },
-        { "a pin beats the budget", 20, 5, 1, false, "5 10 12" },
-        { "a low disk gets an eighth", 20, NO_PIN, ALL, true, "1 5 10 12" },
-        { "a low disk does not raise the budget", 20, NO_PIN, ALL / 2, true, "10 12" },
+        { "the budget waits for a pin", 20, 5, 1, false, "0 1 5 10 12" },
+        { "a low disk does not", 20, 5, 1, true, "5 10 12" },
+        { "a low disk gets an eighth", 20, NO_PIN, ALL, true, "0 10 12" },
+        { "a low disk does not raise the budget", 20, NO_PIN, ALL / 2, true, "5 12" },
         { "a pin beats a low disk", 20, 0, ALL, true, "0 1 5 10 12" },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
         live_through("0 1-4 5 10 12.");
-        point_log_set_policy(
-            copy.log,
-            &(struct point_policy){ rows[i].keep_minutes * MINUTE, rows[i].budget,
-                                    rows[i].pin == NO_PIN ? 0 : time_of(rows[i].pin), false });
+        set_policy(
+            (struct point_policy){ .keep = rows[i].keep_minutes * MINUTE,
+                                   .budget = rows[i].budget,
+                                   .pin = rows[i].pin == NO_PIN ? 0 : time_of(rows[i].pin) });
         if (rows[i].is_disk_low)
             point_log_shrink(copy.log);
         settle(20);
@@ -331,15 +354,193 @@ TEST(test_the_oldest_points_go_for_age_and_space)
     }
 }
 
+/* A point that is followed by a write to all sectors has `BIG` bytes. */
+TEST(test_pressure_costs_resolution_before_reach)
+{
+    enum { BIG = POINT_LEN + (SECTORS - 1) * SECTOR_LEN, EIGHT = POINT_LEN + 7 * SECTOR_LEN };
+    static const struct {
+        const char *rule, *history;
+        uint64_t budget;
+        const char *kept;
+    } rows[] = {
+        { "a burst is merged, and the point before it stays", "1 2 3+ 4+ 5+ 6 7.", BIG * 3 / 2,
+          "1 2 3 6 7" },
+        { "only as far as needed", "1 2 3+ 4+ 5+ 6 7.", BIG * 5 / 2, "1 2 3 5 6 7" },
+        { "also if it nearly fills the budget", "1 2 3+ 4+ 5+ 6 7.", BIG + 5 * POINT_LEN,
+          "1 2 3 6 7" },
+        { "a migration keeps its deploy's point", "1* 2j+ 3j+ 4j+ 5.", BIG * 3 / 2, "1* 2* 5" },
+        { "if need be, nothing else", "1* 2j+ 3j+ 4j+ 5.", BIG + POINT_LEN, "1* 5" },
+        { "a job's point outlasts a minute's", "1+ 2j+ 3+ 4.", BIG * 5 / 2, "1 2* 4" },
+        { "a round time outlasts another", "8+ 9+ 10+ 11.", BIG * 5 / 2, "8 10 11" },
+        { "an old point goes before a young one", "1+ 2+ 3 7+ 8+ 9 11.", BIG * 7 / 2,
+          "1 3 7 8 9 11" },
+        { "the last deploys are not merged away", "1+ 2*+ 3+ 4*+ 5+ 6.", BIG * 9 / 2,
+          "1 2* 4* 5 6" },
+        { "they outlast the oldest point", "1+ 2*+ 3+ 4*+ 5+ 6.", BIG * 5 / 2, "2* 4* 6" },
+        { "only five are the last", "1*+ 2*+ 3* 4* 5* 6* 7* 8.", BIG * 3 / 2,
+          "1* 3* 4* 5* 6* 7* 8" },
+        { "a rewind costs no earlier point", "1 2+ 3r+ 4r+ 5.", BIG * 3 / 2, "1 2 3* 4* 5" },
+        { "nothing is merged in vain", "1n 2n 3n 4n 5n 6n 7.", EIGHT * 9 / 2, "3 4 5 6 7" },
+        { "the open file will be merged", "1+ 2+", BIG * 3 / 2, "1 2" },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        live_through(rows[i].history);
+        set_policy((struct point_policy){ .keep = FOREVER, .budget = rows[i].budget });
+        settle(12);
+        assert_offers(rows[i].rule, rows[i].kept);
+    }
+}
+
+TEST(test_the_reach_is_predicted_from_the_rate)
+{
+    enum {
+        EIGHT = POINT_RECORD_HEAD_LEN + 8 * SECTOR_LEN,
+        FOUR_POINTS = 4 * EIGHT + POINT_HEADER_LEN
+    };
+    static const struct {
+        const char *history;
+        int64_t now, keep;
+        uint64_t budget;
+        int64_t reach;
+    } rows[] = {
+        { "0n 2n 4n 6n 8.", 8, 100, MIB, 0 }, /* too early */
+        { "0n 5n 10n 15n 20.", 20, 100, MIB, 100 },
+        { "0n 5n 10n 15n 20.", 20, 100, 2 * FOUR_POINTS, 30 },
+        { "0n 5n 10n 15n 20.", 20, 25, 2 * FOUR_POINTS, 25 },
+        { "0 5 10 15 20 25 30 35 40.", 40, 100, 2 * FOUR_POINTS / 3,
+          100 }, /* the same sectors again and again */
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        struct point_summary s;
+
+        live_through(rows[i].history);
+        set_policy(
+            (struct point_policy){ .keep = rows[i].keep * MINUTE, .budget = rows[i].budget });
+        settle(rows[i].now);
+        s = point_log_summary(copy.log);
+        assert_int_equal(s.used, used());
+        assert_int_equal(s.reach, rows[i].reach * MINUTE);
+        assert_int_equal(s.needed > rows[i].budget,
+                         rows[i].reach != 0 && rows[i].reach < rows[i].keep);
+    }
+}
+
+TEST(test_no_step_of_a_clock_makes_a_point_expire)
+{
+    live_through("0 1 3000! 3001.");
+    set_policy((struct point_policy){ .keep = 10 * MINUTE, .budget = MIB });
+    settle(3008);
+    assert_offers("a step forward", "0 1 3000 3001");
+    settle(3011);
+    assert_offers("they still age", "3001");
+
+    live_through("0 1.");
+    reopen(true);
+    set_policy((struct point_policy){ .keep = 10 * MINUTE, .budget = MIB });
+    settle(3000);
+    assert_int_equal(overwrite(3000, 0, 1), 0);
+    take(3001);
+    assert_offers("a restart with a wrong clock", "0 1 3001");
+}
+
+TEST(test_a_time_that_came_twice_means_the_later)
+{
+    static const struct {
+        const char *history, *offered;
+        int64_t minute;
+        uint64_t number; /* 0: none */
+    } rows[] = {
+        { "0-60 2 3.", "0-1 2-2 3-", 1, 1 }, /* 0.14.0 ended a point by a wrong clock */
+        { "0-60 2 4.", "0-1 2-2 4-", 3, 0 },
+        { "0 61 62 3! 4.", "0-0 3-3 4-", 61, 5 },
+        { "50 51 0! 53! 54.", "50-50 51-51 0-0 53-53 54-", 51, 2 },
+        { "50 51 0! 53! 54.", "50-50 51-51 0-0 53-53 54-", 0, 3 },
+        { "5 6 7 6! 8.", "5-5 6-6 8-", 7, 0 },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        struct point items[POINTS_MAX];
+        struct point_list all = { .items = items, .cap = POINTS_MAX };
+        const struct point *found;
+        char text[256] = "";
+
+        live_through(rows[i].history);
+        assert_int_equal(points_list(&config.store, &all), 0);
+        found = points_find(&all, time_of(rows[i].minute));
+        assert_int_equal(found == NULL ? 0 : found->number, rows[i].number);
+        points_keep_offered(&all);
+        for (const struct point *p = items; p < items + all.count; p++) {
+            (void)snprintf(text + strlen(text), 16, p == items ? "%d-" : " %d-",
+                           (int)((p->since - time_of(0)) / MINUTE));
+            if (p->until != 0)
+                (void)snprintf(text + strlen(text), 16, "%d",
+                               (int)((p->until - time_of(0)) / MINUTE));
+        }
+        assert_string_equal(text, rows[i].offered);
+    }
+}
+
+TEST(test_a_check_drops_what_needs_a_damaged_file)
+{
+    static const struct {
+        uint64_t file; /* 0: none */
+        size_t byte;
+        bool is_rewinding;
+        const char *kept;
+    } rows[] = {
+        { 0, 0, false, "0 1 2 3" },
+        { 1, POINT_LEN - 1, false, "1 2 3" },
+        { 2, POINT_HEADER_LEN / 2, false, "2 3" },
+        { 4, POINT_LEN - 1, false, "" },
+        { 2, POINT_LEN - 1, true, NULL },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        live_through("0 1 2 3");
+        set_policy((struct point_policy){
+            .keep = FOREVER, .budget = MIB, .is_rewinding = rows[i].is_rewinding });
+        copy.files[rows[i].file].bytes[rows[i].byte] ^= 1;
+        point_log_begin_check(copy.log);
+        settle(4);
+        assert_false(point_log_is_checking(copy.log));
+        assert_int_equal(point_log_take_damage_count(copy.log), rows[i].file != 0);
+        if (rows[i].kept != NULL)
+            assert_offers("a check", rows[i].kept);
+        else
+            assert_int_equal(point_log_points(copy.log)->count, 4);
+    }
+}
+
+TEST(test_a_reader_notices_a_merge_of_its_files)
+{
+    uint8_t buffer[POINT_RECORD_HEAD_LEN + sizeof(copy.image)];
+    struct point_reader reader = { .store = config.store, .buffer = buffer };
+    struct point_record record;
+
+    live_through("0 1 10 90+ 91.");
+    assert_int_equal(point_reader_start(&reader, 1), 0);
+    assert_int_equal(point_reader_next(&reader, &record), 1);
+    set_policy((struct point_policy){ .keep = FOREVER, .budget = used() });
+    settle(91);
+    copy.files[2] = copy.files[1]; /* as if a fetched point had got the free number */
+    assert_int_equal(
+        point_header_write(&config.store,
+                           &(struct point){ .number = 2, .next = 3, .len = POINT_HEADER_LEN }),
+        0);
+    assert_int_equal(point_reader_next(&reader, &record), -ENOENT);
+}
+
 TEST(test_a_low_disk_costs_points_only_once)
 {
-    live_through("0 1 2 3 4 5 6 7 8 9.");
-    point_log_set_policy(copy.log, &(struct point_policy){ .keep = FOREVER, .budget = MIB });
+    live_through("0n 1n 2n 3n 4n 5n 6n 7.");
+    set_policy((struct point_policy){ .keep = FOREVER, .budget = MIB });
     point_log_shrink(copy.log);
     settle(9);
     assert_int_equal(overwrite(9, 0, SECTORS), 0);
     take(10);
-    assert_offers("after the shrinking", "2 3 4 5 6 7 8 9 10");
+    assert_offers("after the shrinking", "1 2 3 4 5 6 7 10");
 }
 
 TEST(test_nothing_is_thinned_before_a_policy_or_with_a_pin)
@@ -347,39 +548,28 @@ TEST(test_nothing_is_thinned_before_a_policy_or_with_a_pin)
     live_through("0 1 10 90+ 91.");
     settle(91);
     assert_offers("no policy", "0 1 10 90 91");
-    point_log_set_policy(copy.log, &(struct point_policy){ FOREVER, used(), time_of(90), false });
+    set_policy((struct point_policy){ .keep = FOREVER, .budget = used(), .pin = time_of(90) });
     settle(91);
     assert_offers("a pin", "0 1 10 90 91");
 }
 
-TEST(test_a_pin_cancels_a_thinning_that_has_begun)
+TEST(test_a_pin_cancels_a_merge_at_any_step)
 {
-    live_through("0 1+ 2 10 90+ 91.");
-    point_log_set_policy(copy.log, &(struct point_policy){ .keep = FOREVER, .budget = used() });
-    assert_true(point_log_step(copy.log, time_of(91)) >= 0);
-    assert_true(copy.files[POINT_DRAFT].exists);
-    point_log_set_policy(copy.log, &(struct point_policy){ FOREVER, used(), time_of(1), false });
-    settle(91);
-    assert_offers("a pin", "0 1 2 10 90 91");
-}
-
-TEST(test_a_low_disk_cancels_a_thinning_to_free_its_draft)
-{
-    live_through("0 1+ 2 10 90+ 91.");
-    point_log_set_policy(copy.log, &(struct point_policy){ .keep = FOREVER, .budget = used() });
-    assert_true(point_log_step(copy.log, time_of(91)) >= 0);
-    point_log_set_policy(copy.log, &(struct point_policy){ .keep = FOREVER, .budget = MIB });
-    point_log_shrink(copy.log);
-    settle(91);
-    assert_offers("the oldest goes", "2 10 90 91");
-
-    live_through("0+ 10 11+ 12 20 90 91.");
-    point_log_set_policy(copy.log, &(struct point_policy){ .keep = FOREVER, .budget = used() });
-    assert_true(point_log_step(copy.log, time_of(91)) >= 0);
-    point_log_set_policy(copy.log, &(struct point_policy){ .keep = FOREVER, .budget = MIB });
-    point_log_shrink(copy.log);
-    settle(91);
-    assert_offers("another goes", "10 11 12 20 90 91");
+    for (int steps = 1; steps <= 3; steps++) {
+        live_through("0 1+ 10 90+ 91.");
+        set_policy((struct point_policy){ .keep = FOREVER, .budget = used() });
+        for (int i = 0; i < steps; i++) {
+            assert_true(i == 0 || run_syncs());
+            assert_true(point_log_step(copy.log, (mono_ns)time_of(91)) >= 0);
+        }
+        assert_true(copy.files[1].len > POINT_LEN);
+        set_policy((struct point_policy){ .keep = FOREVER, .budget = MIB, .pin = time_of(1) });
+        settle(91);
+        assert_offers("a pin", "0 1 10 90 91");
+        set_policy((struct point_policy){ .keep = FOREVER, .budget = used() });
+        settle(91);
+        assert_offers("after the pin", "0 10 90 91");
+    }
 }
 
 TEST(test_a_list_that_is_too_short_has_the_newest_points)
@@ -428,7 +618,7 @@ TEST(test_a_file_that_is_damaged_is_told_from_one_that_is_unfinished)
 
         f->exists = true;
         p.len += point_record_encode(&record, SECTOR_LEN, p.number, p.len, f->bytes + p.len);
-        assert_int_equal(point_header_write(&config.store, p.number, &p), 0);
+        assert_int_equal(point_header_write(&config.store, &p), 0);
         f->len = p.len - rows[i].cut;
         f->bytes[rows[i].flipped_byte] ^= rows[i].flipped_byte != 0;
         rc = point_reader_start(&reader, p.number);
@@ -436,17 +626,17 @@ TEST(test_a_file_that_is_damaged_is_told_from_one_that_is_unfinished)
     }
 }
 
-TEST(test_a_thinning_that_finds_no_space_waits_for_an_hour)
+TEST(test_a_thinning_that_finds_no_space_waits_for_a_minute)
 {
     live_through("0 1 10 90+ 91.");
-    point_log_set_policy(copy.log, &(struct point_policy){ .keep = FOREVER, .budget = used() });
-    copy.disk_len = used() + POINT_HEADER_LEN;
+    set_policy((struct point_policy){ .keep = FOREVER, .budget = used() });
+    copy.disk_len = used() + POINT_RECORD_HEAD_LEN;
     settle(91);
     copy.disk_len = 0;
-    settle(150);
+    settle(91);
     assert_offers("too early", "0 1 10 90 91");
-    settle(151);
-    assert_offers("after an hour", "0 10 90 91");
+    settle(92);
+    assert_offers("after a minute", "0 10 90 91");
 }
 
 TEST(test_a_write_fails_for_the_past_only_if_a_rewind_may_need_it)
@@ -474,35 +664,36 @@ TEST(test_a_write_fails_for_the_past_only_if_a_rewind_may_need_it)
 
         live_through("0 1 2 3.");
         if (policy != NONE)
-            point_log_set_policy(copy.log, &(struct point_policy){ FOREVER, MIB,
-                                                                   policy == PLAIN ? 0 : time_of(0),
-                                                                   policy == REWINDING });
+            set_policy((struct point_policy){ .keep = FOREVER,
+                                              .budget = MIB,
+                                              .pin = policy == PLAIN ? 0 : time_of(0),
+                                              .is_rewinding = policy == REWINDING });
         copy.disk_len = used();
         copy.write_error = rows[i].write_error;
         assert_int_equal(overwrite(3, 0, rows[i].sectors), rows[i].result);
         assert_offers(rows[i].rule, rows[i].kept);
-        assert_int_equal(point_log_step(copy.log, time_of(3)), rows[i].result);
+        assert_int_equal(point_log_step(copy.log, (mono_ns)time_of(3)), rows[i].result);
     }
 }
 
 TEST(test_a_new_point_takes_the_room_of_the_oldest_unless_that_is_pinned)
 {
     live_through("0 1 2");
-    point_log_set_policy(copy.log, &(struct point_policy){ FOREVER, MIB, time_of(0), false });
+    set_policy((struct point_policy){ .keep = FOREVER, .budget = MIB, .pin = time_of(0) });
     copy.disk_len = used();
-    assert_false(point_log_take(copy.log, time_of(3), 1));
+    assert_false(take_at(3));
     assert_offers("a full disk and a pin", "0 1 2");
-    point_log_set_policy(copy.log, &(struct point_policy){ .keep = FOREVER, .budget = MIB });
+    set_policy((struct point_policy){ .keep = FOREVER, .budget = MIB });
     take(3);
     assert_offers("a full disk", "1 2 3");
 
     copy.disk_len = 0;
+    set_policy((struct point_policy){ .keep = FOREVER, .budget = MIB, .pin = time_of(0) });
     for (int64_t minute = 4; minute <= POINTS_MAX; minute++)
         take(minute);
-    point_log_set_policy(copy.log, &(struct point_policy){ FOREVER, MIB, time_of(0), false });
-    assert_false(point_log_take(copy.log, time_of(40), 1));
-    point_log_set_policy(copy.log, &(struct point_policy){ .keep = FOREVER, .budget = MIB });
-    take(40);
+    assert_false(take_at(40));
+    set_policy((struct point_policy){ .keep = FOREVER, .budget = MIB });
+    assert_true(take_at(40));
     assert_int_equal(point_log_points(copy.log)->count, POINTS_MAX);
     assert_int_equal(point_log_points(copy.log)->items[0].since, time_of(2));
 }
@@ -554,7 +745,7 @@ TEST(test_a_time_finds_the_point_that_covers_it)
 
         assert_int_equal(p == NULL ? 0 : p->number, rows[i].number);
     }
-    assert_true(point_log_take(copy.log, time_of(100), 1));
+    assert_true(take_at(100));
     assert_null(points_find(point_log_points(copy.log), time_of(100))); /* it is not on disk yet */
 }
 
@@ -564,7 +755,7 @@ TEST(test_a_log_that_has_failed_takes_no_point)
     copy.write_error = -EIO;
     assert_int_equal(overwrite(1, 0, 1), -EIO);
     copy.write_error = 0;
-    assert_false(point_log_take(copy.log, time_of(2), 1));
+    assert_false(take_at(2));
     assert_offers("after the failure", "0 1");
 }
 
@@ -573,14 +764,19 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(test_thinning_follows_the_guide, stop),
         cmocka_unit_test_teardown(test_the_oldest_points_go_for_age_and_space, stop),
+        cmocka_unit_test_teardown(test_pressure_costs_resolution_before_reach, stop),
+        cmocka_unit_test_teardown(test_the_reach_is_predicted_from_the_rate, stop),
+        cmocka_unit_test_teardown(test_no_step_of_a_clock_makes_a_point_expire, stop),
+        cmocka_unit_test_teardown(test_a_time_that_came_twice_means_the_later, stop),
+        cmocka_unit_test_teardown(test_a_check_drops_what_needs_a_damaged_file, stop),
+        cmocka_unit_test_teardown(test_a_reader_notices_a_merge_of_its_files, stop),
         cmocka_unit_test_teardown(test_a_low_disk_costs_points_only_once, stop),
         cmocka_unit_test_teardown(test_nothing_is_thinned_before_a_policy_or_with_a_pin, stop),
-        cmocka_unit_test_teardown(test_a_pin_cancels_a_thinning_that_has_begun, stop),
-        cmocka_unit_test_teardown(test_a_low_disk_cancels_a_thinning_to_free_its_draft, stop),
+        cmocka_unit_test_teardown(test_a_pin_cancels_a_merge_at_any_step, stop),
         cmocka_unit_test_teardown(test_a_list_that_is_too_short_has_the_newest_points, stop),
         cmocka_unit_test_teardown(test_a_file_that_is_damaged_is_told_from_one_that_is_unfinished,
                                   stop),
-        cmocka_unit_test_teardown(test_a_thinning_that_finds_no_space_waits_for_an_hour, stop),
+        cmocka_unit_test_teardown(test_a_thinning_that_finds_no_space_waits_for_a_minute, stop),
         cmocka_unit_test_teardown(test_a_write_fails_for_the_past_only_if_a_rewind_may_need_it,
                                   stop),
         cmocka_unit_test_teardown(

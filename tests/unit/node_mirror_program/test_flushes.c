@@ -140,7 +140,7 @@ static struct point write_point(const struct point_store *s, uint64_t number, ui
     uint64_t at = POINT_HEADER_LEN;
 
     assert_int_equal(s->io->resize(s->ctx, number, at), 0);
-    assert_int_equal(point_header_write(s, number, &p), 0);
+    assert_int_equal(point_header_write(s, &p), 0);
     for (uint64_t i = 0; i < count; i++) {
         const size_t len = point_record_encode(&(struct point_record){ i, 1, sector },
                                                MIRROR_SECTOR_LEN, number, at, record);

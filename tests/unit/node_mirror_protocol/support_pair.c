@@ -66,8 +66,8 @@ static int sync_files(UNUSED void *side, UNUSED struct point_sync which)
 
 struct point_store pair_store(struct side *s)
 {
-    static const struct point_io files = { list_files,  read_file, write_file, resize_file,
-                                           remove_file, NULL,      sync_files };
+    static const struct point_io files = { list_files,  read_file,   write_file,
+                                           resize_file, remove_file, sync_files };
 
     return (struct point_store){ &files, s, SECTOR_LEN };
 }
@@ -390,6 +390,8 @@ void pair_restart(struct side *s)
     const struct point_log_config log = { .store = pair_store(s),
                                           .interval = POINTS_INTERVAL_NS,
                                           .points_max = 16,
+                                          .step_len = 4 * SECTOR_LEN,
+                                          .gap_len = pair.gap_len,
                                           .draft_sync_len = 16 * SECTOR_LEN,
                                           .padding_len = pair.padding_len,
                                           .cache_len = 4 };
@@ -426,6 +428,7 @@ int pair_end(UNUSED void **state)
 void pair_begin(int64_t points_keep)
 {
     (void)pair_end(NULL);
+    pair.gap_len = GAP_LEN;
     pair.protocol = REPLICA_PROTOCOL;
     pair.command.set =
         (struct mirror_set){ 1, 1, IMAGE_LEN, .holder.key = { 1 }, .mirror.key = { 2 } };

@@ -13,6 +13,7 @@
 #define EXTENTS     32
 #define IMAGE_LEN   (EXTENTS * EXTENT_LEN)
 #define QUEUE_DEPTH 32
+#define GAP_LEN     8
 #define TICK_MS     10
 #define FIRST_TIME  (1000 * POINTS_INTERVAL_NS) /* on the wall clock */
 
@@ -26,7 +27,7 @@ struct side {
         bool exists;
         size_t len;
         uint8_t bytes[2 * IMAGE_LEN];
-    } files[16];
+    } files[8 * GAP_LEN];
     struct {
         uint8_t bytes[REPLICA_HEAD_LEN + IMAGE_LEN];
         size_t len;
@@ -45,7 +46,7 @@ struct side {
     int checksums_error; /* when they are read */
     struct costs {
         size_t read_extents; /* a bit for each */
-        size_t reads, writes, written, syncs, files_syncs, saves, kept, sent[MESSAGE_POINT + 1];
+        size_t reads, writes, written, syncs, files_syncs, saves, kept, sent[MESSAGE_KINDS];
     } costs;
     size_t releases; /* of memory */
 };
@@ -54,7 +55,7 @@ extern struct pair {
     struct side holder, mirror;
     struct mirror_command command;
     unsigned protocol;
-    size_t padding_len; /* these two for the processes that start from now on */
+    size_t padding_len, gap_len; /* these three for the processes that start from now on */
     bool joins_syncs;
     bool is_congested; /* nothing more should be sent */
     bool is_cut;       /* nothing arrives, and no connection is made */

@@ -26,6 +26,17 @@ static void write_marker(wall_ns origin)
     pair_settle(&pair.holder);
 }
 
+static void lose_points(struct side *s)
+{
+    memset(s->files, 0, sizeof(s->files));
+    pair_restart(s);
+    pair_disconnect();
+    pair_command();
+    pair_run(300);
+    if (s == &pair.holder)
+        mirror_set_begin_epoch(&pair.command.set);
+}
+
 static void act(char letter, int64_t number)
 {
     struct points_command *points = &pair.command.points;
@@ -44,15 +55,21 @@ static void act(char letter, int64_t number)
         pair.is_cut = number != 0;
     else if (letter == 't')
         pair.set_back = number * (int64_t)NS_PER_S;
+    else if (letter == 'v')
+        pair.protocol = (unsigned)number;
     else if (letter == 'b')
         pair_restart(&pair.mirror);
+    else if (letter == 'n')
+        lose_points(&pair.mirror);
+    else if (letter == 'N')
+        lose_points(&pair.holder);
     pair_command();
 }
 
 /* A word of the story is a second, a letter, and perhaps a number: w writes, r writes the marker of a rewind with
  * that origin, m asks for a mark at that second, s begins that step of a rewind, k keeps points for so many seconds,
  * c1 cuts the connection and c0 mends it, b reboots the mirror, t sets the clock back by so many seconds,
- * and a full stop only waits. */
+ * v speaks that version, n and N take the points of the mirror and the holder away, and a full stop only waits. */
 static void tell(const char *story)
 {
     pair_begin(POINTS_OF_SURVIVOR_NS);
@@ -95,19 +112,30 @@ TEST(test_both_copies_take_the_promised_points)
         { "the first full minute after a write", "5w 30w 70w 130.", "0-5 60-70 120-", NULL },
         { "a point lasts until the next write", "5w 130w 181.", "0-5 60-130 180-", NULL },
         { "a mark between minutes", "5w 6m10 9w 20w 61.", "0-5 10-20* 60-", NULL },
-        { "a mark at a minute", "5w 6m60 61.", "0-5 60-*", NULL },
-        { "a mark after a minute", "5w 6m70 65w 71.", "0-5 60-65 70-*", NULL },
+        { "a mark at a minute", "5w 50m60 61.", "0-5 60-*", NULL },
+        { "a mark after a minute", "5w 58m70 65w 71.", "0-5 60-65 70-*", NULL },
         { "a mark of the current point", "6m10 20w", "0-20*", NULL },
         { "a late mark begins after the last write", "15w 20m10", "0-15 15-*", NULL },
-        { "a mark of a minute ago was served", "5w 70m10", "0-5 60-", NULL },
+        { "a holder whose clock is ahead serves a mark", "5w 70m10", "0-5 60-*", NULL },
+        { "one whose clock is behind waits for 15 s", "5w 6m3600 20w 22w", "0-5 21-22*", NULL },
         { "a mark is served once", "6m10 20w 30.", "0-20*", NULL },
-        { "the clock is set back", "130w 131t100 161.", "0-130 60-", NULL },
+        { "a short step of the clock is ignored", "100t-3600 101w 110t0 121.", "0-101 120-", NULL },
+        { "also one back", "100t90 101w 110t0 121.", "0-101 120-", NULL },
+        { "a step is followed after five minutes", "400t100 699. 701.", "0-700 600-", NULL },
+        { "or after the time that the copy had run", "10t-100 21.", "0-20 120-", NULL },
+        { "points get their right time when it is taken back", "10t-120 25w 61w 70t0 71.",
+          "0-20 20-25 60-61 70-", NULL },
         { "points are turned off", "5w 6k0 61.", "", NULL },
-        { "old points go", "5w 6k100 70w 121.", "60-70 120-", NULL },
-        { "a mirror learns when its point ended", "10c1 20w 30c0 61.", "0-20 60-", NULL },
-        { "also after a reboot", "10c1 11b 20w 30c0 61.", "0-20 60-", NULL },
-        { "a mirror lacks the points of its absence", "10c1 20w 70w 130c0 131.", "0-20 60-70 120-",
+        { "old points go", "5w 6k60 70w 121.", "60-70 120-", NULL },
+        { "a mirror learns when its point ended", "10c1 20w 30c0 61.", "0-20 20-", NULL },
+        { "also after a reboot", "10c1 11b 20w 30c0 61.", "0-20 20-", NULL },
+        { "it fetches the points of its absence", "10c1 20w 70w 130w 190c0 192.",
+          "0-20 60-70 120-130 180-", NULL },
+        { "with their marks", "10c1 20w 21m25 30w 70c0 72.", "0-20 25-30* 60-", NULL },
+        { "not from a holder of 0.14.0", "9v3 10c1 20w 70w 130c0 132.", "0-20 60-70 120-",
           "0-20 120-" },
+        { "a new mirror gets all points", "5w 70w 130n 133.", "0-5 60-70 120-", NULL },
+        { "so does a holder", "5w 70w 130N 135.", "0-5 60-70 120-120 130-", NULL },
         { "a rewind marks its origin", "5w 10s3", "0-5 5-*", NULL },
         { "and takes no other point", "5w 10s3 20w 61.", "0-5 5-20*", NULL },
         { "nor while it writes", "5w 10s3 11s4 20w 61.", "0-5 5-20*", NULL },
@@ -150,7 +178,7 @@ TEST(test_the_status_has_what_a_rewind_needs)
 
     tell("5w 70w 121.");
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
-        const struct pair_file *files = pair.holder.files;
+        const struct pair_file *files = pair.holder.files + GAP_LEN;
         const size_t lens[] = { 0, files[2].len + files[3].len,
                                 files[1].len + files[2].len + files[3].len };
         struct points_status s;
@@ -166,6 +194,80 @@ TEST(test_the_status_has_what_a_rewind_needs)
         assert_int_equal(s.has_origin, rows[i].has_origin);
         assert_int_equal(s.rewind_len, lens[rows[i].files]);
     }
+}
+
+TEST(test_a_mark_is_reported_with_the_holders_time_once_it_is_on_disk)
+{
+    static const struct {
+        const char *story;
+        int asked, time;
+    } rows[] = {
+        { "5w 6m10 11.", 10, 10 },
+        { "6m10 11.", 10, 10 },
+        { "15w 20m10 21.", 10, 15 },
+        { "5w 6m3600 22.", 3600, 21 },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        tell(rows[i].story);
+        assert_true(HOLDER_STATUS.points.confirms_marks);
+        assert_int_equal(HOLDER_STATUS.points.mark_served, at_second(rows[i].asked));
+        assert_int_equal(second_of(HOLDER_STATUS.points.mark_time), rows[i].time);
+        assert_true(points_find(point_log_points(pair.holder.log), HOLDER_STATUS.points.mark_time)
+                        ->is_marked);
+    }
+    tell("5w 6m10");
+    pair.holder.hangs = true;
+    pair_run_until(11000);
+    assert_int_equal(HOLDER_STATUS.points.mark_served, 0);
+}
+
+static void assert_same_records(wall_ns time)
+{
+    const struct point *own = points_find(point_log_points(pair.holder.log), time),
+                       *other = points_find(point_log_points(pair.mirror.log), time);
+    uint8_t buffers[2][POINT_RECORD_HEAD_LEN + POINT_RECORD_SECTORS * SECTOR_LEN];
+    struct point_reader a = { .store = pair_store(&pair.holder), .buffer = buffers[0] },
+                        b = { .store = pair_store(&pair.mirror), .buffer = buffers[1] };
+    struct point_record x, y;
+
+    assert_true(own != NULL && other != NULL);
+    assert_int_equal(point_reader_start(&a, own->number) | point_reader_start(&b, other->number),
+                     0);
+    assert_int_equal(point_reader_next(&a, &x), 1);
+    assert_int_equal(point_reader_next(&b, &y), 1);
+    assert_memory_equal(x.data, y.data, SECTOR_LEN);
+}
+
+TEST(test_a_comparison_repairs_the_points_of_either_copy)
+{
+    for (int i = 0; i < 4; i++) {
+        struct side *s = i % 2 == 0 ? &pair.holder : &pair.mirror;
+        const struct point *p;
+
+        tell("5w 70w 130w");
+        p = points_find(point_log_points(s->log), at_second(i < 2 ? 60 : 120));
+        s->files[p->number].bytes[p->len - 1] ^= 1;
+        pair.command.comparison = 1;
+        pair.command.is_comparison_urgent = true;
+        pair_command();
+        while (HOLDER_STATUS.comparison == 0 && pair.now < 150 * NS_PER_S)
+            pair_run(TICK_MS);
+        assert_int_equal(HOLDER_STATUS.comparison, 1);
+        assert_int_equal(HOLDER_STATUS.points.damaged, 1);
+        assert_points("a repair", s, "0-5 60-70 120-130 130-");
+        assert_same_records(at_second(i < 2 ? 60 : 120));
+    }
+}
+
+TEST(test_a_copy_says_that_it_lacks_points_until_it_has_them)
+{
+    tell("5w 70w 130.");
+    assert_false(HOLDER_STATUS.points.lacks_past || MIRROR_STATUS.points.lacks_past);
+    act('n', 0);
+    while (MIRROR_STATUS.points.lacks_past && pair.now < 150 * NS_PER_S)
+        pair_run(TICK_MS);
+    assert_points("it no longer lacks any", &pair.mirror, "0-5 60-70 120-");
 }
 
 TEST(test_a_point_is_not_reported_before_it_is_on_disk)
@@ -215,6 +317,11 @@ int main(void)
         cmocka_unit_test_teardown(test_both_copies_take_the_promised_points, pair_end),
         cmocka_unit_test_teardown(test_a_marker_on_disk_keeps_its_origin_after_a_restart, pair_end),
         cmocka_unit_test_teardown(test_the_status_has_what_a_rewind_needs, pair_end),
+        cmocka_unit_test_teardown(test_a_mark_is_reported_with_the_holders_time_once_it_is_on_disk,
+                                  pair_end),
+        cmocka_unit_test_teardown(test_a_comparison_repairs_the_points_of_either_copy, pair_end),
+        cmocka_unit_test_teardown(test_a_copy_says_that_it_lacks_points_until_it_has_them,
+                                  pair_end),
         cmocka_unit_test_teardown(test_a_point_is_not_reported_before_it_is_on_disk, pair_end),
         cmocka_unit_test_teardown(test_only_sequential_writes_are_saved_ahead, pair_end),
     };

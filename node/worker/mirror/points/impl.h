@@ -2,7 +2,7 @@
 #ifndef NODE_WORKER_MIRROR_POINTS_IMPL_H
 #define NODE_WORKER_MIRROR_POINTS_IMPL_H
 
-#include "node/worker/mirror/points/log.h"
+#include "node/worker/mirror/points/transfer.h"
 
 /* A file that gets records, with the sectors that it has. The set may forget a sector. The file then
  * gets a second record of it, which readers ignore. */
@@ -11,7 +11,7 @@ struct record_writer {
     uint64_t padded_len; /* of the file, if that is more than its records take */
     struct saved_group {
         uint64_t group, sectors;
-    } * saved;
+    } * saved; /* may be NULL */
 };
 
 /* The syncs of the points' files are numbered, and one runs at a time. */
@@ -20,14 +20,52 @@ struct files_syncs {
     uint64_t first_file;         /* of the running sync; 0: none runs */
     uint64_t newest, newest_len; /* of the newest point when the last sync began */
     uint64_t newest_synced;      /* the same point, once that sync has ended */
+    uint64_t confirmed;          /* the newest confirmed point when the last sync began */
+    uint64_t confirmed_on_disk;  /* the same, once that sync has ended */
 };
 
-struct thinning {
-    bool is_running, has_read_all, is_syncing;
-    struct point draft; /* replaces the point of its number, and all before `draft.next` */
-    wall_ns retry_at;
+/* Work in the background, of which one piece runs at a time. */
+struct job {
+    enum job_kind { JOB_NONE, JOB_MERGE, JOB_SURVEY, JOB_CHECK, JOB_FETCH } kind;
+    enum job_stage {
+        STAGE_LEARNING, /* which sectors the draft has already */
+        STAGE_COPYING,
+        STAGE_SYNCING_RECORDS,
+        STAGE_SYNCING_HEADER,
+    } stage,
+        syncing_stage;
+    bool is_syncing;    /* perhaps for a job that was cancelled */
+    uint64_t subject;   /* the point that is merged, read, or lacks its past */
+    struct point draft; /* the file that gets records */
     struct point_reader reader;
-    struct record_writer writer;
+};
+
+/* The sectors that the job has met, with a bit for each. */
+struct seen_sectors {
+    uint8_t *bits;
+    uint64_t count;
+    uint64_t of_file; /* they are exactly those of this file; 0: of none */
+};
+
+struct survey {
+    bool is_valid;
+    uint64_t recorded; /* the log's, when the survey began */
+    int64_t span;      /* the age of the oldest point then */
+    uint64_t len;      /* of the files that it has read, if they were merged */
+};
+
+struct fetching {
+    uint64_t newest_lacking;  /* the number of the newest point that lacks its past; 0: none does */
+    uint64_t least_shared;    /* the other copy cannot lead to an earlier point */
+    struct point_name passed; /* the next request is for the point before this one; zeros: none */
+    bool shares_none;
+    mono_ns retry_at;
+};
+
+struct sending {
+    struct point_reader reader;
+    uint64_t last;    /* the point up to which it reads */
+    bool is_outdated; /* a file up to that point has gone */
 };
 
 struct point_log {
@@ -49,7 +87,21 @@ struct point_log {
     uint64_t newest_in_image_sync,
         newest_on_image; /* points whose earlier writes that sync covers */
 
-    struct thinning thinning;
+    mono_ns now;       /* of the last step or point */
+    mono_ns newest_at; /* when the newest point was taken, or else when the first step ran */
+    bool has_now, has_taken, was_absent;
+    uint64_t recorded; /* bytes that this process has added */
+
+    bool needs_review;
+    mono_ns review_at, merge_at; /* no earlier than that */
+    struct point_summary summary;
+    struct job job;
+    struct seen_sectors seen;
+    struct survey survey;
+    struct fetching fetching;
+    struct sending sending;
+    uint64_t check_below; /* the files with lower numbers have yet to be checked; 0: none have */
+    uint32_t damage_count;
 };
 
 static inline struct point *newest_point(const struct point_log *l)
@@ -57,11 +109,23 @@ static inline struct point *newest_point(const struct point_log *l)
     return l->all.count == 0 ? NULL : &l->all.items[l->all.count - 1];
 }
 
+/* The records of a rewind do not count against the budget, so that trying one time does not cost another. */
+static inline bool is_origin(const struct point *p)
+{
+    return p->is_marked && p->purpose == POINT_FOR_REWIND;
+}
+
 /* log.c */
 void log_note_error(struct point_log *l, int err);
 struct point *log_find_number(const struct point_log *l, uint64_t number);
 uint64_t log_used(const struct point_log *l);
+void log_note_change(struct point_log *l);
+void log_set_unmeasured(struct point_log *l, struct point *p);
+void log_set_time(struct point_log *l, mono_ns now);
+void log_insert_before(struct point_log *l, struct point *at, const struct point *p);
 void log_drop_at(struct point_log *l, size_t index);
+void log_drop_oldest(struct point_log *l);
+void log_drop_damaged(struct point_log *l, uint64_t number);
 bool log_may_drop_oldest(const struct point_log *l);
 void log_drop_all(struct point_log *l);
 void log_give_up(struct point_log *l, int err);
@@ -76,10 +140,37 @@ NODISCARD int writer_append(struct point_log *l, struct record_writer *w, struct
 /* recover.c */
 NODISCARD int log_recover(struct point_log *l, bool is_trusted);
 
-/* thin.c */
-bool thinning_step(struct point_log *l, wall_ns now); /* true: it has more work */
-void thinning_cancel(struct point_log *l);
-bool thinning_wants_sync(const struct point_log *l);
-void thinning_synced(struct point_log *l, int err);
+/* job.c */
+bool job_may_begin(const struct point_log *l);
+void job_begin(struct point_log *l, enum job_kind kind, uint64_t subject);
+void job_cancel(struct point_log *l);
+void job_step(struct point_log *l);
+NODISCARD int job_append(struct point_log *l, const struct point_record *r);
+bool job_wants_sync(const struct point_log *l);
+struct point_sync job_begin_sync(struct point_log *l);
+void job_synced(struct point_log *l, int err);
+void job_give_up(struct point_log *l);
+bool job_read_file(struct point_log *l, uint64_t number);
+bool seen_reset(struct point_log *l); /* false: there is no memory */
+uint64_t seen_add(struct point_log *l, const struct point_record *r);
+void seen_free(struct point_log *l);
+
+/* merge.c */
+void merge_begin(struct point_log *l, const struct point *victim);
+void merge_take_record(struct point_log *l, const struct point_record *r);
+void merge_end_file(struct point_log *l);
+void merge_commit_header(struct point_log *l);
+void merge_finish(struct point_log *l);
+
+/* survey.c */
+void survey_begin(struct point_log *l);
+void survey_take_record(struct point_log *l, const struct point_record *r);
+void survey_end_file(struct point_log *l);
+void check_next_file(struct point_log *l);
+
+/* transfer.c */
+void log_set_lacks_past(struct point_log *l, struct point *p, bool lacks_past);
+void fetch_commit_header(struct point_log *l);
+void fetch_finish(struct point_log *l);
 
 #endif /* NODE_WORKER_MIRROR_POINTS_IMPL_H */

@@ -1,8 +1,8 @@
-/* Takes points, appends records to the newest, and drops the oldest. syncs.c orders the syncs.
+/* Takes points, appends records to the newest, and drops the oldest. retention.c says which, and syncs.c orders the syncs.
  *
  * Invariants:
- *   - Points are dropped from the oldest on, so each remaining point has its whole chain. No dropped point can come back
- *     after a crash without a later one that is confirmed.
+ *   - Points are dropped from the oldest on, or merged, so each remaining point has its whole chain. No removed point can come
+ *     back after a crash without a later one that is confirmed.
  *   - If a record cannot be kept, all points are durably dropped before the write is applied. A point
  *     that lacked the record would read back wrong.
  *   - A file in which a header or a record has changed counts as unsynced. */
@@ -17,7 +17,7 @@ int point_log_open(const struct point_log_config *cfg, bool is_trusted, struct p
     const size_t record_len = point_record_len_max(cfg->store.sector_len);
     struct point_log *l =
         calloc(1, sizeof(*l) + cfg->points_max * sizeof(struct point) +
-                      2 * cfg->cache_len * sizeof(struct saved_group) + 2 * record_len);
+                      cfg->cache_len * sizeof(struct saved_group) + 3 * record_len);
     int rc;
 
     if (l == NULL)
@@ -25,10 +25,10 @@ int point_log_open(const struct point_log_config *cfg, bool is_trusted, struct p
     l->cfg = *cfg;
     l->all = (struct point_list){ .items = (struct point *)(l + 1), .cap = cfg->points_max };
     l->writer.saved = (struct saved_group *)(l->all.items + cfg->points_max);
-    l->thinning.writer.saved = l->writer.saved + cfg->cache_len;
-    l->record = (uint8_t *)(l->thinning.writer.saved + cfg->cache_len);
-    l->thinning.reader =
-        (struct point_reader){ .store = cfg->store, .buffer = l->record + record_len };
+    l->record = (uint8_t *)(l->writer.saved + cfg->cache_len);
+    l->job.reader = (struct point_reader){ .store = cfg->store, .buffer = l->record + record_len };
+    l->sending.reader =
+        (struct point_reader){ .store = cfg->store, .buffer = l->record + 2 * record_len };
     rc = log_recover(l, is_trusted);
     if (rc < 0)
         free(l);
@@ -39,6 +39,8 @@ int point_log_open(const struct point_log_config *cfg, bool is_trusted, struct p
 
 void point_log_free(struct point_log *l)
 {
+    if (l != NULL)
+        seen_free(l);
     free(l);
 }
 
@@ -58,12 +60,50 @@ int64_t point_log_interval(const struct point_log *l)
     return l->cfg.interval;
 }
 
+static int compare_numbers(const void *number, const void *point)
+{
+    const uint64_t a = *(const uint64_t *)number, b = ((const struct point *)point)->number;
+
+    return (a > b) - (a < b);
+}
+
 struct point *log_find_number(const struct point_log *l, uint64_t number)
 {
-    for (size_t i = l->all.count; i-- > 0 && l->all.items[i].number >= number;)
-        if (l->all.items[i].number == number)
-            return &l->all.items[i];
-    return NULL;
+    return bsearch(&number, l->all.items, l->all.count, sizeof(struct point), compare_numbers);
+}
+
+void log_set_time(struct point_log *l, mono_ns now)
+{
+    if (!l->has_now)
+        l->newest_at = now;
+    l->has_now = true;
+    l->now = now;
+}
+
+/* The list of points has changed. */
+void log_note_change(struct point_log *l)
+{
+    uint64_t lacking = 0;
+
+    for (size_t i = 0; i < l->all.count; i++)
+        lacking = l->all.items[i].lacks_past ? l->all.items[i].number : lacking;
+    if (lacking != l->fetching.newest_lacking)
+        l->fetching = (struct fetching){ .newest_lacking = lacking };
+    l->needs_review = true;
+}
+
+/* Only the expiry of points depends on this flag, so no write waits for its sync. */
+void log_set_unmeasured(struct point_log *l, struct point *p)
+{
+    p->is_unmeasured = true;
+    IGNORE(point_header_write(&l->cfg.store, p));
+}
+
+void log_insert_before(struct point_log *l, struct point *at, const struct point *p)
+{
+    memmove(at + 1, at, (size_t)(l->all.items + l->all.count++ - at) * sizeof(*at));
+    *at = *p;
+    log_note_change(l);
 }
 
 uint64_t log_used(const struct point_log *l)
@@ -83,7 +123,13 @@ void log_drop_at(struct point_log *l, size_t index)
     struct point *p = &l->all.items[index];
 
     log_note_error(l, s->io->remove(s->ctx, p->number));
+    if (p->number >= l->sending.reader.point.number && p->number <= l->sending.last)
+        l->sending.is_outdated = true;
+    if (p->number == l->seen.of_file)
+        l->seen.of_file = 0;
     memmove(p, p + 1, (--l->all.count - index) * sizeof(*p));
+    l->has_unsynced_removals = true;
+    log_note_change(l);
 }
 
 static void sync_removals(struct point_log *l)
@@ -96,26 +142,19 @@ static void sync_removals(struct point_log *l)
     l->has_unsynced_removals = false;
 }
 
-static bool is_confirmed_on_disk(const struct point_log *l, const struct point *p)
-{
-    return p->is_confirmed && (l->first_unsynced == 0 || p->number < l->first_unsynced) &&
-           (l->syncs.first_file == 0 || p->number < l->syncs.first_file);
-}
-
 /* If a crash brought a file back without any confirmed successor, it would be taken for the newest. So only the last
  * confirmed points wait for the disk when they go. */
-static void drop_oldest(struct point_log *l)
+void log_drop_oldest(struct point_log *l)
 {
-    const bool has_successor = l->all.count > 1 && is_confirmed_on_disk(l, &l->all.items[1]);
+    const bool has_successor = l->all.items[0].number < l->syncs.confirmed_on_disk;
 
-    if (l->thinning.draft.number == l->all.items[0].number)
-        thinning_cancel(l);
+    if (l->job.subject == l->all.items[0].number || l->job.draft.number == l->all.items[0].number)
+        job_cancel(l);
     if (!has_successor)
         sync_removals(l);
     if (l->error < 0)
         return;
     log_drop_at(l, 0);
-    l->has_unsynced_removals = true;
     if (l->all.count == 0)
         l->first_unconfirmed = 0;
     if (!has_successor)
@@ -135,8 +174,24 @@ bool log_may_drop_oldest(const struct point_log *l)
 void log_drop_all(struct point_log *l)
 {
     while (l->all.count > 0 && l->error == 0)
-        drop_oldest(l);
+        log_drop_oldest(l);
     l->first_unsynced = 0;
+}
+
+/* All points up to a damaged file need it, so they go, and are then fetched from the other copy. A rewind keeps them, because it
+ * may need only the later ones. */
+void log_drop_damaged(struct point_log *l, uint64_t number)
+{
+    l->damage_count++;
+    if (!l->has_policy || l->policy.is_rewinding)
+        return;
+    while (l->all.count > 0 && l->all.items[0].number <= number && l->error == 0)
+        log_drop_oldest(l);
+    if (l->all.count > 0)
+        log_set_lacks_past(l, l->all.items, l->cfg.gap_len != 0);
+    else
+        log_drop_all(l);
+    point_log_set_absent(l, l->was_absent || l->all.count == 0);
 }
 
 /* Handles a record or header that cannot be kept, by dropping all points. A rewind needs its
@@ -156,10 +211,12 @@ static bool make_room(struct point_log *l, int err)
 {
     if (err != -ENOSPC && err != -EDQUOT)
         return false;
-    if (l->thinning.is_running)
-        thinning_cancel(l);
+    if (l->job.kind == JOB_FETCH)
+        point_fetch_end(l, POINT_NONE, NULL);
+    else if (l->job.kind == JOB_MERGE)
+        job_give_up(l);
     else if (l->all.count > 1 && log_may_drop_oldest(l))
-        drop_oldest(l);
+        log_drop_oldest(l);
     else
         return false;
     return true;
@@ -168,39 +225,18 @@ static bool make_room(struct point_log *l, int err)
 void point_log_set_policy(struct point_log *l, const struct point_policy *policy)
 {
     l->policy = *policy;
-    l->has_policy = true;
+    l->has_policy = l->needs_review = true;
 }
 
+/* A copy whose disk runs low does without the points that it lacks. */
 void point_log_shrink(struct point_log *l)
 {
+    if (l->job.kind == JOB_FETCH)
+        job_cancel(l);
+    for (size_t i = 0; i < l->all.count; i++)
+        log_set_lacks_past(l, &l->all.items[i], false);
     l->shrinks_to = log_used(l) / 8 * 7 + 1;
-}
-
-static bool must_drop_oldest(const struct point_log *l, wall_ns now)
-{
-    const uint64_t budget =
-        l->shrinks_to != 0 ? MIN(l->shrinks_to, l->policy.budget) : l->policy.budget;
-
-    if (l->has_policy && l->policy.keep == 0 && l->error == 0)
-        return l->all.count > 0;
-    return log_may_drop_oldest(l) &&
-           (log_used(l) > budget || l->all.items[0].until < now - l->policy.keep);
-}
-
-/* A step drops at most one point, because the removal of a large file takes time. */
-int point_log_step(struct point_log *l, wall_ns now)
-{
-    bool has_work = must_drop_oldest(l, now);
-
-    if (l->shrinks_to != 0 || l->policy.pin != 0)
-        thinning_cancel(l);
-    if (has_work)
-        drop_oldest(l);
-    else if (l->shrinks_to != 0)
-        l->shrinks_to = 0;
-    else if (l->policy.pin == 0 && l->error == 0)
-        has_work = thinning_step(l, now);
-    return l->error < 0 ? l->error : has_work;
+    l->needs_review = true;
 }
 
 /* --- Points */
@@ -212,7 +248,7 @@ static void note_unsynced(struct point_log *l, uint64_t number)
 
 void log_rewrite_header(struct point_log *l, const struct point *p)
 {
-    const int rc = point_header_write(&l->cfg.store, p->number, p);
+    const int rc = point_header_write(&l->cfg.store, p);
 
     note_unsynced(l, p->number);
     if (rc < 0)
@@ -231,7 +267,7 @@ static int create_file(const struct point_store *s, const struct point *p)
 {
     const int rc = s->io->resize(s->ctx, p->number, 0);
 
-    return rc < 0 ? rc : point_header_write(s, p->number, p);
+    return rc < 0 ? rc : point_header_write(s, p);
 }
 
 /* Gives the space back that was written ahead of the newest file's records. */
@@ -245,17 +281,29 @@ static void remove_padding(struct point_log *l)
         l->writer.padded_len = 0;
 }
 
-bool point_log_take(struct point_log *l, wall_ns since, uint64_t epoch)
+/* The clock of the holder that has named the points is compared with this copy's monotonic one. */
+static bool is_measured(const struct point_log *l, const struct point *previous, wall_ns since)
+{
+    return l->has_taken &&
+           since - previous->since <= (int64_t)(l->now - l->newest_at) + 2 * l->cfg.interval;
+}
+
+bool point_log_take(struct point_log *l, wall_ns since, uint64_t epoch, mono_ns now)
 {
     const struct point_store *s = &l->cfg.store;
-    const struct point p = {
-        .number = ++l->last_number, .since = since, .epoch = epoch, .len = POINT_HEADER_LEN
-    };
+    const struct point p = { .number = l->last_number + 1 + (l->was_absent ? l->cfg.gap_len : 0),
+                             .since = since,
+                             .epoch = epoch,
+                             .len = POINT_HEADER_LEN,
+                             .lacks_past = l->was_absent };
     struct point *previous;
     int rc;
 
+    log_set_time(l, now);
+    l->last_number = p.number;
+    l->was_absent = false;
     if (l->all.count == l->all.cap && log_may_drop_oldest(l))
-        drop_oldest(l);
+        log_drop_oldest(l);
     if (l->error < 0 || l->all.count == l->all.cap)
         return false;
     remove_padding(l);
@@ -266,7 +314,11 @@ bool point_log_take(struct point_log *l, wall_ns since, uint64_t epoch)
         return false;
     }
     previous = newest_point(l);
-    l->all.items[l->all.count++] = p;
+    if (previous != NULL)
+        previous->is_unmeasured = !is_measured(l, previous, since);
+    l->has_taken = true;
+    l->newest_at = now;
+    log_insert_before(l, l->all.items + l->all.count, &p);
     l->first_unconfirmed = l->first_unconfirmed == 0 ? p.number : l->first_unconfirmed;
     l->has_unsynced_names = true;
     note_unsynced(l, p.number);
@@ -281,14 +333,33 @@ bool point_log_take(struct point_log *l, wall_ns since, uint64_t epoch)
     return l->all.count > 0 && l->error == 0;
 }
 
-int point_log_mark(struct point_log *l)
+int point_log_mark(struct point_log *l, enum point_purpose purpose)
 {
     struct point *p = newest_point(l);
 
-    if (point_log_current(l) != NULL && !p->is_marked) {
+    if (point_log_current(l) != NULL && (!p->is_marked || p->purpose < purpose)) {
         p->is_marked = true;
+        p->purpose = purpose;
         log_rewrite_header(l, p);
     }
+    return l->error;
+}
+
+static wall_ns redated(wall_ns time, int64_t step)
+{
+    return step > INT64_MAX - time ? time : MAX(time + step, 1);
+}
+
+int point_log_redate(struct point_log *l, uint64_t number, int64_t step)
+{
+    struct point *p = log_find_number(l, number);
+
+    p->since = redated(p->since, step);
+    p->until = p->until == 0 ? 0 : redated(p->until, step);
+    p->is_unmeasured = true;
+    if (p != l->all.items)
+        log_set_unmeasured(l, p - 1);
+    log_rewrite_header(l, p);
     return l->error;
 }
 
@@ -375,11 +446,15 @@ int writer_append(struct point_log *l, struct record_writer *w, struct point *p,
     const int rc = p->len + len < w->padded_len
                        ? write_into_padding(l, w, p->len, len)
                        : s->io->write(s->ctx, w->file, p->len, slice_of(l->record, len));
-    struct saved_group *slot = slot_of(l, w, r->sector);
+    struct saved_group *slot;
 
     if (rc < 0)
         return rc;
     p->len += len;
+    if (w->saved == NULL)
+        return 0;
+    l->recorded += len;
+    slot = slot_of(l, w, r->sector);
     if (slot->group != r->sector / POINT_RECORD_SECTORS)
         *slot = (struct saved_group){ .group = r->sector / POINT_RECORD_SECTORS };
     slot->sectors |= mask_of(r->count) << (r->sector % POINT_RECORD_SECTORS);

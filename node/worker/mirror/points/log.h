@@ -14,10 +14,13 @@ struct point_log_config {
     struct point_store store;
     int64_t interval;      /* between two points of a volume that changes; the unit of thinning */
     size_t points_max;     /* at least 4 */
-    size_t draft_sync_len; /* a merged file is synced after so many bytes */
+    size_t step_len;       /* work in the background reads about so many bytes in one step */
+    size_t draft_sync_len; /* and syncs a file that it writes after so many */
+    /* So many numbers are left free for the points that a copy has missed; 0: it fetches none. */
+    uint64_t gap_len;
     /* At most so many bytes are written ahead of the records; less than 63 sectors. */
     size_t padding_len;
-    size_t cache_len; /* entries of each set of saved sectors; a power of two */
+    size_t cache_len; /* entries of the set of saved sectors; a power of two */
 };
 
 struct point_policy {
@@ -27,11 +30,20 @@ struct point_policy {
     /* The image is between two states, and only the points lead to either. So the copy stops rather
      * than dropping them. */
     bool is_rewinding;
+    uint64_t volume_size;
+};
+
+/* As of the last step that has looked at all points, which is at most a sixtieth of an interval ago. */
+struct point_summary {
+    uint64_t used; /* bytes */
+    int64_t
+        reach; /* how far back the points will go at the measured rate of writes; 0: not known yet */
+    uint64_t needed; /* the budget with which that would be all of `keep` */
 };
 
 struct point_log;
 
-/* Allocates all its memory, and repairs what a crash has left. Without `is_trusted`, a program that
+/* Repairs what a crash has left. Without `is_trusted`, a program that
  * keeps no points may have changed the image, so all points are dropped. */
 NODISCARD int point_log_open(const struct point_log_config *cfg, bool is_trusted,
                              struct point_log **out);
@@ -39,11 +51,17 @@ void point_log_free(struct point_log *l); /* accepts NULL */
 
 /* Nothing is dropped before the first policy. */
 void point_log_set_policy(struct point_log *l, const struct point_policy *policy);
-/* The disk runs low: the next steps drop the oldest points, at least an eighth of their space. */
+/* The disk runs low: the next steps free an eighth of the points' space. */
 void point_log_shrink(struct point_log *l);
 
-/* Drops and thins points. Returns 1 if it has more work, 0, or an error. */
-NODISCARD int point_log_step(struct point_log *l, wall_ns now);
+/* Merges, drops and checks points. Returns 1 if it has more work, 0, or an error. */
+NODISCARD int point_log_step(struct point_log *l, mono_ns now);
+struct point_summary point_log_summary(const struct point_log *l);
+
+/* The next steps read all files. A damaged one is dropped with the points that need it, and these are then lacking. */
+void point_log_begin_check(struct point_log *l);
+bool point_log_is_checking(const struct point_log *l);
+uint32_t point_log_take_damage_count(struct point_log *l); /* files, since the last call */
 
 /* --- Points. The pointers are valid until the next call that changes the log. */
 
@@ -52,10 +70,12 @@ const struct point *point_log_current(const struct point_log *l); /* NULL: none 
 int64_t point_log_interval(const struct point_log *l);
 
 /* The present state becomes the current point. False: there is no room for it. */
-bool point_log_take(struct point_log *l, wall_ns since, uint64_t epoch);
+bool point_log_take(struct point_log *l, wall_ns since, uint64_t epoch, mono_ns now);
 /* Both change the current point, if there is one. */
-NODISCARD int point_log_mark(struct point_log *l);
+NODISCARD int point_log_mark(struct point_log *l, enum point_purpose purpose);
 NODISCARD int point_log_end_current(struct point_log *l, wall_ns until);
+/* The clock that has named the point was wrong: adds `step` to its times. */
+NODISCARD int point_log_redate(struct point_log *l, uint64_t number, int64_t step);
 
 /* --- The image. Before a write, end the current point and save the sectors that need it. A range of
  * sectors stays within an aligned group of POINT_RECORD_SECTORS, and a mask has a bit for each. */

@@ -16,7 +16,14 @@
 /* Another process may rewrite a header, or the head of a record, while it is read. */
 #define READ_ATTEMPTS 3
 
-enum { FLAG_MARKED = 1, FLAG_CONFIRMED = 2 };
+enum {
+    FLAG_MARKED = 1,
+    FLAG_CONFIRMED = 2,
+    FLAG_FOR_JOB = 4,
+    FLAG_FOR_REWIND = 8,
+    FLAG_UNMEASURED = 16,
+    FLAG_LACKS_PAST = 32,
+};
 
 /* The checksum depends on the file's number and the offset, so bytes that a disk has written to the
  * wrong place fail it. */
@@ -27,19 +34,36 @@ static uint64_t sum_of(const uint8_t *bytes, size_t len, uint64_t number, uint64
 
 /* --- Headers */
 
-int point_header_write(const struct point_store *s, uint64_t file, const struct point *p)
+uint32_t point_flags(const struct point *p)
 {
-    const uint64_t flags =
-        (p->is_marked ? FLAG_MARKED : 0u) | (p->is_confirmed ? FLAG_CONFIRMED : 0u);
+    return (p->is_marked ? FLAG_MARKED : 0u) | (p->is_confirmed ? FLAG_CONFIRMED : 0u) |
+           (p->is_marked && p->purpose == POINT_FOR_JOB ? FLAG_FOR_JOB : 0u) |
+           (p->is_marked && p->purpose == POINT_FOR_REWIND ? FLAG_FOR_REWIND : 0u) |
+           (p->is_unmeasured ? FLAG_UNMEASURED : 0u) | (p->lacks_past ? FLAG_LACKS_PAST : 0u);
+}
+
+void point_set_flags(struct point *p, uint32_t flags)
+{
+    p->is_marked = (flags & FLAG_MARKED) != 0;
+    p->is_confirmed = (flags & FLAG_CONFIRMED) != 0;
+    p->is_unmeasured = (flags & FLAG_UNMEASURED) != 0;
+    p->lacks_past = (flags & FLAG_LACKS_PAST) != 0;
+    p->purpose = (flags & FLAG_FOR_REWIND) != 0 ? POINT_FOR_REWIND
+                 : (flags & FLAG_FOR_JOB) != 0  ? POINT_FOR_JOB
+                                                : POINT_FOR_DEPLOY;
+}
+
+int point_header_write(const struct point_store *s, const struct point *p)
+{
     const uint64_t words[] = { (uint64_t)p->since,        (uint64_t)p->until, p->epoch, p->next,
                                p->next == 0 ? 0 : p->len, p->synced_len };
     uint8_t bytes[POINT_HEADER_LEN];
-    uint8_t *at = be_put(be_put(bytes + SUM_LEN, VERSION, 4), flags, 4);
+    uint8_t *at = be_put(be_put(bytes + SUM_LEN, VERSION, 4), point_flags(p), 4);
 
     for (size_t i = 0; i < ARRAY_LEN(words); i++)
         at = be_put(at, words[i], 8);
     (void)be_put(bytes, sum_of(bytes, sizeof(bytes), p->number, 0), SUM_LEN);
-    return s->io->write(s->ctx, file, 0, slice_of(bytes, sizeof(bytes)));
+    return s->io->write(s->ctx, p->number, 0, slice_of(bytes, sizeof(bytes)));
 }
 
 static int read_header_once(const struct point_store *s, uint64_t number, struct point *out)
@@ -56,16 +80,16 @@ static int read_header_once(const struct point_store *s, uint64_t number, struct
         be_get(bytes + 8, 4) != VERSION)
         return ERR_CORRUPT;
     *out = (struct point){ .number = number,
-                           .is_marked = (be_get(bytes + 12, 4) & FLAG_MARKED) != 0,
-                           .is_confirmed = (be_get(bytes + 12, 4) & FLAG_CONFIRMED) != 0,
                            .since = (wall_ns)be_get(bytes + 16, 8),
                            .until = (wall_ns)be_get(bytes + 24, 8),
                            .epoch = be_get(bytes + 32, 8),
                            .next = be_get(bytes + 40, 8),
                            .len = be_get(bytes + 48, 8),
                            .synced_len = be_get(bytes + 56, 8) };
+    point_set_flags(out, (uint32_t)be_get(bytes + 12, 4));
     /* A chain that led backwards would never end. */
-    return out->next != 0 && out->next <= number ? ERR_CORRUPT : 0;
+    return (out->next != 0 && out->next <= number) || out->since < 0 || out->until < 0 ? ERR_CORRUPT
+                                                                                       : 0;
 }
 
 int point_header_read(const struct point_store *s, uint64_t number, struct point *out)
@@ -90,7 +114,7 @@ struct listing {
 };
 
 /* Inserts the point in the order of numbers. A file that cannot be read is left out, and so breaks
- * the chain of all older points. */
+ * the chain of all older points. File 0 is an unfinished merge of 0.14.0. */
 static int add_point(void *listing, uint64_t number)
 {
     const struct listing *l = listing;
@@ -98,7 +122,7 @@ static int add_point(void *listing, uint64_t number)
     size_t at = all->count;
     struct point p;
 
-    if (number == POINT_DRAFT || point_header_read(l->store, number, &p) < 0)
+    if (number == 0 || point_header_read(l->store, number, &p) < 0)
         return 0;
     while (at > 0 && all->items[at - 1].number > number)
         at--;
@@ -142,12 +166,42 @@ int points_list(const struct point_store *s, struct point_list *out)
     return rc;
 }
 
+/* A run is a series of points between which no clock was set. The newest run that spans the time answers for it. */
 const struct point *points_find(const struct point_list *all, wall_ns time)
 {
-    for (size_t i = all->count; i-- > 0;)
-        if (point_covers(&all->items[i], time))
-            return &all->items[i];
+    wall_ns run_until = INT64_MAX, later_since = INT64_MAX;
+
+    for (size_t i = all->count; i-- > 0;) {
+        const struct point *p = &all->items[i];
+
+        if (!p->is_confirmed)
+            continue;
+        if (later_since != INT64_MAX && (p->is_unmeasured || p->since > later_since))
+            run_until = p->until;
+        later_since = p->since;
+        if (p->since <= time && time <= run_until)
+            return point_covers(p, time) ? p : NULL;
+    }
     return NULL;
+}
+
+void points_keep_offered(struct point_list *all)
+{
+    size_t count = 0;
+
+    /* points_find() reads no point before its answer, so the list may change behind the loop. */
+    for (size_t i = 0; i < all->count; i++) {
+        const struct point_list rest = { .items = &all->items[i], .count = all->count - i };
+        struct point p = all->items[i];
+
+        if (points_find(&rest, p.since) != rest.items)
+            continue;
+        for (size_t later = 1; later < rest.count; later++)
+            if (rest.items[later].since > p.since && rest.items[later].since < p.until)
+                p.until = rest.items[later].since - 1;
+        all->items[count++] = p;
+    }
+    all->count = count;
 }
 
 /* --- Records */
@@ -199,11 +253,14 @@ static int read_record(struct point_reader *r, struct point_record *out)
     if (out->count == 0 || out->count > POINT_RECORD_SECTORS - out->sector % POINT_RECORD_SECTORS)
         return ERR_CORRUPT;
     data_len = be_get(head + 20, 4) != 0 ? 0 : out->count * r->store.sector_len;
-    if (data_len > 0 && (rc = read_whole(r, POINT_RECORD_HEAD_LEN, data_len)) <= 0)
-        return rc;
-    if (be_get(head, SUM_LEN) !=
-        sum_of(head, POINT_RECORD_HEAD_LEN + data_len, r->point.number, r->offset))
-        return ERR_CORRUPT;
+    /* Only the data of an open file's last record can be missing, and padding looks like such a record. */
+    if (!r->skips_data || r->point.next == 0) {
+        if (data_len > 0 && (rc = read_whole(r, POINT_RECORD_HEAD_LEN, data_len)) <= 0)
+            return rc;
+        if (be_get(head, SUM_LEN) !=
+            sum_of(head, POINT_RECORD_HEAD_LEN + data_len, r->point.number, r->offset))
+            return ERR_CORRUPT;
+    }
     out->data = data_len == 0 ? NULL : head + POINT_RECORD_HEAD_LEN;
     r->offset += POINT_RECORD_HEAD_LEN + data_len;
     return 1;
@@ -230,12 +287,25 @@ int point_reader_next_in_file(struct point_reader *r, struct point_record *out)
     return rc == 0 ? ERR_CORRUPT : rc;
 }
 
+/* A number is used again only after every file that led to it has gone. So the next file is the right one if the present
+ * one still leads to it after it was opened. */
+static int enter_next_file(struct point_reader *r)
+{
+    const struct point left = r->point;
+    struct point again;
+    int rc = point_reader_start(r, left.next);
+
+    if (rc == 0)
+        rc = point_header_read(&r->store, left.number, &again);
+    return rc == 0 && (again.next != left.next || again.len != left.len) ? -ENOENT : rc;
+}
+
 int point_reader_next(struct point_reader *r, struct point_record *out)
 {
     int rc;
 
     while ((rc = point_reader_next_in_file(r, out)) == 0 && r->point.next != 0)
-        if ((rc = point_reader_start(r, r->point.next)) < 0)
+        if ((rc = enter_next_file(r)) < 0)
             break;
     return rc;
 }

@@ -7,6 +7,10 @@
  *     has the records of the writes between that point and the next point.
  *   - A file is closed once its header names the next file. The files then form a chain, and only the
  *     newest file is open.
+ *   - A branch is a series of files that leads into the chain, but to which no older file leads. A copy that has missed
+ *     some points gets them as a branch.
+ *
+ * The numbers order the points. Times only name them, and may go backwards where a clock was set.
  *
  * To read a point, take each sector from its first record in the chain from that point on. A sector
  * without such a record has not changed, and is in the image. */
@@ -24,7 +28,9 @@
 #define POINT_HEADER_LEN      64
 #define POINT_RECORD_HEAD_LEN 24
 #define POINT_RECORD_SECTORS  64 /* at most; a record stays within an aligned group of so many */
-#define POINT_DRAFT           0  /* the number of the file into which thinning writes */
+
+/* Why someone has asked for a point. A later purpose outranks an earlier one. */
+enum point_purpose { POINT_FOR_JOB, POINT_FOR_DEPLOY, POINT_FOR_REWIND };
 
 struct point {
     uint64_t number;
@@ -37,12 +43,22 @@ struct point {
     uint64_t synced_len; /* so many bytes are known to be on disk */
     bool is_marked;      /* someone has asked for this point, so thinning spares it */
     bool is_confirmed;   /* all writes before the point are on disk; only such a point is offered */
+    bool is_unmeasured;  /* a clock may have been set between this point and the next */
+    bool lacks_past; /* the other copy may have points just before this one that are missing here */
+    enum point_purpose purpose; /* of a marked point */
+
+    /* The log keeps these in memory. */
+    bool is_precious;    /* it is the last to go */
+    size_t predecessors; /* files that name this one as their next */
+    int64_t age;         /* measured, of `since` */
+    uint64_t least_len;  /* of all files from this one on if they were merged, as last surveyed */
 };
 
 /* The files to make durable: those from `first` to `last` that exist, and perhaps the directory. */
 struct point_sync {
     uint64_t first, last;
     bool with_names;
+    bool is_background; /* no write waits for it */
 };
 
 /* Access to the files. Errors are negative errnos. A reader needs only the first two calls. */
@@ -53,7 +69,6 @@ struct point_io {
     int (*write)(void *ctx, uint64_t number, uint64_t offset, struct slice bytes);
     int (*resize)(void *ctx, uint64_t number, uint64_t len); /* creates a file that is missing */
     int (*remove)(void *ctx, uint64_t number);               /* a missing file is no error */
-    int (*replace)(void *ctx, uint64_t number);              /* by the draft */
     int (*sync)(void *ctx, struct point_sync which);
 };
 
@@ -65,7 +80,10 @@ struct point_store {
 
 /* --- Headers */
 
-NODISCARD int point_header_write(const struct point_store *s, uint64_t file, const struct point *p);
+uint32_t point_flags(const struct point *p);
+void point_set_flags(struct point *p, uint32_t flags);
+
+NODISCARD int point_header_write(const struct point_store *s, const struct point *p);
 /* -ENOENT: the file or its header is missing, as after a crash.  ERR_CORRUPT */
 NODISCARD int point_header_read(const struct point_store *s, uint64_t number, struct point *out);
 
@@ -80,8 +98,12 @@ struct point_list {
  * are more than `cap`, the oldest are left out. */
 NODISCARD int points_list(const struct point_store *s, struct point_list *out);
 
-/* Returns the newest confirmed point that covers the time, or NULL. */
+/* Returns the confirmed point that covers the time, or NULL. If a clock was set back, so that the time came twice, only
+ * the later time counts. */
 const struct point *points_find(const struct point_list *all, wall_ns time);
+
+/* Leaves only the points that points_find() returns, and shortens their spans to the times for which it does. */
+void points_keep_offered(struct point_list *all);
 
 /* --- Records */
 
@@ -109,6 +131,7 @@ struct point_reader {
     uint8_t *buffer; /* borrowed; of point_record_len_max() bytes */
     struct point point;
     uint64_t offset;
+    bool skips_data; /* records are not checked, and their `data` only says whether they have any */
 };
 
 NODISCARD int point_reader_start(struct point_reader *r, uint64_t number);
@@ -117,7 +140,7 @@ NODISCARD int point_reader_start(struct point_reader *r, uint64_t number);
  * records later. The record borrows the buffer.  ERR_CORRUPT, -ENOENT: the point was dropped */
 NODISCARD int point_reader_next_in_file(struct point_reader *r, struct point_record *out);
 
-/* The same, but it continues along the chain. */
+/* The same, but it continues along the chain.  -ENOENT also if files were merged meanwhile: start again. */
 NODISCARD int point_reader_next(struct point_reader *r, struct point_record *out);
 
 #endif /* NODE_WORKER_MIRROR_POINTS_POINT_FILE_H */

@@ -12,7 +12,7 @@
  * next file to the list and returns 1. Returns 0 if the chain ends with this file, or an error. */
 static int follow_chain(struct point_log *l)
 {
-    struct point_reader *r = &l->thinning.reader;
+    struct point_reader *r = &l->job.reader;
     struct point *p = &l->all.items[l->all.count - 1];
     struct point_record record;
     struct point next;
@@ -50,7 +50,7 @@ static int repair_chain(struct point_log *l)
     writer_reset(l, &l->writer, last->number);
     if (rc == 0)
         rc = s->io->resize(s->ctx, last->number, last->len);
-    return rc < 0 ? rc : point_header_write(s, last->number, last);
+    return rc < 0 ? rc : point_header_write(s, last);
 }
 
 static int remove_unlisted(void *log, uint64_t number)
@@ -58,6 +58,9 @@ static int remove_unlisted(void *log, uint64_t number)
     struct point_log *l = log;
 
     l->last_number = MAX(l->last_number, number);
+    /* A damaged header has broken the chain. */
+    if (number != 0 && l->all.count > 0 && number < l->all.items[0].number && l->cfg.gap_len != 0)
+        l->all.items[0].lacks_past = true;
     return log_find_number(l, number) != NULL ? 0
                                               : l->cfg.store.io->remove(l->cfg.store.ctx, number);
 }
@@ -77,6 +80,9 @@ int log_recover(struct point_log *l, bool is_trusted)
         return rc;
     rc = s->io->list(s->ctx, remove_unlisted, l);
     log_note_error(l, rc);
+    l->syncs.confirmed = l->syncs.confirmed_on_disk = confirmed;
+    log_note_change(l);
+    point_log_set_absent(l, point_log_current(l) == NULL);
     /* A process that was killed has left its last records and removals only in the page cache. */
     if (l->error == 0)
         log_note_error(l, s->io->sync(s->ctx, (struct point_sync){

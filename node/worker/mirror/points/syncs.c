@@ -50,7 +50,9 @@ static void confirm_points(struct point_log *l)
 
 static struct point_sync begin_records_sync(struct point_log *l)
 {
-    const struct point_sync which = { l->first_unsynced, l->last_number, l->has_unsynced_names };
+    const struct point_sync which = { .first = l->first_unsynced,
+                                      .last = l->last_number,
+                                      .with_names = l->has_unsynced_names };
     const struct point *newest = newest_point(l);
     struct files_syncs *s = &l->syncs;
 
@@ -58,6 +60,9 @@ static struct point_sync begin_records_sync(struct point_log *l)
     if (newest != NULL && newest->number == s->newest && newest->len > s->newest_len &&
         newest->len - s->newest_len <= l->cfg.padding_len / 4)
         writer_pad(l, &l->writer, newest);
+    for (size_t i = l->all.count; i-- > 0 && l->all.items[i].number > s->confirmed;)
+        if (l->all.items[i].is_confirmed)
+            s->confirmed = l->all.items[i].number;
     s->begun++;
     s->first_file = which.first;
     s->newest = newest_number(l);
@@ -80,11 +85,9 @@ bool point_log_next_sync(struct point_log *l, struct point_sync *out)
     /* If writes still wait, then all points were dropped, and with them the records that were to be synced. */
     if (s->first_file == 0)
         s->ended = s->begun = MAX(s->begun, s->awaited);
-    if (l->thinning.is_syncing || !thinning_wants_sync(l))
+    if (l->job.is_syncing || !job_wants_sync(l))
         return false;
-    l->thinning.is_syncing = true;
-    l->thinning.draft.synced_len = l->thinning.draft.len;
-    *out = (struct point_sync){ POINT_DRAFT, POINT_DRAFT, false };
+    *out = job_begin_sync(l);
     return true;
 }
 
@@ -97,13 +100,15 @@ static void end_records_sync(struct point_log *l, int err)
      * header need not be synced for that, because its older, smaller length is also true. */
     if (err == 0 && p != NULL && p->synced_len < s->newest_len) {
         p->synced_len = s->newest_len;
-        err = point_header_write(&l->cfg.store, p->number, p);
+        err = point_header_write(&l->cfg.store, p);
     }
     if (err < 0)
         log_give_up(l, err);
     s->first_file = 0;
     s->ended = s->begun;
     s->newest_synced = s->newest;
+    l->needs_review = l->needs_review || s->confirmed_on_disk != s->confirmed;
+    s->confirmed_on_disk = s->confirmed;
     if (l->error == 0)
         confirm_points(l);
 }
@@ -112,12 +117,10 @@ int point_log_synced(struct point_log *l, struct point_sync which, int err)
 {
     if (l->error < 0)
         return l->error;
-    if (which.first == POINT_DRAFT) {
-        l->thinning.is_syncing = false;
-        thinning_synced(l, err);
-    } else {
+    if (which.is_background)
+        job_synced(l, err);
+    else
         end_records_sync(l, err);
-    }
     return l->error;
 }
 

@@ -151,6 +151,12 @@ static void on_fsync(fuse_req_t req, UNUSED fuse_ino_t ino, UNUSED int only_data
     replica_flush(device.replica);
 }
 
+/* What a helper prints becomes a user's error message, and libfuse would report each ordinary end of a mount there. */
+static void drop_message(UNUSED enum fuse_log_level level, UNUSED const char *format,
+                         UNUSED va_list args)
+{
+}
+
 struct fuse_session *device_open_session(const struct fuse_lowlevel_ops *ops, int fd)
 {
     char name[] = "shoal", *argv[] = { name, NULL };
@@ -159,6 +165,7 @@ struct fuse_session *device_open_session(const struct fuse_lowlevel_ops *ops, in
                                        ? NULL
                                        : fuse_session_new(&args, ops, sizeof(*ops), NULL);
 
+    fuse_set_log_func(drop_message);
     fuse_opt_free_args(&args);
     if (session == NULL || fuse_session_mount(session, path_of("/dev/fd/%d", fd).text) == 0)
         return session;

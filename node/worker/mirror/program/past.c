@@ -10,6 +10,8 @@
 #include "base/err.h"
 #include "node/worker/mirror/image.h"
 
+#define RESTARTS_MAX 16
+
 static int explain(int err, struct errmsg *why)
 {
     if (err == -ENOENT)
@@ -18,8 +20,8 @@ static int explain(int err, struct errmsg *why)
                           "points more space");
     if (err == ERR_CORRUPT)
         return errmsg_set(why, err,
-                          "a file of the points is damaged; choose a later time, or run `shoal "
-                          "volume move` to use the mirror's points");
+                          "a file of the points is damaged; `shoal volume verify` repairs it from "
+                          "the other copy");
     return errmsg_system(why, err, "cannot read the points");
 }
 
@@ -28,7 +30,7 @@ int past_open(struct past *p, const char *dir, const struct point *from, struct 
     const int dir_fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     int rc = dir_fd < 0 ? -errno : 0;
 
-    *p = (struct past){ .size = mirror_image_room(dir), .written_max = UINT64_MAX };
+    *p = (struct past){ .from = *from, .size = mirror_image_room(dir), .written_max = UINT64_MAX };
     p->copied = calloc(p->size / MIRROR_SECTOR_LEN / 8 + 1, 1);
     p->reader = (struct point_reader){ .store = point_files_open(&p->files, dir_fd),
                                        .buffer = malloc(point_record_len_max(MIRROR_SECTOR_LEN)) };
@@ -71,12 +73,28 @@ static int copy_record(struct past *p, int target, const struct point_record *r)
     return 0;
 }
 
+/* If files were merged meanwhile, reads the chain again. The sectors that are copied already are then skipped. */
+static int next_record(struct past *p, struct point_record *out)
+{
+    int rc = point_reader_next(&p->reader, out);
+
+    if (rc != -ENOENT || ++p->restarts > RESTARTS_MAX)
+        return rc;
+    point_files_close(&p->files);
+    rc = point_reader_start(&p->reader, p->from.number);
+    if (rc == 0 &&
+        (p->reader.point.since != p->from.since || p->reader.point.epoch != p->from.epoch))
+        return -ENOENT;
+    return rc < 0 ? rc : point_reader_next(&p->reader, out);
+}
+
 int past_copy(struct past *p, int target, struct errmsg *why)
 {
     struct point_record record;
     int rc;
 
-    while ((rc = point_reader_next(&p->reader, &record)) > 0) {
+    p->restarts = 0;
+    while ((rc = next_record(p, &record)) > 0) {
         rc = copy_record(p, target, &record);
         if (p->written > p->written_max)
             return errmsg_set(why, rc,

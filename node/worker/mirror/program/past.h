@@ -9,6 +9,8 @@
 struct past {
     struct point_files files;
     struct point_reader reader;
+    struct point from;
+    unsigned restarts;
     uint64_t size;
     uint8_t *copied;  /* a bit for each sector */
     uint64_t written; /* bytes */

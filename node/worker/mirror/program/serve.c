@@ -36,6 +36,7 @@
 #define CLIENTS_MAX    8
 #define QUEUE_LEN      (20 * MIB) /* more than the kernel lets a volume have dirty */
 #define QUEUE_DEPTH    512
+#define STEP_LEN       MIB
 #define DRAFT_SYNC_LEN (4 * MIB)
 #define PADDING_LEN    (62 * MIRROR_SECTOR_LEN)
 /* The size of the undo log's cache of saved sectors. Each entry covers 256 KiB of the image. */
@@ -208,7 +209,9 @@ static void inform(struct client *c)
     s.dial_error = s.is_serving ? server.network.dial_error : 0;
     if (!c->has_asked && s.wish == c->told.wish && s.is_attached == c->told.is_attached &&
         s.is_connected == c->told.is_connected && s.is_behind == c->told.is_behind &&
-        s.comparison == c->told.comparison && s.points.current == c->told.points.current)
+        s.comparison == c->told.comparison && s.points.current == c->told.points.current &&
+        s.points.mark_served == c->told.points.mark_served &&
+        s.points.lacks_past == c->told.points.lacks_past)
         return;
     IGNORE(mirror_control_send(
         c->fd, &(struct mirror_packet){
@@ -315,7 +318,9 @@ static int open_points(void)
                                                                     server.image.dir_fd),
                                           .interval = (int64_t)timer_scaled(POINTS_INTERVAL_NS),
                                           .points_max = POINTS_MAX,
+                                          .step_len = STEP_LEN,
                                           .draft_sync_len = DRAFT_SYNC_LEN,
+                                          .gap_len = POINTS_MAX,
                                           .padding_len = PADDING_LEN,
                                           .cache_len = SAVED_GROUPS };
     struct mirror_header *header = &server.image.header;

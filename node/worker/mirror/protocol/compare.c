@@ -329,6 +329,7 @@ static void begin_full_comparison(struct replica *r)
     }
     memset(r->to_compare, 0xff, bitmap_used(r));
     compare_begin(r, r->scrub.next_extent);
+    past_begin_check(r);
     replica_wake_at(r, r->now);
 }
 
@@ -355,10 +356,13 @@ void compare_step(struct replica *r)
          * forgets that it has left, so flushes must wait for it again. */
         s->stage = STAGE_CAUGHT_UP;
         r->has_mirror_left = false;
+        /* The mirror can fetch the points that it lacks only from one that both copies have. */
+        if (past_is_exchanged(r))
+            points_take_now(r);
         points_send_current(r);
         s->first_whole = holder_request_flush(r);
     } else if (c->is_full) {
-        if (substitutes_are_checked(r))
+        if (substitutes_are_checked(r) && past_end_check(r))
             end_full_comparison(r);
     } else if (is_full_comparison_due(r)) {
         begin_full_comparison(r);

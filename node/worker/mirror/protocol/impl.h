@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "node/worker/mirror/points/clock.h"
 #include "node/worker/mirror/protocol/queue.h"
 
 #define SILENCE_NS        (2 * NS_PER_S)   /* ends a connection */
@@ -38,6 +39,15 @@ enum message_kind {
         14, /* extent, how many extents from there are blank; the answer has fewer or as many */
     /* Only in version 3 */
     MESSAGE_POINT = 15, /* since, until or 0, the point's epoch and flags */
+    /* Only in version 4. Both copies send the first four: past.c */
+    MESSAGE_ASK = 16, /* the request's number, -, a point_request */
+    MESSAGE_RECORD =
+        17, /* that number, first sector * 256 + count, the sectors unless they are zeros */
+    MESSAGE_ANSWER = 18, /* that number, a point_answer, the point that was sent */
+    MESSAGE_MORE = 19,   /* that number */
+    MESSAGE_CHECK = 20,  /* -, in the mirror's answer the number of damaged files */
+    MESSAGE_REDATE = 21, /* `since` of a point, the step, its epoch */
+    MESSAGE_KINDS
 };
 
 struct message {
@@ -75,6 +85,20 @@ struct comparison {
     mono_ns continue_at;
 };
 
+/* past.c */
+struct past_exchange {
+    uint64_t asked; /* the number of the last own request */
+    bool is_paused; /* its answer */
+
+    uint64_t answered; /* the number of the peer's */
+    size_t credit;     /* bytes that may yet be sent for it */
+    bool is_sending;
+    struct point sent;
+
+    enum { CHECK_NONE, CHECK_RUNNING, CHECK_ANSWERED } check;
+    uint32_t damaged_at_mirror;
+};
+
 /* What ends with the connection. */
 struct session {
     enum stage stage;
@@ -99,6 +123,7 @@ struct session {
     uint64_t overwritten;    /* the sectors of that block that were written since then */
     size_t retried_losses;
     uint64_t point_of_mirror; /* the number here of the point that is current there */
+    struct past_exchange past;
 
     /* The mirror's: the newest FLUSH, and the one for which it syncs. */
     struct message requested, syncing;
@@ -166,7 +191,25 @@ struct substitutes {
 /* points.c */
 struct points {
     struct points_command command;
-    wall_ns due_at, mark_at, written_at; /* the holder's */
+    uint64_t volume_size;
+    struct point_clock clock;
+    /* The holder's */
+    wall_ns due_at, written_at;
+    bool is_beginning, follows_wall_clock;
+    uint64_t
+        first_after_step; /* the number after the newest point when the clock last made a step */
+    int64_t steps_back;
+    struct mark_request {
+        wall_ns at;       /* 0: there is none */
+        mono_ns deadline; /* 0: no step has seen it */
+        enum point_purpose purpose;
+        bool may_be_served; /* by an earlier process */
+    } of_managers, of_node;
+    struct served_mark {
+        wall_ns at, time;
+        uint64_t point; /* until that is on disk */
+    } served;
+    uint32_t damaged; /* files, in the last comparison */
     bool has_taken_origin, has_command, has_policy;
     struct buffer *marker_load;
     wall_ns marker_origin; /* points/marker.h; 0: the image is whole */
@@ -376,7 +419,7 @@ void generation_outdate_save(struct replica *r);
 void generation_saved(struct replica *r, int err);
 
 /* points.c */
-void points_command(struct replica *r, const struct points_command *command);
+void points_command(struct replica *r, const struct mirror_command *command);
 void points_begin(struct replica *r);
 void points_step(struct replica *r);
 void points_sync_begins(struct replica *r);
@@ -384,14 +427,27 @@ void points_sync_has_ended(struct replica *r);
 bool points_await_marker(const struct replica *r);
 wall_ns points_take_due(struct replica *r);
 bool points_note_write(struct replica *r, wall_ns now);
-enum readiness points_prepare(struct replica *r, struct entry *e);
-bool points_save(struct replica *r, const struct entry *e);
+void points_follow_marker(struct replica *r, struct slice data);
+void points_take_now(struct replica *r);
 void points_send_current(struct replica *r);
 bool points_answer_mirror(struct replica *r, const struct message *m);
 void points_connected(struct replica *r);
 bool points_message_is_valid(const struct message *m);
 bool points_receive(struct replica *r, const struct message *m);
 struct points_status points_status(const struct replica *r);
+
+/* saving.c */
+enum readiness points_prepare(struct replica *r, struct entry *e);
+bool points_save(struct replica *r, const struct entry *e);
+
+/* past.c */
+bool past_is_exchanged(const struct replica *r);
+bool past_is_message(const struct replica *r, const struct message *m);
+bool past_receive(struct replica *r, const struct message *m);
+void past_step(struct replica *r);
+void past_begin_check(struct replica *r);
+bool past_end_check(struct replica *r);
+bool past_is_lacking(const struct replica *r);
 
 /* holder.c, mirror.c, compare.c, repair.c. Receiving returns false if no honest peer sends that. */
 bool holder_receive(struct replica *r, const struct message *m);

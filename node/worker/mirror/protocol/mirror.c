@@ -102,9 +102,10 @@ static bool is_valid(const struct replica *r, const struct message *m)
     case MESSAGE_FETCH:
         return m->at % block_len(r) == 0 && replica_covers(r, m->at, block_len(r));
     case MESSAGE_POINT:
+    case MESSAGE_REDATE:
         return points_message_is_valid(m);
     default:
-        return m->kind == MESSAGE_FLUSH;
+        return m->kind == MESSAGE_FLUSH || m->kind == MESSAGE_CHECK;
     }
 }
 
@@ -166,6 +167,9 @@ bool mirror_apply(struct replica *r, struct entry *e)
         return true;
     case MESSAGE_FETCH:
         answer_fetch(r, e->load);
+        return true;
+    case MESSAGE_CHECK:
+        past_begin_check(r);
         return true;
     default:
         return points_receive(r, m);

@@ -1,8 +1,8 @@
-/* Decides when a replica takes a point, tells the mirror, and saves what a write is about to replace.
+/* Decides when a replica takes a point, and tells the mirror.
  * points/point_file.h defines the terms.
  *
  * The holder takes a point at the first full minute after a write, and at times that it is asked for.
- * It looks at the clock before each write, so a point has exactly the writes before its time. All
+ * It looks at the clock in each step that writes, so a point has exactly the writes before its time. All
  * volumes of a machine therefore have points of the same instant, without any agreement.
  *
  * Each replica has its own undo log. The holder announces a point in the stream of writes, and again
@@ -16,33 +16,40 @@
 
 #include "base/byte_order.h"
 #include "node/worker/mirror/points/marker.h"
+#include "node/worker/mirror/points/transfer.h"
 #include "node/worker/mirror/protocol/impl.h"
 
-#define THINNING_PAUSE_NS (10 * NS_PER_MS)
-#define AHEAD_BLOCKS_MAX  32
-/* Blank space costs almost nothing to save, so more of it is saved ahead: a multiple of the stream's length. */
-#define BLANK_AHEAD_FACTOR      8
-#define BLANK_AHEAD_EXTENTS_MAX 8
+#define BACKGROUND_PAUSE_NS (10 * NS_PER_MS)
+/* The managers ask for a point a few seconds ahead. A holder whose clock is behind theirs does not wait longer. */
+#define MARK_WAIT_NS (15 * NS_PER_S)
+/* A step of the wall clock is followed when it has lasted for so many intervals. */
+#define CLOCK_PATIENCE 5
 
 /* The data of MESSAGE_POINT is the epoch and these flags. */
-#define POINT_DATA_LEN 9
-enum { POINT_IS_MARKED = 1, POINT_IS_PRESENT = 2 /* the mirror's image has that state */ };
-
-static wall_ns wall_now(const struct replica *r)
-{
-    return r->cfg.io->wall_time(r->cfg.ctx);
-}
+#define POINT_DATA_LEN  9
+#define REDATE_DATA_LEN 8
+enum {
+    POINT_IS_MARKED = 1,
+    POINT_IS_PRESENT = 2, /* the mirror's image has that state */
+    POINT_IS_FOR_JOB = 4,
+    POINT_IS_FOR_REWIND = 8,
+};
 
 /* --- Messages */
 
 static void send_point(struct replica *r, const struct point *p, bool is_present)
 {
+    static const unsigned of_purpose[] = {
+        [POINT_FOR_JOB] = POINT_IS_FOR_JOB, [POINT_FOR_REWIND] = POINT_IS_FOR_REWIND
+    };
     uint8_t data[POINT_DATA_LEN];
 
     if (p == NULL || r->session.protocol < 3)
         return;
     (void)be_put(be_put(data, p->epoch, 8),
-                 (p->is_marked ? POINT_IS_MARKED : 0u) | (is_present ? POINT_IS_PRESENT : 0u), 1);
+                 (p->is_marked ? POINT_IS_MARKED | of_purpose[p->purpose] : 0u) |
+                     (is_present ? POINT_IS_PRESENT : 0u),
+                 1);
     replica_send(r, (struct message){ MESSAGE_POINT, (uint64_t)p->since, (uint64_t)p->until,
                                       slice_of(data, sizeof(data)) });
 }
@@ -55,8 +62,11 @@ static void announce(struct replica *r, const struct point *p)
 
 void points_send_current(struct replica *r)
 {
-    if (r->cfg.points != NULL)
-        send_point(r, point_log_current(r->cfg.points), r->session.stage == STAGE_CAUGHT_UP);
+    if (r->cfg.points == NULL)
+        return;
+    if (!replica_is_holder(r))
+        point_log_set_absent(r->cfg.points, true);
+    send_point(r, point_log_current(r->cfg.points), r->session.stage == STAGE_CAUGHT_UP);
 }
 
 static bool is_named_by(const struct point *p, const struct message *m)
@@ -90,8 +100,29 @@ void points_connected(struct replica *r)
 
 bool points_message_is_valid(const struct message *m)
 {
-    return m->data.len == POINT_DATA_LEN && m->at != 0 && m->at <= INT64_MAX &&
-           m->value <= INT64_MAX;
+    return m->at != 0 && m->at <= INT64_MAX &&
+           (m->kind == MESSAGE_REDATE ? m->data.len == REDATE_DATA_LEN
+                                      : m->data.len == POINT_DATA_LEN && m->value <= INT64_MAX);
+}
+
+static bool receive_redate(struct replica *r, const struct message *m)
+{
+    const struct point *p = point_log_find_name(
+        r->cfg.points, (struct point_name){ (wall_ns)m->at, be_get(m->data.ptr, 8) });
+
+    return p == NULL ||
+           replica_check(r, point_log_redate(r->cfg.points, p->number, (int64_t)m->value));
+}
+
+static bool receive_mark(struct replica *r, uint8_t flags)
+{
+    /* The holder has served the managers' request, so this copy need not when it is promoted. */
+    if (r->points.of_managers.at <= r->points.clock.now + (int64_t)NS_PER_S)
+        r->points.of_managers.at = 0;
+    return replica_check(
+        r, point_log_mark(r->cfg.points, (flags & POINT_IS_FOR_REWIND) != 0 ? POINT_FOR_REWIND
+                                         : (flags & POINT_IS_FOR_JOB) != 0  ? POINT_FOR_JOB
+                                                                            : POINT_FOR_DEPLOY));
 }
 
 /* Returns false once the disk has failed. */
@@ -102,14 +133,18 @@ bool points_receive(struct replica *r, const struct message *m)
 
     if (log == NULL || r->points.command.keep == 0)
         return true;
+    if (m->kind == MESSAGE_REDATE)
+        return receive_redate(r, m);
     flags = m->data.ptr[8];
     if (!is_named_by(point_log_current(log), m)) {
         if ((flags & POINT_IS_PRESENT) == 0 ||
-            !point_log_take(log, (wall_ns)m->at, be_get(m->data.ptr, 8)))
+            !point_log_take(log, (wall_ns)m->at, be_get(m->data.ptr, 8), r->now))
             return true;
         streams_forget_lengths(r);
     }
-    if ((flags & POINT_IS_MARKED) != 0 && !replica_check(r, point_log_mark(log)))
+    if ((flags & POINT_IS_PRESENT) != 0)
+        point_log_set_absent(log, false);
+    if ((flags & POINT_IS_MARKED) != 0 && !receive_mark(r, flags))
         return false;
     return m->value == 0 || replica_check(r, point_log_end_current(log, (wall_ns)m->value));
 }
@@ -122,7 +157,8 @@ static void set_policy(struct replica *r)
     struct point_policy policy = { .keep = p->command.keep,
                                    .budget = p->command.budget,
                                    .pin = p->command.target,
-                                   .is_rewinding = p->command.step == REWIND_WRITING };
+                                   .is_rewinding = p->command.step == REWIND_WRITING,
+                                   .volume_size = p->volume_size };
 
     if (p->marker_origin != 0) {
         policy.keep = MAX(policy.keep, 1); /* 0 would drop all points */
@@ -168,7 +204,7 @@ static void set_marker_origin(struct replica *r, wall_ns origin)
 
 /* Follows a write to the first sector. A marker that is overwritten counts until a later sync has ended,
  * because a loss of power could bring it back. */
-static void follow_marker(struct replica *r, struct slice data)
+void points_follow_marker(struct replica *r, struct slice data)
 {
     const wall_ns origin = rewind_marker_origin(data);
 
@@ -194,18 +230,23 @@ void points_sync_has_ended(struct replica *r)
         (void)replica_check(r, point_log_image_synced(r->cfg.points));
 }
 
-void points_command(struct replica *r, const struct points_command *command)
+void points_command(struct replica *r, const struct mirror_command *command)
 {
+    const struct points_command *wanted = &command->points;
     struct points *p = &r->points;
 
     if (r->cfg.points == NULL)
         return;
-    if (command->mark_at != p->command.mark_at)
-        replica_mark_point(r, command->mark_at);
+    if (wanted->mark_at != p->command.mark_at)
+        p->of_managers = (struct mark_request){ .at = wanted->mark_at,
+                                                .purpose = wanted->is_mark_minor ? POINT_FOR_JOB
+                                                                                 : POINT_FOR_DEPLOY,
+                                                .may_be_served = !p->has_command };
     /* The result of a rewind gets its point at once. */
-    if (p->command.step >= REWIND_MARKING && command->step < REWIND_MARKING)
+    if (p->command.step >= REWIND_MARKING && wanted->step < REWIND_MARKING)
         p->due_at = 0;
-    p->command = *command;
+    p->command = *wanted;
+    p->volume_size = MAX(command->set.size, r->cfg.state.set.size);
     p->has_command = true;
     if (p->has_policy)
         set_policy(r);
@@ -213,22 +254,15 @@ void points_command(struct replica *r, const struct points_command *command)
         read_marker(r);
 }
 
-/* Requests a marked point at the time `at`. A time that is more than an interval ago is ignored,
- * because this process or an earlier holder has already served that request. */
 void replica_mark_point(struct replica *r, wall_ns at)
 {
-    if (r->cfg.points != NULL && at > wall_now(r) - point_log_interval(r->cfg.points))
-        r->points.mark_at = at;
+    r->points.of_node = (struct mark_request){ .at = at, .purpose = POINT_FOR_JOB };
+    r->points.follows_wall_clock = true;
 }
 
-/* A new holder does not know when its image was last written, so it assumes that this was just
- * now. */
 void points_begin(struct replica *r)
 {
-    if (r->cfg.points == NULL)
-        return;
-    r->points.due_at = 0;
-    r->points.written_at = wall_now(r) - 1;
+    r->points.is_beginning = true;
 }
 
 static wall_ns next_full_interval(const struct replica *r, wall_ns time)
@@ -238,78 +272,183 @@ static wall_ns next_full_interval(const struct replica *r, wall_ns time)
     return (time / interval + 1) * interval;
 }
 
-/* Makes the present state a point, which is valid from `time` on unless a write has come later. */
-static void take(struct replica *r, wall_ns time, wall_ns now, bool marks)
+/* Makes the present state a point, which is valid from `time` on unless a write has come later. After the clock has gone
+ * back, it begins some nanoseconds earlier, so that it differs from the point that has had this time before. */
+static void take(struct replica *r, wall_ns time, const enum point_purpose *purpose)
 {
     struct point_log *log = r->cfg.points;
-    const struct point *current = point_log_current(log);
+    struct points *p = &r->points;
 
     /* A current point is announced again each minute, since the mirror may have had no room for it. */
-    r->points.due_at = next_full_interval(r, now);
-    if (current == NULL) {
-        if (!point_log_take(log, MAX(time, r->points.written_at + 1), r->cfg.state.set.epoch))
+    p->due_at = next_full_interval(r, p->clock.now);
+    if (point_log_current(log) == NULL) {
+        if (!point_log_take(log, MAX(time - p->steps_back, p->written_at + 1),
+                            r->cfg.state.set.epoch, r->now))
             return;
         streams_forget_lengths(r);
     }
-    if ((!marks || replica_check(r, point_log_mark(log))) && r->cfg.io->can_send(r->cfg.ctx))
+    if ((purpose == NULL || replica_check(r, point_log_mark(log, *purpose))) &&
+        r->cfg.io->can_send(r->cfg.ctx))
         announce(r, point_log_current(log));
 }
 
-static void take_due_points(struct replica *r, wall_ns now)
+static bool may_take_points(const struct replica *r)
+{
+    const struct points *p = &r->points;
+
+    return p->has_policy && p->command.keep != 0 && p->command.step != REWIND_WRITING &&
+           (p->marker_origin == 0 || p->command.step == REWIND_MARKING);
+}
+
+static bool is_mark_due(const struct replica *r, const struct mark_request *m)
+{
+    return m->at != 0 && m->deadline != 0 &&
+           (r->points.clock.now >= m->at || r->now >= m->deadline);
+}
+
+static void serve_mark(struct replica *r, struct mark_request *m)
+{
+    const wall_ns time = MIN(m->at, r->points.clock.now);
+    const struct point *current;
+
+    take(r, MIN(time, r->points.due_at), &m->purpose);
+    current = point_log_current(r->cfg.points);
+    if (m == &r->points.of_managers)
+        r->points.served =
+            (struct served_mark){ .at = m->at,
+                                  .time = current == NULL ? 0 : MAX(time, current->since),
+                                  .point = current == NULL ? 0 : current->number };
+    m->at = 0;
+}
+
+static void take_due_points(struct replica *r)
 {
     struct points *p = &r->points;
-    const bool is_mark_due = p->mark_at != 0 && now >= p->mark_at;
 
-    if (!p->has_policy || p->command.keep == 0 || p->command.step == REWIND_WRITING ||
-        (p->marker_origin != 0 && p->command.step != REWIND_MARKING))
+    if (!may_take_points(r))
         return;
-    /* The clock was set back. Without this, no point would be taken until it has caught up. */
-    if (p->due_at > next_full_interval(r, now)) {
-        p->due_at = next_full_interval(r, now);
-        p->written_at = now - 1;
-    }
     /* A rewind first takes a point of the present state, its origin, to which it returns if it
      * fails. No further point may be taken, even if the repair of a damaged sector writes to the
      * image, because rewind_copy() rewinds only while the origin is the newest point. */
-    if (p->command.step == REWIND_MARKING && p->has_taken_origin)
+    if (p->command.step == REWIND_MARKING) {
+        if (!p->has_taken_origin)
+            take(r, 0, &(enum point_purpose){ POINT_FOR_REWIND });
+        p->has_taken_origin = true;
         return;
-    p->has_taken_origin = p->command.step == REWIND_MARKING;
-    if (p->has_taken_origin)
-        take(r, 0, now, /*marks=*/true);
-    else if (now >= p->due_at)
-        take(r, is_mark_due ? MIN(p->due_at, p->mark_at) : p->due_at, now, is_mark_due);
-    else if (is_mark_due)
-        take(r, p->mark_at, now, /*marks=*/true);
-    if (is_mark_due)
-        p->mark_at = 0;
+    }
+    p->has_taken_origin = false;
+    if (is_mark_due(r, &p->of_managers))
+        serve_mark(r, &p->of_managers);
+    if (is_mark_due(r, &p->of_node))
+        serve_mark(r, &p->of_node);
+    if (p->clock.now >= p->due_at)
+        take(r, p->due_at, NULL);
 }
+
+/* Makes the present state a point of both copies, unless a rewind is under way. */
+void points_take_now(struct replica *r)
+{
+    if (may_take_points(r) && r->points.command.step != REWIND_MARKING)
+        take(r, 0, NULL);
+}
+
+/* --- The clock */
+
+/* A process that has just started takes an old request for one that was served before. */
+static void watch_mark(struct replica *r, struct mark_request *m)
+{
+    const int64_t interval = point_log_interval(r->cfg.points);
+
+    if (m->deadline == 0)
+        m->deadline = r->now + MARK_WAIT_NS;
+    if ((m->may_be_served && m->at <= r->points.clock.now - interval) ||
+        r->now > m->deadline + (mono_ns)interval)
+        m->at = 0;
+    m->may_be_served = false;
+}
+
+/* The points since the last step were named by a wrong clock. */
+static void redate(struct replica *r, int64_t step)
+{
+    const struct point_list *all = point_log_points(r->cfg.points);
+
+    for (const struct point *p = all->items; p < all->items + all->count && r->disk_error == 0;
+         p++) {
+        uint8_t epoch[REDATE_DATA_LEN];
+
+        if (p->number < r->points.first_after_step || p->epoch != r->cfg.state.set.epoch)
+            continue;
+        (void)be_put(epoch, p->epoch, sizeof(epoch));
+        if (is_connected(r) && past_is_exchanged(r))
+            replica_send(r, (struct message){ MESSAGE_REDATE, (uint64_t)p->since, (uint64_t)step,
+                                              slice_of(epoch, sizeof(epoch)) });
+        (void)replica_check(r, point_log_redate(r->cfg.points, p->number, step));
+    }
+}
+
+/* The current point ends before the step, so that no span has times of both clocks. */
+static void follow_step(struct replica *r)
+{
+    const struct point_list *all = point_log_points(r->cfg.points);
+    struct points *p = &r->points;
+    const wall_ns before = p->clock.now;
+
+    if (r->is_serving && !points_note_write(r, before))
+        return;
+    if (point_clock_follow(&p->clock, r->now) && r->is_serving && p->first_after_step != 0)
+        redate(r, p->clock.now - before);
+    p->first_after_step = all->count == 0 ? 1 : all->items[all->count - 1].number + 1;
+    p->steps_back += p->clock.now < before;
+    p->written_at = p->clock.now - 1;
+    p->due_at = 0;
+}
+
+/* A rewind names its origin by a time, so the clock makes no step meanwhile. */
+static void read_clock(struct replica *r)
+{
+    struct points *p = &r->points;
+    const mono_ns patience = CLOCK_PATIENCE * (mono_ns)point_log_interval(r->cfg.points);
+
+    point_clock_advance(&p->clock, r->cfg.io->wall_time(r->cfg.ctx), r->now);
+    /* A new holder does not know when its image was last written, so it assumes that this was just now. */
+    if (p->is_beginning) {
+        p->written_at = p->clock.now - 1;
+        p->due_at = 0;
+        p->first_after_step = 0;
+    }
+    if (point_clock_has_lasting_step(&p->clock, r->now, p->follows_wall_clock ? 0 : patience) &&
+        p->command.step == REWIND_NONE && p->marker_origin == 0 && r->disk_error == 0)
+        follow_step(r);
+    p->is_beginning = p->follows_wall_clock = false;
+}
+
+/* --- Steps */
 
 void points_step(struct replica *r)
 {
-    wall_ns now;
     int rc;
 
-    if (r->cfg.points == NULL || r->disk_error < 0 || r->is_closing)
+    if (r->cfg.points == NULL)
+        return;
+    read_clock(r);
+    if (r->disk_error < 0 || r->is_closing)
         return;
     read_marker(r);
-    now = wall_now(r);
+    watch_mark(r, &r->points.of_managers);
+    watch_mark(r, &r->points.of_node);
     if (r->is_serving)
-        take_due_points(r, now);
-    rc = point_log_step(r->cfg.points, now);
+        take_due_points(r);
+    rc = point_log_step(r->cfg.points, r->now);
     if (replica_check(r, rc) && rc > 0)
-        replica_wake_at(r, r->now + THINNING_PAUSE_NS);
+        replica_wake_at(r, r->now + BACKGROUND_PAUSE_NS);
 }
 
 /* Takes the point that must come before the holder's next write, if one is due. Returns the time of that write. */
 wall_ns points_take_due(struct replica *r)
 {
-    wall_ns now;
-
-    if (r->cfg.points == NULL)
-        return 0;
-    now = wall_now(r);
-    take_due_points(r, now);
-    return now;
+    if (r->cfg.points != NULL)
+        take_due_points(r);
+    return r->points.clock.now;
 }
 
 /* The holder is about to write. Returns false once the disk has failed. */
@@ -331,156 +470,38 @@ bool points_note_write(struct replica *r, wall_ns now)
     return replica_check(r, point_log_end_current(r->cfg.points, ended.until));
 }
 
-/* --- Saving what a write replaces */
-
-/* Saves the sectors of one block from `offset` on that have no record yet. `next` is their new content,
- * or NULL if they are saved ahead of any write. Returns whether any sector needed a record. */
-static bool save_in_block(struct replica *r, const struct buffer *load, uint64_t offset, size_t len,
-                          const uint8_t *next)
-{
-    const size_t sector_len = r->cfg.sector_len;
-    uint64_t unsaved = point_log_unsaved(r->cfg.points, offset / sector_len, len / sector_len);
-    uint64_t damaged;
-
-    if (unsaved == 0)
-        return false;
-    damaged = checksums_read(r, load, offset, r->points.block, len);
-    /* A damaged sector is saved as a tombstone, so that no rewind turns the damage into data. It
-     * gets no record if it is only being saved ahead of a write, or if this write repairs it: a
-     * repair restores the very content that the points need. */
-    for (size_t i = 0; i < len / sector_len; i++)
-        if ((damaged >> i & 1) != 0 &&
-            (next == NULL || checksums_confirm(r, offset + i * sector_len, next + i * sector_len)))
-            unsaved &= ~(UINT64_C(1) << i);
-    if (r->disk_error == 0)
-        (void)replica_check(
-            r, point_log_save(r->cfg.points, offset / sector_len, unsaved, r->points.block));
-    return true;
-}
-
-static bool save_range(struct replica *r, const struct buffer *load, uint64_t offset, uint64_t len,
-                       const uint8_t *next)
-{
-    bool has_saved = false;
-
-    for (uint64_t at = 0, part; at < len && r->disk_error == 0; at += part) {
-        part = MIN(len - at, block_len(r) - (offset + at) % block_len(r));
-        if (save_in_block(r, load, offset + at, part, next == NULL ? NULL : next + at))
-            has_saved = true;
-    }
-    return has_saved;
-}
-
-/* Returns how much of the range one record may have. That is half of what the format allows, because FUSE would split the
- * write of a longer record in the middle of a sector, when a rewind copies it from memory that is not aligned. */
-static size_t first_record_len(const struct replica *r, uint64_t offset, uint64_t len)
-{
-    const size_t record_len = POINT_RECORD_SECTORS / 2 * r->cfg.sector_len;
-
-    return MIN(len, record_len - offset % record_len);
-}
-
-/* Returns the offset of the range's first sector that has no record yet, or the range's end. */
-static uint64_t first_unsaved(const struct replica *r, uint64_t offset, uint64_t end)
-{
-    const size_t sector_len = r->cfg.sector_len;
-
-    for (size_t part; offset < end; offset += part) {
-        uint64_t unsaved;
-
-        part = first_record_len(r, offset, end - offset);
-        unsaved = point_log_unsaved(r->cfg.points, offset / sector_len, part / sector_len);
-        if (unsaved != 0)
-            return offset + (uint64_t)__builtin_ctzll(unsaved) * sector_len;
-    }
-    return end;
-}
-
-/* One sector in 2^32 has the checksum of zeros by chance. So at least a block must be blank, which data never is. */
-static bool is_surely_blank(struct replica *r, uint64_t offset, uint64_t end)
-{
-    const uint64_t len = MAX(end - offset, block_len(r));
-
-    return replica_covers(r, offset, len) && checksums_are_blank(r, offset, len);
-}
-
-/* Saves a blank range as zeros, without reading it. */
-static void save_blanks(struct replica *r, uint64_t offset, uint64_t end)
-{
-    const size_t sector_len = r->cfg.sector_len;
-
-    for (size_t part; offset < end && r->disk_error == 0; offset += part) {
-        part = first_record_len(r, offset, end - offset);
-        (void)replica_check(r, point_log_save(r->cfg.points, offset / sector_len,
-                                              point_log_unsaved(r->cfg.points, offset / sector_len,
-                                                                part / sector_len),
-                                              NULL));
-    }
-}
-
-static void save_blanks_ahead(struct replica *r, uint64_t offset, uint64_t stream_len)
-{
-    const uint64_t len =
-        MIN(BLANK_AHEAD_FACTOR * stream_len, BLANK_AHEAD_EXTENTS_MAX * extent_len(r));
-    const uint64_t end = MIN(offset + len, r->cfg.state.set.size);
-
-    for (size_t part; offset < end; offset += part) {
-        part = first_record_len(r, offset, end - offset);
-        if (!checksums_are_cached(r, offset, part) || !is_surely_blank(r, offset, offset + part))
-            return;
-        save_blanks(r, offset, offset + part);
-    }
-}
-
-static bool has_points(const struct replica *r)
-{
-    return r->cfg.points != NULL && point_log_points(r->cfg.points)->count > 0;
-}
-
-/* Loads what a write replaces, unless that is saved already or blank. A new record makes the write wait for a sync of
- * the points. A database's log would pay that at every commit, so the sectors ahead of a sequential write are saved
- * with it. */
-enum readiness points_prepare(struct replica *r, struct entry *e)
-{
-    const uint64_t offset = e->message.at, end = offset + e->message.data.len;
-    const uint64_t ahead_max = MIN(AHEAD_BLOCKS_MAX * block_len(r), r->cfg.queue_len / 2);
-    const uint64_t ahead = MIN(MIN(e->stream_len, ahead_max), r->cfg.state.set.size - end);
-    uint64_t from;
-
-    if (e->load != NULL)
-        return entry_load(r, e, e->load->offset, e->load->len);
-    from = has_points(r) ? first_unsaved(r, offset, end) : end;
-    if (from == end || is_surely_blank(r, from, end))
-        return READY;
-    return entry_load(r, e, offset, end + ahead - offset);
-}
-
-/* For a write that points_prepare() has just found ready. Returns false once the disk has failed. */
-bool points_save(struct replica *r, const struct entry *e)
-{
-    const struct slice data = e->message.data;
-    const uint64_t offset = e->message.at, end = offset + data.len;
-    uint64_t from;
-
-    if (r->cfg.points != NULL && offset == 0)
-        follow_marker(r, data);
-    if (!has_points(r))
-        return true;
-    /* End the current point. On the holder, points_note_write() has already ended it, with the
-     * exact time. */
-    if (!replica_check(r, point_log_end_current(r->cfg.points, 0)))
-        return false;
-    if (e->load == NULL && (from = first_unsaved(r, offset, end)) < end) {
-        save_blanks(r, from, end);
-        save_blanks_ahead(r, end, e->stream_len);
-    } else if (e->load != NULL && save_range(r, e->load, offset, data.len, data.ptr) &&
-               e->stream_len > 0) {
-        (void)save_range(r, e->load, end, e->load->offset + e->load->len - end, NULL);
-    }
-    return r->disk_error == 0;
-}
-
 /* --- The status */
+
+/* Each change of the status is reported to the managers, so a figure keeps only its first bits. */
+static uint64_t rounded(uint64_t n)
+{
+    const int dropped = n < 32 ? 0 : 59 - __builtin_clzll(n);
+
+    return n >> dropped << dropped;
+}
+
+static void describe_mark(const struct replica *r, struct points_status *s)
+{
+    const struct point_list *all = point_log_points(r->cfg.points);
+    const struct served_mark *served = &r->points.served;
+
+    s->confirms_marks = true;
+    for (size_t i = all->count; i-- > 0 && !all->items[i].is_confirmed;)
+        if (all->items[i].number == served->point)
+            return;
+    s->mark_served = served->at;
+    s->mark_time = all->count == 0 ? 0 : served->time;
+}
+
+static void describe_space(const struct replica *r, struct points_status *s)
+{
+    const struct point_summary summary = point_log_summary(r->cfg.points);
+
+    s->used = rounded(summary.used);
+    s->needed = rounded(summary.needed);
+    s->reach = summary.reach == r->points.command.keep ? summary.reach
+                                                       : (int64_t)rounded((uint64_t)summary.reach);
+}
 
 struct points_status points_status(const struct replica *r)
 {
@@ -495,6 +516,10 @@ struct points_status points_status(const struct replica *r)
     current = point_log_current(r->cfg.points);
     for (size_t i = 0; i < all->count && s.oldest == 0; i++)
         s.oldest = all->items[i].is_confirmed ? all->items[i].since : 0;
+    s.lacks_past = past_is_lacking(r);
+    s.damaged = r->points.damaged;
+    describe_mark(r, &s);
+    describe_space(r, &s);
     if (command->step == REWIND_NONE)
         return s;
     s.current = current != NULL && current->is_confirmed ? current->since : 0;

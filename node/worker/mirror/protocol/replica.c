@@ -36,6 +36,7 @@
 
 #include "base/byte_order.h"
 #include "base/check.h"
+#include "node/worker/mirror/points/transfer.h"
 #include "node/worker/mirror/protocol/impl.h"
 
 FIELDS_DEFINE(replica_state, REPLICA_STATE_FIELDS);
@@ -225,7 +226,7 @@ void replica_command(struct replica *r, const struct mirror_command *command)
 
     r->comparison_due = command->comparison;
     r->is_comparison_urgent = command->is_comparison_urgent;
-    points_command(r, &command->points);
+    points_command(r, command);
     /* Ignore a set that is not newer, since a delayed command must not undo a failover. Also ignore
      * a set that does not name this replica, or whose size exceeds what the bitmaps can cover. */
     if (r->disk_error < 0 || r->is_closing || s->version <= r->cfg.state.set.version ||
@@ -327,13 +328,20 @@ void replica_send(struct replica *r, struct message m)
     r->cfg.io->send(r->cfg.ctx, head, m.data);
 }
 
+static void abandon_session(struct replica *r)
+{
+    compare_abandon(r);
+    if (r->cfg.points != NULL)
+        point_fetch_cancel(r->cfg.points);
+}
+
 void replica_disconnect(struct replica *r)
 {
     r->cfg.io->disconnect(r->cfg.ctx);
     /* The mirror's messages end with their connection, like those that are still in the socket. */
     if (!r->is_serving)
         backlog_clear(r);
-    compare_abandon(r);
+    abandon_session(r);
     r->session = (struct session){ .stage = STAGE_ALONE };
 }
 
@@ -349,7 +357,7 @@ bool replica_wants_to_dial(const struct replica *r)
 static void begin_session(struct replica *r, unsigned protocol,
                           const uint8_t salt[REPLICA_SALT_LEN])
 {
-    compare_abandon(r);
+    abandon_session(r);
     r->session =
         (struct session){ .stage = STAGE_GREETED, .protocol = protocol, .was_heard = true };
     memcpy(r->session.salt, salt, REPLICA_SALT_LEN);
@@ -406,7 +414,9 @@ void replica_receive(struct replica *r, struct slice message)
     if (m.kind == MESSAGE_PING) {
         r->generations.heard = MAX(r->generations.heard, m.at);
         r->session.peer_progress = m.value;
-    } else if (!(replica_is_holder(r) ? holder_receive(r, &m) : mirror_receive(r, &m))) {
+    } else if (!(past_is_message(r, &m) ? past_receive
+                 : replica_is_holder(r) ? holder_receive
+                                        : mirror_receive)(r, &m)) {
         replica_disconnect(r);
     }
 }
@@ -440,6 +450,7 @@ mono_ns replica_step(struct replica *r, mono_ns now)
         holder_step(r);
     else if (s->stage != STAGE_ALONE && !replica_is_holder(r))
         mirror_step(r);
+    past_step(r);
     checksums_step(r);
     if (r->cfg.points != NULL && point_log_wants_image_sync(r->cfg.points) && !r->is_syncing)
         replica_begin_sync(r);

@@ -10,7 +10,7 @@
 #include "node/worker/mirror/points/log.h"
 #include "node/worker/mirror/protocol/disk_request.h"
 
-#define REPLICA_PROTOCOL     3  /* the highest version; 0.13.1 speaks version 1 */
+#define REPLICA_PROTOCOL     4  /* the highest version; 0.13.1 speaks version 1 */
 #define REPLICA_HEAD_LEN     17 /* of a message */
 #define REPLICA_DATA_LEN_MAX (60 * KIB)
 #define REPLICA_SALT_LEN     16
@@ -92,7 +92,7 @@ mono_ns replica_step(struct replica *r, mono_ns now); /* returns the time of the
 bool replica_needs_step(const struct replica *r);     /* a read since that step has made work */
 struct mirror_status replica_status(const struct replica *r);
 
-/* Asks the holder for a point of that time, which thinning spares. It replaces an earlier request. */
+/* Asks the holder for a marked point of that time by this machine's wall clock. It replaces an earlier such request. */
 void replica_mark_point(struct replica *r, wall_ns at);
 
 /* For programs that read the image by themselves. A sector's checksum is its hash xor that of zeros. */

@@ -1,0 +1,73 @@
+/* Checks that the points that the manual promises are offered, unless a copy has lacked room for them.
+ *
+ * A point is promised once two copies have had it. After the faults, each copy must go back as far as the oldest such point,
+ * and must have those of the last five deploys, whichever machines were replaced meanwhile. */
+#include "chaos/sim/mirror/world.h"
+
+#define LAST_DEPLOYS 5
+
+void retention_note(struct host *h, const struct point *p)
+{
+    struct mirror_world *w = h->world;
+    const unsigned bit = 1u << (h - w->hosts);
+    const wall_ns since = points_true_time(p->since);
+    struct seen_point *s = w->seen;
+
+    while (s < w->seen + w->seen_count && s->since != since)
+        s++;
+    if (s == w->seen + SEEN_MAX) {
+        w->has_lacked_room = true;
+        return;
+    }
+    w->seen_count += s == w->seen + w->seen_count;
+    s->since = since;
+    s->hosts |= bit;
+    s->marking_hosts |= p->is_marked && p->purpose == POINT_FOR_DEPLOY ? bit : 0;
+}
+
+/* The managers keep a mirror until its holder has fetched what it lacks. */
+bool retention_allows_replacement(struct mirror_world *w)
+{
+    const struct host *holder = host_with(w, &w->command.set.holder);
+    struct mirror_status s;
+
+    if (w->options.has_room == 0)
+        return true;
+    if (holder->replica == NULL)
+        return false;
+    s = replica_status(holder->replica);
+    return s.is_serving && s.set.epoch == w->command.set.epoch && !s.points.lacks_past;
+}
+
+static bool is_among_last_deploys(const struct mirror_world *w, const struct seen_point *s)
+{
+    size_t later = 0;
+
+    for (size_t i = 0; i < w->seen_count; i++)
+        later += w->seen[i].marking_hosts != 0 && w->seen[i].since > s->since;
+    return later < LAST_DEPLOYS;
+}
+
+void retention_check(struct host *h)
+{
+    struct mirror_world *w = h->world;
+    struct point items[2 * POINTS_MAX];
+    const size_t count = points_offered(h, items);
+
+    if (w->options.has_room == 0 || w->has_lacked_room)
+        return;
+    for (const struct seen_point *s = w->seen; s < w->seen + w->seen_count; s++) {
+        bool is_offered = false;
+
+        if (__builtin_popcount(s->hosts) < 2)
+            continue;
+        world_demand(w, count > 0 && points_true_time(items[0].since) <= s->since,
+                     "a copy does not go back as far as promised");
+        if (__builtin_popcount(s->marking_hosts) < 2 || !is_among_last_deploys(w, s))
+            continue;
+        for (size_t i = 0; i < count; i++)
+            is_offered = is_offered || points_true_time(items[i].since) == s->since;
+        world_demand(w, is_offered, "a copy lacks the point before one of the last deploys");
+        w->promises_kept++;
+    }
+}

@@ -1,0 +1,70 @@
+/* Removes one point, the victim, without harm to the earlier ones: the file before it gets those of its records that it lacks.
+ *
+ * A sector that was written in each of ten minutes then has one record instead of ten. The records are appended behind the
+ * length that the file's header names, so no reader sees them until that header changes. A crash before the victim's file is
+ * removed leaves it as a branch, which is still right. */
+#include "node/worker/mirror/points/impl.h"
+
+/* The victim has one predecessor, which is the point before it, or none. */
+void merge_begin(struct point_log *l, const struct point *victim)
+{
+    const struct point *first = victim - 1;
+    struct job *j = &l->job;
+
+    job_begin(l, JOB_MERGE, victim->number);
+    /* Ages are added up along the list, which is about to lose the victim. */
+    if (victim->is_unmeasured || victim->since < first->since || victim[1].since < victim->since)
+        log_set_unmeasured(l, log_find_number(l, first->number));
+    j->draft = *first;
+    j->draft.synced_len = j->draft.len;
+    if (victim->predecessors == 0) {
+        /* A process that was killed may have left the header that skips the victim unsynced. */
+        j->stage = STAGE_SYNCING_HEADER;
+    } else if (l->seen.of_file == first->number) {
+        (void)job_read_file(l, victim->number);
+    } else if (seen_reset(l)) {
+        j->stage = STAGE_LEARNING;
+        (void)job_read_file(l, first->number);
+    } else {
+        job_give_up(l);
+    }
+    l->seen.of_file = 0;
+}
+
+void merge_take_record(struct point_log *l, const struct point_record *r)
+{
+    if (l->job.stage == STAGE_LEARNING)
+        (void)seen_add(l, r);
+    else if (job_append(l, r) < 0)
+        job_give_up(l);
+}
+
+void merge_end_file(struct point_log *l)
+{
+    struct job *j = &l->job;
+
+    j->stage++;
+    if (j->stage == STAGE_COPYING)
+        (void)job_read_file(l, j->subject);
+}
+
+void merge_commit_header(struct point_log *l)
+{
+    const struct point *victim = log_find_number(l, l->job.subject);
+    struct point *first = log_find_number(l, l->job.draft.number);
+
+    first->len = first->synced_len = l->job.draft.len;
+    first->next = victim->next;
+    l->seen.of_file = first->number;
+    /* Either header is right as long as the victim stays. */
+    if (point_header_write(&l->cfg.store, first) < 0)
+        job_give_up(l);
+}
+
+void merge_finish(struct point_log *l)
+{
+    struct point *victim = log_find_number(l, l->job.subject);
+
+    l->job.kind = JOB_NONE;
+    log_drop_at(l, (size_t)(victim - l->all.items));
+}

@@ -1,0 +1,342 @@
+/* Decides which points stay: docs/decisions/points.md.
+ *
+ *     the next point is older than `keep` the oldest point is dropped
+ *     half of the budget is used          old points are merged, except those of round times and marked ones
+ *     all of it, or the disk runs low     points of any age are merged, first those that free the most for the least loss
+ *     merging cannot make them fit        the oldest point is dropped
+ *
+ * The precious points are never merged away: those before the last deploys, and before each rewind.
+ *
+ * Ages are measured. Where a clock may have been set between two points, the time between them counts as nothing, so no
+ * step of a clock makes a point expire. */
+#include "node/worker/mirror/points/impl.h"
+
+#define PRECIOUS_DEPLOYS 5
+#define AGE_MAX          (INT64_MAX / 4)
+/* These count intervals, normally minutes. */
+#define PREDICTION_SPAN_MIN  10
+#define REVIEWS_PER_INTERVAL 60
+/* A reader in another process needs a moment to finish a file that has just been closed. */
+#define READERS_PER_INTERVAL 16
+
+/* Among points older than `age`, one point in each `spacing` stays. All volumes of a stack so keep the same times. */
+static const struct tier {
+    int64_t age, spacing;
+    double worth; /* of such a point under pressure, to one of another minute */
+} tiers[] = { { 360, 60, 8 }, { 60, 10, 3 } };
+#define WORTH_OF_MARK 16.0
+
+/* --- The standing of each point */
+
+static int64_t measured(const struct point *p, wall_ns from, wall_ns to)
+{
+    return p->is_unmeasured || to < from ? 0 : MIN(to - from, AGE_MAX);
+}
+
+/* A mirror takes a point again if it has had to catch up meanwhile. */
+static bool is_repeated(const struct point *p)
+{
+    return p[1].since == p->since && p[1].epoch == p->epoch && p[1].is_precious;
+}
+
+static void assess(struct point_log *l)
+{
+    struct point *items = l->all.items;
+    size_t deploys = 0;
+
+    for (size_t i = l->all.count; i-- > 0;) {
+        struct point *p = &items[i], *next;
+
+        p->age = i + 1 == l->all.count ? (int64_t)MIN(l->now - l->newest_at, (mono_ns)AGE_MAX)
+                                       : MIN(p[1].age + measured(p, p->since, p[1].since), AGE_MAX);
+        p->is_precious = p->is_confirmed && p->is_marked && p->purpose != POINT_FOR_JOB &&
+                         !(i + 1 < l->all.count && is_repeated(p)) &&
+                         (is_origin(p) || deploys++ < PRECIOUS_DEPLOYS);
+        p->predecessors = 0;
+        if ((next = log_find_number(l, p->next)) != NULL)
+            next->predecessors++;
+    }
+}
+
+/* A point stands for all times until the next one, however many were merged between them. */
+static bool has_oldest_expired(const struct point_log *l)
+{
+    const struct point *p = l->all.items;
+
+    return (l->all.count == 1 ? p->age - measured(p, p->since, p->until) : p[1].age) >=
+           l->policy.keep;
+}
+
+/* --- Space */
+
+struct space {
+    uint64_t used, counted, limit; /* `counted` and `limit` leave out the files of origins */
+    uint64_t least_at_most;        /* `counted` if all were merged, without a survey */
+};
+
+static uint64_t whole_volume_len(const struct point_log *l)
+{
+    const uint64_t size = l->policy.volume_size;
+
+    return POINT_HEADER_LEN + size + size / l->cfg.store.sector_len * POINT_RECORD_HEAD_LEN;
+}
+
+static struct space space_of(const struct point_log *l)
+{
+    struct space s = { .limit = l->policy.budget };
+    uint64_t section = 0;
+
+    for (size_t i = l->all.count; i-- > 0;) {
+        const struct point *p = &l->all.items[i];
+
+        s.used += p->len;
+        section += is_origin(p) ? 0 : p->len;
+        if (p->is_precious || i == 0) {
+            s.counted += section;
+            s.least_at_most += MIN(section, whole_volume_len(l));
+            section = 0;
+        }
+    }
+    if (l->shrinks_to != 0)
+        s.limit = MIN(s.limit, l->shrinks_to - MIN(l->shrinks_to, s.used - s.counted));
+    return s;
+}
+
+static bool has_survey(const struct point_log *l, const struct space *s)
+{
+    return l->survey.is_valid && l->recorded - l->survey.recorded <= s->limit / 8 &&
+           l->all.items[0].age / 2 <= l->survey.span;
+}
+
+static uint64_t least_len(const struct point_log *l, const struct space *s)
+{
+    return l->survey.is_valid ? MIN(s->least_at_most, l->all.items[0].least_len) : s->least_at_most;
+}
+
+/* Returns the budget with which points that cost `len` for `span` reach back for all of `keep`. A quarter of it is for the
+ * points in between. However long the time, a point costs at most the volume's size more than it does now. */
+static double budget_for(const struct point_log *l, uint64_t len, int64_t span)
+{
+    const double at_this_rate = (double)len * (double)l->policy.keep / (double)MAX(span, 1);
+
+    return MAX((double)len, MIN(at_this_rate, (double)(len + whole_volume_len(l)))) * 4 / 3;
+}
+
+static bool may_predict(const struct point_log *l, const struct space *s)
+{
+    return l->all.items[0].age >= MIN(PREDICTION_SPAN_MIN * l->cfg.interval, l->policy.keep / 2) ||
+           s->counted > s->limit;
+}
+
+static bool wants_survey(const struct point_log *l, const struct space *s)
+{
+    return may_predict(l, s) && !has_survey(l, s) &&
+           budget_for(l, s->least_at_most, l->all.items[0].age) > (double)s->limit;
+}
+
+/* The last prediction stands while a survey is due. */
+static void predict(struct point_log *l, const struct space *s)
+{
+    const int64_t span = l->all.items[0].age;
+    const bool uses_survey = has_survey(l, s);
+    const uint64_t len = uses_survey ? least_len(l, s) : s->least_at_most;
+    const int64_t surveyed = uses_survey ? MIN(span, l->survey.span) : span;
+    const double needed = budget_for(l, len, surveyed), budget = (double)l->policy.budget;
+    const double at_this_rate = (double)surveyed * budget * 3 / 4 / (double)MAX(len, 1u);
+
+    if (!may_predict(l, s) || wants_survey(l, s))
+        return;
+    l->summary.needed = (uint64_t)needed;
+    l->summary.reach = needed <= budget || at_this_rate >= (double)l->policy.keep
+                           ? l->policy.keep
+                           : MAX((int64_t)at_this_rate, 1);
+}
+
+/* --- Choosing a victim */
+
+static bool is_of_round_time(const struct point_log *l, const struct point *p, const struct tier *t)
+{
+    const int64_t spacing = t->spacing * l->cfg.interval;
+
+    return p->is_confirmed && p->until / spacing * spacing >= p->since;
+}
+
+/* For a point that is not the oldest. */
+static bool can_be_merged(const struct point *p)
+{
+    return !p->is_precious && !p->lacks_past &&
+           p->predecessors == (p[-1].next == p->number ? 1u : 0u);
+}
+
+/* If a crash brings the victim's file back, it must not be taken for the newest. */
+static bool is_ripe(const struct point_log *l, const struct point *p)
+{
+    return p->next != 0 && p->next <= l->syncs.confirmed_on_disk &&
+           p[1].age >= l->cfg.interval / READERS_PER_INTERVAL;
+}
+
+/* Finds the oldest point that the tier does not keep, if the next one that it keeps is old enough too. */
+static const struct point *find_surplus(const struct point_log *l, const struct tier *t)
+{
+    const struct point *items = l->all.items, *first = NULL;
+
+    for (size_t i = 1; i + 1 < l->all.count && items[i].age > t->age * l->cfg.interval; i++) {
+        const struct point *p = &items[i];
+
+        if (can_be_merged(p) && !(p->is_confirmed && p->is_marked) && !is_of_round_time(l, p, t))
+            first = first == NULL ? p : first;
+        else if (first != NULL)
+            return is_ripe(l, first) ? first : NULL;
+    }
+    return NULL;
+}
+
+/* A merge frees at most the smaller of its two files. So the last point before a burst of writes stays, and those within
+ * the burst go. Where all files are alike, the gaps come to grow with their age. */
+static double merit_of_merging(const struct point_log *l, const struct point *p)
+{
+    const double freed = (double)(p->predecessors == 0 ? p->len : MIN(p->len, p[-1].len));
+    const double gap = (double)(p[-1].age - p[1].age + l->cfg.interval);
+    double worth = 1;
+
+    for (size_t i = ARRAY_LEN(tiers); i-- > 0;)
+        worth = is_of_round_time(l, p, &tiers[i]) ? tiers[i].worth : worth;
+    if (p->is_marked)
+        worth = WORTH_OF_MARK;
+    return freed * (double)(p->age + l->cfg.interval) / (gap * gap * worth);
+}
+
+/* Sets `*out_waits` if there will be another victim soon. */
+static const struct point *find_victim(const struct point_log *l, bool *out_waits)
+{
+    const struct point *best = NULL;
+    double best_merit = 0;
+    uint64_t unripe_len = 0;
+
+    for (size_t i = 1; i < l->all.count; i++) {
+        const struct point *p = &l->all.items[i];
+        double merit;
+
+        if (!can_be_merged(p))
+            continue;
+        if (!is_ripe(l, p)) {
+            unripe_len += MIN(p->len, p[-1].len) - POINT_HEADER_LEN;
+        } else if ((merit = merit_of_merging(l, p)) > best_merit) {
+            best = p;
+            best_merit = merit;
+        }
+    }
+    *out_waits = unripe_len > 0;
+    /* Small points are not given up while the burst's own are about to become victims. */
+    return best != NULL && unripe_len / 8 > MIN(best->len, best[-1].len) ? NULL : best;
+}
+
+/* Returns whether the oldest point takes at least half of its time's share of the space. */
+static bool is_oldest_costly(const struct point_log *l, const struct space *s)
+{
+    const struct point *p = l->all.items;
+
+    return l->all.count > 1 && !p->is_precious &&
+           2 * (double)p->len * (double)p->age >= (double)s->counted * (double)(p->age - p[1].age);
+}
+
+/* --- Steps */
+
+/* The point that becomes the oldest is not to fetch the dropped one again. */
+static bool drop_oldest(struct point_log *l)
+{
+    if (!log_may_drop_oldest(l))
+        return false;
+    log_drop_oldest(l);
+    if (l->all.count > 0)
+        log_set_lacks_past(l, l->all.items, false);
+    return true;
+}
+
+/* Points that fit only if nearly all are merged would all go at once a little later. So a steady load that needs more than
+ * three quarters of the budget loses its oldest points instead. */
+static bool relieve_pressure(struct point_log *l, const struct space *s)
+{
+    const uint64_t least = least_len(l, s);
+    const struct point *victim;
+    bool waits;
+
+    if (least > s->limit || (least > s->limit / 4 * 3 && is_oldest_costly(l, s)))
+        return drop_oldest(l);
+    victim = find_victim(l, &waits);
+    if (victim != NULL)
+        merge_begin(l, victim);
+    return victim != NULL || (!waits && drop_oldest(l));
+}
+
+static bool thin(struct point_log *l, const struct space *s)
+{
+    const bool is_tight = s->counted > s->limit / 2 || l->all.count > l->all.cap / 2;
+    const struct point *victim = NULL;
+
+    for (size_t i = 0; i < ARRAY_LEN(tiers) && is_tight && victim == NULL; i++)
+        victim = find_surplus(l, &tiers[i]);
+    if (victim == NULL && l->all.count > l->all.cap / 4 * 3)
+        victim = find_victim(l, &(bool){ false });
+    if (victim != NULL)
+        merge_begin(l, victim);
+    else if (wants_survey(l, s))
+        survey_begin(l);
+    else if (s->counted > s->limit)
+        return relieve_pressure(l, s);
+    else if (!is_tight)
+        seen_free(l);
+    return l->job.kind != JOB_NONE || victim != NULL;
+}
+
+/* Drops one point at most, because the removal of a large file takes time. Returns whether it has done or begun anything. */
+static bool review(struct point_log *l)
+{
+    struct space s;
+
+    assess(l);
+    s = space_of(l);
+    l->summary.used = s.used;
+    if (l->all.count == 0 || !l->has_policy) {
+        l->summary = (struct point_summary){ .used = s.used };
+        return false;
+    }
+    if (l->policy.keep == 0) {
+        log_drop_oldest(l);
+        return true;
+    }
+    if (has_oldest_expired(l) && drop_oldest(l))
+        return true;
+    predict(l, &s);
+    /* A pinned point may be read, so no file changes. Only a low disk cannot wait until the pin ends. */
+    if (l->policy.pin != 0 || l->now < l->merge_at)
+        return s.counted > s.limit && (l->policy.pin == 0 || l->shrinks_to != 0) && drop_oldest(l);
+    return job_may_begin(l) && thin(l, &s);
+}
+
+int point_log_step(struct point_log *l, mono_ns now)
+{
+    log_set_time(l, now);
+    if (l->policy.pin != 0 && l->job.kind == JOB_MERGE)
+        job_cancel(l);
+    if (l->error == 0 && (l->needs_review || now >= l->review_at)) {
+        l->review_at = now + (mono_ns)l->cfg.interval / REVIEWS_PER_INTERVAL;
+        l->needs_review = false;
+        if (review(l))
+            l->needs_review = l->needs_review || l->job.kind == JOB_NONE;
+        else if (job_may_begin(l))
+            l->shrinks_to = 0;
+    }
+    if (l->check_below != 0 && !l->needs_review && job_may_begin(l))
+        check_next_file(l);
+    job_step(l);
+    if (l->error < 0)
+        return l->error;
+    return l->needs_review || (l->job.kind != JOB_NONE && l->job.kind != JOB_FETCH &&
+                               !l->job.is_syncing && !job_wants_sync(l));
+}
+
+struct point_summary point_log_summary(const struct point_log *l)
+{
+    return l->summary;
+}

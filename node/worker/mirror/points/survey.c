@@ -1,0 +1,76 @@
+/* Reads all files from the newest to the oldest, for two purposes.
+ *
+ * A survey finds out how little space each point could cost, if all points after it were merged but the precious ones. It
+ * reads only the heads of the records. A check reads all bytes, to find damage. */
+#include "node/worker/mirror/points/impl.h"
+
+void survey_begin(struct point_log *l)
+{
+    l->survey = (struct survey){ .recorded = l->recorded, .span = l->all.items[0].age };
+    job_begin(l, JOB_SURVEY, newest_point(l)->number);
+    if (seen_reset(l))
+        (void)job_read_file(l, l->job.subject);
+    else
+        job_give_up(l);
+}
+
+void survey_take_record(struct point_log *l, const struct point_record *r)
+{
+    const size_t count = (size_t)__builtin_popcountll(seen_add(l, r));
+
+    if (count > 0 && !is_origin(log_find_number(l, l->job.subject)))
+        l->survey.len +=
+            POINT_RECORD_HEAD_LEN + (r->data == NULL ? 0 : count * l->cfg.store.sector_len);
+}
+
+void survey_end_file(struct point_log *l)
+{
+    struct point *p = log_find_number(l, l->job.subject);
+
+    p->least_len = l->survey.len + POINT_HEADER_LEN;
+    if (p == l->all.items) {
+        l->survey.is_valid = true;
+        job_cancel(l);
+    } else if (p->is_precious && !seen_reset(l)) {
+        job_give_up(l);
+    } else {
+        l->job.subject = p[-1].number;
+        (void)job_read_file(l, l->job.subject);
+    }
+}
+
+void point_log_begin_check(struct point_log *l)
+{
+    if (l->job.kind == JOB_CHECK)
+        job_cancel(l);
+    l->check_below = UINT64_MAX;
+    l->needs_review = true;
+}
+
+bool point_log_is_checking(const struct point_log *l)
+{
+    return l->check_below != 0;
+}
+
+uint32_t point_log_take_damage_count(struct point_log *l)
+{
+    const uint32_t count = l->damage_count;
+
+    l->damage_count = 0;
+    return count;
+}
+
+/* Each file is a job of its own, so that merges need not wait for the whole check. */
+void check_next_file(struct point_log *l)
+{
+    size_t count = l->all.count;
+
+    while (count > 0 && l->all.items[count - 1].number >= l->check_below)
+        count--;
+    if (count == 0) {
+        l->check_below = 0;
+        return;
+    }
+    job_begin(l, JOB_CHECK, l->all.items[count - 1].number);
+    (void)job_read_file(l, l->job.subject);
+}

@@ -1,0 +1,234 @@
+/* Fetches the points that a copy lacks, and reads those that the other copy asks for.
+ *
+ * Invariants:
+ *   - A fetched file gets its header only when its records and its name are on disk, so a crash leaves it whole or unlisted.
+ *   - A point stops lacking its past only when the point before it is on disk, which then lacks its own. */
+#include "node/worker/mirror/points/transfer.h"
+
+#include "node/worker/mirror/points/impl.h"
+
+static struct point_name name_of(const struct point *p)
+{
+    return (struct point_name){ p->since, p->epoch };
+}
+
+const struct point *point_log_find_name(const struct point_log *l, struct point_name name)
+{
+    for (size_t i = l->all.count; i-- > 0;)
+        if (l->all.items[i].since == name.since && l->all.items[i].epoch == name.epoch)
+            return &l->all.items[i];
+    return NULL;
+}
+
+/* --- The receiver */
+
+void point_log_set_absent(struct point_log *l, bool was_absent)
+{
+    l->was_absent = was_absent && l->cfg.gap_len != 0;
+}
+
+bool point_log_was_absent(const struct point_log *l)
+{
+    return l->was_absent;
+}
+
+bool point_log_lacks_past(const struct point_log *l)
+{
+    return l->fetching.newest_lacking != 0 && !l->fetching.shares_none;
+}
+
+/* The header is not synced. If a crash brings the former one back, one request is repeated or left out. */
+void log_set_lacks_past(struct point_log *l, struct point *p, bool lacks_past)
+{
+    if (p->lacks_past == lacks_past)
+        return;
+    p->lacks_past = lacks_past;
+    IGNORE(point_header_write(&l->cfg.store, p));
+    log_note_change(l);
+}
+
+static const struct point *first_confirmed_from(const struct point_log *l, uint64_t number)
+{
+    for (const struct point *p = l->all.items; p < l->all.items + l->all.count; p++)
+        if (p->number >= number && p->is_confirmed)
+            return p;
+    return NULL;
+}
+
+/* The newest gap comes first, because recent points are the most wanted. */
+bool point_fetch_begin(struct point_log *l, struct point_request *out)
+{
+    struct fetching *f = &l->fetching;
+    struct point *lacking;
+    const struct point *earlier, *shared;
+
+    if (f->newest_lacking == 0 || l->now < f->retry_at || !job_may_begin(l) || !l->has_policy ||
+        l->policy.keep == 0)
+        return false;
+    lacking = log_find_number(l, f->newest_lacking);
+    earlier = lacking == l->all.items ? NULL : lacking - 1;
+    if (lacking->number - 1 == (earlier == NULL ? 0 : earlier->number) ||
+        l->all.count + 1 >= l->all.cap) {
+        log_set_lacks_past(l, lacking, false);
+        return false;
+    }
+    shared = first_confirmed_from(l, MAX(lacking->number, f->least_shared));
+    if (shared == NULL || shared->number > l->syncs.confirmed_on_disk)
+        return false;
+    *out = (struct point_request){ f->passed.since != 0 ? f->passed : name_of(lacking),
+                                   name_of(shared),
+                                   earlier == NULL ? (struct point_name){ 0 } : name_of(earlier) };
+    job_begin(l, JOB_FETCH, lacking->number);
+    l->job.draft = (struct point){ .number = lacking->number - 1,
+                                   .next = shared->number,
+                                   .len = POINT_HEADER_LEN,
+                                   .least_len = lacking->least_len };
+    if (seen_reset(l) && l->cfg.store.io->resize(l->cfg.store.ctx, l->job.draft.number, 0) == 0)
+        return true;
+    point_fetch_end(l, POINT_NONE, NULL);
+    return false;
+}
+
+bool point_fetch_is_open(const struct point_log *l)
+{
+    return l->job.kind == JOB_FETCH && l->job.stage == STAGE_COPYING;
+}
+
+bool point_fetch_wants_more(const struct point_log *l)
+{
+    return !l->job.is_syncing && !job_wants_sync(l);
+}
+
+void point_fetch_cancel(struct point_log *l)
+{
+    if (point_fetch_is_open(l))
+        job_cancel(l);
+    l->fetching = (struct fetching){ .newest_lacking = l->fetching.newest_lacking };
+}
+
+/* A copy does without the points for which it has no room. */
+void point_fetch_add(struct point_log *l, const struct point_record *r)
+{
+    if (job_append(l, r) < 0 || l->job.draft.len > l->policy.budget + l->policy.volume_size)
+        point_fetch_end(l, POINT_NONE, NULL);
+}
+
+static void try_next_shared(struct point_log *l, uint64_t tried)
+{
+    struct fetching *f = &l->fetching;
+
+    f->least_shared = tried + 1;
+    if (first_confirmed_from(l, f->least_shared) != NULL || l->first_unconfirmed != 0)
+        return;
+    f->shares_none = true;
+    f->retry_at = l->now + (mono_ns)l->cfg.interval;
+}
+
+void point_fetch_end(struct point_log *l, enum point_answer answer, const struct point *sent)
+{
+    struct job *j = &l->job;
+    const uint64_t shared = j->draft.next;
+    struct point *lacking = log_find_number(l, j->subject);
+
+    /* Where a clock was wrong, the copies may order some points differently. The past goes on before those. */
+    if (answer == POINT_SENT && point_log_find_name(l, name_of(sent)) != NULL) {
+        answer = lacking == l->all.items ? POINT_FAILED : POINT_NONE;
+        l->fetching.passed = name_of(sent);
+    }
+    if (answer == POINT_SENT) {
+        point_set_flags(&j->draft, point_flags(sent));
+        j->draft.since = sent->since;
+        j->draft.until = MAX(sent->until, sent->since);
+        j->draft.epoch = sent->epoch;
+        j->draft.is_confirmed = j->draft.lacks_past = true;
+        j->draft.least_len += j->draft.len;
+        j->stage = STAGE_SYNCING_RECORDS;
+        return;
+    }
+    job_cancel(l);
+    if (answer == POINT_NOT_SHARED)
+        try_next_shared(l, shared);
+    else if (answer == POINT_FAILED)
+        l->fetching.retry_at = l->now + (mono_ns)l->cfg.interval / 60;
+    else
+        log_set_lacks_past(l, lacking, false);
+}
+
+void fetch_commit_header(struct point_log *l)
+{
+    if (point_header_write(&l->cfg.store, &l->job.draft) < 0)
+        point_fetch_end(l, POINT_NONE, NULL);
+}
+
+void fetch_finish(struct point_log *l)
+{
+    struct point *lacking = log_find_number(l, l->job.subject);
+
+    if (l->all.count == l->all.cap) {
+        point_fetch_end(l, POINT_NONE, NULL);
+        return;
+    }
+    if (lacking != l->all.items && l->job.draft.since > lacking->since)
+        log_set_unmeasured(l, lacking - 1);
+    l->job.kind = JOB_NONE;
+    l->recorded += l->job.draft.len;
+    log_insert_before(l, lacking, &l->job.draft);
+    log_set_lacks_past(l, lacking + 1, false);
+}
+
+/* --- The sender */
+
+static bool leads_to(const struct point_log *l, const struct point *p, const struct point *goal)
+{
+    while (p != NULL && p->number < goal->number)
+        p = log_find_number(l, p->next);
+    return p == goal;
+}
+
+/* The sequence decides what is earlier. Times do so only for a point that this copy does not have. */
+enum point_answer point_send_begin(struct point_log *l, const struct point_request *request,
+                                   struct point *out)
+{
+    const struct point *shared = point_log_find_name(l, request->shared),
+                       *before = point_log_find_name(l, request->before),
+                       *after = point_log_find_name(l, request->after), *p = NULL;
+
+    /* A point that a crash has left unconfirmed may lack writes. */
+    if (shared == NULL || (before != NULL && before > shared) ||
+        (!shared->is_confirmed &&
+         (l->first_unconfirmed == 0 || shared->number < l->first_unconfirmed)))
+        return POINT_NOT_SHARED;
+    for (size_t i = (size_t)((before != NULL ? before : shared) - l->all.items);
+         i-- > 0 && p == NULL;)
+        if (l->all.items[i].is_confirmed &&
+            (before != NULL || l->all.items[i].since < request->before.since))
+            p = &l->all.items[i];
+    if (p == NULL || (after != NULL ? p <= after : p->since <= request->after.since))
+        return POINT_NONE;
+    if (!leads_to(l, p, shared))
+        return POINT_NOT_SHARED;
+    *out = *p;
+    out->is_unmeasured = p->is_unmeasured || p + 1 != before;
+    l->sending.last = shared->number;
+    l->sending.is_outdated = false;
+    if (point_reader_start(&l->sending.reader, p->number) == 0)
+        return POINT_PAUSED;
+    log_drop_damaged(l, p->number);
+    return POINT_FAILED;
+}
+
+enum point_answer point_send_next(struct point_log *l, struct point_record *out)
+{
+    struct point_reader *r = &l->sending.reader;
+    uint64_t file = r->point.number;
+    int rc;
+
+    if (l->sending.is_outdated)
+        return POINT_FAILED;
+    while ((rc = point_reader_next_in_file(r, out)) == 0 && r->point.next != l->sending.last)
+        if ((rc = point_reader_start(r, file = r->point.next)) < 0)
+            break;
+    if (rc < 0)
+        log_drop_damaged(l, file);
+    return rc < 0 ? POINT_FAILED : rc == 0 ? POINT_SENT : POINT_PAUSED;
+}

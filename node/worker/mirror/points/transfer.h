@@ -1,0 +1,57 @@
+/* node/worker/mirror/points/transfer.h - Copies points from the log of one copy to that of the other. Pure.
+ *
+ * Both copies had the same image at each point that they share. So the records that lead from an older point of the sender
+ * to a shared point are valid in the receiver's log too. The receiver fetches one point at a time, from the newest on. */
+#ifndef NODE_WORKER_MIRROR_POINTS_TRANSFER_H
+#define NODE_WORKER_MIRROR_POINTS_TRANSFER_H
+
+#include "node/worker/mirror/points/log.h"
+
+/* Means the same point in both copies. */
+struct point_name {
+    wall_ns since;
+    uint64_t epoch;
+};
+
+const struct point *point_log_find_name(const struct point_log *l, struct point_name name);
+
+/* Asks for the last point before `before` that is later than `after`, with its records up to `shared`. */
+struct point_request {
+    struct point_name before, shared, after; /* `after` may be zeros */
+};
+
+/* As on the wire. */
+enum point_answer {
+    POINT_SENT = 0,
+    POINT_NONE = 1,       /* the sender has no such point */
+    POINT_NOT_SHARED = 2, /* it cannot lead to `shared`; a later point may do */
+    POINT_FAILED = 3,     /* its files have changed meanwhile, or cannot be read */
+    POINT_PAUSED = 4,     /* more records follow on request */
+};
+
+/* --- The receiver */
+
+/* Says whether the other copy may have taken points that this one has not heard of. The next point then lacks its past. */
+void point_log_set_absent(struct point_log *l, bool was_absent);
+bool point_log_was_absent(const struct point_log *l);
+/* False also while the copies share no point from which to fetch it. */
+bool point_log_lacks_past(const struct point_log *l);
+
+/* Returns whether a request is to be sent now. */
+bool point_fetch_begin(struct point_log *l, struct point_request *out);
+/* False once the log has given the request up. Its remaining records and its answer must then be ignored. */
+bool point_fetch_is_open(const struct point_log *l);
+bool point_fetch_wants_more(const struct point_log *l);
+void point_fetch_add(struct point_log *l, const struct point_record *r);
+void point_fetch_end(struct point_log *l, enum point_answer answer, const struct point *sent);
+void point_fetch_cancel(struct point_log *l);
+
+/* --- The sender, of one point at a time */
+
+/* POINT_PAUSED: the records of `*out` can be read. */
+enum point_answer point_send_begin(struct point_log *l, const struct point_request *request,
+                                   struct point *out);
+/* POINT_PAUSED: `*out` is the next record, and valid until the next call. */
+enum point_answer point_send_next(struct point_log *l, struct point_record *out);
+
+#endif /* NODE_WORKER_MIRROR_POINTS_TRANSFER_H */

@@ -1,0 +1,154 @@
+/* Saves what a write is about to replace in the undo log, and the sectors ahead of a sequential write. */
+#include "node/worker/mirror/protocol/impl.h"
+
+#define AHEAD_BLOCKS_MAX 32
+/* Blank space costs almost nothing to save, so more of it is saved ahead: a multiple of the stream's length. */
+#define BLANK_AHEAD_FACTOR      8
+#define BLANK_AHEAD_EXTENTS_MAX 8
+
+/* Saves the sectors of one block from `offset` on that have no record yet. `next` is their new content,
+ * or NULL if they are saved ahead of any write. Returns whether any sector needed a record. */
+static bool save_in_block(struct replica *r, const struct buffer *load, uint64_t offset, size_t len,
+                          const uint8_t *next)
+{
+    const size_t sector_len = r->cfg.sector_len;
+    uint64_t unsaved = point_log_unsaved(r->cfg.points, offset / sector_len, len / sector_len);
+    uint64_t damaged;
+
+    if (unsaved == 0)
+        return false;
+    damaged = checksums_read(r, load, offset, r->points.block, len);
+    /* A damaged sector is saved as a tombstone, so that no rewind turns the damage into data. It
+     * gets no record if it is only being saved ahead of a write, or if this write repairs it: a
+     * repair restores the very content that the points need. */
+    for (size_t i = 0; i < len / sector_len; i++)
+        if ((damaged >> i & 1) != 0 &&
+            (next == NULL || checksums_confirm(r, offset + i * sector_len, next + i * sector_len)))
+            unsaved &= ~(UINT64_C(1) << i);
+    if (r->disk_error == 0)
+        (void)replica_check(
+            r, point_log_save(r->cfg.points, offset / sector_len, unsaved, r->points.block));
+    return true;
+}
+
+static bool save_range(struct replica *r, const struct buffer *load, uint64_t offset, uint64_t len,
+                       const uint8_t *next)
+{
+    bool has_saved = false;
+
+    for (uint64_t at = 0, part; at < len && r->disk_error == 0; at += part) {
+        part = MIN(len - at, block_len(r) - (offset + at) % block_len(r));
+        if (save_in_block(r, load, offset + at, part, next == NULL ? NULL : next + at))
+            has_saved = true;
+    }
+    return has_saved;
+}
+
+/* Returns how much of the range one record may have. That is half of what the format allows, because FUSE would split the
+ * write of a longer record in the middle of a sector, when a rewind copies it from memory that is not aligned. */
+static size_t first_record_len(const struct replica *r, uint64_t offset, uint64_t len)
+{
+    const size_t record_len = POINT_RECORD_SECTORS / 2 * r->cfg.sector_len;
+
+    return MIN(len, record_len - offset % record_len);
+}
+
+/* Returns the offset of the range's first sector that has no record yet, or the range's end. */
+static uint64_t first_unsaved(const struct replica *r, uint64_t offset, uint64_t end)
+{
+    const size_t sector_len = r->cfg.sector_len;
+
+    for (size_t part; offset < end; offset += part) {
+        uint64_t unsaved;
+
+        part = first_record_len(r, offset, end - offset);
+        unsaved = point_log_unsaved(r->cfg.points, offset / sector_len, part / sector_len);
+        if (unsaved != 0)
+            return offset + (uint64_t)__builtin_ctzll(unsaved) * sector_len;
+    }
+    return end;
+}
+
+/* One sector in 2^32 has the checksum of zeros by chance. So at least a block must be blank, which data never is. */
+static bool is_surely_blank(struct replica *r, uint64_t offset, uint64_t end)
+{
+    const uint64_t len = MAX(end - offset, block_len(r));
+
+    return replica_covers(r, offset, len) && checksums_are_blank(r, offset, len);
+}
+
+/* Saves a blank range as zeros, without reading it. */
+static void save_blanks(struct replica *r, uint64_t offset, uint64_t end)
+{
+    const size_t sector_len = r->cfg.sector_len;
+
+    for (size_t part; offset < end && r->disk_error == 0; offset += part) {
+        part = first_record_len(r, offset, end - offset);
+        (void)replica_check(r, point_log_save(r->cfg.points, offset / sector_len,
+                                              point_log_unsaved(r->cfg.points, offset / sector_len,
+                                                                part / sector_len),
+                                              NULL));
+    }
+}
+
+static void save_blanks_ahead(struct replica *r, uint64_t offset, uint64_t stream_len)
+{
+    const uint64_t len =
+        MIN(BLANK_AHEAD_FACTOR * stream_len, BLANK_AHEAD_EXTENTS_MAX * extent_len(r));
+    const uint64_t end = MIN(offset + len, r->cfg.state.set.size);
+
+    for (size_t part; offset < end; offset += part) {
+        part = first_record_len(r, offset, end - offset);
+        if (!checksums_are_cached(r, offset, part) || !is_surely_blank(r, offset, offset + part))
+            return;
+        save_blanks(r, offset, offset + part);
+    }
+}
+
+static bool has_points(const struct replica *r)
+{
+    return r->cfg.points != NULL && point_log_points(r->cfg.points)->count > 0;
+}
+
+/* Loads what a write replaces, unless that is saved already or blank. A new record makes the write wait for a sync of
+ * the points. A database's log would pay that at every commit, so the sectors ahead of a sequential write are saved
+ * with it. */
+enum readiness points_prepare(struct replica *r, struct entry *e)
+{
+    const uint64_t offset = e->message.at, end = offset + e->message.data.len;
+    const uint64_t ahead_max = MIN(AHEAD_BLOCKS_MAX * block_len(r), r->cfg.queue_len / 2);
+    const uint64_t ahead = MIN(MIN(e->stream_len, ahead_max), r->cfg.state.set.size - end);
+    uint64_t from;
+
+    if (e->load != NULL)
+        return entry_load(r, e, e->load->offset, e->load->len);
+    from = has_points(r) ? first_unsaved(r, offset, end) : end;
+    if (from == end || is_surely_blank(r, from, end))
+        return READY;
+    return entry_load(r, e, offset, end + ahead - offset);
+}
+
+/* For a write that points_prepare() has just found ready. Returns false once the disk has failed. */
+bool points_save(struct replica *r, const struct entry *e)
+{
+    const struct slice data = e->message.data;
+    const uint64_t offset = e->message.at, end = offset + data.len;
+    uint64_t from;
+
+    if (r->cfg.points != NULL && offset == 0)
+        points_follow_marker(r, data);
+    if (!has_points(r))
+        return true;
+    /* End the current point. On the holder, points_note_write() has already ended it, with the
+     * exact time. */
+    if (!replica_check(r, point_log_end_current(r->cfg.points, 0)))
+        return false;
+    if (e->load == NULL && (from = first_unsaved(r, offset, end)) < end) {
+        save_blanks(r, from, end);
+        save_blanks_ahead(r, end, e->stream_len);
+    } else if (e->load != NULL && save_range(r, e->load, offset, data.len, data.ptr) &&
+               e->stream_len > 0) {
+        (void)save_range(r, e->load, end, e->load->offset + e->load->len - end, NULL);
+    }
+    return r->disk_error == 0;
+}

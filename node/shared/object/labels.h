@@ -340,7 +340,7 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
       "how far back in time its mirrored volumes can go; 24h for a service that is to survive", \
       LABEL_IS_TIME("a time from 0s to 720h", 0, 720 * 3600e9), LABEL_NEEDS_POINTS) \
     X(LABEL_VOLUME_REWIND_SPACE, LABEL_ON_SERVICE, "", "volume-rewind-space", "SIZE", \
-      "disk space for the past of each copy of those volumes; without it, as much as the volume's size", \
+      "disk space for the past of each copy of those volumes; without it, a share of the free disk", \
       LABEL_IS_MIRROR, LABEL_NEEDS_POINTS) \
     X(LABEL_VOLUME_WRITE_DELAY, LABEL_ON_SERVICE, "", "volume-write-delay", "TIME", \
       "time within which unsynced writes to its mirrored volumes reach the disks, instead of 1s; " \

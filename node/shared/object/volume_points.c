@@ -82,6 +82,8 @@ struct points_command points_command_of(const struct volume_points *p, uint64_t 
                                           space_of(p->keep, p->budget, volume_size),
                                           space_of(p->aside.keep, p->aside.budget, volume_size)),
                                       .mark_at = p->mark_at,
+                                      .follows_disk = (p->keep != 0 && p->budget == 0) ||
+                                                      (p->aside.keep != 0 && p->aside.budget == 0),
                                       .step = r->step };
 
     for (size_t i = 0; i < p->marks.count; i++)

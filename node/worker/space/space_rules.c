@@ -28,6 +28,28 @@ enum disk_level disk_level_of(const struct disk_limit *limit, const struct disk_
     return bytes == 0 ? DISK_OK : MAX(by_bytes, by_inodes);
 }
 
+uint64_t points_share_of_disk(int64_t room, const uint64_t *used, size_t count)
+{
+    int64_t pool = MIN(room, INT64_MAX / 2);
+    uint64_t share = 0, former;
+
+    for (size_t i = 0; i < count; i++)
+        pool += (int64_t)used[i];
+    /* Each round raises the share by what the volumes below it leave. */
+    do {
+        uint64_t rest = (uint64_t)MAX(pool, 0) / 2;
+        size_t takers = 1;
+
+        former = share;
+        for (size_t i = 1; i < count; i++) {
+            takers += used[i] >= former;
+            rest -= used[i] < former ? used[i] : 0;
+        }
+        share = rest / takers;
+    } while (share > former);
+    return former;
+}
+
 size_t image_to_remove(const struct unused_image *images, size_t count,
                        const struct image_limits *limits, enum disk_level disk, wall_ns now)
 {

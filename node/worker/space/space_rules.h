@@ -1,4 +1,4 @@
-/* node/worker/space/space_rules.h - Decides when a disk counts as full, and which unused image is removed
+/* node/worker/space/space_rules.h - Decides when a disk counts as full, how much of it the points of a volume get, and which unused image is removed
  * next. Pure. */
 #ifndef NODE_WORKER_SPACE_SPACE_RULES_H
 #define NODE_WORKER_SPACE_SPACE_RULES_H
@@ -30,6 +30,11 @@ uint64_t disk_limit_bytes(const struct disk_limit *limit, const struct disk_usag
 /* The limit of inodes is 5%, at most 10 000. A limit of 0 bytes turns both off. */
 enum disk_level disk_level_of(const struct disk_limit *limit, const struct disk_usage *usage,
                               enum disk_level before);
+
+/* Returns how many bytes the points of one volume may take, if no label says so. All such points together get half of the
+ * space that is free or theirs, and a volume gets what the others do not need of their equal parts. `room` is free above the
+ * limit, and `used` has the bytes of each of those volumes, this one's first. */
+uint64_t points_share_of_disk(int64_t room, const uint64_t *used, size_t count);
 
 struct image_limits {
     mono_ns min_age;    /* since its last use: a younger image always stays */

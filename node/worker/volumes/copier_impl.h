@@ -79,7 +79,10 @@ struct copy {
     mono_ns find_losses_at;
     mono_ns restart_at; /* of its process, after an error of the disk */
     struct mounting mounting;
-    bool is_precopied; /* its first image has the files of `baseline` */
+    bool is_precopied;    /* its first image has the files of `baseline` */
+    uint64_t points_used; /* bytes, when its process last answered */
+    bool has_reported;
+    uint64_t awaited_room; /* bytes that points are to give up, so that the volume can grow */
     bool may_serve;
     unsigned protocol; /* of its process, when it last answered */
     int wake;          /* an eventfd on which its job waits, if above 0 */

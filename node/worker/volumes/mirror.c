@@ -36,7 +36,8 @@
 #define MOUNTER_MS    10
 #define ANSWER_MS     8000
 #define RETRY_NS      (2 * NS_PER_S)
-#define DISK_RETRY_NS (10 * NS_PER_S) /* a failover comes first */
+#define DISK_RETRY_NS (10 * NS_PER_S)  /* a failover comes first */
+#define ROOM_WAIT_NS  (300 * NS_PER_S) /* a pin may keep points from making room */
 #define FETCH_NS      (15 * NS_PER_S)
 
 struct watch {
@@ -46,7 +47,7 @@ struct watch {
     int control, wake;
     struct mirror_status status;
     struct errmsg error, room_error;
-    mono_ns retry_at, fetch_at;
+    mono_ns retry_at, fetch_at, room_deadline;
     bool has_mount, is_of_other_release, has_ended_old_process, has_tried_room;
 };
 
@@ -101,6 +102,9 @@ static void publish(struct background_job *bg, void *watch)
     bool is_news = r->mirror == NULL || !fields_equal(&mirror_status_type, r->mirror, &w->status);
 
     w->copy->protocol = w->status.protocol;
+    w->copy->has_reported = true;
+    if (w->status.protocol != 0)
+        w->copy->points_used = w->status.points.used;
     if (r->mirror == NULL)
         r->mirror = malloc(sizeof(*r->mirror));
     if (r->mirror != NULL)
@@ -165,6 +169,7 @@ static int exchange(struct watch *w)
     int rc, fd;
 
     packet.command.images.count = 0;
+    packet.command.points.budget = mirror_points_budget(w->copy, &w->command->points);
     packet.is_disk_low = w->command->points.keep != 0 &&
                          !reserve_has_room(w->dir.text, 1, &w->copy->copier->cfg.min_free);
     rc = mirror_control_send(w->control, &packet);
@@ -190,7 +195,7 @@ static void disconnect(struct watch *w)
 }
 
 /* The process has checked the image's length, so whatever is added here lies beyond the data. Room for a
- * growth that is only requested is tried once, and the managers then grant or refuse that growth. */
+ * growth that is only requested is tried once, when points have made room for it, and the managers then grant or refuse that growth. */
 static int allocate_room(struct watch *w)
 {
     const uint64_t room = mirror_image_room(w->dir.text);
@@ -199,6 +204,10 @@ static int allocate_room(struct watch *w)
     if (room == 0)
         return 0; /* deleted while it is open; the next process finds the copy missing */
     rc = mirror_allocate(w->copy, w->command->set.size);
+    if (mirror_await_room(w->copy, rc == 0 && !w->has_tried_room && clock_mono() < w->room_deadline
+                                       ? w->command->room - MIN(w->command->room, room)
+                                       : 0))
+        return 0;
     if (rc == 0 && !w->has_tried_room && mirror_allocate(w->copy, w->command->room) < 0)
         w->room_error = w->copy->job.errmsg;
     w->has_tried_room = rc == 0;
@@ -313,13 +322,16 @@ static int start_rewind(struct watch *w)
 {
     const struct points_command *points = &w->command->points;
     const uint64_t room = reserve_room(w->dir.text, &w->copy->copier->cfg.min_free);
+    /* Only a process of 0.14.0 counts the records of a rewind against the budget. */
+    const uint64_t budget =
+        w->status.protocol < 4 ? mirror_points_budget(w->copy, points) : UINT64_MAX;
 
     return process_child_start(
         &w->copy->mounter,
         (const char *[]){ process_companion(MIRROR_PROGRAM).text, "rewind", w->dir.text,
                           path_of("%" PRId64, points->target).text,
                           path_of("%" PRId64, points->origin).text,
-                          path_of("%" PRIu64, MIN(points->budget, (uint64_t)INT64_MAX)).text,
+                          path_of("%" PRIu64, MIN(budget, (uint64_t)INT64_MAX)).text,
                           path_of("%" PRIu64, room).text, NULL },
         NULL, 0, &w->copy->job.errmsg);
 }
@@ -569,8 +581,12 @@ static void make(struct watch *w)
 int run_mirror(struct background_job *bg)
 {
     struct copy *c = copy_of(bg);
-    struct watch w = { c, c->report.command.mirror, mirror_dir(c),
-                       copy_data_dir(c, c->report.command.volume), .control = -1 };
+    struct watch w = { c,
+                       c->report.command.mirror,
+                       mirror_dir(c),
+                       copy_data_dir(c, c->report.command.volume),
+                       .control = -1,
+                       .room_deadline = clock_mono() + ROOM_WAIT_NS };
     bool is_made;
 
     if (w.command == NULL)
@@ -580,6 +596,7 @@ int run_mirror(struct background_job *bg)
     (void)background_job_call(bg, set_wake, &w.wake);
     while (!bg->is_cancelled)
         (is_made ? run_round : make)(&w);
+    (void)mirror_await_room(c, 0);
     (void)background_job_call(bg, set_wake, &(int){ 0 });
     fd_close(w.wake);
     disconnect(&w);

@@ -65,4 +65,9 @@ NODISCARD int mirror_unmount_after_backup(struct copy *c, struct point_view *vie
 /* mirror.c */
 int run_mirror(struct background_job *bg);
 
+/* points_space.c; on the copy's thread */
+uint64_t mirror_points_budget(struct copy *c, const struct points_command *points);
+/* Returns whether so many bytes are not free yet, but will be when points have made room. 0 ends the wait. */
+bool mirror_await_room(struct copy *c, uint64_t bytes);
+
 #endif /* NODE_WORKER_VOLUMES_MIRROR_H */

@@ -96,12 +96,37 @@ TEST(test_a_built_image_goes_only_when_the_managers_have_long_not_needed_it)
     }
 }
 
+TEST(test_points_share_half_of_the_disk_fairly)
+{
+    static const struct {
+        const char *rule;
+        int64_t room;
+        uint64_t used[3];
+        size_t count;
+        uint64_t share;
+    } rows[] = {
+        { "a volume alone", 1000, { 0 }, 1, 500 },
+        { "its own points count as free", 600, { 400 }, 1, 500 },
+        { "another user of the disk takes room", 200, { 400 }, 1, 300 },
+        { "idle volumes leave their parts", 580, { 400, 10, 10 }, 3, 480 },
+        { "busy ones get equal parts", 400, { 0, 400, 400 }, 3, 200 },
+        { "what one leaves is shared", 500, { 200, 20, 280 }, 3, 240 },
+        { "a growth waits for more than is free", -200, { 600 }, 1, 200 },
+        { "or than there is", -700, { 600 }, 1, 0 },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++)
+        if (points_share_of_disk(rows[i].room, rows[i].used, rows[i].count) != rows[i].share)
+            fail_msg("%s", rows[i].rule);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_level_follows_free_bytes_and_inodes),
         cmocka_unit_test(test_the_least_recently_used_image_is_removed_beyond_a_limit),
         cmocka_unit_test(test_a_built_image_goes_only_when_the_managers_have_long_not_needed_it),
+        cmocka_unit_test(test_points_share_half_of_the_disk_fairly),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -229,12 +229,15 @@ static int describe_verified(struct operation *op, const struct volume *v)
         return operation_say(op, OUTCOME_FAILED,
                              MIRROR_UNDECIDED "; check it with the application's own tools",
                              v->name, (double)m->undecided / 1e3);
-    if (m->repaired + m->mended > 0)
+    if (m->repaired + m->mended + m->points.damaged > 0)
         return operation_say(
             op, OUTCOME_DONE,
             "both copies of volume %s are intact now; %.0f kB were repaired on its "
-            "holder, and %.0f kB on its mirror",
-            v->name, (double)m->repaired / 1e3, (double)m->mended / 1e3);
+            "holder, and %.0f kB on its mirror%s",
+            v->name, (double)m->repaired / 1e3, (double)m->mended / 1e3,
+            m->points.damaged == 0
+                ? ""
+                : "; damaged points were replaced by those that the other copy has");
     return operation_say(op, OUTCOME_DONE, "both copies of volume %s are intact", v->name);
 }
 

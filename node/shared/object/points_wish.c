@@ -2,7 +2,6 @@
 #include "node/shared/object/points_wish.h"
 
 #include "node/shared/object/labels.h"
-#include "node/shared/object/volume_points.h"
 
 struct points_wish points_wish_of(const struct str_map *service_labels)
 {
@@ -35,4 +34,12 @@ uint64_t points_wish_space(struct points_wish w, uint64_t volume_size)
     if (points_wish_keep(w) == 0)
         return 0;
     return w.space != 0 ? w.space : volume_size;
+}
+
+int64_t points_rounded_reach(int64_t reach)
+{
+    const int64_t minute = 60 * (int64_t)NS_PER_S, hour = 60 * minute;
+    const int64_t unit = reach >= 3 * hour ? hour : reach >= minute ? minute : (int64_t)NS_PER_S;
+
+    return MAX(reach - reach % unit, unit);
 }

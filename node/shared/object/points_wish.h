@@ -6,13 +6,13 @@
 #ifndef NODE_SHARED_OBJECT_POINTS_WISH_H
 #define NODE_SHARED_OBJECT_POINTS_WISH_H
 
-#include "base/fields/fields.h"
+#include "node/shared/object/volume_points.h"
 
 /* It starts as zeros, which ask for no points. */
 struct points_wish {
     bool is_to_survive, has_rewind_label;
     int64_t rewind; /* the value of that label, in nanoseconds */
-    uint64_t space; /* bytes; 0: as much as the volume's size */
+    uint64_t space; /* bytes; 0: a share of the free disk */
 };
 
 struct points_wish points_wish_of(const struct str_map *service_labels);
@@ -23,7 +23,16 @@ struct points_wish points_wish_merge(struct points_wish a, struct points_wish b)
 /* Returns for how many nanoseconds points are kept; 0: the volume keeps none. */
 int64_t points_wish_keep(struct points_wish w);
 
-/* Returns how many bytes the points of one copy may take. */
+/* Returns how many bytes the points of one copy may take. Without the label, they may take more while the disk has room. */
 uint64_t points_wish_space(struct points_wish w, uint64_t volume_size);
+
+/* Whether the holder predicts that the space will not last for as long as the labels ask. */
+static inline bool points_will_fall_short(const struct volume_points *p)
+{
+    return p->reach != 0 && p->reach < p->keep;
+}
+
+/* A prediction is shown in whole hours, or in minutes if it is short. */
+int64_t points_rounded_reach(int64_t reach);
 
 #endif /* NODE_SHARED_OBJECT_POINTS_WISH_H */

@@ -1,10 +1,12 @@
-/* Prints what the loss of each machine would cost each stack, and the ages of the backups. */
+/* Prints what the loss of each machine would cost each stack, and the ages of the backups and points. */
 #include "node/client/cli/system/survival.h"
 
 #include <stdio.h>
 #include <string.h>
 
+#include "base/time/time_text.h"
 #include "node/client/cli/output/printable.h"
+#include "node/shared/object/points_wish.h"
 
 #define NAMED_NODES_MAX 5 /* that cost nothing; more get one row together */
 
@@ -55,6 +57,21 @@ static void add_losses(struct listing *t, const json_t *stack, const json_t *nod
     }
 }
 
+static void add_points(struct listing *t, const json_t *volume)
+{
+    const int64_t reach = json_integer_value(at(volume, "Reach"));
+    char when[64], text[DURATION_TEXT_MAX];
+
+    duration_format(points_rounded_reach(reach), text);
+    if (at(volume, "OldestPoint") == NULL)
+        listing_add(t, "none");
+    else if (reach <= 0)
+        listing_add(t, ago(text_at(volume, "OldestPoint"), when, sizeof(when)));
+    else
+        listing_addf(t, "%s; room for %s", ago(text_at(volume, "OldestPoint"), when, sizeof(when)),
+                     text);
+}
+
 static void add_backups(struct listing *t, const json_t *stack)
 {
     char when[64];
@@ -69,6 +86,7 @@ static void add_backups(struct listing *t, const json_t *stack)
         else
             listing_addf(t, "%s %s", json_is_true(at(b.value, "TrialFailed")) ? "failed" : "passed",
                          ago(text_at(b.value, "TriedAt"), when, sizeof(when)));
+        add_points(t, b.value);
     }
 }
 
@@ -126,7 +144,8 @@ static void print_verdict(const json_t *stack)
 static void print_report(const json_t *answer)
 {
     static const char *const loss_titles[] = { "STACK", "LOSS OF", "COSTS", "WHY", NULL };
-    static const char *const backup_titles[] = { "VOLUME", "LAST BACKUP", "LAST TRIAL", NULL };
+    static const char *const backup_titles[] = { "VOLUME", "LAST BACKUP", "LAST TRIAL",
+                                                 "OLDEST POINT", NULL };
     static const char *const entrance_titles[] = { "SERVICE", "REACHED AT", "AFTER A LOSS, THROUGH",
                                                    NULL };
     struct listing losses;

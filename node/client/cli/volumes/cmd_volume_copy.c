@@ -10,6 +10,7 @@
 #include "node/client/cli/output/printable.h"
 #include "node/client/cli/spec/moment.h"
 #include "node/shared/object/deletion.h"
+#include "node/shared/object/points_wish.h"
 #include "node/shared/object/volume_mirror.h"
 
 static const struct option_def standby_options[] = {
@@ -360,9 +361,10 @@ static void print_writes(const struct volume_mirror *m)
         printable_printf(stdout, "its last failover may have lost %s\n", m->missing);
 }
 
-static void print_points(const char *volume, const struct volume_points *points)
+static void print_points(const char *volume, const struct volume_mirror *m)
 {
-    char asked[DURATION_TEXT_MAX];
+    const struct volume_points *points = &m->points;
+    char asked[DURATION_TEXT_MAX], reach[DURATION_TEXT_MAX];
 
     duration_format(MAX(points->keep, points->aside.keep), asked);
     if (points->oldest != 0)
@@ -371,6 +373,15 @@ static void print_points(const char *volume, const struct volume_points *points)
                      points->is_short ? " if it has the space" : "");
     else if (points->keep != 0)
         (void)printf("it is set to keep points for %s, but has none now\n", asked);
+    duration_format(points_rounded_reach(points->reach), reach);
+    if (points->reach != 0)
+        (void)printf("at its present rate of writes, the space for its points lasts for %s%s\n",
+                     points_will_fall_short(points) ? "only about " : "all of that time",
+                     points_will_fall_short(points) ? reach : "");
+    if (points->holder_lacks_past && m->of_holder.is_connected)
+        (void)puts("its holder is fetching earlier points from the mirror");
+    if (points->mirror_lacks_past && m->set.is_in_sync)
+        (void)puts("its mirror is fetching the earlier points");
     if (points->aside.until != 0)
         printable_printf(
             stdout,
@@ -415,7 +426,7 @@ static void print_mirror(struct invocation *in, const struct volume_mirror *m)
                                                : "not mounted",
                          m->set.needs_both ? "wait" : "continue");
     print_writes(m);
-    print_points(in->args.positional[0], &m->points);
+    print_points(in->args.positional[0], m);
     for (size_t i = 0; i < ARRAY_LEN(texts); i++)
         if (!str_is_empty(texts[i][0]))
             printable_printf(stdout, "%s: %s\n", texts[i][1], texts[i][0]);

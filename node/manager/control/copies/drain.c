@@ -271,6 +271,10 @@ static enum outcome_state judge_mirror(struct plan *p, const struct volume *v, c
         return OUTCOME_DONE;
     if (id_equal(&m->set.mirror.node_id, &n->id))
         return judge_old(v, n, "mirror", mirror_choose_successor(p, v, text), text);
+    if (m->set.is_in_sync && id_equal(&m->former.node_id, &n->id)) {
+        errmsg_set(text, 0, "waiting for the new mirror of volume %s to get its points", v->name);
+        return OUTCOME_IN_PROGRESS;
+    }
     if (m->set.is_in_sync || !(id_equal(&m->former.node_id, &n->id) ||
                                (m->alone_since <= v->last_move.ended_at && has_left(p, v, n))))
         return OUTCOME_DONE;

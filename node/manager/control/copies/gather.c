@@ -20,7 +20,7 @@
 static bool may_move(const struct plan *p, const struct volume *v)
 {
     return volume_is_mirrored(v) && volume_may_begin(p->store, v, ACTIVITY_UNASKED_MOVE) &&
-           !volume_is_paused(v) && mirror_may_be_replaced(p, v);
+           !volume_is_paused(v) && mirror_may_be_replaced(p, v) && !mirror_has_more_past(v->mirror);
 }
 
 /* Each attempt may interrupt the group's services, so a failed move is not repeated at once. */

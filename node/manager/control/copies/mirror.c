@@ -529,13 +529,15 @@ void mirror_reconcile(struct plan *p, const struct id *volume)
      * converted. A volume that has no image yet is exempt. */
     if (!mirror_is_in_doubt(m) || !mirror_copy_is_made(&m->set.holder))
         step_phase(p, v);
-    /* The former mirror is deleted only once the new mirror is in sync. If the holder is lost
+    /* The former mirror is deleted only once the new mirror is in sync and has the points. If the holder is lost
      * before then, the former mirror is forgotten without being deleted, so its node keeps the data
      * as a volume. */
-    if (m->set.is_in_sync)
+    if (m->set.is_in_sync && !mirror_fetches_past(m)) {
         volume_discard_copy(p, v, m->former.id, m->former.node_id);
-    if (m->set.is_in_sync || volume_is_lost(p->store, v))
         m->former = (struct mirror_copy){ 0 };
+    } else if (volume_is_lost(p->store, v)) {
+        m->former = (struct mirror_copy){ 0 };
+    }
     mirror_follow_fitness(p, v);
     follow_nodes(p, v);
     follow_write_mode(p, v);

@@ -61,4 +61,9 @@ void mirror_swap(struct plan *p, struct volume *v);
 NODISCARD int mirror_force_failover(struct plan *p, const struct volume *v, struct id *out_id,
                                     struct errmsg *why);
 
+/* points.c */
+void points_follow_copy(struct volume_mirror *m, const struct mirror_status *s, bool holds);
+bool mirror_has_more_past(const struct volume_mirror *m); /* and the holder is fetching it */
+bool mirror_fetches_past(const struct volume_mirror *m);
+
 #endif /* NODE_MANAGER_CONTROL_COPIES_MIRROR_H */

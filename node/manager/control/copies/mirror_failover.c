@@ -110,10 +110,10 @@ int mirror_check_swap(const struct volume *v, struct errmsg *why)
     if (m->phase != MIRROR_ON)
         return errmsg_set(why, ERR_CONFLICT, "the mirror of volume %s is being changed; try again",
                           v->name);
-    /* Before the tasks stop, the move can wait for the mirror to catch up. Afterwards, waiting
+    /* Before the tasks stop, the move can wait for the mirror to catch up and fetch the points. Afterwards, waiting
      * would prolong the outage, so the move fails and the tasks restart at the source. */
     if (is_on_target && m->set.is_in_sync)
-        return 1;
+        return v->move->copy.phase >= PHASE_STOPPING || !mirror_fetches_past(m);
     return v->move->copy.phase < PHASE_STOPPING
                ? 0
                : errmsg_set(why, ERR_CONFLICT, "the mirror of volume %s has fallen behind",
@@ -461,6 +461,7 @@ static void follow_damage(struct plan *p, struct volume_mirror *m, const struct 
     if (m->is_comparing && s->comparison == (uint64_t)m->compared_at) {
         m->compared_at = p->now.wall;
         m->mended = s->mended;
+        m->points.damaged = s->points.damaged;
         m->unmended_on = s->unmended > 0 ? m->set.mirror.node_id : (struct id){ "" };
         m->went_back_on = (struct id){ "" };
         if (m->is_verifying) {
@@ -716,6 +717,7 @@ static void take_status(struct plan *p, struct volume *v, const struct copy_repo
     view->has_checksums = s->protocol >= 2;
     view->lacks_points_before =
         s->points.oldest > m->points.aside.since ? m->points.aside.since : 0;
+    points_follow_copy(m, s, holds);
     mirror_view_follow_generation(view, s);
     /* A copy has gone back if its disk was reset to an older state. The call above detects a reset
      * from the copy's change counter (its generation), but can miss one, because the managers store

@@ -15,7 +15,8 @@
  *     hindered nodes would take turns, with a full copy each time.
  *   - A mirror leaves a drained node at once, but only for a node with room, and only if no write
  *     would wait for the new mirror.
- *   - A replaced mirror that may be whole is kept until its successor is in sync. If the holder is
+ *   - No mirror is replaced unasked while the holder fetches points from it.
+ *   - A replaced mirror that may be whole is kept until its successor is in sync and has the points. If the holder is
  *     lost before then, the former mirror becomes an ordinary volume of its node. */
 #include <string.h>
 
@@ -148,6 +149,7 @@ void mirror_abandon(struct plan *p, struct volume *v, struct id node)
     m->is_hindered = false;
     m->unfit_since = 0;
     m->remaining = 0;
+    m->points.mirror_lacks_past = points_are_kept(&m->points);
 }
 
 /* Assigns a new, empty mirror to `node`. The present mirror's copy stays on its node as a fallback
@@ -202,6 +204,17 @@ static bool is_overdue(struct plan *p, const struct volume *v)
                                                LABEL_MIRROR_REPLACE_DELAY));
 }
 
+static bool has_more_past(const struct plan *p, const struct group *g)
+{
+    for (size_t i = 0; i < g->count; i++) {
+        const struct volume *v = plan_get_volume(p, &g->volumes[i]);
+
+        if (volume_is_mirrored(v) && mirror_has_more_past(v->mirror))
+            return true;
+    }
+    return false;
+}
+
 static bool needs_both(const struct plan *p, const struct group *g)
 {
     for (size_t i = 0; i < g->count; i++) {
@@ -241,7 +254,7 @@ const struct node *mirror_choose_successor(struct plan *p, const struct volume *
     return NULL;
 }
 
-/* Replaces the mirror if its node `present` is drained, and returns whether it did. Unlike an unfit
+/* Replaces the mirror if its node `present` is drained, and returns whether it did or soon will. Unlike an unfit
  * node, a drained node gets no time to recover. The replacement waits only until the holder has
  * mounted the volume and another node can take the mirror. */
 static bool leave_drained_node(struct plan *p, const struct volume *v, const struct node *present)
@@ -254,7 +267,8 @@ static bool leave_drained_node(struct plan *p, const struct volume *v, const str
     if (next == NULL)
         return false;
     g = group_by_tasks(p, v);
-    mirror_place_group(p, &g, next->id);
+    if (!has_more_past(p, &g))
+        mirror_place_group(p, &g, next->id);
     return true;
 }
 
@@ -277,7 +291,7 @@ static void replace_unfit(struct plan *p, const struct volume *v, const struct n
     if (next == NULL)
         return;
     rank = rank_of(p, &g, next);
-    if (m->set.is_in_sync && rank.room == ROOM_LACKING)
+    if ((m->set.is_in_sync && rank.room == ROOM_LACKING) || has_more_past(p, &g))
         return;
     /* Once the time to recover is over, replace the mirror, unless it works and the next node is
      * hindered. Before that time, only a node that could not create the image gets here. Replace it
@@ -311,7 +325,7 @@ void mirror_follow_fitness(struct plan *p, struct volume *v)
     const bool is_fit = is_working && !m->is_hindered;
 
     m->unfit_since = is_fit ? 0 : m->unfit_since != 0 ? m->unfit_since : p->now.wall;
-    if (!mirror_may_be_replaced(p, v))
+    if (!mirror_may_be_replaced(p, v) || mirror_has_more_past(m))
         return;
     /* A mirrored volume moves by exchanging roles with its mirror, so the mirror must be on the
      * target. No other placement may interfere during a move. */

@@ -345,8 +345,14 @@
       "The file system of a mirrored volume had errors, so its tasks were restarted after a repair.", \
       "check the memory of its holder and the application's data; `shoal volume verify {VOLUME}` ends this warning") \
     F(FINDING_POINTS_SHORT, "volume_points", SEVERITY_WARNING, \
-      "A volume cannot go back as far in time as its labels ask, because its oldest points were dropped, or its present holder never had them.", \
+      "A volume cannot go back as far in time as its labels ask, because its oldest points were dropped, or were lost with a copy.", \
       "raise the label " LABEL_VOLUME_REWIND_SPACE ", or free space on its holder; `shoal volume points {VOLUME}` lists what is left") \
+    F(FINDING_POINTS_LACK_SPACE, "volume_points", SEVERITY_WARNING, \
+      "At its present rate of writes, a volume will not go back as far as its labels ask, because a label limits the space of its points.", \
+      "raise the label " LABEL_VOLUME_REWIND_SPACE " to {SIZE}, or remove it; or lower " LABEL_VOLUME_REWIND) \
+    F(FINDING_POINTS_LACK_DISK, "volume_points", SEVERITY_WARNING, \
+      "At its present rate of writes, a volume will not go back as far as its labels ask, because its share of the free disk is too small.", \
+      "set the label " LABEL_VOLUME_REWIND_SPACE " to {SIZE}, and make sure that {NODE} has that much space; or lower " LABEL_VOLUME_REWIND) \
     F(FINDING_POINTS_NEED_UPGRADE, "volume_points", SEVERITY_WARNING, \
       "A volume has no points, because the version of its holder has none.", \
       "upgrade {NODE}") \

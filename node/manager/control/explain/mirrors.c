@@ -1,6 +1,8 @@
 /* Reports mirrored volumes that would not survive the loss of their holder, or that take no writes. */
 #include <string.h>
 
+#include <stdio.h>
+
 #include "base/err.h"
 #include "base/time/time_text.h"
 #include "node/manager/control/explain/volumes.h"
@@ -8,6 +10,7 @@
 #include "node/manager/control/volumes/activity.h"
 #include "node/manager/control/volumes/recovery.h"
 #include "node/shared/object/capability.h"
+#include "node/shared/object/points_wish.h"
 #include "node/shared/object/volume_mirror.h"
 
 #define FULL_PERCENT 75
@@ -50,6 +53,11 @@ static void check_damage(const struct store *s, const struct volume *v, struct c
             "the copies of volume %s differed; %.0f kB were repaired on its holder, and "
             "%.0f kB on its mirror",
             v->name, (double)m->repaired / 1e3, (double)m->mended / 1e3);
+    else if (m->points.damaged > 0)
+        finding_add_with(
+            out, FINDING_MIRROR_MENDED, &v->id, PARTICULARS(v->name),
+            "points of volume %s were damaged, and were replaced by those that the other copy has",
+            v->name);
     /* While a holder that has gone back waits for a decision, its error says so. */
     if (!id_is_none(&m->went_back_on) && !m->of_holder.went_back)
         finding_add_with(out, FINDING_MIRROR_WENT_BACK, &v->id, PARTICULARS(v->name),
@@ -106,6 +114,22 @@ static void check_points_aside(const struct volume *v, struct cluster_health *ou
                          v->name, until);
 }
 
+static void warn_of_reach(const struct volume *v, struct cluster_health *out)
+{
+    const struct volume_points *points = &v->mirror->points;
+    char asked[DURATION_TEXT_MAX], reach[DURATION_TEXT_MAX], size[32];
+
+    duration_format(points->keep, asked);
+    duration_format(points_rounded_reach(points->reach), reach);
+    (void)snprintf(size, sizeof(size), "%.0fm", (double)(points->needed / MIB + 1));
+    finding_add_with(out,
+                     points->budget == 0 ? FINDING_POINTS_LACK_DISK : FINDING_POINTS_LACK_SPACE,
+                     &v->id, PARTICULARS(size, v->node_name),
+                     "volume %s is set to keep points for %s, but at its present rate of writes "
+                     "their space lasts for about %s",
+                     v->name, asked, reach);
+}
+
 static void check_points(const struct store *s, const struct volume *v, struct cluster_health *out)
 {
     const struct node *holder = store_node(s, &v->node_id),
@@ -126,7 +150,9 @@ static void check_points(const struct store *s, const struct volume *v, struct c
                          "volume %s has no points and cannot go back in time, because it has been "
                          "mounted since before the upgrade of %s",
                          v->name, v->node_name);
-    else if (points->is_short)
+    else if (points_will_fall_short(points))
+        warn_of_reach(v, out);
+    else if (points->is_short && !points->holder_lacks_past)
         finding_add_with(out, FINDING_POINTS_SHORT, &v->id, PARTICULARS(v->name),
                          "volume %s is set to keep points for %s, but %s%s", v->name, asked,
                          points->oldest == 0 ? "has no points" : "can go back only to ",

@@ -176,6 +176,10 @@ static void add_backup(struct plan *p, struct stack_survival *stack, const struc
     b->backed_up_at = v->backup.good_at;
     b->tried_at = v->backup.trial.ended_at;
     b->has_trial_failed = !str_is_empty(v->backup.trial.error);
+    if (volume_is_mirrored(v) && points_are_kept(&v->mirror->points)) {
+        b->oldest_point = v->mirror->points.oldest;
+        b->reach = v->mirror->points.reach;
+    }
 }
 
 static int compare_backups(const void *a, const void *b)

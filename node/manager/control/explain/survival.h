@@ -25,11 +25,14 @@ FIELDS_ENUM(loss_cost, LOSS_COST_LIST);
     X(S, 6, BOOL, ANY, is_uncertain, "Uncertain", OPTIONAL) /* it may cost more than seconds */
 FIELDS_STRUCT(stack_loss, STACK_LOSS_FIELDS);
 
-#define STACK_BACKUP_FIELDS(X, S)                            \
-    X(S, 1, STR, ANY, volume, "Volume", ALWAYS)              \
-    X(S, 2, TIME, ANY, backed_up_at, "BackedUpAt", OPTIONAL) \
-    X(S, 3, TIME, ANY, tried_at, "TriedAt", OPTIONAL)        \
-    X(S, 4, BOOL, ANY, has_trial_failed, "TrialFailed", OPTIONAL)
+#define STACK_BACKUP_FIELDS(X, S)                                 \
+    X(S, 1, STR, ANY, volume, "Volume", ALWAYS)                   \
+    X(S, 2, TIME, ANY, backed_up_at, "BackedUpAt", OPTIONAL)      \
+    X(S, 3, TIME, ANY, tried_at, "TriedAt", OPTIONAL)             \
+    X(S, 4, BOOL, ANY, has_trial_failed, "TrialFailed", OPTIONAL) \
+    X(S, 5, TIME, ANY, oldest_point, "OldestPoint", OPTIONAL)     \
+    X(S, 6, DURATION, RANGE(0, INT64_MAX), reach, "Reach",        \
+      OPTIONAL) /* of the points, as predicted */
 FIELDS_STRUCT(stack_backup, STACK_BACKUP_FIELDS);
 
 /* How clients reach a published port or a host name after a loss. */

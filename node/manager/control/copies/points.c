@@ -1,0 +1,48 @@
+/* Records what the two copies of a volume report about their points, and says when a copy must stay for their sake. */
+#include "node/manager/control/copies/mirror.h"
+#include "node/shared/object/points_wish.h"
+
+static bool differs_much(uint64_t a, uint64_t b)
+{
+    return MAX(a, b) - MIN(a, b) > MAX(a, b) / 8;
+}
+
+/* Each stored value costs a log entry, so a prediction is stored only when it has changed much. */
+static void follow_prediction(struct volume_points *points, const struct points_status *s)
+{
+    const int64_t reach = MIN(s->reach, points->keep);
+    const bool is_short = reach != 0 && reach < points->keep;
+
+    if (is_short != points_will_fall_short(points) || points->reach > points->keep ||
+        differs_much((uint64_t)reach, (uint64_t)points->reach) ||
+        (is_short && differs_much(s->needed, points->needed))) {
+        points->reach = reach;
+        points->needed = is_short ? s->needed : 0;
+    }
+}
+
+void points_follow_copy(struct volume_mirror *m, const struct mirror_status *s, bool holds)
+{
+    if (!holds) {
+        m->points.mirror_lacks_past = s->points.lacks_past;
+    } else if (s->is_serving) {
+        m->points.holder_lacks_past = s->points.lacks_past;
+        follow_prediction(&m->points, &s->points);
+    }
+}
+
+/* The copies fetch points only while they are connected, so no wait for them outlasts a fault. */
+static bool are_points_exchanged(const struct volume_mirror *m)
+{
+    return points_are_kept(&m->points) && m->of_holder.is_connected;
+}
+
+bool mirror_has_more_past(const struct volume_mirror *m)
+{
+    return are_points_exchanged(m) && m->points.holder_lacks_past;
+}
+
+bool mirror_fetches_past(const struct volume_mirror *m)
+{
+    return are_points_exchanged(m) && m->points.mirror_lacks_past;
+}

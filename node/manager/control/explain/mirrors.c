@@ -1,6 +1,7 @@
 /* Reports mirrored volumes that would not survive the loss of their holder, or that take no writes. */
 #include <string.h>
 
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "base/err.h"
@@ -121,7 +122,7 @@ static void warn_of_reach(const struct volume *v, struct cluster_health *out)
 
     duration_format(points->keep, asked);
     duration_format(points_rounded_reach(points->reach), reach);
-    (void)snprintf(size, sizeof(size), "%.0fm", (double)(points->needed / MIB + 1));
+    (void)snprintf(size, sizeof(size), "%" PRIu64 "m", points->needed / MIB + 1);
     finding_add_with(out,
                      points->budget == 0 ? FINDING_POINTS_LACK_DISK : FINDING_POINTS_LACK_SPACE,
                      &v->id, PARTICULARS(size, v->node_name),

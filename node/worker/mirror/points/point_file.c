@@ -292,7 +292,7 @@ int point_reader_next_in_file(struct point_reader *r, struct point_record *out)
 static int enter_next_file(struct point_reader *r)
 {
     const struct point left = r->point;
-    struct point again;
+    struct point again = { 0 };
     int rc = point_reader_start(r, left.next);
 
     if (rc == 0)

@@ -14,7 +14,7 @@ static struct point_name name_of(const struct point *p)
 
 const struct point *point_log_find_name(const struct point_log *l, struct point_name name)
 {
-    for (size_t i = l->all.count; i-- > 0;)
+    for (size_t i = 0; i < l->all.count; i++)
         if (l->all.items[i].since == name.since && l->all.items[i].epoch == name.epoch)
             return &l->all.items[i];
     return NULL;

@@ -13,6 +13,7 @@ struct point_name {
     uint64_t epoch;
 };
 
+/* A mirror that catches up may take a point twice. This finds the first. */
 const struct point *point_log_find_name(const struct point_log *l, struct point_name name);
 
 /* Asks for the last point before `before` that is later than `after`, with its records up to `shared`. */

@@ -102,6 +102,7 @@ static int send_listing(struct point_call *c)
     struct buf text;
 
     buf_init(&text, LISTING_LEN_MAX);
+    points_withdraw_hidden(&all);
     if (rc == 0)
         rc = describe(&all, &spans);
     if (rc == 0)

@@ -470,8 +470,10 @@ TEST(test_a_time_that_came_twice_means_the_later)
         assert_int_equal(points_list(&config.store, &all), 0);
         found = points_find(&all, time_of(rows[i].minute));
         assert_int_equal(found == NULL ? 0 : found->number, rows[i].number);
-        points_keep_offered(&all);
+        points_withdraw_hidden(&all);
         for (const struct point *p = items; p < items + all.count; p++) {
+            if (!p->is_confirmed)
+                continue;
             (void)snprintf(text + strlen(text), 16, p == items ? "%d-" : " %d-",
                            (int)((p->since - time_of(0)) / MINUTE));
             if (p->until != 0)

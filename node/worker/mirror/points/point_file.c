@@ -185,23 +185,17 @@ const struct point *points_find(const struct point_list *all, wall_ns time)
     return NULL;
 }
 
-void points_keep_offered(struct point_list *all)
+void points_withdraw_hidden(struct point_list *all)
 {
-    size_t count = 0;
-
-    /* points_find() reads no point before its answer, so the list may change behind the loop. */
     for (size_t i = 0; i < all->count; i++) {
         const struct point_list rest = { .items = &all->items[i], .count = all->count - i };
-        struct point p = all->items[i];
+        struct point *p = rest.items;
 
-        if (points_find(&rest, p.since) != rest.items)
-            continue;
+        p->is_confirmed = points_find(&rest, p->since) == p;
         for (size_t later = 1; later < rest.count; later++)
-            if (rest.items[later].since > p.since && rest.items[later].since < p.until)
-                p.until = rest.items[later].since - 1;
-        all->items[count++] = p;
+            if (p[later].since > p->since && p[later].since < p->until)
+                p->until = p[later].since - 1;
     }
-    all->count = count;
 }
 
 /* --- Records */

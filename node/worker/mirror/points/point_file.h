@@ -102,8 +102,8 @@ NODISCARD int points_list(const struct point_store *s, struct point_list *out);
  * the later time counts. */
 const struct point *points_find(const struct point_list *all, wall_ns time);
 
-/* Leaves only the points that points_find() returns, and shortens their spans to the times for which it does. */
-void points_keep_offered(struct point_list *all);
+/* For a listing: a point stays confirmed only if points_find() returns it, and its span keeps the times for which it does. */
+void points_withdraw_hidden(struct point_list *all);
 
 /* --- Records */
 

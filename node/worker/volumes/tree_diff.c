@@ -126,6 +126,11 @@ static const char *next_of(const struct names *n)
     return n->next < n->count ? n->items[n->next]->d_name : NULL;
 }
 
+static const char *earlier_of(const char *a, const char *b)
+{
+    return b == NULL || (a != NULL && strcmp(a, b) < 0) ? a : b;
+}
+
 /* Opens the directory's next entry, if it has that name. */
 static int take_entry(const struct side *dir, struct names *n, const char *name)
 {
@@ -146,12 +151,11 @@ static int compare_entries(struct walk *w, const struct side *a, const struct si
     const size_t len = strlen(w->path);
     struct names first = { 0 }, second = { 0 };
     int rc = names_read(a, &first);
+    const char *name;
 
     if (rc == 0)
         rc = names_read(b, &second);
-    while (rc == 0 && (next_of(&first) != NULL || next_of(&second) != NULL)) {
-        const char *x = next_of(&first), *y = next_of(&second),
-                   *name = y == NULL || (x != NULL && strcmp(x, y) < 0) ? x : y;
+    while (rc == 0 && (name = earlier_of(next_of(&first), next_of(&second))) != NULL) {
         const int before = take_entry(a, &first, name), after = take_entry(b, &second, name);
         const size_t room = sizeof(w->path) - len - 1; /* a directory gets a slash */
 

@@ -326,7 +326,7 @@ void rewind_reconcile(struct plan *p, struct volume *v)
         return;
     }
     g = group_by_rewind(p, &r.id);
-    if (g.count == 0 || !id_equal(&g.volumes[0], &v->id))
+    if (g.volumes == NULL || g.count == 0 || !id_equal(&g.volumes[0], &v->id))
         return;
     if (g.count != r.size)
         errmsg_set(&why, 0, "another volume of the rewind was removed or abandoned meanwhile");

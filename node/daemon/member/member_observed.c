@@ -1,5 +1,5 @@
 /* node/daemon/member/member_observed.c - Keeps the part of this node's description that says what it could do after
- * the loss of another node: which managers it reaches directly, and which sources of services it has. */
+ * the loss of another node: which managers it reaches directly, how far away they are, and which sources of services it has. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,6 +14,9 @@
 #define DIAL_EVERY_NS timer_scaled(300 * NS_PER_S)
 #define RELAY_SETTLES_NS \
     (4 * NS_PER_S) /* a new link may take a relay because its peer was just starting */
+#define DISTANCE_PERIOD_NS (3600 * NS_PER_S)
+#define DISTANCE_SETTLES_NS \
+    (10 * NS_PER_S) /* the first samples are from the busy start of a link */
 #define PRESENT_EVERY_NS timer_scaled(300 * NS_PER_S)
 #define ABSENT_EVERY_NS  timer_scaled(10 * NS_PER_S) /* the owner may be about to create it */
 #define CHECK_HANGS_NS   (30 * NS_PER_S)
@@ -24,6 +27,9 @@ enum way { WAY_UNKNOWN, WAY_DIRECT, WAY_RELAYED };
 struct way_to_manager {
     enum way way;
     mono_ns due_at;
+    /* The shortest round trips of this period and of the one before, which a busy moment does not raise. 0: none. */
+    mono_ns shortest[2], period_ends_at;
+    uint32_t reported_ms;
 };
 
 struct watched_source {
@@ -42,13 +48,32 @@ static bool proves_direct_way(const struct member *m, const struct link_info *li
            id_equal(&link->peer.node, &m->finder.target);
 }
 
+/* Each change of the description is a log entry, so only a change by half counts. */
+static void note_round_trip(struct way_to_manager *w, mono_ns round_trip, mono_ns now)
+{
+    uint32_t ms;
+
+    if (now >= w->period_ends_at) {
+        w->shortest[1] = w->shortest[0] != 0 ? w->shortest[0] : round_trip;
+        w->shortest[0] = round_trip;
+        w->period_ends_at = now + DISTANCE_PERIOD_NS;
+    }
+    w->shortest[0] = MIN(w->shortest[0], round_trip);
+    ms = (uint32_t)(MIN(w->shortest[0], w->shortest[1]) / NS_PER_MS);
+    if (2 * MAX(ms, w->reported_ms) > 3 * MIN(ms, w->reported_ms))
+        w->reported_ms = ms < DISTANT_FROM_MS ? 0 : ms;
+}
+
 static void note_way(const struct member *m, const struct id *manager, struct way_to_manager *w)
 {
     const mono_ns now = uv_hrtime();
     struct link_info link;
 
-    if (link_get_info(m->links, manager, &link) == 0 &&
-        (link.is_relayed ? now - link.since >= RELAY_SETTLES_NS : proves_direct_way(m, &link))) {
+    if (link_get_info(m->links, manager, &link) < 0)
+        return;
+    if (link.rtt != 0 && now - link.since >= DISTANCE_SETTLES_NS)
+        note_round_trip(w, link.rtt, now);
+    if (link.is_relayed ? now - link.since >= RELAY_SETTLES_NS : proves_direct_way(m, &link)) {
         w->way = link.is_relayed ? WAY_RELAYED : WAY_DIRECT;
         w->due_at = now + DIAL_EVERY_NS;
     }
@@ -110,6 +135,22 @@ static int list_ways(const struct member *m, struct observed *out)
         if ((added = LIST_ADD(list)) == NULL)
             return -ENOMEM;
         *added = omap_key_id(n);
+    }
+    return 0;
+}
+
+static int list_distant(const struct member *m, struct distance_list *out)
+{
+    for (const struct omap_node *n = omap_first(&m->observations.ways);
+         n != NULL && out->count < OBSERVED_MANAGERS_MAX; n = omap_next(n)) {
+        const struct way_to_manager *w = omap_value(n);
+        struct distance *added;
+
+        if (w->reported_ms == 0)
+            continue;
+        if ((added = LIST_ADD(out)) == NULL)
+            return -ENOMEM;
+        *added = (struct distance){ omap_key_id(n), w->reported_ms };
     }
     return 0;
 }
@@ -211,8 +252,8 @@ void observed_update(struct member *m)
     follow_ways(m);
     follow_sources(m);
     now.needs_relay = needs_relay(m);
-    if (list_ways(m, &now) < 0 || list_sources(m, &now.sources) < 0 ||
-        fields_equal(&observed_type, &now, &was)) {
+    if (list_ways(m, &now) < 0 || list_distant(m, &now.distant) < 0 ||
+        list_sources(m, &now.sources) < 0 || fields_equal(&observed_type, &now, &was)) {
         fields_deinit(&observed_type, &now);
         return;
     }

@@ -25,12 +25,19 @@ enum source_state {
     X(S, 3, STR, LEN(64), server, NULL, OPTIONAL) /* the address of the network share that has it */
 FIELDS_STRUCT(source_report, SOURCE_REPORT_FIELDS);
 
+#define DISTANT_FROM_MS 10 /* a shorter round trip is not reported */
+#define DISTANCE_FIELDS(X, S)                 \
+    X(S, 1, ID, ANY, node_id, NULL, OPTIONAL) \
+    X(S, 2, U32, ANY, round_trip_ms, NULL, OPTIONAL)
+FIELDS_STRUCT(distance, DISTANCE_FIELDS);
+
 #define OBSERVED_FIELDS(X, S)                                                                                \
     /* The managers with which it can make a direct link, and those that it reaches only through another. */ \
     X(S, 1, LIST_ID, COUNT(OBSERVED_MANAGERS_MAX), direct, NULL, OPTIONAL)                                   \
     X(S, 2, LIST_ID, COUNT(OBSERVED_MANAGERS_MAX), relayed, NULL, OPTIONAL)                                  \
     X(S, 3, BOOL, ANY, needs_relay, NULL, OPTIONAL) /* for some traffic of its containers */                 \
-    X(S, 4, LIST, OF(source_report, SOURCES_MAX), sources, NULL, OPTIONAL)
+    X(S, 4, LIST, OF(source_report, SOURCES_MAX), sources, NULL, OPTIONAL)                                   \
+    X(S, 5, LIST, OF(distance, OBSERVED_MANAGERS_MAX), distant, NULL, OPTIONAL) /* managers */
 FIELDS_STRUCT(observed, OBSERVED_FIELDS);
 
 #endif /* NODE_SHARED_OBJECT_OBSERVED_H */

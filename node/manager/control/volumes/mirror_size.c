@@ -8,9 +8,13 @@
 #define GRAIN          (64 * (uint64_t)MIB) /* every size and step is a multiple of this */
 #define EMPTY_SIZE_MIN (128 * (uint64_t)MIB)
 #define EMPTY_SIZE_MAX (2 * (uint64_t)GIB)
-/* An empty volume takes at most 1/DISK_SHARE of the free space. */
-#define DISK_SHARE    16
-#define DOUBLES_UP_TO (16 * (uint64_t)GIB) /* a larger volume grows by a quarter */
+/* A volume in use gets 1/USED_SHARE of the free space, and an empty one 1/EMPTY_SHARE. But a growth
+ * takes seconds, which an import must be able to fill, so the latter does not go below IMPORT_ROOM. */
+#define USED_SHARE      16
+#define EMPTY_SHARE     64
+#define IMPORT_ROOM     (512 * (uint64_t)MIB)
+#define USED_AT_PERCENT 15 /* leaves most of the volume for the writes of those seconds */
+#define DOUBLES_UP_TO   (16 * (uint64_t)GIB) /* a larger volume grows by a quarter */
 
 /* How full a volume is when it grows. Both are below the 75 % at which `shoal doctor` warns. */
 #define SMALL_GROWS_AT_PERCENT 50
@@ -22,16 +26,21 @@ static uint64_t room_of(const struct node *n)
     return n == NULL || n->description.disk_room == 0 ? UINT64_MAX : n->description.disk_room;
 }
 
-/* Returns the size for an empty volume on a disk with `room` free bytes. The size is a power of
- * two, so small changes of the free space rarely change it. That matters because a failed
- * conversion is tried again whenever the size gets larger. */
-static uint64_t size_when_empty(uint64_t room)
+/* Returns a power of two, so small changes of the free space rarely change the size. That matters
+ * because a failed conversion is tried again whenever the size gets larger. */
+static uint64_t size_within(uint64_t bytes)
 {
     uint64_t size = EMPTY_SIZE_MAX;
 
-    while (size > EMPTY_SIZE_MIN && size > room / DISK_SHARE)
+    while (size > EMPTY_SIZE_MIN && size > bytes)
         size /= 2;
     return size;
+}
+
+/* Returns the size for an empty volume on a disk with `room` free bytes. */
+static uint64_t size_when_empty(uint64_t room)
+{
+    return size_within(MIN(MAX(room / EMPTY_SHARE, IMPORT_ROOM), room / USED_SHARE));
 }
 
 /* Returns the size for a volume that already has `files` bytes. Ideally the size is so large that
@@ -64,11 +73,16 @@ struct wanted_volume mirror_size_at_first(const struct plan *p, const struct wan
 }
 
 /* Until a change is complete, the percentage is still that of the former size. */
-static bool is_due_to_grow(const struct volume_mirror *m)
+static bool is_fuller_than(const struct volume_mirror *m, uint32_t percent)
 {
     return m->size == m->set.size && m->growth == GROWTH_NONE && m->is_mounted &&
-           m->used_percent >
-               (m->set.size <= DOUBLES_UP_TO ? SMALL_GROWS_AT_PERCENT : LARGE_GROWS_AT_PERCENT);
+           m->used_percent > percent;
+}
+
+static bool is_due_to_grow(const struct volume_mirror *m)
+{
+    return is_fuller_than(m, m->set.size <= DOUBLES_UP_TO ? SMALL_GROWS_AT_PERCENT
+                                                          : LARGE_GROWS_AT_PERCENT);
 }
 
 static uint64_t room_of_both(const struct plan *p, const struct volume *v)
@@ -91,9 +105,12 @@ uint64_t mirror_size_next(const struct plan *p, const struct volume *v)
     const struct volume_mirror *m = v->mirror;
     const uint64_t size = m->set.size;
     const uint64_t room = room_of_both(p, v);
-    uint64_t step = MAX(MIN(size, DOUBLES_UP_TO), size / 4);
+    const uint64_t in_use = size_within(room / USED_SHARE);
+    uint64_t step = is_due_to_grow(m) ? MAX(MIN(size, DOUBLES_UP_TO), size / 4) : 0;
 
-    if (!is_due_to_grow(m))
+    if (size < in_use && is_fuller_than(m, USED_AT_PERCENT))
+        step = MAX(step, in_use - size);
+    if (step == 0)
         return m->size;
     /* Half of the free space stays for the other volumes and for images. */
     step = MIN(step, room / 2);
@@ -101,6 +118,11 @@ uint64_t mirror_size_next(const struct plan *p, const struct volume *v)
     if (m->refused_size > size)
         step = MIN(step, (m->refused_size - size) / 2);
     return MIN(size + step / GRAIN * GRAIN, MIRROR_SIZE_MAX);
+}
+
+bool mirror_size_is_blocked_by(const struct volume *v, const struct node *n)
+{
+    return is_due_to_grow(v->mirror) && room_of(n) / 2 < GRAIN;
 }
 
 const struct node *mirror_size_blocker(const struct plan *p, const struct volume *v)

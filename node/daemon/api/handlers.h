@@ -183,6 +183,7 @@ void handle_survival(struct request *r);
 void handle_cluster_volume_list(struct request *r);
 void handle_volume_unbind(struct request *r);
 void handle_volume_move(struct request *r);
+void handle_volume_rebalance(struct request *r);
 void handle_volume_protect(struct request *r);
 void handle_volume_standby(struct request *r);
 void handle_volume_mirror(struct request *r);

@@ -112,4 +112,13 @@ FIELDS_STRUCT(named_nodes, NAMED_NODES_FIELDS);
 #define BEGUN_ANSWER_FIELDS(X, S) X(S, 1, STR, ANY, id, "ID", OPTIONAL)
 FIELDS_STRUCT(begun_answer, BEGUN_ANSWER_FIELDS);
 
+/* POST /volumes/rebalance. Volumes that move together have the same ID. */
+#define BEGUN_MOVE_FIELDS(X, S)                      \
+    X(S, 1, STR, LEN(256), volume, "Volume", ALWAYS) \
+    X(S, 2, STR, LEN(256), node, "Node", ALWAYS)     \
+    X(S, 3, ID, ANY, id, "ID", ALWAYS)
+FIELDS_STRUCT(begun_move, BEGUN_MOVE_FIELDS);
+#define BEGUN_MOVES_FIELDS(X, S) X(S, 1, LIST, OF(begun_move, 65536), moves, "Moves", ALWAYS)
+FIELDS_STRUCT(begun_moves, BEGUN_MOVES_FIELDS);
+
 #endif /* NODE_SHARED_OBJECT_ANSWERS_H */

@@ -53,6 +53,7 @@ struct service_spec;
 #define LABEL_HTTPS_ISOLATE             "shoal.https.isolate"
 #define LABEL_IDENTITY                  "shoal.identity"
 #define LABEL_JOB_ON_ROLLBACK           "shoal.job.on-rollback"
+#define LABEL_MIRROR_REBALANCE_WINDOW   "shoal.mirror.rebalance-window"
 #define LABEL_MIRROR_REPLACE_DELAY      "shoal.mirror.replace-delay"
 #define LABEL_PRIMARY_CMD               "shoal.primary.cmd"
 #define LABEL_PRIVILEGED                "shoal.privileged"
@@ -219,6 +220,9 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
       "move tasks to nodes that join or return", LABEL_IS_FLAG) \
     X(LABEL_REBALANCE_DELAY, LABEL_ON_CLUSTER, "2m", "rebalance-delay", "TIME", \
       "time that a node must be ready before tasks move to it", LABEL_IS_DELAY) \
+    X(LABEL_MIRROR_REBALANCE_WINDOW, LABEL_ON_CLUSTER, "", "rebalance-window", "CRON", \
+      "times at which volumes may swap with their mirrors to even out the load, such as \"* 3 * * sun\"", \
+      LABEL_IS_TEXT("five fields as in crontab(5), in UTC")) \
     X(LABEL_MIRROR_REPLACE_DELAY, LABEL_ON_CLUSTER, "10m", "mirror-replace-delay", "TIME", \
       "time that a volume's mirror may be down or unfit before another node gets it", LABEL_IS_DELAY) \
     X(LABEL_WAY_IN, LABEL_ON_CLUSTER, "none", "way-in", "KIND", \

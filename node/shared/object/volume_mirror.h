@@ -17,6 +17,7 @@
 
 #define MIRROR_IMAGES_MAX     8u
 #define MIRROR_LOSSES_MAX     8
+#define MIRROR_RELAYED_MAX    8
 #define MIRROR_LOST_FILES_LEN 400
 #define MIRROR_SECTOR_LEN     4096
 #define MIRROR_KEY_LEN        32
@@ -150,6 +151,8 @@ bool mirror_losses_are_none(const struct mirror_losses *l);
     X(S, 32, BOOL, ANY, syncs_writes, NULL, OPTIONAL)                                              \
     X(S, 50, U64, ANY, unrepaired, NULL, OPTIONAL) /* bytes that the holder's disk has refused */  \
     X(S, 51, U64, ANY, unmended, NULL, OPTIONAL)   /* as in mirror_scrub */                        \
+    X(S, 52, BOOL, ANY, is_relayed, NULL,                                                          \
+      OPTIONAL) /* its connection passes through the daemons */                                    \
     X(S, 34, STRUCT, points_status, points, NULL, OPTIONAL)                                        \
     X(S, 33, U32, ANY, lag_s, NULL, OPTIONAL) /* of writes that nobody syncs; 0: it has no limit */
 FIELDS_STRUCT(mirror_status, MIRROR_STATUS_FIELDS);
@@ -235,10 +238,15 @@ FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
     X(S, 41, STRUCT, volume_points, points, "Points", OPTIONAL)                                    \
     X(S, 42, U32, ANY, write_delay_s, "WriteDelaySeconds", OPTIONAL) /* wanted; 0: 1 s */          \
     X(S, 43, BOOL, ANY, cannot_delay_writes, NULL, OPTIONAL)         /* a node is too old */       \
+    X(S, 44, BOOL, ANY, is_relayed, "Relayed", OPTIONAL)                                           \
+    X(S, 45, LIST_STR, COUNT_LEN(8, 64), holder_addresses, NULL, OPTIONAL)                         \
     X(S, 50, ID, ANY, unrepaired_on, "UnrepairedOn",                                               \
       OPTIONAL) /* a holder whose disk refuses repairs */                                          \
     X(S, 51, ID, ANY, unmended_on, "UnmendedOn",                                                   \
       OPTIONAL) /* a mirror whose disk did so in the last comparison */                            \
+    X(S, 46, TIME, ANY, relayed_since, NULL, OPTIONAL)                                             \
+    /* nodes whose mirror was replaced because this holder needed a relay for it */                \
+    X(S, 47, LIST_ID, COUNT(MIRROR_RELAYED_MAX), relayed_nodes, NULL, OPTIONAL)                    \
     X(S, 19, LIST_STR, COUNT(MIRROR_IMAGES_MAX), images, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_mirror, VOLUME_MIRROR_FIELDS);
 

@@ -105,7 +105,7 @@ given shoal exec web.1 busybox rm /tmp/busy
 
 guide rebalancing
 leave_out 1 "shows a passing moment"
-run 3
+run 5
 
 guide autoscaling
 run 2

@@ -141,6 +141,7 @@ static const struct own_route {
     { "POST /volumes/{id}/backups", "Begin a job that lists its backups", .in.type = &backup_request_type, .out.more = "ID" },
     { "POST /volumes/{id}/restore", "Begin a restore", .in.type = &backup_request_type, .out.more = "ID" },
     { "POST /volumes/{id}/restore-as", "Begin a restore under the name `As`", .in.type = &backup_request_type, .out.more = "ID" },
+    { "POST /volumes/rebalance", "Begin the swaps with mirrors that even out the load", .out.type = &begun_moves_type },
     { "POST /volumes/rewind", "Begin to take mirrored volumes back to points, all or none",
       .in.type = &rewind_request_type, .out.more = "ID" },
     { "GET /cluster/volumes/{id}/points", "The times to which it can go back", .out.type = &point_spans_type },

@@ -1,4 +1,5 @@
 /* What the label shoal.survive does: one directory for each name, placed and sized by Shoal. */
+#include <stdio.h>
 #include <string.h>
 
 #include "base/err.h"
@@ -298,12 +299,23 @@ TEST(test_caches_and_shares_get_no_mirror)
     assert_null(store_find_name(t.l.w.store, OBJECT_VOLUME, "c"));
 }
 
+static void add_outside_stack(const char *name, const char *mount)
+{
+    char spec[512];
+
+    (void)snprintf(spec, sizeof(spec),
+                   "'Name':'%s','Labels':{'" LABEL_SURVIVE
+                   "':'true'},'TaskTemplate':{" MOUNTS("%s") "}",
+                   name, mount);
+    assert_int_equal(create_from(&t.l.w, spec, &(struct id){ "" }), 0);
+}
+
 TEST(test_holders_are_spread_although_one_node_has_fewer_tasks)
 {
     stack_begin();
     (void)stack_add((struct part){ .name = "busy", NULL, ON("node.hostname!=h1"), 8 });
-    (void)stack_add_at_once((struct part){ .name = "x", SURVIVES, MOUNTS(MOUNT("a")) });
-    (void)stack_add_at_once((struct part){ .name = "y", SURVIVES, MOUNTS(MOUNT("b")) });
+    add_outside_stack("x", MOUNT("a"));
+    add_outside_stack("y", MOUNT("b"));
     (void)stack_add((struct part){ .name = "z", SURVIVES, MOUNTS(MOUNT("c")) });
     assert_int_equal(1u << holder_of("a") | 1u << holder_of("b") | 1u << holder_of("c"), 7);
 }
@@ -314,7 +326,8 @@ TEST(test_volumes_of_two_nodes_are_gathered_for_a_service_that_mounts_both)
 
     stack_begin();
     (void)stack_add((struct part){ .name = "x", SURVIVES, MOUNTS(MOUNT("a")) });
-    (void)stack_add((struct part){ .name = "y", SURVIVES, MOUNTS(MOUNT("b")) });
+    add_outside_stack("y", MOUNT("b"));
+    stack_run(10);
     assert_int_not_equal(holder_of("a"), holder_of("b"));
     both = stack_add((struct part){ .name = "both", SURVIVES, MOUNTS(MOUNT("a") "," READS("b")) });
     stack_run(20);
@@ -381,7 +394,8 @@ TEST(test_without_the_label_a_user_gathers_the_volumes)
 {
     stack_begin();
     (void)stack_add((struct part){ .name = "x", SURVIVES, MOUNTS(MOUNT("a")) });
-    (void)stack_add((struct part){ .name = "y", SURVIVES, MOUNTS(MOUNT("b")) });
+    add_outside_stack("y", MOUNT("b"));
+    stack_run(10);
     (void)stack_add((struct part){ .name = "both", NULL, MOUNTS(MOUNT("a") "," MOUNT("b")) });
     assert_int_not_equal(holder_of("a"), holder_of("b"));
 }
@@ -413,16 +427,39 @@ static void set_rooms(uint64_t room)
     }
 }
 
+TEST(test_a_stack_stays_together_and_off_a_small_machine)
+{
+    for (size_t small = 0; small < NODES; small++) {
+        struct node_description d;
+
+        stack_begin();
+        set_rooms(40 * (uint64_t)GIB);
+        d = description_of(small);
+        d.disk_room = 10 * (uint64_t)GIB;
+        describe_as(small, &d);
+        (void)stack_add_at_once((struct part){ .name = "db", SURVIVES, MOUNTS(MOUNT("a")) });
+        (void)stack_add((struct part){ .name = "web", SURVIVES, MOUNTS(MOUNT("b")) });
+        assert_int_not_equal(holder_of("a"), small);
+        assert_int_not_equal(mirror_node("a"), small);
+        assert_int_equal(holder_of("b"), holder_of("a"));
+        assert_int_equal(mirror_node("b"), mirror_node("a"));
+        (void)end(NULL);
+    }
+    stack_begin();
+}
+
 TEST(test_the_first_size_follows_the_files_and_the_disk)
 {
     static const struct {
         const char *rule;
         uint64_t files_mib, room_mib, size_mib;
     } rows[] = {
-        { "an empty volume gets 2 GiB", 0, 100000, 2048 },
+        { "an empty volume gets 512 MiB", 0, 40000, 512 },
+        { "or 1/64 of a large disk", 0, 65536, 1024 },
+        { "up to 2 GiB", 0, 1000000, 2048 },
         { "also if the free space is unknown", 0, 0, 2048 },
-        { "but at most a sixteenth of the free space", 0, 32767, 1024 },
-        { "which it may reach", 0, 32768, 2048 },
+        { "but at most a sixteenth of the free space", 0, 8191, 256 },
+        { "which it may reach", 0, 8192, 512 },
         { "and at least 128 MiB", 0, 500, 128 },
         { "files fill less than half of it", 1000, 100000, 2560 },
         { "and less than 70 % of a large one", 20000, 100000, 32064 },
@@ -456,7 +493,10 @@ TEST(test_a_volume_grows_ahead_of_its_files)
         uint64_t room_mib, next_mib, refused_mib;
         enum mirror_growth growth;
     } rows[] = {
-        { .rule = "half full is not enough", 1024, 50, 100000, 1024 },
+        { .rule = "an empty volume stays small", 512, 15, 40000, 512 },
+        { .rule = "one in use gets ahead of an import", 512, 16, 40000, 2048 },
+        { .rule = "with a sixteenth of the free space", 512, 16, 20000, 1024 },
+        { .rule = "then half full is not enough", 2048, 50, 100000, 2048 },
         { .rule = "beyond that it doubles", 1024, 51, 100000, 2048 },
         { .rule = "up to 16 GiB", 16384, 51, 100000, 32768 },
         { .rule = "a larger one waits for 70 %", 32768, 70, 100000, 32768 },
@@ -559,6 +599,7 @@ int main(void)
         cmocka_unit_test_teardown(test_without_the_label_a_user_gathers_the_volumes, end),
         cmocka_unit_test_teardown(
             test_the_label_converts_a_running_volume_and_its_removal_converts_it_back, end),
+        cmocka_unit_test_teardown(test_a_stack_stays_together_and_off_a_small_machine, end),
         cmocka_unit_test_teardown(test_the_first_size_follows_the_files_and_the_disk, end),
         cmocka_unit_test_teardown(test_a_volume_grows_ahead_of_its_files, end),
         cmocka_unit_test_teardown(test_only_a_size_that_shoal_has_chosen_grows_by_itself, end),

@@ -42,7 +42,8 @@ static bool removes(const struct label_def *d, const char *value)
     if (d->off != NULL)
         return strcmp(value, d->off) == 0;
     return value[0] == '\0' && d->type != LABEL_CHOICE &&
-           (d->places & (LABEL_ON_SERVICE | LABEL_ON_CONTAINER)) != 0;
+           ((d->places & (LABEL_ON_SERVICE | LABEL_ON_CONTAINER)) != 0 ||
+            (d->places == LABEL_ON_CLUSTER && d->type == LABEL_TEXT));
 }
 
 static void remove_family(json_t *object, const char *family)

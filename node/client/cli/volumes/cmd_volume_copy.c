@@ -118,6 +118,29 @@ static int run_move(struct invocation *in)
     return EXIT_OK;
 }
 
+/* All moves run at once, so a failed one does not end the wait for the others. */
+static int run_rebalance(struct invocation *in)
+{
+    json_auto_t *answer = NULL;
+    struct begun_moves begun = { 0 };
+    int result = exit_of(call(in, "POST", NULL, &answer, "/volumes/rebalance"));
+
+    if (result == EXIT_OK && !answer_read(&begun_moves_type, answer, &begun))
+        result = EXIT_ERROR;
+    else if (result == EXIT_OK && begun.moves.count == 0)
+        printable_printf(stdout, "no volume moves: the load is as even as the mirrors that are "
+                                 "ready to take over allow\n");
+    for (size_t i = 0; i < begun.moves.count && (result == EXIT_OK || result == EXIT_ERROR); i++) {
+        const struct begun_move *m = &begun.moves.items[i];
+        const int waited = operation_wait(in, SHOWS_PROGRESS, args_flag(&in->args, "detach"),
+                                          "move:%s:%s", m->volume, m->id.text);
+
+        result = waited != EXIT_OK ? waited : result;
+    }
+    fields_deinit(&begun_moves_type, &begun);
+    return result;
+}
+
 static int run_adopt(struct invocation *in)
 {
     const struct kept_name kept = kept_name_of(in->args.positional[0]);
@@ -524,6 +547,11 @@ const struct command volume_copy_commands[] = {
       .min_args = 2,
       .max_args = 2,
       .run = run_move },
+    { .name = "volume rebalance",
+      .help = "even out the load after a failover, by swapping volumes with their mirrors; their "
+              "tasks restart once",
+      .options = detach_options,
+      .run = run_rebalance },
     { .name = "volume mirror",
       .usage = "VOLUME [NODE]",
       .help = "keep a live copy of a volume on a second node, which takes over automatically",

@@ -3,6 +3,7 @@
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/http/warnings.h"
 #include "node/manager/control/explain/moments.h"
+#include "node/shared/object/answers.h"
 #include "node/shared/object/volume_mirror.h"
 
 #define COPY_BODY_FIELDS(X, S)                     \
@@ -47,6 +48,24 @@ static void handle(struct request *r, enum copy_request what)
 void handle_volume_move(struct request *r)
 {
     handle(r, REQUEST_MOVE);
+}
+
+void handle_volume_rebalance(struct request *r)
+{
+    struct begun_moves begun = { 0 };
+    json_t *body = NULL;
+    struct admit a = { 0 };
+    int rc;
+
+    request_admit(r, &a);
+    rc = admit_volume_rebalance(&a, &begun.moves);
+    if (rc == 0)
+        rc = fields_to_json(&begun_moves_type, &begun, FIELDS_JSON_PLAIN, &body);
+    if (rc == 0 && begun.moves.count == 0)
+        reply_json(r, MHD_HTTP_OK, body);
+    else
+        request_commit(r, rc, MHD_HTTP_OK, body);
+    fields_deinit(&begun_moves_type, &begun);
 }
 
 void handle_volume_standby(struct request *r)

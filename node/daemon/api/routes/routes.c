@@ -201,6 +201,7 @@ static const struct route routes[] = {
     { "POST", "volumes/*/protect", ROUTE_MANAGER, handle_volume_protect, ACCESS_ADMIN },
     { "POST", "volumes/*/standby", ROUTE_MANAGER, handle_volume_standby, ACCESS_ADMIN },
     { "POST", "volumes/*/mirror", ROUTE_MANAGER, handle_volume_mirror, ACCESS_ADMIN },
+    { "POST", "volumes/rebalance", ROUTE_MANAGER, handle_volume_rebalance, ACCESS_ADMIN },
     { "POST", "volumes/rewind", ROUTE_MANAGER, handle_volume_rewind, ACCESS_ADMIN },
     { "POST", "volumes/*/failover", ROUTE_MANAGER, handle_volume_failover, ACCESS_ADMIN },
     { "POST", "volumes/*/adopt", ROUTE_MANAGER, handle_volume_adopt, ACCESS_ADMIN },

@@ -6,6 +6,7 @@
 
 #include "base/err.h"
 #include "node/manager/control/admit/impl.h"
+#include "node/manager/control/copies/rebalance.h"
 #include "node/manager/control/keys/gossip_key.h"
 #include "node/shared/identity/backup_key.h"
 #include "node/shared/object/labels.h"
@@ -97,7 +98,8 @@ int admit_cluster_spec(struct admit *a, const struct cluster_spec *spec)
         return refuse(a, ERR_INVALID, "swarm spec must be named \"default\"");
     if (spec->ca.node_cert_expiry != 0 && spec->ca.node_cert_expiry < ADMIT_CERT_EXPIRY_MIN_NS)
         return refuse(a, ERR_INVALID, "minimum certificate expiry time is 1h0m0s");
-    if (labels_check(&spec->labels, LABEL_ON_CLUSTER, a->err) < 0 || check_raft(a, &spec->raft) < 0)
+    if (labels_check(&spec->labels, LABEL_ON_CLUSTER, a->err) < 0 ||
+        rebalance_check_window(&spec->labels, a->err) < 0 || check_raft(a, &spec->raft) < 0)
         return ERR_INVALID;
     return check_heartbeat(a, spec->dispatcher.heartbeat_period);
 }

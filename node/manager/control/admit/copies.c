@@ -3,6 +3,7 @@
 #include "base/err.h"
 #include "node/manager/control/admit/impl.h"
 #include "node/manager/control/copies/protection.h"
+#include "node/manager/control/copies/rebalance.h"
 #include "node/shared/object/volume_mirror.h"
 
 #define INTERVAL_MIN_NS ((int64_t)NS_PER_S)
@@ -66,6 +67,14 @@ int admit_volume_copy(struct admit *a, enum copy_request what, const char *name,
 int admit_volume_mirror(struct admit *a, const char *name, const struct mirror_request *r)
 {
     return admit(a, (struct wish){ .mirror = r }, name, r->node, NULL);
+}
+
+int admit_volume_rebalance(struct admit *a, struct begun_move_list *out)
+{
+    struct plan p;
+
+    admit_plan_begin(a, &p);
+    return admit_plan_end(a, &p, rebalance_request(&p, out));
 }
 
 int admit_volume_adopt(struct admit *a, const char *name, const char *source, const char *node,

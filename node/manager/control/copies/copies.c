@@ -22,6 +22,7 @@
 #include "node/manager/control/copies/mirror.h"
 #include "node/manager/control/copies/pins.h"
 #include "node/manager/control/copies/protection.h"
+#include "node/manager/control/copies/rebalance.h"
 #include "node/manager/control/volumes/claim.h"
 #include "node/manager/control/volumes/obstacle.h"
 #include "node/manager/control/volumes/recovery.h"
@@ -386,6 +387,8 @@ bool copies_reconcile(struct plan *p)
     protection_reconcile(p);
     gather_holders(p);
     mirrors_follow_waiting_tasks(p);
+    mirrors_leave_full_holders(p);
+    rebalance_in_window(p);
     STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, v)
         if (p->err == 0 && plan_get_volume(p, &v->id) != NULL && reconcile_volume(p, v->id))
             concerns_tasks = true;

@@ -23,6 +23,7 @@
 
 #include "base/time/backoff.h"
 #include "node/manager/control/copies/mirror.h"
+#include "node/manager/control/schedule/pair.h"
 
 /* Returns the node's step in a reboot that is in progress, or NULL. */
 static const struct node_step *reboot_step_of(const struct store *s, const struct id *node)
@@ -73,31 +74,37 @@ static size_t load_of(const struct plan *p, const struct node *n)
 
 /* The reasons against a target, compared in the order of the fields. */
 struct rank {
-    bool has_failed;    /* the last move there failed, and a retry would fail too */
-    bool lacks_room;    /* no space for a new mirror, or writes would wait for one */
-    bool awaits_reboot; /* its reboot is still to come, and would move the volume again */
-    bool needs_copy;    /* false on the mirror's node, which has the data already */
+    bool has_failed;         /* the last move there failed, and a retry would fail too */
+    bool lacks_room;         /* no space for a new mirror, or writes would wait for one */
+    bool awaits_reboot;      /* its reboot is still to come, and would move the volume again */
+    bool needs_copy;         /* false on the mirror's node, which has the data already */
+    struct pair_rating pair; /* of the target and the present holder, for a mirrored volume */
     size_t load;
 };
 
-static struct rank rank_of(const struct plan *p, const struct volume *v, const struct node *n)
+static struct rank rank_of(const struct plan *p, const struct pairs *all, const struct volume *v,
+                           const struct node *n)
 {
     const struct volume_mirror *m = volume_is_mirrored(v) ? v->mirror : NULL;
     const struct node_step *step = reboot_step_of(p->store, &n->id);
     const bool has_mirror = m != NULL && id_equal(&m->set.mirror.node_id, &n->id);
+    const struct pair_rating pair =
+        m == NULL ? (struct pair_rating){ 0 } : pair_rate(all, n, plan_get_node(p, &v->node_id));
 
     return (struct rank){
         .has_failed = !has_mirror && id_equal(&n->id, &v->last_move.node_id),
-        .lacks_room = m != NULL && !has_mirror &&
-                      (m->set.needs_both || node_room_for(n, m->set.size) == ROOM_LACKING),
+        .lacks_room = m != NULL && !has_mirror && (m->set.needs_both || pair.holder_lacks_room),
         .awaits_reboot = step != NULL && step->phase == NODE_STEP_WAITING,
         .needs_copy = !has_mirror,
+        .pair = pair,
         .load = load_of(p, n),
     };
 }
 
 static bool ranks_before(const struct rank *a, const struct rank *b)
 {
+    const int order = pair_compare(&a->pair, &b->pair);
+
     if (a->has_failed != b->has_failed)
         return b->has_failed;
     if (a->lacks_room != b->lacks_room)
@@ -106,25 +113,29 @@ static bool ranks_before(const struct rank *a, const struct rank *b)
         return b->awaits_reboot;
     if (a->needs_copy != b->needs_copy)
         return b->needs_copy;
-    return a->load < b->load;
+    return order != 0 ? order < 0 : a->load < b->load;
 }
 
 /* Returns the target for the group, or NULL with the reason in `why`. */
 static const struct node *choose_target(struct plan *p, const struct group *g,
                                         const struct volume *v, struct errmsg *why)
 {
+    const struct pairs *all =
+        pairs_survey(p, (struct pair_needs){ .group = g, .stack = volume_stack(p, v) });
     const struct node *best = NULL;
     struct rank best_rank = { 0 };
     struct store_iter it;
 
     errmsg_set(why, 0, "the cluster has no other node");
+    if (all == NULL)
+        return NULL;
     STORE_EACH (&it, p->store, OBJECT_NODE, struct node, stored) {
         const struct node *n = plan_get_node(p, &stored->id);
         struct rank rank;
 
         if (n == NULL || id_equal(&n->id, &v->node_id) || check_move_target(p, g, n, why) < 0)
             continue;
-        rank = rank_of(p, v, n);
+        rank = rank_of(p, all, v, n);
         if (best == NULL || ranks_before(&rank, &best_rank)) {
             best = n;
             best_rank = rank;

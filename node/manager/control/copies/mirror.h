@@ -16,13 +16,18 @@ const struct node *mirror_choose_successor(struct plan *p, const struct volume *
                                            struct errmsg *why);
 void mirror_place_group(struct plan *p, const struct group *g, struct id node);
 /* Tracks whether the mirror is fit to take over, and replaces a mirror that is missing, has been unfit for too
- * long, or is not on the target of a move. */
+ * long, keeps the volume from growing, needs a relay, or is not on the target of a move. */
 void mirror_follow_fitness(struct plan *p, struct volume *v);
 /* Moves volumes to their mirrors for tasks that their holders cannot run. */
 void mirrors_follow_waiting_tasks(struct plan *p);
+/* The same for volumes that their holders' disks keep from growing. */
+void mirrors_leave_full_holders(struct plan *p);
+/* Whether the volume could move to node `to` now, without copying anything. */
+bool mirror_can_swap_with(const struct plan *p, const struct volume *v, const struct id *to);
 bool mirror_may_be_replaced(const struct plan *p, const struct volume *v);
 void mirror_replace(struct plan *p, struct volume *v, struct id node);
 void mirror_abandon(struct plan *p, struct volume *v, struct id node);
+void mirror_forget_relays(struct volume_mirror *m); /* which the former holder has needed */
 
 /* gather.c */
 

@@ -56,6 +56,7 @@ static void forget_views(struct volume_mirror *m, bool is_exchange)
 
     fields_deinit(&mirror_view_type, &m->of_holder);
     fields_deinit(&mirror_view_type, &m->of_mirror);
+    mirror_forget_relays(m);
     if (is_exchange) {
         m->of_holder.generation = of_former_mirror;
         m->of_mirror.generation = of_former_holder;

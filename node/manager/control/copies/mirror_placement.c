@@ -1,10 +1,11 @@
 /* Chooses the node for a volume's mirror, replaces a mirror that is unfit, and moves a volume to its
- * mirror when the holder cannot run its tasks. mirror_failover.c defines holder, in-sync set, whole,
- * doubt and group.
+ * mirror when the holder cannot run its tasks or has no room. schedule/pair.h rates the nodes.
+ * mirror_failover.c defines holder, in-sync set, whole, doubt and group.
  *
  * Terms:
  *   - A mirror is misplaced if its node could not mount the volumes or run their tasks at all. It is
  *     hindered if the tasks would not start there now, for example because the disk is full.
+ *   - A node is cramped if a volume is due to grow, and the node's disk has no room for that.
  *   - The former mirror is a replaced copy that is kept while its successor catches up.
  *
  * Invariants:
@@ -15,79 +16,72 @@
  *     hindered nodes would take turns, with a full copy each time.
  *   - A mirror leaves a drained node at once, but only for a node with room, and only if no write
  *     would wait for the new mirror.
+ *   - A working mirror that is cramped or relayed gives way only to a node with room to grow, and only if
+ *     no write would wait. No node is tried twice for a way without a relay.
+ *   - A working holder gives way unasked only if its tasks cannot run, or their writes are about to fail.
  *   - No mirror is replaced unasked while the holder fetches points from it.
  *   - A replaced mirror that may be whole is kept until its successor is in sync and has the points. If the holder is
  *     lost before then, the former mirror becomes an ordinary volume of its node. */
-#include <string.h>
+#include <errno.h>
+#include <stdlib.h>
 
 #include "node/manager/control/copies/mirror.h"
+#include "node/manager/control/copies/protection.h"
 #include "node/manager/control/plan/invariants.h"
+#include "node/manager/control/schedule/pair.h"
 #include "node/manager/control/schedule/reason.h"
+#include "node/manager/control/volumes/mirror_size.h"
 #include "node/shared/store/survey.h"
+
+/* A holder's move restarts the tasks, so it waits longer than the replacement of a mirror. */
+#define HOLDER_LEAVES_AT_PERCENT 70
 
 /* --- Choosing */
 
-/* The reasons against a node, compared in the order of the fields. */
-struct rank {
-    enum disk_room room;
-    bool is_hindered;
-    bool
-        /* The quorum needs this node. While it is down, the managers could not drop the mirror
-         * from the set, so writes would wait. */
-        holds_quorum;
-    bool shares_zone;
-    size_t copies; /* as holder or mirror; each causes load */
+struct choice {
+    const struct node *node; /* NULL: none suits */
+    struct pair_rating rating;
 };
 
-static bool is_unmade_on(const struct mirror_copy *c, const struct node *n)
+static const struct pairs *survey(struct plan *p, const struct group *g, const struct volume *v,
+                                  uint64_t spare)
 {
-    return id_equal(&c->node_id, &n->id) && !mirror_copy_is_made(c);
+    return pairs_survey(
+        p, (struct pair_needs){ .group = g, .bytes = spare, .stack = volume_stack(p, v) });
 }
 
-static const char *zone_of(const struct node *n)
+/* Chooses the best mirror for `holder` among the nodes that have no copy of `v`. `spare` is the room that it should
+ * have left afterwards. */
+static struct choice choose_for(struct plan *p, const struct group *g, const struct volume *v,
+                                const struct node *holder, uint64_t spare, struct errmsg *why)
 {
-    return n == NULL ? "" : str_or_empty(str_map_get(&n->spec.labels, LABEL_ZONE));
-}
-
-static struct rank rank_of(struct plan *p, const struct group *g, const struct node *n)
-{
-    const struct node *holder = plan_get_node(p, &plan_get_volume(p, &g->volumes[0])->node_id);
-    struct rank rank = { .is_hindered =
-                             schedule_fit(p, n, g, FIT_AFTER_LOSS).filter != FILTER_COUNT,
-                         .holds_quorum = node_holds_quorum(p->store, n),
-                         .shares_zone =
-                             zone_of(n)[0] != '\0' && strcmp(zone_of(n), zone_of(holder)) == 0 };
+    const struct pairs *all = survey(p, g, v, spare);
+    struct choice best = { 0 };
     struct store_iter it;
-    uint64_t needed = 0;
 
-    STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, stored) {
-        const struct volume *v = plan_get_volume(p, &stored->id);
-        const struct mirror_set *s = volume_is_mirrored(v) ? &v->mirror->set : NULL;
-        bool has_copy;
+    errmsg_set(why, 0, "the cluster has no other node");
+    if (all == NULL || holder == NULL)
+        return best;
+    STORE_EACH (&it, p->store, OBJECT_NODE, struct node, stored) {
+        struct choice c = { .node = plan_get_node(p, &stored->id) };
+        int order;
 
-        if (s == NULL)
+        if (c.node == NULL || id_equal(&c.node->id, &v->node_id) ||
+            id_equal(&c.node->id, &v->mirror->set.mirror.node_id) ||
+            check_mounting_target(p, g, c.node, why) < 0)
             continue;
-        has_copy = id_equal(&s->holder.node_id, &n->id) || id_equal(&s->mirror.node_id, &n->id);
-        rank.copies += has_copy;
-        /* The node's free space does not yet reflect the images that it has still to make. */
-        if (has_copy ? is_unmade_on(&s->holder, n) || is_unmade_on(&s->mirror, n) : group_has(g, v))
-            needed += MAX(v->mirror->size, s->size);
+        c.rating = pair_rate(all, holder, c.node);
+        order = best.node == NULL ? -1 : pair_compare(&c.rating, &best.rating);
+        if (order < 0 || (order == 0 && c.rating.copies < best.rating.copies))
+            best = c;
     }
-    rank.room = node_room_for(n, needed);
-    return rank;
+    return best;
 }
 
-static bool ranks_before(const struct rank *a, const struct rank *b)
+static struct choice choose(struct plan *p, const struct group *g, const struct volume *v,
+                            struct errmsg *why)
 {
-    if (a->room != b->room)
-        return a->room < b->room;
-    if (a->is_hindered != b->is_hindered)
-        return b->is_hindered;
-    if (a->holds_quorum != b->holds_quorum)
-        return b->holds_quorum;
-    if (a->shares_zone != b->shares_zone)
-        return b->shares_zone;
-    return a->copies < b->copies;
+    return choose_for(p, g, v, plan_get_node(p, &v->node_id), 0, why);
 }
 
 /* Returns the node that has the mirror of another volume of the group, or NULL. */
@@ -107,32 +101,11 @@ static const struct node *node_of_group(const struct plan *p, const struct group
 const struct node *mirror_choose_node(struct plan *p, const struct group *g, const struct volume *v,
                                       struct errmsg *why)
 {
-    const struct id *present = &v->mirror->set.mirror.node_id;
     /* A volume without a mirror joins the mirrors of its group. This does not apply to a
      * replacement, because those mirrors are on the node that has become unfit. */
-    const struct node *best = id_is_none(present) ? node_of_group(p, g) : NULL;
-    struct rank best_rank = { 0 };
-    struct store_iter it;
+    const struct node *n = id_is_none(&v->mirror->set.mirror.node_id) ? node_of_group(p, g) : NULL;
 
-    if (best != NULL)
-        return best;
-    errmsg_set(why, 0, "the cluster has no other node");
-    if (g->count == 0) /* memory has run out, and the plan is void */
-        return NULL;
-    STORE_EACH (&it, p->store, OBJECT_NODE, struct node, stored) {
-        const struct node *n = plan_get_node(p, &stored->id);
-        struct rank rank;
-
-        if (n == NULL || id_equal(&n->id, &v->node_id) || id_equal(&n->id, present) ||
-            check_mounting_target(p, g, n, why) < 0)
-            continue;
-        rank = rank_of(p, g, n);
-        if (best == NULL || ranks_before(&rank, &best_rank)) {
-            best = n;
-            best_rank = rank;
-        }
-    }
-    return best;
+    return n != NULL ? n : choose(p, g, v, why).node;
 }
 
 /* --- Replacing */
@@ -147,7 +120,8 @@ void mirror_abandon(struct plan *p, struct volume *v, struct id node)
     fields_deinit(&mirror_view_type, &m->of_mirror);
     str_clear(&m->obstacle);
     m->is_hindered = false;
-    m->unfit_since = 0;
+    m->is_relayed = false;
+    m->unfit_since = m->relayed_since = 0;
     m->remaining = 0;
     m->points.mirror_lacks_past = points_are_kept(&m->points);
 }
@@ -196,9 +170,9 @@ void mirror_place_group(struct plan *p, const struct group *g, struct id node)
 /* An unfit mirror gets time to recover, because its replacement needs a full copy. That time starts
  * again when the holder's state changes: a mirror cannot connect while the holder is down, through no
  * fault of its own. */
-static bool is_overdue(struct plan *p, const struct volume *v)
+static bool is_overdue(struct plan *p, const struct volume *v, wall_ns unfit_since)
 {
-    const wall_ns since = MAX(v->mirror->unfit_since, plan_get_node(p, &v->node_id)->status.since);
+    const wall_ns since = MAX(unfit_since, plan_get_node(p, &v->node_id)->status.since);
 
     return plan_is_due(p, since + label_number(&store_the_cluster(p->store)->spec.labels,
                                                LABEL_MIRROR_REPLACE_DELAY));
@@ -230,27 +204,27 @@ const struct node *mirror_choose_successor(struct plan *p, const struct volume *
                                            struct errmsg *why)
 {
     const struct group g = group_by_tasks(p, v);
-    const struct node *next;
+    struct choice next;
 
     if (!mirror_may_be_replaced(p, v)) {
         errmsg_set(why, 0, "its holder is down or has a fault; see `shoal volume status %s`",
                    v->name);
         return NULL;
     }
-    next = mirror_choose_node(p, &g, v, why);
+    next = choose(p, &g, v, why);
     if (store_count(p->store, OBJECT_NODE) <= 2)
         errmsg_set(why, 0, "the cluster has no third node to move the mirror to; add one");
-    else if (next == NULL)
+    else if (next.node == NULL)
         errmsg_prefix(why, 0, "no other node can take it");
-    else if (rank_of(p, &g, next).room == ROOM_LACKING)
+    else if (next.rating.mirror_room == ROOM_LACKING)
         errmsg_set(why, 0, "no other node has room for it; free some disk space, or add a node");
     else if (needs_both(p, &g))
         errmsg_set(why, 0,
                    "with --min-copies 2, writes would wait until a new mirror is in sync; to "
                    "accept that wait, run `shoal volume mirror %s %s`",
-                   v->name, node_name(next));
+                   v->name, node_name(next.node));
     else
-        return next;
+        return next.node;
     return NULL;
 }
 
@@ -279,26 +253,85 @@ static void replace_unfit(struct plan *p, const struct volume *v, const struct n
     const struct volume_mirror *m = v->mirror;
     const bool has_refused =
         !mirror_copy_is_made(&m->set.mirror) && !str_is_empty(m->of_mirror.error);
-    const bool is_due = is_overdue(p, v);
-    const struct node *next;
-    struct rank rank;
+    const bool is_due = is_overdue(p, v, m->unfit_since);
+    const struct pairs *all;
+    struct choice next;
     struct group g;
 
     if (!is_due && !has_refused)
         return;
     g = group_by_tasks(p, v);
-    next = mirror_choose_node(p, &g, v, &(struct errmsg){ "" });
-    if (next == NULL)
-        return;
-    rank = rank_of(p, &g, next);
-    if ((m->set.is_in_sync && rank.room == ROOM_LACKING) || has_more_past(p, &g))
+    next = choose(p, &g, v, &(struct errmsg){ "" });
+    if (next.node == NULL || (m->set.is_in_sync && next.rating.mirror_room == ROOM_LACKING) ||
+        has_more_past(p, &g) || (all = survey(p, &g, v, 0)) == NULL)
         return;
     /* Once the time to recover is over, replace the mirror, unless it works and the next node is
      * hindered. Before that time, only a node that could not create the image gets here. Replace it
      * only with a node that has more room, or nodes that all refuse would be tried in a tight
      * loop. */
-    if (is_due ? !(is_working && rank.is_hindered) : rank.room < rank_of(p, &g, present).room)
-        mirror_place_group(p, &g, next->id);
+    if (is_due ? !(is_working && next.rating.is_hindered)
+               : next.rating.mirror_room <
+                     pair_rate(all, plan_get_node(p, &v->node_id), present).mirror_room)
+        mirror_place_group(p, &g, next.node->id);
+}
+
+/* Chooses a successor for a mirror that works, beside `holder`. There is none unless giving that mirror up is
+ * harmless, and the volumes could grow on the successor. */
+static struct choice choose_better(struct plan *p, const struct group *g, const struct volume *v,
+                                   const struct node *holder)
+{
+    struct choice c;
+
+    for (size_t i = 0; i < g->count; i++) {
+        const struct volume *each = plan_get_volume(p, &g->volumes[i]);
+
+        if (volume_is_mirrored(each) && (each->move != NULL || !mirror_may_be_replaced(p, each) ||
+                                         !id_is_none(&each->mirror->former.id)))
+            return (struct choice){ 0 };
+    }
+    if (needs_both(p, g) || has_more_past(p, g))
+        return (struct choice){ 0 };
+    c = choose_for(p, g, v, holder, MIRROR_SIZE_SPARE, &(struct errmsg){ "" });
+    return c.rating.mirror_room == ROOM_CERTAIN && !c.rating.is_hindered ? c : (struct choice){ 0 };
+}
+
+static bool is_cramped(struct plan *p, const struct volume *v, const struct node *n)
+{
+    return mirror_size_is_blocked_by(v, n) && protection_chooses_size(p, v);
+}
+
+static void replace_cramped(struct plan *p, const struct volume *v)
+{
+    const struct group g = group_by_tasks(p, v);
+    const struct choice next = choose_better(p, &g, v, plan_get_node(p, &v->node_id));
+
+    if (next.node != NULL)
+        mirror_place_group(p, &g, next.node->id);
+}
+
+void mirror_forget_relays(struct volume_mirror *m)
+{
+    free(m->relayed_nodes.items);
+    m->relayed_nodes = (struct id_list){ 0 };
+}
+
+/* Only a connection shows for certain whether two nodes need a relay, so the nodes that did are remembered. */
+static void replace_relayed(struct plan *p, struct volume *v)
+{
+    const struct id present = v->mirror->set.mirror.node_id;
+    const struct group g = group_by_tasks(p, v);
+    const struct choice next = choose_better(p, &g, v, plan_get_node(p, &v->node_id));
+    struct id *tried;
+
+    if (next.node == NULL || next.rating.is_relayed ||
+        v->mirror->relayed_nodes.count == MIRROR_RELAYED_MAX)
+        return;
+    if ((tried = LIST_ADD(&v->mirror->relayed_nodes)) == NULL) {
+        p->err = -ENOMEM;
+        return;
+    }
+    *tried = present;
+    mirror_place_group(p, &g, next.node->id);
 }
 
 static void place_missing(struct plan *p, struct volume *v)
@@ -325,6 +358,10 @@ void mirror_follow_fitness(struct plan *p, struct volume *v)
     const bool is_fit = is_working && !m->is_hindered;
 
     m->unfit_since = is_fit ? 0 : m->unfit_since != 0 ? m->unfit_since : p->now.wall;
+    m->relayed_since = !m->is_relayed ? 0 : m->relayed_since != 0 ? m->relayed_since : p->now.wall;
+    if (m->set.is_in_sync && m->of_holder.is_connected && !m->is_relayed &&
+        id_is_none(&m->former.id))
+        mirror_forget_relays(m);
     if (!mirror_may_be_replaced(p, v) || mirror_has_more_past(m))
         return;
     /* A mirrored volume moves by exchanging roles with its mirror, so the mirror must be on the
@@ -335,42 +372,81 @@ void mirror_follow_fitness(struct plan *p, struct volume *v)
             mirror_replace(p, v, v->move->copy.node_id);
     } else if (n == NULL) {
         place_missing(p, v);
-    } else if (!is_fit && !leave_drained_node(p, v, n)) {
+    } else if (!is_fit && leave_drained_node(p, v, n)) {
+        return;
+    } else if (is_working && is_cramped(p, v, n)) {
+        replace_cramped(p, v);
+    } else if (!is_fit) {
         replace_unfit(p, v, n, is_working);
+    } else if (m->is_relayed && is_overdue(p, v, m->relayed_since)) {
+        replace_relayed(p, v);
     }
 }
 
-/* --- Holders that cannot run the tasks */
+/* --- Holders that cannot run the tasks, or have no room */
 
-/* Returns whether the volume could move to node `to` now, without copying anything. */
-static bool can_swap_with(const struct plan *p, const struct volume *v, const struct id *to)
+bool mirror_can_swap_with(const struct plan *p, const struct volume *v, const struct id *to)
 {
     return volume_is_mirrored(v) && volume_may_begin(p->store, v, ACTIVITY_UNASKED_MOVE) &&
            !volume_is_paused(v) && v->mirror->set.is_in_sync && !mirror_is_in_doubt(v->mirror) &&
            str_is_empty(v->mirror->of_mirror.error) && id_equal(&v->mirror->set.mirror.node_id, to);
 }
 
-/* Moves the group to its mirrors' node if the group's tasks do not fit on the holder. The holder is
- * up, so this is a move rather than a failover: tasks that still run there stop cleanly, and lose
- * no unsynced writes. A drained holder is left to drain.c. */
-static void leave_unfit_holder(struct plan *p, const struct volume *v)
+/* Returns whether the group of `v` may leave its holder for its mirrors' node. The holder is up, so
+ * this is a move rather than a failover: tasks that still run there stop cleanly, and lose no
+ * unsynced writes. A drained holder is left to drain.c. */
+static bool may_leave_holder(struct plan *p, const struct volume *v, struct group *out)
 {
-    const struct node *holder = plan_get_node(p, &v->node_id);
-    const struct id to = v->mirror->set.mirror.node_id;
-    struct group g;
+    const struct id *to = &v->mirror->set.mirror.node_id;
 
-    if (!volume_has_source(p, v) || node_is_drained(holder))
-        return;
+    if (!volume_has_source(p, v) || node_is_drained(plan_get_node(p, &v->node_id)))
+        return false;
     /* Wait after a failed move, because each attempt may interrupt the group's other services. */
     if (!str_is_empty(v->last_move.error) && !plan_is_due(p, v->last_move.ended_at + COPY_RETRY_NS))
-        return;
-    g = group_by_tasks(p, v);
-    for (size_t i = 0; i < g.count; i++)
-        if (!can_swap_with(p, plan_get_volume(p, &g.volumes[i]), &to))
-            return;
-    if (schedule_fit(p, holder, &g, FIT_NOW).filter != FILTER_COUNT &&
-        check_move_target(p, &g, plan_get_node(p, &to), &(struct errmsg){ "" }) == 0)
-        (void)move_begin(p, &g, &(struct volume_move){ .copy.node_id = to });
+        return false;
+    *out = group_by_tasks(p, v);
+    for (size_t i = 0; i < out->count; i++)
+        if (!mirror_can_swap_with(p, plan_get_volume(p, &out->volumes[i]), to))
+            return false;
+    return check_move_target(p, out, plan_get_node(p, to), &(struct errmsg){ "" }) == 0;
+}
+
+static void swap(struct plan *p, const struct group *g, const struct volume *v)
+{
+    (void)move_begin(p, g, &(struct volume_move){ .copy.node_id = v->mirror->set.mirror.node_id });
+}
+
+static void leave_unfit_holder(struct plan *p, const struct volume *v)
+{
+    struct group g;
+
+    if (may_leave_holder(p, v, &g) &&
+        schedule_fit(p, plan_get_node(p, &v->node_id), &g, FIT_NOW).filter != FILTER_COUNT)
+        swap(p, &g, v);
+}
+
+/* The swap makes the cramped node the mirror, which is then replaced. So it helps only if a third node has room. */
+static void leave_cramped_holder(struct plan *p, const struct volume *v)
+{
+    const struct node *holder = plan_get_node(p, &v->node_id),
+                      *mirror = plan_get_node(p, &v->mirror->set.mirror.node_id);
+    struct group g;
+
+    if (is_cramped(p, v, holder) && !mirror_size_is_blocked_by(v, mirror) &&
+        may_leave_holder(p, v, &g) && choose_better(p, &g, v, mirror).node != NULL)
+        swap(p, &g, v);
+}
+
+void mirrors_leave_full_holders(struct plan *p)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, stored) {
+        const struct volume *v = plan_get_volume(p, &stored->id);
+
+        if (volume_is_mirrored(v) && v->mirror->used_percent >= HOLDER_LEAVES_AT_PERCENT)
+            leave_cramped_holder(p, v);
+    }
 }
 
 void mirrors_follow_waiting_tasks(struct plan *p)

@@ -338,6 +338,12 @@
       "repeat `shoal volume mirror {VOLUME}` with the options that you want, or with --off") \
     F(FINDING_MIRROR_FULL, "volume_mirror", SEVERITY_WARNING, "A mirrored volume is nearly full.", \
       "raise the size in its label, or use `shoal volume mirror --size SIZE {VOLUME}`") \
+    F(FINDING_MIRROR_CRAMPED, "volume_mirror", SEVERITY_WARNING, \
+      "A mirrored volume cannot grow, because the disk of one of its nodes is too small.", \
+      "free some space on {NODE}, or add a node with a larger disk") \
+    F(FINDING_MIRROR_UNBALANCED, "volume_balance", SEVERITY_NOTE, \
+      "A node holds volumes that would be better held by the nodes of their mirrors, as after a failover.", \
+      "run `shoal volume rebalance`, which restarts their tasks once, or set a time for that with `shoal update --rebalance-window`") \
     F(FINDING_MIRROR_ON_QUORUM, "volume_mirror", SEVERITY_WARNING, \
       "A volume takes no writes while the node of its mirror is down, because the quorum needs that node.", \
       "use three managers, or put the mirror on a worker with `shoal volume mirror {VOLUME} NODE`") \

@@ -1,4 +1,4 @@
-/* Reports mirrored volumes that would not survive the loss of their holder, or that take no writes. */
+/* Reports mirrored volumes that would not survive the loss of their holder, that take no writes, or whose load is uneven. */
 #include <string.h>
 
 #include <inttypes.h>
@@ -6,9 +6,13 @@
 
 #include "base/err.h"
 #include "base/time/time_text.h"
+#include "node/manager/control/copies/protection.h"
+#include "node/manager/control/copies/rebalance.h"
 #include "node/manager/control/explain/volumes.h"
 #include "node/manager/control/plan/nodes.h"
+#include "node/manager/control/schedule/pair.h"
 #include "node/manager/control/volumes/activity.h"
+#include "node/manager/control/volumes/mirror_size.h"
 #include "node/manager/control/volumes/recovery.h"
 #include "node/shared/object/capability.h"
 #include "node/shared/object/points_wish.h"
@@ -75,12 +79,35 @@ static void check_damage(const struct store *s, const struct volume *v, struct c
                          name_of(s, &m->not_flushed_on), v->name);
 }
 
+/* Returns the node whose disk keeps Shoal from growing the volume, unless a move is about to change that. */
+static const struct node *cramped_node(const struct store *s, const struct volume *v,
+                                       struct cluster_health *out)
+{
+    const struct node *n;
+    struct plan p;
+
+    plan_init(&p, s, (struct control_time){ 0 }, NULL);
+    n = volume_is_mirrored(v) && v->move == NULL ? mirror_size_blocker(&p, v) : NULL;
+    if (n != NULL && !(mirror_size_is_blocked_by(v, n) && protection_chooses_size(&p, v)))
+        n = NULL;
+    if (p.err < 0)
+        out->err = p.err;
+    plan_deinit(&p);
+    return n;
+}
+
 /* A holder of 0.13.1 reports no percentage, only the size of the files. */
-static void check_space(const struct volume *v, struct cluster_health *out)
+static void check_space(const struct store *s, const struct volume *v, struct cluster_health *out)
 {
     const struct volume_mirror *m = v->mirror;
+    const struct node *cramped = cramped_node(s, v, out);
 
-    if (m->used_percent > FULL_PERCENT)
+    if (cramped != NULL)
+        finding_add_with(out, FINDING_MIRROR_CRAMPED, &v->id, PARTICULARS(node_name(cramped)),
+                         "volume %s has used %u%% of its %.0f MiB, and the disk of %s has no room "
+                         "to let it grow",
+                         v->name, m->used_percent, (double)m->set.size / MIB, node_name(cramped));
+    else if (m->used_percent > FULL_PERCENT)
         finding_add_with(
             out, FINDING_MIRROR_FULL, &v->id, PARTICULARS(v->name),
             "volume %s has used %u%% of its %.0f MiB, or of its limit on the number of files",
@@ -170,7 +197,7 @@ void health_check_mirror(const struct store *s, const struct volume *v, struct c
         finding_add_with(
             out, FINDING_MIRROR_FAILED, &v->id, PARTICULARS(v->name), "volume %s %s: %.600s",
             v->name, m->phase == MIRROR_OFF ? "is not mirrored" : "stays as it was", m->failure);
-    check_space(v, out);
+    check_space(s, v, out);
     check_points(s, v, out);
     check_points_aside(v, out);
     check_quorum(s, v, out);
@@ -196,4 +223,40 @@ void health_check_mirror(const struct store *s, const struct volume *v, struct c
                              ? ", so writes wait until it has a mirror or you set --min-copies 1"
                              : "",
                          lag.text);
+}
+
+static void advise_swaps(struct plan *p, struct cluster_health *out)
+{
+    const struct swaps swaps = rebalance_choose(p, REBALANCE_ADVICE);
+    const struct pairs *all = swaps.count == 0 ? NULL : pairs_survey(p, (struct pair_needs){ 0 });
+
+    for (size_t i = 0; i < swaps.count && all != NULL; i++) {
+        const struct swap *s = &swaps.items[i];
+        size_t first = 0;
+
+        while (swaps.items[first].from != s->from)
+            first++;
+        if (first == i)
+            finding_add(out, FINDING_MIRROR_UNBALANCED, &s->from->id,
+                        "node %s holds %zu of the mirrored volumes and %s holds %zu, although %s "
+                        "is the better place for volume %s",
+                        node_name(s->from), pairs_held_by(all, s->from), node_name(s->to),
+                        pairs_held_by(all, s->to), node_name(s->to),
+                        plan_get_volume(p, &s->volumes.volumes[0])->name);
+    }
+}
+
+void health_check_balance(const struct store *s, wall_ns now, struct cluster_health *out)
+{
+    const struct cluster *c = store_the_cluster(s);
+    struct plan p;
+
+    if (c == NULL || store_count(s, OBJECT_VOLUME) == 0 ||
+        !label_is_true(&c->spec.labels, LABEL_REBALANCE))
+        return;
+    plan_init(&p, s, (struct control_time){ .wall = now }, NULL);
+    advise_swaps(&p, out);
+    if (p.err < 0)
+        out->err = p.err;
+    plan_deinit(&p);
 }

@@ -385,6 +385,7 @@ int health_check_volumes(const struct store *s, wall_ns now, struct cluster_heal
     STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
         if (v->mirror != NULL)
             health_check_mirror(s, v, out);
+    health_check_balance(s, now, out);
     STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
         health_check_activities(s, v, now, out);
     STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)

@@ -29,5 +29,6 @@ void health_check_activities(const struct store *s, const struct volume *v, wall
                              struct cluster_health *out);
 /* `v` has a record of a mirror. */
 void health_check_mirror(const struct store *s, const struct volume *v, struct cluster_health *out);
+void health_check_balance(const struct store *s, wall_ns now, struct cluster_health *out);
 
 #endif /* NODE_MANAGER_CONTROL_EXPLAIN_VOLUMES_H */

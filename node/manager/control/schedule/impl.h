@@ -41,10 +41,6 @@ struct candidate {
     bool may_lack; /* the current spec needs a capability, so version and host access count */
     bool
         lacks_mirrors; /* the current spec asks for a mirrored volume, which the node cannot mount */
-    unsigned holder_drawbacks; /* as the holder of that volume; 0: none */
-    /* The number of mirrored volumes that the node holds. It is counted only for a service with
-     * `survive: true`. */
-    unsigned held_volumes;
     /* For each spread preference: the service's tasks, without replaced ones, on all nodes that have this
      * node's values up to that preference. Those nodes share the counter. */
     size_t **spread;
@@ -99,8 +95,9 @@ struct schedule {
     size_t seat_count;
     struct home *homes; /* of that service, by slot */
     size_t home_count;
-    bool is_prepared;      /* misfit, may_lack, spread and blocks are set, for ... */
-    uint64_t spec_version; /* ... tasks with this version of the service's spec */
+    bool is_prepared;            /* misfit, may_lack, spread and blocks are set, for ... */
+    uint64_t spec_version;       /* ... tasks with this version of the service's spec */
+    struct pair_rating *holders; /* for each candidate; NULL: the spec has no mirrored volume */
     struct block *blocks;
     size_t block_count;
     size_t preferences;

@@ -10,15 +10,18 @@
 #include "base/collections/omap_records.h"
 #include "node/manager/control/plan/leave.h"
 #include "node/manager/control/schedule/impl.h"
+#include "node/manager/control/schedule/pair.h"
 #include "node/manager/control/schedule/reason.h"
 #include "node/manager/control/volumes/claim.h"
 #include "node/manager/control/volumes/mirror_size.h"
 #include "node/manager/control/volumes/pause.h"
 #include "node/shared/object/fixed_texts.h"
+#include "node/shared/object/stack.h"
 
 #define RECENT_FAILURE_NS   (INT64_C(5) * 60 * 1000000000)
 #define RECENT_FAILURES_MAX 5
 #define BLOCK_NODES_MAX     32
+#define MIRRORS_TRIED_MAX   32 /* for each holder; it bounds the work in a large cluster */
 
 /* --- Counting */
 
@@ -406,50 +409,65 @@ static bool keeps_failing(const struct candidate *c)
     return c->spec_failed >= RECENT_FAILURES_MAX || c->lacks_mirrors || c->is_avoided;
 }
 
-static void count_held_volume(struct schedule *s, const struct volume *v)
+/* Rates the node as a holder, beside the best mirror that it could get. Without any, it is paired with itself. */
+static struct pair_rating rate_holder(const struct schedule *s, const struct pairs *all,
+                                      size_t index)
 {
-    struct candidate *c = volume_is_mirrored(v) ? schedule_candidate(s, &v->node_id) : NULL;
+    const struct node *holder = s->candidates[index].node;
+    struct pair_rating best = pair_rate(all, holder, holder);
+    size_t tried = 0;
 
-    if (c != NULL)
-        c->held_volumes++;
+    for (size_t i = 1; i < s->candidate_count && tried < MIRRORS_TRIED_MAX; i++) {
+        const struct candidate *c = &s->candidates[(index + i) % s->candidate_count];
+        struct pair_rating rating;
+
+        if (c->misfit != FILTER_COUNT || c->lacks_mirrors || !node_takes_tasks(c->node))
+            continue;
+        rating = pair_rate(all, holder, c->node);
+        if (tried++ == 0 || pair_compare(&rating, &best) < 0)
+            best = rating;
+    }
+    return best;
 }
 
-/* The volumes that this pass has claimed count too, since a deploy places several services at once. */
-static void count_held_volumes(struct schedule *s, struct plan *p)
-{
-    const struct objects_view all = plan_all(p, OBJECT_VOLUME);
-
-    for (size_t i = 0; i < all.count; i++)
-        count_held_volume(s, object_volume(all.items[i]));
-}
-
-/* Rates each node as the holder of the mirrored volumes that the task asks for. The worst
- * drawback is a lack of room, since the node could not create the image. The next is that the
- * managers have no quorum without the node, since the volume could then never fail over. With
- * `survive: true`, the volumes are also spread over the nodes, so that the loss of one machine
- * interrupts few of them. */
+/* Rates each node as the holder of the mirrored volumes that the task asks for. With `survive: true`,
+ * a stack's volumes stay together and the stacks are spread, so that the loss of one machine
+ * interrupts few of them. Replicas with volumes of their own are spread in any case. */
 static void rate_holders(struct schedule *s, struct plan *p, const struct task *t)
 {
     const struct wanted_volumes wanted = volumes_of_task(p, t);
-    bool spreads = false;
-    uint64_t size = 0;
+    const struct service *service = plan_get_service(p, &t->service_id);
+    struct pair_needs needs = { .is_spread = t->spec.placement != NULL &&
+                                             t->spec.placement->preferences.count > 0 };
+    const struct pairs *all;
+    bool is_left_to_shoal = false;
 
-    for (size_t i = 0; i < wanted.count; i++) {
-        size += wanted.items[i].mirror_size;
-        spreads = spreads || wanted.items[i].is_sized_by_shoal;
+    for (const struct wanted_volume *w = wanted.items; w != NULL && w < wanted.items + wanted.count;
+         w++) {
+        needs.bytes += w->mirror_size;
+        is_left_to_shoal = is_left_to_shoal || w->is_sized_by_shoal;
+        if (w->mirror_size != 0 && !w->is_of_replicas && service != NULL &&
+            service_replicas(&service->spec) > 1)
+            needs.is_spread = true;
     }
+    if (is_left_to_shoal && !needs.is_spread && service != NULL)
+        needs.stack = stack_of(&service->spec);
+    all = needs.bytes == 0 ? NULL : pairs_survey(p, needs);
     for (struct candidate *c = s->candidates; c < s->candidates + s->candidate_count; c++) {
         const struct node_problems *problems = &c->node->description.problems;
 
         c->lacks_mirrors =
-            size > 0 && (!str_is_empty(problems->mirror_failure) || problems->lacks_rsync);
-        c->holder_drawbacks = size == 0 ? 0
-                                        : 2u * (node_room_for(c->node, size) == ROOM_LACKING) +
-                                              node_holds_quorum(p->store, c->node);
-        c->held_volumes = 0;
+            needs.bytes > 0 && (!str_is_empty(problems->mirror_failure) || problems->lacks_rsync);
     }
-    if (spreads)
-        count_held_volumes(s, p);
+    s->holders =
+        all == NULL ? NULL : arena_alloc(&p->arena, s->candidate_count + 1, sizeof(*s->holders));
+    if (all != NULL && s->holders == NULL)
+        p->err = -ENOMEM;
+    for (size_t i = 0; i < s->candidate_count && s->holders != NULL; i++) {
+        s->holders[i] = rate_holder(s, all, i);
+        if (!is_left_to_shoal)
+            s->holders[i].held = 0;
+    }
 }
 
 static void prepare(struct schedule *s, struct plan *p, const struct task *t)
@@ -508,19 +526,28 @@ struct filter_results schedule_filter_results(struct schedule *s, struct plan *p
 
 /* --- Scores */
 
+static int compare_holders(const struct schedule *s, const struct candidate *a,
+                           const struct candidate *b)
+{
+    const struct pair_rating *x = &s->holders[a - s->candidates],
+                             *y = &s->holders[b - s->candidates];
+    const int order = pair_compare(x, y);
+
+    return order != 0 ? order : (x->held > y->held) - (x->held < y->held);
+}
+
 /* Ranks two nodes as schedule.h describes, up to the number of the service's own tasks. The
  * result is negative if `a` is the better node. */
 static int compare_shares(const struct schedule *s, const struct candidate *a,
                           const struct candidate *b)
 {
     size_t x = a->service_tasks - a->replaced, y = b->service_tasks - b->replaced;
+    const int order = s->holders == NULL ? 0 : compare_holders(s, a, b);
 
     if (keeps_failing(a) != keeps_failing(b))
         return keeps_failing(a) ? 1 : -1;
-    if (a->holder_drawbacks != b->holder_drawbacks)
-        return a->holder_drawbacks < b->holder_drawbacks ? -1 : 1;
-    if (a->held_volumes != b->held_volumes)
-        return a->held_volumes < b->held_volumes ? -1 : 1;
+    if (order != 0)
+        return order;
     for (size_t d = 0; d < s->preferences; d++)
         if (*a->spread[d] != *b->spread[d])
             return *a->spread[d] < *b->spread[d] ? -1 : 1;

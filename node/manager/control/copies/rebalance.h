@@ -1,0 +1,32 @@
+/* node/manager/control/copies/rebalance.h - Evens out the load of mirrored volumes, by swaps with their mirrors. Pure. */
+#ifndef NODE_MANAGER_CONTROL_COPIES_REBALANCE_H
+#define NODE_MANAGER_CONTROL_COPIES_REBALANCE_H
+
+#include "node/manager/control/volumes/task_group.h"
+#include "node/shared/object/answers.h"
+
+/* Only a user's request accepts a node that has just returned, and only a window waits after a failure. */
+enum rebalance_cause { REBALANCE_ASKED, REBALANCE_IN_WINDOW, REBALANCE_ADVICE };
+
+struct swap {
+    struct group volumes;
+    const struct node *from, *to;
+};
+
+struct swaps {
+    struct swap *items; /* borrowed from the plan's arena */
+    size_t count;
+};
+
+/* Lists the swaps that could begin now, and changes nothing. */
+struct swaps rebalance_choose(struct plan *p, enum rebalance_cause cause);
+
+/* Begins them, and appends an entry for each volume to `out`.  -ENOMEM */
+NODISCARD int rebalance_request(struct plan *p, struct begun_move_list *out);
+
+/* Checks the window in the labels of a cluster.  ERR_INVALID */
+NODISCARD int rebalance_check_window(const struct str_map *labels, struct errmsg *why);
+/* Begins them if the window is open, and requests a pass for when it opens. */
+void rebalance_in_window(struct plan *p);
+
+#endif /* NODE_MANAGER_CONTROL_COPIES_REBALANCE_H */

@@ -1,0 +1,56 @@
+/* node/manager/control/schedule/pair.h - Rates two nodes as the holder and the mirror of a group of volumes. Pure.
+ *
+ * Every choice of a holder or a mirror uses this rating: on the first day, in a drain, for a replacement and in
+ * rebalancing. What no node has reported counts against no pair, except unknown free space. */
+#ifndef NODE_MANAGER_CONTROL_SCHEDULE_PAIR_H
+#define NODE_MANAGER_CONTROL_SCHEDULE_PAIR_H
+
+#include "node/manager/control/plan/nodes.h"
+#include "node/manager/control/volumes/task_group.h"
+
+/* What is to be placed. Zeros rate a swap, which needs no room. */
+struct pair_needs {
+    const struct group *group; /* NULL: the volumes have no claims yet */
+    uint64_t bytes;            /* on a node that gets a new copy, beyond the sizes of `group` */
+    const char *stack;         /* whose other volumes attract these; NULL or "": none do */
+    bool is_spread;            /* over the nodes on purpose, so zones and distances do not count */
+};
+
+/* The reasons against a pair. pair_compare() weighs them in the order of the fields. */
+struct pair_rating {
+    bool holder_lacks_room;
+    bool holder_holds_quorum;                /* the volumes could never fail over */
+    enum disk_room holder_room, mirror_room; /* they count together */
+    bool is_hindered;         /* the tasks would not start on the mirror's node after a loss */
+    bool is_relayed;          /* neither node can dial the other */
+    bool mirror_holds_quorum; /* writes would wait while that node is down */
+    bool is_holder_small, is_mirror_small; /* in disk or memory, beside the cluster's other nodes */
+    bool shares_zone;
+    unsigned distance; /* a class of round trips; each synced write waits for one */
+    /* The stack's other volumes that another node holds, and that have no copy on the mirror's node. */
+    size_t apart_from_holder, apart_from_mirror;
+
+    /* The load, with which callers break a tie. */
+    size_t held;   /* mirrored volumes that the holder holds, or that are moving to it */
+    size_t copies; /* on the mirror's node, as holder or mirror */
+};
+
+/* Counts once what all ratings for `needs` share. Borrowed from the plan's arena; NULL: out of memory (p->err). */
+struct pairs;
+struct pairs *pairs_survey(struct plan *p, struct pair_needs needs);
+
+/* Both nodes must be in the plan. */
+struct pair_rating pair_rate(const struct pairs *all, const struct node *holder,
+                             const struct node *mirror);
+/* Negative: `a` is the better pair. */
+int pair_compare(const struct pair_rating *a, const struct pair_rating *b);
+
+/* Counts `count` volumes as held by `to` instead of `from`. */
+void pairs_count_swap(struct pairs *all, const struct node *from, const struct node *to,
+                      size_t count);
+size_t pairs_held_by(const struct pairs *all, const struct node *n);
+
+/* The stack of a service that mounts the volume. Borrowed; "": it has none. */
+const char *volume_stack(struct plan *p, const struct volume *v);
+
+#endif /* NODE_MANAGER_CONTROL_SCHEDULE_PAIR_H */

@@ -1,6 +1,8 @@
 /* chaos/sim/cluster/year_acts.c - Does what an owner does in a year. Each act ends as its command would.
  *
- * One rule is here: a machine whose drain is done can be removed, and takes no needed image with it. */
+ * Two rules are here:
+ *   - A machine whose drain is done can be removed, and takes no needed image with it.
+ *   - A slow writer finds space in its volume while two machines have room for it. */
 #include <stdio.h>
 #include <string.h>
 
@@ -141,13 +143,55 @@ static void run_command(struct world *w, UNUSED judge_fn *judge)
 
 /* --- Volumes */
 
+/* Whether every machine could run the stack. */
+static bool runs_anywhere(const struct year_stack *stack)
+{
+    for (size_t i = 0; i < stack->count; i++)
+        if (stack->services[i].trait != TRAIT_NONE || stack->services[i].reservation != 0)
+            return false;
+    return true;
+}
+
+/* Counts the machines that accept connections, and have room for the volume and its next growth. */
+static size_t count_machines_for(const struct world *w, const struct sim_mirrored *v)
+{
+    size_t count = 0;
+
+    for (unsigned i = 0; i < w->computer_count; i++) {
+        const struct computer *c = &w->computers[i];
+
+        count += !c->is_outside && !c->machine.is_closed && !w->is_behind_nat[i] &&
+                 mirrors_room(c) > 4 * v->size + GIB;
+    }
+    return count;
+}
+
+static bool is_mounted(const struct world *w, const char *name)
+{
+    for (unsigned i = 0; i < w->computer_count; i++)
+        if (mirror_is_mounted(&w->computers[i], name))
+            return true;
+    return false;
+}
+
+static bool has_space(UNUSED struct world *w, const void *volume)
+{
+    const struct sim_mirrored *v = volume;
+
+    return v->files + v->size / 5 <= v->size;
+}
+
 /* The files grow slowly enough for a volume that has room to keep ahead. */
 static void grow(struct world *w, UNUSED judge_fn *judge)
 {
-    const char *name = any_stack(w)->services[0].volume;
+    const struct year_stack *stack = any_stack(w);
+    const char *name = stack->services[0].volume;
     struct sim_mirrored *v = name[0] == '\0' ? NULL : mirrored_of(w, name);
 
     for (uint64_t steps = prng_range(&w->year->prng, 2, 12); v != NULL && steps > 0; steps--) {
+        if (stack->is_to_survive && runs_anywhere(stack) && count_machines_for(w, v) >= 2 &&
+            is_mounted(w, name) && !year_await(w, has_space, v, PATIENCE_NS))
+            world_fail(w, "volume %s is full, although two machines have room for it", name);
         if (v->files <= v->size)
             v->files += v->size / 5;
         sim_trace_line(&w->trace, w->clock.now, "owner: %s has %llu of %llu MiB", name,

@@ -55,7 +55,7 @@ static int go_back(struct admit *a, UNUSED const void *ctx)
     struct rewind_target target = { (char[]){ MIRRORED_VOLUME }, a->wall - 1 };
     struct id id;
 
-    return admit_volume_rewind(a, &(struct rewind_request){ { &target, 1 } }, &id);
+    return admit_volume_rewind(a, &(struct rewind_request){ .targets = { &target, 1 } }, &id);
 }
 
 /* The service keeps its spec, so only the data goes back. */

@@ -115,6 +115,7 @@ static const struct {
     [CAPABILITY_COMPOSE] = { .name = "compose-reading" },
     [CAPABILITY_WRITE_DELAY] = { .name = "write-delay" },
     [CAPABILITY_PINS] = { .name = "pins" },
+    [CAPABILITY_LEAN_POINTS] = { .name = "lean-points" },
     [CAPABILITY_PREPULL] = { .name = "fetch-ahead" },
 };
 

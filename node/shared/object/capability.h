@@ -74,6 +74,7 @@ enum capability {
     CAPABILITY_COMPOSE,     /* stacks that are read as Compose does, and project_files.h */
     CAPABILITY_WRITE_DELAY, /* it stores and follows a mirrored volume's `write_delay_s` */
     CAPABILITY_PINS,        /* pins of points, a deploy's `data`, and the command COPY_POINT */
+    CAPABILITY_LEAN_POINTS, /* packed records, and rewinds without an undo */
 
     CAPABILITY_COUNT
 };

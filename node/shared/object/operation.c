@@ -319,7 +319,11 @@ static int describe_rewind(struct operation *op, const struct volume *v)
                        r->is_returning ? "returning" : enum_text(&rewind_step_names, (int)r->step));
     op->ended_at = r->since;
     if (!str_is_empty(r->error))
-        return operation_say(op, OUTCOME_FAILED, "the data stays as it was: %s", r->error);
+        return operation_say(op, OUTCOME_FAILED, "%s: %s",
+                             r->has_no_undo && r->origin != 0 && r->size > 1
+                                 ? "not all volumes have gone back"
+                                 : "the data stays as it was",
+                             r->error);
     time_format(r->target, time);
     return operation_say(op, OUTCOME_DONE, "volume %s has the data of %s", v->name, time);
 }

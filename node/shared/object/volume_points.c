@@ -44,6 +44,19 @@ wall_ns points_common_time(const struct point_spans *volumes, size_t count, wall
     return time;
 }
 
+/* The undo replaces the sectors that were saved since then. Those that were saved twice make the estimate too high. */
+bool points_undo_may_evict(const struct point_spans *volume, wall_ns time, uint64_t volume_size)
+{
+    uint64_t len = 0;
+
+    for (size_t i = volume->spans.count; i-- > 0;) {
+        len += MIN(volume->spans.items[i].changed, volume_size - len);
+        if (volume->spans.items[i].since <= time)
+            return i > 0 && volume->room != 0 && len > volume->room;
+    }
+    return false;
+}
+
 /* Returns the bytes that points with these limits may take. */
 static uint64_t space_of(int64_t keep, uint64_t budget, uint64_t volume_size)
 {
@@ -84,6 +97,7 @@ struct points_command points_command_of(const struct volume_points *p, uint64_t 
                                       .mark_at = p->mark_at,
                                       .follows_disk = (p->keep != 0 && p->budget == 0) ||
                                                       (p->aside.keep != 0 && p->aside.budget == 0),
+                                      .packs = p->packs,
                                       .step = r->step };
 
     for (size_t i = 0; i < p->marks.count; i++)
@@ -95,7 +109,9 @@ struct points_command points_command_of(const struct volume_points *p, uint64_t 
     /* A rewind must not wait for a clone, so an earlier pin is not honoured meanwhile. */
     if (r->step != REWIND_NONE)
         command.target = r->is_returning ? r->origin : r->target;
-    if (r->step == REWIND_WRITING)
+    if (r->step == REWIND_WRITING) {
         command.origin = r->origin;
+        command.has_no_undo = r->has_no_undo;
+    }
     return points_are_kept(p) ? command : (struct points_command){ 0 };
 }

@@ -7,6 +7,7 @@
  *   - A rewind makes a point, its target, the present state of one or more volumes.
  *   - The origin of a rewind is a point of the state just before. A rewind that fails returns to its
  *     origin, and so does a user who undoes a rewind.
+ *   - A rewind without an undo needs no space. It gives up the origin and all other points after its target.
  *   - Points are set aside when the labels no longer ask for them. They stay under the former limits.
  *   - The present is the origin of the first of several rewinds that follow each other.
  *   - A mark says what a point was taken for, such as a deploy.
@@ -44,7 +45,9 @@ FIELDS_ENUM(rewind_step, REWIND_STEP_LIST);
     X(S, 5, TIME, ANY, target, NULL, OPTIONAL) /* the copies keep it, in any step */    \
     X(S, 6, TIME, ANY, origin, NULL, OPTIONAL)                                          \
     X(S, 7, BOOL, ANY, is_mark_minor, NULL, OPTIONAL) /* it is for a job */             \
-    X(S, 8, BOOL, ANY, follows_disk, NULL, OPTIONAL)  /* no label sets the budget */
+    X(S, 8, BOOL, ANY, follows_disk, NULL, OPTIONAL)  /* no label sets the budget */    \
+    X(S, 9, BOOL, ANY, has_no_undo, NULL, OPTIONAL)                                     \
+    X(S, 10, BOOL, ANY, packs, NULL, OPTIONAL) /* the records of new points */
 FIELDS_STRUCT(points_command, POINTS_COMMAND_FIELDS);
 
 #define REWIND_OUTCOME_LIST(E)      \
@@ -87,7 +90,8 @@ FIELDS_STRUCT(points_status, POINTS_STATUS_FIELDS);
     X(S, 8, BOOL, ANY, is_returning, "Returning", OPTIONAL) /* to the origin */  \
     X(S, 9, STR, LEN(REWIND_ERROR_MAX), error, "Error", OPTIONAL)                \
     X(S, 50, BOOL, ANY, leaves_holder, NULL, OPTIONAL) /* which cannot return */ \
-    X(S, 10, BOOL, ANY, mirror_has_origin, NULL, OPTIONAL)
+    X(S, 11, BOOL, ANY, has_no_undo, "NoUndo", OPTIONAL)                         \
+    X(S, 10, BOOL, ANY, mirror_has_origin, NULL, OPTIONAL) /* without an undo: the target */
 FIELDS_STRUCT(volume_rewind, VOLUME_REWIND_FIELDS);
 
 /* The limits that the labels have lowered or removed. The points from before `since` need them. */
@@ -151,6 +155,7 @@ FIELDS_STRUCT(point_mark, POINT_MARK_FIELDS);
     X(S, 31, BOOL, ANY, confirms_marks, NULL, OPTIONAL)                       /* the holder */   \
     X(S, 32, TIME, ANY, present, "Present", OPTIONAL) /* 0: no rewind has left it */             \
     X(S, 33, TIME, ANY, rewound_at, NULL, OPTIONAL)   /* the end of the last good rewind */      \
+    X(S, 25, BOOL, ANY, packs, NULL, OPTIONAL)        /* all nodes can read packed records */    \
     /* The mirror has not been in sync since a rewind began to write. */                         \
     X(S, 9, BOOL, ANY, is_mirror_mixed, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_points, VOLUME_POINTS_FIELDS);
@@ -161,28 +166,34 @@ FIELDS_STRUCT(volume_points, VOLUME_POINTS_FIELDS);
 FIELDS_STRUCT(rewind_target, REWIND_TARGET_FIELDS);
 
 /* The body of POST /volumes/rewind. */
-#define REWIND_REQUEST_FIELDS(X, S) \
-    X(S, 1, LIST, OF(rewind_target, REWIND_VOLUMES_MAX), targets, "Volumes", REQUIRED)
+#define REWIND_REQUEST_FIELDS(X, S)                                                    \
+    X(S, 1, LIST, OF(rewind_target, REWIND_VOLUMES_MAX), targets, "Volumes", REQUIRED) \
+    X(S, 2, BOOL, ANY, has_no_undo, "NoUndo", OPTIONAL)
 FIELDS_STRUCT(rewind_request, REWIND_REQUEST_FIELDS);
 
 /* The volume had one state from `since` to `until`. Without `until`, it still has that state. */
-#define POINT_SPAN_FIELDS(X, S)                                            \
-    X(S, 1, TIME, ANY, since, "Since", ALWAYS)                             \
-    X(S, 2, TIME, ANY, until, "Until", OPTIONAL)                           \
-    X(S, 3, BOOL, ANY, is_marked, "Marked", OPTIONAL)                      \
-    /* The bytes that were replaced until the next point, or until now. */ \
+#define POINT_SPAN_FIELDS(X, S)                                         \
+    X(S, 1, TIME, ANY, since, "Since", ALWAYS)                          \
+    X(S, 2, TIME, ANY, until, "Until", OPTIONAL)                        \
+    X(S, 3, BOOL, ANY, is_marked, "Marked", OPTIONAL)                   \
+    /* The bytes that were saved until the next point, or until now. */ \
     X(S, 4, U64, ANY, changed, "Changed", OPTIONAL)
 FIELDS_STRUCT(point_span, POINT_SPAN_FIELDS);
 
 /* The answer to GET /volumes/NAME/points. */
-#define POINT_SPANS_FIELDS(X, S)                                        \
-    X(S, 1, LIST, OF(point_span, 65536), spans, "Points", ALWAYS)       \
-    X(S, 2, TIME, ANY, now, "Now", ALWAYS)  /* by the holder's clock */ \
-    X(S, 3, U64, ANY, size, "Size", ALWAYS) /* bytes, without the newest point's */
+#define POINT_SPANS_FIELDS(X, S)                                                                \
+    X(S, 1, LIST, OF(point_span, 65536), spans, "Points", ALWAYS)                               \
+    X(S, 2, TIME, ANY, now, "Now", ALWAYS)  /* by the holder's clock */                         \
+    X(S, 3, U64, ANY, size, "Size", ALWAYS) /* bytes, without the newest point's */             \
+    /* The bytes that the holder's disk has above its reserve, but at least 1; 0: not known. */ \
+    X(S, 4, U64, ANY, room, "Room", OPTIONAL)
 FIELDS_STRUCT(point_spans, POINT_SPANS_FIELDS);
 
 /* Returns the latest time up to `time` that a point of each volume covers, or 0 if there is none. */
 wall_ns points_common_time(const struct point_spans *volumes, size_t count, wall_ns time);
+
+/* Estimates whether the undo of a rewind to `time` takes the holder's disk below its reserve, and so costs earlier points. */
+bool points_undo_may_evict(const struct point_spans *volume, wall_ns time, uint64_t volume_size);
 
 /* Whether the copies keep points, because the labels ask for them or because they are set aside. */
 static inline bool points_are_kept(const struct volume_points *p)

@@ -3,8 +3,10 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/fsmap.h>
 #include <linux/loop.h>
 #include <sched.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/mount.h>
@@ -37,6 +39,7 @@
 #define DEVICE_COUNT      4096
 #define VANISHED_MAX      16
 #define SIZE_ATTEMPTS_MAX 1000
+#define EXTENTS_PER_CALL  1024
 
 static int run(const char *const argv[], int worst_exit, struct errmsg *why)
 {
@@ -331,6 +334,67 @@ int ext4_grow_mounted(const char *target, uint64_t size, struct errmsg *why)
         rc = resize(device, target);
     fd_close(device);
     return rc < 0 ? errmsg_system(why, rc, "cannot grow its file system while it is mounted") : 0;
+}
+
+/* --- Unused blocks */
+
+static void set_bits(uint8_t *bits, uint64_t first, uint64_t end)
+{
+    for (uint64_t i = first; i < end; i++)
+        bits[i / 8] |= (uint8_t)(1u << (i % 8));
+}
+
+/* Some kernels leave extents out of the map, so only those count that it calls free. A map that has more of them than the
+ * file system is not believed. */
+static int map_free_blocks(int root, struct fsmap_head *map, uint8_t *bits, uint64_t count)
+{
+    struct statvfs fs;
+    uint64_t found = 0, reached = 0;
+
+    if (fstatvfs(root, &fs) < 0)
+        return -errno;
+    map->fmh_count = EXTENTS_PER_CALL;
+    map->fmh_keys[1] = (struct fsmap){ .fmr_device = UINT32_MAX,
+                                       .fmr_flags = UINT32_MAX,
+                                       .fmr_physical = UINT64_MAX,
+                                       .fmr_owner = UINT64_MAX,
+                                       .fmr_offset = UINT64_MAX };
+    for (;;) {
+        if (ioctl(root, FS_IOC_GETFSMAP, map) < 0)
+            return -errno;
+        for (const struct fsmap *e = map->fmh_recs; e < map->fmh_recs + map->fmh_entries; e++) {
+            if ((e->fmr_flags & FMR_OF_SPECIAL_OWNER) == 0 || e->fmr_owner != FMR_OWN_FREE)
+                continue;
+            found += e->fmr_length / BLOCK_LEN;
+            set_bits(bits, e->fmr_physical / BLOCK_LEN,
+                     MIN((e->fmr_physical + e->fmr_length) / BLOCK_LEN, count));
+        }
+        if (map->fmh_entries < map->fmh_count ||
+            map->fmh_recs[map->fmh_entries - 1].fmr_physical <= reached)
+            return found <= fs.f_bfree ? 0 : -EIO;
+        fsmap_advance(map);
+        reached = map->fmh_keys[0].fmr_physical;
+    }
+}
+
+int ext4_find_unused(const char *target, uint8_t *bits, uint64_t count)
+{
+    const int device =
+        open(path_of("/dev/%s", ext4_device_of(target).text).text, O_RDONLY | O_CLOEXEC);
+    const int root = open(target, O_RDONLY | O_CLOEXEC);
+    struct fsmap_head *map = calloc(1, fsmap_sizeof(EXTENTS_PER_CALL));
+    uint8_t end[4];
+    int rc = -EIO;
+
+    if (map != NULL && root >= 0 && device >= 0 &&
+        pread(device, end, sizeof(end), BLOCK_COUNT_AT) == sizeof(end)) {
+        set_bits(bits, le_get(end, sizeof(end)), count);
+        rc = map_free_blocks(root, map, bits, count);
+    }
+    free(map);
+    fd_close(root);
+    fd_close(device);
+    return rc == 0 && ext4_examine(target).has_errors ? -EIO : rc;
 }
 
 /* --- Errors */

@@ -52,6 +52,10 @@ NODISCARD int ext4_set_write_delay(const char *target, uint32_t delay_s, struct 
 /* Sets whether each write returns only after a flush. That also holds for files that are open. */
 NODISCARD int ext4_set_sync(const char *target, bool syncs_writes, struct errmsg *why);
 
+/* Sets a bit for each of the first `count` blocks that the mounted file system does not use, which includes those beyond its
+ * end. After an error the bits mean nothing. */
+NODISCARD int ext4_find_unused(const char *target, uint8_t *bits, uint64_t count);
+
 struct ext4_state {
     bool syncs_writes, is_throttled;
     uint32_t write_delay_s; /* at least 1 */

@@ -328,7 +328,8 @@ static int start_rewind(struct watch *w)
 
     return process_child_start(
         &w->copy->mounter,
-        (const char *[]){ process_companion(MIRROR_PROGRAM).text, "rewind", w->dir.text,
+        (const char *[]){ process_companion(MIRROR_PROGRAM).text,
+                          points->has_no_undo ? "rewind-without-undo" : "rewind", w->dir.text,
                           path_of("%" PRId64, points->target).text,
                           path_of("%" PRId64, points->origin).text,
                           path_of("%" PRIu64, MIN(budget, (uint64_t)INT64_MAX)).text,

@@ -96,7 +96,9 @@ static int describe(const struct point_list *all, struct point_spans *out)
 static int send_listing(struct point_call *c)
 {
     /* The time is read first, because the current point may end while the files are listed. */
-    struct point_spans spans = { .now = clock_wall_exact() };
+    struct point_spans spans = { .now = clock_wall_exact(),
+                                 .room =
+                                     MAX(reserve_room(c->dir.text, &c->copier->cfg.min_free), 1u) };
     struct point_list all;
     int rc = point_files_list(c->dir.text, &all);
     struct buf text;

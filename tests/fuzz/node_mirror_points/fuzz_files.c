@@ -1,8 +1,9 @@
-/* Any bytes are read as the header of a point's file, and as the records after a valid header. */
+/* Any bytes are read as the header of a point's file, and as the records after a valid header. They are also packed and unpacked. */
 #include <string.h>
 
 #include "base/check.h"
 #include "node/worker/mirror/points/point_file.h"
+#include "node/worker/mirror/points/zero_runs.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 
@@ -36,6 +37,17 @@ static void read_all(struct point_reader *r)
         CHECK(record.count > 0 && record.count <= POINT_RECORD_SECTORS && r->offset <= file_len);
 }
 
+static void pack_and_unpack(struct slice input)
+{
+    const size_t len = zero_runs_pack(input, file);
+
+    CHECK(len == 0 ||
+          (zero_runs_unpack(file, len, input.len) && memcmp(file, input.ptr, input.len) == 0));
+    if (input.len > 0)
+        memcpy(file, input.ptr, input.len);
+    (void)zero_runs_unpack(file, input.len, sizeof(file));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
     static const struct point_io io = { .read = read_file, .write = write_file };
@@ -49,5 +61,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
         (void)write_file(NULL, 1, offset, input);
         read_all(&reader);
     }
+    pack_and_unpack(input);
     return 0;
 }

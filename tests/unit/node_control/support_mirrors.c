@@ -178,17 +178,23 @@ void make_all_managers(void)
         set_role(i, ROLE_MANAGER);
 }
 
-void make_release_old(size_t node)
+void remove_capability(size_t node, enum capability c)
 {
     struct node_description d = description_of(node);
     struct engine_plugin kept[CAPABILITY_COUNT];
     const struct engine_plugin_list all = d.engine.plugins;
 
+    d.engine.version = (char[]){ "0.13.1" };
     d.engine.plugins = (struct engine_plugin_list){ .items = kept };
     for (size_t i = 0; i < all.count; i++)
-        if (strcmp(all.items[i].name, capability_name(CAPABILITY_ONLINE_MIRRORS)) != 0)
+        if (strcmp(all.items[i].name, capability_name(c)) != 0)
             kept[d.engine.plugins.count++] = all.items[i];
     describe_as(node, &d);
+}
+
+void make_release_old(size_t node)
+{
+    remove_capability(node, CAPABILITY_ONLINE_MIRRORS);
 }
 
 struct id db_task(void)

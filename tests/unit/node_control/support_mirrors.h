@@ -3,6 +3,7 @@
 #ifndef TESTS_UNIT_NODE_CONTROL_SUPPORT_MIRRORS_H
 #define TESTS_UNIT_NODE_CONTROL_SUPPORT_MIRRORS_H
 
+#include "node/shared/object/capability.h"
 #include "node/shared/object/volume_mirror.h"
 #include "tests/unit/node_control/support_moves.h"
 
@@ -36,6 +37,7 @@ void describe_as(size_t node, struct node_description *d);
 void store_as(unsigned kind, const struct object *o);
 void set_role(size_t node, enum node_role role);
 void make_all_managers(void);
+void remove_capability(size_t node, enum capability c);
 void make_release_old(size_t node); /* as if it ran 0.13.1 */
 void remove_node(size_t node);
 

@@ -319,7 +319,7 @@ TEST(test_a_drain_says_why_the_mirror_stays)
 
 /* --- Rewinds */
 
-#define KEEPS     " v1.points.keep=24h .kept_since=-48h .oldest=-24h "
+#define KEEPS     " v1.points.keep=24h .kept_since=-48h .oldest=-24h .packs "
 #define STEP(s)   " v1.rewind.id=x7 .size=1 .since=-1m .target=-1h .step=" s " "
 #define ENTERS(s) " v1.rewind.since=+0s .is_done= .step=" s " "
 #define WRITING   STEP("writing") ".origin=-2m v1.is_mirror_mixed "
@@ -446,7 +446,8 @@ TEST(test_the_holder_s_report_ends_a_step)
           "",
           { "no room", STEP("checking"),
             "v1.rewind.is_done .error='volume v1: h1 needs 3 MB of free space to keep the present "
-            "state; free some space'" } },
+            "state; free some space, or rewind with --no-undo, which gives up the present data and "
+            "the points after that time'" } },
         { { SERVES, .is_mounted = true },
           "a",
           { "busy", STEP("stopping") UNMOUNTS, "v1.rewind.error='volume v1: a'" } },
@@ -465,7 +466,8 @@ TEST(test_the_holder_s_report_ends_a_step)
           "",
           { "checked again", STEP("marking"),
             "v1.rewind.is_done .origin=-2m .error='volume v1: h1 needs 0 MB of free space to keep "
-            "the present state; free some space'" } },
+            "the present state; free some space, or rewind with --no-undo, which gives up the "
+            "present data and the points after that time'" } },
         { { SERVES }, "a", { "it writes", WRITING, "" } },
         { { SERVES, .points.outcome = REWIND_WRITTEN, .is_attached = true },
           "",

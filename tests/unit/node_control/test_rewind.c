@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "node/manager/control/operations/cancel.h"
 #include "node/manager/control/operations/operations.h"
 #include "node/shared/object/operation.h"
 #include "node/shared/object/point_marks.h"
@@ -24,9 +25,8 @@ static const struct volume_rewind *rewind_of(const char *name)
 }
 
 /* The nodes have the points, and never finish writing until a test says so. */
-static void begin_with_points(void)
+static void ask_for_points(void)
 {
-    begin(2);
     assert_int_equal(create_from(&t.l.w, SPEC(FOR_AN_HOUR), &service), 0);
     target = t.l.w.now.wall;
     for (size_t i = 0; i < NODES; i++) {
@@ -38,14 +38,26 @@ static void begin_with_points(void)
     run(5);
 }
 
-static int ask_rewind(wall_ns time)
+static void begin_with_points(void)
+{
+    begin(2);
+    ask_for_points();
+}
+
+static int ask_rewind_as(wall_ns time, bool has_no_undo)
 {
     char a[] = "a", b[] = "b";
     struct rewind_target both[] = { { a, time }, { b, time } };
     struct id id;
 
-    return world_apply(&t.l.w, admit_volume_rewind(world_admit(&t.l.w),
-                                                   &(struct rewind_request){ { both, 2 } }, &id));
+    return world_apply(
+        &t.l.w, admit_volume_rewind(world_admit(&t.l.w),
+                                    &(struct rewind_request){ { both, 2 }, has_no_undo }, &id));
+}
+
+static int ask_rewind(wall_ns time)
+{
+    return ask_rewind_as(time, /*has_no_undo=*/false);
 }
 
 static void expect_step(enum rewind_step step)
@@ -145,6 +157,72 @@ TEST(test_a_missing_point_or_a_full_disk_stops_no_task)
     assert_true(db_still_runs(task));
 }
 
+static void begin_writing_without_undo(void)
+{
+    begin_with_points();
+    t.says[t.holder].points.lacks_room = true;
+    assert_int_equal(ask_rewind(target), 0);
+    expect_end(OUTCOME_FAILED, "--no-undo");
+    assert_int_equal(ask_rewind_as(target, /*has_no_undo=*/true), 0);
+    run(15);
+    expect_step(REWIND_WRITING);
+}
+
+TEST(test_a_rewind_without_an_undo_needs_no_room_and_is_not_cancelled)
+{
+    begin_writing_without_undo();
+    assert_true(points_command_of(&mirror_of("a")->points, 0).has_no_undo);
+    assert_int_equal(
+        admit_operation_cancel(world_admit(&t.l.w), "mirror:a:rewind", &(enum outcome_state){ 0 }),
+        ERR_CONFLICT);
+    assert_non_null(strstr(world_error.text, "it has no undo"));
+    t.says[t.holder].points.outcome = REWIND_WRITTEN;
+    expect_end(OUTCOME_DONE, "has the data of");
+    assert_int_equal(mirror_of("a")->points.undo_to, 0);
+}
+
+TEST(test_a_rewind_without_an_undo_never_returns)
+{
+    begin_writing_without_undo();
+    t.says[t.holder].points.outcome = REWIND_UNREADABLE;
+    answer_for(claim_of(&t.l.w, "a"));
+    pass(&t.l.w, 1);
+    expect_step(REWIND_WRITING);
+    assert_int_equal(points_command_of(&mirror_of("b")->points, 0).target, target);
+    t.says[t.holder].points.outcome = REWIND_WRITTEN;
+    answer_for(claim_of(&t.l.w, "b"));
+    pass(&t.l.w, 1);
+    expect_end(OUTCOME_FAILED, "not all volumes have gone back: volume a");
+}
+
+TEST(test_an_older_node_rules_out_packing_and_a_rewind_without_an_undo)
+{
+    begin_with_points();
+    assert_true(points_command_of(&mirror_of("a")->points, 0).packs);
+    (void)end(NULL);
+    begin(2);
+    remove_capability(t.holder, CAPABILITY_LEAN_POINTS);
+    ask_for_points();
+    assert_false(points_command_of(&mirror_of("a")->points, 0).packs);
+    assert_int_equal(ask_rewind_as(target, /*has_no_undo=*/true), ERR_CONFLICT);
+    assert_non_null(strstr(world_error.text, "without an undo"));
+}
+
+TEST(test_an_undo_that_exceeds_the_room_may_cost_earlier_points)
+{
+    struct point_span spans[] = { { 10, 15, false, 500 },
+                                  { 20, 25, false, 60 },
+                                  { 30, 35, false, 41 } };
+    struct point_spans all = { .spans = { spans, ARRAY_LEN(spans) }, .room = 100 };
+
+    assert_true(points_undo_may_evict(&all, 22, 1000));
+    assert_false(points_undo_may_evict(&all, 30, 1000));
+    assert_false(points_undo_may_evict(&all, 22, 100));  /* the whole volume fits */
+    assert_false(points_undo_may_evict(&all, 10, 1000)); /* no point is earlier */
+    all.room = 0;
+    assert_false(points_undo_may_evict(&all, 22, 1000));
+}
+
 TEST(test_a_container_that_keeps_the_mount_ends_the_rewind)
 {
     begin_with_points();
@@ -240,7 +318,7 @@ TEST(test_the_common_time_is_one_that_every_volume_has)
                                  { .since = 120, .until = 121 },
                                  { .since = 180, .until = 181 } };
     struct point_span idle[] = { { .since = 10, .until = 130 }, { .since = 190, .until = 0 } };
-    const struct point_spans all[] = { { { busy, 3 }, 200, 0 }, { { idle, 2 }, 200, 0 } };
+    const struct point_spans all[] = { { { busy, 3 }, 200, 0, 0 }, { { idle, 2 }, 200, 0, 0 } };
 
     begin_plain();
     assert_int_equal(points_common_time(all, 2, 195), 121);
@@ -294,6 +372,12 @@ int main(void)
         cmocka_unit_test_teardown(test_the_volumes_stay_unmounted_until_all_are_written, end),
         cmocka_unit_test_teardown(test_a_list_shows_a_rewind_under_the_id_of_the_mirror, end),
         cmocka_unit_test_teardown(test_a_missing_point_or_a_full_disk_stops_no_task, end),
+        cmocka_unit_test_teardown(test_a_rewind_without_an_undo_needs_no_room_and_is_not_cancelled,
+                                  end),
+        cmocka_unit_test_teardown(test_a_rewind_without_an_undo_never_returns, end),
+        cmocka_unit_test_teardown(test_an_older_node_rules_out_packing_and_a_rewind_without_an_undo,
+                                  end),
+        cmocka_unit_test(test_an_undo_that_exceeds_the_room_may_cost_earlier_points),
         cmocka_unit_test_teardown(test_a_container_that_keeps_the_mount_ends_the_rewind, end),
         cmocka_unit_test_teardown(test_one_unreadable_point_returns_all_volumes_to_their_origin,
                                   end),

@@ -586,11 +586,11 @@ TEST(test_a_deploy_waits_for_its_point_and_requests_get_the_holders_time_of_it)
     assert_int_equal(points()->pins.items[0].time, own);
     assert_int_equal(claim("old_data")->clone.point.time, own);
     expect_end("old", OUTCOME_DONE, "");
-    assert_int_equal(
-        world_apply(&t.l.w, admit_volume_rewind(world_admit(&t.l.w),
-                                                &(struct rewind_request){ { &target, 1 } },
-                                                &(struct id){ "" })),
-        0);
+    assert_int_equal(world_apply(&t.l.w, admit_volume_rewind(
+                                             world_admit(&t.l.w),
+                                             &(struct rewind_request){ .targets = { &target, 1 } },
+                                             &(struct id){ "" })),
+                     0);
     assert_int_equal(points()->rewind.target, own);
 }
 

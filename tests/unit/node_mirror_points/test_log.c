@@ -619,7 +619,7 @@ TEST(test_a_file_that_is_damaged_is_told_from_one_that_is_unfinished)
         int rc;
 
         f->exists = true;
-        p.len += point_record_encode(&record, SECTOR_LEN, p.number, p.len, f->bytes + p.len);
+        p.len += point_record_encode(&record, SECTOR_LEN, &p, f->bytes + p.len);
         assert_int_equal(point_header_write(&config.store, &p), 0);
         f->len = p.len - rows[i].cut;
         f->bytes[rows[i].flipped_byte] ^= rows[i].flipped_byte != 0;
@@ -761,6 +761,36 @@ TEST(test_a_log_that_has_failed_takes_no_point)
     assert_offers("after the failure", "0 1");
 }
 
+/* 0.14.0 refuses the header of version 2, and would misread a packed record under any other. */
+TEST(test_records_are_packed_only_when_allowed_and_under_a_new_header)
+{
+    const struct point_list *all;
+
+    live_through("");
+    all = point_log_points(copy.log);
+    for (size_t i = 0; i < SECTORS; i++)
+        memset(copy.image + i * SECTOR_LEN + 1, 0, SECTOR_LEN - 1);
+    for (int minute = 0; minute < 3; minute++) {
+        set_policy((struct point_policy){ .keep = FOREVER, .budget = 100000, .packs = minute > 0 });
+        take(minute);
+        assert_int_equal(overwrite(minute, (size_t)minute, 1), 0);
+    }
+    take(10);
+    assert_offers("both forms", "0 1 2 10");
+    assert_int_equal(copy.files[all->items[0].number].bytes[11], 1);
+    assert_int_equal(all->items[0].len, POINT_LEN);
+    assert_int_equal(copy.files[all->items[1].number].bytes[11], 2);
+    assert_int_equal(all->items[1].len, POINT_LEN - SECTOR_LEN + 5);
+
+    assert_int_equal(overwrite(10, 0, 1), 0);
+    take(90);
+    set_policy((struct point_policy){ .keep = FOREVER, .budget = used() * 3 / 2, .packs = true });
+    settle(100);
+    assert_offers("merged", "0 10 90");
+    assert_int_equal(copy.files[all->items[0].number].bytes[11], 2);
+    assert_int_equal(all->items[0].len, POINT_LEN + 2 * (POINT_RECORD_HEAD_LEN + 5));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -787,6 +817,8 @@ int main(void)
             test_a_sector_is_saved_once_for_each_point_and_zeros_take_no_space, stop),
         cmocka_unit_test_teardown(test_a_restart_keeps_the_points_that_it_can_trust, stop),
         cmocka_unit_test_teardown(test_a_time_finds_the_point_that_covers_it, stop),
+        cmocka_unit_test_teardown(test_records_are_packed_only_when_allowed_and_under_a_new_header,
+                                  stop),
         cmocka_unit_test_teardown(test_a_log_that_has_failed_takes_no_point, stop),
     };
 

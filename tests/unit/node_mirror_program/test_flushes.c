@@ -136,17 +136,18 @@ TEST(test_writes_become_durable_with_aio_and_with_threads)
 static struct point write_point(const struct point_store *s, uint64_t number, uint64_t count)
 {
     static uint8_t record[POINT_RECORD_HEAD_LEN + POINT_RECORD_SECTORS * MIRROR_SECTOR_LEN];
-    const struct point p = { .number = number, .since = 1, .epoch = 1, .is_confirmed = true };
-    uint64_t at = POINT_HEADER_LEN;
+    struct point p = {
+        .number = number, .since = 1, .epoch = 1, .len = POINT_HEADER_LEN, .is_confirmed = true
+    };
 
-    assert_int_equal(s->io->resize(s->ctx, number, at), 0);
+    assert_int_equal(s->io->resize(s->ctx, number, p.len), 0);
     assert_int_equal(point_header_write(s, &p), 0);
     for (uint64_t i = 0; i < count; i++) {
         const size_t len = point_record_encode(&(struct point_record){ i, 1, sector },
-                                               MIRROR_SECTOR_LEN, number, at, record);
+                                               MIRROR_SECTOR_LEN, &p, record);
 
-        assert_int_equal(s->io->write(s->ctx, number, at, slice_of(record, len)), 0);
-        at += len;
+        assert_int_equal(s->io->write(s->ctx, number, p.len, slice_of(record, len)), 0);
+        p.len += len;
     }
     return p;
 }
@@ -171,11 +172,11 @@ TEST(test_a_rewind_puts_its_marker_on_disk_first_and_the_superblock_last)
 {
     struct point_files files;
     const struct point_store s = point_files_open(&files, open(".", O_RDONLY | O_CLOEXEC));
-    const struct point target = write_point(&s, 1, 3);
+    const struct switch_order order = { .target = write_point(&s, 1, 3), .origin = 2 };
 
     open_image();
     flushes_watch();
-    assert_int_equal(switch_to_point(".", image.image_fd, &target, 2, &why), 0);
+    assert_int_equal(switch_to_point(".", image.image_fd, &order, &why), 0);
     expect_verbs("flush write flush write write flush write flush");
     close_image();
     point_files_close(&files);

@@ -19,7 +19,7 @@ static void write_marker(wall_ns origin)
 {
     uint8_t sector[SECTOR_LEN] = { 0 };
 
-    rewind_marker_write(sector, origin);
+    rewind_marker_write(sector, origin, /*has_no_undo=*/false);
     assert_int_not_equal(replica_write(pair.holder.replica, 0, slice_of(sector, sizeof(sector))),
                          0);
     replica_flush(pair.holder.replica);

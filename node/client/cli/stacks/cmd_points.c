@@ -25,6 +25,9 @@ static const struct option_def rewind_options[] = {
     { .name = "present",
       .kind = OPTION_FLAG,
       .help = "return to the data from before the first of several rewinds" },
+    { .name = "no-undo",
+      .kind = OPTION_FLAG,
+      .help = "need no free space; the present data and the points after that time are lost" },
     { .name = "dry-run", .kind = OPTION_FLAG, .help = "only show what would happen" },
     { .name = "yes", .letter = 'y', .kind = OPTION_FLAG, .help = "do not ask for confirmation" },
     { .include = detach_options },
@@ -86,11 +89,12 @@ static int rewind_as_asked(struct invocation *in, struct rewind_plan *plan, cons
     }
     if (!moment_of_option(&in->args, "to", &time))
         return EXIT_USAGE;
+    plan->request.has_no_undo = args_flag(&in->args, "no-undo");
     if (!(undoes    ? rewind_plan_aim_at_undo(in, plan)
           : returns ? rewind_plan_aim_at_present(in, plan)
                     : rewind_plan_aim(in, plan, time)))
         return EXIT_ERROR;
-    rewind_plan_print(plan);
+    rewind_plan_print(in, plan);
     if (args_flag(&in->args, "dry-run"))
         return EXIT_OK;
     return prompt_confirm(in, "Go back?") ? rewind_plan_run(in, plan, undo) : EXIT_ERROR;

@@ -454,7 +454,7 @@ static int roll_back_with_data(struct invocation *in, const struct stack_status 
         return EXIT_ERROR;
     if (!aim.has_specs && (result = roll_back_specs(in, &specs)) != EXIT_OK)
         return result;
-    rewind_plan_print(plan);
+    rewind_plan_print(in, plan);
     if (args_flag(&in->args, "dry-run"))
         return EXIT_OK;
     if (!prompt_confirm(in, "Go back with the services and their data?"))

@@ -60,6 +60,8 @@ static bool fetch_past(struct invocation *in, const char *volume, struct point_s
     if (is_good && v.mirror != NULL) {
         *points = v.mirror->points;
         v.mirror->points = (struct volume_points){ 0 };
+        /* Only a connected holder fetches. */
+        points->holder_lacks_past = points->holder_lacks_past && v.mirror->of_holder.is_connected;
     }
     fields_deinit(&volume_type, &v);
     return is_good;
@@ -191,10 +193,21 @@ bool rewind_plan_add_stack(struct invocation *in, struct rewind_plan *plan, cons
 
 /* --- Times */
 
-static bool report_no_point(const struct rewind_target_list *targets, const struct point_spans *all,
+static bool report_fetching(const char *volume, wall_ns time)
+{
+    return stack_report("volume %s has no point at %s yet, because its holder is still fetching "
+                        "points from the mirror; try again",
+                        volume, moment_show(time).text);
+}
+
+static bool report_no_point(const struct rewind_target_list *targets, const struct pasts *pasts,
                             wall_ns time)
 {
+    const struct point_spans *all = pasts->spans;
+
     for (size_t i = 0; i < targets->count; i++) {
+        if (pasts->points[i].holder_lacks_past && points_common_time(&all[i], 1, time) != time)
+            return report_fetching(targets->items[i].volume, time);
         if (all[i].spans.count == 0)
             return stack_report("volume %s has no points; `shoal volume status` may say why",
                                 targets->items[i].volume);
@@ -250,9 +263,12 @@ static bool check_mark(const struct rewind_target_list *targets, const struct pa
     for (size_t i = 0; i < all->count; i++) {
         const wall_ns own = marks_holder_time(&all->points[i], time);
 
-        if (points_common_time(&all->spans[i], 1, own) != own)
-            return stack_report("volume %s: " POINT_IS_MISSING, targets->items[i].volume,
-                                moment_show(time).text);
+        if (points_common_time(&all->spans[i], 1, own) == own)
+            continue;
+        if (all->points[i].holder_lacks_past)
+            return report_fetching(targets->items[i].volume, time);
+        return stack_report("volume %s: " POINT_IS_MISSING, targets->items[i].volume,
+                            moment_show(time).text);
     }
     return true;
 }
@@ -269,7 +285,7 @@ static wall_ns choose_time(const struct rewind_target_list *targets, const struc
             return check_mark(targets, all, time) ? time : 0;
     common = points_common_time(all->spans, all->count, time);
     if (common == 0)
-        (void)report_no_point(targets, all->spans, time);
+        (void)report_no_point(targets, all, time);
     else if (time - common > POINTS_INTERVAL_NS)
         (void)stack_report("warning: the latest point at or before %s is from %s",
                            moment_show(time).text, moment_show(common).text);
@@ -365,7 +381,25 @@ bool rewind_plan_aim_at_present(struct invocation *in, struct rewind_plan *plan)
 
 /* --- Going back */
 
-void rewind_plan_print(const struct rewind_plan *plan)
+static void warn_of_eviction(struct invocation *in, const struct rewind_target *t)
+{
+    json_auto_t *answer = get_json(in, "/cluster/volumes/%s/points", in_url(in, t->volume).text);
+    struct point_spans spans = { 0 };
+    struct volume v = { 0 };
+
+    if (answer_read(&point_spans_type, answer, &spans) && get_claim(in, t->volume, &v) &&
+        v.mirror != NULL &&
+        points_undo_may_evict(&spans, marks_holder_time(&v.mirror->points, t->time),
+                              v.mirror->set.size))
+        (void)stack_report("warning: keeping the present data of volume %s may take the disk of %s "
+                           "below --disk-min-free, which "
+                           "costs the earlier points; free some space there first",
+                           t->volume, v.node_name);
+    fields_deinit(&point_spans_type, &spans);
+    fields_deinit(&volume_type, &v);
+}
+
+void rewind_plan_print(struct invocation *in, const struct rewind_plan *plan)
 {
     const struct rewind_target_list *targets = &plan->request.targets;
 
@@ -374,9 +408,12 @@ void rewind_plan_print(const struct rewind_plan *plan)
                          moment_show(targets->items[i].time).text);
     for (size_t i = 0; i < plan->unchanged.count; i++)
         printable_printf(stdout, "%s, and stays as it is\n", plan->unchanged.items[i]);
-    (void)puts(
-        "the tasks of those volumes stop meanwhile, and the present data is kept as a point");
+    (void)printf("the tasks of those volumes stop meanwhile, and the present data %s\n",
+                 plan->request.has_no_undo ? "and all points after that time are lost"
+                                           : "is kept as a point");
     (void)fflush(stdout);
+    for (size_t i = 0; i < targets->count && !plan->request.has_no_undo; i++)
+        warn_of_eviction(in, &targets->items[i]);
 }
 
 void rewind_print_done(const char *undo)
@@ -405,6 +442,10 @@ int rewind_plan_run(struct invocation *in, const struct rewind_plan *plan, const
                                 plan->request.targets.items[0].volume);
     if (result != EXIT_OK || detaches)
         return result;
+    if (plan->request.has_no_undo) {
+        (void)puts("the data has gone back, and the tasks start again");
+        return EXIT_OK;
+    }
     rewind_print_done(undo);
     if (fetch_times(in, plan->request.targets.items[0].volume, &times) && times.present != 0 &&
         times.present != times.undo_to)

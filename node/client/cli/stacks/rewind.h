@@ -24,7 +24,8 @@ bool rewind_plan_aim_at_undo(struct invocation *in, struct rewind_plan *plan);
 /* Aims each volume at its state before the first of its rewinds, and leaves out those that are there. */
 bool rewind_plan_aim_at_present(struct invocation *in, struct rewind_plan *plan);
 
-void rewind_plan_print(const struct rewind_plan *plan);
+/* Also warns if the rewind may cost earlier points. */
+void rewind_plan_print(struct invocation *in, const struct rewind_plan *plan);
 /* `undo` is the command that reverts the rewind, without its option. The second returns the exit status. */
 void rewind_print_done(const char *undo);
 int rewind_plan_run(struct invocation *in, const struct rewind_plan *plan, const char *undo);

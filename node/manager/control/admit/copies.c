@@ -108,6 +108,22 @@ int admit_volume_with_points(const struct store *s, const char *name, const stru
                : 0;
 }
 
+/* A mirror of an older version keeps its undo, which does no harm. */
+static int forgo_undo(struct admit *a, struct plan *p, const struct volume *seen)
+{
+    struct volume *v = plan_edit_volume(p, &seen->id);
+
+    if (v == NULL)
+        return -ENOMEM;
+    if (!node_has(&store_node(a->store, &v->node_id)->description, CAPABILITY_LEAN_POINTS))
+        return refuse(a, ERR_CONFLICT,
+                      "volume %.100s: the version of Shoal on %s cannot rewind without an undo; "
+                      "upgrade that node",
+                      v->name, v->node_name);
+    v->mirror->points.rewind.has_no_undo = true;
+    return check_managers_have(a, CAPABILITY_LEAN_POINTS, "rewinds without an undo");
+}
+
 int admit_volume_rewind(struct admit *a, const struct rewind_request *r, struct id *out_id)
 {
     int rc = r->targets.count == 0 ? refuse(a, ERR_INVALID, "Volumes: name at least one") : 0;
@@ -123,6 +139,8 @@ int admit_volume_rewind(struct admit *a, const struct rewind_request *r, struct 
         if (rc == 0 && (rc = rewind_request(&p, plan_get_volume(&p, &v->id), t->time, out_id,
                                             (uint32_t)r->targets.count, a->err)) < 0)
             errmsg_prefix(a->err, rc, "volume %.100s", t->volume);
+        if (rc == 0 && r->has_no_undo)
+            rc = forgo_undo(a, &p, v);
     }
     return admit_plan_end(a, &p, rc);
 }

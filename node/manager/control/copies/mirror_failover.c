@@ -426,7 +426,8 @@ static void follow_mirror(struct plan *p, struct volume *v, const struct mirror_
         return;
     }
     note_images(p, &g, m);
-    m->points.rewind.mirror_has_origin = s->points.has_origin;
+    m->points.rewind.mirror_has_origin =
+        m->points.rewind.has_no_undo ? s->points.has_target : s->points.has_origin;
     /* A failover to a node that cannot mount the volumes or run their tasks would not end the
      * outage. The reason is stored as the obstacle, so that users see it before the holder
      * fails. */

@@ -10,7 +10,8 @@
  *     the new state of all of them.
  *   - Once writing has begun, the rewind ends only when each holder has reported a whole state. No
  *     timeout applies, and a new holder repeats the writing.
- *   - The mirror takes over during that time only if it has the origin to return to. */
+ *   - The mirror takes over during that time only if it has the origin to return to.
+ *   - A rewind without an undo never returns. A volume whose target cannot be read stays as it was, and the others go back. */
 #include <errno.h>
 
 #include "base/err.h"
@@ -32,6 +33,11 @@
 static struct volume_rewind *rewind_of(const struct volume *v)
 {
     return &v->mirror->points.rewind;
+}
+
+static bool cannot_return(const struct volume_rewind *r)
+{
+    return r->has_no_undo && r->step == REWIND_WRITING;
 }
 
 /* --- Requests */
@@ -148,12 +154,19 @@ static void follow_check(struct plan *p, struct volume *v, const struct mirror_s
     char time[TIME_TEXT_MAX];
 
     time_format(rewind_of(v)->target, time);
-    if (!s->points.has_target)
-        errmsg_set(&why, 0, POINT_IS_MISSING, time);
-    else if (s->points.lacks_room)
+    if (!s->points.has_target && s->points.lacks_past && s->is_connected)
         errmsg_set(&why, 0,
-                   "%.64s needs %.0f MB of free space to keep the present state; free some space",
-                   v->node_name, (double)s->points.rewind_len / 1e6);
+                   "it has no point at %s yet, because its holder is still fetching points from "
+                   "the mirror; try again",
+                   time);
+    else if (!s->points.has_target)
+        errmsg_set(&why, 0, POINT_IS_MISSING, time);
+    else if (s->points.lacks_room && !rewind_of(v)->has_no_undo)
+        errmsg_set(
+            &why, 0,
+            "%.64s needs %.0f MB of free space to keep the present state; free some space, or "
+            "rewind with --no-undo, which gives up the present data and the points after that time",
+            v->node_name, (double)s->points.rewind_len / 1e6);
     if (why.text[0] != '\0')
         note_error(p, v, why.text);
     rewind_of(v)->is_done = true;
@@ -187,7 +200,10 @@ void rewind_follow_holder(struct plan *p, struct volume *v, const struct mirror_
     case REWIND_WRITING:
         /* The writing is done only once its block device is detached. Until then the volume counts
          * as mounted, so its tasks would start too early. */
-        r->is_done = s->points.outcome == REWIND_WRITTEN && !s->is_attached;
+        r->is_done = !s->is_attached && (r->has_no_undo ? s->points.outcome != REWIND_PENDING
+                                                        : s->points.outcome == REWIND_WRITTEN);
+        if (r->has_no_undo && s->points.outcome == REWIND_WRITTEN)
+            copy_set_error(p, &r->error, ""); /* of a former holder */
         if (s->points.outcome == REWIND_UNREADABLE)
             note_error(p, v,
                        str_or(error, "its holder cannot read the point; choose a later time"));
@@ -203,6 +219,9 @@ int rewind_cancel(struct plan *p, struct volume *v, struct errmsg *why)
 {
     const struct group g = group_by_rewind(p, &rewind_of(v)->id);
 
+    if (cannot_return(rewind_of(v)))
+        return errmsg_set(why, ERR_CONFLICT,
+                          "it has no undo, and has begun to write; wait for its end");
     if (!rewind_of(v)->is_returning) {
         note_error(p, v, WAS_CANCELLED);
         return 0;
@@ -235,6 +254,11 @@ static void note_success(struct plan *p, struct volume_points *points)
 {
     const struct volume_rewind *r = &points->rewind;
 
+    if (r->has_no_undo) {
+        points->present = points->present < r->target ? points->present : 0;
+        points->undo_to = 0;
+        return;
+    }
     if (r->target == points->present)
         points->present = 0;
     else if (points->present == 0 || points->present < points->oldest ||
@@ -310,6 +334,13 @@ static void forget_expired_present(const struct plan *p, struct volume_points *p
         points->present = 0;
 }
 
+/* A node that returned to 0.14.0 would lose the packed points, and the earlier ones with them. */
+static void allow_packing(const struct plan *p, struct volume_points *points)
+{
+    points->packs = points->packs || (points->oldest != 0 &&
+                                      live_node_lacking(p->store, CAPABILITY_LEAN_POINTS) == NULL);
+}
+
 void rewind_reconcile(struct plan *p, struct volume *v)
 {
     /* Only the numbers and IDs of this copy are read; enter() may free its `error`. */
@@ -319,6 +350,7 @@ void rewind_reconcile(struct plan *p, struct volume *v)
     struct group g;
 
     limit_wait_for_marks(p, v);
+    allow_packing(p, &v->mirror->points);
     if (r.step == REWIND_NONE) {
         forget_expired_present(p, &v->mirror->points);
         v->mirror->points.is_mirror_mixed =
@@ -336,7 +368,7 @@ void rewind_reconcile(struct plan *p, struct volume *v)
     /* An error before the writing ends the rewind. An error during the writing begins the return to
      * the origin. That return cannot be given up, so an error during it is only kept for the
      * user. */
-    if (why.text[0] != '\0' && !r.is_returning)
+    if (why.text[0] != '\0' && !r.is_returning && !cannot_return(&r))
         enter(p, &g, r.step == REWIND_WRITING ? REWIND_WRITING : REWIND_NONE, why.text);
     else if (have_all_finished)
         enter(p, &g, r.step == REWIND_WRITING ? REWIND_NONE : (enum rewind_step)(r.step + 1),

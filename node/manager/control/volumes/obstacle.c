@@ -75,7 +75,7 @@ static void examine_rewind(const struct store *s, const struct volume *v, struct
                    "fix the cause, or let the mirror take over and return to the state before the "
                    "rewind with `shoal operation cancel %s`",
                    activity_id(v, ACTIVITY_REWIND).text);
-    else if (r->is_returning)
+    else if (r->is_returning || (r->has_no_undo && r->step == REWIND_WRITING))
         errmsg_set(&out->way_out, 0,
                    "repair %.64s, which tries again; or give the data up with `shoal volume unbind "
                    "%.200s`, and restore a backup",

@@ -26,7 +26,7 @@ struct files_syncs {
 
 /* Work in the background, of which one piece runs at a time. */
 struct job {
-    enum job_kind { JOB_NONE, JOB_MERGE, JOB_SURVEY, JOB_CHECK, JOB_FETCH } kind;
+    enum job_kind { JOB_NONE, JOB_MERGE, JOB_SURVEY, JOB_CHECK, JOB_FETCH, JOB_FORGO } kind;
     enum job_stage {
         STAGE_LEARNING, /* which sectors the draft has already */
         STAGE_COPYING,
@@ -45,6 +45,11 @@ struct seen_sectors {
     uint8_t *bits;
     uint64_t count;
     uint64_t of_file; /* they are exactly those of this file; 0: of none */
+};
+
+struct forgoing {
+    uint64_t to_learn; /* the target, until its job has begun; else 0 */
+    struct seen_sectors covered;
 };
 
 struct survey {
@@ -97,6 +102,7 @@ struct point_log {
     struct point_summary summary;
     struct job job;
     struct seen_sectors seen;
+    struct forgoing forgoing;
     struct survey survey;
     struct fetching fetching;
     struct sending sending;
@@ -161,6 +167,12 @@ void merge_take_record(struct point_log *l, const struct point_record *r);
 void merge_end_file(struct point_log *l);
 void merge_commit_header(struct point_log *l);
 void merge_finish(struct point_log *l);
+
+/* forgo.c */
+void forgo_step(struct point_log *l);
+void forgo_end_file(struct point_log *l);
+uint64_t forgo_covered(const struct point_log *l, uint64_t sector, size_t count);
+void forgo_end(struct point_log *l);
 
 /* survey.c */
 void survey_begin(struct point_log *l);

@@ -1,6 +1,6 @@
-/* Runs the log's work in the background: a merge, a survey, a check or a fetch.
+/* Runs the log's work in the background: a merge, a survey, a check, the learning of forgo.c, or a fetch.
  *
- * The first three read files, a few records in each step. A merge and a fetch append records to a draft, and end like this:
+ * All but the last read files, a few records in each step. A merge and a fetch append records to a draft, and end like this:
  *
  *     sync the records -> write the header -> sync the header -> change the list of points */
 #include <stdlib.h>
@@ -60,7 +60,7 @@ void job_begin(struct point_log *l, enum job_kind kind, uint64_t subject)
     j->stage = STAGE_COPYING;
     j->subject = subject;
     j->draft = (struct point){ 0 };
-    j->reader.skips_data = kind == JOB_SURVEY;
+    j->reader.skips_data = kind == JOB_SURVEY || kind == JOB_FORGO;
 }
 
 void job_cancel(struct point_log *l)
@@ -112,6 +112,8 @@ static void end_file(struct point_log *l)
         merge_end_file(l);
     } else if (l->job.kind == JOB_SURVEY) {
         survey_end_file(l);
+    } else if (l->job.kind == JOB_FORGO) {
+        forgo_end_file(l);
     } else {
         l->check_below = MIN(l->check_below, l->job.subject);
         job_cancel(l);
@@ -142,6 +144,8 @@ void job_step(struct point_log *l)
             merge_take_record(l, &r);
         else if (j->kind == JOB_SURVEY)
             survey_take_record(l, &r);
+        else if (j->kind == JOB_FORGO)
+            (void)seen_add(l, &r);
         if (rc > 0 && r.data != NULL && !j->reader.skips_data)
             len += r.count * l->cfg.store.sector_len;
     }

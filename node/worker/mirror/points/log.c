@@ -39,8 +39,10 @@ int point_log_open(const struct point_log_config *cfg, bool is_trusted, struct p
 
 void point_log_free(struct point_log *l)
 {
-    if (l != NULL)
-        seen_free(l);
+    if (l == NULL)
+        return;
+    forgo_end(l);
+    seen_free(l);
     free(l);
 }
 
@@ -295,11 +297,13 @@ bool point_log_take(struct point_log *l, wall_ns since, uint64_t epoch, mono_ns 
                              .since = since,
                              .epoch = epoch,
                              .len = POINT_HEADER_LEN,
+                             .is_packed = l->policy.packs,
                              .lacks_past = l->was_absent };
     struct point *previous;
     int rc;
 
     log_set_time(l, now);
+    forgo_end(l);
     l->last_number = p.number;
     l->was_absent = false;
     if (l->all.count == l->all.cap && log_may_drop_oldest(l))
@@ -442,7 +446,7 @@ int writer_append(struct point_log *l, struct record_writer *w, struct point *p,
                   const struct point_record *r)
 {
     const struct point_store *s = &l->cfg.store;
-    const size_t len = point_record_encode(r, s->sector_len, p->number, p->len, l->record);
+    const size_t len = point_record_encode(r, s->sector_len, p, l->record);
     const int rc = p->len + len < w->padded_len
                        ? write_into_padding(l, w, p->len, len)
                        : s->io->write(s->ctx, w->file, p->len, slice_of(l->record, len));
@@ -463,7 +467,9 @@ int writer_append(struct point_log *l, struct record_writer *w, struct point *p,
 
 uint64_t point_log_unsaved(const struct point_log *l, uint64_t sector, size_t count)
 {
-    return l->all.count == 0 ? 0 : writer_unsaved(l, &l->writer, sector, count);
+    return l->all.count == 0
+               ? 0
+               : writer_unsaved(l, &l->writer, sector, count) & ~forgo_covered(l, sector, count);
 }
 
 static bool is_zeros(const uint8_t *bytes, size_t len)

@@ -30,6 +30,7 @@ struct point_policy {
     /* The image is between two states, and only the points lead to either. So the copy stops rather
      * than dropping them. */
     bool is_rewinding;
+    bool packs; /* the records of new files */
     uint64_t volume_size;
 };
 
@@ -76,6 +77,11 @@ NODISCARD int point_log_mark(struct point_log *l, enum point_purpose purpose);
 NODISCARD int point_log_end_current(struct point_log *l, wall_ns until);
 /* The clock that has named the point was wrong: adds `step` to its times. */
 NODISCARD int point_log_redate(struct point_log *l, uint64_t number, int64_t step);
+
+/* For a rewind without an undo: gives up all points but the one of that time and those that lead to it. Until the next point,
+ * no sector is saved that these have already. The next steps learn which those are, and writes should wait for that. */
+NODISCARD int point_log_forgo_after(struct point_log *l, wall_ns time);
+bool point_log_is_learning(const struct point_log *l);
 
 /* --- The image. Before a write, end the current point and save the sectors that need it. A range of
  * sectors stays within an aligned group of POINT_RECORD_SECTORS, and a mask has a bit for each. */

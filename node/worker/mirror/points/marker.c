@@ -7,10 +7,11 @@
 /* The marker begins the image, where an ext4 file system has zeros. */
 static const char magic[16] = "shoal rewinding";
 
-void rewind_marker_write(uint8_t out[REWIND_MARKER_LEN], wall_ns origin)
+void rewind_marker_write(uint8_t out[REWIND_MARKER_LEN], wall_ns origin, bool has_no_undo)
 {
     memcpy(out, magic, sizeof(magic));
     (void)be_put(out + sizeof(magic), (uint64_t)origin, 8);
+    out[REWIND_MARKER_LEN - 1] = has_no_undo;
 }
 
 wall_ns rewind_marker_origin(struct slice sector)
@@ -18,4 +19,9 @@ wall_ns rewind_marker_origin(struct slice sector)
     if (sector.len < REWIND_MARKER_LEN || memcmp(sector.ptr, magic, sizeof(magic)) != 0)
         return 0;
     return (wall_ns)(be_get(sector.ptr + sizeof(magic), 8) & INT64_MAX);
+}
+
+bool rewind_marker_has_no_undo(struct slice sector)
+{
+    return rewind_marker_origin(sector) != 0 && sector.ptr[REWIND_MARKER_LEN - 1] == 1;
 }

@@ -6,11 +6,13 @@
 #include "base/slice.h"
 #include "base/units.h"
 
-#define REWIND_MARKER_LEN 24
+#define REWIND_MARKER_LEN 25
 
-void rewind_marker_write(uint8_t out[REWIND_MARKER_LEN], wall_ns origin);
+/* A rewind without an undo cannot return, so it names its target as the origin. */
+void rewind_marker_write(uint8_t out[REWIND_MARKER_LEN], wall_ns origin, bool has_no_undo);
 
 /* Returns the time of the point to return to, or 0 if the sector has no marker. */
 wall_ns rewind_marker_origin(struct slice sector);
+bool rewind_marker_has_no_undo(struct slice sector);
 
 #endif /* NODE_WORKER_MIRROR_POINTS_MARKER_H */

@@ -17,6 +17,7 @@ void merge_begin(struct point_log *l, const struct point *victim)
         log_set_unmeasured(l, log_find_number(l, first->number));
     j->draft = *first;
     j->draft.synced_len = j->draft.len;
+    j->draft.is_packed = first->is_packed || victim->is_packed;
     if (victim->predecessors == 0) {
         /* A process that was killed may have left the header that skips the victim unsynced. */
         j->stage = STAGE_SYNCING_HEADER;
@@ -55,6 +56,7 @@ void merge_commit_header(struct point_log *l)
 
     first->len = first->synced_len = l->job.draft.len;
     first->next = victim->next;
+    first->is_packed = l->job.draft.is_packed;
     l->seen.of_file = first->number;
     /* Either header is right as long as the victim stays. */
     if (point_header_write(&l->cfg.store, first) < 0)

@@ -10,11 +10,15 @@
 
 #include "base/byte_order.h"
 #include "base/err.h"
+#include "node/worker/mirror/points/zero_runs.h"
 
 #define SUM_LEN 8
-#define VERSION 1
 /* Another process may rewrite a header, or the head of a record, while it is read. */
 #define READ_ATTEMPTS 3
+
+enum { VERSION_PLAIN = 1, VERSION_PACKED = 2 };
+/* Any other form is the length of packed sectors. */
+enum { FORM_PLAIN = 0, FORM_ZEROS = 1 };
 
 enum {
     FLAG_MARKED = 1,
@@ -58,7 +62,8 @@ int point_header_write(const struct point_store *s, const struct point *p)
     const uint64_t words[] = { (uint64_t)p->since,        (uint64_t)p->until, p->epoch, p->next,
                                p->next == 0 ? 0 : p->len, p->synced_len };
     uint8_t bytes[POINT_HEADER_LEN];
-    uint8_t *at = be_put(be_put(bytes + SUM_LEN, VERSION, 4), point_flags(p), 4);
+    uint8_t *at = be_put(be_put(bytes + SUM_LEN, p->is_packed ? VERSION_PACKED : VERSION_PLAIN, 4),
+                         point_flags(p), 4);
 
     for (size_t i = 0; i < ARRAY_LEN(words); i++)
         at = be_put(at, words[i], 8);
@@ -77,7 +82,7 @@ static int read_header_once(const struct point_store *s, uint64_t number, struct
     if (len < POINT_HEADER_LEN || memcmp(bytes, zeros, sizeof(bytes)) == 0)
         return -ENOENT;
     if (be_get(bytes, SUM_LEN) != sum_of(bytes, sizeof(bytes), number, 0) ||
-        be_get(bytes + 8, 4) != VERSION)
+        (be_get(bytes + 8, 4) != VERSION_PLAIN && be_get(bytes + 8, 4) != VERSION_PACKED))
         return ERR_CORRUPT;
     *out = (struct point){ .number = number,
                            .since = (wall_ns)be_get(bytes + 16, 8),
@@ -85,7 +90,8 @@ static int read_header_once(const struct point_store *s, uint64_t number, struct
                            .epoch = be_get(bytes + 32, 8),
                            .next = be_get(bytes + 40, 8),
                            .len = be_get(bytes + 48, 8),
-                           .synced_len = be_get(bytes + 56, 8) };
+                           .synced_len = be_get(bytes + 56, 8),
+                           .is_packed = be_get(bytes + 8, 4) == VERSION_PACKED };
     point_set_flags(out, (uint32_t)be_get(bytes + 12, 4));
     /* A chain that led backwards would never end. */
     return (out->next != 0 && out->next <= number) || out->since < 0 || out->until < 0 ? ERR_CORRUPT
@@ -200,16 +206,22 @@ void points_withdraw_hidden(struct point_list *all)
 
 /* --- Records */
 
-size_t point_record_encode(const struct point_record *r, size_t sector_len, uint64_t number,
-                           uint64_t offset, uint8_t *out)
+size_t point_record_encode(const struct point_record *r, size_t sector_len, const struct point *p,
+                           uint8_t *out)
 {
-    const size_t data_len = r->data == NULL ? 0 : r->count * sector_len;
-    uint8_t *data =
-        be_put(be_put(be_put(out + SUM_LEN, r->sector, 8), r->count, 4), r->data == NULL, 4);
+    uint8_t *data = out + POINT_RECORD_HEAD_LEN;
+    size_t data_len = r->count * sector_len, form = FORM_PLAIN;
 
-    if (data_len > 0)
+    if (r->data == NULL) {
+        form = FORM_ZEROS;
+        data_len = 0;
+    } else if (p->is_packed && (form = zero_runs_pack(slice_of(r->data, data_len), data)) != 0) {
+        data_len = form;
+    } else {
         memcpy(data, r->data, data_len);
-    (void)be_put(out, sum_of(out, POINT_RECORD_HEAD_LEN + data_len, number, offset), SUM_LEN);
+    }
+    (void)be_put(be_put(be_put(out + SUM_LEN, r->sector, 8), r->count, 4), form, 4);
+    (void)be_put(out, sum_of(out, POINT_RECORD_HEAD_LEN + data_len, p->number, p->len), SUM_LEN);
     return POINT_RECORD_HEAD_LEN + data_len;
 }
 
@@ -239,14 +251,18 @@ static int read_record(struct point_reader *r, struct point_record *out)
 {
     const uint8_t *head = r->buffer;
     int rc = read_whole(r, 0, POINT_RECORD_HEAD_LEN);
-    size_t data_len;
+    size_t form, plain_len, data_len;
 
     if (rc <= 0)
         return rc;
     *out = (struct point_record){ .sector = be_get(head + 8, 8), .count = be_get(head + 16, 4) };
     if (out->count == 0 || out->count > POINT_RECORD_SECTORS - out->sector % POINT_RECORD_SECTORS)
         return ERR_CORRUPT;
-    data_len = be_get(head + 20, 4) != 0 ? 0 : out->count * r->store.sector_len;
+    form = be_get(head + 20, 4);
+    plain_len = out->count * r->store.sector_len;
+    data_len = form == FORM_PLAIN ? plain_len : form == FORM_ZEROS ? 0 : form;
+    if (data_len > plain_len)
+        return ERR_CORRUPT;
     /* Only the data of an open file's last record can be missing, and padding looks like such a record. */
     if (!r->skips_data || r->point.next == 0) {
         if (data_len > 0 && (rc = read_whole(r, POINT_RECORD_HEAD_LEN, data_len)) <= 0)
@@ -254,7 +270,11 @@ static int read_record(struct point_reader *r, struct point_record *out)
         if (be_get(head, SUM_LEN) !=
             sum_of(head, POINT_RECORD_HEAD_LEN + data_len, r->point.number, r->offset))
             return ERR_CORRUPT;
+        if (form > FORM_ZEROS &&
+            !zero_runs_unpack(r->buffer + POINT_RECORD_HEAD_LEN, data_len, plain_len))
+            return ERR_CORRUPT;
     }
+    r->data_len = data_len;
     out->data = data_len == 0 ? NULL : head + POINT_RECORD_HEAD_LEN;
     r->offset += POINT_RECORD_HEAD_LEN + data_len;
     return 1;

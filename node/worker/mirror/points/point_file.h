@@ -44,12 +44,14 @@ struct point {
     bool is_marked;      /* someone has asked for this point, so thinning spares it */
     bool is_confirmed;   /* all writes before the point are on disk; only such a point is offered */
     bool is_unmeasured;  /* a clock may have been set between this point and the next */
+    bool is_packed;      /* the file may have packed records, so 0.14.0 must not read it */
     bool lacks_past; /* the other copy may have points just before this one that are missing here */
     enum point_purpose purpose; /* of a marked point */
 
     /* The log keeps these in memory. */
     bool is_precious;    /* it is the last to go */
     size_t predecessors; /* files that name this one as their next */
+    bool is_given_up;    /* for a rewind without an undo */
     int64_t age;         /* measured, of `since` */
     uint64_t least_len;  /* of all files from this one on if they were merged, as last surveyed */
 };
@@ -118,9 +120,9 @@ static inline size_t point_record_len_max(size_t sector_len)
     return POINT_RECORD_HEAD_LEN + POINT_RECORD_SECTORS * sector_len;
 }
 
-/* Encodes the record for that place in the file of point `number`, and returns its length. */
-size_t point_record_encode(const struct point_record *r, size_t sector_len, uint64_t number,
-                           uint64_t offset, uint8_t *out);
+/* Encodes the record for the end of the file of point `p`, and returns its length. */
+size_t point_record_encode(const struct point_record *r, size_t sector_len, const struct point *p,
+                           uint8_t *out);
 
 /* Encodes POINT_RECORD_HEAD_LEN bytes that begin the padding after an open file's records: the head of a record of the
  * largest size. The padding is shorter than such a record, so every release takes it for one that is unfinished. */
@@ -131,6 +133,7 @@ struct point_reader {
     uint8_t *buffer; /* borrowed; of point_record_len_max() bytes */
     struct point point;
     uint64_t offset;
+    size_t data_len; /* of the last record, in the file */
     bool skips_data; /* records are not checked, and their `data` only says whether they have any */
 };
 

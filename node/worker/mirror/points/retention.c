@@ -319,6 +319,7 @@ int point_log_step(struct point_log *l, mono_ns now)
     log_set_time(l, now);
     if (l->policy.pin != 0 && l->job.kind == JOB_MERGE)
         job_cancel(l);
+    forgo_step(l);
     if (l->error == 0 && (l->needs_review || now >= l->review_at)) {
         l->review_at = now + (mono_ns)l->cfg.interval / REVIEWS_PER_INTERVAL;
         l->needs_review = false;

@@ -19,8 +19,7 @@ void survey_take_record(struct point_log *l, const struct point_record *r)
     const size_t count = (size_t)__builtin_popcountll(seen_add(l, r));
 
     if (count > 0 && !is_origin(log_find_number(l, l->job.subject)))
-        l->survey.len +=
-            POINT_RECORD_HEAD_LEN + (r->data == NULL ? 0 : count * l->cfg.store.sector_len);
+        l->survey.len += POINT_RECORD_HEAD_LEN + l->job.reader.data_len * count / r->count;
 }
 
 void survey_end_file(struct point_log *l)

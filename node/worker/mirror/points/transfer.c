@@ -82,6 +82,7 @@ bool point_fetch_begin(struct point_log *l, struct point_request *out)
     l->job.draft = (struct point){ .number = lacking->number - 1,
                                    .next = shared->number,
                                    .len = POINT_HEADER_LEN,
+                                   .is_packed = l->policy.packs,
                                    .least_len = lacking->least_len };
     if (seen_reset(l) && l->cfg.store.io->resize(l->cfg.store.ctx, l->job.draft.number, 0) == 0)
         return true;

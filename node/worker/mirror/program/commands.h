@@ -28,9 +28,10 @@ struct rewind_order {
     wall_ns target, origin;
     uint64_t budget; /* of the points, in bytes */
     uint64_t room;   /* on the disk, above its reserve */
+    bool has_no_undo;
 };
 /* Gives a copy that is not mounted the state of the point `target`.
- *   ERR_NOT_FOUND, ERR_CORRUPT; ERR_FULL: the origin could not be kept, and nothing was written */
+ *   ERR_NOT_FOUND, ERR_CORRUPT; ERR_FULL: the origin could not be kept, and nothing was written. Without an undo, the image is whole after each of these. */
 NODISCARD int rewind_copy(const char *dir, const struct rewind_order *order, struct errmsg *why);
 
 /* As unmount_copy(), but a flush that fails is an error. */

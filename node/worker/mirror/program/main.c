@@ -22,8 +22,8 @@ static int fsck(const char *dir, enum ext4_check how, struct errmsg *why)
                                 : rc;
 }
 
-/* `numbers` has the four members of struct rewind_order, as text. */
-static int rewind_to(const char *dir, char **numbers, struct errmsg *why)
+/* `numbers` has the four numbers of struct rewind_order, as text. */
+static int rewind_to(const char *dir, char **numbers, bool has_no_undo, struct errmsg *why)
 {
     uint64_t n[4];
     int rc;
@@ -31,7 +31,8 @@ static int rewind_to(const char *dir, char **numbers, struct errmsg *why)
     for (size_t i = 0; i < ARRAY_LEN(n); i++)
         if (!parse_uint(numbers[i], 0, INT64_MAX, &n[i]))
             return ERR_INVALID;
-    rc = rewind_copy(dir, &(struct rewind_order){ (wall_ns)n[0], (wall_ns)n[1], n[2], n[3] }, why);
+    rc = rewind_copy(
+        dir, &(struct rewind_order){ (wall_ns)n[0], (wall_ns)n[1], n[2], n[3], has_no_undo }, why);
     if (rc != ERR_NOT_FOUND && rc != ERR_CORRUPT && rc != ERR_FULL)
         return rc;
     (void)fprintf(stderr, "%s\n", why->text);
@@ -87,7 +88,9 @@ int main(int argc, char **argv)
              parse_uint(argv[3], 0, EXT4_ALL_REPAIRS, &number))
         rc = fsck(argv[2], (enum ext4_check)number, &why);
     else if (argc == 7 && strcmp(argv[1], "rewind") == 0)
-        rc = rewind_to(argv[2], argv + 3, &why);
+        rc = rewind_to(argv[2], argv + 3, /*has_no_undo=*/false, &why);
+    else if (argc == 7 && strcmp(argv[1], "rewind-without-undo") == 0)
+        rc = rewind_to(argv[2], argv + 3, /*has_no_undo=*/true, &why);
     else if (argc == 5 && strcmp(argv[1], "view") == 0 &&
              parse_uint(argv[3], 1, INT64_MAX, &number) &&
              parse_uint(argv[4], 0, INT64_MAX, &other))

@@ -20,14 +20,17 @@
 #include "node/worker/mirror/control.h"
 #include "node/worker/mirror/ext4.h"
 #include "node/worker/mirror/image.h"
+#include "node/worker/mirror/point_view.h"
+#include "node/worker/mirror/points/marker.h"
 #include "node/worker/mirror/program/commands.h"
 #include "node/worker/mirror/program/device.h"
 #include "node/worker/mirror/program/past.h"
 #include "node/worker/mirror/program/switch.h"
 #include "runtime/host/mount_tree.h"
 
-#define FSCK_LOG_LEN_MAX MIB
-#define NOT_SERVED       "the shoal-mirror process does not serve the volume's image"
+#define FSCK_LOG_LEN_MAX    MIB
+#define ZEROS_WORTH_A_MOUNT (16 * MIB)
+#define NOT_SERVED          "the shoal-mirror process does not serve the volume's image"
 
 enum { OF_RUNTIME, OF_HOST, NAMESPACES };
 
@@ -196,48 +199,106 @@ static uint64_t room_for_origin(const char *dir, uint64_t room)
     return statvfs(dir, &fs) < 0 ? room : MIN(room, (uint64_t)fs.f_bavail * fs.f_frsize);
 }
 
-/* Fails unless the origin's file can keep all that the rewind replaces. Otherwise the present state
- * would be dropped right after the rewind. The sizes of the points' files do not show that amount,
+/* Reads all that the switch needs, and counts the bytes that it writes. The sizes of the points' files do not show that amount,
  * because a record of zeros has no data. */
-static int check_origin_fits(const char *dir, const struct point *target,
-                             const struct rewind_order *order, struct errmsg *why)
+static int count_writes(const char *dir, const struct switch_order *s, struct past *out,
+                        struct errmsg *why)
 {
-    static struct past counted;
-    const uint64_t room = room_for_origin(dir, order->room);
-    int rc = past_open(&counted, dir, target, why);
+    int rc = past_open(out, dir, &s->target, why);
 
+    out->unused = s->unused;
     if (rc == 0)
-        rc = past_copy(&counted, -1, why);
-    if (rc < 0 || counted.written <= MIN(order->budget, room))
+        rc = past_copy(out, -1, why);
+    past_close(out);
+    return rc;
+}
+
+/* Returns a bit for each sector that the target's file system does not use once its journal is replayed, or no bits if that
+ * cannot be learnt. They last as long as the process. */
+static struct slice find_unused(const char *dir, const struct rewind_order *order)
+{
+    static uint8_t *bits;
+    const uint64_t count = mirror_image_room(dir) / MIRROR_SECTOR_LEN;
+    struct errmsg ignored;
+    struct point_view view;
+    int rc = point_view_open(&view, dir, order->target, order->room, &ignored);
+
+    bits = calloc(count / 8 + 1, 1);
+    if (rc == 0)
+        rc = bits == NULL ? -ENOMEM : ext4_find_unused(dir, bits, count);
+    return slice_of(bits, point_view_close(&view, rc, &ignored) < 0 ? 0 : count / 8);
+}
+
+/* Fails unless the origin's file can keep all that the rewind replaces. Otherwise the present state would be dropped right
+ * after the rewind. Space that was blank and unused at the target is left as it is, if that is worth mounting the target. */
+static int plan_switch(const char *dir, const struct rewind_order *order, struct switch_order *s,
+                       struct errmsg *why)
+{
+    const uint64_t room = order->has_no_undo ? UINT64_MAX : room_for_origin(dir, order->room);
+    const uint64_t most = order->has_no_undo ? UINT64_MAX : MIN(order->budget, room);
+    struct past counted;
+    int rc = count_writes(dir, s, &counted, why);
+
+    if (rc == 0 &&
+        (counted.written > most || counted.zeros >= MAX(ZEROS_WORTH_A_MOUNT, counted.written / 4)))
+        s->unused = find_unused(dir, order);
+    if (s->unused.len > 0)
+        rc = count_writes(dir, s, &counted, why);
+    if (rc < 0 || counted.written <= most)
         return rc;
-    return errmsg_set(
-        why, ERR_FULL, "keeping the present state takes %.0f MB; %s", (double)counted.written / 1e6,
-        counted.written > order->budget ? "raise the label " LABEL_VOLUME_REWIND_SPACE " above that"
-                                        : "free that much space on its holder");
+    return errmsg_set(why, ERR_FULL,
+                      "keeping the present state takes %.0f MB; %s, or rewind with --no-undo, "
+                      "which gives up the present data and the points after that time",
+                      (double)counted.written / 1e6,
+                      counted.written > order->budget ? "raise the label " LABEL_VOLUME_REWIND_SPACE
+                                                        " above that"
+                                                      : "free that much space on its holder");
 }
 
 /* The writes go through the served file, so the mirror receives them, and the origin's file records
  * what they replace. Those records come last in the chain, and repeat sectors that are copied already.
  * So the rewind can be repeated from any state that a crash or a failover leaves. */
-int rewind_copy(const char *dir, const struct rewind_order *order, struct errmsg *why)
+static int write_target(const char *dir, const struct rewind_order *order, struct errmsg *why)
 {
-    int namespaces[NAMESPACES], file, rc = begin(dir, "", namespaces, why);
-    struct point found, newest = { 0 };
+    struct switch_order s = { .origin = order->has_no_undo ? order->target : order->origin,
+                              .has_no_undo = order->has_no_undo };
+    struct point newest = { 0 };
+    int file, rc = point_files_find(dir, order->target, &s.target, &newest, why);
 
-    if (rc == 0)
-        rc = point_files_find(dir, order->target, &found, &newest, why);
     /* No point is taken during a rewind. So a point after the origin means that this rewind has
      * ended, and that the command comes from managers that were restored from a backup. */
     if (newest.since > order->origin)
         return 0;
-    if (rc == 0 && newest.since != order->origin)
+    if (rc == 0 && newest.since != order->origin && !order->has_no_undo)
         rc = errmsg_set(why, ERR_NOT_FOUND,
                         "its holder has no point of the state before the rewind");
     /* A return to the origin skips the check, because it must be done even if space is short. */
-    if (rc == 0 && found.number != newest.number)
-        rc = check_origin_fits(dir, &found, order, why);
+    if (rc == 0 && (s.target.number != newest.number || order->has_no_undo))
+        rc = plan_switch(dir, order, &s, why);
     file = rc < 0 ? rc : open_served_file(dir, why);
-    return file < 0 ? file : switch_to_point(dir, file, &found, order->origin, why);
+    return file < 0 ? file : switch_to_point(dir, file, &s, why);
+}
+
+static bool is_whole(int image)
+{
+    uint8_t first[REWIND_MARKER_LEN];
+
+    return pread(image, first, sizeof(first), 0) == sizeof(first) &&
+           rewind_marker_origin(slice_of(first, sizeof(first))) == 0;
+}
+
+int rewind_copy(const char *dir, const struct rewind_order *order, struct errmsg *why)
+{
+    int namespaces[NAMESPACES], rc = begin(dir, "", namespaces, why);
+    const int image = open(path_of("%s/image", dir).text, O_RDONLY | O_CLOEXEC);
+
+    if (rc == 0)
+        rc = write_target(dir, order, why);
+    /* An image that cannot return must be written again, whatever has failed. */
+    if (rc < 0 && order->has_no_undo && !is_whole(image))
+        rc = -EIO;
+    fd_close(image);
+    return rc;
 }
 
 /* The volume is flushed explicitly, because unmounting flushes nothing while another namespace

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/sys/file.h"
 #include "node/worker/mirror/image.h"
 
 #define RESTARTS_MAX 16
@@ -41,6 +42,24 @@ int past_open(struct past *p, const char *dir, const struct point *from, struct 
     return rc < 0 ? explain(rc, why) : 0;
 }
 
+void past_close(struct past *p)
+{
+    point_files_close(&p->files);
+    fd_close(p->files.dir_fd);
+    free(p->copied);
+    free(p->reader.buffer);
+}
+
+/* Returns whether the record's sector is to be copied. No later record counts for it in any case. */
+static bool claim(struct past *p, const struct point_record *r, uint64_t sector)
+{
+    if (past_has(p, sector))
+        return false;
+    past_set(p, sector);
+    return r->data != NULL || sector / 8 >= p->unused.len ||
+           (p->unused.ptr[sector / 8] >> (sector % 8) & 1) == 0;
+}
+
 static int copy_record(struct past *p, int target, const struct point_record *r)
 {
     static const uint8_t zeros[POINT_RECORD_SECTORS * MIRROR_SECTOR_LEN];
@@ -55,11 +74,12 @@ static int copy_record(struct past *p, int target, const struct point_record *r)
     for (size_t first = 0, end; first < count; first = end + 1) {
         ssize_t done;
 
-        for (end = first; end < count && !past_has(p, r->sector + end); end++)
-            past_set(p, r->sector + end);
+        for (end = first; end < count && claim(p, r, r->sector + end);)
+            end++;
         if (end == first || (r->data == NULL && p->skips_zeros))
             continue;
         p->written += (end - first) * MIRROR_SECTOR_LEN;
+        p->zeros += r->data == NULL ? (end - first) * MIRROR_SECTOR_LEN : 0;
         if (p->written > p->written_max)
             return -ENOSPC;
         if (target < 0)

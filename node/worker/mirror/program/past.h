@@ -5,7 +5,6 @@
 
 #include "node/worker/mirror/point_files.h"
 
-/* It lasts as long as its process. */
 struct past {
     struct point_files files;
     struct point_reader reader;
@@ -14,15 +13,19 @@ struct past {
     uint64_t size;
     uint8_t *copied;  /* a bit for each sector */
     uint64_t written; /* bytes */
+    uint64_t zeros;   /* of those */
 
     /* The caller may set these after past_open(). */
     uint64_t written_max;
     uint8_t *first_sector; /* if not NULL, that sector is copied here instead of to the target */
+    struct slice unused;   /* a bit for each sector that is left out if it was zeros */
     bool skips_zeros;      /* the target reads as zeros where nothing was written */
 };
 
 NODISCARD int past_open(struct past *p, const char *dir, const struct point *from,
                         struct errmsg *why);
+
+void past_close(struct past *p);
 
 /* Copies all that the points have recorded by now to `target`, each sector at its offset. A later call
  * continues with what was added. With a `target` of -1, it only counts the bytes. */

@@ -23,15 +23,15 @@ static int write_first_sector(int file, const uint8_t sector[MIRROR_SECTOR_LEN],
     return fsync(file) < 0 ? errmsg_system(why, -errno, "cannot flush the rewind") : 0;
 }
 
-int switch_to_point(const char *dir, int file, const struct point *target, wall_ns origin,
-                    struct errmsg *why)
+int switch_to_point(const char *dir, int file, const struct switch_order *order, struct errmsg *why)
 {
     static struct past past;
     static uint8_t superblock[MIRROR_SECTOR_LEN];
     uint8_t marker[MIRROR_SECTOR_LEN] = { 0 };
-    int rc = past_open(&past, dir, target, why);
+    int rc = past_open(&past, dir, &order->target, why);
 
-    rewind_marker_write(marker, origin);
+    rewind_marker_write(marker, order->origin, order->has_no_undo);
+    past.unused = order->unused;
     past.first_sector = superblock;
     if (rc == 0)
         rc = write_first_sector(file, marker, why);
@@ -48,18 +48,19 @@ int switch_to_point(const char *dir, int file, const struct point *target, wall_
 int switch_back_if_interrupted(const char *dir, int file, struct errmsg *why)
 {
     uint8_t marker[MIRROR_SECTOR_LEN];
-    struct point found, newest;
-    wall_ns origin;
+    struct switch_order order = { 0 };
+    struct point newest;
     int rc;
 
     /* The mount or the check that follows reports a sector that cannot be read. */
     if (pread(file, marker, sizeof(marker), 0) != (ssize_t)sizeof(marker) ||
-        (origin = rewind_marker_origin(slice_of(marker, sizeof(marker)))) == 0)
+        (order.origin = rewind_marker_origin(slice_of(marker, sizeof(marker)))) == 0)
         return 0;
-    rc = point_files_find(dir, origin, &found, &newest, why);
+    order.has_no_undo = rewind_marker_has_no_undo(slice_of(marker, sizeof(marker)));
+    rc = point_files_find(dir, order.origin, &order.target, &newest, why);
     if (rc == ERR_NOT_FOUND)
         return errmsg_set(why, rc,
                           "a rewind was interrupted, and this copy has no point of the state "
                           "before it; use the other copy, or restore a backup");
-    return rc < 0 ? rc : switch_to_point(dir, file, &found, origin, why);
+    return rc < 0 ? rc : switch_to_point(dir, file, &order, why);
 }

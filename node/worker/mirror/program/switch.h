@@ -9,8 +9,15 @@
 
 #include "node/worker/mirror/point_files.h"
 
+struct switch_order {
+    struct point target;
+    wall_ns origin; /* for the marker */
+    bool has_no_undo;
+    struct slice unused; /* as in struct past */
+};
+
 /* `file` is the served image of the copy in `dir`.  ERR_NOT_FOUND, ERR_CORRUPT: of the points */
-NODISCARD int switch_to_point(const char *dir, int file, const struct point *target, wall_ns origin,
+NODISCARD int switch_to_point(const char *dir, int file, const struct switch_order *order,
                               struct errmsg *why);
 
 /* Returns the image to the origin of an interrupted rewind. Does nothing if the image is whole. */

@@ -158,6 +158,7 @@ static void set_policy(struct replica *r)
                                    .budget = p->command.budget,
                                    .pin = p->command.target,
                                    .is_rewinding = p->command.step == REWIND_WRITING,
+                                   .packs = p->command.packs,
                                    .volume_size = p->volume_size };
 
     if (p->marker_origin != 0) {
@@ -212,6 +213,8 @@ void points_follow_marker(struct replica *r, struct slice data)
         set_marker_origin(r, origin);
     else if (r->points.marker_origin != 0 && r->points.marker == MARKER_STAYS)
         r->points.marker = MARKER_OVERWRITTEN;
+    if (rewind_marker_has_no_undo(data))
+        (void)replica_check(r, point_log_forgo_after(r->cfg.points, origin));
 }
 
 void points_sync_begins(struct replica *r)
@@ -440,7 +443,8 @@ void points_step(struct replica *r)
         take_due_points(r);
     rc = point_log_step(r->cfg.points, r->now);
     if (replica_check(r, rc) && rc > 0)
-        replica_wake_at(r, r->now + BACKGROUND_PAUSE_NS);
+        replica_wake_at(r,
+                        r->now + (point_log_is_learning(r->cfg.points) ? 1 : BACKGROUND_PAUSE_NS));
 }
 
 /* Takes the point that must come before the holder's next write, if one is due. Returns the time of that write. */

@@ -120,6 +120,8 @@ enum readiness points_prepare(struct replica *r, struct entry *e)
     const uint64_t ahead = MIN(MIN(e->stream_len, ahead_max), r->cfg.state.set.size - end);
     uint64_t from;
 
+    if (has_points(r) && point_log_is_learning(r->cfg.points))
+        return NOT_YET_KNOWN;
     if (e->load != NULL)
         return entry_load(r, e, e->load->offset, e->load->len);
     from = has_points(r) ? first_unsaved(r, offset, end) : end;

@@ -1,0 +1,86 @@
+/* Lets a rewind without an undo write without taking space.
+ *
+ * A sector that has a record in the chain from the target on needs no other for the target, nor for the points that lead to it.
+ * So all other points are given up, a job learns which sectors those are, and they then count as saved.
+ *
+ * Invariants:
+ *   - A point that is given up is unconfirmed. Writes wait for that header like for any other.
+ *   - A new point needs records of all sectors again. */
+#include <stdlib.h>
+
+#include "node/worker/mirror/points/impl.h"
+
+void forgo_end(struct point_log *l)
+{
+    if (l->job.kind == JOB_FORGO)
+        job_cancel(l);
+    free(l->forgoing.covered.bits);
+    l->forgoing = (struct forgoing){ 0 };
+}
+
+int point_log_forgo_after(struct point_log *l, wall_ns time)
+{
+    const struct point *target = points_find(&l->all, time);
+
+    forgo_end(l);
+    if (target == NULL)
+        return l->error;
+    job_cancel(l); /* a fetched point might lead to one that is given up */
+    l->forgoing.to_learn = l->syncs.confirmed = target->number;
+    l->syncs.confirmed_on_disk = MIN(l->syncs.confirmed_on_disk, target->number);
+    l->first_unconfirmed = 0;
+    /* A header that cannot be written empties the list, or stops the log. */
+    for (size_t i = l->all.count; i-- > 0 && l->all.count > 0 && l->error == 0;) {
+        struct point *p = &l->all.items[i];
+        const struct point *next = log_find_number(l, p->next);
+
+        p->is_given_up = p != target && (next == NULL || next->is_given_up);
+        if (p->is_given_up) {
+            p->is_confirmed = p->is_marked = false;
+            log_rewrite_header(l, p);
+        }
+    }
+    return l->error;
+}
+
+bool point_log_is_learning(const struct point_log *l)
+{
+    return l->forgoing.to_learn != 0 || l->job.kind == JOB_FORGO;
+}
+
+/* Without the memory, or after damage, all sectors are saved as usual. */
+void forgo_step(struct point_log *l)
+{
+    const uint64_t first = l->forgoing.to_learn;
+
+    if (first == 0 || l->job.is_syncing)
+        return;
+    l->forgoing.to_learn = 0;
+    job_cancel(l);
+    if (log_find_number(l, first) == NULL || !seen_reset(l))
+        return;
+    job_begin(l, JOB_FORGO, first);
+    (void)job_read_file(l, first);
+}
+
+void forgo_end_file(struct point_log *l)
+{
+    l->job.subject = l->job.reader.point.next;
+    if (l->job.subject != 0) {
+        (void)job_read_file(l, l->job.subject);
+        return;
+    }
+    l->forgoing.covered = l->seen;
+    l->seen = (struct seen_sectors){ 0 };
+    job_cancel(l);
+}
+
+uint64_t forgo_covered(const struct point_log *l, uint64_t sector, size_t count)
+{
+    const struct seen_sectors *covered = &l->forgoing.covered;
+    uint64_t mask = 0;
+
+    for (uint64_t s = sector; s < sector + count && s < covered->count; s++)
+        mask |= (uint64_t)(covered->bits[s / 8] >> (s % 8) & 1) << (s - sector);
+    return mask;
+}

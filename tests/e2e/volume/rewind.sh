@@ -95,17 +95,19 @@ expect_exit 0 shoal 1 service update -d --volume-rewind-space 32M blog_db
 expect_within 30 budget_is $((32 << 20))
 expect_exit 0 shoal 1 volume points --free blog_db
 write_large 33
-expect_error 'takes [0-9]+ MB; raise the label shoal.volume.rewind-space' shoal 1 stack rewind --yes --to "$before" blog
+expect_exit 0 shoal 1 stack rewind --yes --to "$before" blog
+expect_within 60 table_is 'one one'
+expect_exit 0 shoal 1 stack rewind --yes --undo blog
 expect_within 60 table_is 'two two'
-refused=$(date -u +%FT%T.%NZ) disk=$WORK/$(holder_of blog_db "$at")/state
+undone=$(date -u +%FT%T.%NZ) disk=$WORK/$(holder_of blog_db "$at")/state
 write_large 14
 sync -f "$disk"
 # The 14 MB would just fit above the reserve of 10 MB, but the next writes would then cost the points.
 fallocate -l $(($(df -m --output=avail "$disk" | tail -n 1) - 30))M "$disk/filler"
-expect_error 'below --disk-min-free' shoal 1 volume extract --at "$refused" blog_db /table
+expect_error 'below --disk-min-free' shoal 1 volume extract --at "$undone" blog_db /table
 rm "$disk/filler"
 sync -f "$disk"
-expect_prints two shoal 1 volume extract --at "$refused" blog_db /table
+expect_prints two shoal 1 volume extract --at "$undone" blog_db /table
 expect_exit 0 in_db 'rm /db/large'
 expect_exit 0 shoal 1 service update -d --label-rm shoal.volume.rewind-space blog_db
 expect_within 30 budget_is null
@@ -120,6 +122,9 @@ expect_success ' backup [0-9a-f]{8}$' shoal 1 volume points blog_db
 expect_absent pause docker_on "$(holder_of blog_db "$at")" events --since "$since" --until "$(date +%s)"
 
 say "-- an undo reverts only the last rewind"
+expect_success 'ID' api 1 POST /volumes/rewind \
+    '{"Volumes":[{"Name":"blog_db","Time":"2020-01-01T00:00:00Z"},{"Name":"blog_uploads","Time":"2020-01-01T00:00:00Z"}]}'
+expect_match_within 30 'last rewind failed' shoal 1 volume status blog_db
 expect_error 'the last rewind has failed' shoal 1 stack rewind --dry-run --undo blog
 expect_exit 0 shoal 1 volume rewind --yes --to 0s blog_uploads
 expect_success 'volume blog_db was not part of the last rewind' shoal 1 stack rewind --dry-run --undo blog

@@ -85,10 +85,11 @@ expect_exit 0 shoal 1 volume diff --from 0s --to 0s data
 expect_exit 0 shoal 1 volume rewind --yes --to 0s data
 expect_within 60 db_is_on 2
 blank=$(date -u +%FT%TZ) # a rewind over so much blank space asks the point's file system for its free blocks
-expect_exit 0 dd if=/dev/urandom of="$(mounted_on 2)/added" bs=1M count=20 conv=fsync
+expect_exit 0 sh -c 'yes rubbish | dd of="$0" bs=1M count=20 iflag=fullblock conv=fsync' "$(mounted_on 2)/added"
 expect_exit 0 shoal 1 volume rewind --yes --to "$blank" data
 expect_within 60 db_is_on 2
 expect_exit 0 test -e "$(mounted_on 2)/plain" -a ! -e "$(mounted_on 2)/added"
+expect_exit 0 grep -qaF rubbish "$(volumes_of 2)"/.mirrors/*/image
 
 say "-- networks with and without encryption, names, rules, a published port and a floating address"
 expect_exit 0 shoal 1 network create encrypted

@@ -358,6 +358,8 @@ int point_log_redate(struct point_log *l, uint64_t number, int64_t step)
 {
     struct point *p = log_find_number(l, number);
 
+    if (p == NULL)
+        return l->error;
     p->since = redated(p->since, step);
     p->until = p->until == 0 ? 0 : redated(p->until, step);
     p->is_unmeasured = true;

@@ -7,7 +7,7 @@
 void survey_begin(struct point_log *l)
 {
     l->survey = (struct survey){ .recorded = l->recorded, .span = l->all.items[0].age };
-    job_begin(l, JOB_SURVEY, newest_point(l)->number);
+    job_begin(l, JOB_SURVEY, l->all.items[l->all.count - 1].number);
     if (seen_reset(l))
         (void)job_read_file(l, l->job.subject);
     else

@@ -402,7 +402,8 @@ void copier_close(struct copier *c, void (*on_closed)(void *ctx), void *ctx)
     on_closed(ctx);
 }
 
-void copier_pass_connection(UNUSED struct copier *c, UNUSED const struct id *copy, UNUSED int fd)
+void copier_pass_connection(UNUSED struct copier *c, UNUSED const struct id *copy,
+                            UNUSED bool is_from_holder, UNUSED int fd)
 {
 }
 

@@ -339,12 +339,12 @@ static void on_refused(UNUSED void *ctx, const char *address, int reason, const 
                      err_text(reason), what);
 }
 
-static void on_mirror(void *ctx, const struct id *copy, int fd)
+static void on_mirror(void *ctx, const struct id *copy, bool is_from_holder, int fd)
 {
     const struct member *m = ctx;
 
     if (m->peer_server.copier != NULL)
-        copier_pass_connection(m->peer_server.copier, copy, fd);
+        copier_pass_connection(m->peer_server.copier, copy, is_from_holder, fd);
 }
 
 int traffic_open_links(struct member *m)

@@ -111,9 +111,11 @@ static void visit_mirror(const struct visit *at, const struct volume_mirror *m)
         wanted.points = points_command_of(&m->points, m->set.size);
     if (is_made || m->phase == MIRROR_FILLING || m->is_precopying)
         at->each(at->ctx, &m->set.holder.node_id, &command);
-    wanted = (struct mirror_command){
-        .set = m->set, .room = m->size, .images = m->images, .points = wanted.points
-    };
+    wanted = (struct mirror_command){ .set = m->set,
+                                      .addresses = m->holder_addresses,
+                                      .room = m->size,
+                                      .images = m->images,
+                                      .points = wanted.points };
     wanted.knows_of_lost_flush = id_equal(&m->not_flushed_on, &m->set.mirror.node_id);
     command.copy_id = m->set.mirror.id;
     command.action = COPY_MIRROR;

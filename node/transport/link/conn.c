@@ -271,7 +271,7 @@ static size_t record_len_max(const struct conn *c)
 }
 
 /* Its dialler sends nothing more until the other end has spoken. */
-static int pass_to_mirror(struct conn *c, struct slice rest)
+static int pass_to_mirror(struct conn *c, bool is_from_holder, struct slice rest)
 {
     struct id copy;
     int fd;
@@ -280,7 +280,7 @@ static int pass_to_mirror(struct conn *c, struct slice rest)
         return 0;
     if (id_parse(rest, &copy) < 0 || uv_fileno((const uv_handle_t *)&c->tcp, &fd) < 0)
         return ERR_MALFORMED;
-    c->shared->events->on_mirror(c->shared->ctx, &copy, fd);
+    c->shared->events->on_mirror(c->shared->ctx, &copy, is_from_holder, fd);
     conn_close(c);
     return 0;
 }
@@ -293,9 +293,10 @@ static int read_records(struct conn *c, uint8_t *bytes, size_t len, size_t *used
         size_t record_len = get_u16(bytes + *used);
         int rc;
 
-        if (record_len == RECORD_MIRROR_MARK && c->state == CONN_AWAITING_OFFER &&
-            c->tunnel == NULL)
-            return pass_to_mirror(c, slice_of(bytes + RECORD_HEAD_LEN, len - RECORD_HEAD_LEN));
+        if ((record_len == RECORD_MIRROR_MARK || record_len == RECORD_HOLDER_MARK) &&
+            c->state == CONN_AWAITING_OFFER && c->tunnel == NULL)
+            return pass_to_mirror(c, record_len == RECORD_MIRROR_MARK,
+                                  slice_of(bytes + RECORD_HEAD_LEN, len - RECORD_HEAD_LEN));
         if (record_len == 0 || record_len > record_len_max(c))
             return ERR_MALFORMED;
         if (len - *used - RECORD_HEAD_LEN < record_len)

@@ -43,7 +43,7 @@ struct conn_events {
     void (*on_down)(void *ctx, struct conn *c, int reason);
     void (*on_released)(void *ctx, struct conn *c);
     /* Instead of a handshake, the dialler has named the copy of a mirrored volume. Borrows `fd`. */
-    void (*on_mirror)(void *ctx, const struct id *copy, int fd);
+    void (*on_mirror)(void *ctx, const struct id *copy, bool is_from_holder, int fd);
 };
 
 /* Buffers of all connections of one owner: only one is being read or written at any moment, so

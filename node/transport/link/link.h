@@ -121,7 +121,7 @@ struct links_events {
 
     /* Somebody unknown has dialled the copy of a mirrored volume, which has its own handshake. Borrow the
      * socket. May be NULL. */
-    void (*on_mirror)(void *ctx, const struct id *copy, int fd);
+    void (*on_mirror)(void *ctx, const struct id *copy, bool is_from_holder, int fd);
 };
 
 struct links_config {

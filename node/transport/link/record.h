@@ -7,6 +7,8 @@
 
 /* "SM", in the place of the first length: the connection is for the copy of a mirrored volume. */
 #define RECORD_MIRROR_MARK 0x534d
+/* "SH": the same, but the mirror has dialled its holder. */
+#define RECORD_HOLDER_MARK 0x5348
 
 /* The tag follows the `len` bytes. */
 NODISCARD int record_seal(struct noise_cipher *c, uint8_t *bytes, size_t len);

@@ -363,12 +363,12 @@ static void on_released(void *ctx, struct conn *c)
     links_check_closed(l);
 }
 
-static void on_mirror(void *ctx, const struct id *copy, int fd)
+static void on_mirror(void *ctx, const struct id *copy, bool is_from_holder, int fd)
 {
     const struct links *l = ctx;
 
     if (l->events.on_mirror != NULL)
-        l->events.on_mirror(l->events.ctx, copy, fd);
+        l->events.on_mirror(l->events.ctx, copy, is_from_holder, fd);
 }
 
 const struct conn_events links_conn_events = {

@@ -25,8 +25,10 @@ enum { MIRROR_LISTENER_FD = 3, MIRROR_IMAGE_FD, MIRROR_STATE_FD };
     E(MIRROR_ATTACH, 4, "attach")         /* with /dev/fuse */                          \
     E(MIRROR_DETACH, 5, "detach")         /* all I/O of the device fails from now on */ \
     E(MIRROR_EXIT, 6, "exit")                                                           \
-    E(MIRROR_DEPART, 7, "depart") /* the machine shuts down */                          \
-    E(MIRROR_MARK, 8, "mark")     /* a point, at the `mark_at` of its command */
+    E(MIRROR_DEPART, 7, "depart")       /* the machine shuts down */                    \
+    E(MIRROR_MARK, 8, "mark")           /* a point, at the `mark_at` of its command */  \
+    E(MIRROR_CALL_BACK, 9, "call-back") /* with a socket that a mirror has dialled */   \
+    E(MIRROR_RELAY, 10, "relay")        /* with a socket that the daemons join to the other copy */
 FIELDS_ENUM(mirror_packet_kind, MIRROR_PACKET_KIND_LIST);
 
 #define MIRROR_PACKET_FIELDS(X, S)                                       \

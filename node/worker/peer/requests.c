@@ -124,6 +124,7 @@ const struct peer_row peer_rows[PEER_REQUEST_COUNT] = {
                             serve_copy },
     [PEER_VOLUME_SYNC] = { "volume-sync", LINK_BLOBS, false, &volume_sync_type, &peer_text_type,
                            serve_copy },
+    [PEER_MIRROR] = { "mirror", LINK_BLOBS, false, &volume_files_type, NULL, serve_copy },
     [PEER_MAINTENANCE] = { "maintenance", LINK_EXEC, true, &maintenance_command_type,
                            &maintenance_answer_type, serve_command },
     [PEER_PIECE] = { "piece", LINK_BLOBS, false, &piece_request_type, &piece_answer_type,
@@ -335,6 +336,7 @@ static int on_stream(void *ctx, const struct link_peer *from, enum link_channel 
 
     if (rc != 0)
         return rc;
+    call.kind = kind;
     call.request = request;
     if (peer_rows[kind].is_for_managers && from->role != ROLE_MANAGER)
         rc = ERR_FORBIDDEN;

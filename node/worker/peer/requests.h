@@ -43,6 +43,7 @@ enum peer_request {
     PEER_TIMELINE,
     PEER_DOCKER_VOLUMES,
     PEER_LAST_COPIES,
+    PEER_MIRROR,
     PEER_REQUEST_COUNT
 };
 
@@ -56,7 +57,7 @@ FIELDS_STRUCT(peer_text, PEER_TEXT_FIELDS);
     X(S, 2, U64, ANY, namer, NULL, OPTIONAL) /* who vouches for the image: runtime.h */
 FIELDS_STRUCT(keep_request, KEEP_REQUEST_FIELDS);
 
-/* The stream carries rsync's protocol. */
+/* The stream carries rsync's protocol, or for PEER_MIRROR the connection between two copies. */
 #define VOLUME_FILES_FIELDS(X, S)             \
     X(S, 1, ID, ANY, copy_id, NULL, REQUIRED) \
     X(S, 2, U64, ANY, room, NULL, OPTIONAL) /* bytes that have to be free */
@@ -155,6 +156,7 @@ void peer_serve(struct peer_server *server, struct links *links);
 struct peer_call {
     struct peer_server *server;
     const struct id *from;
+    enum peer_request kind;
     const void *request;
     struct peer_reply *reply;   /* of a row with an answer: for peer_reply(), now or later */
     struct link_stream *stream; /* of the others: for peer_stream_accept(), now */

@@ -546,15 +546,6 @@ static int note_image(void *arg, UNUSED int dir_fd, const char *name)
     return 0;
 }
 
-void copier_pass_connection(struct copier *c, const struct id *copy, int fd)
-{
-    const struct copy *found = copier_find(c, copy);
-
-    if (found != NULL && found->is_wanted && found->wanted.action == COPY_MIRROR)
-        IGNORE(mirror_control_tell(mirror_dir(found).text, MIRROR_CONNECTION,
-                                   fd)); /* it dials again */
-}
-
 void copier_command(struct copier *c, const struct copy_command_list *commands)
 {
     if (!c->has_swept) { /* both are usually absent */

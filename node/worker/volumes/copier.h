@@ -35,7 +35,7 @@ void copier_close(struct copier *c, void (*on_closed)(void *ctx), void *ctx);
 void copier_command(struct copier *c, const struct copy_command_list *commands);
 
 /* To the process of a mirrored copy, if this node has a command for it. Borrows `fd`. */
-void copier_pass_connection(struct copier *c, const struct id *copy, int fd);
+void copier_pass_connection(struct copier *c, const struct id *copy, bool is_from_holder, int fd);
 
 /* Begins a call about the points of a copy. It takes the call's socket unless it fails at once.
  *   ERR_UNAVAILABLE: `c` is NULL, or this node does not hold that copy with points */
@@ -56,7 +56,7 @@ NODISCARD int mirrors_shut_down(const char *state_dir, const char *run_dir, mono
 /* For a node that has left its cluster: a warning that names its complete copies, or "". Blocks briefly. */
 void copier_describe_left(const char *state_dir, struct errmsg *out);
 
-/* PEER_VOLUME_FILES and PEER_VOLUME_SYNC.  ERR_FORBIDDEN: no command to receive this from that node */
+/* PEER_VOLUME_FILES, PEER_VOLUME_SYNC and PEER_MIRROR.  ERR_FORBIDDEN: no command to receive this from that node */
 int copier_serve(const struct peer_call *call);
 
 #endif /* NODE_WORKER_VOLUMES_COPIER_H */

@@ -83,6 +83,8 @@ struct copy {
     uint64_t points_used; /* bytes, when its process last answered */
     bool has_reported;
     uint64_t awaited_room; /* bytes that points are to give up, so that the volume can grow */
+    mono_ns relay_at;      /* of a holder that cannot reach its mirror; 0: it can */
+    bool was_relayed;
     bool may_serve;
     unsigned protocol; /* of its process, when it last answered */
     int wake;          /* an eventfd on which its job waits, if above 0 */

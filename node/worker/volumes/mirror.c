@@ -559,6 +559,7 @@ static void run_round(struct watch *w)
         note_error(w, rc);
         w->retry_at = clock_mono() + RETRY_NS;
     }
+    mirror_relay_if_cut_off(w->copy, &w->status, clock_mono());
     fetch_images(w);
     (void)await_packet(w, pause_ms(w));
 }

@@ -70,4 +70,9 @@ uint64_t mirror_points_budget(struct copy *c, const struct points_command *point
 /* Returns whether so many bytes are not free yet, but will be when points have made room. 0 ends the wait. */
 bool mirror_await_room(struct copy *c, uint64_t bytes);
 
+/* mirror_connections.c */
+NODISCARD int mirror_accept_relay(const struct peer_call *call);
+void mirror_relay_if_cut_off(struct copy *c, const struct mirror_status *s,
+                             mono_ns now); /* on the copy's thread */
+
 #endif /* NODE_WORKER_VOLUMES_MIRROR_H */

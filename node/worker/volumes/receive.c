@@ -115,6 +115,8 @@ int copier_serve(const struct peer_call *call)
     struct copy *c =
         copier_find(call->server->copier, files != NULL ? &files->copy_id : &sync->copy_id);
 
+    if (call->kind == PEER_MIRROR)
+        return mirror_accept_relay(call);
     if (c == NULL || !c->is_wanted || c->wanted.action != COPY_RECEIVE ||
         !id_equal(&c->wanted.peer, call->from))
         return ERR_FORBIDDEN;

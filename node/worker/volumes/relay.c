@@ -59,7 +59,7 @@ static int relay_new(uv_loop_t *loop, struct relay **out, int *out_socket)
     return 0;
 }
 
-int relay_open(uv_loop_t *loop, struct links *links, const struct id *node,
+int relay_open(uv_loop_t *loop, struct links *links, const struct id *node, enum peer_request kind,
                const struct volume_files *request, uint64_t *sent, struct relay **out,
                int *out_socket)
 {
@@ -69,8 +69,7 @@ int relay_open(uv_loop_t *loop, struct links *links, const struct id *node,
     if (r == NULL)
         return rc;
     r->socket.sent = sent;
-    rc = peer_open(links, node, PEER_VOLUME_FILES, request, &socket_stream_peer_ops,
-                   &r->socket.stream);
+    rc = peer_open(links, node, kind, request, &socket_stream_peer_ops, &r->socket.stream);
     if (rc < 0) {
         uv_close((uv_handle_t *)&r->socket.poll, on_closed);
         close(*out_socket);
@@ -90,6 +89,13 @@ int relay_accept(uv_loop_t *loop, struct link_stream *stream, struct relay **out
         socket_stream_start(&(*out)->socket);
     }
     return rc;
+}
+
+void relay_release(struct relay *r)
+{
+    r->is_released = true;
+    if (!r->socket.is_open)
+        uv_close((uv_handle_t *)&r->socket.poll, on_closed);
 }
 
 int relay_close(struct relay *r, int status)

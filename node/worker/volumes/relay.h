@@ -9,13 +9,16 @@ struct relay;
 /* *out_socket is the other end, and the caller's to close. *sent counts the bytes to the peer until
  * relay_close(). */
 NODISCARD int relay_open(uv_loop_t *loop, struct links *links, const struct id *node,
-                         const struct volume_files *request, uint64_t *sent, struct relay **out,
-                         int *out_socket);
+                         enum peer_request kind, const struct volume_files *request, uint64_t *sent,
+                         struct relay **out, int *out_socket);
 NODISCARD int relay_accept(uv_loop_t *loop, struct link_stream *stream, struct relay **out,
                            int *out_socket);
 
 /* The caller lets go of `r`. What the socket still holds is sent, then `status`; a relay that was opened
  * here ends at once. Returns why the stream has failed so far, or 0. */
 int relay_close(struct relay *r, int status);
+
+/* The same, but the relay goes on until its socket or its stream ends. */
+void relay_release(struct relay *r);
 
 #endif /* NODE_WORKER_VOLUMES_RELAY_H */

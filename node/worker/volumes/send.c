@@ -29,8 +29,9 @@ static void open_relay(struct background_job *bg, void *request)
     struct copy *c = copy_of(bg);
     const struct copier_config *cfg = &c->copier->cfg;
 
-    background_job_return(bg, relay_open(cfg->loop, cfg->links, &c->report.command.peer, request,
-                                         &c->report.progress.sent, &c->relay, &c->socket));
+    background_job_return(bg, relay_open(cfg->loop, cfg->links, &c->report.command.peer,
+                                         PEER_VOLUME_FILES, request, &c->report.progress.sent,
+                                         &c->relay, &c->socket));
 }
 
 static void close_relay(struct background_job *bg, UNUSED void *arg)

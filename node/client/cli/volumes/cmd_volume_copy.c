@@ -432,7 +432,11 @@ static void print_mirror(struct invocation *in, const struct volume_mirror *m)
     if (!str_is_empty(m->set.mirror.node_id.text)) {
         print_node(in, "its mirror is on", m->set.mirror.node_id.text);
         if (m->set.is_in_sync)
-            (void)printf(", and in sync\n");
+            (void)printf(
+                ", and in sync%s\n",
+                m->is_relayed
+                    ? "; neither node can dial the other, so their daemons relay the writes"
+                    : "");
         else if (m->of_holder.is_connected)
             (void)printf(", and is catching up: %.0f MB to compare\n", (double)m->remaining / 1e6);
         else

@@ -452,6 +452,14 @@ static void step_phase(struct plan *p, struct volume *v)
         after_unmounting(m);
 }
 
+static void copy_addresses(struct plan *p, const struct node *n, struct str_list *out)
+{
+    str_list_clear(out);
+    for (size_t i = 0; n != NULL && i < n->description.link_addrs.count; i++)
+        if (str_list_append(out, n->description.link_addrs.items[i]) < 0)
+            p->err = -ENOMEM;
+}
+
 /* Updates the fields that depend on the stored node objects of the holder and the mirror, and not
  * on their reports. These include the addresses at which the holder dials the mirror. */
 static void follow_nodes(struct plan *p, struct volume *v)
@@ -467,10 +475,8 @@ static void follow_nodes(struct plan *p, struct volume *v)
         m->of_mirror.is_in_doubt = false;
     else if (node_is_down(n) && check_copies(n, &why) < 0)
         copy_set_error(p, &m->of_mirror.error, why.text); /* stays until the node's next report */
-    str_list_clear(&m->addresses);
-    for (size_t i = 0; n != NULL && i < n->description.link_addrs.count; i++)
-        if (str_list_append(&m->addresses, n->description.link_addrs.items[i]) < 0)
-            p->err = -ENOMEM;
+    copy_addresses(p, n, &m->addresses);
+    copy_addresses(p, plan_get_node(p, &v->node_id), &m->holder_addresses);
     if (check_mirrors(plan_get_node(p, &v->node_id), &why) == 0)
         return;
     /* The holder was downgraded to a version without mirrors. If the volume still counted as

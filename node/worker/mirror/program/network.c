@@ -6,7 +6,8 @@
  *     answer: the version, the hello   ->
  *                     records: a length of two bytes, and an encrypted message
  *
- * The mirror begins the handshake, because only the second message of KK cannot be replayed. */
+ * The mirror begins the handshake, because only the second message of KK cannot be replayed. A mirror that dials sends "SH"
+ * instead, and first gets a nonce for its offer: else anybody could keep a holder busy with a recorded one. */
 #include "node/worker/mirror/program/network.h"
 
 #include <errno.h>
@@ -29,7 +30,12 @@
 #define OFFER_LEN    (NOISE_KK_OVERHEAD + 1)
 #define HANDSHAKE_NS (2 * NS_PER_S)
 #define REDIAL_NS    (20 * NS_PER_MS) /* times the number of attempts, up to a second */
-#define IN_LEN       (256 * KIB)
+#define NONCE_LEN    16
+/* A mirror lets the holder try first, unless it has made the last connection itself. */
+#define MIRROR_WAIT_NS NS_PER_S
+/* A relayed pair tries the direct way again after as long as it has been relayed, and at least this often. */
+#define DIRECT_RETRY_NS (60 * NS_PER_S)
+#define IN_LEN          (256 * KIB)
 /* Writes are accepted while less than half of the send buffer is used. The other half is for the
  * last accepted write, and for small messages. */
 #define OUT_LEN MIB
@@ -39,9 +45,9 @@
 
 int network_init(struct network *n, struct replica *r, const uint8_t *secret)
 {
-    *n = (struct network){
-        .replica = r, .secret = secret, .dialled.fd = -1, .accepted.fd = -1, .fd = -1
-    };
+    *n = (struct network){ .replica = r, .secret = secret, .fd = -1 };
+    for (size_t i = 0; i < WAY_COUNT; i++)
+        n->handshakes[i].fd = -1;
     buf_init(&n->in, IN_LEN);
     buf_init(&n->out, OUT_LEN);
     return buf_reserve(&n->in, IN_LEN) < 0 ? -ENOMEM : buf_reserve(&n->out, OUT_LEN);
@@ -56,8 +62,11 @@ static void end_handshake(struct handshake *h)
 
 void network_disconnect(struct network *n)
 {
-    end_handshake(&n->dialled);
-    end_handshake(&n->accepted);
+    for (size_t i = 0; i < WAY_COUNT; i++)
+        end_handshake(&n->handshakes[i]);
+    if (n->fd >= 0)
+        n->dial_at =
+            clock_mono() + (!n->is_of_holder && n->way == WAY_ACCEPTED ? MIRROR_WAIT_NS : 0);
     fd_close(n->fd);
     n->fd = -1;
     n->is_broken = n->is_urgent = false;
@@ -159,20 +168,16 @@ static int send_whole(int fd, const uint8_t *bytes, size_t len)
     return rc < 0 ? rc : (size_t)rc == len ? 0 : -EPIPE;
 }
 
-static int begin_handshake(struct network *n, struct handshake *h, int fd, enum noise_role role)
+static int open_handshake(struct handshake *h, int fd, bool is_of_holder)
 {
-    uint8_t ephemeral[NOISE_KEY_LEN];
-
     end_handshake(h);
     h->fd = fd;
+    h->is_of_holder = is_of_holder;
     h->deadline = clock_mono() + HANDSHAKE_NS;
-    if (setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){ 1 }, sizeof(int)) < 0 ||
-        setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &(int){ UNSENT_LEN_MAX }, sizeof(int)) < 0)
-        return -errno;
-    randombytes_buf(ephemeral, sizeof(ephemeral));
-    return noise_init(
-        &h->noise, &(struct noise_config){ NOISE_KK, role, slice_of_str("shoal mirror"), n->secret,
-                                           ephemeral, replica_peer(n->replica)->key });
+    if (setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){ 1 }, sizeof(int)) == 0 &&
+        setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &(int){ UNSENT_LEN_MAX }, sizeof(int)) == 0)
+        return 0;
+    return errno == EOPNOTSUPP ? 0 : -errno; /* the socket of a relay is not TCP */
 }
 
 static int send_handshake(struct handshake *h, struct slice payload)
@@ -182,6 +187,29 @@ static int send_handshake(struct handshake *h, struct slice payload)
     int rc = noise_write(&h->noise, payload, message, sizeof(message), &len);
 
     return rc < 0 ? rc : send_whole(h->fd, message, len);
+}
+
+/* `nonce` may be NULL. */
+static int begin_noise(struct network *n, struct handshake *h, const uint8_t *nonce)
+{
+    static const char name[] = "shoal mirror";
+    uint8_t ephemeral[NOISE_KEY_LEN], prologue[sizeof(name) - 1 + NONCE_LEN];
+    int rc;
+
+    memcpy(prologue, name, sizeof(name) - 1);
+    if (nonce != NULL)
+        memcpy(prologue + sizeof(name) - 1, nonce, NONCE_LEN);
+    randombytes_buf(ephemeral, sizeof(ephemeral));
+    rc = noise_init(&h->noise,
+                    &(struct noise_config){
+                        NOISE_KK, h->is_of_holder ? NOISE_RESPONDER : NOISE_INITIATOR,
+                        slice_of(prologue, sizeof(prologue) - (nonce == NULL ? NONCE_LEN : 0)),
+                        n->secret, ephemeral, replica_peer(n->replica)->key });
+    h->len = 0;
+    h->stage = h->is_of_holder ? AWAITS_OFFER : AWAITS_ANSWER;
+    return rc < 0 || h->is_of_holder
+               ? rc
+               : send_handshake(h, slice_of(&(uint8_t){ REPLICA_PROTOCOL }, 1));
 }
 
 /* Reads a handshake message of `len` bytes. Returns 1 once it is complete, 0 until then, or an
@@ -197,91 +225,178 @@ static int read_handshake(struct handshake *h, size_t len, uint8_t *out_payload)
     return rc < 0 ? rc : 1;
 }
 
-static void take_connection(struct network *n, struct handshake *h)
+/* Takes the handshake out of its place, where the end of the present connection would close it. */
+static struct handshake detach_handshake(struct network *n, enum network_way way)
+{
+    const struct handshake h = n->handshakes[way];
+
+    n->handshakes[way].fd = -1;
+    end_handshake(&n->handshakes[way]);
+    return h;
+}
+
+static void take_connection(struct network *n, struct handshake *h, enum network_way way)
 {
     n->fd = h->fd;
     h->fd = -1;
+    n->way = way;
+    n->is_of_holder = h->is_of_holder;
     n->is_broken = noise_split(&h->noise, &n->send, &n->receive) < 0;
+    n->connected_at = clock_mono();
+    n->dial_error = 0;
+    if (way == WAY_DIALLED)
+        n->attempts =
+            (n->attempts - 1) % MAX(n->addresses.count, 1u); /* redial this address first */
 }
 
-void network_accept(struct network *n, int fd)
+bool network_is_relayed(const struct network *n)
 {
-    if (begin_handshake(n, &n->accepted, fd, NOISE_INITIATOR) < 0 ||
-        send_handshake(&n->accepted, slice_of(&(uint8_t){ REPLICA_PROTOCOL }, 1)) < 0)
-        end_handshake(&n->accepted);
+    return n->fd >= 0 && n->way == WAY_RELAYED;
 }
 
-static int read_answer(struct network *n)
+static bool holder_takes(const struct network *n, enum network_way way)
+{
+    return replica_wants_to_dial(n->replica) ||
+           (network_is_relayed(n) && n->is_of_holder && way != WAY_RELAYED);
+}
+
+static void begin_accepted(struct network *n, enum network_way way, int fd, bool is_of_holder)
+{
+    struct handshake *h = &n->handshakes[way];
+    const bool sends_nonce = is_of_holder && way == WAY_ACCEPTED;
+    uint8_t nonce[NONCE_LEN];
+
+    randombytes_buf(nonce, sizeof(nonce));
+    if (open_handshake(h, fd, is_of_holder) < 0 ||
+        (sends_nonce && send_whole(fd, nonce, sizeof(nonce)) < 0) ||
+        begin_noise(n, h, sends_nonce ? nonce : NULL) < 0)
+        end_handshake(h);
+}
+
+void network_accept_holder(struct network *n, int fd)
+{
+    begin_accepted(n, WAY_ACCEPTED, fd, /*is_of_holder=*/false);
+}
+
+void network_accept_mirror(struct network *n, int fd)
+{
+    if (holder_takes(n, WAY_ACCEPTED))
+        begin_accepted(n, WAY_ACCEPTED, fd, /*is_of_holder=*/true);
+    else
+        fd_close(fd);
+}
+
+void network_accept_relay(struct network *n, int fd)
+{
+    if (replica_is_holder(n->replica) && !holder_takes(n, WAY_RELAYED))
+        fd_close(fd);
+    else
+        begin_accepted(n, WAY_RELAYED, fd, replica_is_holder(n->replica));
+}
+
+static int read_answer(struct network *n, enum network_way way)
 {
     uint8_t answer[1 + REPLICA_HELLO_LEN] = { 0 }, refusal[REPLICA_HEAD_LEN];
     uint8_t record[2 + REPLICA_HEAD_LEN + NOISE_TAG_LEN];
-    int rc = read_handshake(&n->accepted, NETWORK_ANSWER_LEN, answer);
-    struct handshake h = n->accepted;
+    const int rc = read_handshake(&n->handshakes[way], NETWORK_ANSWER_LEN, answer);
     struct noise_cipher send, unused;
+    struct handshake h;
 
     if (rc <= 0)
         return rc;
     if (answer[0] < 1 || answer[0] > REPLICA_PROTOCOL)
         return ERR_UNSUPPORTED;
-    /* Take the socket out of `accepted`, or replica_accept() would close it with the old
-     * connection. */
-    n->accepted.fd = -1;
+    h = detach_handshake(n, way);
     if (replica_accept(n->replica, answer[0], answer + 1, refusal))
-        take_connection(n, &h);
+        take_connection(n, &h, way);
     else if (noise_split(&h.noise, &send, &unused) == 0 &&
              seal(&send, refusal, slice_of(NULL, 0), record) == 0)
-        (void)send_whole(h.fd, record, sizeof(record)); /* if this fails, the holder dials again */
+        (void)send_whole(h.fd, record, sizeof(record)); /* if this fails, a copy dials again */
     end_handshake(&h);
     return 0;
 }
 
-static int dial(struct network *n)
+/* Of several handshakes the first wins, because the mirror takes only a connection that the holder has answered. */
+static int read_offer(struct network *n, enum network_way way)
 {
+    uint8_t answer[1 + REPLICA_HELLO_LEN], salt[REPLICA_SALT_LEN];
+    int rc = read_handshake(&n->handshakes[way], OFFER_LEN, answer);
+    struct handshake h;
+
+    if (rc <= 0)
+        return rc;
+    h = detach_handshake(n, way);
+    if (holder_takes(n, way)) {
+        replica_disconnect(n->replica);
+        answer[0] = (uint8_t)MIN(answer[0], REPLICA_PROTOCOL);
+        randombytes_buf(salt, sizeof(salt));
+        replica_greet(n->replica, answer[0], salt, answer + 1);
+        rc = send_handshake(&h, slice_of(answer, sizeof(answer)));
+        take_connection(n, &h, way);
+    }
+    end_handshake(&h);
+    return MIN(rc, 0);
+}
+
+static int dial(struct network *n, mono_ns now)
+{
+    struct handshake *h = &n->handshakes[WAY_DIALLED];
     struct sockaddr_storage address;
     int rc = address_parse(n->addresses.items[n->attempts % n->addresses.count], &address);
 
     n->attempts++;
-    n->dial_at = clock_mono() + backoff_linear(REDIAL_NS, NS_PER_S, n->attempts);
+    n->dial_at =
+        now + (network_is_relayed(n) ? MIN(now - n->connected_at + NS_PER_S, DIRECT_RETRY_NS)
+                                     : backoff_linear(REDIAL_NS, NS_PER_S, n->attempts));
     if (rc == 0)
         rc = socket_open(address.ss_family, SOCK_STREAM | SOCK_NONBLOCK);
     if (rc >= 0)
-        rc = begin_handshake(n, &n->dialled, rc, NOISE_RESPONDER);
-    n->dialled.is_connecting = true;
-    return rc == 0 && connect(n->dialled.fd, (struct sockaddr *)&address, sizeof(address)) < 0 &&
+        rc = open_handshake(h, rc, replica_is_holder(n->replica));
+    h->stage = AWAITS_CONNECTION;
+    return rc == 0 && connect(h->fd, (struct sockaddr *)&address, sizeof(address)) < 0 &&
                    errno != EINPROGRESS
                ? -errno
                : rc;
 }
 
-static int continue_dial(struct network *n)
+static int send_preface(struct network *n, struct handshake *h)
 {
-    uint8_t answer[1 + REPLICA_HELLO_LEN], salt[REPLICA_SALT_LEN], preface[2 + ID_LEN] = { 0 };
-    struct handshake *h = &n->dialled;
+    uint8_t preface[2 + ID_LEN] = { 0 };
     int rc;
 
-    if (h->is_connecting) {
-        h->is_connecting = false;
-        memcpy(be_put(preface, RECORD_MIRROR_MARK, 2), replica_peer(n->replica)->id.text, ID_LEN);
-        return send_whole(h->fd, preface, sizeof(preface));
+    memcpy(be_put(preface, h->is_of_holder ? RECORD_MIRROR_MARK : RECORD_HOLDER_MARK, 2),
+           replica_peer(n->replica)->id.text, ID_LEN);
+    rc = send_whole(h->fd, preface, sizeof(preface));
+    h->stage = AWAITS_NONCE;
+    return rc == 0 && h->is_of_holder ? begin_noise(n, h, NULL) : rc;
+}
+
+static int continue_handshake(struct network *n, enum network_way way)
+{
+    struct handshake *h = &n->handshakes[way];
+    int rc;
+
+    switch (h->stage) {
+    case AWAITS_CONNECTION:
+        return send_preface(n, h);
+    case AWAITS_NONCE:
+        rc = receive(h->fd, h->received, &h->len, NONCE_LEN);
+        return rc < 0 || h->len < NONCE_LEN ? rc : begin_noise(n, h, h->received);
+    case AWAITS_OFFER:
+        return read_offer(n, way);
+    case AWAITS_ANSWER:
+        break;
     }
-    rc = read_handshake(h, OFFER_LEN, answer);
-    if (rc <= 0)
-        return rc;
-    answer[0] = (uint8_t)MIN(answer[0], REPLICA_PROTOCOL);
-    randombytes_buf(salt, sizeof(salt));
-    replica_greet(n->replica, answer[0], salt, answer + 1);
-    rc = send_handshake(h, slice_of(answer, sizeof(answer)));
-    take_connection(n, h);
-    n->attempts = (n->attempts - 1) % MAX(n->addresses.count, 1u); /* redial this address first */
-    n->dial_error = 0;
-    return rc;
+    return read_answer(n, way);
 }
 
 /* --- Events */
 
 static bool may_dial(const struct network *n)
 {
-    return n->dialled.fd < 0 && n->addresses.count > 0 && replica_wants_to_dial(n->replica);
+    return n->handshakes[WAY_DIALLED].fd < 0 && n->addresses.count > 0 &&
+           (replica_wants_to_dial(n->replica) || replica_misses_holder(n->replica) ||
+            network_is_relayed(n));
 }
 
 mono_ns network_prepare(const struct network *n, struct pollfd out[NETWORK_POLLS])
@@ -290,29 +405,40 @@ mono_ns network_prepare(const struct network *n, struct pollfd out[NETWORK_POLLS
     const short events = (short)((listens ? POLLIN : 0) | (n->is_urgent ? POLLOUT : 0));
 
     out[0] = (struct pollfd){ events == 0 ? -1 : n->fd, events, 0 };
-    out[1] = (struct pollfd){ n->accepted.fd, POLLIN, 0 };
-    out[2] = (struct pollfd){ n->dialled.fd, n->dialled.is_connecting ? POLLOUT : POLLIN, 0 };
+    for (size_t i = 0; i < WAY_COUNT; i++)
+        out[1 + i] =
+            (struct pollfd){ n->handshakes[i].fd,
+                             n->handshakes[i].stage == AWAITS_CONNECTION ? POLLOUT : POLLIN, 0 };
     if (listens && has_record_at(n, 0))
         return 0;
     return may_dial(n) ? n->dial_at : MONO_NEVER;
 }
 
+static void fail_handshake(struct network *n, enum network_way way, int err)
+{
+    if (way == WAY_DIALLED && n->fd < 0)
+        n->dial_error = err;
+    end_handshake(&n->handshakes[way]);
+}
+
 void network_read(struct network *n, const struct pollfd polls[NETWORK_POLLS])
 {
     const mono_ns now = clock_mono();
-    int rc = 0;
+    int rc;
 
     if (n->fd >= 0 && (polls[0].revents != 0 || has_record_at(n, 0)))
         read_records(n);
-    if (n->accepted.fd >= 0 &&
-        (now > n->accepted.deadline || (polls[1].revents != 0 && read_answer(n) < 0)))
-        end_handshake(&n->accepted);
-    if (n->dialled.fd >= 0)
-        rc = now > n->dialled.deadline ? -ETIMEDOUT : polls[2].revents != 0 ? continue_dial(n) : 0;
-    else if (may_dial(n) && now >= n->dial_at)
-        rc = dial(n);
-    if (rc < 0) {
-        n->dial_error = rc;
-        end_handshake(&n->dialled);
+    for (enum network_way way = 0; way < WAY_COUNT; way++) {
+        const struct handshake *h = &n->handshakes[way];
+
+        if (h->fd < 0)
+            continue;
+        rc = now > h->deadline             ? -ETIMEDOUT
+             : polls[1 + way].revents != 0 ? continue_handshake(n, way)
+                                           : 0;
+        if (rc < 0)
+            fail_handshake(n, way, rc);
     }
+    if (may_dial(n) && now >= n->dial_at && (rc = dial(n, now)) < 0)
+        fail_handshake(n, WAY_DIALLED, rc);
 }

@@ -1,5 +1,6 @@
 /* node/worker/mirror/program/network.h - Connects a replica to the other copy, by TCP and Noise KK with
- * the keys of the two copies. The holder dials the other node's daemon, which passes the socket on. */
+ * the keys of the two copies. Either copy dials the other node's daemon, which passes the socket on. If neither can,
+ * the two daemons relay the connection. */
 #ifndef NODE_WORKER_MIRROR_PROGRAM_NETWORK_H
 #define NODE_WORKER_MIRROR_PROGRAM_NETWORK_H
 
@@ -8,13 +9,17 @@
 #include "base/noise.h"
 #include "node/worker/mirror/protocol/replica.h"
 
-#define NETWORK_POLLS      3
+/* How a connection has come about. */
+enum network_way { WAY_DIALLED, WAY_ACCEPTED, WAY_RELAYED, WAY_COUNT };
+
+#define NETWORK_POLLS      (1 + WAY_COUNT)
 #define NETWORK_ANSWER_LEN (NOISE_KK_OVERHEAD + 1 + REPLICA_HELLO_LEN)
 
 /* A connection that has not proved itself, and so does not disturb the present one. */
 struct handshake {
     int fd;
-    bool is_connecting;
+    enum { AWAITS_CONNECTION, AWAITS_NONCE, AWAITS_OFFER, AWAITS_ANSWER } stage;
+    bool is_of_holder; /* this end */
     mono_ns deadline;
     struct noise_handshake noise;
     uint8_t received[NETWORK_ANSWER_LEN];
@@ -24,13 +29,16 @@ struct handshake {
 struct network {
     struct replica *replica;
     const uint8_t *secret;
-    struct str_list addresses; /* of the mirror's node; the owner sets them */
+    struct str_list addresses; /* of the other copy's node; the owner sets them */
     int dial_error;            /* of the last attempt */
 
-    struct handshake dialled, accepted;
+    struct handshake handshakes[WAY_COUNT];
     size_t attempts;
     mono_ns dial_at;
     int fd;
+    enum network_way way; /* these two: of the present or last connection */
+    bool is_of_holder;
+    mono_ns connected_at;
     struct noise_cipher send, receive;
     struct buf in, out;
     bool is_urgent, is_broken;
@@ -38,7 +46,11 @@ struct network {
 
 /* For the life of the process. Borrows both.  -ENOMEM */
 NODISCARD int network_init(struct network *n, struct replica *r, const uint8_t *secret);
-void network_accept(struct network *n, int fd); /* takes */
+/* These three take the socket. */
+void network_accept_holder(struct network *n, int fd);
+void network_accept_mirror(struct network *n, int fd);
+void network_accept_relay(struct network *n, int fd);
+bool network_is_relayed(const struct network *n);
 
 /* Returns the time by which to call network_read() even without an event. */
 mono_ns network_prepare(const struct network *n, struct pollfd out[NETWORK_POLLS]);

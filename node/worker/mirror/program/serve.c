@@ -178,7 +178,11 @@ static void read_client(struct client *c)
         return;
     }
     if (packet.kind == MIRROR_CONNECTION && fd >= 0)
-        network_accept(&server.network, fd);
+        network_accept_holder(&server.network, fd);
+    else if (packet.kind == MIRROR_CALL_BACK && fd >= 0)
+        network_accept_mirror(&server.network, fd);
+    else if (packet.kind == MIRROR_RELAY && fd >= 0)
+        network_accept_relay(&server.network, fd);
     else if (packet.kind == MIRROR_ATTACH && fd >= 0)
         device_attach(server.replica, fd);
     else
@@ -207,6 +211,7 @@ static void inform(struct client *c)
 
     s.is_attached = device_is_attached();
     s.dial_error = s.is_serving ? server.network.dial_error : 0;
+    s.is_relayed = network_is_relayed(&server.network);
     if (!c->has_asked && s.wish == c->told.wish && s.is_attached == c->told.is_attached &&
         s.is_connected == c->told.is_connected && s.is_behind == c->told.is_behind &&
         s.comparison == c->told.comparison && s.points.current == c->told.points.current &&

@@ -363,7 +363,6 @@ bool replica_mark_dirty(struct replica *r);
 void replica_begin_sync(struct replica *r);
 void replica_synced(struct replica *r, int err);
 bool replica_covers(const struct replica *r, uint64_t offset, size_t len);
-bool replica_is_holder(const struct replica *r);
 void replica_stop_serving(struct replica *r);
 void replica_wake_at(struct replica *r, mono_ns at);
 

@@ -354,6 +354,12 @@ bool replica_wants_to_dial(const struct replica *r)
            (needs_mirror || generation_must_inquire(r));
 }
 
+bool replica_misses_holder(const struct replica *r)
+{
+    return r->session.stage == STAGE_ALONE && is_own(r, &r->cfg.state.set.mirror) &&
+           r->disk_error == 0 && !r->is_departing && !r->is_closing;
+}
+
 static void begin_session(struct replica *r, unsigned protocol,
                           const uint8_t salt[REPLICA_SALT_LEN])
 {

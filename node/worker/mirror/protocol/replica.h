@@ -132,13 +132,15 @@ struct replica_read {
 NODISCARD int replica_read(struct replica *r, struct replica_read *read, struct slice *out);
 void replica_cancel_read(struct replica *r, struct replica_read *read);
 
-/* --- The connection: ordered, and to the copy that has the key of replica_peer(). The holder dials.
+/* --- The connection: ordered, and to the copy that has the key of replica_peer(). Whoever dials, the holder greets.
  * `protocol` is the highest version that both copies speak. */
 
 const struct mirror_copy *replica_peer(const struct replica *r);
-bool replica_wants_to_dial(const struct replica *r);
+bool replica_is_holder(const struct replica *r);
+bool replica_wants_to_dial(const struct replica *r); /* as the holder */
+bool replica_misses_holder(const struct replica *r);
 
-/* Begins a connection that was dialled. `salt` is random. */
+/* Begins a connection as the holder. `salt` is random. */
 void replica_greet(struct replica *r, unsigned protocol, const uint8_t salt[REPLICA_SALT_LEN],
                    uint8_t out_hello[REPLICA_HELLO_LEN]);
 

@@ -1,0 +1,79 @@
+/* Passes connections to the process of a mirrored copy: those that the other copy has dialled, and those that the two
+ * daemons relay over their link if neither copy can dial the other. */
+#include <unistd.h>
+
+#include "base/err.h"
+#include "node/worker/mirror/control.h"
+#include "node/worker/volumes/mirror.h"
+
+static const struct mirror_command *command_of(const struct copy *c)
+{
+    return c != NULL && c->is_wanted && c->wanted.action == COPY_MIRROR ? c->wanted.mirror : NULL;
+}
+
+void copier_pass_connection(struct copier *c, const struct id *copy, bool is_from_holder, int fd)
+{
+    const struct copy *found = copier_find(c, copy);
+
+    if (command_of(found) != NULL)
+        IGNORE(mirror_control_tell(mirror_dir(found).text,
+                                   is_from_holder ? MIRROR_CONNECTION : MIRROR_CALL_BACK,
+                                   fd)); /* it dials again */
+}
+
+/* The relay lasts until either process closes its socket. */
+static void pass_relay(const struct copy *c, struct relay *relay, int socket)
+{
+    IGNORE(mirror_control_tell(mirror_dir(c).text, MIRROR_RELAY,
+                               socket)); /* the holder's daemon tries again */
+    close(socket);
+    relay_release(relay);
+}
+
+int mirror_accept_relay(const struct peer_call *call)
+{
+    const struct copy *c =
+        copier_find(call->server->copier, &((const struct volume_files *)call->request)->copy_id);
+    const struct mirror_command *m = command_of(c);
+    struct relay *relay;
+    int socket, rc;
+
+    if (m == NULL || !id_equal(&m->set.mirror.id, &c->id) ||
+        !id_equal(&m->set.holder.node_id, call->from))
+        return ERR_FORBIDDEN;
+    rc = relay_accept(c->copier->cfg.loop, call->stream, &relay, &socket);
+    if (rc == 0)
+        pass_relay(c, relay, socket);
+    return rc;
+}
+
+static void open_relay(struct background_job *bg, UNUSED void *arg)
+{
+    const struct copy *c = copy_of(bg);
+    const struct mirror_copy *mirror = &c->report.command.mirror->set.mirror;
+    struct relay *relay;
+    int socket;
+
+    if (!bg->is_cancelled &&
+        relay_open(c->copier->cfg.loop, c->copier->cfg.links, &mirror->node_id, PEER_MIRROR,
+                   &(struct volume_files){ .copy_id = mirror->id }, NULL, &relay, &socket) == 0)
+        pass_relay(c, relay, socket);
+    background_job_return(bg, 0);
+}
+
+/* Each copy has tried all addresses of the other by then, or nearly. */
+#define DIRECT_TRIAL_NS (4 * NS_PER_S)
+#define RELAY_RETRY_NS  (3 * NS_PER_S)
+
+void mirror_relay_if_cut_off(struct copy *c, const struct mirror_status *s, mono_ns now)
+{
+    if (s->is_connected || !s->is_serving || s->dial_error == 0) {
+        c->was_relayed = s->is_connected ? s->is_relayed : c->was_relayed;
+        c->relay_at = 0;
+    } else if (c->relay_at == 0 && !c->was_relayed) {
+        c->relay_at = now + DIRECT_TRIAL_NS;
+    } else if (now >= c->relay_at) {
+        c->relay_at = now + RELAY_RETRY_NS;
+        (void)background_job_call(&c->job, open_relay, NULL);
+    }
+}

@@ -58,6 +58,7 @@ static void add_nodes(unsigned facts)
 
     holder.status.state = facts & DOWN ? NODE_DOWN : NODE_READY;
     holder.status.since -= (facts & SINCE_5_MINUTES ? 300 : 299) * (int64_t)NS_PER_S;
+    mirror.status.since = holder.status.since;
     holder.description.is_departing = facts & DEPARTING;
     if (facts & DISK_FAILS)
         state_condition(&holder, CONDITION_DISK)->is_over = facts & FAULT_IS_OVER;

@@ -732,6 +732,24 @@ TEST(test_a_node_that_cannot_mount_takes_plain_files_but_no_image)
     assert_int_equal(number_of(&t.l, &claim_of(&t.l.w, "a")->node_id), t.third);
 }
 
+TEST(test_a_mirror_that_returns_waits_a_moment_for_its_holder)
+{
+    for (int follows = 0; follows < 2; follows++) {
+        begin(2);
+        set_down(&t.l, t.holder, true);
+        set_down(&t.l, t.mirror, true);
+        run(30);
+        set_down(&t.l, t.mirror, false);
+        run(8);
+        assert_int_equal(holder(&t.l), t.holder);
+        set_down(&t.l, t.holder, !follows);
+        run(3);
+        assert_held_by(follows ? t.holder : t.mirror);
+        if (!follows)
+            (void)end(NULL);
+    }
+}
+
 TEST(test_only_a_user_fails_over_to_a_mirror_that_cannot_mount)
 {
     begin(2);
@@ -853,6 +871,7 @@ int main(void)
             test_a_departing_holder_keeps_both_volumes_while_it_has_one_mounted, end),
         cmocka_unit_test_teardown(test_a_node_that_cannot_mount_takes_plain_files_but_no_image,
                                   end),
+        cmocka_unit_test_teardown(test_a_mirror_that_returns_waits_a_moment_for_its_holder, end),
         cmocka_unit_test_teardown(test_only_a_user_fails_over_to_a_mirror_that_cannot_mount, end),
         cmocka_unit_test_teardown(test_only_the_holder_of_a_plain_volume_needs_rsync, end),
         cmocka_unit_test_teardown(test_a_restore_replaces_no_data_until_the_holder_has_its_point,

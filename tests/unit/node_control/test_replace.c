@@ -200,6 +200,43 @@ TEST(test_a_task_that_fits_nowhere_else_survives_an_outage)
     }
 }
 
+TEST(test_a_node_that_returns_waits_a_moment_for_the_others)
+{
+    for (int follows = 0; follows < 2; follows++) {
+        struct scene s;
+
+        open_scene(&s, START_FIRST);
+        control_heard(s.w.control, &s.w.nodes[0], CONTROL_UNREACHABLE, s.w.now);
+        hear(&s, CONTROL_UNREACHABLE);
+        pass(&s.w, 60);
+        control_heard(s.w.control, &s.w.nodes[0], CONTROL_ALIVE, s.w.now);
+        (void)world_settle(&s.w);
+        world_report(&s.w, successor(&s), TASK_RUNNING, 0);
+        pass(&s.w, 9);
+        assert_true(old_stays(&s));
+        if (follows)
+            hear(&s, CONTROL_ALIVE);
+        pass(&s.w, 3);
+        assert_int_equal(old_stays(&s), follows);
+        assert_int_equal(successor(&s) == NULL, follows);
+        world_deinit(&s.w);
+    }
+}
+
+TEST(test_a_task_with_constraints_is_given_up_only_for_a_node_that_answers)
+{
+    struct scene s;
+
+    open_scene(&s, "'TaskTemplate':{'Placement':{'Constraints':['node.hostname!=h9']}}");
+    hear(&s, CONTROL_UNREACHABLE);
+    assert_int_equal(successor(&s)->status.state, TASK_ASSIGNED);
+    assert_true(old_stays(&s));
+    world_report(&s.w, successor(&s), TASK_PREPARING, 0);
+    (void)world_settle(&s.w);
+    assert_false(old_stays(&s));
+    world_deinit(&s.w);
+}
+
 TEST(test_a_lost_task_is_given_up_when_another_node_suits)
 {
     struct scene s;
@@ -311,6 +348,8 @@ int main(void)
         cmocka_unit_test(test_a_move_is_undone_when_its_cause_is_gone),
         cmocka_unit_test(test_a_drain_without_a_place_says_so_and_ends_at_its_deadline),
         cmocka_unit_test(test_a_task_that_fits_nowhere_else_survives_an_outage),
+        cmocka_unit_test(test_a_node_that_returns_waits_a_moment_for_the_others),
+        cmocka_unit_test(test_a_task_with_constraints_is_given_up_only_for_a_node_that_answers),
         cmocka_unit_test(test_a_lost_task_is_given_up_when_another_node_suits),
         cmocka_unit_test(test_an_update_stops_first_where_a_node_may_have_only_one_task),
         cmocka_unit_test(test_an_update_that_fits_nowhere_stops_nothing),

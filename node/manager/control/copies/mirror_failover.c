@@ -230,6 +230,17 @@ static bool still_flushes(const struct plan *p, const struct volume *v, const st
            v->mirror->of_mirror.is_connected && p->now.wall < holder->status.since + SHUTDOWN_NS;
 }
 
+/* Returns whether the mirror's node has only just returned from an outage that the holder's may soon return from too. */
+static bool may_return_too(const struct plan *p, const struct volume *v, const struct node *holder)
+{
+    const struct node *mirror = plan_get_node(p, &v->mirror->set.mirror.node_id);
+
+    return holder != NULL && mirror != NULL && node_is_down(holder) &&
+           !holder->description.is_departing && mirror->status.since > holder->status.since &&
+           p->now.wall >= mirror->status.since &&
+           p->now.wall < mirror->status.since + NODES_RETURN_WAIT_NS;
+}
+
 /* Decides on an automatic failover of the group of `v`. If the holder is wrongly believed lost, the
  * tasks restart needlessly, but no acknowledged write is lost: the promoted copy refuses the former
  * holder, whose epoch is older. */
@@ -242,7 +253,7 @@ static bool should_fail_over(const struct plan *p, const struct group *g, const 
         const struct volume *each = plan_get_volume(p, &g->volumes[i]);
 
         /* The volumes fail over together, so a single volume that would lose writes blocks all. */
-        if (!is_ready(each) || still_flushes(p, each, holder))
+        if (!is_ready(each) || still_flushes(p, each, holder) || may_return_too(p, each, holder))
             return false;
         is_unmounted = is_unmounted && !each->mirror->is_mounted;
     }
@@ -574,6 +585,7 @@ static void follow_holder(struct plan *p, struct volume *v, const struct mirror_
     m->resigns = s->wish == WISH_RESIGN || (s->cannot_mount && !m->follows_failed_mount) ||
                  m->points.rewind.leaves_holder;
     m->dial_error = s->dial_error;
+    m->is_relayed = s->is_relayed;
     /* If the holder's image is lost but the mirror is in sync, the data still exists. */
     v->state = s->is_lost && !m->set.is_in_sync ? VOLUME_MISSING : VOLUME_BOUND;
     /* Small advances are not stored, or every report would cause a log entry. */

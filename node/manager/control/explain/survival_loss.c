@@ -558,6 +558,7 @@ static struct objects_view take_down(struct rehearsal *r)
         if (n == NULL)
             continue;
         n->status.state = NODE_DOWN;
+        n->status.since = r->p.now.wall;
         nodes.items[count++] = nodes.items[i];
     }
     nodes.count = count;

@@ -290,21 +290,43 @@ static bool is_on_down_node(struct plan *p, const struct task *t)
     return n != NULL && node_is_down(n);
 }
 
+/* Returns whether `t` has had to wait for its node, which has only just returned. */
+static bool has_just_got_node_back(struct plan *p, const struct task *t)
+{
+    const struct node *n = plan_get_node(p, &t->node_id);
+
+    return t->succession.cause == REPLACE_LOST && n != NULL &&
+           n->status.since > t->succession.since &&
+           !plan_is_due(p, n->status.since + NODES_RETURN_WAIT_NS);
+}
+
+/* The nodes that constraints allow are often at one site, and count as down some seconds apart. */
+static bool may_be_cut_off_too(const struct task *t)
+{
+    return t->status.state == TASK_ASSIGNED && t->spec.placement != NULL &&
+           t->spec.placement->constraints.count > 0;
+}
+
 /* Decides the outcome if the old task's node was lost. A node that seems down may still be running
  * the task, so the task is given up only once its replacement has a node. If the lost node returns
  * before that, the old task continues. If it returns later, the old task continues only if it is
- * ready, the new task is not proven, and the new task cannot have written to the service's data. */
+ * ready, the new task is not proven, and the new task cannot have written to the service's data. If the new
+ * task's node was away too, the old one gets some seconds to follow it. */
 static enum replace_outcome outcome_of_loss(struct plan *p, const struct task *old,
                                             const struct task *t, wall_ns proven_at)
 {
-    bool is_placed = t->status.state >= TASK_ASSIGNED;
+    const bool is_placed = t->status.state >= TASK_ASSIGNED;
+    const bool is_patient = is_placed && has_just_got_node_back(p, t);
 
     if (plan_get_node(p, &old->node_id) == NULL)
         return REPLACE_DONE;
     if (is_on_down_node(p, old))
-        return is_placed ? REPLACE_DONE : REPLACE_OPEN;
-    if (is_placed &&
-        (!task_is_ready(old) || has_passed(p, proven_at) || replace_keeps_data(p, &old->spec)))
+        return is_placed &&
+                       (replace_keeps_data(p, &old->spec) || !(is_patient || may_be_cut_off_too(t)))
+                   ? REPLACE_DONE
+                   : REPLACE_OPEN;
+    if (is_placed && (!task_is_ready(old) || (has_passed(p, proven_at) && !is_patient) ||
+                      replace_keeps_data(p, &old->spec)))
         return REPLACE_DONE;
     return REPLACE_UNDONE;
 }

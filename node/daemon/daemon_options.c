@@ -119,11 +119,16 @@ static const struct option_def settings[] = {
     { .name = "address-hook",
       .kind = OPTION_TEXT,
       .placeholder = "PATH",
-      .help = "program that asks a cloud provider to route a floating address to this node" },
+      .help = "program that leads a floating address or name to this node, by a provider or DNS" },
     { .name = "address-hook-timeout",
       .placeholder = "DURATION",
       .help = "longest time that the provider may take to route an address (default " HOOK_TIMEOUT
               ")" },
+    { .name = "public-address",
+      .kind = OPTION_TEXT,
+      .placeholder = "IP",
+      .help = "address at which clients reach this node, for the address hook (default: a public "
+              "one of an interface)" },
     { .name = "oci-runtime",
       .kind = OPTION_TEXT,
       .placeholder = "NAME",
@@ -368,6 +373,9 @@ static int parse_values(const struct args *a, struct daemon_options *out)
         rc = check_devices(out->allowed_devices);
     if (rc == 0)
         rc = check_addresses(a);
+    if (rc == 0 && out->public_address != NULL &&
+        ip_parse(slice_of_str(out->public_address), &(struct ip_addr){ 0 }) < 0)
+        rc = refuse("public-address", out->public_address, "an IP address, such as 203.0.113.7");
     if (rc == 0)
         rc = parse_hook_limit(args_text(a, "address-hook-timeout", HOOK_TIMEOUT),
                               &out->address_hook_limit);
@@ -416,6 +424,7 @@ static int fill(const struct args *a, struct daemon_options *out)
         .declines_upgrades = args_flag(a, "no-cluster-upgrade"),
         .declines_reboots = args_flag(a, "no-cluster-reboot"),
         .address_hook = args_text(a, "address-hook", NULL),
+        .public_address = args_text(a, "public-address", NULL),
         .oci_runtime = args_text(a, "oci-runtime", NULL),
         .cgroup_parent = args_text(a, "cgroup-parent", NULL),
         .registries = args_text(a, "registries", "/etc/shoal/registries.json"),

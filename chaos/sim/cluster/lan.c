@@ -88,6 +88,13 @@ struct lan lan_find(UNUSED const struct ifaddrs *all, UNUSED const struct ip_add
                          .has_address = has_lease(c) };
 }
 
+struct ip_addr lan_public_address(UNUSED const struct ifaddrs *all,
+                                  UNUSED bool (*is_floating)(void *ctx, const struct ip_addr *a),
+                                  UNUSED void *ctx)
+{
+    return (struct ip_addr){ 0 };
+}
+
 int lan_open(UNUSED const struct lan *lan, const struct ip_addr *address)
 {
     struct sim_lan *own = &running_daemon()->computer->lan;

@@ -196,6 +196,7 @@ static void command_floating(struct member *m, const struct floating_address_lis
                                          m->identity.cert.node,
                                          m->cfg.options->address_hook,
                                          m->cfg.options->address_hook_limit,
+                                         m->cfg.options->public_address,
                                          m,
                                          has_leader,
                                          on_floating_changed };

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <ifaddrs.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -15,6 +16,7 @@
 #include "overlaynet/kernel/netlink.h"
 
 #define LOOPBACK_INDEX 1
+#define TEXT_MAX       65
 #define REFUSED_NS     (60 * NS_PER_S) /* after an error of the kernel, another node should try */
 
 struct description {
@@ -26,8 +28,8 @@ struct description {
 
 struct entry {
     struct entry *next;
-    struct ip_addr address;
-    char text[IP_TEXT_MAX];
+    struct ip_addr address; /* none: it is a name in DNS */
+    char text[TEXT_MAX];
     bool is_listed, has_hook;
     struct holding_input wanted; /* what the managers say */
     struct address_holding holding;
@@ -45,6 +47,7 @@ struct floating {
     struct netlink *netlink;
     struct ifaddrs *interfaces;
     mono_ns interfaces_until;
+    char public_address[IP_TEXT_MAX]; /* "": none is known */
     struct entry *entries;
 };
 
@@ -122,7 +125,33 @@ static bool describe(struct entry *e, const char *obstacle, mono_ns now)
            before.rival[0] != e->told.rival[0] || before.hook_fails != e->told.hook_fails;
 }
 
-static bool step_entry(struct floating *f, struct entry *e, bool has_leader, mono_ns now)
+static void step_hook(struct floating *f, struct entry *e, bool has_leader, mono_ns now)
+{
+    address_hook_step(
+        &e->hook, f->cfg.hook, f->cfg.hook_limit, e->text, f->public_address,
+        e->has_hook && has_leader && e->holding.state == HOLDING_HELD ? e->wanted.epoch : 0, now);
+}
+
+/* Only the hook acts on a name: no interface gets it, and no other machine on the LAN can claim it. */
+static bool step_name(struct floating *f, struct entry *e, bool has_leader, mono_ns now)
+{
+    const char *obstacle =
+        f->cfg.hook == NULL ? "its daemon has no --address-hook"
+        : f->public_address[0] == '\0'
+            ? "no interface has a public address, and its daemon has no --public-address"
+            : NULL;
+    const struct holding_input in = { .epoch = e->wanted.epoch,
+                                      .is_assigned = e->wanted.is_assigned,
+                                      .has_leader = has_leader,
+                                      .has_carrier = obstacle == NULL,
+                                      .is_leased = e->holding.state == HOLDING_HELD };
+
+    (void)holding_step(&e->holding, &in, now);
+    step_hook(f, e, has_leader, now);
+    return describe(e, obstacle, now);
+}
+
+static bool step_address(struct floating *f, struct entry *e, bool has_leader, mono_ns now)
 {
     const struct lan lan = lan_find(f->interfaces, &e->address);
     const unsigned leased_on = lan.has_address || e->holding.state == HOLDING_HELD
@@ -144,10 +173,27 @@ static bool step_entry(struct floating *f, struct entry *e, bool has_leader, mon
         log_warn_limited(e->text, "floating", "cannot hold %s: %s", e->text, err_text(rc));
         e->refused_until = now + REFUSED_NS;
     }
-    address_hook_step(&e->hook, f->cfg.hook, f->cfg.hook_limit, e->text,
-                      e->has_hook && has_leader && e->holding.state == HOLDING_HELD ? in.epoch : 0,
-                      now);
+    step_hook(f, e, has_leader, now);
     return describe(e, obstacle, now);
+}
+
+static bool is_floating(void *floating, const struct ip_addr *address)
+{
+    for (const struct entry *e = ((const struct floating *)floating)->entries; e != NULL;
+         e = e->next)
+        if (ip_equal(&e->address, address))
+            return true;
+    return false;
+}
+
+static void find_public_address(struct floating *f)
+{
+    const struct ip_addr found = lan_public_address(f->interfaces, is_floating, f);
+    char text[IP_TEXT_MAX];
+
+    (void)snprintf(
+        f->public_address, sizeof(f->public_address), "%s",
+        str_or(f->cfg.public_address, ip_is_none(&found) ? "" : ip_format(&found, text)));
 }
 
 static void read_interfaces(struct floating *f, mono_ns now)
@@ -160,6 +206,7 @@ static void read_interfaces(struct floating *f, mono_ns now)
         freeifaddrs(f->interfaces);
     f->interfaces = all;
     f->interfaces_until = now + NS_PER_S;
+    find_public_address(f);
 }
 
 static void on_step(uv_timer_t *timer)
@@ -172,7 +219,8 @@ static void on_step(uv_timer_t *timer)
     for (struct entry **at = &f->entries, *e; (e = *at) != NULL;) {
         bool is_new = e->holding.epoch == 0;
 
-        has_changed = step_entry(f, e, has_leader, now) || is_new || !e->is_listed || has_changed;
+        has_changed = (ip_is_none(&e->address) ? step_name : step_address)(f, e, has_leader, now) ||
+                      is_new || !e->is_listed || has_changed;
         if (e->is_listed || (e->hook.child.pid != 0 && f->cfg.ctx != NULL)) {
             at = &e->next;
         } else {
@@ -187,18 +235,18 @@ static void on_step(uv_timer_t *timer)
         f->cfg.on_change(f->cfg.ctx);
 }
 
+/* The managers store each address and name in one spelling. */
 static struct entry *find_or_add(struct floating *f, const char *text)
 {
-    struct ip_addr address;
     struct entry *e = f->entries;
 
-    if (ip_parse(slice_of_str(text), &address) < 0)
-        return NULL;
-    while (e != NULL && !ip_equal(&e->address, &address))
+    while (e != NULL && strcmp(e->text, text) != 0)
         e = e->next;
     if (e == NULL && (e = malloc(sizeof(*e))) != NULL) {
-        *e = (struct entry){ .next = f->entries, .address = address, .socket = -1 };
-        (void)ip_format(&address, e->text);
+        *e = (struct entry){ .next = f->entries, .socket = -1 };
+        if (ip_parse(slice_of_str(text), &e->address) < 0)
+            e->address = (struct ip_addr){ 0 };
+        (void)snprintf(e->text, sizeof(e->text), "%s", text);
         f->entries = e;
     }
     return e;

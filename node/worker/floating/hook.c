@@ -1,5 +1,6 @@
 /* Runs the address hook: the user's program that asks a cloud provider to route a floating address
- * to this node. Most clouds ignore ARP, so announcing the address is not enough there.
+ * to this node. Most clouds ignore ARP, so announcing the address is not enough there. If the address is
+ * a name, the program changes its record in DNS.
  *
  * Invariants:
  *   - At most one run of the hook exists for an address.
@@ -23,7 +24,7 @@ static void note_result(struct address_hook *h, enum outside_kind result, mono_n
 }
 
 void address_hook_step(struct address_hook *h, const char *program, mono_ns limit,
-                       const char *address, uint64_t epoch, mono_ns now)
+                       const char *address, const char *public_address, uint64_t epoch, mono_ns now)
 {
     struct hook_schedule *s = &h->schedule;
     struct errmsg why = { "" };
@@ -47,10 +48,12 @@ void address_hook_step(struct address_hook *h, const char *program, mono_ns limi
                         address, why.text, now);
     } else if (epoch != 0 && (epoch != s->epoch || now >= s->due_at)) {
         hook_schedule_begin(s, epoch, limit, now);
-        if (process_child_start(&h->child,
-                                (const char *[]){ "setsid", program, "acquire", address,
-                                                  path_of("%" PRIu64, epoch).text, NULL },
-                                NULL, 0, &why) < 0)
+        if (process_child_start(
+                &h->child,
+                (const char *[]){ "env", path_of("SHOAL_PUBLIC_ADDRESS=%s", public_address).text,
+                                  "setsid", program, "acquire", address,
+                                  path_of("%" PRIu64, epoch).text, NULL },
+                NULL, 0, &why) < 0)
             note_result(h, OUTSIDE_LATER, limit, address, why.text, now);
     }
 }

@@ -14,6 +14,7 @@ struct address_hook { /* starts as zeros */
 
 /* Call it often. `epoch` is 0 while the program must not run, and it is then killed, as it is after `limit`. */
 void address_hook_step(struct address_hook *h, const char *program, mono_ns limit,
-                       const char *address, uint64_t epoch, mono_ns now);
+                       const char *address, const char *public_address, uint64_t epoch,
+                       mono_ns now);
 
 #endif /* NODE_WORKER_FLOATING_HOOK_H */

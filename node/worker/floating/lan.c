@@ -131,3 +131,34 @@ enum neigh_claim lan_read(int fd, const struct ifaddrs *all, const struct ip_add
     }
     return strongest;
 }
+
+static bool is_public(const struct ip_addr *address)
+{
+    static const char *const others[] = { "0.0.0.0/8",      "10.0.0.0/8",     "100.64.0.0/10",
+                                          "127.0.0.0/8",    "169.254.0.0/16", "172.16.0.0/12",
+                                          "192.168.0.0/16", "198.18.0.0/15",  "224.0.0.0/3" };
+    struct ip_prefix range;
+
+    for (size_t i = 0; i < ARRAY_LEN(others); i++)
+        if (ip_prefix_parse(slice_of_str(others[i]), &range) == 0 && ip_prefix_has(&range, address))
+            return false;
+    return true;
+}
+
+struct ip_addr lan_public_address(const struct ifaddrs *all,
+                                  bool (*is_floating)(void *ctx, const struct ip_addr *a),
+                                  void *ctx)
+{
+    for (const struct ifaddrs *i = all; i != NULL; i = i->ifa_next) {
+        struct ip_addr address;
+
+        if (i->ifa_addr == NULL || i->ifa_addr->sa_family != AF_INET ||
+            host_leads_to_containers(i->ifa_name))
+            continue;
+        address = ip4_of_u32(
+            ntohl(((const struct sockaddr_in *)(const void *)i->ifa_addr)->sin_addr.s_addr));
+        if (is_public(&address) && !is_floating(ctx, &address))
+            return address;
+    }
+    return (struct ip_addr){ 0 };
+}

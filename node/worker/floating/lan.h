@@ -17,6 +17,11 @@ struct lan {
 
 struct lan lan_find(const struct ifaddrs *all, const struct ip_addr *address);
 
+/* Returns the first IPv4 address of an interface that the internet can reach, or none. A floating one does not count. */
+struct ip_addr lan_public_address(const struct ifaddrs *all,
+                                  bool (*is_floating)(void *ctx, const struct ip_addr *a),
+                                  void *ctx);
+
 /* Returns a packet socket that gets the claims of addresses of that family. */
 NODISCARD int lan_open(const struct lan *lan, const struct ip_addr *address);
 

@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
-# The manual's hook for Hetzner moves an address with one change, waits for the provider's lock, and gives way at a
+# The hook for Hetzner's Robot moves an address with one change, waits for the provider's lock, and gives way at a
 # wrong login. The provider takes 9 s in place of a minute: more than a third of the limit, as a lock may.
 set -eu
 cd "$(dirname "$0")"
 . ../lib_cluster.sh
 need python3 curl
 A=192.0.2.50
-sed -n '/^```sh$/,/^```$/{/^```/!p}' "$SHOAL_SOURCE/docs/reference/floating-addresses.md" |
-    sed "s|https://robot-ws.your-server.de|http://$(address 100)|; s|/etc/shoal|$WORK/etc-\$(hostname)|" >"$WORK/hook"
+sed "s|https://robot-ws.your-server.de|http://$(address 100)|; s|/etc/shoal|$WORK/etc-\$(hostname)|g" \
+    "$SHOAL_SOURCE/packaging/hooks/hetzner-robot.sh" >"$WORK/hook"
 chmod +x "$WORK/hook"
 login() { echo "machine $(address 100) login shop password $2" >"$WORK/etc-h$1/hetzner.netrc"; }
 for i in 1 2 3; do

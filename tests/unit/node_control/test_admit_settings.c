@@ -59,6 +59,12 @@ TEST(test_a_floating_address_must_be_free)
     static const struct sketch_case cases[] = {
         { "a free address", ASKS("192.0.2.50"), "yes" },
         { "not a subnet", ASKS("192.0.2.50/24"), "192.0.2.50/24 is not an IP address" },
+        { "a name with a hook", ASKS("WWW.example.com") " .has_hook", "yes" },
+        { "not without one", ASKS("www.example.com"), "www.example.com is a name" },
+        { "a slip is no name", ASKS("192.0.2.500") " .has_hook",
+          "192.0.2.500 is not an IP address" },
+        { "nor is an option", ASKS("-f.example.com") " .has_hook",
+          "-f.example.com is not an IP address" },
         { "not a special address", ASKS("127.0.0.2"),
           "127.0.0.2 is in the special range 127.0.0.0/8" },
         { "not that of a node", ASKS("192.0.2.1"), "192.0.2.1 is the address of node h1" },

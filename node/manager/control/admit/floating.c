@@ -7,20 +7,43 @@
 #include "base/err.h"
 #include "node/manager/control/admit/impl.h"
 #include "node/manager/control/schedule/constraint.h"
+#include "node/shared/https/hosts.h"
 #include "overlaynet/address/ip.h"
 
-static int parse_address(struct admit *a, const char *text, char out[IP_TEXT_MAX])
+#define ADDRESS_LEN_MAX 64 /* as in struct floating_address */
+
+static bool read_name(const char *text, char out[ADDRESS_LEN_MAX + 1])
 {
+    const char *at = text;
+    struct https_host host;
+
+    if (strchr(text, '.') == NULL || https_hosts_next(&at, &host, &(struct errmsg){ "" }) != 1 ||
+        strlen(host.name) != strlen(text))
+        return false;
+    (void)snprintf(out, ADDRESS_LEN_MAX + 1, "%.*s", ADDRESS_LEN_MAX, host.name);
+    return true;
+}
+
+static int parse_address(struct admit *a, const struct floating_address *asked,
+                         char out[ADDRESS_LEN_MAX + 1])
+{
+    const char *text = asked->address;
     static const char *const special[] = { "0.0.0.0/8",   "127.0.0.0/8", "169.254.0.0/16",
                                            "224.0.0.0/3", "::/8",        "fe80::/10",
                                            "ff00::/8" };
     struct ip_prefix range;
     struct ip_addr address;
 
+    if (read_name(text, out))
+        return asked->has_hook
+                   ? 0
+                   : refuse(a, ERR_INVALID, "%s is a name, which only a hook can move; add --hook",
+                            text);
     if (ip_parse(slice_of_str(text), &address) < 0)
-        return refuse(
-            a, ERR_INVALID,
-            "%s is not an IP address; write one such as 192.0.2.50, without a prefix length", text);
+        return refuse(a, ERR_INVALID,
+                      "%s is not an IP address; write one such as 192.0.2.50, without a prefix "
+                      "length, or a name in DNS",
+                      text);
     for (size_t i = 0; i < ARRAY_LEN(special); i++)
         if (ip_prefix_parse(slice_of_str(special[i]), &range) == 0 &&
             ip_prefix_has(&range, &address))
@@ -37,7 +60,7 @@ static int parse_address(struct admit *a, const char *text, char out[IP_TEXT_MAX
 static int check_free(struct admit *a, const struct cluster *c,
                       const struct floating_address *wanted)
 {
-    char bracketed[IP_TEXT_MAX + 2];
+    char bracketed[ADDRESS_LEN_MAX + 3];
     struct store_iter it;
 
     if (c->floating.count == FLOATING_MAX)
@@ -81,7 +104,7 @@ static int change_list(struct admit *a, const struct cluster *c,
 int admit_floating_create(struct admit *a, const struct floating_address *asked)
 {
     const struct cluster *c = store_the_cluster(a->store);
-    char text[IP_TEXT_MAX] = "";
+    char text[ADDRESS_LEN_MAX + 1] = "";
     const struct floating_address wanted = { asked->name,     text,       asked->constraints,
                                              asked->has_hook, .epoch = 1, .is_new = true };
     struct constraint parsed;
@@ -90,7 +113,7 @@ int admit_floating_create(struct admit *a, const struct floating_address *asked)
     if (c == NULL)
         return refuse(a, ERR_UNAVAILABLE, "the cluster is not initialised yet");
     if (rc == 0)
-        rc = parse_address(a, asked->address, text);
+        rc = parse_address(a, asked, text);
     for (size_t i = 0; i < asked->constraints.count && rc == 0; i++)
         rc = constraint_parse(asked->constraints.items[i], &parsed, a->err);
     if (rc == 0)

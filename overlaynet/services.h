@@ -177,6 +177,21 @@ struct overlay_refusal {
 const struct overlay_refusal *overlay_services_refusals(const struct overlay_services *s,
                                                         size_t *out_count);
 
+/* --- Outside names that a network hides ------------------------------------------------------- */
+
+#define OVERLAY_HIDDEN_NAMES_MAX 8
+
+struct overlay_hidden_name {
+    char name[OVERLAY_DNS_NAME_MAX], network[OVERLAY_NAME_MAX];
+    struct ip_addr address; /* lies in that network */
+    struct id network_id;
+    uint64_t asked_ms; /* by the loop's clock */
+};
+
+/* Lists those that a sandbox has looked up lately, and returns their number. */
+size_t overlay_services_hidden_names(const struct overlay_services *s,
+                                     struct overlay_hidden_name out[OVERLAY_HIDDEN_NAMES_MAX]);
+
 /* --- Published ports that no program listens on ----------------------------------------------- */
 
 #define OVERLAY_MISDIRECTED_MAX 32

@@ -97,6 +97,27 @@ static void read_edns(struct slice m, size_t at, unsigned records, struct dns_qu
     }
 }
 
+size_t dns_reply_addresses(struct slice reply, const struct dns_query *q, struct ip_addr *out,
+                           size_t max)
+{
+    size_t at = DNS_HEADER_LEN + q->question_len, count = 0;
+
+    for (unsigned left = reply.len < at ? 0 : be_get16(reply.ptr + 6); left > 0 && count < max;
+         left--) {
+        size_t len;
+
+        at = skip_name(reply, at);
+        if (at == 0 || at > reply.len || reply.len - at < RECORD_LEN)
+            break;
+        len = be_get16(reply.ptr + at + 8);
+        if (be_get16(reply.ptr + at) == DNS_TYPE_A && len == IP4_LEN &&
+            reply.len - at - RECORD_LEN >= len)
+            out[count++] = ip4_of_u32((uint32_t)be_get(reply.ptr + at + RECORD_LEN, IP4_LEN));
+        at += RECORD_LEN + len;
+    }
+    return count;
+}
+
 int dns_query_read(struct slice message, struct dns_query *out)
 {
     unsigned records, flags;

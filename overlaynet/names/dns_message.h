@@ -67,6 +67,10 @@ void dns_reply_add_name(struct dns_reply *r, const char *name, uint32_t ttl_s);
  * names. */
 struct ip_addr dns_reverse_address(struct slice name);
 
+/* Lists the IPv4 addresses among the answers of a reply to `q`, as far as they can be read. Returns their number. */
+size_t dns_reply_addresses(struct slice reply, const struct dns_query *q, struct ip_addr *out,
+                           size_t max);
+
 /* True when the reply does not have all records: they are to be asked for over TCP. */
 bool dns_is_truncated(struct slice reply);
 

@@ -24,6 +24,8 @@
 struct resolver {
     uv_loop_t *loop;
     const struct services_table *table;
+    resolver_on_outside on_outside;
+    void *ctx;
     struct prng random;
     struct upstream *upstream;
     uv_timer_t sweep;
@@ -151,6 +153,20 @@ static void ask_upstream(struct question *q, enum dns_transport transport)
                  slice_of(q->bytes, q->len), on_upstream, q);
 }
 
+static void note_addresses(const struct question *q, struct slice reply)
+{
+    const struct resolver_seat *seat = q->seat;
+    struct ip_addr addresses[16];
+    const size_t count =
+        seat->is_closing ? 0
+                         : dns_reply_addresses(reply, &q->query, addresses, ARRAY_LEN(addresses));
+
+    for (size_t i = 0; i < count; i++)
+        for (size_t n = 0; n < seat->network_count; n++)
+            seat->resolver->on_outside(seat->resolver->ctx, &seat->networks[n], q->query.name,
+                                       &addresses[i]);
+}
+
 /* A client that uses TCP wants all records; others are told when some are missing, and ask again. */
 static void on_upstream(void *ctx, int err, struct slice reply)
 {
@@ -177,6 +193,7 @@ static void on_upstream(void *ctx, int err, struct slice reply)
         memcpy(out, reply.ptr, reply.len);
         dns_set_id(out, q->query.id);
         len = reply.len;
+        note_addresses(q, reply);
     }
     send_reply(seat, q->connection, &q->from, len);
     if (q->connection != NULL)
@@ -489,7 +506,8 @@ void resolver_seat_close(struct resolver_seat *seat)
 
 /* --- Life ------------------------------------------------------------------------------------ */
 
-int resolver_new(uv_loop_t *loop, const struct services_table *table, struct resolver **out)
+int resolver_new(uv_loop_t *loop, const struct services_table *table,
+                 resolver_on_outside on_outside, void *ctx, struct resolver **out)
 {
     struct resolver *r = calloc(1, sizeof(*r));
     uint64_t seed;
@@ -499,6 +517,8 @@ int resolver_new(uv_loop_t *loop, const struct services_table *table, struct res
         return -ENOMEM;
     r->loop = loop;
     r->table = table;
+    r->on_outside = on_outside;
+    r->ctx = ctx;
     list_init(&r->seats);
     randombytes_buf(&seed, sizeof(seed));
     prng_init(&r->random, seed);

@@ -23,9 +23,13 @@ struct resolver;
 struct resolver_seat; /* a sandbox's sockets */
 struct uv_loop_s;
 
+/* Another name server has given this address for a name, to a sandbox on that network. Borrows all. */
+typedef void (*resolver_on_outside)(void *ctx, const struct id *network, const char *name,
+                                    const struct ip_addr *address);
+
 /* Borrows `table` until closed. */
 NODISCARD int resolver_new(struct uv_loop_s *loop, const struct services_table *table,
-                           struct resolver **out);
+                           resolver_on_outside on_outside, void *ctx, struct resolver **out);
 /* Closes the seats too. */
 void resolver_close(struct resolver *r, void (*closed)(void *ctx), void *ctx);
 

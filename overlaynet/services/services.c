@@ -452,7 +452,7 @@ int overlay_services_open(const struct overlay_services_config *cfg, struct over
         free(s);
         return rc;
     }
-    rc = resolver_new(cfg->loop, &s->table, &s->resolver);
+    rc = resolver_new(cfg->loop, &s->table, services_note_outside_name, s, &s->resolver);
     if (rc < 0)
         errmsg_system(why, rc, "cannot start the resolver");
     services_table_init(&s->table, &s->seed);

@@ -84,6 +84,7 @@ struct overlay_services {
     struct overlay_refusal refusals[OVERLAY_REFUSALS_MAX];
     size_t refusal_count;
     bool is_reading; /* the next ones */
+    struct overlay_hidden_name hidden[OVERLAY_HIDDEN_NAMES_MAX];
     uv_timer_t flush, check, read;
     uint64_t flushed_ms; /* when the last flush was, by the loop's clock */
     uint64_t changes;    /* counted */
@@ -155,5 +156,9 @@ void services_check(struct overlay_services *s);
 /* Those whose names and virtual IPs the sandbox has; `out` has room for OVERLAY_ATTACHMENTS_MAX. */
 size_t services_named_networks(const struct rule_target *target, struct id *out);
 bool services_is_ingress(const struct overlay_services *s, const struct id *network_id);
+
+/* services_hidden.c */
+void services_note_outside_name(void *services, const struct id *network, const char *name,
+                                const struct ip_addr *address);
 
 #endif /* OVERLAYNET_SERVICES_SERVICES_IMPL_H */

@@ -163,6 +163,23 @@ static int read_overlay(const struct member *m, struct node_report *out)
     return rc;
 }
 
+static int read_hidden_names(const struct member *m, struct node_report *out)
+{
+    struct overlay_hidden_name all[OVERLAY_HIDDEN_NAMES_MAX];
+    const size_t count = m->services == NULL ? 0 : overlay_services_hidden_names(m->services, all);
+
+    for (size_t i = 0; i < count && i < REPORT_HIDDEN_MAX; i++) {
+        struct hidden_name *h = LIST_ADD(&out->hidden_names);
+        char text[IP_TEXT_MAX];
+
+        if (h == NULL || str_set(&h->name, all[i].name) < 0 ||
+            str_set(&h->network, all[i].network) < 0 ||
+            str_set(&h->address, ip_format(&all[i].address, text)) < 0)
+            return -ENOMEM;
+    }
+    return 0;
+}
+
 static int read_refusals(const struct member *m, struct node_report *out)
 {
     size_t count = 0;
@@ -359,6 +376,8 @@ int member_report(void *member, struct node_report *out)
             rc = copy_error_set(&out->fault, m->problems.faults[i]);
     if (rc == 0)
         rc = read_refusals(m, out);
+    if (rc == 0)
+        rc = read_hidden_names(m, out);
     if (rc == 0)
         rc = read_crashed(m, out);
     if (rc == 0)

@@ -80,6 +80,14 @@ NODISCARD int crashed_containers_add(struct crashed_container_list *all, const c
     X(S, 5, U32, ANY, listen_port, "ListenPort", ALWAYS)
 FIELDS_STRUCT(misdirected_port, MISDIRECTED_PORT_FIELDS);
 
+/* An outside name that a container has looked up, and whose address lies in one of its networks. */
+#define REPORT_HIDDEN_MAX 8
+#define HIDDEN_NAME_FIELDS(X, S)                      \
+    X(S, 1, STR, LEN(256), name, "Name", ALWAYS)      \
+    X(S, 2, STR, LEN(64), address, "Address", ALWAYS) \
+    X(S, 3, STR, LEN(256), network, "Network", ALWAYS)
+FIELDS_STRUCT(hidden_name, HIDDEN_NAME_FIELDS);
+
 #define NODE_REPORT_FIELDS(X, S)                                                                  \
     X(S, 1, TIME, ANY, time, "Time", OPTIONAL)                                                    \
     X(S, 2, U64, ANY, load, "LoadPercent", OPTIONAL) /* of one minute, per CPU */                 \
@@ -114,6 +122,7 @@ FIELDS_STRUCT(misdirected_port, MISDIRECTED_PORT_FIELDS);
     X(S, 60, LIST, OF(port_conflict, PORT_CONFLICTS_MAX), ports, "PortConflicts", OPTIONAL)       \
     X(S, 61, LIST, OF(misdirected_port, REPORT_MISDIRECTED_MAX), misdirected, "MisdirectedPorts", \
       OPTIONAL)                                                                                   \
+    X(S, 62, LIST, OF(hidden_name, REPORT_HIDDEN_MAX), hidden_names, "HiddenNames", OPTIONAL)     \
     X(S, 71, OPT_U64, ANY, grants, NULL, OPTIONAL)   /* how many a manager has */                 \
     X(S, 72, U64, ANY, newest_grant, NULL, OPTIONAL) /* the index of its entry in the log */      \
     X(S, 70, LIST, OF(crashed_container, REPORT_CRASHED_MAX), crashed, NULL, OPTIONAL)

@@ -80,6 +80,14 @@ within 5 resolves other outside.example 192.0.2.2 || fail "the name server of --
 address=$(inside web ip -o -4 addr show | awk '$4 !~ /^127/ { sub("/.*", "", $4); print $4; exit }')
 inside client nslookup "$address" | grep -q 'web\.1\..*\.back' || fail "$address has no name: $(inside client nslookup "$address")"
 
+say "-- an outside name whose address lies in the task's own network"
+expect_absent 'cannot reach it' shoal 1 doctor
+name_server 10.99.0.55 "${address%.*}.200"
+create --name hidden --dns 10.99.0.55 web:1 sleep 1d
+expect_running 1 hidden 1
+within 5 resolves hidden outside.example .200 || fail "the third name server is not asked"
+expect_match_within 30 "looked up outside.example, but cannot reach it, because its address ${address%.*}.200 lies in the subnet of network back" shoal 1 doctor
+
 say "-- musl, as in Alpine, finds services while the name server outside fails"
 expect_exit 0 inside client musl-lookup outside.example
 : >"$WORK/asked.10.99.0.53.fail"

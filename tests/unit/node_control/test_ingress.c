@@ -189,8 +189,10 @@ TEST(test_new_networks_avoid_the_routes_of_every_host)
     world_init(&w, 2);
     assert_string_equal(ingress(&w)->subnets.items[0].subnet, "10.255.0.0/16");
     assert_string_equal(subnet_of_new(&w, "a", false), "10.0.1.0/24");
-    set_host(&w, 1, "10.1.0.2", "10.0.0.0/16");
-    assert_string_equal(subnet_of_new(&w, "b", false), "10.1.1.0/24");
+    set_host(&w, 1, "10.0.5.2", "10.0.5.0/24"); /* its neighbours are behind the default route */
+    assert_string_equal(subnet_of_new(&w, "d", false), "10.1.0.0/24");
+    set_host(&w, 1, "10.2.0.2", "10.1.0.0/16");
+    assert_string_equal(subnet_of_new(&w, "b", false), "10.3.0.0/24");
     set_host(&w, 0, "192.168.0.2", "10.0.0.0/8");
     assert_memory_equal(subnet_of_new(&w, "c", false), "198.18.", 7);
     world_deinit(&w);

@@ -360,20 +360,32 @@ static int set_subnet(struct network *n, const struct ip_prefix *subnet,
     return rc;
 }
 
-/* If the hosts leave no room, an overlap is better than no network; it becomes a finding. */
-static struct ip_prefix choose_subnet(struct allocator *a, struct plan *p, const struct network *n)
+static struct ip_prefix subnet_avoiding(struct allocator *a, struct plan *p,
+                                        const struct network *n, uint8_t address_bits)
 {
     struct ip_prefix *hosts, found = { 0 };
     size_t count;
 
-    if (host_networks_list(p->store, &hosts, &count) < 0) {
+    if (host_networks_list(p->store, address_bits, &hosts, &count) < 0) {
         p->err = -ENOMEM;
         return found;
     }
     found = ipam_subnet_avoiding(a->ipam, n->spec.ingress, hosts, count);
     free(hosts);
-    return ip_is_none(&found.addr) ? ipam_subnet_avoiding(a->ipam, n->spec.ingress, NULL, 0)
-                                   : found;
+    return found;
+}
+
+/* A host reaches the other subnets of its private network by its default route, so no route shows them. They usually share
+ * its /16. If the hosts leave no room, an overlap is better than no network; it becomes a finding. */
+static struct ip_prefix choose_subnet(struct allocator *a, struct plan *p, const struct network *n)
+{
+    struct ip_prefix found = subnet_avoiding(a, p, n, 16);
+
+    if (ip_is_none(&found.addr))
+        found = subnet_avoiding(a, p, n, 32);
+    return ip_is_none(&found.addr) && p->err == 0
+               ? ipam_subnet_avoiding(a->ipam, n->spec.ingress, NULL, 0)
+               : found;
 }
 
 static void allocate_network(struct allocator *a, struct plan *p, const struct id *id)

@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/byte_order.h"
+
 static bool is_address(const char *text)
 {
     return strchr(text, '/') == NULL;
@@ -53,7 +55,19 @@ struct host_overlap host_overlap_find(const struct node *node, const struct netw
     return worst;
 }
 
-int host_networks_list(const struct store *s, struct ip_prefix **out, size_t *out_count)
+static bool parse_widened(const char *text, uint8_t address_bits, struct ip_prefix *out)
+{
+    if (!parse(text, out))
+        return false;
+    if (is_address(text))
+        *out = (struct ip_prefix){ ip4_of_u32((uint32_t)be_get(out->addr.bytes, IP4_LEN) >>
+                                              (32 - address_bits) << (32 - address_bits)),
+                                   address_bits };
+    return true;
+}
+
+int host_networks_list(const struct store *s, uint8_t address_bits, struct ip_prefix **out,
+                       size_t *out_count)
 {
     struct store_iter it;
     struct ip_prefix *all;
@@ -67,7 +81,8 @@ int host_networks_list(const struct store *s, struct ip_prefix **out, size_t *ou
     count = 0;
     STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
         for (size_t i = 0; i < n->description.host_networks.count; i++)
-            count += parse(n->description.host_networks.items[i], &all[count]);
+            count +=
+                parse_widened(n->description.host_networks.items[i], address_bits, &all[count]);
     *out = all;
     *out_count = count;
     return 0;

@@ -25,7 +25,8 @@ struct host_overlap {
 /* The worst one. */
 struct host_overlap host_overlap_find(const struct node *node, const struct network *network);
 
-/* Of all nodes; the caller frees *out.  -ENOMEM */
-NODISCARD int host_networks_list(const struct store *s, struct ip_prefix **out, size_t *out_count);
+/* Of all nodes. An address counts as the prefix of its first `address_bits`. The caller frees *out.  -ENOMEM */
+NODISCARD int host_networks_list(const struct store *s, uint8_t address_bits,
+                                 struct ip_prefix **out, size_t *out_count);
 
 #endif /* NODE_MANAGER_CONTROL_ALLOCATE_HOST_NETWORKS_H */

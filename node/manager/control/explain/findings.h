@@ -102,6 +102,9 @@
     F(FINDING_CANNOT_MOUNT_MIRRORS, "kernel_support", SEVERITY_NOTE, \
       "A node has failed its test of mounting a mirrored volume, and is given no mirrored volumes.", \
       "install what it lacks; the node repeats the test each minute") \
+    F(FINDING_RESERVES_NOTHING, "kernel_support", SEVERITY_NOTE, \
+      "The file system of a node's state directory, such as ZFS, reserves no space for a file. A full disk then stops its mirrored volumes.", \
+      "put the state directory on ext4 or XFS, for example on a zvol; or keep its pool from filling up") \
     F(FINDING_SHUT_OUT, "no_manager", SEVERITY_ERROR, \
       "A worker reaches a manager, but one refuses the other.", "{set the clocks, or join again}") \
     F(FINDING_LINK_REFUSED, "link_refused", SEVERITY_WARNING, \
@@ -156,6 +159,9 @@
       "The ingress network lies within a wider route of a host.", HOST_OVERLAP_REMEDY) \
     F(FINDING_SUBNET_OVERLAP, "subnet_overlap", SEVERITY_WARNING, \
       "Another network overlaps a host's network.", TO_LEAVE_SUBNET) \
+    F(FINDING_NAME_HIDDEN, "subnet_overlap", SEVERITY_WARNING, \
+      "The address of an outside name lies in a network of the container that has looked it up.", \
+      "move its services to a new network, with a `--subnet` that nothing outside uses") \
     F(FINDING_SUBNET_IN_ROUTE, "subnet_overlap", SEVERITY_NOTE, \
       "Another network lies within a wider route of a host.", TO_LEAVE_SUBNET) \
     F(FINDING_NAME_COLLISION, "name_collision", SEVERITY_NOTE, \

@@ -239,6 +239,18 @@ static void check_paths(struct checkup *c, const struct node_report *r)
                r->relayed_manager);
 }
 
+static void check_hidden_names(struct checkup *c, const struct node_report *r)
+{
+    for (size_t i = 0; i < r->hidden_names.count; i++) {
+        const struct hidden_name *h = &r->hidden_names.items[i];
+
+        REPORT(c, FINDING_NAME_HIDDEN,
+               "a container has looked up %s, but cannot reach it, because its address %s lies in "
+               "the subnet of network %s",
+               str_or_empty(h->name), str_or_empty(h->address), str_or_empty(h->network));
+    }
+}
+
 static void check_refused(struct checkup *c, const struct node_report *r)
 {
     for (size_t i = 0; i < r->refused.count; i++) {
@@ -372,6 +384,7 @@ static void check_answer(struct checkup *c, const struct node_probe *p)
     check_host(c, r);
     check_paths(c, r);
     check_refused(c, r);
+    check_hidden_names(c, r);
     check_port_conflicts(c, r);
     if (r->applied > 0 && p->applied > r->applied && p->applied - r->applied > LOG_LAG_MAX)
         REPORT(c, FINDING_LOG_LAGS, "its copy of the cluster's log is %" PRIu64 " entries behind",

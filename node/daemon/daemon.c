@@ -553,7 +553,7 @@ static int start(struct daemon *d)
                  "not be quarantined",
                  d->options.state_dir, err_text(rc));
     watchdog_open(&d->watchdog, &d->loop);
-    mirror_support_begin(&d->mirror_support, d->options.run_dir);
+    mirror_support_begin(&d->mirror_support, d->options.run_dir, d->options.state_dir);
     rc = open_runtime(d);
     if (rc == 0)
         rc = log_forwarder_open(&d->loop, d->runtime, d->options.state_dir, &d->logs);

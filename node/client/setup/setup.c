@@ -466,7 +466,7 @@ static void judge_newcomer(const struct setup *s, struct setup_machine *m, const
         refuse_as_known(m, known);
 }
 
-static void note_missing_modules(struct setup_machine *m, const json_t *node)
+static void note_problems(struct setup_machine *m, const json_t *node)
 {
     const json_t *problems = json_object_get(json_object_get(node, "Description"), "Problems");
     const json_t *names = json_object_get(problems, "MissingKernelModules");
@@ -479,11 +479,14 @@ static void note_missing_modules(struct setup_machine *m, const json_t *node)
                    str_or_empty(json_string_value(json_array_get(names, i))));
     }
     m->missing_modules = all;
+    errmsg_set(&m->mirror_failure, 0, "%s",
+               str_or_empty(json_string_value(json_object_get(problems, "CannotMountMirrors"))));
+    m->reserves_nothing = json_is_true(json_object_get(problems, "ReservesNoSpace"));
 }
 
 static void see_awaited(struct setup_machine *m, const json_t *node, mono_ns now)
 {
-    note_missing_modules(m, node);
+    note_problems(m, node);
     m->is_manager = says(node, "Spec", "Role", "manager");
     (void)snprintf(m->manager_address, sizeof(m->manager_address), "%s",
                    text_of(node, "ManagerStatus", "Addr"));

@@ -61,6 +61,7 @@ void member_set_fault(struct member *m, enum condition_kind kind, const char *ev
 void member_set_mirror_support(struct member *m, const struct mirror_support *support)
 {
     m->problems.lacks_rsync = support->lacks_rsync;
+    m->problems.reserves_nothing = support->reserves_nothing;
     (void)snprintf(m->problems.mirror_failure, sizeof(m->problems.mirror_failure), "%.*s",
                    EVIDENCE_LEN_MAX, support->failure.text);
 }
@@ -107,6 +108,7 @@ bool problems_describe(struct member *m)
     struct node_problems now = {
         .disk_full = m->problems.is_disk_full,
         .lacks_rsync = m->problems.lacks_rsync,
+        .reserves_nothing = m->problems.reserves_nothing,
         .log_lags = m->problems.lags,
         .duplicate_identity = uv_hrtime() < m->problems.duplicate_until,
     };

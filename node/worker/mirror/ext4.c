@@ -137,6 +137,10 @@ static int take_any_device(int file, struct path *out_name, struct errmsg *why)
             tune_device(i);
     }
     close(control);
+    if (rc == -ENOENT || rc == -EPERM)
+        return errmsg_set(
+            why, rc,
+            "it gets no new loop devices, as in a container such as LXC; use a virtual machine");
     return rc < 0 ? errmsg_system(why, rc, "cannot make the loop device %s", out_name->text) : rc;
 }
 

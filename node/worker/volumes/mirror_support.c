@@ -11,6 +11,7 @@
 #include "base/sys/clock.h"
 #include "base/time/timer_scale.h"
 #include "node/worker/mirror/control.h"
+#include "node/worker/volumes/reserve.h"
 
 #define AWAIT_NS (20 * NS_PER_S)
 #define POLL_MS  2
@@ -77,9 +78,10 @@ static bool poll_test(struct mirror_support *s)
     return false;
 }
 
-void mirror_support_begin(struct mirror_support *s, const char *run_dir)
+void mirror_support_begin(struct mirror_support *s, const char *run_dir, const char *state_dir)
 {
-    *s = (struct mirror_support){ .run_dir = run_dir };
+    *s = (struct mirror_support){ .run_dir = run_dir,
+                                  .reserves_nothing = reserve_is_ignored(state_dir) };
     start_test(s);
     look_for_rsync(s);
 }

@@ -13,11 +13,12 @@ struct mirror_support {
     struct process_child test;
     struct errmsg failure; /* "": the test has passed */
     bool lacks_rsync;      /* only the conversion of a volume needs it */
+    bool reserves_nothing; /* the file system of the state directory */
     mono_ns retry_at;
 };
 
 /* Starts the test, which then runs beside the rest of the daemon's start. */
-void mirror_support_begin(struct mirror_support *s, const char *run_dir);
+void mirror_support_begin(struct mirror_support *s, const char *run_dir, const char *state_dir);
 
 /* Blocks until `failure` has the result, for some seconds at most. If the test has passed since the machine
  * booted, this returns at once, and that result stands until the new one is there. */

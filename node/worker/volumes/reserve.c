@@ -1,11 +1,16 @@
 /* Compares the free space of a disk with its reserve. */
 #include "node/worker/volumes/reserve.h"
 
+#include <fcntl.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
+
+#include "base/sys/file.h"
 
 #include "base/attr.h"
 
 #define BYTES_PER_MS_MAX (4 * MIB) /* that a program writes to the page cache */
+#define PROBE_LEN        ((off_t)MIB)
 #define WAIT_MS_MAX      50
 
 static bool measure(const char *dir, struct disk_usage *out)
@@ -44,6 +49,17 @@ uint64_t reserve_room(const char *dir, const struct disk_limit *min_free)
 bool reserve_has_room(const char *dir, uint64_t bytes, const struct disk_limit *min_free)
 {
     return reserve_room(dir, min_free) >= bytes;
+}
+
+bool reserve_is_ignored(const char *dir)
+{
+    const int fd = open(dir, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+    struct stat st;
+    const bool is_ignored = fd >= 0 && posix_fallocate(fd, 0, PROBE_LEN) == 0 &&
+                            fstat(fd, &st) == 0 && st.st_blocks * 512 < PROBE_LEN / 2;
+
+    fd_close(fd);
+    return is_ignored;
 }
 
 bool reserve_has_inodes(const char *dir, uint64_t count)

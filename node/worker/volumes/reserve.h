@@ -19,6 +19,9 @@ bool reserve_has_room(const char *dir, uint64_t bytes, const struct disk_limit *
 /* The milliseconds for which a program may write until the next look; 0: it has reached the reserve. */
 int reserve_wait_ms(const char *dir, const struct disk_limit *min_free);
 
+/* Whether the file system of `dir` accepts a request to allocate space, but allocates none, as ZFS does. */
+bool reserve_is_ignored(const char *dir);
+
 /* Whether so many more files can be created there. No reserve applies. */
 bool reserve_has_inodes(const char *dir, uint64_t count);
 

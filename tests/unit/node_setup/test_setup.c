@@ -157,8 +157,9 @@ TEST(test_a_run_begins_where_an_earlier_one_stopped)
 TEST(test_the_modules_that_a_new_node_lacks_are_named)
 {
     json_t *nodes =
-        json_pack("[{s:s,s:{s:{s:[s,s]}},s:{s:s}}]", "ID", "n", "Description", "Problems",
-                  "MissingKernelModules", "tun", "loop", "Status", "State", "ready");
+        json_pack("[{s:s,s:{s:{s:[s,s],s:s,s:b}},s:{s:s}}]", "ID", "n", "Description", "Problems",
+                  "MissingKernelModules", "tun", "loop", "CannotMountMirrors", "no loop",
+                  "ReservesNoSpace", 1, "Status", "State", "ready");
 
     begin_with_look(SETUP_WORKERS, 1);
     inspect(0, MEMBER);
@@ -169,6 +170,8 @@ TEST(test_the_modules_that_a_new_node_lacks_are_named)
     json_decref(nodes);
     assert_int_equal(machines[0].phase, PHASE_READY);
     assert_string_equal(machines[0].missing_modules.text, " tun loop");
+    assert_string_equal(machines[0].mirror_failure.text, "no loop");
+    assert_true(machines[0].reserves_nothing);
 }
 
 TEST(test_a_join_under_way_is_awaited_and_a_member_is_left_alone)

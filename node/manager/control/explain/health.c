@@ -166,6 +166,11 @@ static void check_kernel(struct checkup *c, const struct node *n)
         finding_add(c->out, FINDING_CANNOT_MOUNT_MIRRORS, &n->id,
                     "node %s cannot mount a mirrored volume: %s", node_name(n),
                     problems->mirror_failure);
+    if (problems->reserves_nothing)
+        finding_add(c->out, FINDING_RESERVES_NOTHING, &n->id,
+                    "node %s: the file system of its state directory reserves no space for "
+                    "mirrored volumes",
+                    node_name(n));
 }
 
 static void check_node(struct checkup *c, const struct node *n)

@@ -70,7 +70,7 @@ struct leave {
 };
 
 struct problems {
-    bool is_disk_full, lags, lacks_rsync, reserves_nothing;
+    bool is_disk_full, lags, lacks_rsync, reserves_nothing, grows_unmounted;
     uint64_t disk_room;
     mono_ns next_lag_check; /* MONO_NEVER: one is in progress */
     mono_ns duplicate_until;

@@ -62,6 +62,7 @@ void member_set_mirror_support(struct member *m, const struct mirror_support *su
 {
     m->problems.lacks_rsync = support->lacks_rsync;
     m->problems.reserves_nothing = support->reserves_nothing;
+    m->problems.grows_unmounted = support->grows_unmounted;
     (void)snprintf(m->problems.mirror_failure, sizeof(m->problems.mirror_failure), "%.*s",
                    EVIDENCE_LEN_MAX, support->failure.text);
 }
@@ -109,6 +110,7 @@ bool problems_describe(struct member *m)
         .disk_full = m->problems.is_disk_full,
         .lacks_rsync = m->problems.lacks_rsync,
         .reserves_nothing = m->problems.reserves_nothing,
+        .grows_unmounted = m->problems.grows_unmounted,
         .log_lags = m->problems.lags,
         .duplicate_identity = uv_hrtime() < m->problems.duplicate_until,
     };

@@ -3,6 +3,7 @@
 #include "node/worker/volumes/mirror_support.h"
 
 #include <string.h>
+#include <sys/prctl.h>
 #include <unistd.h>
 
 #include <uv.h>
@@ -82,6 +83,7 @@ void mirror_support_begin(struct mirror_support *s, const char *run_dir, const c
 {
     *s = (struct mirror_support){ .run_dir = run_dir,
                                   .reserves_nothing = reserve_is_ignored(state_dir) };
+    s->grows_unmounted = prctl(PR_GET_IO_FLUSHER, 0, 0, 0, 0) < 0; /* needs the same capability */
     start_test(s);
     look_for_rsync(s);
 }

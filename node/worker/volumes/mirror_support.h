@@ -14,6 +14,7 @@ struct mirror_support {
     struct errmsg failure; /* "": the test has passed */
     bool lacks_rsync;      /* only the conversion of a volume needs it */
     bool reserves_nothing; /* the file system of the state directory */
+    bool grows_unmounted;  /* for lack of CAP_SYS_RESOURCE */
     mono_ns retry_at;
 };
 

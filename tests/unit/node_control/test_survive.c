@@ -448,6 +448,20 @@ TEST(test_a_stack_stays_together_and_off_a_small_machine)
     stack_begin();
 }
 
+TEST(test_a_volume_begins_large_where_growing_would_restart_its_tasks)
+{
+    stack_begin();
+    set_rooms(40 * (uint64_t)GIB);
+    for (size_t node = 0; node < NODES; node++) {
+        struct node_description d = description_of(node);
+
+        d.problems.grows_unmounted = true;
+        describe_as(node, &d);
+    }
+    (void)stack_add((struct part){ .name = "db", SURVIVES, MOUNTS(MOUNT("a")) });
+    assert_int_equal(mirror_of("a")->set.size, 2 * (uint64_t)GIB);
+}
+
 TEST(test_the_first_size_follows_the_files_and_the_disk)
 {
     static const struct {
@@ -600,6 +614,8 @@ int main(void)
         cmocka_unit_test_teardown(
             test_the_label_converts_a_running_volume_and_its_removal_converts_it_back, end),
         cmocka_unit_test_teardown(test_a_stack_stays_together_and_off_a_small_machine, end),
+        cmocka_unit_test_teardown(test_a_volume_begins_large_where_growing_would_restart_its_tasks,
+                                  end),
         cmocka_unit_test_teardown(test_the_first_size_follows_the_files_and_the_disk, end),
         cmocka_unit_test_teardown(test_a_volume_grows_ahead_of_its_files, end),
         cmocka_unit_test_teardown(test_only_a_size_that_shoal_has_chosen_grows_by_itself, end),

@@ -37,10 +37,19 @@ static uint64_t size_within(uint64_t bytes)
     return size;
 }
 
-/* Returns the size for an empty volume on a disk with `room` free bytes. */
-static uint64_t size_when_empty(uint64_t room)
+/* There a growth restarts the tasks, which must not happen during a database's first start. */
+static bool grows_unmounted(const struct node *n)
 {
-    return size_within(MIN(MAX(room / EMPTY_SHARE, IMPORT_ROOM), room / USED_SHARE));
+    return n != NULL && n->description.problems.grows_unmounted;
+}
+
+static uint64_t size_when_empty(const struct node *holder)
+{
+    const uint64_t room = room_of(holder);
+
+    return size_within(grows_unmounted(holder)
+                           ? room / USED_SHARE
+                           : MIN(MAX(room / EMPTY_SHARE, IMPORT_ROOM), room / USED_SHARE));
 }
 
 /* Returns the size for a volume that already has `files` bytes. Ideally the size is so large that
@@ -66,8 +75,7 @@ struct wanted_volume mirror_size_at_first(const struct plan *p, const struct wan
         const uint64_t files =
             MIN(MAX(copy == NULL ? 0 : copy->size, w->first_bytes), MIRROR_SIZE_MAX);
 
-        sized.mirror_size =
-            MAX(size_when_empty(room_of(holder)), size_for_files(files, room_of(holder)));
+        sized.mirror_size = MAX(size_when_empty(holder), size_for_files(files, room_of(holder)));
     }
     return sized;
 }
@@ -108,7 +116,8 @@ uint64_t mirror_size_next(const struct plan *p, const struct volume *v)
     const uint64_t in_use = size_within(room / USED_SHARE);
     uint64_t step = is_due_to_grow(m) ? MAX(MIN(size, DOUBLES_UP_TO), size / 4) : 0;
 
-    if (size < in_use && is_fuller_than(m, USED_AT_PERCENT))
+    if (size < in_use && is_fuller_than(m, USED_AT_PERCENT) &&
+        !grows_unmounted(plan_get_node(p, &v->node_id)))
         step = MAX(step, in_use - size);
     if (step == 0)
         return m->size;

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "node/worker/mirror/points/log.h"
+#include "node/worker/mirror/points/transfer.h"
 #include "tests/support/unit.h"
 
 #define SECTOR_LEN ((size_t)64)
@@ -101,12 +101,12 @@ static int sync_files(UNUSED void *ctx, UNUSED struct point_sync which)
 
 static const struct point_io files_io = { list_files,  read_file,   write_file,
                                           resize_file, remove_file, sync_files };
-static const struct point_log_config config = { .store = { &files_io, NULL, SECTOR_LEN },
-                                                .interval = MINUTE,
-                                                .points_max = POINTS_MAX,
-                                                .step_len = 4 * SECTOR_LEN,
-                                                .draft_sync_len = 4 * SECTOR_LEN,
-                                                .cache_len = 4 };
+static struct point_log_config config = { .store = { &files_io, NULL, SECTOR_LEN },
+                                          .interval = MINUTE,
+                                          .points_max = POINTS_MAX,
+                                          .step_len = 4 * SECTOR_LEN,
+                                          .draft_sync_len = 4 * SECTOR_LEN,
+                                          .cache_len = 4 };
 
 static int stop(UNUSED void **state)
 {
@@ -791,6 +791,47 @@ TEST(test_records_are_packed_only_when_allowed_and_under_a_new_header)
     assert_int_equal(all->items[0].len, POINT_LEN + 2 * (POINT_RECORD_HEAD_LEN + 5));
 }
 
+/* Returns whether the log asks the other copy for a point before its oldest. The other copy has none. */
+static bool asks_for_earlier_points(void)
+{
+    struct point_request request;
+
+    if (!point_fetch_begin(copy.log, &request))
+        return false;
+    assert_int_equal(request.before.since, point_log_points(copy.log)->items[0].since);
+    point_fetch_end(copy.log, POINT_NONE, NULL);
+    return true;
+}
+
+static void live_beside_a_copy(const char *history, uint64_t budget, int64_t now)
+{
+    config.gap_len = 4;
+    live_through(history);
+    config.gap_len = 0;
+    set_policy((struct point_policy){ .keep = FOREVER, .budget = budget });
+    settle(now);
+    (void)asks_for_earlier_points();
+}
+
+TEST(test_points_that_went_for_space_are_asked_for_when_it_returns)
+{
+    live_beside_a_copy("0n 1n 2n 3n 4n 5n 6n 7.", MIB, 8);
+    point_log_shrink(copy.log);
+    settle(8);
+    assert_false(asks_for_earlier_points());
+    settle(9);
+    assert_true(asks_for_earlier_points());
+    settle(20);
+    assert_false(asks_for_earlier_points());
+
+    live_beside_a_copy("0n 1n 2n 3n 4n 5n 6n 7.", 32 * SECTOR_LEN, 8);
+    settle(20);
+    assert_false(asks_for_earlier_points());
+    set_policy((struct point_policy){ .keep = FOREVER, .budget = MIB });
+    settle(20);
+    assert_true(asks_for_earlier_points());
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -820,6 +861,8 @@ int main(void)
         cmocka_unit_test_teardown(test_records_are_packed_only_when_allowed_and_under_a_new_header,
                                   stop),
         cmocka_unit_test_teardown(test_a_log_that_has_failed_takes_no_point, stop),
+        cmocka_unit_test_teardown(test_points_that_went_for_space_are_asked_for_when_it_returns,
+                                  stop),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

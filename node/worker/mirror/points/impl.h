@@ -67,6 +67,14 @@ struct fetching {
     mono_ns retry_at;
 };
 
+/* Points that went for lack of space are fetched again if the space returns, because the other copy may have kept them. */
+struct refetching {
+    bool is_due;
+    uint64_t limit;  /* the space of the points when the last one went */
+    mono_ns at;      /* no earlier than that */
+    unsigned rounds; /* each doubles the wait, in case the fetched points fill the disk again */
+};
+
 struct sending {
     struct point_reader reader;
     uint64_t last;    /* the point up to which it reads */
@@ -105,6 +113,7 @@ struct point_log {
     struct forgoing forgoing;
     struct survey survey;
     struct fetching fetching;
+    struct refetching refetching;
     struct sending sending;
     uint64_t check_below; /* the files with lower numbers have yet to be checked; 0: none have */
     uint32_t damage_count;
@@ -182,6 +191,8 @@ void check_next_file(struct point_log *l);
 
 /* transfer.c */
 void log_set_lacks_past(struct point_log *l, struct point *p, bool lacks_past);
+void fetch_again_later(struct point_log *l, uint64_t limit);
+void fetch_again_if_room(struct point_log *l, uint64_t room);
 void fetch_commit_header(struct point_log *l);
 void fetch_finish(struct point_log *l);
 

@@ -205,6 +205,7 @@ void log_give_up(struct point_log *l, int err)
         log_note_error(l, err);
     else
         log_drop_all(l);
+    fetch_again_later(l, 0);
 }
 
 /* Frees disk space after a write has failed with `err` for lack of it. Returns whether the write is
@@ -221,6 +222,7 @@ static bool make_room(struct point_log *l, int err)
         log_drop_oldest(l);
     else
         return false;
+    fetch_again_later(l, log_used(l));
     return true;
 }
 
@@ -230,7 +232,7 @@ void point_log_set_policy(struct point_log *l, const struct point_policy *policy
     l->has_policy = l->needs_review = true;
 }
 
-/* A copy whose disk runs low does without the points that it lacks. */
+/* While its disk is low, a copy does without the points that it lacks. */
 void point_log_shrink(struct point_log *l)
 {
     if (l->job.kind == JOB_FETCH)
@@ -238,6 +240,7 @@ void point_log_shrink(struct point_log *l)
     for (size_t i = 0; i < l->all.count; i++)
         log_set_lacks_past(l, &l->all.items[i], false);
     l->shrinks_to = log_used(l) / 8 * 7 + 1;
+    fetch_again_later(l, l->shrinks_to);
     l->needs_review = true;
 }
 

@@ -253,6 +253,14 @@ static bool drop_oldest(struct point_log *l)
     return true;
 }
 
+static bool drop_for_space(struct point_log *l, const struct space *s)
+{
+    if (!drop_oldest(l))
+        return false;
+    fetch_again_later(l, s->limit);
+    return true;
+}
+
 /* Points that fit only if nearly all are merged would all go at once a little later. So a steady load that needs more than
  * three quarters of the budget loses its oldest points instead. */
 static bool relieve_pressure(struct point_log *l, const struct space *s)
@@ -262,11 +270,11 @@ static bool relieve_pressure(struct point_log *l, const struct space *s)
     bool waits;
 
     if (least > s->limit || (least > s->limit / 4 * 3 && is_oldest_costly(l, s)))
-        return drop_oldest(l);
+        return drop_for_space(l, s);
     victim = find_victim(l, &waits);
     if (victim != NULL)
         merge_begin(l, victim);
-    return victim != NULL || (!waits && drop_oldest(l));
+    return victim != NULL || (!waits && drop_for_space(l, s));
 }
 
 static bool thin(struct point_log *l, const struct space *s)
@@ -308,9 +316,12 @@ static bool review(struct point_log *l)
     if (has_oldest_expired(l) && drop_oldest(l))
         return true;
     predict(l, &s);
+    if (l->shrinks_to == 0 && s.counted < s.limit / 4 * 3)
+        fetch_again_if_room(l, s.limit / 4 * 3);
     /* A pinned point may be read, so no file changes. Only a low disk cannot wait until the pin ends. */
     if (l->policy.pin != 0 || l->now < l->merge_at)
-        return s.counted > s.limit && (l->policy.pin == 0 || l->shrinks_to != 0) && drop_oldest(l);
+        return s.counted > s.limit && (l->policy.pin == 0 || l->shrinks_to != 0) &&
+               drop_for_space(l, &s);
     return job_may_begin(l) && thin(l, &s);
 }
 

@@ -43,6 +43,7 @@ void point_log_begin_check(struct point_log *l)
     if (l->job.kind == JOB_CHECK)
         job_cancel(l);
     l->check_below = UINT64_MAX;
+    l->refetching.at = l->refetching.rounds = 0;
     l->needs_review = true;
 }
 

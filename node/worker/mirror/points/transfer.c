@@ -7,6 +7,9 @@
 
 #include "node/worker/mirror/points/impl.h"
 
+#define REFETCH_WAITS_PER_INTERVAL 6
+#define REFETCH_DOUBLINGS_MAX      10u
+
 static struct point_name name_of(const struct point *p)
 {
     return (struct point_name){ p->since, p->epoch };
@@ -45,6 +48,26 @@ void log_set_lacks_past(struct point_log *l, struct point *p, bool lacks_past)
     p->lacks_past = lacks_past;
     IGNORE(point_header_write(&l->cfg.store, p));
     log_note_change(l);
+}
+
+void fetch_again_later(struct point_log *l, uint64_t limit)
+{
+    struct refetching *f = &l->refetching;
+
+    f->is_due = l->cfg.gap_len != 0;
+    f->limit = limit;
+    f->at = l->now + ((mono_ns)l->cfg.interval / REFETCH_WAITS_PER_INTERVAL << f->rounds);
+}
+
+void fetch_again_if_room(struct point_log *l, uint64_t room)
+{
+    struct refetching *f = &l->refetching;
+
+    if (!f->is_due || l->now < f->at || room <= f->limit)
+        return;
+    f->is_due = false;
+    f->rounds = MIN(f->rounds + 1, REFETCH_DOUBLINGS_MAX);
+    log_set_lacks_past(l, l->all.items, true);
 }
 
 static const struct point *first_confirmed_from(const struct point_log *l, uint64_t number)

@@ -832,6 +832,29 @@ TEST(test_points_that_went_for_space_are_asked_for_when_it_returns)
     assert_true(asks_for_earlier_points());
 }
 
+TEST(test_a_rewind_without_an_undo_to_a_fetched_point_asks_for_the_earlier_ones)
+{
+    struct point_request request;
+
+    live_beside_a_copy("0 1", MIB, 1);
+    point_log_set_absent(copy.log, true);
+    take(5);
+    assert_true(point_fetch_begin(copy.log, &request));
+    point_fetch_end(copy.log, POINT_SENT,
+                    &(struct point){ .since = time_of(3), .until = time_of(3), .epoch = 1 });
+    settle(5);
+    assert_true(point_fetch_begin(copy.log, &request));
+    point_fetch_end(copy.log, POINT_NONE, NULL);
+
+    assert_int_equal(point_log_forgo_after(copy.log, time_of(3)), 0);
+    assert_true(point_log_step(copy.log, (mono_ns)time_of(6)) >= 0);
+    assert_int_equal(point_log_points(copy.log)->count, 4);
+    settle(7);
+    settle(8);
+    assert_int_equal(point_log_points(copy.log)->items[0].since, time_of(3));
+    assert_true(asks_for_earlier_points());
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -863,6 +886,8 @@ int main(void)
         cmocka_unit_test_teardown(test_a_log_that_has_failed_takes_no_point, stop),
         cmocka_unit_test_teardown(test_points_that_went_for_space_are_asked_for_when_it_returns,
                                   stop),
+        cmocka_unit_test_teardown(
+            test_a_rewind_without_an_undo_to_a_fetched_point_asks_for_the_earlier_ones, stop),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -48,6 +48,22 @@ bool point_log_is_learning(const struct point_log *l)
     return l->forgoing.to_learn != 0 || l->job.kind == JOB_FORGO;
 }
 
+/* Points before the target are given up if the target was fetched, because they lead past it. The other copy has them in
+ * the target's chain. A file goes only when its header is on disk, or a crash could bring it back confirmed. */
+bool forgo_drop_oldest(struct point_log *l)
+{
+    const uint64_t number = l->all.items[0].number;
+
+    if (!l->all.items[0].is_given_up || number >= l->syncs.confirmed_on_disk ||
+        !log_may_drop_oldest(l) || (l->first_unsynced != 0 && l->first_unsynced <= number) ||
+        (l->syncs.first_file != 0 && l->syncs.first_file <= number))
+        return false;
+    log_drop_oldest(l);
+    if (l->all.count > 0)
+        log_set_lacks_past(l, l->all.items, l->cfg.gap_len != 0);
+    return true;
+}
+
 /* Without the memory, or after damage, all sectors are saved as usual. */
 void forgo_step(struct point_log *l)
 {

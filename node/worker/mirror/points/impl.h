@@ -178,6 +178,7 @@ void merge_commit_header(struct point_log *l);
 void merge_finish(struct point_log *l);
 
 /* forgo.c */
+bool forgo_drop_oldest(struct point_log *l);
 void forgo_step(struct point_log *l);
 void forgo_end_file(struct point_log *l);
 uint64_t forgo_covered(const struct point_log *l, uint64_t sector, size_t count);

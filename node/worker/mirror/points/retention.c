@@ -313,7 +313,7 @@ static bool review(struct point_log *l)
         log_drop_oldest(l);
         return true;
     }
-    if (has_oldest_expired(l) && drop_oldest(l))
+    if (forgo_drop_oldest(l) || (has_oldest_expired(l) && drop_oldest(l)))
         return true;
     predict(l, &s);
     if (l->shrinks_to == 0 && s.counted < s.limit / 4 * 3)

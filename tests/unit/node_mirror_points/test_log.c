@@ -855,6 +855,17 @@ TEST(test_a_rewind_without_an_undo_to_a_fetched_point_asks_for_the_earlier_ones)
     assert_true(asks_for_earlier_points());
 }
 
+TEST(test_a_load_that_has_stopped_growing_is_not_projected)
+{
+    live_through("0n 5n 10n 15n 20.");
+    set_policy((struct point_policy){ .keep = 1000 * MINUTE, .budget = 2 * used() });
+    settle(20);
+    assert_true(point_log_summary(copy.log).reach < 40 * MINUTE);
+    assert_int_equal(overwrite(45, 0, 1), 0);
+    take(46);
+    assert_int_equal(point_log_summary(copy.log).reach, 1000 * MINUTE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -888,6 +899,7 @@ int main(void)
                                   stop),
         cmocka_unit_test_teardown(
             test_a_rewind_without_an_undo_to_a_fetched_point_asks_for_the_earlier_ones, stop),
+        cmocka_unit_test_teardown(test_a_load_that_has_stopped_growing_is_not_projected, stop),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

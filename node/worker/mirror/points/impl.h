@@ -59,6 +59,15 @@ struct survey {
     uint64_t len;      /* of the files that it has read, if they were merged */
 };
 
+/* Two results of earlier surveys of the same oldest point. The later has at least twice the span of the earlier. */
+struct growth {
+    uint64_t oldest;
+    struct growth_sample {
+        uint64_t len;
+        int64_t span; /* 0: there is none */
+    } earlier, later;
+};
+
 struct fetching {
     uint64_t newest_lacking;  /* the number of the newest point that lacks its past; 0: none does */
     uint64_t least_shared;    /* the other copy cannot lead to an earlier point */
@@ -112,6 +121,7 @@ struct point_log {
     struct seen_sectors seen;
     struct forgoing forgoing;
     struct survey survey;
+    struct growth growth;
     struct fetching fetching;
     struct refetching refetching;
     struct sending sending;

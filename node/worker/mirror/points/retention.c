@@ -113,11 +113,26 @@ static uint64_t least_len(const struct point_log *l, const struct space *s)
     return l->survey.is_valid ? MIN(s->least_at_most, l->all.items[0].least_len) : s->least_at_most;
 }
 
+static double mean_rate(uint64_t len, int64_t span)
+{
+    return (double)len / (double)MAX(span, 1);
+}
+
+/* A load that writes the same sectors again and again costs much at first, and little later. */
+static double surveyed_rate(const struct point_log *l, uint64_t len, int64_t span)
+{
+    const struct growth_sample *s = &l->growth.earlier;
+
+    if (l->growth.oldest != l->all.items[0].number || s->span == 0 || s->span >= span)
+        return mean_rate(len, span);
+    return MIN(mean_rate(len, span), mean_rate(len - MIN(len, s->len), span - s->span));
+}
+
 /* Returns the budget with which points that cost `len` for `span` reach back for all of `keep`. A quarter of it is for the
  * points in between. However long the time, a point costs at most the volume's size more than it does now. */
-static double budget_for(const struct point_log *l, uint64_t len, int64_t span)
+static double budget_for(const struct point_log *l, uint64_t len, int64_t span, double rate)
 {
-    const double at_this_rate = (double)len * (double)l->policy.keep / (double)MAX(span, 1);
+    const double at_this_rate = (double)len + rate * (double)(l->policy.keep - span);
 
     return MAX((double)len, MIN(at_this_rate, (double)(len + whole_volume_len(l)))) * 4 / 3;
 }
@@ -130,8 +145,11 @@ static bool may_predict(const struct point_log *l, const struct space *s)
 
 static bool wants_survey(const struct point_log *l, const struct space *s)
 {
+    const int64_t span = l->all.items[0].age;
+
     return may_predict(l, s) && !has_survey(l, s) &&
-           budget_for(l, s->least_at_most, l->all.items[0].age) > (double)s->limit;
+           budget_for(l, s->least_at_most, span, mean_rate(s->least_at_most, span)) >
+               (double)s->limit;
 }
 
 /* The last prediction stands while a survey is due. */
@@ -141,8 +159,12 @@ static void predict(struct point_log *l, const struct space *s)
     const bool uses_survey = has_survey(l, s);
     const uint64_t len = uses_survey ? least_len(l, s) : s->least_at_most;
     const int64_t surveyed = uses_survey ? MIN(span, l->survey.span) : span;
-    const double needed = budget_for(l, len, surveyed), budget = (double)l->policy.budget;
-    const double at_this_rate = (double)surveyed * budget * 3 / 4 / (double)MAX(len, 1u);
+    const double rate = uses_survey ? surveyed_rate(l, len, surveyed) : mean_rate(len, span);
+    const double needed = budget_for(l, len, surveyed, rate), budget = (double)l->policy.budget;
+    const double room = budget * 3 / 4;
+    const double at_this_rate = room > (double)len && rate > 0
+                                    ? (double)surveyed + (room - (double)len) / rate
+                                    : (double)surveyed * room / (double)MAX(len, 1u);
 
     if (!may_predict(l, s) || wants_survey(l, s))
         return;

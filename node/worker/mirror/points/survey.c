@@ -22,6 +22,18 @@ void survey_take_record(struct point_log *l, const struct point_record *r)
         l->survey.len += POINT_RECORD_HEAD_LEN + l->job.reader.data_len * count / r->count;
 }
 
+static void note_growth(struct point_log *l, const struct point *oldest)
+{
+    struct growth *g = &l->growth;
+
+    if (g->oldest != oldest->number)
+        *g = (struct growth){ .oldest = oldest->number };
+    if (l->survey.span / 2 < g->later.span)
+        return;
+    g->earlier = g->later;
+    g->later = (struct growth_sample){ oldest->least_len, l->survey.span };
+}
+
 void survey_end_file(struct point_log *l)
 {
     struct point *p = log_find_number(l, l->job.subject);
@@ -29,6 +41,7 @@ void survey_end_file(struct point_log *l)
     p->least_len = l->survey.len + POINT_HEADER_LEN;
     if (p == l->all.items) {
         l->survey.is_valid = true;
+        note_growth(l, p);
         job_cancel(l);
     } else if (p->is_precious && !seen_reset(l)) {
         job_give_up(l);

@@ -177,7 +177,9 @@ FIELDS_STRUCT(rewind_request, REWIND_REQUEST_FIELDS);
     X(S, 2, TIME, ANY, until, "Until", OPTIONAL)                        \
     X(S, 3, BOOL, ANY, is_marked, "Marked", OPTIONAL)                   \
     /* The bytes that were saved until the next point, or until now. */ \
-    X(S, 4, U64, ANY, changed, "Changed", OPTIONAL)
+    X(S, 4, U64, ANY, changed, "Changed", OPTIONAL)                     \
+    /* About so many more were written to unused space. */              \
+    X(S, 5, U64, ANY, added, "Added", OPTIONAL)
 FIELDS_STRUCT(point_span, POINT_SPAN_FIELDS);
 
 /* The answer to GET /volumes/NAME/points. */

@@ -87,8 +87,11 @@ static int describe(const struct point_list *all, struct point_spans *out)
                                          .is_marked = p->is_marked };
         }
         /* A point's file has what the writes after that point have replaced. */
-        if (out->spans.count > 0 && len > POINT_HEADER_LEN)
-            out->spans.items[out->spans.count - 1].changed += len - POINT_HEADER_LEN;
+        if (out->spans.count > 0) {
+            span = &out->spans.items[out->spans.count - 1];
+            span->changed += len - MIN(len, POINT_HEADER_LEN);
+            span->added += p->added;
+        }
     }
     return 0;
 }

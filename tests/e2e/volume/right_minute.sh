@@ -59,6 +59,7 @@ before=$(grep -o '20[^ ]*+05:30' <<<"$ERR")
 say "-- the lists name deploys and jobs, show how much changed, and are in the user's zone"
 expect_success 'XST .* before a deploy: revision 2 of blog$' shoal 1 volume points blog_uploads
 expect_match_within 90 'XST +[0-9.]+ MiB #{5,} +blog_db' shoal 1 stack points blog
+expect_match_within 90 'XST +1[12]\.[0-9] MiB .*revision 1 of blog$|XST +1[12]\.[0-9] MiB #+ *$' shoal 1 volume points blog_db # new data
 expect_success 'before job blog_migrate of revision 3$' shoal 1 stack points blog
 expect_exit 0 shoal 1 volume points --format json blog_db
 expect_json '(.FROM | test("Z$")) and (.CHANGED | tonumber >= 0)'

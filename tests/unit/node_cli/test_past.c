@@ -347,12 +347,12 @@ TEST(test_the_times_of_a_message_are_shown_in_the_users_zone)
 
 TEST(test_a_list_gives_each_change_to_the_last_time_before_it)
 {
-    struct point_span db[] = { { MS(10000), MS(130000), false, 1 }, /* idle for two minutes */
-                               { MS(150200), MS(151000), true, 50 },
-                               { MS(180000), MS(180100), false, 2 },
-                               { MS(239500), MS(239600), true, 3 },
-                               { MS(240000), 0, false, 0 } },
-                      files[] = { { MS(120000), MS(185000), true, 7 } };
+    struct point_span db[] = { { MS(10000), MS(130000), false, 1, 0 }, /* idle for two minutes */
+                               { MS(150200), MS(151000), true, 20, 30 },
+                               { MS(180000), MS(180100), false, 2, 0 },
+                               { MS(239500), MS(239600), true, 3, 0 },
+                               { MS(240000), 0, false, 0, 0 } },
+                      files[] = { { MS(120000), MS(185000), true, 7, 0 } };
     struct point_mark marks[] = { { .time = MS(5000) },
                                   { .time = MS(150200) },
                                   { .time = MS(200300) } },

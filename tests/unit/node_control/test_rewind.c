@@ -210,9 +210,9 @@ TEST(test_an_older_node_rules_out_packing_and_a_rewind_without_an_undo)
 
 TEST(test_an_undo_that_exceeds_the_room_may_cost_earlier_points)
 {
-    struct point_span spans[] = { { 10, 15, false, 500 },
-                                  { 20, 25, false, 60 },
-                                  { 30, 35, false, 41 } };
+    struct point_span spans[] = { { 10, 15, false, 500, 0 },
+                                  { 20, 25, false, 60, 0 },
+                                  { 30, 35, false, 41, 0 } };
     struct point_spans all = { .spans = { spans, ARRAY_LEN(spans) }, .room = 100 };
 
     assert_true(points_undo_may_evict(&all, 22, 1000));

@@ -97,7 +97,7 @@ static void add_volume(struct point_rows *rows, size_t volume, const struct poin
             row = add_row(rows, volume, time);
             row->is_marked = s->is_marked && !has_mark;
         }
-        row->changed = row->most_changed = s->changed;
+        row->changed = row->most_changed = s->changed + s->added;
         if (i == 0 && row->time - s->since >= POINTS_INTERVAL_NS)
             (void)add_row(rows, volume, s->since); /* how far back the volume goes */
     }

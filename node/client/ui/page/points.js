@@ -20,7 +20,7 @@ const NOTES = {
 // A point holds until the next write, so its changes belong to the minute of that write.
 function changeOf(point) {
   const since = Date.parse(point.Since), until = Date.parse(point.Until ?? point.Since);
-  return { at: Math.max(since, until - until % MINUTE_MS), bytes: point.Changed ?? 0 };
+  return { at: Math.max(since, until - until % MINUTE_MS), bytes: (point.Changed ?? 0) + (point.Added ?? 0) };
 }
 
 async function pastOf({ Name }) {

@@ -477,6 +477,12 @@ uint64_t point_log_unsaved(const struct point_log *l, uint64_t sector, size_t co
                : writer_unsaved(l, &l->writer, sector, count) & ~forgo_covered(l, sector, count);
 }
 
+void point_log_note_added(struct point_log *l, size_t len)
+{
+    if (l->all.count > 0)
+        newest_point(l)->added += len;
+}
+
 static bool is_zeros(const uint8_t *bytes, size_t len)
 {
     return bytes[0] == 0 && memcmp(bytes, bytes + 1, len - 1) == 0;

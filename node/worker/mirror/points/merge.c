@@ -56,6 +56,7 @@ void merge_commit_header(struct point_log *l)
 
     first->len = first->synced_len = l->job.draft.len;
     first->next = victim->next;
+    first->added += victim->added;
     first->is_packed = l->job.draft.is_packed;
     l->seen.of_file = first->number;
     /* Either header is right as long as the victim stays. */

@@ -29,6 +29,10 @@ enum {
     FLAG_LACKS_PAST = 32,
 };
 
+/* The rest of the flags' word has `added`, in these units. */
+#define ADDED_SHIFT 8
+#define ADDED_UNIT  (UINT64_C(64) * 1024)
+
 /* The checksum depends on the file's number and the offset, so bytes that a disk has written to the
  * wrong place fail it. */
 static uint64_t sum_of(const uint8_t *bytes, size_t len, uint64_t number, uint64_t offset)
@@ -43,7 +47,8 @@ uint32_t point_flags(const struct point *p)
     return (p->is_marked ? FLAG_MARKED : 0u) | (p->is_confirmed ? FLAG_CONFIRMED : 0u) |
            (p->is_marked && p->purpose == POINT_FOR_JOB ? FLAG_FOR_JOB : 0u) |
            (p->is_marked && p->purpose == POINT_FOR_REWIND ? FLAG_FOR_REWIND : 0u) |
-           (p->is_unmeasured ? FLAG_UNMEASURED : 0u) | (p->lacks_past ? FLAG_LACKS_PAST : 0u);
+           (p->is_unmeasured ? FLAG_UNMEASURED : 0u) | (p->lacks_past ? FLAG_LACKS_PAST : 0u) |
+           (uint32_t)MIN(p->added / ADDED_UNIT, UINT32_MAX >> ADDED_SHIFT) << ADDED_SHIFT;
 }
 
 void point_set_flags(struct point *p, uint32_t flags)
@@ -52,6 +57,7 @@ void point_set_flags(struct point *p, uint32_t flags)
     p->is_confirmed = (flags & FLAG_CONFIRMED) != 0;
     p->is_unmeasured = (flags & FLAG_UNMEASURED) != 0;
     p->lacks_past = (flags & FLAG_LACKS_PAST) != 0;
+    p->added = (flags >> ADDED_SHIFT) * ADDED_UNIT;
     p->purpose = (flags & FLAG_FOR_REWIND) != 0 ? POINT_FOR_REWIND
                  : (flags & FLAG_FOR_JOB) != 0  ? POINT_FOR_JOB
                                                 : POINT_FOR_DEPLOY;

@@ -41,10 +41,12 @@ struct point {
     uint64_t next;  /* 0: the file is open */
     uint64_t len;   /* of the file; the header has it only once the file is closed */
     uint64_t synced_len; /* so many bytes are known to be on disk */
-    bool is_marked;      /* someone has asked for this point, so thinning spares it */
-    bool is_confirmed;   /* all writes before the point are on disk; only such a point is offered */
-    bool is_unmeasured;  /* a clock may have been set between this point and the next */
-    bool is_packed;      /* the file may have packed records, so 0.14.0 must not read it */
+    uint64_t
+        added; /* bytes that were written to blank space after the point, and so cost no record data */
+    bool is_marked;     /* someone has asked for this point, so thinning spares it */
+    bool is_confirmed;  /* all writes before the point are on disk; only such a point is offered */
+    bool is_unmeasured; /* a clock may have been set between this point and the next */
+    bool is_packed;     /* the file may have packed records, so 0.14.0 must not read it */
     bool lacks_past; /* the other copy may have points just before this one that are missing here */
     enum point_purpose purpose; /* of a marked point */
 

@@ -197,7 +197,7 @@ static int run_extract(struct invocation *in)
     result = output == NULL ? container_tar_save(in->client, url, STDOUT_FILENO)
                             : container_tar_save_as(in->client, url, output, 0600);
     if (result == EXIT_OK && (output != NULL || is_stderr_apart()))
-        (void)stack_report("read volume %s as of %s", volume, moment_show(time).text);
+        (void)stack_report("read volume %s as of %s", volume, moment_show_exactly(time).text);
     return result;
 }
 
@@ -238,8 +238,8 @@ static int run_diff(struct invocation *in)
         return EXIT_USAGE;
     if ((from = find_point(in, from)) == 0 || (has_to && (to = find_point(in, to)) == 0))
         return EXIT_ERROR;
-    (void)stack_report("the changes from %s to %s", moment_show(from).text,
-                       has_to ? moment_show(to).text : "now");
+    (void)stack_report("the changes from %s to %s", moment_show_exactly(from).text,
+                       has_to ? moment_show_exactly(to).text : "now");
     (void)snprintf(url, sizeof(url), "/cluster/volumes/%s/points/changes?from=%s%s%s&path=%s",
                    in_url(in, in->args.positional[0]).text, exact_time(from).text,
                    has_to ? "&to=" : "", exact_time(has_to ? to : 0).text,

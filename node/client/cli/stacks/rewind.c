@@ -288,7 +288,7 @@ static wall_ns choose_time(const struct rewind_target_list *targets, const struc
         (void)report_no_point(targets, all, time);
     else if (time - common > POINTS_INTERVAL_NS)
         (void)stack_report("warning: the latest point at or before %s is from %s",
-                           moment_show(time).text, moment_show(common).text);
+                           moment_show(time).text, moment_show_exactly(common).text);
     return common;
 }
 
@@ -405,7 +405,7 @@ void rewind_plan_print(struct invocation *in, const struct rewind_plan *plan)
 
     for (size_t i = 0; i < targets->count; i++)
         printable_printf(stdout, "volume %s gets the data of %s\n", targets->items[i].volume,
-                         moment_show(targets->items[i].time).text);
+                         moment_show_exactly(targets->items[i].time).text);
     for (size_t i = 0; i < plan->unchanged.count; i++)
         printable_printf(stdout, "%s, and stays as it is\n", plan->unchanged.items[i]);
     (void)printf("the tasks of those volumes stop meanwhile, and the present data %s\n",

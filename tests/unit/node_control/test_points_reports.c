@@ -100,6 +100,30 @@ TEST(test_doctor_warns_before_the_reach_falls_short)
     assert_false(doctor_says("lasts for about"));
 }
 
+TEST(test_the_oldest_point_is_updated_at_once_when_a_marked_one_is_gone)
+{
+    struct point_mark mark = { .cause = MARK_DEPLOY, .state = MARK_TAKEN };
+    struct volume_mirror m;
+    struct volume v;
+    wall_ns first;
+
+    begin_with_points("");
+    v = *claim_of(&t.l.w, "a"); /* borrows */
+    m = *v.mirror;
+    first = m.points.oldest;
+    mark.time = first + 2;
+    m.points.marks = (struct point_mark_list){ .items = &mark, .count = 1 };
+    v.mirror = &m;
+    store_as(OBJECT_VOLUME, volume_object(&v));
+
+    t.says[t.holder].points.oldest = mark.time;
+    run(2);
+    assert_int_equal(mirror_of("a")->points.oldest, first);
+    t.says[t.holder].points.oldest = mark.time + 1;
+    run(2);
+    assert_int_equal(mirror_of("a")->points.oldest, mark.time + 1);
+}
+
 TEST(test_the_budget_follows_the_disk_unless_a_label_sets_it)
 {
     begin_with_points("");
@@ -117,6 +141,8 @@ int main(void)
                                   end),
         cmocka_unit_test_teardown(test_a_move_waits_until_its_target_has_the_points, end),
         cmocka_unit_test_teardown(test_doctor_warns_before_the_reach_falls_short, end),
+        cmocka_unit_test_teardown(
+            test_the_oldest_point_is_updated_at_once_when_a_marked_one_is_gone, end),
         cmocka_unit_test_teardown(test_the_budget_follows_the_disk_unless_a_label_sets_it, end),
     };
 

@@ -128,12 +128,23 @@ int rewind_request(struct plan *p, const struct volume *seen, wall_ns target, co
 
 /* --- Reports */
 
+static bool has_lost_a_mark(const struct volume_points *points, wall_ns oldest)
+{
+    for (size_t i = 0; i < points->marks.count; i++) {
+        const wall_ns time = marks_holder_time(points, points->marks.items[i].time);
+
+        if (points->oldest <= time && time < oldest)
+            return true;
+    }
+    return false;
+}
+
 static void follow_oldest(const struct plan *p, struct volume_points *points, wall_ns oldest)
 {
     const wall_ns asked = MAX(points->kept_since, p->now.wall - points->keep);
 
     if ((oldest == 0) != (points->oldest == 0) || oldest < points->oldest ||
-        oldest - points->oldest >= OLDEST_STEP_NS)
+        oldest - points->oldest >= OLDEST_STEP_NS || has_lost_a_mark(points, oldest))
         points->oldest = oldest;
     points->is_short =
         points->keep != 0 && (oldest == 0 ? p->now.wall : oldest) > asked + OLDEST_STEP_NS;

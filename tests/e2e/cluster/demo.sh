@@ -121,7 +121,7 @@ before_drop=$(date -u +%FT%T.%NZ)
 shoal 1 exec db.1 sqlite3 /data/rows.db 'drop table t'
 shoal 1 volume rewind --yes --to "$before_drop" data
 expect_within 60 commit 0 >/dev/null
-point=$(date +%s%3N -d "$(shoal 1 volume status --format json data | sed -n 's/.*"Target": *"\([^"]*\)".*/\1/p')")
+point=$(date +%s%3N -d "$(shoal 1 volume status --format json data | jq -r .Mirror.Points.Rewind.Target)")
 due=$(awk -v point="$point" '$2 < point { print $1 }' "$WORK/acknowledged" | sort)
 [ -n "$due" ] && [ -z "$(comm -23 <(echo "$due") <(commit 0 | sort))" ] || fail "rows from before the point are missing"
 say "all $(wc -l <<<"$due") rows from before that point are back"

@@ -213,7 +213,7 @@ static const struct route routes[] = {
     { "GET", "cluster/volumes/*/points/file", ROUTE_MANAGER, handle_volume_point_file,
       ACCESS_ADMIN },
     { "GET", "cluster/volumes/*/points/marks", ROUTE_MANAGER, handle_volume_point_marks,
-      ACCESS_READ },
+      ACCESS_ADMIN },
     { "GET", "cluster/volumes/*/points/changes", ROUTE_MANAGER, handle_volume_point_changes,
       ACCESS_ADMIN },
     { "POST", "cluster/volumes/*/points/copy", ROUTE_MANAGER, handle_volume_point_copy,

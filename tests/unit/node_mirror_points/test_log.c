@@ -866,6 +866,19 @@ TEST(test_a_load_that_has_stopped_growing_is_not_projected)
     assert_int_equal(point_log_summary(copy.log).reach, 1000 * MINUTE);
 }
 
+TEST(test_a_point_that_lacks_its_past_is_merged_before_the_oldest_goes)
+{
+    live_beside_a_copy("0+", MIB, 1);
+    point_log_set_absent(copy.log, true);
+    take(5);
+    assert_int_equal(overwrite(5, 0, SECTORS), 0);
+    take(6);
+    set_policy((struct point_policy){ .keep = FOREVER, .budget = used() * 3 / 4 });
+    settle(8);
+    assert_offers("merged", "0 6");
+    assert_true(point_log_lacks_past(copy.log));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -900,6 +913,8 @@ int main(void)
         cmocka_unit_test_teardown(
             test_a_rewind_without_an_undo_to_a_fetched_point_asks_for_the_earlier_ones, stop),
         cmocka_unit_test_teardown(test_a_load_that_has_stopped_growing_is_not_projected, stop),
+        cmocka_unit_test_teardown(test_a_point_that_lacks_its_past_is_merged_before_the_oldest_goes,
+                                  stop),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

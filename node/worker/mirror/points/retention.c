@@ -283,6 +283,20 @@ static bool drop_for_space(struct point_log *l, const struct space *s)
     return true;
 }
 
+/* A copy that has often been alone has many points that lack their past. The next point takes the lack over. A fetched point is no
+ * such victim, or it would be fetched again and again. */
+static const struct point *find_lacking_victim(struct point_log *l)
+{
+    for (struct point *p = l->all.items + 1; p + 1 < l->all.items + l->all.count; p++) {
+        if (p->lacks_past && !p->is_precious && p->predecessors == 1 && p[-1].next == p->number &&
+            is_ripe(l, p)) {
+            log_set_lacks_past(l, p + 1, true);
+            return p;
+        }
+    }
+    return NULL;
+}
+
 /* Points that fit only if nearly all are merged would all go at once a little later. So a steady load that needs more than
  * three quarters of the budget loses its oldest points instead. */
 static bool relieve_pressure(struct point_log *l, const struct space *s)
@@ -294,6 +308,8 @@ static bool relieve_pressure(struct point_log *l, const struct space *s)
     if (least > s->limit || (least > s->limit / 4 * 3 && is_oldest_costly(l, s)))
         return drop_for_space(l, s);
     victim = find_victim(l, &waits);
+    if (victim == NULL && !waits)
+        victim = find_lacking_victim(l);
     if (victim != NULL)
         merge_begin(l, victim);
     return victim != NULL || (!waits && drop_for_space(l, s));

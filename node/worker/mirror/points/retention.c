@@ -39,10 +39,27 @@ static bool is_repeated(const struct point *p)
     return p[1].since == p->since && p[1].epoch == p->epoch && p[1].is_precious;
 }
 
+struct deploys {
+    wall_ns times[PRECIOUS_DEPLOYS];
+    size_t count;
+};
+
+/* Meets the points from the newest on. After a failover, the new holder may have taken a deploy's point once more. */
+static bool is_of_last_deploys(struct deploys *d, const struct point *p)
+{
+    for (size_t i = 0; i < d->count; i++)
+        if (d->times[i] == p->since)
+            return true;
+    if (d->count == PRECIOUS_DEPLOYS)
+        return false;
+    d->times[d->count++] = p->since;
+    return true;
+}
+
 static void assess(struct point_log *l)
 {
     struct point *items = l->all.items;
-    size_t deploys = 0;
+    struct deploys deploys = { 0 };
 
     for (size_t i = l->all.count; i-- > 0;) {
         struct point *p = &items[i], *next;
@@ -51,7 +68,7 @@ static void assess(struct point_log *l)
                                        : MIN(p[1].age + measured(p, p->since, p[1].since), AGE_MAX);
         p->is_precious = p->is_confirmed && p->is_marked && p->purpose != POINT_FOR_JOB &&
                          !(i + 1 < l->all.count && is_repeated(p)) &&
-                         (is_origin(p) || deploys++ < PRECIOUS_DEPLOYS);
+                         (is_origin(p) || is_of_last_deploys(&deploys, p));
         p->predecessors = 0;
         if ((next = log_find_number(l, p->next)) != NULL)
             next->predecessors++;

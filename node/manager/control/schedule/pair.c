@@ -162,13 +162,19 @@ struct pairs *pairs_survey(struct plan *p, struct pair_needs needs)
 void pairs_count_swap(struct pairs *all, const struct node *from, const struct node *to,
                       size_t count)
 {
-    site_of(all, &from->id)->held -= count;
-    site_of(all, &to->id)->held += count;
+    struct site *giver = site_of(all, &from->id), *taker = site_of(all, &to->id);
+
+    if (giver == NULL || taker == NULL)
+        return;
+    giver->held -= count;
+    taker->held += count;
 }
 
 size_t pairs_held_by(const struct pairs *all, const struct node *n)
 {
-    return site_of(all, &n->id)->held;
+    const struct site *s = site_of(all, &n->id);
+
+    return s == NULL ? 0 : s->held;
 }
 
 /* --- Disk and memory */

@@ -156,6 +156,8 @@ FIELDS_STRUCT(point_mark, POINT_MARK_FIELDS);
     X(S, 32, TIME, ANY, present, "Present", OPTIONAL) /* 0: no rewind has left it */             \
     X(S, 33, TIME, ANY, rewound_at, NULL, OPTIONAL)   /* the end of the last good rewind */      \
     X(S, 25, BOOL, ANY, packs, NULL, OPTIONAL)        /* all nodes can read packed records */    \
+    X(S, 26, TIME, ANY, upgraded_at, NULL,                                                       \
+      OPTIONAL) /* when they could, if there were points then */                                 \
     /* The mirror has not been in sync since a rewind began to write. */                         \
     X(S, 9, BOOL, ANY, is_mirror_mixed, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_points, VOLUME_POINTS_FIELDS);

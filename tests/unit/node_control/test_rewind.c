@@ -195,6 +195,29 @@ TEST(test_a_rewind_without_an_undo_never_returns)
     expect_end(OUTCOME_FAILED, "not all volumes have gone back: volume a");
 }
 
+TEST(test_points_from_before_an_upgrade_expire_before_any_is_packed)
+{
+    struct volume_mirror m;
+    struct volume v;
+
+    begin_with_points();
+    v = *claim_of(&t.l.w, "a"); /* borrows */
+    m = *v.mirror;
+    m.points.packs = false; /* as a leader of 0.14.0 stores it */
+    v.mirror = &m;
+    store_as(OBJECT_VOLUME, volume_object(&v));
+    run(5);
+    assert_false(mirror_of("a")->points.packs);
+
+    v = *claim_of(&t.l.w, "a");
+    m = *v.mirror;
+    m.points.upgraded_at -= m.points.keep;
+    v.mirror = &m;
+    store_as(OBJECT_VOLUME, volume_object(&v));
+    run(5);
+    assert_true(mirror_of("a")->points.packs);
+}
+
 TEST(test_an_older_node_rules_out_packing_and_a_rewind_without_an_undo)
 {
     begin_with_points();
@@ -390,6 +413,8 @@ int main(void)
         cmocka_unit_test_teardown(test_points_that_reach_less_far_than_asked_are_a_finding, end),
         cmocka_unit_test_teardown(test_the_common_time_is_one_that_every_volume_has, end),
         cmocka_unit_test_teardown(test_the_present_is_the_state_before_the_first_of_several_rewinds,
+                                  end),
+        cmocka_unit_test_teardown(test_points_from_before_an_upgrade_expire_before_any_is_packed,
                                   end),
     };
 

@@ -345,11 +345,16 @@ static void forget_expired_present(const struct plan *p, struct volume_points *p
         points->present = 0;
 }
 
-/* A node that returned to 0.14.0 would lose the packed points, and the earlier ones with them. */
+/* A node that returned to 0.14.0 would lose the packed points, and the earlier ones with them. So a volume that has points from
+ * before the upgrade waits until those have expired. */
 static void allow_packing(const struct plan *p, struct volume_points *points)
 {
-    points->packs = points->packs || (points->oldest != 0 &&
-                                      live_node_lacking(p->store, CAPABILITY_LEAN_POINTS) == NULL);
+    if (points->packs || points->keep == 0 ||
+        live_node_lacking(p->store, CAPABILITY_LEAN_POINTS) != NULL)
+        return;
+    if (points->oldest != 0 && points->upgraded_at == 0)
+        points->upgraded_at = p->now.wall;
+    points->packs = points->upgraded_at == 0 || p->now.wall - points->upgraded_at >= points->keep;
 }
 
 void rewind_reconcile(struct plan *p, struct volume *v)

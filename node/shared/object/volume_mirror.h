@@ -295,8 +295,9 @@ static inline const char *mirror_unrepaired_copy(const struct volume_mirror *m)
     "before 0.14.0; upgrade that node"
 
 #define MIRROR_IN_DOUBT                                                                            \
-    "the cluster was restored or recovered, and one of its two nodes has not yet said which copy " \
-    "is newer; start that node, or give its copy up: the mirror's by `shoal node rm`, the "        \
+    "the cluster was restored, recovered or restarted, and one of its two nodes has not yet said " \
+    "which copy is newer; start that node, or give its copy up: the mirror's by `shoal node rm`, " \
+    "the "                                                                                         \
     "holder's by `shoal volume failover`"
 
 /* For managers that have gone back in time. A change that was under way begins again. */

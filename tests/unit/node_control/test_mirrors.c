@@ -211,6 +211,41 @@ static void test_restored_managers_wait_for_both_nodes_and_learn_from_them(UNUSE
     assert_int_equal(mirror_of("a")->set.epoch, doubted.set.epoch + 1);
 }
 
+/* The worker is silent when the manager starts, and the first pass already has the reports of the manager's own node. */
+static size_t restart_manager_of_two(void)
+{
+    struct world *w = &t.l.w;
+    size_t worker;
+
+    begin_plain();
+    worker = MAX(t.holder, (size_t)1);
+    remove_node(NODES - worker);
+    mirror_volumes(2);
+    assert_true(mirror_of("a")->set.is_in_sync);
+    t.l.is_down[worker] = true;
+    control_start(w->control, w->store, w->now);
+    control_doubt_unlinked(w->control, w->store);
+    return worker;
+}
+
+static void test_the_manager_of_two_machines_waits_for_its_worker_after_a_start(UNUSED void **state)
+{
+    const size_t worker = restart_manager_of_two();
+    const uint64_t version = mirror_of("a")->set.version;
+
+    run(60);
+    assert_int_equal(mirror_of("a")->set.version, version);
+    assert_true(doctor_says("shoal recover --take-over"));
+
+    set_down(&t.l, worker, false);
+    run(30);
+    assert_false(mirror_is_in_doubt(mirror_of("a")));
+
+    set_down(&t.l, worker, true); /* a loss that the manager sees needs no user */
+    assert_held_by(0);
+    assert_false(mirror_of("a")->set.is_in_sync);
+}
+
 static void test_the_copies_are_compared_each_week(UNUSED void **state)
 {
     begin(2);
@@ -829,6 +864,8 @@ int main(void)
         cmocka_unit_test_teardown(test_a_move_fails_if_the_mirror_falls_behind, end),
         cmocka_unit_test_teardown(test_restored_managers_wait_for_both_nodes_and_learn_from_them,
                                   end),
+        cmocka_unit_test_teardown(
+            test_the_manager_of_two_machines_waits_for_its_worker_after_a_start, end),
         cmocka_unit_test_teardown(test_the_copies_are_compared_each_week, end),
         cmocka_unit_test_teardown(
             test_a_holder_that_is_behind_does_not_give_the_role_to_an_older_disk, end),

@@ -10,7 +10,7 @@
  *     be mounted. A whole copy may still lack recent writes.
  *   - A view is what the managers have recorded from the reports of one of the two nodes.
  *   - The set is in doubt after the cluster's state was restored or recovered, because the nodes
- *     may then know a newer set than the managers do.
+ *     may then know a newer set than the managers do. plan/two_machines.h has a third cause.
  *   - A group is the volumes that tasks mount together.
  *
  * Invariants:
@@ -29,6 +29,7 @@
 #include "node/manager/control/copies/protection.h"
 #include "node/manager/control/plan/invariants.h"
 #include "node/manager/control/plan/reach.h"
+#include "node/manager/control/plan/two_machines.h"
 #include "node/manager/control/volumes/claim.h"
 #include "node/manager/control/volumes/mirror_size.h"
 #include "node/manager/control/volumes/recovery.h"
@@ -252,6 +253,8 @@ static bool should_fail_over(const struct plan *p, const struct group *g, const 
     for (size_t i = 0; i < g->count; i++) {
         const struct volume *each = plan_get_volume(p, &g->volumes[i]);
 
+        if (two_machines_await_worker(p, each))
+            return false;
         /* The volumes fail over together, so a single volume that would lose writes blocks all. */
         if (!is_ready(each) || still_flushes(p, each, holder) || may_return_too(p, each, holder))
             return false;
@@ -602,6 +605,8 @@ static void follow_holder(struct plan *p, struct volume *v, const struct mirror_
                            "both copies were deleted after the cluster's state was backed up");
         return;
     }
+    if (two_machines_await_worker(p, v))
+        return;
     /* A user has removed the volume on the holder, which also gives up its other copies. */
     if (s->is_removed) {
         volume_end_mirror(p, v);

@@ -49,7 +49,8 @@
     F(FINDING_NOT_ACTIVE, "not_active", SEVERITY_ERROR, \
       "This node cannot take part in its cluster.", "correct that, and restart the daemon") \
     F(FINDING_NO_LEADER, "no_leader", SEVERITY_ERROR, "This manager has no leader.", \
-      "bring more than half of the managers back; if they are lost for good, run `shoal recover`") \
+      "bring more than half of the managers back; if they are lost for good, run `shoal recover`, or " \
+      "`shoal recover --take-over` if this is the last of two machines") \
     F(FINDING_EXCLUDED, "no_leader", SEVERITY_ERROR, "The other managers refuse this one.", \
       "if `shoal node ls` on another manager does not list this node, it was removed: run " \
       "`shoal leave --force` here, and join again") \
@@ -67,7 +68,7 @@
       "If one more manager fails, the cluster loses its quorum.", \
       "bring the unreachable managers back, or replace them") \
     F(FINDING_EVEN_MANAGERS, "even_managers", SEVERITY_NOTE, "The number of managers is even.", \
-      "promote one node, or demote one") \
+      "promote one node, or demote one; `shoal node add --voter` adds a small machine that only votes") \
     F(FINDING_LOG_LAGS, "log_lags", SEVERITY_WARNING, \
       "A manager's log is over 100 entries behind.", \
       "if this lasts, check its disk and its connection to the leader") \
@@ -87,7 +88,8 @@
       "it must reach the leader's advertised address (default port 2377/tcp); `shoal node " \
       "inspect` shows that address") \
     F(FINDING_NO_MANAGER, "no_manager", SEVERITY_ERROR, "A node has no connection to a leader.", \
-      "run `shoal doctor` on a manager, and allow TCP to the managers' port (default 2377)") \
+      "run `shoal doctor` on a manager, and allow TCP to the managers' port (default 2377); if the " \
+      "manager of two machines is lost for good, run `shoal recover --take-over` on the other") \
     F(FINDING_NODE_UNFIT, "node_condition", SEVERITY_ERROR, \
       "A node is up, but its link, disk or runtime fails. It gets no new tasks.", \
       "{the way out for that condition}") \
@@ -300,6 +302,9 @@
     F(FINDING_NO_WAY_IN, "survival", SEVERITY_NOTE, \
       "A stack is set to survive, but nothing is known to lead its clients past a lost machine.", \
       "`shoal survival` shows the way to each port and host name") \
+    F(FINDING_PENDING_COPY, "volume_copy", SEVERITY_WARNING, \
+      "A node has a copy from a former cluster, which is not a volume yet.", \
+      "wait until `shoal volume ls` on that node lists it, then use its data with `shoal volume adopt {VOLUME}`") \
     F(FINDING_KEPT_COPY, "volume_copy", SEVERITY_NOTE, \
       "A node keeps a copy that may be the last of a volume's data.", \
       "use that data with `shoal volume adopt {VOLUME}`, or delete it with `shoal volume rm " \
@@ -350,6 +355,10 @@
     F(FINDING_MIRROR_UNBALANCED, "volume_balance", SEVERITY_NOTE, \
       "A node holds volumes that would be better held by the nodes of their mirrors, as after a failover.", \
       "run `shoal volume rebalance`, which restarts their tasks once, or set a time for that with `shoal update --rebalance-window`") \
+    F(FINDING_MAYBE_TAKEN_OVER, "volume_mirror", SEVERITY_ERROR, \
+      "A volume waits for the other of two machines, which may have newer data.", \
+      "start that machine; if it has taken over, run `shoal leave --force` here and join it; if it is lost " \
+      "for good, run `shoal recover --take-over` here") \
     F(FINDING_MIRROR_ON_QUORUM, "volume_mirror", SEVERITY_WARNING, \
       "A volume takes no writes while the node of its mirror is down, because the quorum needs that node.", \
       "use three managers, or put the mirror on a worker with `shoal volume mirror {VOLUME} NODE`") \

@@ -10,6 +10,7 @@
 #include "node/manager/control/copies/rebalance.h"
 #include "node/manager/control/explain/volumes.h"
 #include "node/manager/control/plan/nodes.h"
+#include "node/manager/control/plan/two_machines.h"
 #include "node/manager/control/schedule/pair.h"
 #include "node/manager/control/volumes/activity.h"
 #include "node/manager/control/volumes/mirror_size.h"
@@ -190,6 +191,7 @@ static void check_points(const struct store *s, const struct volume *v, struct c
 void health_check_mirror(const struct store *s, const struct volume *v, struct cluster_health *out)
 {
     const struct volume_mirror *m = v->mirror;
+    const struct node *worker = two_machines_worker(s, v);
     struct errmsg lag;
 
     if (!str_is_empty(m->failure) &&
@@ -208,7 +210,12 @@ void health_check_mirror(const struct store *s, const struct volume *v, struct c
     if (m->phase == MIRROR_OFF || m->size == 0 || volume_mirror_works(v))
         return;
     describe_lag(m, store_node(s, &m->set.mirror.node_id), &lag);
-    if (mirror_is_in_doubt(m))
+    if (mirror_is_in_doubt(m) && worker != NULL && node_is_down(worker))
+        finding_add(out, FINDING_MAYBE_TAKEN_OVER, &v->id,
+                    "volume %s waits for %s, which has not reported since this manager started, "
+                    "and may have newer data",
+                    v->name, node_name(worker));
+    else if (mirror_is_in_doubt(m))
         finding_add_with(out, FINDING_MIRROR_STOPPED, &v->id, PARTICULARS(v->name),
                          "volume %s: " MIRROR_IN_DOUBT, v->name);
     else if (m->set.is_in_sync)

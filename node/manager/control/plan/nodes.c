@@ -14,6 +14,7 @@
  * which probably lack it too. */
 #include "node/manager/control/plan/nodes.h"
 #include "base/collections/omap_records.h"
+#include "node/manager/control/plan/two_machines.h"
 #include "node/shared/object/allow.h"
 
 #include <errno.h>
@@ -388,6 +389,8 @@ bool nodes_reconcile(struct liveness *l, struct plan *p)
             p->deadline = MIN(p->deadline, at);
         assign_raft_id(p, n);
         if (state != n->status.state) {
+            if (node_is_unconfirmed(n))
+                two_machines_doubt_copies(p, &id);
             set_state(p, &id, state, message_of(l, n, state));
             changed = true;
         } else if (state == NODE_READY && is_in_doubt(l, p, n) != node_is_unconfirmed(n)) {

@@ -185,6 +185,8 @@ void control_doubt_unlinked(struct control *c, const struct store *s)
 {
     liveness_doubt_until(c->liveness, store_applied(s));
     c->nodes_due = 0;
+    /* The first pass marks the nodes, because what a report may do depends on that: two_machines.h. */
+    c->reports_went_last = true;
 }
 
 void control_stop(struct control *c)

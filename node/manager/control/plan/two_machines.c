@@ -1,0 +1,43 @@
+/* Decides when the manager of two machines must assume that its worker has taken over. */
+#include "node/manager/control/plan/two_machines.h"
+
+#include "node/manager/control/plan/nodes.h"
+#include "node/shared/object/volume_mirror.h"
+
+const struct node *two_machines_worker(const struct store *s, const struct volume *v)
+{
+    struct store_iter it;
+
+    if (store_count(s, OBJECT_NODE) != 2 || !volume_is_mirrored(v) ||
+        !mirror_copy_is_made(&v->mirror->set.mirror))
+        return NULL;
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        if (n->spec.role == ROLE_WORKER &&
+            (id_equal(&n->id, &v->node_id) || id_equal(&n->id, &v->mirror->set.mirror.node_id)))
+            return n;
+    return NULL;
+}
+
+bool two_machines_await_worker(const struct plan *p, const struct volume *v)
+{
+    const struct node *worker = two_machines_worker(p->store, v);
+
+    return worker != NULL && node_is_unconfirmed(plan_get_node(p, &worker->id));
+}
+
+void two_machines_doubt_copies(struct plan *p, const struct id *node)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, stored) {
+        const struct volume *seen = plan_get_volume(p, &stored->id);
+        const struct node *worker = seen == NULL ? NULL : two_machines_worker(p->store, seen);
+        struct volume *v =
+            worker != NULL && id_equal(&worker->id, node) ? plan_edit_volume(p, &stored->id) : NULL;
+
+        if (v != NULL && id_equal(&v->node_id, node))
+            v->mirror->of_holder.is_in_doubt = true;
+        else if (v != NULL)
+            v->mirror->of_mirror.is_in_doubt = true;
+    }
+}

@@ -1,0 +1,23 @@
+/* node/manager/control/plan/two_machines.h - Keeps the manager of two machines from forking mirrored volumes
+ * when it returns. Pure.
+ *
+ * While the only manager is off, a user may let the worker take over, as a new cluster. The manager still has its
+ * quorum, and cannot tell that from a worker that is down. So after its start it continues with a mirrored volume only
+ * once the worker has reported, or a user has given the worker up.
+ *
+ * It does not wait for a worker that it has seen go down, or each reboot would stop a cluster that has lost its worker. */
+#ifndef NODE_MANAGER_CONTROL_PLAN_TWO_MACHINES_H
+#define NODE_MANAGER_CONTROL_PLAN_TWO_MACHINES_H
+
+#include "node/manager/control/plan/plan.h"
+
+/* Returns the worker of a cluster of two nodes, if it has one of the volume's two copies, and otherwise NULL. */
+const struct node *two_machines_worker(const struct store *s, const struct volume *v);
+
+/* Whether that worker has neither reported since the manager started, nor counts as down yet. */
+bool two_machines_await_worker(const struct plan *p, const struct volume *v);
+
+/* For a node that goes down without having reported: if it is that worker, its copies are in doubt from now on. */
+void two_machines_doubt_copies(struct plan *p, const struct id *node);
+
+#endif /* NODE_MANAGER_CONTROL_PLAN_TWO_MACHINES_H */

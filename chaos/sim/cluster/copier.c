@@ -430,6 +430,12 @@ int copier_read_points(UNUSED struct copier *c, UNUSED const struct id *copy,
     return ERR_UNAVAILABLE;
 }
 
+int copier_list_pending(UNUSED struct copier *c, UNUSED const char *state_dir,
+                        UNUSED struct pending_copy_list *out)
+{
+    return 0;
+}
+
 bool copier_holds_mirrored(struct copier *c)
 {
     LIST_EACH (link, &c->jobs) {

@@ -85,6 +85,7 @@ struct own_volumes {
     struct volume_call *listing, *measuring; /* in progress; NULL: none */
     struct str_map put_away; /* names that commands remove, until a listing has followed them */
     mono_ns measure_at;
+    bool may_have_pending; /* copies; their number only falls while the node is a member */
     bool is_open, is_outdated;
 };
 

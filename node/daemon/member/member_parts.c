@@ -467,6 +467,8 @@ int member_activate(struct member *m)
     int rc = member_describe(m, &m->description);
 
     memcpy(m->description.issuer, m->identity.cert.issuer, CLUSTER_KEY_LEN);
+    if (rc == 0) /* A deploy may follow `init` sooner than the first list of volumes. */
+        rc = copier_list_pending(NULL, m->cfg.options->state_dir, &m->description.volumes.pending);
     if (rc == 0)
         rc = join_overlay(m);
     if (rc == 0)

@@ -7,6 +7,7 @@
 #include "base/unconst.h"
 #include "node/daemon/member/member_impl.h"
 #include "node/shared/object/stack.h"
+#include "node/worker/volumes/copier.h"
 #include "runtime/volume/retired.h"
 
 #define MEASURE_NS_MIN (60 * NS_PER_S)
@@ -223,6 +224,16 @@ static void on_listed(void *owner, int err, UNUSED const char *message)
     call_free(c);
 }
 
+/* Runs before the listing, so that a copy which becomes a volume meanwhile is in one of the two lists. */
+static void find_pending(struct member *m, struct volume_call *c)
+{
+    if (!m->volumes.may_have_pending)
+        return;
+    c->has_failed = copier_list_pending(m->peer_server.copier, m->cfg.options->state_dir,
+                                        &c->found.pending) < 0;
+    m->volumes.may_have_pending = c->has_failed || c->found.pending.count > 0;
+}
+
 void volumes_changed(void *member)
 {
     struct member *m = member;
@@ -234,6 +245,7 @@ void volumes_changed(void *member)
     if (m->volumes.listing == NULL)
         return;
     m->volumes.is_outdated = false;
+    find_pending(m, m->volumes.listing);
     runtime_volume_list(m->cfg.runtime, on_volume, on_listed, m->volumes.listing);
 }
 
@@ -241,17 +253,17 @@ void volumes_changed(void *member)
 
 void volumes_open(struct member *m)
 {
-    m->volumes.is_open = true;
+    m->volumes.is_open = m->volumes.may_have_pending = true;
     runtime_volume_watch(m->cfg.runtime, volumes_changed, m);
     volumes_changed(m);
 }
 
 void volumes_tick(struct member *m)
 {
-    if (m->volumes.is_outdated)
-        volumes_changed(m);
-    else if (m->volumes.is_open)
+    if (m->volumes.is_open && !m->volumes.is_outdated)
         measure(m);
+    if (m->volumes.is_outdated || (m->volumes.may_have_pending && m->volumes.listing == NULL))
+        volumes_changed(m);
 }
 
 void volumes_close(struct member *m)

@@ -80,10 +80,17 @@ FIELDS_STRUCT(volume, VOLUME_FIELDS);
       OPTIONAL) /* or Compose project, by its label */
 FIELDS_STRUCT(node_volume, NODE_VOLUME_FIELDS);
 
+/* A copy that no manager has asked for since the node joined or started, and that it has yet to turn into a volume. */
+#define PENDING_COPY_FIELDS(X, S)                                                        \
+    X(S, 1, STR, LEN(1, VOLUME_NAME_LEN_MAX), name, NULL, REQUIRED) /* NAME.copied-ID */ \
+    X(S, 2, STR, LEN(COPY_ERROR_MAX), error, NULL, OPTIONAL)        /* of the last attempt */
+FIELDS_STRUCT(pending_copy, PENDING_COPY_FIELDS);
+
 #define NODE_VOLUMES_FIELDS(X, S)                                                          \
     X(S, 1, LIST, OF(node_volume, NODE_VOLUMES_MAX), list, NULL, OPTIONAL) /* by name */   \
     X(S, 2, BOOL, ANY, is_complete, NULL, OPTIONAL) /* what the list lacks is not there */ \
-    X(S, 3, BOOL, ANY, is_stale, NULL, OPTIONAL)    /* managers: from before an outage or restore */
+    X(S, 4, LIST, OF(pending_copy, COPY_COMMANDS_MAX), pending, NULL, OPTIONAL)            \
+    X(S, 3, BOOL, ANY, is_stale, NULL, OPTIONAL) /* managers: from before an outage or restore */
 FIELDS_STRUCT(node_volumes, NODE_VOLUMES_FIELDS);
 
 /* A claim as it was when the task got its node, or was found running there. */

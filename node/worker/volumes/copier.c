@@ -300,6 +300,9 @@ static void on_swept(struct background_job *bg, int err)
     if (err < 0)
         log_warn("volumes", "the copy in %s cannot be turned into a volume, and stays there: %s",
                  c->dir.text, str_or(bg->errmsg.text, err_text(err)));
+    if (err < 0 && !c->is_wanted)
+        IGNORE(copy_error_set(&c->obstacle,
+                              str_or(bg->errmsg.text, err_text(err)))); /* the log has it */
     c->is_swept = err == 0;
     c->sweep_at = err == 0 ? 0 : uv_hrtime() + RETRY_NS;
     c->report.command.copy_id = (struct id){ "" };
@@ -500,14 +503,18 @@ struct left_copies {
     struct path dir, names;
 };
 
+static bool has_data(const char *dir)
+{
+    return mirror_image_room(dir) > 0 ||
+           (!copy_is_fetched(dir) && staging_describe(dir, NULL, &(struct errmsg){ "" }) == 1);
+}
+
 static int note_left(void *arg, UNUSED int dir_fd, const char *id)
 {
     struct left_copies *left = arg;
     const struct path dir = path_of("%s/%s", left->dir.text, id), name = staging_name(dir.text);
 
-    if (mirror_image_room(dir.text) > 0 ||
-        (!copy_is_fetched(dir.text) &&
-         staging_describe(dir.text, NULL, &(struct errmsg){ "" }) == 1))
+    if (has_data(dir.text))
         left->names = path_of("%.400s %s", left->names.text, str_or(name.text, "unnamed"));
     return 0;
 }
@@ -525,6 +532,45 @@ void copier_describe_left(const char *state_dir, struct errmsg *out)
                    "this node keeps copies of volumes:%.400s%s; each becomes a volume "
                    "NAME.copied-ID after `shoal init` or `shoal join`",
                    left.names.text, strlen(left.names.text) > 400 ? "..." : "");
+}
+
+struct pending_search {
+    struct copier *copier; /* NULL: it is not open yet */
+    struct path dir;
+    struct pending_copy_list *out;
+};
+
+static int note_pending(void *arg, UNUSED int dir_fd, const char *entry)
+{
+    const struct pending_search *s = arg;
+    const struct path dir = path_of("%s/%s", s->dir.text, entry);
+    struct pending_copy *added;
+    const struct copy *c;
+    struct id id;
+
+    if (id_parse(slice_of_str(entry), &id) < 0 || s->out->count == COPY_COMMANDS_MAX)
+        return 0;
+    c = s->copier == NULL ? NULL : copier_find(s->copier, &id);
+    if ((c != NULL && !str_is_empty(c->wanted.volume)) || !has_data(dir.text) ||
+        access(path_of("%s/" MIRROR_REMOVED, dir.text).text, F_OK) == 0)
+        return 0;
+    added = LIST_ADD(s->out);
+    if (added == NULL ||
+        str_set(&added->name,
+                names_copied(str_or(staging_name(dir.text).text, "unnamed"), &id).text) < 0)
+        return -ENOMEM;
+    return c == NULL ? 0 : str_set(&added->error, c->obstacle);
+}
+
+/* The images come first: the files of one move on to the other directory, and must not be missed in both. */
+int copier_list_pending(struct copier *c, const char *state_dir, struct pending_copy_list *out)
+{
+    struct pending_search s = { c, path_of("%s/" VOLUMES_DIR "/" MIRRORS_DIR, state_dir), out };
+
+    if (dir_each(s.dir.text, note_pending, &s) == -ENOMEM)
+        return -ENOMEM;
+    s.dir = path_of("%s/" COPIES_DIR, state_dir);
+    return dir_each(s.dir.text, note_pending, &s) == -ENOMEM ? -ENOMEM : 0;
 }
 
 /* --- Life */

@@ -96,6 +96,9 @@ struct copy {
     struct peer_reply *reply;
 };
 
+/* Returns NAME.copied-ID. */
+struct path names_copied(const char *volume, const struct id *copy);
+
 static inline struct copy *copy_of(struct background_job *bg)
 {
     return CONTAINER_OF(bg, struct copy, job);

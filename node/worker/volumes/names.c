@@ -175,12 +175,17 @@ static int retire(void *job)
     return rc == -ENOTEMPTY ? 0 : rc;
 }
 
+struct path names_copied(const char *volume, const struct id *copy)
+{
+    return path_of("%.200s.copied-%.8s", volume, copy->text);
+}
+
 /* Makes a volume of a complete copy that was never installed, as it may be all that is left of the data.
  * Returns 1 if there was such a copy. */
 static int keep_staged(struct background_job *bg, const char *volume)
 {
     const struct copy *c = copy_of(bg);
-    const struct path name = path_of("%.200s.copied-%.8s", volume, c->id.text);
+    const struct path name = names_copied(volume, &c->id);
     const struct path data_dir = copy_data_dir(c, name.text);
     int rc = staging_describe(c->dir.text, NULL, &(struct errmsg){ "" });
 

@@ -102,9 +102,11 @@ static struct volume_needs needs_of(unsigned node, const char *name, unsigned fa
     struct store *s = state_new();
 
     if (!(facts & HOLDER_REMOVED))
-        add_node(s, HOLDER, (struct node_volumes){ { &held, 1 }, true, facts & HOLDER_STALE },
+        add_node(s, HOLDER,
+                 (struct node_volumes){ { &held, 1 }, true, .is_stale = facts & HOLDER_STALE },
                  facts);
-    add_node(s, OTHER, (struct node_volumes){ { &kept, 1 }, !(facts & OTHER_INCOMPLETE), false },
+    add_node(s, OTHER,
+             (struct node_volumes){ { &kept, 1 }, !(facts & OTHER_INCOMPLETE), .is_stale = false },
              0);
     add_claim(s, facts);
     if (facts & (HAS_SERVICE | HAS_LATER_SLOT))
@@ -272,8 +274,9 @@ TEST(test_the_leader_answers_only_a_node_that_has_listed_its_volumes)
 
         print_message("  %s\n", cases[i].why);
         add_node(s, HOLDER,
-                 (struct node_volumes){
-                     { &listed, cases[i].listed }, cases[i].is_complete, cases[i].is_stale },
+                 (struct node_volumes){ { &listed, cases[i].listed },
+                                        cases[i].is_complete,
+                                        .is_stale = cases[i].is_stale },
                  0);
         assert_int_equal(volume_needs_of_node(s, &id, &needs), cases[i].result);
         fields_deinit(&volume_needs_type, &needs);
@@ -289,7 +292,7 @@ TEST(test_without_memory_the_leader_gives_no_partial_answer)
     struct store *s = state_new();
     int rc = -ENOMEM;
 
-    add_node(s, HOLDER, (struct node_volumes){ { &listed, 1 }, true, false }, 0);
+    add_node(s, HOLDER, (struct node_volumes){ { &listed, 1 }, .is_complete = true }, 0);
     add_claim(s, HAS_BACKUPS);
     add_service(s, "db", "c");
     for (unsigned nth = 1; rc == -ENOMEM; nth++) {

@@ -6,6 +6,7 @@
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/json/list.h"
 #include "node/manager/control/plan/nodes.h"
+#include "node/manager/control/volumes/stray.h"
 #include "node/shared/object/volume_mirror.h"
 
 static json_t *row(const char *name, const struct id *node_id, const char *node, const char *state,
@@ -102,6 +103,16 @@ static void add_unclaimed(const struct store *s, const struct node *n, size_t ma
     }
 }
 
+static void add_pending(const struct store *s, const struct node *n, size_t max, json_t **list)
+{
+    const struct pending_copy_list *all = &n->description.volumes.pending;
+
+    for (size_t i = 0; i < all->count && json_array_size(*list) < max; i++)
+        if (copy_is_stray(s, all->items[i].name))
+            list_json_add(list, row(all->items[i].name, &n->id, node_name(n),
+                                    str_is_empty(all->items[i].error) ? "pending" : "failed", 0));
+}
+
 json_t *cluster_volumes_json(const struct store *s, size_t max)
 {
     json_t *list = json_array();
@@ -111,8 +122,10 @@ json_t *cluster_volumes_json(const struct store *s, size_t max)
         if (json_array_size(list) < max)
             list_json_add(&list,
                           with_users(with_mirror(with_backups(claim_row(s, v), &v->backup), v), v));
-    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n) {
         add_unclaimed(s, n, max, &list);
+        add_pending(s, n, max, &list);
+    }
     return list;
 }
 

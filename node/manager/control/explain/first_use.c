@@ -11,6 +11,7 @@
 #include "node/manager/control/tasks/service.h"
 #include "node/manager/control/volumes/claim.h"
 #include "node/manager/control/volumes/recovery.h"
+#include "node/manager/control/volumes/stray.h"
 #include "node/shared/object/deletion.h"
 
 #define SLOTS_MAX        FIRST_USES_MAX
@@ -256,6 +257,19 @@ static void look_at_copies(struct search *f, const struct wanted_volume *w, cons
         warn_of_other_nodes(f, use);
 }
 
+static bool warn_of_stray(struct search *f, const struct wanted_volume *w)
+{
+    const struct stray_copy copy = stray_copy_awaited(f->p.store, w);
+    struct errmsg text;
+
+    if (copy.node == NULL)
+        return false;
+    errmsg_set(&text, 0, "service %s waits for volume %s: %s", f->next.spec.name, w->name,
+               stray_copy_advice(&copy).text);
+    warn(f, &text);
+    return true;
+}
+
 static bool goes_on(const struct search *f)
 {
     return f->p.err == 0 && f->out->list.count < FIRST_USES_MAX;
@@ -272,7 +286,7 @@ static bool look_at_slot(struct search *f, uint64_t slot)
         const struct volume *v = volume_named(&f->p, w->name);
 
         has_own = has_own || !w->is_of_replicas;
-        if (use_named(f->out, w->name) != NULL)
+        if (use_named(f->out, w->name) != NULL || warn_of_stray(f, w))
             continue;
         if (v != NULL && v->state != VOLUME_UNBOUND && !w->is_shared && !is_apart(f, w, v))
             look_at_claim(f, v);

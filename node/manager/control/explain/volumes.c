@@ -11,6 +11,7 @@
 #include "node/manager/control/volumes/claim.h"
 #include "node/manager/control/volumes/needs.h"
 #include "node/manager/control/volumes/recovery.h"
+#include "node/manager/control/volumes/stray.h"
 #include "node/manager/control/volumes/task_group.h"
 #include "node/shared/object/volume_mirror.h"
 
@@ -72,8 +73,9 @@ bool claim_is_in_use(const struct store *s, const struct volume *v)
 
 struct data_facts claim_facts(const struct store *s, const struct volume *v, wall_ns now)
 {
-    /* A move gives the data a new directory, but it is as old as its claim at least. */
-    const wall_ns made_at = v->made_at == 0 ? v->created_at : MIN(v->made_at, v->created_at);
+    /* A move gives the data a new directory, but it is as old as its claim at least. The time 1 only says
+     * that the volume exists. */
+    const wall_ns made_at = v->made_at <= 1 ? v->created_at : MIN(v->made_at, v->created_at);
     struct data_facts facts = data_facts_of(v->size, "created", made_at, now);
     const size_t len = strlen(facts.text);
 
@@ -245,12 +247,31 @@ static void add_removed_data(const struct node *n, const struct node_volume *kep
         node_name(n), kept->name, until);
 }
 
+static void check_pending_copies(const struct store *s, const struct node *n,
+                                 struct cluster_health *out)
+{
+    const struct pending_copy_list *all = &n->description.volumes.pending;
+
+    for (size_t i = 0; i < all->count && n->status.state == NODE_READY; i++) {
+        const struct pending_copy *c = &all->items[i];
+
+        if (copy_is_stray(s, c->name))
+            finding_add_with(out, FINDING_PENDING_COPY, &n->id, PARTICULARS(c->name),
+                             "%s has what may be the last copy of volume %s, and %s%.600s",
+                             node_name(n), kept_name_of(c->name).of,
+                             str_is_empty(c->error) ? "is turning it into a volume"
+                                                    : "cannot turn it into a volume: ",
+                             str_or_empty(c->error));
+    }
+}
+
 /* Nothing else tells of them, and each takes the room of a whole volume. */
 static void check_kept_copies(const struct store *s, const struct node *n, wall_ns now,
                               struct cluster_health *out)
 {
     const struct node_volume_list *all = &n->description.volumes.list;
 
+    check_pending_copies(s, n, out);
     for (size_t i = 0; i < all->count && n->status.state == NODE_READY; i++) {
         const char *name = all->items[i].name;
         const struct kept_name kept = kept_name_of(name);

@@ -7,6 +7,8 @@
 
 #include "node/manager/control/schedule/constraint.h"
 #include "node/manager/control/volumes/recovery.h"
+#include "node/manager/control/volumes/stray.h"
+#include "node/manager/control/volumes/wanted.h"
 
 #define WAITING "waiting for a task to stop on "
 #define TIED    "waiting for volume "
@@ -158,17 +160,40 @@ void schedule_tie_text(const struct plan *p, const struct task *t, const struct 
                        v->name);
 }
 
+static void set_reason(struct plan *p, const struct task *t, const char *text)
+{
+    struct task *edited = plan_edit_task(p, &t->id);
+
+    if (edited != NULL && (str_set(&edited->status.err, text) < 0 ||
+                           str_set(&edited->status.message, "pending task scheduling") < 0))
+        p->err = -ENOMEM;
+}
+
 void schedule_set_tied(struct plan *p, const struct task *t, const struct volume *v,
                        const struct volume *apart, enum filter refusal)
 {
     char text[TIE_TEXT_MAX];
-    struct task *edited;
 
     schedule_tie_text(p, t, v, apart, refusal, text);
-    edited = plan_edit_task(p, &t->id);
-    if (edited != NULL && (str_set(&edited->status.err, text) < 0 ||
-                           str_set(&edited->status.message, "pending task scheduling") < 0))
-        p->err = -ENOMEM;
+    set_reason(p, t, text);
+}
+
+bool schedule_hold_for_stray(struct plan *p, const struct task *t)
+{
+    const struct wanted_volumes all = volumes_of_task(p, t);
+    char text[TIE_TEXT_MAX];
+
+    for (size_t i = 0; i < all.count; i++) {
+        const struct stray_copy copy = stray_copy_awaited(p->store, &all.items[i]);
+
+        if (copy.node == NULL)
+            continue;
+        (void)snprintf(text, sizeof(text), TIED "%s: %s", all.items[i].name,
+                       stray_copy_advice(&copy).text);
+        set_reason(p, t, text);
+        return true;
+    }
+    return false;
 }
 
 bool schedule_is_tied(const struct task *t)

@@ -823,6 +823,8 @@ static void decide(struct schedule *s, struct plan *p, const struct task *t)
     if (task_wait_for_move(p, t))
         return;
     prepare(s, p, t);
+    if (schedule_hold_for_stray(p, t))
+        return;
     home = home_of(s, t);
     tie = tie_of(s, p, t, home);
     c = choose(s, p, t, home, &tie);

@@ -1,0 +1,59 @@
+/* Finds stray copies in the nodes' lists of volumes. */
+#include "node/manager/control/volumes/stray.h"
+
+#include <string.h>
+
+#include "node/manager/control/plan/nodes.h"
+#include "node/manager/control/volumes/claim.h"
+#include "node/shared/object/deletion.h"
+
+bool copy_is_stray(const struct store *s, const char *name)
+{
+    const struct kept_name kept = kept_name_of(name);
+
+    return kept.how == KEPT_COPIED && store_find_name(s, OBJECT_VOLUME, kept.of) == NULL &&
+           store_find_name(s, OBJECT_VOLUME, name) == NULL;
+}
+
+static bool is_stray_of(const struct store *s, const char *name, const char *volume)
+{
+    return strncmp(name, volume, strlen(volume)) == 0 && /* only faster */
+           strcmp(kept_name_of(name).of, volume) == 0 && copy_is_stray(s, name);
+}
+
+struct stray_copy stray_copy_awaited(const struct store *s, const struct wanted_volume *w)
+{
+    struct stray_copy found = { 0 };
+    struct store_iter it;
+    const char *volume = w->name;
+    bool exists = false;
+
+    if (w->is_shared || w->is_cache || store_find_name(s, OBJECT_VOLUME, volume) != NULL)
+        return found;
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n) {
+        const struct node_volumes *all = &n->description.volumes;
+
+        for (size_t i = 0; i < all->pending.count; i++)
+            if (is_stray_of(s, all->pending.items[i].name, volume))
+                return (struct stray_copy){ n, all->pending.items[i].name, .is_pending = true };
+        for (size_t i = 0; i < all->list.count; i++)
+            if (!all->list.items[i].is_removed && is_stray_of(s, all->list.items[i].name, volume))
+                found = (struct stray_copy){ n, all->list.items[i].name, .is_pending = false };
+        exists = exists || node_copy(n, volume) != NULL;
+    }
+    return exists ? (struct stray_copy){ 0 } : found;
+}
+
+struct errmsg stray_copy_advice(const struct stray_copy *c)
+{
+    struct errmsg text;
+
+    errmsg_set(&text, 0,
+               "%s keeps a copy of it, which may be the last; %s`shoal volume adopt %s` continues "
+               "with that data, "
+               "and `shoal volume create %s` starts empty",
+               node_name(c->node),
+               c->is_pending ? "once `shoal volume ls` there lists the copy, " : "", c->name,
+               kept_name_of(c->name).of);
+    return text;
+}

@@ -1,0 +1,25 @@
+/* node/manager/control/volumes/stray.h - Finds stray copies: mirrors and standby copies of a volume that this
+ * cluster has no claim for, as after the loss of the only manager. One may be all that is left of the data, so no task
+ * starts with an empty volume beside it. Pure. */
+#ifndef NODE_MANAGER_CONTROL_VOLUMES_STRAY_H
+#define NODE_MANAGER_CONTROL_VOLUMES_STRAY_H
+
+#include "node/manager/control/volumes/wanted.h"
+
+struct stray_copy {
+    const struct node *node; /* NULL: there is none */
+    const char *name;        /* NAME.copied-ID; borrowed */
+    bool is_pending;         /* it is not a volume yet */
+};
+
+/* Whether that is the name of a copy, and neither it nor its volume has a claim. */
+bool copy_is_stray(const struct store *s, const char *name);
+
+/* Returns the copy for which a task that mounts `w` waits. It does not if a node has a volume of that very name, unless
+ * a copy is pending: that volume may then be the empty mount point of the copy. */
+struct stray_copy stray_copy_awaited(const struct store *s, const struct wanted_volume *w);
+
+/* Names the copy and the ways out, as a clause about "it", the volume. */
+struct errmsg stray_copy_advice(const struct stray_copy *c);
+
+#endif /* NODE_MANAGER_CONTROL_VOLUMES_STRAY_H */

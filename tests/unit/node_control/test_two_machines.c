@@ -1,0 +1,69 @@
+/* The manager of two machines does not continue alone after its start, and no task starts empty beside a stray copy. */
+#include "node/manager/control/plan/two_machines.h"
+#include "node/manager/control/schedule/reason.h"
+#include "tests/unit/node_control/support_sketch.h"
+
+#define PAIR                                                                                 \
+    "h1.spec.role=manager h2 v1.mirror.size=67108864 v1.set.holder.id=x1 .node_id=h1 .key=1" \
+    " v1.set.mirror.id=x2 .node_id=h2 .key=2 "
+#define SWAPPED "v1.node_id=h2 v1.set.holder.node_id=h2 v1.set.mirror.node_id=h1"
+
+static void doubt(struct plan *p)
+{
+    two_machines_doubt_copies(p, &sketch_get(p, "h2")->id);
+}
+
+TEST(test_only_the_copy_of_the_one_worker_is_doubted)
+{
+    static const struct sketch_case cases[] = {
+        { "it has the mirror", "", "v1.of_mirror.is_in_doubt" },
+        { "it holds the volume", SWAPPED, "v1.of_holder.is_in_doubt" },
+        { "three machines", "h3", "" },
+        { "two managers", "h2.spec.role=manager", "" },
+        { "the node is the manager", "h2.spec.role=manager h1.spec.role=worker", "" },
+        { "it has no copy yet", "v1.set.mirror.key=", "" },
+        { "the mirror was on a removed node", "v1.set.mirror.node_id=h3", "" },
+        { "a plain volume", "v1.mirror=", "" },
+        { "a removed volume", "| -v1", "" },
+    };
+
+    check_effects(PAIR, cases, doubt);
+}
+
+static void hold(struct plan *p)
+{
+    say_whether(schedule_hold_for_stray(p, object_task(sketch_get(p, "t1"))));
+}
+
+#define STRAY   " h2.list.0.name=v1.copied-12345678 "
+#define PENDING " h2.pending.0.name=v1.copied-12345678 "
+
+TEST(test_a_task_waits_for_a_stray_copy)
+{
+    static const struct sketch_case cases[] = {
+        { "no copy", "", "no" },
+        { "a copy", STRAY, "yes" },
+        { "it is not a volume yet", PENDING, "yes" },
+        { "a user has removed it", STRAY ".is_removed", "no" },
+        { "a user has created the volume", STRAY LISTS(h1, v1), "no" },
+        { "that may be the mount point of a pending copy", PENDING LISTS(h2, v1), "yes" },
+        { "the cluster knows the volume", STRAY PENDING "v1", "no" },
+        { "a service uses the copy", STRAY "v2.name=v1.copied-12345678", "no" },
+        { "a copy of another volume", "h2.list.0.name=v11.copied-12345678", "no" },
+        { "the data of a removed volume", "h2.list.0.name=v1.removed-12345678", "no" },
+        { "a cache", MOUNTS(s1, 0, v1) AS_CACHE STRAY, "no" },
+        { "each replica has its own", STRAY "s1.replicas=2", "no" },
+    };
+
+    check_answers("h1 h2 s1" MOUNTS(s1, 0, v1) "t1", cases, hold);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_only_the_copy_of_the_one_worker_is_doubted),
+        cmocka_unit_test(test_a_task_waits_for_a_stray_copy),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -9,6 +9,7 @@
 #   ADVERTISE        prepare, join: the address to advertise, or empty; the token is on standard input
 #   NEW_NAME         prepare: the name for the node, or empty
 #   FIREWALL         prepare: the one in which to open the cluster's port, or empty
+#   AVAILABILITY     join: that of the node, or empty
 set -u
 export LC_ALL=C PATH="$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/sbin"
 LOGIN_UID=$1 SSH_ADDRESS=${4:-}
@@ -157,6 +158,6 @@ step_dial() {
 }
 
 step_join() {
-    relay node join --token-stdin ${ADVERTISE:+--advertise-addr "$ADVERTISE"} "$MANAGER" || exit
+    relay node join --token-stdin ${ADVERTISE:+--advertise-addr "$ADVERTISE"} ${AVAILABILITY:+--availability "$AVAILABILITY"} "$MANAGER" || exit
     print_facts
 }

@@ -90,6 +90,13 @@ static const char *address_of(const struct run *r, const struct setup_machine *m
     return str_or(r->request->advertise, checks_address(&m->facts));
 }
 
+static const char *role_text(const struct run *r, bool is_manager)
+{
+    if (!is_manager)
+        return "worker";
+    return r->setup.only_votes ? "voter" : "manager";
+}
+
 /* --- Steps that log in */
 
 /* `data` follows the script on standard input. */
@@ -100,6 +107,7 @@ static void log_in(struct run *r, struct setup_machine *m, const struct api_url 
                                                                        : r->request->manager,
                                   .advertise = address_of(r, m),
                                   .name = m->new_name,
+                                  .availability = r->setup.only_votes ? "drain" : "",
                                   .firewall = setup_firewall(&r->setup, m) };
     struct target *t = target_of(r, m);
     struct login *l = &t->login;
@@ -147,7 +155,7 @@ static void join(struct run *r, struct setup_machine *m)
         return;
     }
     if (!m->may_ask)
-        begin_step(target_of(r, m), "joining as a ", is_manager ? "manager" : "worker");
+        begin_step(target_of(r, m), "joining as a ", role_text(r, is_manager));
     log_in(r, m, &target_of(r, m)->url, "join", text_at(answer, "Token"));
 }
 
@@ -399,7 +407,7 @@ static void report_ends(struct run *r)
         if (m->phase == PHASE_FAILED)
             say(stderr, t, "%s", m->problem.text);
         else if (m->phase == PHASE_READY)
-            say(stdout, t, "ready as a %s with Shoal %s%s", m->is_manager ? "manager" : "worker",
+            say(stdout, t, "ready as a %s with Shoal %s%s", role_text(r, m->is_manager),
                 m->facts.daemon.version, m->is_changed ? "" : "; it was a member already");
     }
 }
@@ -558,6 +566,7 @@ int setup_run(const struct setup_request *request, struct client *client, struct
                               .files = r.packages.names,
                               .may_find = request->package == NULL,
                               .must_fetch = true,
+                              .only_votes = request->only_votes,
                               .keeps_firewall = request->keeps_firewall,
                               .has_terminal = isatty(STDIN_FILENO) == 1,
                               .manager = request->manager,

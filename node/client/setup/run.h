@@ -11,6 +11,7 @@ struct setup_request {
     enum setup_goal goal;
     char *const *urls;
     size_t count;
+    bool only_votes; /* SETUP_MANAGERS: they join drained */
     bool keeps_firewall;
     const char *package;   /* a file, folder or URL; NULL: see packages_open_default() */
     const char *advertise; /* "": chosen for each machine */

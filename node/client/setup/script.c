@@ -26,6 +26,7 @@ void script_write(const char *step, const struct script_variables *v, struct buf
     put_variable(out, "ADVERTISE", v->advertise);
     put_variable(out, "NEW_NAME", v->name);
     put_variable(out, "FIREWALL", v->firewall);
+    put_variable(out, "AVAILABILITY", v->availability);
     buf_put_str(out, machine_text);
     buf_putf(out, "step_%s\n", step);
 }

@@ -9,7 +9,7 @@
 
 /* See the head of machine.sh. NULL is empty. */
 struct script_variables {
-    const char *manager, *file, *sum, *advertise, *name, *firewall;
+    const char *manager, *file, *sum, *advertise, *name, *firewall, *availability;
 };
 
 struct script_command {

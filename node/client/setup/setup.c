@@ -415,6 +415,12 @@ static void judge_member(const struct setup *s, struct setup_machine *m, const j
     if (node == NULL)
         FAIL(m, "it is a member of another cluster, or was removed from this one; `shoal leave` "
                 "there takes it out of that cluster");
+    else if (s->only_votes && !(says(node, "Spec", "Role", "manager") &&
+                                says(node, "Spec", "Availability", "drain")))
+        FAIL(m,
+             "it is a node of this cluster already; `shoal node update --voter %s` lets it only "
+             "vote",
+             m->facts.daemon.node);
     else if (s->goal == SETUP_MANAGERS && !says(node, "Spec", "Role", "manager"))
         FAIL(m,
              "it is a worker of this cluster already; `shoal node promote %s` makes it a manager",
@@ -486,7 +492,8 @@ static void note_problems(struct setup_machine *m, const json_t *node)
 
 static void see_awaited(struct setup_machine *m, const json_t *node, mono_ns now)
 {
-    note_problems(m, node);
+    if (!says(node, "Spec", "Availability", "drain")) /* they concern tasks and copies */
+        note_problems(m, node);
     m->is_manager = says(node, "Spec", "Role", "manager");
     (void)snprintf(m->manager_address, sizeof(m->manager_address), "%s",
                    text_of(node, "ManagerStatus", "Addr"));

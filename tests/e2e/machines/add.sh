@@ -41,6 +41,14 @@ expect_success 'third: .*a member already' laptop shoal node add --manager ssh:/
 expect_prints "$before" traces
 expect_prints 'ssh://root@h1:2222 ssh://admin@h2?sudo ssh://third' managers
 
+say "-- a machine is added only to vote"
+expect_error 'shoal node update --voter' laptop shoal node add --voter ssh://third
+expect_exit 0 shoal 3 leave --force
+expect_exit 0 laptop shoal node rm --force h3
+expect_success 'third: ready as a voter' laptop shoal node add --voter ssh://third
+expect_success 'h3 +ready +drain +reachable' laptop shoal node ls
+expect_success 'third: .*a member already' laptop shoal node add --voter ssh://third
+
 say "-- a named node has priority, and commands about this machine stay here"
 expect_success '"Name": "h3"' laptop shoal --host ssh://third info
 expect_success '"Name": "h3"' laptop env SHOAL_HOST=ssh://third shoal info

@@ -54,6 +54,9 @@ static const struct option_def join_options[] = {
     { .name = "availability",
       .placeholder = "STATE",
       .help = "availability of this node: active, pause or drain (default active)" },
+    { .name = "voter",
+      .kind = OPTION_FLAG,
+      .help = "join as a drained manager, which only votes; needs the managers' token" },
     OPTIONS_END,
 };
 
@@ -154,11 +157,11 @@ static int print_unlock_key(struct invocation *in, bool quiet)
 }
 
 /* Adds what `init` and `join` have in common, and ends the body. */
-static json_t *entry_body(struct json_builder *b, const struct args *a)
+static json_t *entry_body(struct json_builder *b, const struct args *a, const char *availability)
 {
     json_put_text(b, "ListenAddr", "");
     json_put_text(b, "AdvertiseAddr", args_text(a, "advertise-addr", ""));
-    json_put_text(b, "Availability", args_text(a, "availability", ""));
+    json_put_text(b, "Availability", args_text(a, "availability", availability));
     return json_built(b);
 }
 
@@ -174,7 +177,7 @@ static int run_init(struct invocation *in)
     json_put_int(&b, "SubnetSize",
                  (int)leading_int(args_text(a, "default-addr-pool-mask-length", "24")));
     json_put(&b, "Spec", json_object());
-    body = entry_body(&b, a);
+    body = entry_body(&b, a, "");
     if (a->count == 1) {
         int status = destination_select_new(args_text(a, "name", NULL));
 
@@ -206,9 +209,14 @@ static int run_join(struct invocation *in)
 {
     struct json_builder b = { 0 };
     json_auto_t *body = NULL, *info = NULL, *answer = NULL;
-    bool from_input = args_flag(&in->args, "token-stdin");
+    bool from_input = args_flag(&in->args, "token-stdin"),
+         only_votes = args_flag(&in->args, "voter");
     char token[256] = "";
 
+    if (only_votes && args_given(&in->args, "availability")) {
+        (void)fputs("shoal: join: use either --voter or --availability\n", stderr);
+        return EXIT_USAGE;
+    }
     if (from_input && args_given(&in->args, "token")) {
         (void)fputs("shoal: join: use either --token or --token-stdin\n", stderr);
         return EXIT_USAGE;
@@ -226,13 +234,20 @@ static int run_join(struct invocation *in)
     }
     json_put_text(&b, "JoinToken", args_text(&in->args, "token", token));
     json_put(&b, "RemoteAddrs", positional_json(&in->args, 0));
-    body = entry_body(&b, &in->args);
+    body = entry_body(&b, &in->args, only_votes ? "drain" : "");
     if (exit_of(call(in, "POST", body, &answer, "/swarm/join")) != EXIT_OK)
         return EXIT_ERROR;
     print_warnings(answer);
     info = get_json(in, "/info");
     printable_printf(stdout, "This node joined the cluster as node %s.\n",
                      text_at(info, "Swarm.NodeID"));
+    if (only_votes && info != NULL && !json_is_true(at(info, "Swarm.ControlAvailable"))) {
+        printable_printf(stderr,
+                         "shoal: join: this node does not vote, because the token was for workers; "
+                         "run `shoal node promote %s` on a manager\n",
+                         text_at(info, "Swarm.NodeID"));
+        return EXIT_ERROR;
+    }
     return EXIT_OK;
 }
 

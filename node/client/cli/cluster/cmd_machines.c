@@ -24,6 +24,7 @@ const struct option_def package_options[] = {
 
 static const struct option_def add_options[] = {
     { .name = "manager", .kind = OPTION_FLAG, .help = "add managers instead of workers" },
+    { .name = "voter", .kind = OPTION_FLAG, .help = "add drained managers, which only vote" },
     { .name = "advertise-addr",
       .placeholder = "ADDR",
       .help = "interface through which other nodes reach each machine; may be an address if you "
@@ -105,8 +106,9 @@ static bool is_address(const char *text)
 /* A client that names its node does not begin to remember by this. */
 static int run_add(struct invocation *in)
 {
-    struct setup_request setup =
-        request_of(&in->args, args_flag(&in->args, "manager") ? SETUP_MANAGERS : SETUP_WORKERS);
+    const bool only_votes = args_flag(&in->args, "voter");
+    struct setup_request setup = request_of(
+        &in->args, only_votes || args_flag(&in->args, "manager") ? SETUP_MANAGERS : SETUP_WORKERS);
     json_auto_t *info = NULL;
     struct cli_context known = { 0 };
     int status = EXIT_ERROR;
@@ -119,6 +121,7 @@ static int run_add(struct invocation *in)
         return EXIT_USAGE;
     }
     info = get_json(in, "/info");
+    setup.only_votes = only_votes;
     setup.info = info;
     setup.manager = info == NULL ? NULL : entrance_of(info);
     if (setup.manager != NULL && cli_context_load(&known) == 0) {

@@ -20,6 +20,9 @@ static const struct option_def update_options[] = {
       .placeholder = "STATE",
       .help = "availability of the node: active, pause or drain" },
     { .name = "role", .placeholder = "ROLE", .help = "role of the node: worker or manager" },
+    { .name = "voter",
+      .kind = OPTION_FLAG,
+      .help = "make the node a drained manager, which only votes" },
     { .name = "label-add",
       .kind = OPTION_LIST,
       .placeholder = "KEY=VALUE",
@@ -208,6 +211,10 @@ static void change_by_options(struct invocation *in, json_t *spec)
                                   json_string(args_text(&in->args, "availability", "")));
     if (args_given(&in->args, "role"))
         (void)json_object_set_new(spec, "Role", json_string(args_text(&in->args, "role", "")));
+    if (args_flag(&in->args, "voter")) {
+        (void)json_object_set_new(spec, "Role", json_string("manager"));
+        (void)json_object_set_new(spec, "Availability", json_string("drain"));
+    }
 }
 
 /* Gives the node that role, or with NULL what the options say, and writes it back at the same version. */
@@ -233,10 +240,17 @@ static int update_node(struct invocation *in, const char *name, const char *role
 static int run_update(struct invocation *in)
 {
     const char *name = in->args.positional[0];
-    bool waits = args_flag(&in->args, "wait");
+    bool waits = args_flag(&in->args, "wait"), only_votes = args_flag(&in->args, "voter");
     int status;
 
-    if (waits && strcmp(args_text(&in->args, "availability", ""), "drain") != 0) {
+    if (args_given(&in->args, "voter") &&
+        (!only_votes || args_given(&in->args, "role") || args_given(&in->args, "availability"))) {
+        (void)fputs("shoal: node update: --voter means --role manager --availability drain; for "
+                    "anything else, use only those options\n",
+                    stderr);
+        return EXIT_USAGE;
+    }
+    if (waits && !only_votes && strcmp(args_text(&in->args, "availability", ""), "drain") != 0) {
         (void)fputs("shoal: node update: --wait needs --availability drain\n", stderr);
         return EXIT_USAGE;
     }

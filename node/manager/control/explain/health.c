@@ -154,6 +154,8 @@ static void check_kernel(struct checkup *c, const struct node *n)
 {
     const struct node_problems *problems = &n->description.problems;
 
+    if (n->spec.availability == AVAILABILITY_DRAIN) /* it gets no task or copy */
+        return;
     for (size_t i = 0; i < problems->missing_modules.count; i++) {
         const char *name = problems->missing_modules.items[i];
         const struct kernel_module *module = kernel_module_named(name);

@@ -123,3 +123,20 @@ make_postgres_image() {
     install -d -o 70 -g 70 "$WORK/root/data"
     tar -C "$WORK/root" -cf "$WORK/image.tar" .
 }
+
+# As host_kill, but the host also loses its mounts and /run, and its mirrors' processes flush nothing.
+host_unplug() { # HOST
+    local pid
+    for pid in $(mirror_pid "$1"); do kill -STOP "$pid"; done
+    host_kill "$1"
+    for pid in $(WORK=$WORK/$1 processes_below); do kill -KILL "$pid" 2>/dev/null || true; done
+    kill -KILL "$(cat "$WORK/$1/mounts.pid")"
+    expect_within 30 group_gone "/$GROUP/h$1"
+    rm -rf "$WORK/$1/mounts.pid" "$WORK/$1/run"
+}
+host_boot() { # HOST
+    ip -n "$CLUSTER-sw" link del "p$1"
+    ip netns del "$CLUSTER-$1"
+    wire "$1" "$(address "$1")"
+    daemon_start "$1"
+}

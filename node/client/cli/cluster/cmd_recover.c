@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/time/time_text.h"
+#include "node/client/cli/cluster/takeover.h"
 #include "node/client/cli/commands.h"
 #include "node/client/cli/output/printable.h"
 #include "node/client/cli/prompt.h"
@@ -11,6 +12,10 @@
 
 static const struct option_def recover_options[] = {
     { .name = "yes", .letter = 'y', .kind = OPTION_FLAG, .help = "do not ask for confirmation" },
+    { .name = "take-over",
+      .kind = OPTION_FLAG,
+      .help = "on the last of two machines, manager or worker: abandon the other, and continue "
+              "with the copies of the volumes here" },
     OPTIONS_END,
 };
 
@@ -38,9 +43,12 @@ static void print_state(const struct state_summary *s, const char *self)
     (void)puts(
         "Changes that only those managers had are lost. If one of them still runs, `shoal recover` "
         "there\nshows its log index; recover the manager with the highest index.\n");
+    if (s->nodes == 2)
+        (void)puts("`shoal recover --take-over` also continues with this machine's copies of the "
+                   "volumes.\n");
 }
 
-static int run_recover(struct invocation *in)
+static int recover_manager(struct invocation *in)
 {
     json_auto_t *state = get_json(in, "/swarm/recovery"), *info = NULL, *body = NULL;
     struct state_summary summary;
@@ -65,6 +73,11 @@ static int run_recover(struct invocation *in)
                    "A former manager that starts again still has its old state: run `shoal leave "
                    "--force` there,\nthen let it join again.");
     return exit_of(status);
+}
+
+static int run_recover(struct invocation *in)
+{
+    return args_flag(&in->args, "take-over") ? takeover_run(in) : recover_manager(in);
 }
 
 const struct command recover_commands[] = {

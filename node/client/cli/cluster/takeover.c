@@ -1,0 +1,319 @@
+/* Guides the last of two machines through the requests by which it continues alone.
+ *
+ *     a manager:  recover, if there were two -> remove the other node -> fail over that node's volumes
+ *     a worker:   leave -> create a cluster -> wait until the copies are volumes -> adopt them
+ *
+ * Each step follows from the present state, so a second run finishes an interrupted one.
+ *
+ * The other machine does not fork a mirrored volume when it returns. As a worker or one of two managers, it has no
+ * quorum that would let it write alone. As the only manager, it waits: node/manager/control/plan/two_machines.h. */
+#include "node/client/cli/cluster/takeover.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/sys/clock.h"
+#include "node/client/cli/client/answers.h"
+#include "node/client/cli/client/operation_wait.h"
+#include "node/client/cli/output/printable.h"
+#include "node/client/cli/prompt.h"
+#include "node/shared/object/deletion.h"
+
+#define REPORT_WAIT_NS (30 * NS_PER_S) /* for this node's first report to its own manager */
+
+struct takeover {
+    struct invocation *in;
+    const json_t *info; /* from before any change */
+    const char *volume; /* that is awaited */
+    mono_ns deadline;
+    json_t *seen; /* the answer to the last look; owned */
+};
+
+static int refuse(const char *why)
+{
+    (void)fprintf(stderr, "shoal: recover: %s\n", why);
+    return EXIT_ERROR;
+}
+
+static int await(struct takeover *t, int (*look)(struct waiter *w))
+{
+    t->deadline = mono_after(clock_mono(), REPORT_WAIT_NS);
+    return wait_without_id(&(struct waiter){ .client = t->in->client, .look = look, .ctx = t });
+}
+
+/* Takes `answer`, and returns whether there is one. */
+static bool see(struct takeover *t, json_t *answer)
+{
+    json_decref(t->seen);
+    t->seen = answer;
+    return answer != NULL;
+}
+
+/* --- The cluster */
+
+static bool has_finding(const json_t *health, const char *code)
+{
+    EACH_ITEM (f, at(health, "Findings"))
+        if (text_is(f.value, "Code", code))
+            return true;
+    return false;
+}
+
+/* `code` is the finding by which this node shows that the other machine is lost. */
+static int check_lost(struct invocation *in, const char *code)
+{
+    json_auto_t *health = get_json(in, "/health/cluster");
+
+    if (health == NULL)
+        return EXIT_ERROR;
+    EACH_ITEM (probe, at(health, "NodeReports"))
+        if (json_array_size(at(probe.value, "Report.RefusedLinks")) > 0 ||
+            json_is_true(at(probe.value, "Report.RefusedByManagers")))
+            return refuse("the other machine runs, but one refuses the other, so it may have taken "
+                          "over; see `shoal doctor`");
+    return has_finding(health, code)
+               ? EXIT_OK
+               : refuse(
+                     "the other machine does not count as lost; to move its work here, drain it");
+}
+
+static bool is_other(const struct takeover *t, const json_t *node)
+{
+    return !text_is(node, "ID", text_at(t->info, "Swarm.NodeID"));
+}
+
+static bool confirm(const struct takeover *t, const char *effect)
+{
+    printable_printf(stdout,
+                     "%s abandons the other of two machines, and continues with its own copies of "
+                     "the volumes.\n",
+                     text_at(t->info, "Name"));
+    (void)puts(effect);
+    (void)puts(
+        "Data that only the other machine has will be missing.\n"
+        "Make sure that it is switched off: if it is only cut off, it may still take writes.\n");
+    return prompt_confirm(t->in, "Take over?");
+}
+
+static int remove_other(const struct takeover *t)
+{
+    json_auto_t *nodes = get_json(t->in, "/nodes");
+
+    EACH_ITEM (n, nodes) {
+        if (!is_other(t, n.value))
+            continue;
+        if (exit_of(call(t->in, "DELETE", NULL, NULL, "/nodes/%s?force=1",
+                         text_at(n.value, "ID"))) != EXIT_OK)
+            return EXIT_ERROR;
+        printable_printf(stdout, "node %s is removed\n", text_at(n.value, "Description.Hostname"));
+    }
+    return nodes == NULL ? EXIT_ERROR : EXIT_OK;
+}
+
+/* A node can be removed only when its demotion is complete. */
+static int look_at_managers(struct waiter *w)
+{
+    struct takeover *t = w->ctx;
+
+    if (!see(t, wait_get(w, "/nodes")))
+        return EXIT_ERROR;
+    EACH_ITEM (n, t->seen)
+        if (is_other(t, n.value) && at(n.value, "ManagerStatus") != NULL &&
+            clock_mono() < t->deadline)
+            return WAIT_AGAIN;
+    return EXIT_OK;
+}
+
+static int keep_cluster(struct takeover *t)
+{
+    json_auto_t *state = get_json(t->in, "/swarm/recovery");
+    json_auto_t *body = json_pack("{s:b, s:{}}", "ForceNewCluster", 1, "Spec");
+    const bool has_two_managers = json_array_size(at(state, "Managers")) > 1;
+
+    if (state == NULL)
+        return EXIT_ERROR;
+    if (number_at(state, "Nodes") > 2)
+        return refuse("--take-over is for two machines, and this cluster has more; use `shoal "
+                      "recover` for lost managers, and `shoal volume failover` for volumes");
+    if ((number_at(state, "Nodes") == 2 &&
+         check_lost(t->in, has_two_managers ? "no_leader" : "node_down") != EXIT_OK) ||
+        !confirm(t, "Stacks, secrets and settings stay."))
+        return EXIT_ERROR;
+    if (has_two_managers && exit_of(call(t->in, "POST", body, NULL, "/swarm/init")) != EXIT_OK)
+        return EXIT_ERROR;
+    return await(t, look_at_managers) == EXIT_OK ? remove_other(t) : EXIT_ERROR;
+}
+
+static int replace_cluster(struct takeover *t)
+{
+    json_auto_t *body = json_pack("{s:s, s:s, s:{}}", "ListenAddr", "", "AdvertiseAddr",
+                                  text_at(t->info, "Swarm.NodeAddr"), "Spec");
+
+    if (json_array_size(at(t->info, "Swarm.RemoteManagers")) > 1)
+        return refuse("--take-over is for two machines, and this worker has several managers; run "
+                      "`shoal recover` on one of them");
+    EACH_ITEM (manager, at(t->info, "Swarm.RemoteManagers"))
+        if (text_is(manager.value, "NodeID", text_at(t->info, "Swarm.NodeID")))
+            return refuse("this manager has not opened the cluster's state; see `shoal doctor`");
+    if (check_lost(t->in, "no_manager") != EXIT_OK ||
+        !confirm(t, "It is a worker, so it stops its tasks and becomes a new cluster, without "
+                    "stacks, secrets or rewind points.\n"
+                    "If you have a backup of the cluster, or further workers, use `shoal restore` "
+                    "instead.") ||
+        exit_of(call(t->in, "POST", NULL, NULL, "/swarm/leave?force=1")) != EXIT_OK)
+        return EXIT_ERROR;
+    if (exit_of(call(t->in, "POST", body, NULL, "/swarm/init")) != EXIT_OK)
+        return refuse("this node has left its cluster; run `shoal init`, then repeat this command");
+    (void)puts("this node is the manager of a new cluster");
+    return EXIT_OK;
+}
+
+/* --- Volumes of the removed node */
+
+static int look_at_mirror(struct waiter *w)
+{
+    struct takeover *t = w->ctx;
+
+    if (!see(t, wait_get(w, "/cluster/volumes/%s", in_url(t->in, t->volume).text)))
+        return EXIT_ERROR;
+    return json_is_true(at(t->seen, "Mirror.OfMirror.InDoubt")) && clock_mono() < t->deadline
+               ? WAIT_AGAIN
+               : EXIT_OK;
+}
+
+static int fail_over(struct takeover *t, const char *name)
+{
+    json_auto_t *begun = NULL;
+
+    t->volume = name;
+    if (await(t, look_at_mirror) != EXIT_OK)
+        return EXIT_ERROR;
+    if (text_is(t->seen, "NodeID", text_at(t->info, "Swarm.NodeID")))
+        return EXIT_OK; /* it has come with another volume of its task */
+    if (exit_of(call(t->in, "POST", NULL, &begun, "/volumes/%s/failover",
+                     in_url(t->in, name).text)) != EXIT_OK)
+        return EXIT_ERROR;
+    print_warnings(begun);
+    if (json_is_true(at(t->seen, "Mirror.Set.NeedsBoth")))
+        return EXIT_OK; /* it will not be mounted, as check_writable() says */
+    return operation_wait(t->in, SHOWS_PROGRESS, false, "failover:%s:%s", name,
+                          begun_id(begun).text);
+}
+
+static int check_writable(struct invocation *in, const char *name)
+{
+    json_auto_t *v = get_json(in, "/cluster/volumes/%s", in_url(in, name).text);
+
+    if (!json_is_true(at(v, "Mirror.Set.NeedsBoth")))
+        return v == NULL ? EXIT_ERROR : EXIT_OK;
+    printable_printf(stderr,
+                     "shoal: volume %s takes no writes with one copy; add a machine, or run `shoal "
+                     "volume mirror --min-copies 1 %s`\n",
+                     name, name);
+    return EXIT_ERROR;
+}
+
+/* --- Copies from the former cluster */
+
+static int look_at_copies(struct waiter *w)
+{
+    struct takeover *t = w->ctx;
+
+    if (!see(t, wait_get(w, "/cluster/volumes")))
+        return EXIT_ERROR;
+    EACH_ITEM (row, t->seen) {
+        if (!text_is(row.value, "State", "pending"))
+            continue;
+        wait_say(w, "turning the copies into volumes, which begins after half a minute");
+        return WAIT_AGAIN;
+    }
+    return EXIT_OK;
+}
+
+/* A copy never replaces a volume that exists, and only the user can choose among several. */
+static int adopt(struct invocation *in, const json_t *rows, const char *copy)
+{
+    const struct kept_name kept = kept_name_of(copy);
+    json_auto_t *body = json_pack("{s:s}", "Source", copy), *begun = NULL;
+    size_t copies = 0;
+
+    EACH_ITEM (row, rows) {
+        const struct kept_name other = kept_name_of(text_at(row.value, "Name"));
+
+        if (text_is(row.value, "Name", kept.of)) {
+            printable_printf(stdout, "volume %s exists, so %s stays unused\n", kept.of, copy);
+            return EXIT_OK;
+        }
+        copies += other.how == KEPT_COPIED && strcmp(other.of, kept.of) == 0;
+    }
+    if (copies > 1) {
+        printable_printf(
+            stderr,
+            "shoal: volume %s has several copies; `shoal volume adopt %s` chooses this one\n",
+            kept.of, copy);
+        return EXIT_ERROR;
+    }
+    if (exit_of(call(in, "POST", body, &begun, "/volumes/%s/adopt", in_url(in, kept.of).text)) !=
+        EXIT_OK)
+        return EXIT_ERROR;
+    return operation_wait(in, SHOWS_RESULT, false, "move:%s:%s", kept.of, begun_id(begun).text);
+}
+
+/* --- The flow */
+
+static int take_volume(struct takeover *t, const json_t *rows, const json_t *row)
+{
+    const char *name = text_at(row, "Name");
+
+    if (text_is(row, "State", "failed")) {
+        printable_printf(stderr, "shoal: the copy %s cannot be turned into a volume\n", name);
+        return EXIT_ERROR;
+    }
+    if (text_is(row, "State", "local") && kept_name_of(name).how == KEPT_COPIED)
+        return adopt(t->in, rows, name);
+    if (text_is(row, "State", "orphaned") && fail_over(t, name) != EXIT_OK)
+        return EXIT_ERROR;
+    return at(row, "Mirror") == NULL ? EXIT_OK : check_writable(t->in, name);
+}
+
+/* A volume that fails does not hold up the others. */
+static int take_volumes(struct takeover *t)
+{
+    json_auto_t *rows = NULL;
+    bool has_all = true;
+
+    if (await(t, look_at_copies) != EXIT_OK)
+        return EXIT_ERROR;
+    rows = json_incref(t->seen);
+    EACH_ITEM (row, rows)
+        has_all = take_volume(t, rows, row.value) == EXIT_OK && has_all;
+    return has_all ? EXIT_OK
+                   : refuse("some volumes are not in service; `shoal doctor` names the causes and "
+                            "the ways out");
+}
+
+int takeover_run(struct invocation *in)
+{
+    json_auto_t *info = get_json(in, "/info");
+    struct takeover t = { .in = in, .info = info };
+    const bool is_manager = json_is_true(at(info, "Swarm.ControlAvailable"));
+    int status;
+
+    if (info == NULL)
+        return EXIT_ERROR;
+    if (text_is(info, "Swarm.LocalNodeState", "inactive"))
+        return refuse("this node is in no cluster; run `shoal init`, then repeat this command");
+    /* A locked manager looks like a worker, and would lose the cluster's state by leaving. */
+    if (!text_is(info, "Swarm.LocalNodeState", "active"))
+        return refuse("this node is locked, has failed or is still starting; see `shoal doctor`");
+    status = is_manager ? keep_cluster(&t) : replace_cluster(&t);
+    if (status == EXIT_OK) {
+        status = take_volumes(&t);
+        (void)printf(
+            "\nThis machine has taken over.%s\nIf the other one returns, run `shoal leave --force` "
+            "there, and let it join again.\n",
+            is_manager ? "" : " Create your secrets and addresses, and deploy your stacks again.");
+    }
+    json_decref(t.seen);
+    return status;
+}

@@ -114,6 +114,38 @@ static void disturb_points(struct mirror_world *w, struct host *h)
     }
 }
 
+/* A sector is too short here for the marker of a rewind, so the log is told directly. Whatever is written next stands for the
+ * rewind's writes, and the other copy is one that has missed the marker. */
+static void forgo_points(struct mirror_world *w, struct host *h)
+{
+    const struct point_list *all = point_log_points(h->log);
+    const struct point *target =
+        all->count == 0 ? NULL
+                        : points_find(all, all->items[prng_below(&w->random, all->count)].since);
+
+    if (target == NULL || point_log_current(h->log) != NULL)
+        return;
+    retention_note_forgoing(w, target);
+    IGNORE(point_log_forgo_after(h->log, target->since)); /* the next step has the error */
+}
+
+static void take_points_away(struct mirror_world *w, struct host *h)
+{
+    const struct mirror_options *o = &w->options;
+
+    if (h->is_disk_low && world_happens(h, 100, "has no low disk any more"))
+        h->is_disk_low = false;
+    if (h->log == NULL || o->low + o->forgo == 0 ||
+        (o->has_room != 0 && !(is_calm(w) && retention_allows_loss(h))))
+        return;
+    if (world_happens(h, o->low, "has a low disk")) {
+        h->is_disk_low = true;
+        w->low_disks++;
+    } else if (world_happens(h, o->forgo, "is rewound without an undo")) {
+        forgo_points(w, h);
+    }
+}
+
 void add_disk_faults(struct mirror_world *w, struct host *h)
 {
     const struct mirror_options *o = &w->options;
@@ -130,6 +162,7 @@ void add_disk_faults(struct mirror_world *w, struct host *h)
         h->is_disk_full = !h->is_disk_full;
     if (o->interval_ms != 0)
         disturb_points(w, h);
+    take_points_away(w, h);
     if (!is_calm(w) || h->connection == 0 || is_any_damaged(w))
         return;
     /* After a crash, a damaged sector has no checksum that could expose it, or confirm the mirror's, until it is summed. */

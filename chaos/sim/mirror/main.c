@@ -14,7 +14,8 @@ static const struct sim_column columns[] = {
     COLUMN(long_steps), COLUMN(disk_pace),  COLUMN(cold),        COLUMN(writes),   COLUMN(power),
     COLUMN(kill),       COLUMN(disk_error), COLUMN(stall),       COLUMN(reset),    COLUMN(promote),
     COLUMN(replace),    COLUMN(leap),       COLUMN(damage),      COLUMN(snapshot), COLUMN(depart),
-    COLUMN(grow),       COLUMN(full),       COLUMN(mark),        COLUMN(clock),    { NULL, 0 },
+    COLUMN(grow),       COLUMN(full),       COLUMN(mark),        COLUMN(clock),    COLUMN(low),
+    COLUMN(forgo),      { NULL, 0 },
 };
 
 static struct mirror_options options, drawn;
@@ -31,7 +32,8 @@ static void draw(uint64_t seed)
     options.steps = STEPS_MAX;
     options.needs_both = prng_chance(&p, 0.2);
     options.writes = UINT64_C(10) << prng_below(&p, 9);
-    for (const struct sim_column *c = columns + 9; c->name != NULL; c++)
+    for (const struct sim_column *c = columns + 9;
+         c->offset <= offsetof(struct mirror_options, clock); c++)
         *sim_column_in(&options, c) = sim_maybe(&p, 0.6, 1, UINT64_C(2) << prng_below(&p, 6));
     options.interval_ms = prng_chance(&p, 0.3) ? 0 : UINT64_C(20) << prng_below(&p, 8);
     options.budget = UINT64_C(512) << prng_below(&p, 8);
@@ -47,6 +49,8 @@ static void draw(uint64_t seed)
         options.mark = prng_range(&p, 4, 32);
         options.full = options.disk_error = options.snapshot = 0;
     }
+    options.low = sim_maybe(&p, 0.4, 1, 32);
+    options.forgo = sim_maybe(&p, 0.3, 1, 16);
     drawn = options;
 }
 

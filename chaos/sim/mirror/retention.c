@@ -3,8 +3,11 @@
  * A point is promised once two copies have had it. After the faults, each copy must go back as far as the oldest such point,
  * and must have those of the last five deploys, whichever machines were replaced meanwhile. */
 #include "chaos/sim/mirror/world.h"
+#include "node/worker/mirror/points/impl.h"
 
 #define LAST_DEPLOYS 5
+/* A copy whose disk runs low more often counts as one without room. */
+#define LOW_DISKS_MAX 2
 
 void retention_note(struct host *h, const struct point *p)
 {
@@ -25,6 +28,31 @@ void retention_note(struct host *h, const struct point *p)
     s->marking_hosts |= p->is_marked && p->purpose == POINT_FOR_DEPLOY ? bit : 0;
 }
 
+/* A copy learns of the room with its next command, and then still frees what it was told to. */
+static bool is_short_of_room(const struct host *h)
+{
+    return h->is_disk_low || h->log->shortage.is_disk_low || h->log->shrinks_to != 0;
+}
+
+static bool has_all(const struct host *h)
+{
+    return h->replica != NULL && !is_short_of_room(h) &&
+           !replica_status(h->replica).points.lacks_past;
+}
+
+/* One copy may lose points while the other says that it has them. */
+bool retention_allows_loss(struct host *h)
+{
+    return h->world->low_disks < LOW_DISKS_MAX && h->connection != 0 && has_all(h->peer);
+}
+
+/* The earlier points stay promised. */
+void retention_note_forgoing(struct mirror_world *w, const struct point *target)
+{
+    for (struct seen_point *s = w->seen; s < w->seen + w->seen_count; s++)
+        s->is_forgone = s->is_forgone || s->since > points_true_time(target->since);
+}
+
 /* The managers keep a mirror until its holder has fetched what it lacks. */
 bool retention_allows_replacement(struct mirror_world *w)
 {
@@ -36,7 +64,7 @@ bool retention_allows_replacement(struct mirror_world *w)
     if (holder->replica == NULL)
         return false;
     s = replica_status(holder->replica);
-    return s.is_serving && s.set.epoch == w->command.set.epoch && !s.points.lacks_past;
+    return s.is_serving && s.set.epoch == w->command.set.epoch && has_all(holder);
 }
 
 static bool is_among_last_deploys(const struct mirror_world *w, const struct seen_point *s)
@@ -59,7 +87,7 @@ void retention_check(struct host *h)
     for (const struct seen_point *s = w->seen; s < w->seen + w->seen_count; s++) {
         bool is_offered = false;
 
-        if (__builtin_popcount(s->hosts) < 2)
+        if (__builtin_popcount(s->hosts) < 2 || s->is_forgone)
             continue;
         world_demand(w, count > 0 && points_true_time(items[0].since) <= s->since,
                      "a copy does not go back as far as promised");

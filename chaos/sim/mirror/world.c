@@ -203,6 +203,8 @@ static void command(struct host *h)
     if (h->is_stalled[STALL_COMMANDS])
         return;
     replica_command(h->replica, c);
+    if (h->log != NULL)
+        point_log_set_disk_low(h->log, h->is_disk_low);
     if (h->disk.state.set.epoch != epoch)
         h->began_at = world_wall_time(w);
 }
@@ -429,7 +431,7 @@ void mirror_world_run(struct mirror_world *w, uint64_t seed, FILE *text)
         mirror_set_grow(&w->command.set, FULL_SIZE);
     for (size_t i = 0; i < HOSTS; i++) {
         w->hosts[i].good_calls = 0;
-        w->hosts[i].is_disk_full = false;
+        w->hosts[i].is_disk_full = w->hosts[i].is_disk_low = false;
         memset(w->hosts[i].is_stalled, 0, sizeof(w->hosts[i].is_stalled));
     }
     world_run_steps(w, SETTLE_STEPS);

@@ -2,6 +2,7 @@
  * part of what was not synced and end their requests in any order, connections that stall and break, and managers that suspect at random.
  *
  * Sectors rot or become unreadable, disks go back to a snapshot, mirrors shut down, clocks are set, and the volume grows.
+ * Disks run low, and a copy gives up points as for a rewind without an undo.
  *
  * Each write puts a new number into its sectors. The rules:
  *   - At all times, the disk of each member of the in-sync set is a state that a crash could leave: each sector
@@ -44,7 +45,7 @@ struct mirror_options {
     uint64_t disk_pace,
         cold; /* percent: of its turns that the disk works, of checksums that are not cached */
     uint64_t writes, power, kill, disk_error, stall, reset, promote, replace, leap;
-    uint64_t damage, snapshot, depart, grow, full, mark, clock;
+    uint64_t damage, snapshot, depart, grow, full, mark, clock, low, forgo;
 };
 
 struct image {
@@ -125,7 +126,7 @@ struct host {
     size_t request_count;
     bool is_departing;
     struct point_log *log;
-    bool is_disk_full;
+    bool is_disk_full, is_disk_low;
     /* What the running syncs of the records and in the background cover, by the index of the inode */
     struct synced_inode {
         uint64_t sync, name;
@@ -188,9 +189,11 @@ struct mirror_world {
         wall_ns since; /* the true time */
         unsigned hosts,
             marking_hosts; /* a bit for each that has offered it, and as marked for a deploy */
+        bool is_forgone;
     } seen[SEEN_MAX];
     size_t seen_count;
     bool has_lacked_room;
+    unsigned low_disks; /* so far */
 };
 
 /* world.c; only the options are set */
@@ -225,6 +228,8 @@ void points_check_settled(struct host *holder, struct host *mirror);
 
 /* retention.c */
 void retention_note(struct host *h, const struct point *p);
+bool retention_allows_loss(struct host *h);
+void retention_note_forgoing(struct mirror_world *w, const struct point *target);
 bool retention_allows_replacement(struct mirror_world *w);
 void retention_check(struct host *h);
 

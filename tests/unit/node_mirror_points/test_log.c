@@ -348,7 +348,7 @@ TEST(test_the_oldest_points_go_for_age_and_space)
                                    .budget = rows[i].budget,
                                    .pin = rows[i].pin == NO_PIN ? 0 : time_of(rows[i].pin) });
         if (rows[i].is_disk_low)
-            point_log_shrink(copy.log);
+            point_log_set_disk_low(copy.log, true);
         settle(20);
         assert_offers(rows[i].rule, rows[i].kept);
     }
@@ -538,7 +538,7 @@ TEST(test_a_low_disk_costs_points_only_once)
 {
     live_through("0n 1n 2n 3n 4n 5n 6n 7.");
     set_policy((struct point_policy){ .keep = FOREVER, .budget = MIB });
-    point_log_shrink(copy.log);
+    point_log_set_disk_low(copy.log, true);
     settle(9);
     assert_int_equal(overwrite(9, 0, SECTORS), 0);
     take(10);
@@ -816,8 +816,11 @@ static void live_beside_a_copy(const char *history, uint64_t budget, int64_t now
 TEST(test_points_that_went_for_space_are_asked_for_when_it_returns)
 {
     live_beside_a_copy("0n 1n 2n 3n 4n 5n 6n 7.", MIB, 8);
-    point_log_shrink(copy.log);
+    point_log_set_disk_low(copy.log, true);
     settle(8);
+    assert_false(point_log_lacks_past(copy.log));
+    point_log_set_disk_low(copy.log, false);
+    assert_true(point_log_lacks_past(copy.log));
     assert_false(asks_for_earlier_points());
     settle(9);
     assert_true(asks_for_earlier_points());
@@ -830,6 +833,38 @@ TEST(test_points_that_went_for_space_are_asked_for_when_it_returns)
     set_policy((struct point_policy){ .keep = FOREVER, .budget = MIB });
     settle(20);
     assert_true(asks_for_earlier_points());
+}
+
+TEST(test_no_drain_waits_for_a_disk_that_each_fetch_fills)
+{
+    struct point_request request;
+
+    live_beside_a_copy("0n 1n 2n 3n 4n 5n 6n 7.", MIB, 8);
+    for (int64_t relapses = 0; relapses <= 3; relapses++) {
+        point_log_set_disk_low(copy.log, true);
+        settle(8 + 2 * relapses);
+        point_log_set_disk_low(copy.log, false);
+        assert_int_equal(point_log_lacks_past(copy.log), relapses < 3);
+        settle(10 + 2 * relapses);
+        assert_true(point_fetch_begin(copy.log, &request));
+        point_fetch_add(copy.log, &(struct point_record){ .count = 1 });
+    }
+}
+
+TEST(test_a_point_that_is_not_shared_yet_is_tried_again)
+{
+    struct point_request request;
+
+    live_beside_a_copy("0", MIB, 1);
+    point_log_set_absent(copy.log, true);
+    take(5);
+    for (int64_t refusals = 0; refusals < 10; refusals++) {
+        settle(5 + 3 * refusals);
+        assert_int_equal(point_log_lacks_past(copy.log), refusals < 8);
+        assert_true(point_fetch_begin(copy.log, &request));
+        point_fetch_end(copy.log, POINT_NOT_SHARED, NULL);
+        assert_false(point_fetch_begin(copy.log, &request));
+    }
 }
 
 TEST(test_a_rewind_without_an_undo_to_a_fetched_point_asks_for_the_earlier_ones)
@@ -912,6 +947,8 @@ int main(void)
                                   stop),
         cmocka_unit_test_teardown(
             test_a_rewind_without_an_undo_to_a_fetched_point_asks_for_the_earlier_ones, stop),
+        cmocka_unit_test_teardown(test_no_drain_waits_for_a_disk_that_each_fetch_fills, stop),
+        cmocka_unit_test_teardown(test_a_point_that_is_not_shared_yet_is_tried_again, stop),
         cmocka_unit_test_teardown(test_a_load_that_has_stopped_growing_is_not_projected, stop),
         cmocka_unit_test_teardown(test_a_point_that_lacks_its_past_is_merged_before_the_oldest_goes,
                                   stop),

@@ -59,6 +59,8 @@ static void act(char letter, int64_t number)
         pair.protocol = (unsigned)number;
     else if (letter == 'b')
         pair_restart(&pair.mirror);
+    else if (letter == 'l')
+        point_log_set_disk_low(pair.mirror.log, number != 0);
     else if (letter == 'n')
         lose_points(&pair.mirror);
     else if (letter == 'N')
@@ -69,6 +71,7 @@ static void act(char letter, int64_t number)
 /* A word of the story is a second, a letter, and perhaps a number: w writes, r writes the marker of a rewind with
  * that origin, m asks for a mark at that second, s begins that step of a rewind, k keeps points for so many seconds,
  * c1 cuts the connection and c0 mends it, b reboots the mirror, t sets the clock back by so many seconds,
+ * l1 finds the mirror's disk low and l0 does not,
  * v speaks that version, n and N take the points of the mirror and the holder away, and a full stop only waits. */
 static void tell(const char *story)
 {
@@ -136,6 +139,13 @@ TEST(test_both_copies_take_the_promised_points)
           "0-20 120-" },
         { "a new mirror gets all points", "5w 70w 130n 133.", "0-5 60-70 120-", NULL },
         { "so does a holder", "5w 70w 130N 135.", "0-5 60-70 120-120 130-", NULL },
+        { "a low disk makes a gap", "5w 70w 130l1 150.", "0-5 60-70 120-", "0-5 120-" },
+        { "which is filled again", "5w 70w 130l1 131l0 150.", "0-5 60-70 120-", NULL },
+        { "also after a reboot", "5w 70w 130l1 131b 150.", "0-5 60-70 120-", NULL },
+        { "then it costs the oldest point", "5w 70w 130l1 131l1 132l1 150.", "0-5 60-70 120-",
+          "120-" },
+        { "which a reboot does not forget", "5w 70w 130l1 131l1 132l1 133b 150.", "0-5 60-70 120-",
+          NULL },
         { "a rewind marks its origin", "5w 10s3", "0-5 5-*", NULL },
         { "and takes no other point", "5w 10s3 20w 61.", "0-5 5-20*", NULL },
         { "nor while it writes", "5w 10s3 11s4 20w 61.", "0-5 5-20*", NULL },

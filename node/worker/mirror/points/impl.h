@@ -69,19 +69,20 @@ struct growth {
 };
 
 struct fetching {
-    uint64_t newest_lacking;  /* the number of the newest point that lacks its past; 0: none does */
+    uint64_t lacking;         /* the number of the point before which to fetch; 0: none */
     uint64_t least_shared;    /* the other copy cannot lead to an earlier point */
     struct point_name passed; /* the next request is for the point before this one; zeros: none */
+    unsigned refusals;        /* how often it could lead to none of the points */
     bool shares_none;
     mono_ns retry_at;
 };
 
-/* Points that went for lack of space are fetched again if the space returns, because the other copy may have kept them. */
-struct refetching {
-    bool is_due;
-    uint64_t limit;  /* the space of the points when the last one went */
-    mono_ns at;      /* no earlier than that */
-    unsigned rounds; /* each doubles the wait, in case the fetched points fill the disk again */
+/* A copy fetches nothing while its disk lacks room, and for a while afterwards. */
+struct shortage {
+    bool is_disk_low;
+    mono_ns until;
+    mono_ns fetched_at; /* the last record since the disk was short; 0: none */
+    unsigned relapses;  /* shortages in a row that have followed a fetch */
 };
 
 struct sending {
@@ -123,7 +124,7 @@ struct point_log {
     struct survey survey;
     struct growth growth;
     struct fetching fetching;
-    struct refetching refetching;
+    struct shortage shortage;
     struct sending sending;
     uint64_t check_below; /* the files with lower numbers have yet to be checked; 0: none have */
     uint32_t damage_count;
@@ -200,10 +201,15 @@ void survey_take_record(struct point_log *l, const struct point_record *r);
 void survey_end_file(struct point_log *l);
 void check_next_file(struct point_log *l);
 
-/* transfer.c */
+/* lacks.c */
 void log_set_lacks_past(struct point_log *l, struct point *p, bool lacks_past);
-void fetch_again_later(struct point_log *l, uint64_t limit);
-void fetch_again_if_room(struct point_log *l, uint64_t room);
+void lacks_review(struct point_log *l);
+struct point *lacks_next(struct point_log *l);
+void lacks_settle(struct point_log *l, struct point *p);
+void lacks_compare_anew(struct point_log *l);
+void lacks_note_shortage(struct point_log *l);
+
+/* transfer.c */
 void fetch_commit_header(struct point_log *l);
 void fetch_finish(struct point_log *l);
 

@@ -85,12 +85,7 @@ void log_set_time(struct point_log *l, mono_ns now)
 /* The list of points has changed. */
 void log_note_change(struct point_log *l)
 {
-    uint64_t lacking = 0;
-
-    for (size_t i = 0; i < l->all.count; i++)
-        lacking = l->all.items[i].lacks_past ? l->all.items[i].number : lacking;
-    if (lacking != l->fetching.newest_lacking)
-        l->fetching = (struct fetching){ .newest_lacking = lacking };
+    lacks_review(l);
     l->needs_review = true;
 }
 
@@ -130,6 +125,7 @@ void log_drop_at(struct point_log *l, size_t index)
     if (p->number == l->seen.of_file)
         l->seen.of_file = 0;
     memmove(p, p + 1, (--l->all.count - index) * sizeof(*p));
+    p->is_compared = false;
     l->has_unsynced_removals = true;
     log_note_change(l);
 }
@@ -205,7 +201,7 @@ void log_give_up(struct point_log *l, int err)
         log_note_error(l, err);
     else
         log_drop_all(l);
-    fetch_again_later(l, 0);
+    lacks_note_shortage(l);
 }
 
 /* Frees disk space after a write has failed with `err` for lack of it. Returns whether the write is
@@ -215,14 +211,14 @@ static bool make_room(struct point_log *l, int err)
     if (err != -ENOSPC && err != -EDQUOT)
         return false;
     if (l->job.kind == JOB_FETCH)
-        point_fetch_end(l, POINT_NONE, NULL);
+        job_cancel(l);
     else if (l->job.kind == JOB_MERGE)
         job_give_up(l);
     else if (l->all.count > 1 && log_may_drop_oldest(l))
         log_drop_oldest(l);
     else
         return false;
-    fetch_again_later(l, log_used(l));
+    lacks_note_shortage(l);
     return true;
 }
 
@@ -232,15 +228,15 @@ void point_log_set_policy(struct point_log *l, const struct point_policy *policy
     l->has_policy = l->needs_review = true;
 }
 
-/* While its disk is low, a copy does without the points that it lacks. */
-void point_log_shrink(struct point_log *l)
+void point_log_set_disk_low(struct point_log *l, bool is_low)
 {
+    l->shortage.is_disk_low = is_low;
+    if (!is_low)
+        return;
     if (l->job.kind == JOB_FETCH)
         job_cancel(l);
-    for (size_t i = 0; i < l->all.count; i++)
-        log_set_lacks_past(l, &l->all.items[i], false);
     l->shrinks_to = log_used(l) / 8 * 7 + 1;
-    fetch_again_later(l, l->shrinks_to);
+    lacks_note_shortage(l);
     l->needs_review = true;
 }
 

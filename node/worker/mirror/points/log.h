@@ -52,8 +52,8 @@ void point_log_free(struct point_log *l); /* accepts NULL */
 
 /* Nothing is dropped before the first policy. */
 void point_log_set_policy(struct point_log *l, const struct point_policy *policy);
-/* The disk runs low: the next steps free an eighth of the points' space. */
-void point_log_shrink(struct point_log *l);
+/* Each time that the disk is found low, the next steps free an eighth of the points' space. */
+void point_log_set_disk_low(struct point_log *l, bool is_low);
 
 /* Merges, drops and checks points. Returns 1 if it has more work, 0, or an error. */
 NODISCARD int point_log_step(struct point_log *l, mono_ns now);

@@ -292,21 +292,36 @@ static bool drop_oldest(struct point_log *l)
     return true;
 }
 
-static bool drop_for_space(struct point_log *l, const struct space *s)
+/* What a low disk has cost is fetched again with the same budget. */
+static void note_crowding(struct point_log *l, const struct space *s, const struct point *leaving)
 {
-    if (!drop_oldest(l))
-        return false;
-    fetch_again_later(l, s->limit);
-    return true;
+    const size_t next = (size_t)(leaving - l->all.items) + 1;
+
+    if (next < l->all.count)
+        l->all.items[next].crowded_at = s->limit < l->policy.budget ? 0 : s->limit;
 }
 
-/* A copy that has often been alone has many points that lack their past. The next point takes the lack over. A fetched point is no
- * such victim, or it would be fetched again and again. */
+static bool drop_for_space(struct point_log *l, const struct space *s)
+{
+    note_crowding(l, s, l->all.items);
+    return drop_oldest(l);
+}
+
+static void merge_for_space(struct point_log *l, const struct space *s, const struct point *victim)
+{
+    note_crowding(l, s, victim);
+    merge_begin(l, victim);
+}
+
+/* A copy that has often been alone has many points that lack their past. The next point takes the lack over. A fetched point is such
+ * a victim only on a low disk, or it would be fetched again and again. */
 static const struct point *find_lacking_victim(struct point_log *l)
 {
     for (struct point *p = l->all.items + 1; p + 1 < l->all.items + l->all.count; p++) {
-        if (p->lacks_past && !p->is_precious && p->predecessors == 1 && p[-1].next == p->number &&
-            is_ripe(l, p)) {
+        const bool may_go = p->predecessors == 0 ? l->shrinks_to != 0
+                                                 : p->predecessors == 1 && p[-1].next == p->number;
+
+        if (p->lacks_past && !p->is_precious && may_go && is_ripe(l, p)) {
             log_set_lacks_past(l, p + 1, true);
             return p;
         }
@@ -328,7 +343,7 @@ static bool relieve_pressure(struct point_log *l, const struct space *s)
     if (victim == NULL && !waits)
         victim = find_lacking_victim(l);
     if (victim != NULL)
-        merge_begin(l, victim);
+        merge_for_space(l, s, victim);
     return victim != NULL || (!waits && drop_for_space(l, s));
 }
 
@@ -342,7 +357,7 @@ static bool thin(struct point_log *l, const struct space *s)
     if (victim == NULL && l->all.count > l->all.cap / 4 * 3)
         victim = find_victim(l, &(bool){ false });
     if (victim != NULL)
-        merge_begin(l, victim);
+        merge_for_space(l, s, victim);
     else if (wants_survey(l, s))
         survey_begin(l);
     else if (s->counted > s->limit)
@@ -358,6 +373,7 @@ static bool review(struct point_log *l)
     struct space s;
 
     assess(l);
+    lacks_review(l);
     s = space_of(l);
     l->summary.used = s.used;
     if (l->all.count == 0 || !l->has_policy) {
@@ -371,8 +387,6 @@ static bool review(struct point_log *l)
     if (forgo_drop_oldest(l) || (has_oldest_expired(l) && drop_oldest(l)))
         return true;
     predict(l, &s);
-    if (l->shrinks_to == 0 && s.counted < s.limit / 4 * 3)
-        fetch_again_if_room(l, s.limit / 4 * 3);
     /* A pinned point may be read, so no file changes. Only a low disk cannot wait until the pin ends. */
     if (l->policy.pin != 0 || l->now < l->merge_at)
         return s.counted > s.limit && (l->policy.pin == 0 || l->shrinks_to != 0) &&

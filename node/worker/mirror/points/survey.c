@@ -56,8 +56,7 @@ void point_log_begin_check(struct point_log *l)
     if (l->job.kind == JOB_CHECK)
         job_cancel(l);
     l->check_below = UINT64_MAX;
-    l->refetching.at = l->refetching.rounds = 0;
-    l->needs_review = true;
+    lacks_compare_anew(l);
 }
 
 bool point_log_is_checking(const struct point_log *l)

@@ -7,8 +7,9 @@
 
 #include "node/worker/mirror/points/impl.h"
 
-#define REFETCH_WAITS_PER_INTERVAL 6
-#define REFETCH_DOUBLINGS_MAX      10u
+#define RETRIES_PER_INTERVAL 60
+/* Each refusal doubles the wait, so these take two intervals, in which the holder has announced a point again. */
+#define REFUSALS_MAX 7u
 
 static struct point_name name_of(const struct point *p)
 {
@@ -35,41 +36,6 @@ bool point_log_was_absent(const struct point_log *l)
     return l->was_absent;
 }
 
-bool point_log_lacks_past(const struct point_log *l)
-{
-    return l->fetching.newest_lacking != 0 && !l->fetching.shares_none;
-}
-
-/* The header is not synced. If a crash brings the former one back, one request is repeated or left out. */
-void log_set_lacks_past(struct point_log *l, struct point *p, bool lacks_past)
-{
-    if (p->lacks_past == lacks_past)
-        return;
-    p->lacks_past = lacks_past;
-    IGNORE(point_header_write(&l->cfg.store, p));
-    log_note_change(l);
-}
-
-void fetch_again_later(struct point_log *l, uint64_t limit)
-{
-    struct refetching *f = &l->refetching;
-
-    f->is_due = l->cfg.gap_len != 0;
-    f->limit = limit;
-    f->at = l->now + ((mono_ns)l->cfg.interval / REFETCH_WAITS_PER_INTERVAL << f->rounds);
-}
-
-void fetch_again_if_room(struct point_log *l, uint64_t room)
-{
-    struct refetching *f = &l->refetching;
-
-    if (!f->is_due || l->now < f->at || room <= f->limit)
-        return;
-    f->is_due = false;
-    f->rounds = MIN(f->rounds + 1, REFETCH_DOUBLINGS_MAX);
-    log_set_lacks_past(l, l->all.items, true);
-}
-
 static const struct point *first_confirmed_from(const struct point_log *l, uint64_t number)
 {
     for (const struct point *p = l->all.items; p < l->all.items + l->all.count; p++)
@@ -78,23 +44,25 @@ static const struct point *first_confirmed_from(const struct point_log *l, uint6
     return NULL;
 }
 
-/* The newest gap comes first, because recent points are the most wanted. */
+static void postpone(struct point_log *l)
+{
+    job_cancel(l);
+    l->shortage.fetched_at = l->now;
+    lacks_note_shortage(l);
+}
+
 bool point_fetch_begin(struct point_log *l, struct point_request *out)
 {
     struct fetching *f = &l->fetching;
-    struct point *lacking;
-    const struct point *earlier, *shared;
+    const struct point *lacking, *earlier, *shared;
 
-    if (f->newest_lacking == 0 || l->now < f->retry_at || !job_may_begin(l) || !l->has_policy ||
+    if (f->lacking == 0 || l->now < f->retry_at || !job_may_begin(l) || !l->has_policy ||
         l->policy.keep == 0)
         return false;
-    lacking = log_find_number(l, f->newest_lacking);
-    earlier = lacking == l->all.items ? NULL : lacking - 1;
-    if (lacking->number - 1 == (earlier == NULL ? 0 : earlier->number) ||
-        l->all.count + 1 >= l->all.cap) {
-        log_set_lacks_past(l, lacking, false);
+    lacking = lacks_next(l);
+    if (lacking == NULL)
         return false;
-    }
+    earlier = lacking == l->all.items ? NULL : lacking - 1;
     shared = first_confirmed_from(l, MAX(lacking->number, f->least_shared));
     if (shared == NULL || shared->number > l->syncs.confirmed_on_disk)
         return false;
@@ -109,7 +77,7 @@ bool point_fetch_begin(struct point_log *l, struct point_request *out)
                                    .least_len = lacking->least_len };
     if (seen_reset(l) && l->cfg.store.io->resize(l->cfg.store.ctx, l->job.draft.number, 0) == 0)
         return true;
-    point_fetch_end(l, POINT_NONE, NULL);
+    postpone(l);
     return false;
 }
 
@@ -127,16 +95,20 @@ void point_fetch_cancel(struct point_log *l)
 {
     if (point_fetch_is_open(l))
         job_cancel(l);
-    l->fetching = (struct fetching){ .newest_lacking = l->fetching.newest_lacking };
+    l->fetching = (struct fetching){ .lacking = l->fetching.lacking };
 }
 
 /* A copy does without the points for which it has no room. */
 void point_fetch_add(struct point_log *l, const struct point_record *r)
 {
-    if (job_append(l, r) < 0 || l->job.draft.len > l->policy.budget + l->policy.volume_size)
+    l->shortage.fetched_at = l->now;
+    if (job_append(l, r) < 0)
+        postpone(l);
+    else if (l->job.draft.len > l->policy.budget + l->policy.volume_size)
         point_fetch_end(l, POINT_NONE, NULL);
 }
 
+/* The newest point is tried again and again, because the other copy may not have taken it yet. */
 static void try_next_shared(struct point_log *l, uint64_t tried)
 {
     struct fetching *f = &l->fetching;
@@ -144,8 +116,10 @@ static void try_next_shared(struct point_log *l, uint64_t tried)
     f->least_shared = tried + 1;
     if (first_confirmed_from(l, f->least_shared) != NULL || l->first_unconfirmed != 0)
         return;
-    f->shares_none = true;
-    f->retry_at = l->now + (mono_ns)l->cfg.interval;
+    f->least_shared = tried;
+    f->shares_none = f->refusals == REFUSALS_MAX;
+    f->retry_at = l->now + ((mono_ns)l->cfg.interval / RETRIES_PER_INTERVAL << f->refusals);
+    f->refusals = MIN(f->refusals + 1, REFUSALS_MAX);
 }
 
 void point_fetch_end(struct point_log *l, enum point_answer answer, const struct point *sent)
@@ -153,6 +127,8 @@ void point_fetch_end(struct point_log *l, enum point_answer answer, const struct
     struct job *j = &l->job;
     const uint64_t shared = j->draft.next;
     struct point *lacking = log_find_number(l, j->subject);
+    /* Otherwise only the resolution is at stake, which is worth neither a search nor the last room. */
+    const bool is_needed = lacking->lacks_past || lacking == l->all.items;
 
     /* Where a clock was wrong, the copies may order some points differently. The past goes on before those. */
     if (answer == POINT_SENT && point_log_find_name(l, name_of(sent)) != NULL) {
@@ -164,24 +140,25 @@ void point_fetch_end(struct point_log *l, enum point_answer answer, const struct
         j->draft.since = sent->since;
         j->draft.until = MAX(sent->until, sent->since);
         j->draft.epoch = sent->epoch;
-        j->draft.is_confirmed = j->draft.lacks_past = true;
+        j->draft.is_confirmed = true;
+        j->draft.lacks_past = is_needed;
         j->draft.least_len += j->draft.len;
         j->stage = STAGE_SYNCING_RECORDS;
         return;
     }
     job_cancel(l);
-    if (answer == POINT_NOT_SHARED)
+    if (answer == POINT_NOT_SHARED && is_needed)
         try_next_shared(l, shared);
     else if (answer == POINT_FAILED)
-        l->fetching.retry_at = l->now + (mono_ns)l->cfg.interval / 60;
+        l->fetching.retry_at = l->now + (mono_ns)l->cfg.interval / RETRIES_PER_INTERVAL;
     else
-        log_set_lacks_past(l, lacking, false);
+        lacks_settle(l, lacking);
 }
 
 void fetch_commit_header(struct point_log *l)
 {
     if (point_header_write(&l->cfg.store, &l->job.draft) < 0)
-        point_fetch_end(l, POINT_NONE, NULL);
+        postpone(l);
 }
 
 void fetch_finish(struct point_log *l)
@@ -197,7 +174,7 @@ void fetch_finish(struct point_log *l)
     l->job.kind = JOB_NONE;
     l->recorded += l->job.draft.len;
     log_insert_before(l, lacking, &l->job.draft);
-    log_set_lacks_past(l, lacking + 1, false);
+    lacks_settle(l, lacking + 1);
 }
 
 /* --- The sender */

@@ -35,7 +35,7 @@ enum point_answer {
 /* Says whether the other copy may have taken points that this one has not heard of. The next point then lacks its past. */
 void point_log_set_absent(struct point_log *l, bool was_absent);
 bool point_log_was_absent(const struct point_log *l);
-/* False also while the copies share no point from which to fetch it. */
+/* False also while the disk has no room for it, or the copies have long shared no point from which to fetch it. */
 bool point_log_lacks_past(const struct point_log *l);
 
 /* Returns whether a request is to be sent now. */

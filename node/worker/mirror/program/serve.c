@@ -187,10 +187,10 @@ static void read_client(struct client *c)
         device_attach(server.replica, fd);
     else
         fd_close(fd);
-    if (packet.kind == MIRROR_COMMAND)
+    if (packet.kind == MIRROR_COMMAND) {
         take_command(c, &packet.command);
-    if (packet.is_disk_low)
-        point_log_shrink(server.points);
+        point_log_set_disk_low(server.points, packet.is_disk_low);
+    }
     if (packet.kind == MIRROR_MARK)
         replica_mark_point(server.replica, packet.command.points.mark_at);
     if (packet.kind == MIRROR_DETACH || packet.kind == MIRROR_EXIT)

@@ -1,0 +1,118 @@
+/* Decides before which point a copy asks the other copy for more. transfer.c does the asking.
+ *
+ * The files say where points may be missing: wherever a number is free. Memory has only the reasons not to ask there, which are
+ * that the other copy has answered, or that room is short. So a restart costs some requests, and never a point.
+ *
+ *     first     where the copy knows that it has missed points, from the newest on, because recent points are the most wanted
+ *     then      before the oldest point
+ *     last      where points were merged away, while there is so much room that they would not be merged again */
+#include "node/worker/mirror/points/impl.h"
+
+#define WAITS_PER_INTERVAL 6
+#define RELAPSES_MAX       10u
+/* A disk that runs low within so many intervals of a fetch may have been filled by it. */
+#define RELAPSE_INTERVALS 10
+/* After so many, a copy counts as one without room, for which no drain waits. */
+#define AWAITED_RELAPSES 2
+
+static bool has_free_number_before(const struct point_log *l, const struct point *p)
+{
+    return p->number - 1 != (p == l->all.items ? 0 : p[-1].number);
+}
+
+static bool is_worth_asking(const struct point_log *l, const struct point *p)
+{
+    if (p->is_compared || !has_free_number_before(l, p))
+        return false;
+    return !l->has_policy || (!l->policy.is_rewinding && p->age < l->policy.keep &&
+                              p->crowded_at <= l->policy.budget / 4 * 3);
+}
+
+/* Thinning begins at one half. */
+static bool has_ample_room(const struct point_log *l)
+{
+    return log_used(l) < l->policy.budget / 8 * 3 && l->all.count < l->all.cap / 8 * 3;
+}
+
+static uint64_t choose(const struct point_log *l)
+{
+    const struct point *items = l->all.items;
+
+    for (size_t i = l->all.count; i-- > 0;)
+        if (items[i].lacks_past)
+            return items[i].number;
+    if (l->all.count > 0 && is_worth_asking(l, items))
+        return items[0].number;
+    for (size_t i = has_ample_room(l) ? l->all.count : 0; i-- > 0;)
+        if (is_worth_asking(l, &items[i]))
+            return items[i].number;
+    return 0;
+}
+
+void lacks_review(struct point_log *l)
+{
+    const uint64_t lacking = l->cfg.gap_len == 0 ? 0 : choose(l);
+
+    if (lacking != l->fetching.lacking)
+        l->fetching = (struct fetching){ .lacking = lacking };
+}
+
+/* Returns the point to ask about now, or NULL. */
+struct point *lacks_next(struct point_log *l)
+{
+    struct point *p = log_find_number(l, l->fetching.lacking);
+
+    if (p == NULL || l->shortage.is_disk_low || l->now < l->shortage.until)
+        return NULL;
+    if (has_free_number_before(l, p) && l->all.count + 1 < l->all.cap)
+        return p;
+    lacks_settle(l, p);
+    return NULL;
+}
+
+bool point_log_lacks_past(const struct point_log *l)
+{
+    const struct shortage *s = &l->shortage;
+
+    return l->fetching.lacking != 0 && !l->fetching.shares_none && !s->is_disk_low &&
+           (s->relapses <= AWAITED_RELAPSES || l->now >= s->until);
+}
+
+/* The header is not synced. If a crash brings the former one back, the free numbers still show the lack. */
+void log_set_lacks_past(struct point_log *l, struct point *p, bool lacks_past)
+{
+    if (p->lacks_past != lacks_past) {
+        p->lacks_past = lacks_past;
+        IGNORE(point_header_write(&l->cfg.store, p));
+    }
+    log_note_change(l);
+}
+
+/* There is nothing more to fetch just before this point. */
+void lacks_settle(struct point_log *l, struct point *p)
+{
+    p->is_compared = true;
+    log_set_lacks_past(l, p, false);
+}
+
+void lacks_compare_anew(struct point_log *l)
+{
+    for (size_t i = 0; i < l->all.count; i++)
+        l->all.items[i].is_compared = false;
+    l->shortage = (struct shortage){ .is_disk_low = l->shortage.is_disk_low };
+    log_note_change(l);
+}
+
+/* The disk is low or full. Each relapse doubles the wait for the next fetch. */
+void lacks_note_shortage(struct point_log *l)
+{
+    struct shortage *s = &l->shortage;
+    const mono_ns interval = (mono_ns)l->cfg.interval;
+
+    if (s->fetched_at != 0)
+        s->relapses = l->now - s->fetched_at < RELAPSE_INTERVALS * interval
+                          ? MIN(s->relapses + 1, RELAPSES_MAX)
+                          : 0;
+    s->fetched_at = 0;
+    s->until = l->now + (interval / WAITS_PER_INTERVAL << s->relapses);
+}

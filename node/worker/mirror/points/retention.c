@@ -33,23 +33,18 @@ static int64_t measured(const struct point *p, wall_ns from, wall_ns to)
     return p->is_unmeasured || to < from ? 0 : MIN(to - from, AGE_MAX);
 }
 
-/* A mirror takes a point again if it has had to catch up meanwhile. */
-static bool is_repeated(const struct point *p)
-{
-    return p[1].since == p->since && p[1].epoch == p->epoch && p[1].is_precious;
-}
-
 struct deploys {
     wall_ns times[PRECIOUS_DEPLOYS];
     size_t count;
 };
 
-/* Meets the points from the newest on. After a failover, the new holder may have taken a deploy's point once more. */
+/* Meets the points from the newest on. A deploy's point may be taken again after a failover or a catch-up. Only the newest
+ * counts, as for points_find(). */
 static bool is_of_last_deploys(struct deploys *d, const struct point *p)
 {
     for (size_t i = 0; i < d->count; i++)
         if (d->times[i] == p->since)
-            return true;
+            return false;
     if (d->count == PRECIOUS_DEPLOYS)
         return false;
     d->times[d->count++] = p->since;
@@ -67,7 +62,6 @@ static void assess(struct point_log *l)
         p->age = i + 1 == l->all.count ? (int64_t)MIN(l->now - l->newest_at, (mono_ns)AGE_MAX)
                                        : MIN(p[1].age + measured(p, p->since, p[1].since), AGE_MAX);
         p->is_precious = p->is_confirmed && p->is_marked && p->purpose != POINT_FOR_JOB &&
-                         !(i + 1 < l->all.count && is_repeated(p)) &&
                          (is_origin(p) || is_of_last_deploys(&deploys, p));
         p->predecessors = 0;
         if ((next = log_find_number(l, p->next)) != NULL)

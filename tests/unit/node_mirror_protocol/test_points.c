@@ -321,6 +321,26 @@ TEST(test_only_sequential_writes_are_saved_ahead)
     }
 }
 
+TEST(test_each_blank_sector_that_gets_data_is_counted_once)
+{
+    static const struct {
+        size_t sector, count;
+        uint8_t byte;
+        size_t added; /* so far */
+    } writes[] = { { 9, 1, 7, 0 },  { 10, 1, 7, 1 }, { 11, 1, 7, 2 }, { 11, 1, 8, 2 },
+                   { 12, 1, 0, 2 }, { 11, 2, 7, 3 }, { 60, 8, 7, 11 } };
+
+    tell("1.");
+    (void)pair_write(9, 1, 1);
+    pair_run_until(61000);
+    for (size_t i = 0; i < ARRAY_LEN(writes); i++) {
+        (void)pair_write(writes[i].sector, writes[i].count, writes[i].byte);
+        pair_run(100);
+        assert_int_equal(point_log_points(pair.holder.log)->items[1].added,
+                         writes[i].added * SECTOR_LEN);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -333,6 +353,7 @@ int main(void)
         cmocka_unit_test_teardown(test_a_copy_says_that_it_lacks_points_until_it_has_them,
                                   pair_end),
         cmocka_unit_test_teardown(test_a_point_is_not_reported_before_it_is_on_disk, pair_end),
+        cmocka_unit_test_teardown(test_each_blank_sector_that_gets_data_is_counted_once, pair_end),
         cmocka_unit_test_teardown(test_only_sequential_writes_are_saved_ahead, pair_end),
     };
 

@@ -11,7 +11,8 @@ struct record_writer {
     uint64_t padded_len; /* of the file, if that is more than its records take */
     struct saved_group {
         uint64_t group, sectors;
-    } * saved; /* may be NULL */
+        uint64_t blanks; /* those that were zeros, and have got no data since */
+    } * saved;           /* may be NULL */
 };
 
 /* The syncs of the points' files are numbered, and one runs at a time. */

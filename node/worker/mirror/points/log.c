@@ -463,6 +463,8 @@ int writer_append(struct point_log *l, struct record_writer *w, struct point *p,
     if (slot->group != r->sector / POINT_RECORD_SECTORS)
         *slot = (struct saved_group){ .group = r->sector / POINT_RECORD_SECTORS };
     slot->sectors |= mask_of(r->count) << (r->sector % POINT_RECORD_SECTORS);
+    if (r->data == NULL)
+        slot->blanks |= mask_of(r->count) << (r->sector % POINT_RECORD_SECTORS);
     return 0;
 }
 
@@ -473,15 +475,26 @@ uint64_t point_log_unsaved(const struct point_log *l, uint64_t sector, size_t co
                : writer_unsaved(l, &l->writer, sector, count) & ~forgo_covered(l, sector, count);
 }
 
-void point_log_note_added(struct point_log *l, size_t len)
-{
-    if (l->all.count > 0)
-        newest_point(l)->added += len;
-}
-
 static bool is_zeros(const uint8_t *bytes, size_t len)
 {
     return bytes[0] == 0 && memcmp(bytes, bytes + 1, len - 1) == 0;
+}
+
+/* Blank space is saved ahead, so its records do not tell how much was written there. */
+void point_log_note_write(struct point_log *l, uint64_t sector, struct slice data)
+{
+    const size_t len = l->cfg.store.sector_len;
+
+    for (size_t at = 0; at < data.len && l->all.count > 0; at += len, sector++) {
+        struct saved_group *slot = slot_of(l, &l->writer, sector);
+        const uint64_t bit = UINT64_C(1) << (sector % POINT_RECORD_SECTORS);
+
+        if (slot->group == sector / POINT_RECORD_SECTORS && (slot->blanks & bit) != 0 &&
+            !is_zeros(data.ptr + at, len)) {
+            slot->blanks &= ~bit;
+            newest_point(l)->added += len;
+        }
+    }
 }
 
 static void save_record(struct point_log *l, const struct point_record *r)

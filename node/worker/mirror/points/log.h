@@ -91,8 +91,8 @@ uint64_t point_log_unsaved(const struct point_log *l, uint64_t sector, size_t co
 NODISCARD int point_log_save(struct point_log *l, uint64_t sector, uint64_t mask,
                              const uint8_t *content);
 
-/* Counts a write to blank space, for the list of points. */
-void point_log_note_added(struct point_log *l, size_t len);
+/* Counts what a write of any length adds to blank space, for the list of points. Its sectors are saved first. */
+void point_log_note_write(struct point_log *l, uint64_t sector, struct slice data);
 
 /* Returns the number of the sync of files for which a write of this moment must wait; 0: none. */
 uint64_t point_log_hold(struct point_log *l);

@@ -130,14 +130,6 @@ enum readiness points_prepare(struct replica *r, struct entry *e)
     return entry_load(r, e, offset, end + ahead - offset);
 }
 
-/* Blank space is saved ahead, so its records do not tell how much was written there. Small writes are left out, because
- * commits would pay for the look at the checksums. */
-static bool adds_data(struct replica *r, uint64_t offset, struct slice data)
-{
-    return data.len >= block_len(r) && !is_all_zeros(data.ptr, data.len) &&
-           checksums_are_cached(r, offset, data.len) && checksums_are_blank(r, offset, data.len);
-}
-
 /* For a write that points_prepare() has just found ready. Returns false once the disk has failed. */
 bool points_save(struct replica *r, const struct entry *e)
 {
@@ -153,8 +145,6 @@ bool points_save(struct replica *r, const struct entry *e)
      * exact time. */
     if (!replica_check(r, point_log_end_current(r->cfg.points, 0)))
         return false;
-    if (e->load == NULL && adds_data(r, offset, data))
-        point_log_note_added(r->cfg.points, data.len);
     if (e->load == NULL && (from = first_unsaved(r, offset, end)) < end) {
         save_blanks(r, from, end);
         save_blanks_ahead(r, end, e->stream_len);
@@ -162,5 +152,6 @@ bool points_save(struct replica *r, const struct entry *e)
                e->stream_len > 0) {
         (void)save_range(r, e->load, end, e->load->offset + e->load->len - end, NULL);
     }
+    point_log_note_write(r->cfg.points, offset / r->cfg.sector_len, data);
     return r->disk_error == 0;
 }

@@ -44,6 +44,8 @@ printf 'services: {db: {deploy: {labels: {shoal.volume.rewind: 0s}}}}\n' >withou
 expect_exit 0 shoal 1 stack deploy -c compose.yaml -c without-points.yaml blog
 expect_exit 0 shoal 1 stack deploy blog
 expect_match_within 30 'it can go back to about .*, and keeps its past for 24h' shoal 1 volume status blog_db
+oldest=$(shoal 1 volume status blog_db | sed -n 's/.*it can go back to about \(.*\), and keeps.*/\1/p')
+expect_success 'gets the data of' shoal 1 volume rewind --dry-run --to "$oldest" blog_db
 set_table one
 write_file 2 'rm -f /db/table; : >/db/migrated' added
 expect_exit 0 shoal 1 stack deploy blog

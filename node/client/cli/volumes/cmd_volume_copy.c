@@ -392,7 +392,7 @@ static void print_points(const char *volume, const struct volume_mirror *m)
     duration_format(MAX(points->keep, points->aside.keep), asked);
     if (points->oldest != 0)
         (void)printf("it can go back to about %s, and keeps its past for %s%s\n",
-                     moment_show(points->oldest).text, asked,
+                     moment_show_exactly(points->oldest).text, asked,
                      points->is_short ? " if it has the space" : "");
     else if (points->keep != 0)
         (void)printf("it is set to keep points for %s, but has none now\n", asked);

@@ -166,7 +166,7 @@ static void check_points(const struct store *s, const struct volume *v, struct c
     const struct volume_points *points = &v->mirror->points;
     char oldest[TIME_TEXT_MAX], asked[DURATION_TEXT_MAX];
 
-    time_format(points->oldest - points->oldest % (wall_ns)NS_PER_S, oldest);
+    time_format(points->oldest, oldest);
     duration_format(points->keep, asked);
     if (points->keep != 0 && holder != NULL && !node_has(&holder->description, CAPABILITY_POINTS))
         finding_add_with(out, FINDING_POINTS_NEED_UPGRADE, &v->id, PARTICULARS(v->node_name),

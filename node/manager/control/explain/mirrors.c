@@ -181,7 +181,7 @@ static void check_points(const struct store *s, const struct volume *v, struct c
                          v->name, v->node_name);
     else if (points_will_fall_short(points))
         warn_of_reach(v, out);
-    else if (points->is_short && !points->holder_lacks_past)
+    else if (points->is_short && !(points->holder_lacks_past && v->mirror->of_holder.is_connected))
         finding_add_with(out, FINDING_POINTS_SHORT, &v->id, PARTICULARS(v->name),
                          "volume %s is set to keep points for %s, but %s%s", v->name, asked,
                          points->oldest == 0 ? "has no points" : "can go back only to ",

@@ -399,6 +399,21 @@ static void warn_of_eviction(struct invocation *in, const struct rewind_target *
     fields_deinit(&volume_type, &v);
 }
 
+/* The points before a fetched one lead past it, so the holder gives them up too, and fetches them again. */
+static void warn_of_missing_mirror(struct invocation *in, const struct rewind_target *t)
+{
+    struct volume v = { 0 };
+
+    if (get_claim(in, t->volume, &v) && v.mirror != NULL &&
+        (!v.mirror->set.is_in_sync || !v.mirror->of_holder.is_connected ||
+         v.mirror->points.mirror_lacks_past))
+        (void)stack_report("warning: volume %s may also lose points before that time, because its "
+                           "mirror cannot supply them now; to keep them, wait until `shoal volume "
+                           "status %s` shows a mirror that is in sync and fetches nothing",
+                           t->volume, t->volume);
+    fields_deinit(&volume_type, &v);
+}
+
 void rewind_plan_print(struct invocation *in, const struct rewind_plan *plan)
 {
     const struct rewind_target_list *targets = &plan->request.targets;
@@ -412,8 +427,12 @@ void rewind_plan_print(struct invocation *in, const struct rewind_plan *plan)
                  plan->request.has_no_undo ? "and all points after that time are lost"
                                            : "is kept as a point");
     (void)fflush(stdout);
-    for (size_t i = 0; i < targets->count && !plan->request.has_no_undo; i++)
-        warn_of_eviction(in, &targets->items[i]);
+    for (size_t i = 0; i < targets->count; i++) {
+        if (plan->request.has_no_undo)
+            warn_of_missing_mirror(in, &targets->items[i]);
+        else
+            warn_of_eviction(in, &targets->items[i]);
+    }
 }
 
 void rewind_print_done(const char *undo)

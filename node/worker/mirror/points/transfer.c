@@ -16,10 +16,15 @@ static struct point_name name_of(const struct point *p)
     return (struct point_name){ p->since, p->epoch };
 }
 
+static bool has_name(const struct point *p, struct point_name name)
+{
+    return p->since == name.since && p->epoch == name.epoch;
+}
+
 const struct point *point_log_find_name(const struct point_log *l, struct point_name name)
 {
     for (size_t i = 0; i < l->all.count; i++)
-        if (l->all.items[i].since == name.since && l->all.items[i].epoch == name.epoch)
+        if (has_name(&l->all.items[i], name))
             return &l->all.items[i];
     return NULL;
 }
@@ -187,15 +192,14 @@ static bool leads_to(const struct point_log *l, const struct point *p, const str
 }
 
 /* The sequence decides what is earlier. Times do so only for a point that this copy does not have. */
-enum point_answer point_send_begin(struct point_log *l, const struct point_request *request,
-                                   struct point *out)
+static enum point_answer send_up_to(struct point_log *l, const struct point *shared,
+                                    const struct point_request *request, struct point *out)
 {
-    const struct point *shared = point_log_find_name(l, request->shared),
-                       *before = point_log_find_name(l, request->before),
+    const struct point *before = point_log_find_name(l, request->before),
                        *after = point_log_find_name(l, request->after), *p = NULL;
 
     /* A point that a crash has left unconfirmed may lack writes. */
-    if (shared == NULL || (before != NULL && before > shared) ||
+    if ((before != NULL && before > shared) ||
         (!shared->is_confirmed &&
          (l->first_unconfirmed == 0 || shared->number < l->first_unconfirmed)))
         return POINT_NOT_SHARED;
@@ -216,6 +220,18 @@ enum point_answer point_send_begin(struct point_log *l, const struct point_reque
         return POINT_PAUSED;
     log_drop_damaged(l, p->number);
     return POINT_FAILED;
+}
+
+/* If this copy has taken the shared point twice, a crash may have spoilt the first. */
+enum point_answer point_send_begin(struct point_log *l, const struct point_request *request,
+                                   struct point *out)
+{
+    enum point_answer answer = POINT_NOT_SHARED;
+
+    for (size_t i = 0; i < l->all.count && answer == POINT_NOT_SHARED; i++)
+        if (has_name(&l->all.items[i], request->shared))
+            answer = send_up_to(l, &l->all.items[i], request, out);
+    return answer;
 }
 
 enum point_answer point_send_next(struct point_log *l, struct point_record *out)

@@ -25,6 +25,9 @@ static const struct tier {
     double worth; /* of such a point under pressure, to one of another minute */
 } tiers[] = { { 360, 60, 8 }, { 60, 10, 3 } };
 #define WORTH_OF_MARK 16.0
+/* The last hour stays whole if it fits into half of the budget. This outweighs the square of any gap. */
+#define LAST_HOUR          61
+#define WORTH_OF_LAST_HOUR 1e6
 
 /* --- The standing of each point */
 
@@ -236,6 +239,8 @@ static double merit_of_merging(const struct point_log *l, const struct point *p)
         worth = is_of_round_time(l, p, &tiers[i]) ? tiers[i].worth : worth;
     if (p->is_marked)
         worth = WORTH_OF_MARK;
+    if (p->age <= LAST_HOUR * l->cfg.interval && freed * LAST_HOUR <= (double)l->policy.budget / 2)
+        worth *= WORTH_OF_LAST_HOUR;
     return freed * (double)(p->age + l->cfg.interval) / (gap * gap * worth);
 }
 

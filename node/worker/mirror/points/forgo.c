@@ -25,7 +25,8 @@ int point_log_forgo_after(struct point_log *l, wall_ns time)
     forgo_end(l);
     if (target == NULL)
         return l->error;
-    job_cancel(l); /* a fetched point might lead to one that is given up */
+    job_cancel(l);        /* a fetched point might lead to one that is given up */
+    log_sync_removals(l); /* or a crash could bring back a later point that is still confirmed */
     l->forgoing.to_learn = l->syncs.confirmed = target->number;
     l->syncs.confirmed_on_disk = MIN(l->syncs.confirmed_on_disk, target->number);
     l->first_unconfirmed = 0;
@@ -48,15 +49,21 @@ bool point_log_is_learning(const struct point_log *l)
     return l->forgoing.to_learn != 0 || l->job.kind == JOB_FORGO;
 }
 
+/* Returns whether a crash could bring the point back confirmed, although it is given up. */
+bool forgo_may_return(const struct point_log *l, const struct point *p)
+{
+    return p->is_given_up && ((l->first_unsynced != 0 && l->first_unsynced <= p->number) ||
+                              (l->syncs.first_file != 0 && l->syncs.first_file <= p->number));
+}
+
 /* Points before the target are given up if the target was fetched, because they lead past it. The other copy has them in
- * the target's chain. A file goes only when its header is on disk, or a crash could bring it back confirmed. */
+ * the target's chain. */
 bool forgo_drop_oldest(struct point_log *l)
 {
     const uint64_t number = l->all.items[0].number;
 
     if (!l->all.items[0].is_given_up || number >= l->syncs.confirmed_on_disk ||
-        !log_may_drop_oldest(l) || (l->first_unsynced != 0 && l->first_unsynced <= number) ||
-        (l->syncs.first_file != 0 && l->syncs.first_file <= number))
+        !log_may_drop_oldest(l) || forgo_may_return(l, l->all.items))
         return false;
     log_drop_oldest(l);
     if (l->all.count > 0)

@@ -151,6 +151,7 @@ void log_set_unmeasured(struct point_log *l, struct point *p);
 void log_set_time(struct point_log *l, mono_ns now);
 void log_insert_before(struct point_log *l, struct point *at, const struct point *p);
 void log_drop_at(struct point_log *l, size_t index);
+void log_sync_removals(struct point_log *l);
 void log_drop_oldest(struct point_log *l);
 void log_drop_damaged(struct point_log *l, uint64_t number);
 bool log_may_drop_oldest(const struct point_log *l);
@@ -190,6 +191,7 @@ void merge_commit_header(struct point_log *l);
 void merge_finish(struct point_log *l);
 
 /* forgo.c */
+bool forgo_may_return(const struct point_log *l, const struct point *p);
 bool forgo_drop_oldest(struct point_log *l);
 void forgo_step(struct point_log *l);
 void forgo_end_file(struct point_log *l);

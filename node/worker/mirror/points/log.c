@@ -130,7 +130,7 @@ void log_drop_at(struct point_log *l, size_t index)
     log_note_change(l);
 }
 
-static void sync_removals(struct point_log *l)
+void log_sync_removals(struct point_log *l)
 {
     const struct point_store *s = &l->cfg.store;
 
@@ -144,19 +144,20 @@ static void sync_removals(struct point_log *l)
  * confirmed points wait for the disk when they go. */
 void log_drop_oldest(struct point_log *l)
 {
-    const bool has_successor = l->all.items[0].number < l->syncs.confirmed_on_disk;
+    const bool has_successor =
+        l->all.items[0].number < l->syncs.confirmed_on_disk && !forgo_may_return(l, l->all.items);
 
     if (l->job.subject == l->all.items[0].number || l->job.draft.number == l->all.items[0].number)
         job_cancel(l);
     if (!has_successor)
-        sync_removals(l);
+        log_sync_removals(l);
     if (l->error < 0)
         return;
     log_drop_at(l, 0);
     if (l->all.count == 0)
         l->first_unconfirmed = 0;
     if (!has_successor)
-        sync_removals(l);
+        log_sync_removals(l);
 }
 
 /* The current point takes no space, and so is never dropped here. Neither is a point that ends at

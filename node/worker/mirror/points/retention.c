@@ -207,7 +207,7 @@ static bool can_be_merged(const struct point *p)
 /* If a crash brings the victim's file back, it must not be taken for the newest. */
 static bool is_ripe(const struct point_log *l, const struct point *p)
 {
-    return p->next != 0 && p->next <= l->syncs.confirmed_on_disk &&
+    return p->next != 0 && p->next <= l->syncs.confirmed_on_disk && !forgo_may_return(l, p) &&
            p[1].age >= l->cfg.interval / READERS_PER_INTERVAL;
 }
 

@@ -36,6 +36,12 @@ static int64_t measured(const struct point *p, wall_ns from, wall_ns to)
     return p->is_unmeasured || to < from ? 0 : MIN(to - from, AGE_MAX);
 }
 
+/* A fetched point lies before the one to which its neighbour leads, whatever clock has named it. */
+static int64_t time_to_neighbour(const struct point *p, const struct point *next)
+{
+    return measured(p, p->since, next == NULL ? p[1].since : MIN(p[1].since, next->since));
+}
+
 struct deploys {
     wall_ns times[PRECIOUS_DEPLOYS];
     size_t count;
@@ -60,14 +66,14 @@ static void assess(struct point_log *l)
     struct deploys deploys = { 0 };
 
     for (size_t i = l->all.count; i-- > 0;) {
-        struct point *p = &items[i], *next;
+        struct point *p = &items[i], *next = log_find_number(l, p->next);
 
         p->age = i + 1 == l->all.count ? (int64_t)MIN(l->now - l->newest_at, (mono_ns)AGE_MAX)
-                                       : MIN(p[1].age + measured(p, p->since, p[1].since), AGE_MAX);
+                                       : MIN(p[1].age + time_to_neighbour(p, next), AGE_MAX);
         p->is_precious = p->is_confirmed && p->is_marked && p->purpose != POINT_FOR_JOB &&
                          (is_origin(p) || is_of_last_deploys(&deploys, p));
         p->predecessors = 0;
-        if ((next = log_find_number(l, p->next)) != NULL)
+        if (next != NULL)
             next->predecessors++;
     }
 }

@@ -35,9 +35,10 @@ struct job {
         STAGE_SYNCING_HEADER,
     } stage,
         syncing_stage;
-    bool is_syncing;    /* perhaps for a job that was cancelled */
-    uint64_t subject;   /* the point that is merged, read, or lacks its past */
-    struct point draft; /* the file that gets records */
+    bool is_syncing;     /* perhaps for a job that was cancelled */
+    uint64_t subject;    /* the point that is merged, read, or lacks its past */
+    struct point draft;  /* the file that gets records */
+    uint64_t syncs_from; /* the files from this one up to the draft are synced with it */
     struct point_reader reader;
 };
 

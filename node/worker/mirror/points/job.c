@@ -59,6 +59,7 @@ void job_begin(struct point_log *l, enum job_kind kind, uint64_t subject)
     j->kind = kind;
     j->stage = STAGE_COPYING;
     j->subject = subject;
+    j->syncs_from = UINT64_MAX;
     j->draft = (struct point){ 0 };
     j->reader.skips_data = kind == JOB_SURVEY || kind == JOB_FORGO;
 }
@@ -189,7 +190,7 @@ struct point_sync job_begin_sync(struct point_log *l)
     j->is_syncing = true;
     j->syncing_stage = j->stage;
     j->draft.synced_len = j->draft.len;
-    return (struct point_sync){ .first = j->draft.number,
+    return (struct point_sync){ .first = MIN(j->syncs_from, j->draft.number),
                                 .last = j->draft.number,
                                 .with_names =
                                     j->kind == JOB_FETCH && j->stage == STAGE_SYNCING_RECORDS,

@@ -1,25 +1,39 @@
-/* Removes one point, the victim, without harm to the earlier ones: the file before it gets those of its records that it lacks.
+/* Removes one point, the victim, without harm to the earlier ones: the file that leads to it gets those of its records that it lacks.
  *
  * A sector that was written in each of ten minutes then has one record instead of ten. The records are appended behind the
  * length that the file's header names, so no reader sees them until that header changes. A crash before the victim's file is
  * removed leaves it as a branch, which is still right. */
 #include "node/worker/mirror/points/impl.h"
 
-/* The victim has one predecessor, which is the point before it, or none. */
+static const struct point *first_that_skips(const struct point_log *l, const struct point *victim)
+{
+    const struct point *p = l->all.items;
+
+    while (p->next < victim->number)
+        p++;
+    return p;
+}
+
+/* The victim has one predecessor or none. Points of a branch may lie between the two. */
 void merge_begin(struct point_log *l, const struct point *victim)
 {
-    const struct point *first = victim - 1;
+    struct point *before = log_find_number(l, victim[-1].number);
+    struct point *first =
+        victim->predecessors == 0 ? before : log_find_number(l, victim->predecessor);
     struct job *j = &l->job;
 
     job_begin(l, JOB_MERGE, victim->number);
     /* Ages are added up along the list, which is about to lose the victim. */
-    if (victim->is_unmeasured || victim->since < first->since || victim[1].since < victim->since)
-        log_set_unmeasured(l, log_find_number(l, first->number));
+    if (victim->is_unmeasured || victim->since < before->since || victim[1].since < victim->since)
+        log_set_unmeasured(l, before);
+    if (first != before && before->is_unmeasured)
+        log_set_unmeasured(l, first);
     j->draft = *first;
     j->draft.synced_len = j->draft.len;
     j->draft.is_packed = first->is_packed || victim->is_packed;
     if (victim->predecessors == 0) {
         /* A process that was killed may have left the header that skips the victim unsynced. */
+        j->syncs_from = first_that_skips(l, victim)->number;
         j->stage = STAGE_SYNCING_HEADER;
     } else if (l->seen.of_file == first->number) {
         (void)job_read_file(l, victim->number);

@@ -51,13 +51,14 @@ struct point {
     enum point_purpose purpose; /* of a marked point */
 
     /* The log keeps these in memory. */
-    bool is_precious;    /* it is the last to go */
-    size_t predecessors; /* files that name this one as their next */
-    bool is_given_up;    /* for a rewind without an undo */
-    bool is_compared;    /* the other copy has no point to add just before this one */
-    uint64_t crowded_at; /* the budget that was too small for the point before this one; 0: none */
-    int64_t age;         /* measured, of `since` */
-    uint64_t least_len;  /* of all files from this one on if they were merged, as last surveyed */
+    bool is_precious;     /* it is the last to go */
+    size_t predecessors;  /* files that name this one as their next */
+    uint64_t predecessor; /* the number of one of those */
+    bool is_given_up;     /* for a rewind without an undo */
+    bool is_compared;     /* the other copy has no point to add just before this one */
+    uint64_t crowded_at;  /* the budget that was too small for the point before this one; 0: none */
+    int64_t age;          /* measured, of `since` */
+    uint64_t least_len;   /* of all files from this one on if they were merged, as last surveyed */
 };
 
 /* The files to make durable: those from `first` to `last` that exist, and perhaps the directory. */

@@ -73,8 +73,10 @@ static void assess(struct point_log *l)
         p->is_precious = p->is_confirmed && p->is_marked && p->purpose != POINT_FOR_JOB &&
                          (is_origin(p) || is_of_last_deploys(&deploys, p));
         p->predecessors = 0;
-        if (next != NULL)
+        if (next != NULL) {
             next->predecessors++;
+            next->predecessor = p->number;
+        }
     }
 }
 
@@ -206,8 +208,7 @@ static bool is_of_round_time(const struct point_log *l, const struct point *p, c
 /* For a point that is not the oldest. */
 static bool can_be_merged(const struct point *p)
 {
-    return !p->is_precious && !p->lacks_past &&
-           p->predecessors == (p[-1].next == p->number ? 1u : 0u);
+    return !p->is_precious && !p->lacks_past && p->predecessors <= 1;
 }
 
 /* If a crash brings the victim's file back, it must not be taken for the newest. */
@@ -237,7 +238,9 @@ static const struct point *find_surplus(const struct point_log *l, const struct 
  * the burst go. Where all files are alike, the gaps come to grow with their age. */
 static double merit_of_merging(const struct point_log *l, const struct point *p)
 {
-    const double freed = (double)(p->predecessors == 0 ? p->len : MIN(p->len, p[-1].len));
+    const double freed =
+        (double)(p->predecessors == 0 ? p->len
+                                      : MIN(p->len, log_find_number(l, p->predecessor)->len));
     const double gap = (double)(p[-1].age - p[1].age + l->cfg.interval);
     double worth = 1;
 
@@ -318,13 +321,14 @@ static void merge_for_space(struct point_log *l, const struct space *s, const st
     merge_begin(l, victim);
 }
 
-/* A copy that has often been alone has many points that lack their past. The next point takes the lack over. A fetched point is such
- * a victim only on a low disk, or it would be fetched again and again. */
+/* A copy that has often been alone has many points that lack their past. The next point takes the lack over. The point that was fetched last is
+ * such a victim only on a low disk, or it would be fetched again and again. */
 static const struct point *find_lacking_victim(struct point_log *l)
 {
     for (struct point *p = l->all.items + 1; p + 1 < l->all.items + l->all.count; p++) {
-        const bool may_go = p->predecessors == 0 ? l->shrinks_to != 0
-                                                 : p->predecessors == 1 && p[-1].next == p->number;
+        const bool may_go =
+            p->predecessors == 1 ||
+            (p->predecessors == 0 && (l->shrinks_to != 0 || p->number != l->fetching.lacking));
 
         if (p->lacks_past && !p->is_precious && may_go && is_ripe(l, p)) {
             log_set_lacks_past(l, p + 1, true);

@@ -231,7 +231,7 @@ static int read_frame(struct conn *c, uint8_t *record, size_t len)
 
     if (rc == 0)
         rc = frame_decode(slice_of(record, len - NOISE_TAG_LEN), &f);
-    return rc < 0 ? rc : handle_frame(c, &f);
+    return rc != 0 ? rc : handle_frame(c, &f);
 }
 
 /* The whole flow, one record at a time. Returns < 0 to give up. */
@@ -312,7 +312,7 @@ static int read_records(struct conn *c, uint8_t *bytes, size_t len, size_t *used
 /* What stays is less than one record, so `in` never grows beyond that and one read. */
 static int take_bytes(struct conn *c, uint8_t *bytes, size_t len)
 {
-    size_t used;
+    size_t used = 0;
     int rc;
 
     if (c->in.len == 0) {

@@ -177,7 +177,7 @@ static int exchange(struct watch *w)
         rc = await_packet(w, ANSWER_MS);
         if (rc == 0)
             rc = mirror_control_receive(w->control, &packet, &fd);
-        if (rc < 0)
+        if (rc != 0)
             break;
         is_answer = packet.kind == MIRROR_STATUS;
         w->status = packet.status;

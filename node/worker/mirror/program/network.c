@@ -219,7 +219,7 @@ static int read_handshake(struct handshake *h, size_t len, uint8_t *out_payload)
     int rc = receive(h->fd, h->received, &h->len, len);
 
     if (rc < 0 || h->len < len)
-        return rc;
+        return MIN(rc, 0);
     rc = noise_read(&h->noise, slice_of(h->received, len), out_payload, len - NOISE_KK_OVERHEAD,
                     &len);
     return rc < 0 ? rc : 1;

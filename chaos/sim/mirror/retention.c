@@ -81,7 +81,11 @@ void retention_check(struct host *h)
     struct mirror_world *w = h->world;
     struct point items[2 * POINTS_MAX];
     const size_t count = points_offered(h, items);
+    wall_ns oldest = INT64_MAX;
 
+    for (size_t i = 0; i < count; i++)
+        if (items[i].is_confirmed)
+            oldest = MIN(oldest, points_true_time(items[i].since));
     if (w->options.has_room == 0 || w->has_lacked_room)
         return;
     for (const struct seen_point *s = w->seen; s < w->seen + w->seen_count; s++) {
@@ -89,12 +93,12 @@ void retention_check(struct host *h)
 
         if (__builtin_popcount(s->hosts) < 2 || s->is_forgone)
             continue;
-        world_demand(w, count > 0 && points_true_time(items[0].since) <= s->since,
-                     "a copy does not go back as far as promised");
+        world_demand(w, oldest <= s->since, "a copy does not go back as far as promised");
         if (__builtin_popcount(s->marking_hosts) < 2 || !is_among_last_deploys(w, s))
             continue;
         for (size_t i = 0; i < count; i++)
-            is_offered = is_offered || points_true_time(items[i].since) == s->since;
+            is_offered = is_offered ||
+                         (items[i].is_confirmed && points_true_time(items[i].since) == s->since);
         world_demand(w, is_offered, "a copy lacks the point before one of the last deploys");
         w->promises_kept++;
     }

@@ -137,6 +137,11 @@ static inline struct point *newest_point(const struct point_log *l)
     return l->all.count == 0 ? NULL : &l->all.items[l->all.count - 1];
 }
 
+static inline struct point_name name_of(const struct point *p)
+{
+    return (struct point_name){ p->since, p->epoch };
+}
+
 /* The records of a rewind do not count against the budget, so that trying one time does not cost another. */
 static inline bool is_origin(const struct point *p)
 {
@@ -214,6 +219,7 @@ void lacks_compare_anew(struct point_log *l);
 void lacks_note_shortage(struct point_log *l);
 
 /* transfer.c */
+bool log_may_be_earlier(const struct point_log *l, struct point_name a, struct point_name b);
 void fetch_commit_header(struct point_log *l);
 void fetch_finish(struct point_log *l);
 

@@ -360,6 +360,9 @@ int point_log_redate(struct point_log *l, uint64_t number, int64_t step)
 
     if (p == NULL)
         return l->error;
+    /* The point that is on its way has a name of the wrong clock. */
+    if (l->job.kind == JOB_FETCH)
+        job_cancel(l);
     p->since = redated(p->since, step);
     p->until = p->until == 0 ? 0 : redated(p->until, step);
     p->is_unmeasured = true;

@@ -80,6 +80,18 @@ static void assess(struct point_log *l)
     }
 }
 
+/* Where a clock was wrong, a fetched point may have got its place before the one that is really the oldest. */
+static void spare_earliest(struct point_log *l)
+{
+    for (struct point *p = l->all.items, *earliest = p; p < l->all.items + l->all.count; p++) {
+        if (p->predecessors == 0 && p->is_confirmed &&
+            log_may_be_earlier(l, name_of(p), name_of(earliest))) {
+            p->is_precious = true;
+            earliest = p;
+        }
+    }
+}
+
 /* A point stands for all times until the next one, however many were merged between them. */
 static bool has_oldest_expired(const struct point_log *l)
 {
@@ -382,6 +394,7 @@ static bool review(struct point_log *l)
     struct space s;
 
     assess(l);
+    spare_earliest(l);
     lacks_review(l);
     s = space_of(l);
     l->summary.used = s.used;

@@ -11,9 +11,12 @@
 /* Each refusal doubles the wait, so these take two intervals, in which the holder has announced a point again. */
 #define REFUSALS_MAX 7u
 
-static struct point_name name_of(const struct point *p)
+/* For points that no sequence orders. Times that are further apart than the points are kept may be of different clocks. */
+bool log_may_be_earlier(const struct point_log *l, struct point_name a, struct point_name b)
 {
-    return (struct point_name){ p->since, p->epoch };
+    if (a.epoch != b.epoch)
+        return a.epoch < b.epoch;
+    return a.since < b.since || (uint64_t)a.since - (uint64_t)b.since > (uint64_t)l->policy.keep;
 }
 
 static bool has_name(const struct point *p, struct point_name name)
@@ -191,7 +194,7 @@ static bool leads_to(const struct point_log *l, const struct point *p, const str
     return p == goal;
 }
 
-/* The sequence decides what is earlier. Times do so only for a point that this copy does not have. */
+/* The sequence decides what is earlier. Names do so only for a point that this copy does not have. */
 static enum point_answer send_up_to(struct point_log *l, const struct point *shared,
                                     const struct point_request *request, struct point *out)
 {
@@ -206,9 +209,10 @@ static enum point_answer send_up_to(struct point_log *l, const struct point *sha
     for (size_t i = (size_t)((before != NULL ? before : shared) - l->all.items);
          i-- > 0 && p == NULL;)
         if (l->all.items[i].is_confirmed &&
-            (before != NULL || l->all.items[i].since < request->before.since))
+            (before != NULL || log_may_be_earlier(l, name_of(&l->all.items[i]), request->before)))
             p = &l->all.items[i];
-    if (p == NULL || (after != NULL ? p <= after : p->since <= request->after.since))
+    if (p == NULL ||
+        (after != NULL ? p <= after : !log_may_be_earlier(l, request->after, name_of(p))))
         return POINT_NONE;
     if (!leads_to(l, p, shared))
         return POINT_NOT_SHARED;

@@ -890,6 +890,20 @@ TEST(test_a_rewind_without_an_undo_to_a_fetched_point_asks_for_the_earlier_ones)
     assert_true(asks_for_earlier_points());
 }
 
+TEST(test_a_corrected_time_is_no_age_after_a_crash)
+{
+    static struct file unsynced;
+
+    live_through("0 1 2 3.");
+    unsynced = copy.files[3];
+    assert_int_equal(point_log_redate(copy.log, 4, 900 * MINUTE), 0);
+    copy.files[3] = unsynced;
+    reopen(true);
+    set_policy((struct point_policy){ .keep = 20 * MINUTE, .budget = MIB });
+    settle(4);
+    assert_offers("after the crash", "0 1 2 903");
+}
+
 TEST(test_a_load_that_has_stopped_growing_is_not_projected)
 {
     live_through("0n 5n 10n 15n 20.");
@@ -949,6 +963,7 @@ int main(void)
             test_a_rewind_without_an_undo_to_a_fetched_point_asks_for_the_earlier_ones, stop),
         cmocka_unit_test_teardown(test_no_drain_waits_for_a_disk_that_each_fetch_fills, stop),
         cmocka_unit_test_teardown(test_a_point_that_is_not_shared_yet_is_tried_again, stop),
+        cmocka_unit_test_teardown(test_a_corrected_time_is_no_age_after_a_crash, stop),
         cmocka_unit_test_teardown(test_a_load_that_has_stopped_growing_is_not_projected, stop),
         cmocka_unit_test_teardown(test_a_point_that_lacks_its_past_is_merged_before_the_oldest_goes,
                                   stop),

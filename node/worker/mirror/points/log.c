@@ -365,7 +365,7 @@ int point_log_redate(struct point_log *l, uint64_t number, int64_t step)
         job_cancel(l);
     p->since = redated(p->since, step);
     p->until = p->until == 0 ? 0 : redated(p->until, step);
-    p->is_unmeasured = true;
+    p->is_unmeasured = p->is_redated = true;
     if (p != l->all.items)
         log_set_unmeasured(l, p - 1);
     log_rewrite_header(l, p);

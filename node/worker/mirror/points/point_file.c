@@ -27,6 +27,7 @@ enum {
     FLAG_FOR_REWIND = 8,
     FLAG_UNMEASURED = 16,
     FLAG_LACKS_PAST = 32,
+    FLAG_REDATED = 64,
 };
 
 /* The rest of the flags' word has `added`, in these units. */
@@ -48,6 +49,7 @@ uint32_t point_flags(const struct point *p)
            (p->is_marked && p->purpose == POINT_FOR_JOB ? FLAG_FOR_JOB : 0u) |
            (p->is_marked && p->purpose == POINT_FOR_REWIND ? FLAG_FOR_REWIND : 0u) |
            (p->is_unmeasured ? FLAG_UNMEASURED : 0u) | (p->lacks_past ? FLAG_LACKS_PAST : 0u) |
+           (p->is_redated ? FLAG_REDATED : 0u) |
            (uint32_t)MIN(p->added / ADDED_UNIT, UINT32_MAX >> ADDED_SHIFT) << ADDED_SHIFT;
 }
 
@@ -57,6 +59,7 @@ void point_set_flags(struct point *p, uint32_t flags)
     p->is_confirmed = (flags & FLAG_CONFIRMED) != 0;
     p->is_unmeasured = (flags & FLAG_UNMEASURED) != 0;
     p->lacks_past = (flags & FLAG_LACKS_PAST) != 0;
+    p->is_redated = (flags & FLAG_REDATED) != 0;
     p->added = (flags >> ADDED_SHIFT) * ADDED_UNIT;
     p->purpose = (flags & FLAG_FOR_REWIND) != 0 ? POINT_FOR_REWIND
                  : (flags & FLAG_FOR_JOB) != 0  ? POINT_FOR_JOB

@@ -46,7 +46,8 @@ struct point {
     bool is_marked;     /* someone has asked for this point, so thinning spares it */
     bool is_confirmed;  /* all writes before the point are on disk; only such a point is offered */
     bool is_unmeasured; /* a clock may have been set between this point and the next */
-    bool is_packed;     /* the file may have packed records, so 0.14.0 must not read it */
+    bool is_redated; /* so the point before it is unmeasured, even if a crash has lost that flag */
+    bool is_packed;  /* the file may have packed records, so 0.14.0 must not read it */
     bool lacks_past; /* the other copy may have points just before this one that are missing here */
     enum point_purpose purpose; /* of a marked point */
 

@@ -81,4 +81,11 @@ expect_prints "$bad" sums
 expect_exit 0 shoal 1 volume rewind --yes --no-undo --to "$first" blog_db
 expect_prints "$good" sums
 expect_success 'has no errors' shoal 1 volume fsck blog_db
+
+say "-- only a mirror can supply earlier points again"
+plan() { shoal 1 volume rewind --dry-run --no-undo --to 0s blog_db 2>&1; }
+[ "$(holder_of blog_db 1)" = 1 ] || expect_exit 0 shoal 1 volume move blog_db h1
+expect_within 60 prints_no 'may also lose' plan
+host_kill 2
+expect_match_within 60 'may also lose points before that time' plan
 say "a full disk refuses no rewind without a way out"

@@ -56,7 +56,9 @@ static bool is_of_last_deploys(struct deploys *d, const struct point *p)
             return false;
     if (d->count == PRECIOUS_DEPLOYS)
         return false;
-    d->times[d->count++] = p->since;
+    /* A copy that has missed the correction has this point under its former time too. */
+    if (!p->is_redated)
+        d->times[d->count++] = p->since;
     return true;
 }
 

@@ -142,6 +142,7 @@ void point_fetch_end(struct point_log *l, enum point_answer answer, const struct
     if (answer == POINT_SENT && point_log_find_name(l, name_of(sent)) != NULL) {
         answer = lacking == l->all.items ? POINT_FAILED : POINT_NONE;
         l->fetching.passed = name_of(sent);
+        l->fetching.least_shared = point_log_find_name(l, name_of(sent))->number;
     }
     if (answer == POINT_SENT) {
         point_set_flags(&j->draft, point_flags(sent));

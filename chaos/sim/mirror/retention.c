@@ -28,10 +28,10 @@ void retention_note(struct host *h, const struct point *p)
     s->marking_hosts |= p->is_marked && p->purpose == POINT_FOR_DEPLOY ? bit : 0;
 }
 
-/* A copy learns of the room with its next command, and then still frees what it was told to. */
+/* A copy learns of the room with its next command. */
 static bool is_short_of_room(const struct host *h)
 {
-    return h->is_disk_low || h->log->shortage.is_disk_low || h->log->shrinks_to != 0;
+    return h->is_disk_low || h->log->shortage.is_disk_low;
 }
 
 static bool has_all(const struct host *h)

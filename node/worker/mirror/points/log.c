@@ -232,6 +232,7 @@ void point_log_set_policy(struct point_log *l, const struct point_policy *policy
 void point_log_set_disk_low(struct point_log *l, bool is_low)
 {
     l->shortage.is_disk_low = is_low;
+    l->shrinks_to = 0;
     if (!is_low)
         return;
     if (l->job.kind == JOB_FETCH)

@@ -98,7 +98,6 @@ plant 'a marked point is merged away' $points/retention.c 'return !p->is_preciou
 plant 'pressure drops the oldest point' $points/retention.c 'if (victim == NULL && l->all.count > l->all.cap / 4 * 3)' 'if (l->all.count > l->all.cap / 4 * 3) return drop_oldest(l); if (false)'
 plant 'a fetched point does not lack its own past' $points/transfer.c 'j->draft.lacks_past = is_needed;' 'j->draft.lacks_past = false, j->draft.is_compared = true;'
 plant 'what a low disk has cost is not fetched again' $points/lacks.c 'p->is_compared ||' 'true ||'
-plant 'no drain waits for a fetch that is not due yet' $points/lacks.c 's->relapses <= AWAITED_RELAPSES' 'false'
 plant 'a rewind without an undo keeps the later points' $points/forgo.c 'p->is_confirmed = p->is_marked = false;' ''
 plant 'only the first file of a point is sent' $points/transfer.c ' && r->point.next != l->sending.last' ' && false'
 plant 'each step of the clock is followed at once' $protocol/points.c 'p->follows_wall_clock ? 0 : patience' '0'

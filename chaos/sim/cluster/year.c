@@ -1,6 +1,7 @@
 /* chaos/sim/cluster/year.c - Draws a cluster of unequal machines, and compares the verdicts of `shoal survival` with
  * real losses. The rules:
  *   - A stack works again, with all its data, after each loss that is said to cost it at most seconds.
+ *   - It also does, whatever the verdict, if the machines would allow that.
  *   - An image that a service needs, and that no registry has, is on two machines.
  *
  * A verdict other than "survives" is needlessly gloomy if the stack has survived every loss. */
@@ -15,9 +16,11 @@
 #include "node/manager/control/explain/survival.h"
 #include "node/manager/control/operations/operations.h"
 #include "node/manager/control/plan/nodes.h"
+#include "node/shared/object/volume_mirror.h"
 
 #define REPORTS_NS   (12 * NS_PER_S) /* two ticks of each daemon */
 #define OPERATION_NS (90 * NS_PER_S)
+#define ROOMY_BYTES  (8 * GIB)
 #define FOR_EVER_NS  (UINT64_C(400) * 24 * 3600 * NS_PER_S)
 
 /* --- The machines */
@@ -195,6 +198,56 @@ bool year_follow(struct world *w, const char *kind, const char *target)
     return is_done;
 }
 
+/* --- What the machines would allow */
+
+static bool reaches_all(const struct computer *c)
+{
+    for (unsigned i = 0; i < c->world->computer_count; i++) {
+        const struct computer *other = &c->world->computers[i];
+
+        if (other != c && !other->is_outside && !computer_may_dial(c, other) &&
+            !computer_may_dial(other, c))
+            return false;
+    }
+    return true;
+}
+
+/* Whether clients would still get to a machine, and writes would not wait for a second copy. */
+static bool is_set_up_to_survive(const struct world *w, const struct store *s,
+                                 const struct year_stack *stack, size_t on_lan)
+{
+    const struct volume *v =
+        object_volume(store_find_name(s, OBJECT_VOLUME, stack->services[0].volume));
+    const bool has_way_in =
+        w->year->has_balancer || (store_the_cluster(s)->floating.count > 0 && on_lan >= 2);
+
+    for (size_t i = 0; i < stack->count; i++)
+        if (stack->services[i].has_port && !has_way_in)
+            return false;
+    return stack->is_to_survive && stack_runs_anywhere(stack) &&
+           !(v != NULL && volume_is_mirrored(v) && v->mirror->set.needs_both);
+}
+
+/* Three managers and two roomy, active machines suffice, if of any two machines one can dial the other. The rest may be
+ * tiny, or only vote. This looks at what the owner has chosen, and never at where Shoal has put things. */
+static bool could_survive(struct world *w, const struct year_stack *stack)
+{
+    const struct store *s = leading_store(w);
+    size_t roomy = 0, on_lan = 0;
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n) {
+        const struct computer *c = computer_by_id(w, &n->id);
+        const bool is_active = n->spec.availability == AVAILABILITY_ACTIVE;
+
+        if (c == NULL || !c->powered || !reaches_all(c))
+            return false;
+        roomy += is_active && mirrors_room(c) > ROOMY_BYTES;
+        on_lan += is_active && !w->is_behind_nat[c->index];
+    }
+    return nodes_count_managers(s) >= 3 && roomy >= 2 && is_set_up_to_survive(w, s, stack, on_lan);
+}
+
 /* --- Verdicts */
 
 static const struct stack_survival *row_of(const struct survival *all,
@@ -263,6 +316,9 @@ static void compare(struct world *w, const struct survival *all)
             if (promises(row, c))
                 world_fail(w, "the loss of %s is said to cost %s at most seconds, but %s",
                            c->hostname, row->name, trial.failures[k].text);
+            else if (could_survive(w, &w->year->stacks[k]))
+                world_fail(w, "these machines would let %s survive the loss of %s, but %s: %s",
+                           row->name, c->hostname, trial.failures[k].text, reason_of(row));
         }
     }
     for (size_t k = 0; k < w->year->stack_count; k++)

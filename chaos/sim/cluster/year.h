@@ -78,6 +78,7 @@ bool year_follow(struct world *w, const char *kind, const char *target);
 struct year_stack *stack_draw(struct world *w);
 struct year_stack *stack_clone(struct world *w,
                                const struct year_stack *source); /* NULL: too many volumes */
+bool stack_runs_anywhere(const struct year_stack *stack); /* nothing ties it to certain machines */
 void stack_deploy(struct world *w, const struct year_stack *stack, bool is_broken);
 void stack_roll_back(struct world *w, const struct year_stack *stack);
 

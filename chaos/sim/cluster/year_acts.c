@@ -143,15 +143,6 @@ static void run_command(struct world *w, UNUSED judge_fn *judge)
 
 /* --- Volumes */
 
-/* Whether every machine could run the stack. */
-static bool runs_anywhere(const struct year_stack *stack)
-{
-    for (size_t i = 0; i < stack->count; i++)
-        if (stack->services[i].trait != TRAIT_NONE || stack->services[i].reservation != 0)
-            return false;
-    return true;
-}
-
 /* Counts the machines that accept connections, and have room for the volume and its next growth. */
 static size_t count_machines_for(const struct world *w, const struct sim_mirrored *v)
 {
@@ -189,7 +180,7 @@ static void grow(struct world *w, UNUSED judge_fn *judge)
     struct sim_mirrored *v = name[0] == '\0' ? NULL : mirrored_of(w, name);
 
     for (uint64_t steps = prng_range(&w->year->prng, 2, 12); v != NULL && steps > 0; steps--) {
-        if (stack->is_to_survive && runs_anywhere(stack) && count_machines_for(w, v) >= 2 &&
+        if (stack->is_to_survive && stack_runs_anywhere(stack) && count_machines_for(w, v) >= 2 &&
             is_mounted(w, name) && !year_await(w, has_space, v, PATIENCE_NS))
             world_fail(w, "volume %s is full, although two machines have room for it", name);
         if (v->files <= v->size)

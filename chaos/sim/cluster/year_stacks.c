@@ -61,6 +61,14 @@ struct year_stack *stack_clone(struct world *w, const struct year_stack *source)
     return add_stack(w->year, stack);
 }
 
+bool stack_runs_anywhere(const struct year_stack *stack)
+{
+    for (size_t i = 0; i < stack->count; i++)
+        if (stack->services[i].trait != TRAIT_NONE || stack->services[i].reservation != 0)
+            return false;
+    return true;
+}
+
 /* --- Specs. They borrow from their parts. */
 
 struct parts {

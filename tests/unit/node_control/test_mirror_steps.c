@@ -685,6 +685,23 @@ TEST(test_what_the_managers_keep_of_the_mirror_s_report)
     check_reports("x2", rows, ARRAY_LEN(rows));
 }
 
+static void try_failover(struct plan *p)
+{
+    const struct volume *v = volume(p);
+
+    say_whether(v != NULL && mirror_rehearse_failover(p, v, &(struct errmsg){ "" }) == 0);
+}
+
+TEST(test_an_old_fault_of_the_only_worker_causes_no_failover_after_a_start)
+{
+    static const struct sketch_case cases[] = {
+        { "it has reported", "", "yes" },
+        { "it may have taken over since", "h1.status.message=unconfirmed", "no" },
+    };
+
+    check_answers(MIRRORED "h2.spec.role=manager v1.resigns", cases, try_failover);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -698,6 +715,7 @@ int main(void)
         cmocka_unit_test(test_the_holder_s_report_ends_a_step),
         cmocka_unit_test(test_what_the_managers_keep_of_the_holder_s_report),
         cmocka_unit_test(test_what_the_managers_keep_of_the_mirror_s_report),
+        cmocka_unit_test(test_an_old_fault_of_the_only_worker_causes_no_failover_after_a_start),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

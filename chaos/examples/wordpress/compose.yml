@@ -26,6 +26,7 @@ services:
   worker:
     <<: *wordpress
     command: [php, /usr/share/wordpress/gallery.php]
+    restart: always # WordPress exits with 0 when it cannot reach its database
     stop_signal: KILL
   db:
     image: example-mariadb:1

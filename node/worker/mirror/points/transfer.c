@@ -135,14 +135,15 @@ void point_fetch_end(struct point_log *l, enum point_answer answer, const struct
     struct job *j = &l->job;
     const uint64_t shared = j->draft.next;
     struct point *lacking = log_find_number(l, j->subject);
+    const struct point *known = answer == POINT_SENT ? point_log_find_name(l, name_of(sent)) : NULL;
     /* Otherwise only the resolution is at stake, which is worth neither a search nor the last room. */
     const bool is_needed = lacking->lacks_past || lacking == l->all.items;
 
     /* Where a clock was wrong, the copies may order some points differently. The past goes on before those. */
-    if (answer == POINT_SENT && point_log_find_name(l, name_of(sent)) != NULL) {
+    if (known != NULL) {
         answer = lacking == l->all.items ? POINT_FAILED : POINT_NONE;
         l->fetching.passed = name_of(sent);
-        l->fetching.least_shared = point_log_find_name(l, name_of(sent))->number;
+        l->fetching.least_shared = known->number;
     }
     if (answer == POINT_SENT) {
         point_set_flags(&j->draft, point_flags(sent));

@@ -48,6 +48,7 @@ static const struct {
     { "is locked by another restic", "its repository is locked" },
     { "no space left", "no space left" },
     { "restic is not installed", "restic is not installed" },
+    { "restic is too old", "restic is too old for its repository" },
     { "rsync is not installed", "rsync is not installed" },
     { "could not read all files", "restic could not read all files" },
     { " cannot be reached: ", "its repository cannot be reached" },

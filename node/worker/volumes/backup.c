@@ -234,7 +234,7 @@ static int save(struct copy *c, const struct restic *r)
                              "its earlier backups are not found; make their disk available, or "
                              "start a new repository after `shoal volume backup --off`");
     if (rc == ERR_NOT_FOUND)
-        rc = RESTIC_LOOK(r, "init");
+        rc = restic_init(r);
     if (rc == 0) {
         c->job.errmsg.text[0] = '\0';
         rc = write_labels(c);

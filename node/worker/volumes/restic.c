@@ -297,6 +297,10 @@ static int explain(struct run *run, int status)
         return errmsg_set(f, -EBUSY,
                           "repository %.150s is locked by another restic; try again later: %s",
                           repository, words);
+    case RESTIC_TOO_OLD:
+        return errmsg_set(f, ERR_UNSUPPORTED,
+                          "restic is too old for repository %.400s; install restic 0.14 or later",
+                          repository);
     case RESTIC_NO_REPOSITORY:
         return errmsg_set(f, ERR_NOT_FOUND, "repository %.150s%s: %s", repository, proxy, words);
     case RESTIC_OTHER:
@@ -352,6 +356,15 @@ int restic_look(const struct restic *r, const char *const *args)
 int restic_reach(const struct restic *r)
 {
     return r->kind == REPOSITORY_DIRECTORY ? 0 : RESTIC_LOOK(r, "cat", "config", "--no-lock");
+}
+
+/* restic before 0.14 knows only version 1, and not the option that chooses it. */
+int restic_init(const struct restic *r)
+{
+    const int rc = RESTIC_LOOK(r, "init", "--repository-version", "1");
+
+    return rc < 0 && strstr(r->job->errmsg.text, "unknown flag") != NULL ? RESTIC_LOOK(r, "init")
+                                                                         : rc;
 }
 
 int restic_json(const struct restic *r, const char *const *args, json_t **out)

@@ -19,6 +19,7 @@ static const struct {
     { "Host key verification failed", "", RESTIC_WRONG_HOST_KEY },
     { "no space left", "", RESTIC_NO_SPACE },
     { "repository is already locked", "", RESTIC_LOCKED },
+    { "unsupported repository version", "", RESTIC_TOO_OLD },
     { "Access Key Id", "", RESTIC_REFUSED },
     { "signature we calculated", "", RESTIC_REFUSED },
     { "Access Denied", "", RESTIC_REFUSED },

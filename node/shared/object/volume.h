@@ -27,6 +27,14 @@ FIELDS_ENUM(volume_state, VOLUME_STATE_LIST);
     E(ORIGIN_COMMAND, 2, "command") /* it overrides the labels */
 FIELDS_ENUM(protection_origin, PROTECTION_ORIGIN_LIST);
 
+/* The test of a changed password or changed credentials. Keys are named by backup_keys_hash(). */
+#define KEYS_TEST_FIELDS(X, S)                                                           \
+    X(S, 1, U64, ANY, accepted, NULL, OPTIONAL)                                          \
+    X(S, 2, U64, ANY, wanted, NULL, OPTIONAL) /* 0: the labels name the accepted keys */ \
+    X(S, 3, TIME, ANY, failed_at, NULL, OPTIONAL)                                        \
+    X(S, 4, STR, LEN(BACKUP_ERROR_MAX), error, NULL, OPTIONAL)
+FIELDS_STRUCT(keys_test, KEYS_TEST_FIELDS);
+
 /* What the labels of its services have done to a volume: docs/formats/volume-protection.md. */
 #define VOLUME_PROTECTION_FIELDS(X, S)                                                  \
     X(S, 1, ENUM, protection_origin, backups, "Backups", OPTIONAL)                      \
@@ -39,6 +47,7 @@ FIELDS_ENUM(protection_origin, PROTECTION_ORIGIN_LIST);
     X(S, 8, STR, LEN(BACKUP_ERROR_MAX), look_error, NULL, OPTIONAL)                     \
     /* the data of that epoch was saved to this repository, or restored */              \
     X(S, 9, STR, LEN(1024), own_repository, NULL, SENSITIVE(OPTIONAL))                  \
+    X(S, 11, STRUCT, keys_test, keys, NULL, OPTIONAL)                                   \
     X(S, 10, U64, ANY, own_epoch, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_protection, VOLUME_PROTECTION_FIELDS);
 

@@ -77,6 +77,16 @@ char *backup_error_outline(const char *error, char out[BACKUP_ERROR_MAX + 1])
     return out;
 }
 
+/* Nodes report only the text. restic asks whether there is a repository after any error, so a known cause comes first. */
+bool backup_error_is_no_repository(const char *error)
+{
+    for (size_t i = 0; i < ARRAY_LEN(causes); i++)
+        if (strstr(error, causes[i].mark) != NULL)
+            return false;
+    return strstr(error, "unable to open config file") != NULL ||
+           strstr(error, "Is there a repository") != NULL;
+}
+
 /* HOST[:PORT]/PATH. The length before the slash; 0: it has another form, such as with a password. */
 static size_t server_len(const char *text)
 {

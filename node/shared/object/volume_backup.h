@@ -161,6 +161,9 @@ FIELDS_STRUCT(backup_request, BACKUP_REQUEST_FIELDS);
  * of it is copied. Returns `out`. */
 char *backup_error_outline(const char *error, char out[BACKUP_ERROR_MAX + 1]);
 
+/* Whether a node's error says only that the repository does not exist yet. */
+bool backup_error_is_no_repository(const char *error);
+
 enum repository_kind { REPOSITORY_DIRECTORY, REPOSITORY_SFTP, REPOSITORY_S3 };
 
 /* *out_server borrows "user@host:port" of SFTP.  ERR_INVALID */

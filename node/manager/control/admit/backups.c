@@ -7,13 +7,27 @@
 #include "node/manager/control/copies/protection.h"
 #include "node/manager/control/volumes/claim.h"
 
+static bool has_service_with_backups(const struct store *s, const struct volume *v)
+{
+    for (size_t i = 0; i < v->services.count; i++) {
+        const struct service *user =
+            object_service(store_find_name(s, OBJECT_SERVICE, v->services.items[i]));
+
+        if (user != NULL && labels_first_of(&user->spec.labels, LABEL_BACKUP_PREFIX) != NULL)
+            return true;
+    }
+    return false;
+}
+
 /* Settings name their secrets; a job has looked them up, and may have other settings. Those from labels
  * end with their service, whose secrets `stack rm` removes in the same moment. */
-static bool uses_secret(const struct volume *v, const struct id *id, const char *name)
+static bool uses_secret(const struct store *s, const struct volume *v, const struct id *id,
+                        const char *name)
 {
     const struct volume_backup *b = &v->backup;
 
-    if (v->protection.backups == ORIGIN_LABELS && !volume_is_restored(v))
+    if (v->protection.backups == ORIGIN_LABELS && !volume_is_restored(v) &&
+        !(v->protection.keys.wanted != 0 && has_service_with_backups(s, v)))
         return false;
     if (b->settings != NULL &&
         (strcmp(b->settings->password, name) == 0 || strcmp(b->settings->credentials, name) == 0))
@@ -31,7 +45,7 @@ int check_backups_spare(struct admit *a, const struct id *secret, const char *na
             return refuse(a, ERR_INVALID, "secret '%s' is in use by the backups of service %s",
                           name, s->spec.name);
     STORE_EACH (&it, a->store, OBJECT_VOLUME, struct volume, v)
-        if (uses_secret(v, secret, name))
+        if (uses_secret(a->store, v, secret, name))
             return refuse(a, ERR_INVALID, "secret '%s' is in use by the backups of volume %s", name,
                           v->name);
     return 0;

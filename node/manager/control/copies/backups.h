@@ -11,6 +11,9 @@ NODISCARD int backup_check_settings(const struct plan *p, const struct backup_se
  * the last one is forgotten, and any job but a restore in place ends. It begins no backup. */
 void backup_configure(struct plan *p, struct volume *v, const struct backup_settings *s);
 
+/* Changes with the repository, the host key, and the versions of the two secrets. Never 0. */
+uint64_t backup_keys_hash(const struct store *s, const struct backup_settings *settings);
+
 /* --- Requests. An error is explained in `why`; the plan is then to be dropped. `on` NULL: the holder if
  * it is up, else any node that suits. The job is in the volume. */
 

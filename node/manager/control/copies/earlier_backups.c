@@ -64,21 +64,11 @@ void earlier_backups_configure(struct plan *p, struct volume *v, const struct ba
     }
 }
 
-/* Returns whether the error means that restic has found no repository. The text has to be compared,
- * because older versions of restic have no exit status for this case, and nodes report only the
- * text. restic prints the same text for some repositories that it cannot reach. The confusion is
- * harmless, because a backup to such a repository fails too. */
-static bool says_no_repository(const char *error)
-{
-    return strstr(error, "unable to open config file") != NULL ||
-           strstr(error, "Is there a repository") != NULL;
-}
-
 static void take_result(struct plan *p, struct volume *v)
 {
     struct volume_backup *b = &v->backup;
     const char *error = str_or_empty(b->job->error);
-    bool has_failed = error[0] != '\0' && !says_no_repository(error);
+    bool has_failed = error[0] != '\0' && !backup_error_is_no_repository(error);
     char outline[BACKUP_ERROR_MAX + 1];
 
     v->protection.looked_at = p->now.wall;

@@ -127,6 +127,11 @@ void earlier_backups_configure(struct plan *p, struct volume *v, const struct ba
 void earlier_backups_look(struct plan *p, struct volume *v);
 void earlier_backups_drop_look(struct volume *v);
 
+/* backup_keys.c, for the same volumes. The first puts the previous keys into `wanted`, which borrows its texts,
+ * until the new keys have opened the repository. */
+void backup_keys_follow(struct plan *p, struct volume *v, struct backup_settings *wanted);
+void backup_keys_forget(struct volume *v);
+
 /* backups.c */
 wall_ns backup_next_time(const char *schedule, wall_ns now); /* 0: never */
 /* The volumes of its tasks that can be backed up; `v` comes first. */

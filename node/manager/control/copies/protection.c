@@ -188,13 +188,21 @@ static bool must_change(enum protection_origin *origin, const struct asker *a, b
     return *origin == ORIGIN_LABELS && !is_same;
 }
 
-static void follow_backups(struct plan *p, struct volume *v, const struct wish *w)
+static void follow_backups(struct plan *p, struct volume *v, struct wish *w)
 {
     struct volume_protection *own = &v->protection;
     const struct volume_backup *b = &v->backup;
-    bool changes = must_change(&own->backups, &w->backups, b->settings != NULL,
-                               b->settings != NULL &&
-                                   fields_equal(&backup_settings_type, b->settings, &w->settings));
+    bool changes;
+
+    if (own->backups == ORIGIN_LABELS && w->backups.service != NULL && !w->backups.is_unclear)
+        backup_keys_follow(p, v, &w->settings);
+    else
+        backup_keys_forget(v);
+    if (p->err < 0)
+        return;
+    changes = must_change(&own->backups, &w->backups, b->settings != NULL,
+                          b->settings != NULL &&
+                              fields_equal(&backup_settings_type, b->settings, &w->settings));
 
     if (own->backups != ORIGIN_LABELS) {
         own->awaits_restore = false;
@@ -437,6 +445,8 @@ void protection_reconcile(struct plan *p)
                 &w.problem, 0,
                 "its repository cannot be read (%.200s); `shoal volume backups %s` shows why",
                 v->protection.look_error, v->name);
+        if (!str_is_empty(v->protection.keys.error))
+            errmsg_set(&w.problem, 0, KEYS_FAIL, v->protection.keys.error);
         copy_set_error(p, &v->protection.problem, w.problem.text);
     }
 }

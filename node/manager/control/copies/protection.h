@@ -6,6 +6,12 @@
 #include "node/manager/control/plan/plan.h"
 #include "node/shared/object/volume_mirror.h"
 
+/* Takes the cause. */
+#define KEYS_FAIL                                                                          \
+    "its new password or credentials do not open its repository (%.200s); go back to the " \
+    "previous "                                                                            \
+    "ones, or first add the new password with `restic key add`"
+
 /* --- The labels: protection_labels.c. No error quotes a sensitive value. */
 
 bool protection_is_asked(const struct service_spec *spec);

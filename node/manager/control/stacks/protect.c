@@ -252,9 +252,10 @@ static void judge_backups(const struct volume *v, struct stack_volume *out)
 {
     if (v->protection.backups == ORIGIN_COMMAND)
         return;
-    if (is_looking(v))
+    if (is_looking(v) || (v->protection.keys.wanted != 0 && str_is_empty(v->protection.keys.error)))
         note(out, VOLUME_PENDING, 3 * STAGE, "its repository is being read");
-    else if (v->backup.settings == NULL || !str_is_empty(v->protection.look_error))
+    else if (v->backup.settings == NULL || !str_is_empty(v->protection.look_error) ||
+             v->protection.keys.wanted != 0)
         note(out, VOLUME_UNPROTECTED, 0,
              str_or(v->protection.problem, "its backup labels have not been applied"));
 }
@@ -346,6 +347,8 @@ static void forget_failures(struct plan *p, const struct asker *a)
         v->standby->copy.since = 0; /* due at once */
         str_clear(&v->standby->copy.error);
     }
+    if (a->wants_backups)
+        str_clear(&v->protection.keys.error);
     if (a->wants_backups && !str_is_empty(v->protection.look_error)) {
         v->protection.looked_at = 0;
         str_clear(&v->protection.look_error);

@@ -6,6 +6,7 @@
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/x509.h>
+#include <openssl/x509v3.h>
 
 #include "base/err.h"
 
@@ -76,4 +77,16 @@ bool https_certificate_has_expired(struct slice pem, wall_ns now, struct errmsg 
     BIO_free(chain);
     ERR_clear_error();
     return is_over;
+}
+
+bool https_certificate_covers(struct slice pem, const char *host)
+{
+    BIO *chain = reader_of(pem);
+    X509 *first = chain == NULL ? NULL : PEM_read_bio_X509(chain, NULL, no_password, NULL);
+    const bool covers = first != NULL && X509_check_host(first, host, 0, 0, NULL) == 1;
+
+    X509_free(first);
+    BIO_free(chain);
+    ERR_clear_error();
+    return covers;
 }

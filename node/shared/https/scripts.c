@@ -5,3 +5,4 @@
 
 EMBED_TEXT(https_start_script, SCRIPTS_DIR "/start.sh");
 EMBED_TEXT(https_check_script, SCRIPTS_DIR "/check.sh");
+EMBED_TEXT(https_export_script, SCRIPTS_DIR "/export.sh");

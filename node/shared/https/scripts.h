@@ -1,7 +1,7 @@
-/* node/shared/https/scripts.h - The program embeds start.sh and check.sh, which run in the HTTPS proxy's containers. */
+/* node/shared/https/scripts.h - The program embeds the scripts that run in the HTTPS proxy's containers. */
 #ifndef NODE_SHARED_HTTPS_SCRIPTS_H
 #define NODE_SHARED_HTTPS_SCRIPTS_H
 
-extern const char https_start_script[], https_check_script[];
+extern const char https_start_script[], https_check_script[], https_export_script[];
 
 #endif /* NODE_SHARED_HTTPS_SCRIPTS_H */

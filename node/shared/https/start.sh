@@ -26,8 +26,8 @@ ask() {
     return 1
 }
 
-# Stores what this node lacks, and notes the names for the health check.
-keep() {
+# Stores what this node lacks. The health check waits for the names that another task serves.
+keep() { # SOURCE
     while read -r line; do
         case $line in
         "@issuer "*) issuer=${line#* } && is_configured "$store/$issuer" || return ;;
@@ -40,9 +40,9 @@ keep() {
             if [ ! -s "$at.crt" ]; then
                 mkdir -p "${at%/*}" && printf %s "$key" >"$at.key" && printf %s "$json" >"$at.json" &&
                     printf %s "$text" >"$at.crt" || exit
-                echo "copied the certificate of $name from another task"
+                echo "copied the certificate of $name from $1"
             fi
-            echo >"/dev/shm/awaited.$name"
+            [ "$1" = 'a backup' ] || echo >"/dev/shm/awaited.$name"
             ;;
         ?*) text=$text$line$nl ;;
         esac
@@ -55,7 +55,7 @@ while [ $refusals -lt 2 ]; do
     case $SHOAL_HTTPS_CONFIG in *$store/*) ;; *) break ;; esac
     ask
     case $? in
-    0) keep; break ;;
+    0) keep 'another task'; break ;;
     1) refusals=$((refusals + 1)) ;;
     2)
         set -- $store/*/*/*.crt
@@ -64,6 +64,8 @@ while [ $refusals -lt 2 ]; do
         ;;
     esac
 done
+printf %s "${SHOAL_HTTPS_RESTORED:-}" >$got
+keep 'a backup'
 : >$got
 
 exec caddy run --config - <<END

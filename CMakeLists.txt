@@ -276,7 +276,8 @@ shoal_library(node_oidc DIR node/shared/oidc USES base node_object node_store LI
 shoal_library(node_translate DIR node/shared/translate PURE USES base node_object runtime_spec)
 shoal_library(node_https DIR node/shared/https PURE USES base node_object LIBS PkgConfig::CRYPTO)
 shoal_embed(node/shared/https/scripts.c SCRIPTS_DIR ${CMAKE_SOURCE_DIR}/node/shared/https
-  ${CMAKE_SOURCE_DIR}/node/shared/https/start.sh ${CMAKE_SOURCE_DIR}/node/shared/https/check.sh)
+  ${CMAKE_SOURCE_DIR}/node/shared/https/start.sh ${CMAKE_SOURCE_DIR}/node/shared/https/check.sh
+  ${CMAKE_SOURCE_DIR}/node/shared/https/export.sh)
 shoal_library(node_report DIR node/shared/report PURE USES base node_object node_https)
 shoal_library(node_https_watch DIR node/worker/https_watch USES base runtime node_https
   LIBS PkgConfig::UV PkgConfig::SSL)
@@ -302,9 +303,9 @@ shoal_library(node_control_admit DIR node/manager/control/admit PURE
   USES base overlaynet_address node_object node_store node_https node_control_plan node_control_allocate
        node_control_schedule node_control_tasks node_control_policy node_control_keys node_control_volumes
        node_identity overlaynet_names node_oidc runtime_spec node_translate node_control_copies node_control_scope)
-shoal_library(node_control_stacks DIR node/manager/control/stacks PURE
+shoal_library(node_control_stacks DIR node/manager/control/stacks ROOMS backups PURE
   USES base node_object node_store node_https node_control_plan node_control_tasks node_control_policy
-       node_control_admit node_control_copies node_control_volumes node_oidc)
+       node_control_admit node_control_copies node_control_schedule node_control_volumes node_oidc)
 shoal_library(node_control_follow DIR node/manager/control/follow PURE
   USES base node_object node_control_tasks node_control_admit node_control_stacks)
 shoal_library(node_control_explain DIR node/manager/control/explain PURE

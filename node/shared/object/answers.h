@@ -6,13 +6,14 @@
 #include "node/shared/object/stack.h"
 
 /* GET /stacks/NAME has these fields. With a history it also has those of stack_standing and of the stack. */
-#define STACK_SUPPORT_FIELDS(X, S)                                                                \
-    X(S, 1, BOOL, ANY, is_managed, "Managed", ALWAYS) /* these three: all managers can do that */ \
-    X(S, 2, BOOL, ANY, reads_as_compose, "ReadsAsCompose", ALWAYS)                                \
-    X(S, 3, BOOL, ANY, pins_points, "PinsPoints", OPTIONAL)                                       \
-    X(S, 4, LIST_STR, COUNT(INT32_MAX), former_services, "FormerServices",                        \
-      OPTIONAL) /* if it has none now */                                                          \
-    X(S, 5, LIST_STR, COUNT(INT32_MAX), unkept_services, "UnkeptServices",                        \
+#define STACK_SUPPORT_FIELDS(X, S)                                                                 \
+    X(S, 20, BOOL, ANY, backs_up, "BacksUp", OPTIONAL) /* all managers back up whole stacks */     \
+    X(S, 1, BOOL, ANY, is_managed, "Managed", ALWAYS)  /* these three: all managers can do that */ \
+    X(S, 2, BOOL, ANY, reads_as_compose, "ReadsAsCompose", ALWAYS)                                 \
+    X(S, 3, BOOL, ANY, pins_points, "PinsPoints", OPTIONAL)                                        \
+    X(S, 4, LIST_STR, COUNT(INT32_MAX), former_services, "FormerServices",                         \
+      OPTIONAL) /* if it has none now */                                                           \
+    X(S, 5, LIST_STR, COUNT(INT32_MAX), unkept_services, "UnkeptServices",                         \
       OPTIONAL) /* of a removed stack */
 FIELDS_STRUCT(stack_support, STACK_SUPPORT_FIELDS);
 

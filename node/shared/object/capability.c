@@ -116,6 +116,7 @@ static const struct {
     [CAPABILITY_WRITE_DELAY] = { .name = "write-delay" },
     [CAPABILITY_PINS] = { .name = "pins" },
     [CAPABILITY_LEAN_POINTS] = { .name = "lean-points" },
+    [CAPABILITY_STACK_BACKUPS] = { .name = "stack-backups" },
     [CAPABILITY_PREPULL] = { .name = "fetch-ahead" },
 };
 

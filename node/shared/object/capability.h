@@ -70,11 +70,12 @@ enum capability {
     CAPABILITY_POINTS,         /* volume_points.h */
 
     /* Since 0.15.0 */
-    CAPABILITY_UNDO,        /* see struct installation */
-    CAPABILITY_COMPOSE,     /* stacks that are read as Compose does, and project_files.h */
-    CAPABILITY_WRITE_DELAY, /* it stores and follows a mirrored volume's `write_delay_s` */
-    CAPABILITY_PINS,        /* pins of points, a deploy's `data`, and the command COPY_POINT */
-    CAPABILITY_LEAN_POINTS, /* packed records, and rewinds without an undo */
+    CAPABILITY_UNDO,          /* see struct installation */
+    CAPABILITY_COMPOSE,       /* stacks that are read as Compose does, and project_files.h */
+    CAPABILITY_WRITE_DELAY,   /* it stores and follows a mirrored volume's `write_delay_s` */
+    CAPABILITY_PINS,          /* pins of points, a deploy's `data`, and the command COPY_POINT */
+    CAPABILITY_LEAN_POINTS,   /* packed records, and rewinds without an undo */
+    CAPABILITY_STACK_BACKUPS, /* stack_backups.h, and a backup command that has a `part` */
 
     CAPABILITY_COUNT
 };

@@ -57,6 +57,11 @@ bool label_protects(const struct label_def *def)
     return (def->needs >> CAPABILITY_PROTECTION & 1) != 0;
 }
 
+bool label_is_backup_command(const char *key)
+{
+    return strcmp(key, LABEL_BACKUP_HOOK) == 0 || strcmp(key, LABEL_BACKUP_TRIAL_CMD) == 0;
+}
+
 /* --- Values */
 
 struct value {

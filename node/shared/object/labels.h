@@ -38,6 +38,7 @@ struct service_spec;
 #define LABEL_BACKUP_PASSWORD_SECRET    "shoal.backup.password-secret"
 #define LABEL_BACKUP_REPOSITORY         "shoal.backup.repository"
 #define LABEL_BACKUP_SCHEDULE           "shoal.backup.schedule"
+#define LABEL_BACKUP_STACK              "shoal.backup.stack"
 #define LABEL_BACKUP_TRIAL_CMD          "shoal.backup.trial.cmd"
 #define LABEL_BACKUP_TRIAL_SCHEDULE     "shoal.backup.trial.schedule"
 #define LABEL_BACKUP_TRIAL_TIMEOUT      "shoal.backup.trial.timeout"
@@ -172,6 +173,8 @@ const struct label_def *label_nearest(const char *key, unsigned places);
 /* It is about backups, standby copies or mirrors. Versions up to 0.8 have stored any value of such a label,
  * so the checks below leave it to protection_check(), which runs only when one of them changes. */
 bool label_protects(const struct label_def *def);
+/* Such a label belongs to one service, even if the stack is backed up as a whole. */
+bool label_is_backup_command(const char *key);
 
 /* --- Values */
 
@@ -334,6 +337,10 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
     X(LABEL_BACKUP_TRIAL_TIMEOUT, LABEL_ON_SERVICE, "10m", "backup-trial-timeout", "TIME", \
       "time after which a trial restore has failed", \
       LABEL_IS_DELAY, LABEL_NEEDS(PROTECTION)) \
+    X(LABEL_BACKUP_STACK, LABEL_ON_SERVICE, "", "", "", \
+      "the other labels for backups come from the top of the stack's file, and apply to the stack as a whole", \
+      LABEL_IS_CHOICE("true", "true"), .is_written_by_shoal = true, \
+      LABEL_NEEDS(PROTECTION) | UINT64_C(1) << CAPABILITY_STACK_BACKUPS) \
     X(LABEL_STANDBY_EVERY, LABEL_ON_SERVICE, "", "standby-every", "TIME", \
       "keep standby copies of the service's volumes on another node, refreshed at this interval", \
       LABEL_IS_TIME("a time from 1s to 720h", 1e9, 720 * 3600e9), LABEL_NEEDS(PROTECTION)) \

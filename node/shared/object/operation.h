@@ -9,6 +9,7 @@
  *   kind                        target                 instance
  *   update                      service, name or id    its revision
  *   deploy                      stack                  its revision
+ *   stack-backup, stack-trial   stack                  "Number" in the answer to the request
  *   move, failover              volume                 "ID" in the answer to the request
  *   backup, restore             volume                 the same; a listing of backups is a "backup"
  *   standby, mirror, trial      volume                 none
@@ -49,6 +50,8 @@
     E(OPERATION_MIRROR, 13, "mirror")                                          \
     E(OPERATION_ADDRESS, 14, "address")                                        \
     E(OPERATION_REMOVAL, 16, "removal") /* of a volume's old data on a node */ \
+    E(OPERATION_STACK_BACKUP, 17, "stack-backup")                              \
+    E(OPERATION_STACK_TRIAL, 18, "stack-trial")                                \
     E(OPERATION_TRIAL, 15, "trial")
 FIELDS_ENUM(operation_kind, OPERATION_KIND_LIST);
 

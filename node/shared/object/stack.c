@@ -21,3 +21,15 @@ bool stack_is_deploying(const struct stack *st)
     return last != NULL &&
            (last->state == OUTCOME_IN_PROGRESS || last->state == OUTCOME_AWAITING_PROMOTION);
 }
+
+bool stack_is_being_restored(const struct stack *st)
+{
+    return st != NULL && stack_is_deploying(st) && !str_is_empty(stack_last(st)->backup_of);
+}
+
+bool stack_is_trial(const struct stack *st)
+{
+    const struct stack_revision *last = st == NULL ? NULL : stack_last(st);
+
+    return last != NULL && last->is_trial;
+}

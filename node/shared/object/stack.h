@@ -7,6 +7,7 @@
 #include "node/shared/object/labels.h"
 #include "node/shared/object/revision.h"
 #include "node/shared/object/service.h"
+#include "node/shared/object/stack_backups.h"
 #include "node/shared/object/volume_points.h"
 
 #define STACK_LABEL "com.docker.stack.namespace"
@@ -108,18 +109,20 @@ FIELDS_STRUCT(stack_step, STACK_STEP_FIELDS);
     E(DATA_DUE, 3, "waiting")       /* until the volumes can be rewound */           \
     E(DATA_REWINDING, 4, "rewinding")                                                \
     E(DATA_COPYING, 5, "copying")       /* a clone: the files of the points */       \
-    E(DATA_INSTALLING, 6, "installing") /* the copies, as its volumes */
+    E(DATA_INSTALLING, 6, "installing") /* the copies, as its volumes */             \
+    E(DATA_FETCHING, 7, "fetching")     /* a restore: the volumes of a backup */
 FIELDS_ENUM(data_phase, DATA_PHASE_LIST);
 
-/* The points that a rollback returns to, or that a clone copies. */
-#define STACK_DATA_FIELDS(X, S)                                                                   \
-    X(S, 1, ID, ANY, id, NULL, OPTIONAL) /* the owner of its pins, and the ID of its rewind */    \
-    X(S, 2, ENUM, data_phase, phase, "Phase", OPTIONAL)                                           \
-    X(S, 3, LIST, OF(rewind_target, REWIND_VOLUMES_MAX), points, "Volumes", OPTIONAL)             \
-    X(S, 4, TIME, ANY, blocked_since, NULL, OPTIONAL) /* 0: nothing is in its way */              \
-    X(S, 5, BOOL, ANY, is_cancelled, NULL, OPTIONAL)                                              \
-    X(S, 6, BOOL, ANY, can_undo, NULL, OPTIONAL)   /* the good revision is the state before it */ \
-    X(S, 7, BOOL, ANY, was_early, NULL, OPTIONAL)  /* a newer spec was left at the rewind */      \
+/* The points that a rollback returns to or that a clone copies, or the volumes that a restore fetches. */
+#define STACK_DATA_FIELDS(X, S)                                                                  \
+    X(S, 1, ID, ANY, id, NULL, OPTIONAL) /* the owner of its pins, and the ID of its rewind */   \
+    X(S, 2, ENUM, data_phase, phase, "Phase", OPTIONAL)                                          \
+    X(S, 3, LIST, OF(rewind_target, REWIND_VOLUMES_MAX), points, "Volumes", OPTIONAL)            \
+    X(S, 4, TIME, ANY, blocked_since, NULL, OPTIONAL) /* 0: nothing is in its way */             \
+    X(S, 5, BOOL, ANY, is_cancelled, NULL, OPTIONAL)                                             \
+    X(S, 6, BOOL, ANY, can_undo, NULL, OPTIONAL)  /* the good revision is the state before it */ \
+    X(S, 7, BOOL, ANY, was_early, NULL, OPTIONAL) /* a newer spec was left at the rewind */      \
+    X(S, 9, STRUCT, stack_fetch, fetch, "Fetch", OPTIONAL)                                       \
     X(S, 8, BOOL, ANY, has_egress, NULL, OPTIONAL) /* a clone's networks are not internal */
 FIELDS_STRUCT(stack_data, STACK_DATA_FIELDS);
 
@@ -153,22 +156,24 @@ FIELDS_ENUM(stack_cause, STACK_CAUSE_LIST);
     E(STACK_UNPROTECTED, 2, "unprotected")
 FIELDS_ENUM(stack_protection, STACK_PROTECTION_LIST);
 
-#define STACK_REVISION_FIELDS(X, S)                                                            \
-    X(S, 1, U64, ANY, number, "Revision", ALWAYS)                                              \
-    X(S, 2, TIME, ANY, made_at, "CreatedAt", ALWAYS)                                           \
-    X(S, 3, TIME, ANY, ended_at, "EndedAt", OPTIONAL)                                          \
-    X(S, 4, STR, LEN(REVISION_AUTHOR_LEN_MAX), author, "Author", OPTIONAL)                     \
-    X(S, 5, ENUM, stack_cause, cause, "Cause", ALWAYS)                                         \
-    X(S, 6, U64, ANY, source, "RollbackTo", OPTIONAL)                                          \
-    X(S, 7, ENUM, outcome_state, state, "State", ALWAYS)                                       \
-    X(S, 8, STR, LEN(STACK_REASON_LEN_MAX), reason, "Reason", OPTIONAL)                        \
-    X(S, 9, ID, ANY, content, NULL, OPTIONAL) /* what is wanted; once done, what resulted */   \
-    X(S, 10, STR, LEN(64), token, NULL, OPTIONAL)                                              \
-    X(S, 12, TIME, ANY, point_at, "PointAt", OPTIONAL) /* of its volumes, before any update */ \
-    X(S, 60, TIME, ANY, data_at, "DataAt", OPTIONAL)   /* it brings the data of that time */   \
-    X(S, 61, STR, LEN(OBJECT_NAME_LEN_MAX), clone_of, "CloneOf", OPTIONAL)                     \
-    /* Volumes whose holder has not confirmed a point of this revision. */                     \
-    X(S, 70, LIST_STR, COUNT(STACK_SERVICES_MAX), without_point, "WithoutPoint", OPTIONAL)     \
+#define STACK_REVISION_FIELDS(X, S)                                                                \
+    X(S, 1, U64, ANY, number, "Revision", ALWAYS)                                                  \
+    X(S, 2, TIME, ANY, made_at, "CreatedAt", ALWAYS)                                               \
+    X(S, 3, TIME, ANY, ended_at, "EndedAt", OPTIONAL)                                              \
+    X(S, 4, STR, LEN(REVISION_AUTHOR_LEN_MAX), author, "Author", OPTIONAL)                         \
+    X(S, 5, ENUM, stack_cause, cause, "Cause", ALWAYS)                                             \
+    X(S, 6, U64, ANY, source, "RollbackTo", OPTIONAL)                                              \
+    X(S, 7, ENUM, outcome_state, state, "State", ALWAYS)                                           \
+    X(S, 8, STR, LEN(STACK_REASON_LEN_MAX), reason, "Reason", OPTIONAL)                            \
+    X(S, 9, ID, ANY, content, NULL, OPTIONAL) /* what is wanted; once done, what resulted */       \
+    X(S, 10, STR, LEN(64), token, NULL, OPTIONAL)                                                  \
+    X(S, 12, TIME, ANY, point_at, "PointAt", OPTIONAL) /* of its volumes, before any update */     \
+    X(S, 60, TIME, ANY, data_at, "DataAt", OPTIONAL)   /* it brings the data of that time */       \
+    X(S, 61, STR, LEN(OBJECT_NAME_LEN_MAX), clone_of, "CloneOf", OPTIONAL)                         \
+    X(S, 62, STR, LEN(OBJECT_NAME_LEN_MAX), backup_of, "BackupOf", OPTIONAL) /* it is a restore */ \
+    X(S, 63, BOOL, ANY, is_trial, "Trial", OPTIONAL)                                               \
+    /* Volumes whose holder has not confirmed a point of this revision. */                         \
+    X(S, 70, LIST_STR, COUNT(STACK_SERVICES_MAX), without_point, "WithoutPoint", OPTIONAL)         \
     X(S, 11, ENUM, stack_protection, protection, "Protection", OPTIONAL)
 FIELDS_STRUCT(stack_revision, STACK_REVISION_FIELDS);
 
@@ -181,6 +186,7 @@ FIELDS_STRUCT(stack_revision, STACK_REVISION_FIELDS);
     X(S, 9, U64, ANY, previous, NULL, OPTIONAL)      /* the one that the stack had before that */  \
     X(S, 10, U64, ANY, sequence, "Sequence", ALWAYS) /* counts what deploys have changed */        \
     X(S, 11, U64, ANY, left, NULL, OPTIONAL)         /* hash of the specs that a failure left */   \
+    X(S, 13, STRUCT, stack_backups, backups, "Backups", OPTIONAL)                                  \
     X(S, 12, LIST, OF(stack_part, STACK_PARTS_MAX), created, NULL, OPTIONAL) /* since `good` */
 FIELDS_STRUCT(stack, STACK_FIELDS);
 
@@ -189,5 +195,8 @@ const struct stack_revision *stack_last(const struct stack *st);
 const struct stack_revision *stack_revision(const struct stack *st, uint64_t number);
 
 bool stack_is_deploying(const struct stack *st);
+/* Both accept NULL. The first is about a restore from a backup. */
+bool stack_is_being_restored(const struct stack *st);
+bool stack_is_trial(const struct stack *st);
 
 #endif /* NODE_SHARED_OBJECT_STACK_H */

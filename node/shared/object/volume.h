@@ -48,6 +48,7 @@ FIELDS_STRUCT(keys_test, KEYS_TEST_FIELDS);
     /* the data of that epoch was saved to this repository, or restored */              \
     X(S, 9, STR, LEN(1024), own_repository, NULL, SENSITIVE(OPTIONAL))                  \
     X(S, 11, STRUCT, keys_test, keys, NULL, OPTIONAL)                                   \
+    X(S, 12, BOOL, ANY, is_saved_with_stack, "SavedWithStack", OPTIONAL)                \
     X(S, 10, U64, ANY, own_epoch, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_protection, VOLUME_PROTECTION_FIELDS);
 

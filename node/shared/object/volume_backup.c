@@ -9,6 +9,8 @@
 #define HOST_BYTES "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 
 FIELDS_ENUM_DEFINE(backup_step, BACKUP_STEP_LIST);
+FIELDS_ENUM_DEFINE(barrier, BARRIER_LIST);
+FIELDS_DEFINE(backup_part, BACKUP_PART_FIELDS);
 FIELDS_DEFINE(volume_set, VOLUME_SET_FIELDS);
 FIELDS_DEFINE(backup_settings, BACKUP_SETTINGS_FIELDS);
 FIELDS_DEFINE(backup_snapshot, BACKUP_SNAPSHOT_FIELDS);
@@ -37,6 +39,10 @@ static const struct {
     { "the service cannot be started", "the service cannot be started" },
     { "old ones were not removed", "it is saved, but old ones were not removed" },
     { "old backups were not removed", "it is saved, but old ones were not removed" },
+    { "it lacks the image", "it is saved, but lacks an image" },
+    { "it lacks the certificates", "it is saved, but lacks the certificates" },
+    { "all nodes must see the same", "the nodes do not see the same repository" },
+    { "were not frozen together", "the volumes were not frozen together" },
     { "the hook ", "the hook has failed" },
     { "earlier backups are not found", "its earlier backups are not found" },
     { "create or mount it", "the directory of its repository is missing" },

@@ -53,6 +53,24 @@ FIELDS_STRUCT(backup_snapshot, BACKUP_SNAPSHOT_FIELDS);
     X(S, 5, U64, ANY, slot, NULL, OPTIONAL)
 FIELDS_STRUCT(trial_task, TRIAL_TASK_FIELDS);
 
+/* The nodes that save a stack's volumes wait for each other twice, so that all are frozen at one instant. */
+#define BARRIER_LIST(E)                                                                  \
+    E(BARRIER_NONE, 0, "none")                                                           \
+    E(BARRIER_READY, 1, "ready") /* the hook has run, and only a short freeze is left */ \
+    E(BARRIER_FROZEN, 2, "frozen")
+FIELDS_ENUM(barrier, BARRIER_LIST);
+
+/* Makes a job a part of the backup or restore of a stack. It needs CAPABILITY_STACK_BACKUPS. */
+#define BACKUP_PART_FIELDS(X, S)                                                                   \
+    X(S, 1, ID, ANY, of, NULL, OPTIONAL) /* that backup or restore; none: the job is not a part */ \
+    X(S, 2, ENUM, barrier, passed, NULL,                                                           \
+      OPTIONAL) /* a change of this alone does not restart the job */                              \
+    X(S, 3, STR, LEN(253), source, NULL,                                                           \
+      OPTIONAL) /* to fetch: the volume's name in the repository, */                               \
+    X(S, 4, TIME, ANY, taken_at, NULL, OPTIONAL)                  /* the time of the backup, */    \
+    X(S, 5, STR, LEN(OBJECT_NAME_LEN_MAX), stack, NULL, OPTIONAL) /* and the stack that gets it */
+FIELDS_STRUCT(backup_part, BACKUP_PART_FIELDS);
+
 /* Tags from 8, and the settings of trials, go only to a node with CAPABILITY_PROTECTION. A node before 0.14
  * skips tag 12. */
 #define BACKUP_COMMAND_FIELDS(X, S)                                                              \
@@ -67,9 +85,16 @@ FIELDS_STRUCT(trial_task, TRIAL_TASK_FIELDS);
     X(S, 9, TIME, ANY, proven, NULL, OPTIONAL)   /* the retention spares the snapshot of then */ \
     X(S, 10, STR, LEN(253), as, NULL, OPTIONAL)  /* the volume to make of what is fetched */     \
     X(S, 11, BOOL, ANY, expires, NULL, OPTIONAL) /* the data that it replaces, after a day */    \
+    X(S, 13, STRUCT, backup_part, part, NULL, OPTIONAL)                                          \
     /* only their tasks may run the hook; none: any container, as for an admin's own hook */     \
     X(S, 12, LIST_ID, COUNT(HOOK_SERVICES_MAX), hook_services, NULL, OPTIONAL)
 FIELDS_STRUCT(backup_command, BACKUP_COMMAND_FIELDS);
+
+/* Accepts NULL. */
+static inline bool backup_is_part(const struct backup_command *c)
+{
+    return c != NULL && !id_is_none(&c->part.of);
+}
 
 #define BACKUP_STEP_LIST(E)                                                           \
     E(BACKUP_SAVING, 0, "saving")                                                     \
@@ -101,6 +126,7 @@ FIELDS_STRUCT(installation, INSTALLATION_FIELDS);
     X(S, 9, BOOL, ANY, is_done, NULL, OPTIONAL) /* with this step; it waits for its set */ \
     X(S, 10, STR, LEN(BACKUP_ERROR_MAX), error, NULL, OPTIONAL)                            \
     X(S, 15, STR, LEN(BACKUP_ERROR_MAX), obstacle, NULL, OPTIONAL) /* to installing */     \
+    X(S, 17, ENUM, barrier, reached, NULL, OPTIONAL)                                       \
     X(S, 50, STRUCT, installation, installation, NULL, OPTIONAL)                           \
     X(S, 16, STR, LEN(BACKUP_ERROR_MAX), complaint, "Complaint",                           \
       OPTIONAL) /* why restic tries again */

@@ -124,13 +124,16 @@ FIELDS_STRUCT(leftover_obstacle, LEFTOVER_OBSTACLE_FIELDS);
     X(S, 3, BOOL, ANY, is_check, NULL, OPTIONAL) /* the node only says whether it has the point */
 FIELDS_STRUCT(point_source, POINT_SOURCE_FIELDS);
 
-/* A volume that a clone of a stack fills from a point. It has this record until such a clone has succeeded. */
+/* A volume that a clone of a stack fills from a point, or a restore of a stack from a backup. It has this record until
+ * such a clone or restore has succeeded. */
 #define VOLUME_CLONE_FIELDS(X, S)                                                         \
     X(S, 1, ID, ANY, id, NULL, OPTIONAL)    /* of the copy; none: there is no record */   \
     X(S, 2, ID, ANY, owner, NULL, OPTIONAL) /* as that of a pin */                        \
     X(S, 3, STRUCT, point_source, point, "Point", OPTIONAL)                               \
     X(S, 4, ENUM, copy_action, action, NULL, OPTIONAL) /* to copy, to install, or none */ \
     X(S, 5, BOOL, ANY, is_done, NULL, OPTIONAL)        /* with that action */             \
+    X(S, 7, U64, ANY, files, NULL, OPTIONAL)           /* as in struct saved_volume */    \
+    X(S, 8, U64, ANY, size, NULL, OPTIONAL)                                               \
     X(S, 6, STR, LEN(COPY_ERROR_MAX), error, "Error", OPTIONAL)
 FIELDS_STRUCT(volume_clone, VOLUME_CLONE_FIELDS);
 
@@ -166,6 +169,7 @@ FIELDS_STRUCT(copy_command, COPY_COMMAND_FIELDS);
     X(S, 15, STR, LEN(COPY_ERROR_MAX), obstacle, NULL, OPTIONAL)  /* it tries again */         \
     X(S, 16, STR, LEN(COPY_ERROR_MAX), complaint, NULL, OPTIONAL) /* why restic tries again */ \
     X(S, 50, U64, ANY, needed_size, NULL, OPTIONAL) /* the mirrored volume is too small */     \
+    X(S, 41, ENUM, barrier, reached, NULL, OPTIONAL)                                           \
     X(S, 24, OPT, mirror_status, mirror, NULL, OPTIONAL)                                       \
     X(S, 40, LIST, OF(backup_snapshot, BACKUP_SNAPSHOTS_MAX), snapshots, NULL, OPTIONAL)
 FIELDS_STRUCT(copy_report, COPY_REPORT_FIELDS);

@@ -220,6 +220,28 @@ TEST(test_a_repository_is_looked_at_before_each_attempt_at_a_first_backup)
     assert_finding(NULL);
 }
 
+TEST(test_a_new_password_replaces_the_old_one_only_after_it_has_worked)
+{
+    const struct id old = word;
+
+    deploy(DB(PLACE));
+    ask(BACKUP_SAVING, (struct backup_request){ 0 });
+    answer(COPY_SAVE, "");
+    create_secret("new");
+    assert_int_equal(update_from(&w, &db, "'Labels':{'shoal.backup.password-secret':'new'}"), 0);
+    answer(COPY_LIST, "wrong password for repository /b/data");
+    assert_finding("restic key add");
+    wait_an_hour();
+    answer(COPY_LIST, NO_REPOSITORY);
+    assert_string_equal(data()->backup.settings->password, "word");
+    assert_int_equal(world_apply(&w, admit_data_remove(world_admit(&w), OBJECT_SECRET, &old)),
+                     ERR_INVALID);
+    wait_an_hour();
+    answer(COPY_LIST, "");
+    assert_finding(NULL);
+    assert_string_equal(data()->backup.settings->password, "new");
+}
+
 TEST(test_a_service_that_returns_to_its_data_continues_its_backups)
 {
     deploy(DB(HOURLY "," STANDBY));
@@ -480,6 +502,7 @@ int main(void)
         IN_WORLD(test_the_secret_of_the_stack_comes_first_and_goes_with_the_service),
         IN_WORLD(test_new_data_is_not_saved_over_earlier_backups_until_a_restore),
         IN_WORLD(test_a_repository_is_looked_at_before_each_attempt_at_a_first_backup),
+        IN_WORLD(test_a_new_password_replaces_the_old_one_only_after_it_has_worked),
         IN_WORLD(test_a_service_that_returns_to_its_data_continues_its_backups),
         IN_WORLD(test_a_command_overrides_the_labels_while_it_differs),
         IN_WORLD(test_removing_a_label_ends_only_what_it_began),

@@ -36,12 +36,26 @@ static bool uses_secret(const struct store *s, const struct volume *v, const str
                               id_equal(&b->job->command.credentials_id, id));
 }
 
+/* A stack keeps its previous keys until those of its labels have opened the repository. */
+static bool stack_keeps_secret(const struct store *s, const struct service_spec *spec,
+                               const char *name)
+{
+    const struct stack *st = protection_is_of_stack(spec)
+                                 ? object_stack(store_find_name(s, OBJECT_STACK, stack_of(spec)))
+                                 : NULL;
+    const struct backup_settings *kept = st == NULL ? NULL : st->backups.settings;
+
+    return kept != NULL &&
+           (strcmp(kept->password, name) == 0 || strcmp(kept->credentials, name) == 0);
+}
+
 int check_backups_spare(struct admit *a, const struct id *secret, const char *name)
 {
     struct store_iter it;
 
     STORE_EACH (&it, a->store, OBJECT_SERVICE, struct service, s)
-        if (protection_uses_secret(a->store, &s->spec, name))
+        if (protection_uses_secret(a->store, &s->spec, name) ||
+            stack_keeps_secret(a->store, &s->spec, name))
             return refuse(a, ERR_INVALID, "secret '%s' is in use by the backups of service %s",
                           name, s->spec.name);
     STORE_EACH (&it, a->store, OBJECT_VOLUME, struct volume, v)

@@ -232,7 +232,7 @@ static const struct node *choose_node(struct plan *p, const struct volume *v, co
 
 /* Sets *out to the claim of that name, for editing. If there is none, creates a temporary claim,
  * which has no holder until a restore is complete. */
-static int claim_for_job(struct plan *p, const char *name, struct volume **out, struct errmsg *why)
+int backup_claim_for_job(struct plan *p, const char *name, struct volume **out, struct errmsg *why)
 {
     const struct volume *seen = volume_named(p, name);
     struct store_iter it;
@@ -277,7 +277,7 @@ int backup_request_list(struct plan *p, const char *name, const struct node *on,
                         const struct backup_request *r, struct errmsg *why)
 {
     struct volume *v;
-    int rc = claim_for_job(p, name, &v, why);
+    int rc = backup_claim_for_job(p, name, &v, why);
 
     if (rc < 0)
         return rc;
@@ -379,7 +379,7 @@ int backup_request_restore(struct plan *p, const char *name, const struct node *
 {
     struct volume *v;
     struct group g;
-    int rc = claim_for_job(p, name, &v, why);
+    int rc = backup_claim_for_job(p, name, &v, why);
 
     if (rc < 0)
         return rc;
@@ -416,7 +416,7 @@ int backup_request_copy(struct plan *p, const char *name, const struct node *on,
                         const struct backup_request *r, struct errmsg *why)
 {
     struct volume *v;
-    int rc = claim_for_job(p, name, &v, why);
+    int rc = backup_claim_for_job(p, name, &v, why);
 
     if (rc < 0)
         return rc;

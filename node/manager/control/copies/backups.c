@@ -37,6 +37,7 @@
 #include "base/time/timer_scale.h"
 #include "node/manager/control/copies/impl.h"
 #include "node/manager/control/copies/protection.h"
+#include "node/manager/control/copies/stack_parts.h"
 #include "node/manager/control/plan/invariants.h"
 #include "node/manager/control/volumes/claim.h"
 #include "node/shared/object/point_marks.h"
@@ -56,6 +57,7 @@
 #define COPY_COMMAND_FIXED_LEN   80
 #define BACKUP_COMMAND_FIXED_LEN 176
 #define SET_LEN                  40
+#define PART_LEN                 56
 #define LISTED_ID_LEN            32
 
 #define BACKUP_ENDED (BACKUP_TRYING + 1) /* a last step that is never stored */
@@ -102,10 +104,12 @@ static size_t length_of_trial(struct plan *p, const struct trial_task *task)
 static size_t length_of_backup(struct plan *p, const struct backup_command *command)
 {
     const struct backup_settings *s = &command->settings;
-    const char *const texts[] = { s->repository, s->password,       s->credentials,
-                                  s->host_key,   s->schedule,       s->hook,
-                                  s->trial_cmd,  command->snapshot, command->as };
-    size_t len = BACKUP_COMMAND_FIXED_LEN + command->hook_services.count * LISTED_ID_LEN;
+    const char *const texts[] = { s->repository,        s->password,        s->credentials,
+                                  s->host_key,          s->schedule,        s->hook,
+                                  s->trial_cmd,         command->snapshot,  command->as,
+                                  command->part.source, command->part.stack };
+    size_t len = BACKUP_COMMAND_FIXED_LEN + command->hook_services.count * LISTED_ID_LEN +
+                 (backup_is_part(command) ? PART_LEN : 0);
 
     for (size_t i = 0; i < ARRAY_LEN(texts); i++)
         len += strlen(str_or_empty(texts[i]));
@@ -254,7 +258,7 @@ void backup_join(struct plan *p, const struct group *g)
 /* Returns whether the volume's data was abandoned or missing since a user last backed it up or
  * restored it. Backups of the new, probably empty volume would make the retention remove the
  * backups of the real data. */
-static bool has_other_data(const struct volume *v)
+bool backup_has_other_data(const struct volume *v)
 {
     return v->unbound_at != v->backup.unbound_at || v->backup.was_missing;
 }
@@ -269,7 +273,7 @@ struct group group_by_backups(struct plan *p, const struct volume *v)
         const struct volume *other = plan_get_volume(p, &g.volumes[i]);
 
         if (other->backup.settings != NULL && other->state == VOLUME_BOUND &&
-            !has_other_data(other))
+            !backup_has_other_data(other))
             g.volumes[g.count++] = g.volumes[i];
     }
     return g;
@@ -374,6 +378,8 @@ static void hand_over(struct plan *p, struct volume *v)
     v->backup.unbound_at = v->unbound_at;
     v->backup.was_missing = false;
     v->backup.restored_from = job->taken_at;
+    if (backup_is_part(&job->command))
+        v->clone.is_done = true;
     fields_deinit(&restored_copy_type, &v->backup.restored_as);
     if (job->command.expires)
         v->backup.expiring = job->id;
@@ -514,6 +520,8 @@ static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
         return job->is_done ? BACKUP_ENDED : STAY;
     if (check_copies(n, why) < 0 || check_set(p, v, &job->set, &job->node_id, why) < 0)
         return ERR_CONFLICT;
+    if (backup_is_part(&job->command) && part_check(p, job, n, why) < 0)
+        return ERR_CONFLICT;
     /* A node or manager that was downgraded would ignore these parts of the command. The retention
      * could then remove the backup that has passed a trial, for example. */
     if ((job->step == BACKUP_COPYING || job->command.proven != 0 || job->command.expires) &&
@@ -627,7 +635,7 @@ static void begin_due(struct plan *p, const struct volume *seen)
         return;
     if (!volume_may_begin(p->store, v, ACTIVITY_BACKUP))
         rc = volume_check_begin(p->store, v, ACTIVITY_BACKUP, &why);
-    else if (has_other_data(v))
+    else if (backup_has_other_data(v))
         errmsg_set(&why, 0,
                    "its earlier data was %s, so scheduled backups are suspended; restore that "
                    "data, or back up the new data with `shoal volume backup %s`",

@@ -11,6 +11,8 @@ NODISCARD int backup_check_settings(const struct plan *p, const struct backup_se
  * the last one is forgotten, and any job but a restore in place ends. It begins no backup. */
 void backup_configure(struct plan *p, struct volume *v, const struct backup_settings *s);
 
+wall_ns backup_next_time(const char *schedule, wall_ns now); /* 0: never */
+
 /* Changes with the repository, the host key, and the versions of the two secrets. Never 0. */
 uint64_t backup_keys_hash(const struct store *s, const struct backup_settings *settings);
 

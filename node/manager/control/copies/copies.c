@@ -284,6 +284,9 @@ void copies_reported(struct plan *p, const struct id *node, const struct copy_re
     }
     if (is_job)
         note_complaint(p, seen, n, r);
+    if (is_job && seen->backup.job != NULL && r->reached > seen->backup.job->reached &&
+        (v = plan_edit_volume(p, &seen->id)) != NULL)
+        v->backup.job->reached = r->reached;
     installation_note_need(p, seen, r);
     if (!str_is_empty(r->obstacle)) {
         if (!installation_gets_room(plan_get_volume(p, &seen->id)))

@@ -84,16 +84,34 @@ static int add_service(struct omap *all, const struct service *s)
 
 /* Only a node that has both images knows the base of a built one. The keepers of the base remember that
  * after the node has gone. */
-static int add_bases(struct omap *all, const struct node *n, const struct needed_image *built)
+int image_needs_bases(const struct store *s, const char *image, struct str_list *out)
 {
-    const struct node_image *listed = node_image_find(&n->description.images, built->key);
+    const uint64_t key = image_key(image);
+    struct store_iter it;
     int rc = 0;
 
-    for (size_t i = 0; rc == 0 && listed != NULL && i < listed->bases.count; i++)
-        rc = add(all, listed->bases.items[i], built->service, built->key);
-    for (size_t i = 0; rc == 0 && i < n->kept_images.count; i++)
-        if (n->kept_images.items[i].base_of == built->key)
-            rc = add(all, n->kept_images.items[i].reference, built->service, built->key);
+    if (!image_name_is_built(image))
+        return 0;
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n) {
+        const struct node_image *listed = node_image_find(&n->description.images, key);
+
+        for (size_t i = 0; rc == 0 && listed != NULL && i < listed->bases.count; i++)
+            rc = str_list_append(out, listed->bases.items[i]);
+        for (size_t i = 0; rc == 0 && i < n->kept_images.count; i++)
+            if (n->kept_images.items[i].base_of == key)
+                rc = str_list_append(out, n->kept_images.items[i].reference);
+    }
+    return rc;
+}
+
+static int add_bases(struct omap *all, const struct store *s, const struct needed_image *built)
+{
+    struct str_list bases = { 0 };
+    int rc = image_needs_bases(s, built->reference, &bases);
+
+    for (size_t i = 0; rc == 0 && i < bases.count; i++)
+        rc = add(all, bases.items[i], built->service, built->key);
+    str_list_clear(&bases);
     return rc;
 }
 
@@ -111,11 +129,8 @@ int image_needs_read(const struct store *s, struct omap *out)
     for (const struct omap_node *e = omap_first(out); e != NULL; e = omap_next(e)) {
         const struct needed_image *need = omap_value(e);
 
-        if (need->base_of != 0 || !image_name_is_built(need->reference))
-            continue;
-        STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
-            if (rc == 0)
-                rc = add_bases(out, n, need);
+        if (rc == 0 && need->base_of == 0)
+            rc = add_bases(out, s, need);
     }
     return rc;
 }

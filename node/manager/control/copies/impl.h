@@ -4,6 +4,7 @@
 #define NODE_MANAGER_CONTROL_COPIES_IMPL_H
 
 #include "base/time/timer_scale.h"
+#include "node/manager/control/copies/backups.h"
 #include "node/manager/control/copies/copies.h"
 #include "node/manager/control/plan/due.h"
 #include "node/manager/control/plan/nodes.h"
@@ -133,7 +134,7 @@ void backup_keys_follow(struct plan *p, struct volume *v, struct backup_settings
 void backup_keys_forget(struct volume *v);
 
 /* backups.c */
-wall_ns backup_next_time(const char *schedule, wall_ns now); /* 0: never */
+bool backup_has_other_data(const struct volume *v); /* than its backups have */
 /* The volumes of its tasks that can be backed up; `v` comes first. */
 struct group group_by_backups(struct plan *p, const struct volume *v);
 /* Copies `like`, and adds the ids of the secrets and what the volume knows. */
@@ -148,6 +149,10 @@ void backup_drop_job(struct volume *v); /* without a result */
 NODISCARD int backup_check_source(const struct plan *p, const struct volume *v, struct errmsg *why);
 /* Begins a backup that is due, or ends a claim that was made only for a job. True: the claim is removed. */
 bool backup_follow_schedule(struct plan *p, const struct volume *v);
+
+/* backup_requests.c */
+NODISCARD int backup_claim_for_job(struct plan *p, const char *name, struct volume **out,
+                                   struct errmsg *why);
 
 /* trial.c */
 void trial_follow_schedule(struct plan *p, const struct volume *v);

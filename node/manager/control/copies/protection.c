@@ -20,6 +20,7 @@
 #include <errno.h>
 
 #include "base/err.h"
+#include "base/unconst.h"
 #include "node/manager/control/copies/impl.h"
 #include "node/manager/control/volumes/mirror_size.h"
 #include "node/shared/object/mirror_writes.h"
@@ -36,6 +37,7 @@ struct wish {
     bool is_mounted;
     struct asker backups, standby;
     struct backup_settings settings; /* borrows */
+    bool is_saved_with_stack;
     int64_t interval;
     bool has_mirror_label;
     struct wanted_volume mirror; /* the mount that asks for the largest size */
@@ -74,6 +76,13 @@ static const struct wanted_volume *mount_of(struct plan *p, const struct service
         }
     }
     return w;
+}
+
+bool protection_has_data_in(struct plan *p, const struct service *s, const struct volume *v)
+{
+    const struct wanted_volume *mount = mount_of(p, s, v);
+
+    return mount != NULL && !mount->is_cache;
 }
 
 enum write_mode protection_write_mode(struct plan *p, const struct volume *v)
@@ -116,13 +125,40 @@ static void add_asker(struct wish *w, struct asker *a, const struct service *s, 
     a->service = s;
 }
 
+/* The volume gets the stack's repository, but no schedule: the stack begins its backups. Until the leader has
+ * tested the stack's first keys, the volume's settings stay as they are. */
+static void add_stack_backups(struct wish *w, const struct service *s,
+                              const struct backup_settings *of_stack)
+{
+    const char *hook = str_map_get(&s->spec.labels, LABEL_BACKUP_HOOK);
+    struct backup_settings others = w->settings;
+
+    if (of_stack != NULL) {
+        w->settings = *of_stack;
+        w->settings.schedule = w->settings.trial = NULL;
+        w->settings.trial_timeout = 0;
+        w->settings.hook = unconst(str_or(hook, others.hook));
+        others.hook = unconst(str_or(others.hook, hook));
+    }
+    w->is_saved_with_stack = of_stack != NULL;
+    add_asker(w, &w->backups, s, of_stack != NULL,
+              fields_equal(&backup_settings_type, &others, &w->settings));
+}
+
 static void add_service(struct plan *p, struct wish *w, const struct service *s,
                         const struct wanted_volume *mount)
 {
     const struct str_map *labels = &s->spec.labels;
     const int64_t write_delay = label_number(labels, LABEL_VOLUME_WRITE_DELAY);
+    const struct stack *st =
+        protection_is_of_stack(&s->spec)
+            ? object_stack(store_find_name(p->store, OBJECT_STACK, stack_of(&s->spec)))
+            : NULL;
 
-    if (protection_is_asked(&s->spec) && labels_first_of(labels, LABEL_BACKUP_PREFIX) != NULL) {
+    if (st != NULL) {
+        add_stack_backups(w, s, st->backups.settings);
+    } else if (protection_is_asked(&s->spec) &&
+               labels_first_of(labels, LABEL_BACKUP_PREFIX) != NULL) {
         const struct backup_settings others = w->settings;
         int rc = protection_read_backups(p, s, &w->settings, &(struct errmsg){ "" });
 
@@ -203,7 +239,7 @@ static void follow_backups(struct plan *p, struct volume *v, struct wish *w)
     changes = must_change(&own->backups, &w->backups, b->settings != NULL,
                           b->settings != NULL &&
                               fields_equal(&backup_settings_type, b->settings, &w->settings));
-
+    own->is_saved_with_stack = own->backups == ORIGIN_LABELS && w->is_saved_with_stack;
     if (own->backups != ORIGIN_LABELS) {
         own->awaits_restore = false;
         str_clear(&own->look_error);

@@ -9,12 +9,12 @@
 /* Takes the cause. */
 #define KEYS_FAIL                                                                          \
     "its new password or credentials do not open its repository (%.200s); go back to the " \
-    "previous "                                                                            \
-    "ones, or first add the new password with `restic key add`"
+    "previous ones, or first add the new password with `restic key add`"
 
 /* --- The labels: protection_labels.c. No error quotes a sensitive value. */
 
 bool protection_is_asked(const struct service_spec *spec);
+bool protection_is_of_stack(const struct service_spec *spec); /* its labels for backups are */
 bool protection_differs(const struct service_spec *a, const struct service_spec *b);
 bool protection_uses_secret(const struct store *s, const struct service_spec *spec,
                             const char *name);
@@ -32,6 +32,9 @@ NODISCARD int protection_read_backups(struct plan *p, const struct service *s,
 
 /* What the labels of the volume's mounts ask for. If they disagree, sync wins. */
 enum write_mode protection_write_mode(struct plan *p, const struct volume *v);
+
+/* Whether the service keeps data in the volume, in any of its slots. */
+bool protection_has_data_in(struct plan *p, const struct service *s, const struct volume *v);
 
 /* Whether the labels leave the size of the mirrored volume to Shoal. */
 bool protection_chooses_size(struct plan *p, const struct volume *v);

@@ -20,6 +20,11 @@ bool protection_is_asked(const struct service_spec *spec)
     return (labels_need(&spec->labels, LABEL_ON_SERVICE) >> CAPABILITY_PROTECTION & 1) != 0;
 }
 
+bool protection_is_of_stack(const struct service_spec *spec)
+{
+    return str_map_get(&spec->labels, LABEL_BACKUP_STACK) != NULL;
+}
+
 bool protection_differs(const struct service_spec *a, const struct service_spec *b)
 {
     for (const struct label_def *d = label_defs; d->key != NULL; d++)
@@ -32,7 +37,8 @@ bool protection_differs(const struct service_spec *a, const struct service_spec 
 
 /* Returns the name of the secret that the label `key` refers to. `docker stack deploy` prefixes the
  * names of secrets with the stack's name, but does not change labels. So the stack's secret is
- * preferred, and otherwise the label's value counts as the full name. */
+ * preferred, and otherwise the label's value counts as the full name. The labels for the backups
+ * of a stack always have full names. */
 static char *secret_of(const struct store *s, const struct service_spec *spec, const char *key)
 {
     char scoped[2 * OBJECT_NAME_LEN_MAX];
@@ -40,7 +46,8 @@ static char *secret_of(const struct store *s, const struct service_spec *spec, c
 
     (void)snprintf(scoped, sizeof(scoped), "%s_%s", text_of(spec, STACK_LABEL), text_of(spec, key));
     of_stack = object_secret(store_find_name(s, OBJECT_SECRET, scoped));
-    return of_stack != NULL ? of_stack->spec.name : text_of(spec, key);
+    return of_stack != NULL && !protection_is_of_stack(spec) ? of_stack->spec.name
+                                                             : text_of(spec, key);
 }
 
 bool protection_uses_secret(const struct store *s, const struct service_spec *spec,
@@ -99,6 +106,9 @@ int protection_read_backups(struct plan *p, const struct service *s, struct back
     };
     if (str_map_get(&spec->labels, LABEL_BACKUP_TRIAL_TIMEOUT) != NULL)
         out->trial_timeout = label_number(&spec->labels, LABEL_BACKUP_TRIAL_TIMEOUT);
+    /* The trial of a stack reads that label itself. */
+    if (protection_is_of_stack(spec))
+        out->trial_cmd = NULL;
     if (check_values(p->store, spec, LABEL_BACKUP_PREFIX, why) < 0)
         return ERR_INVALID;
     if (str_is_empty(out->repository) || str_is_empty(out->password))
@@ -140,6 +150,17 @@ static int check_volumes(struct plan *p, const struct service *s, struct errmsg 
                             "options; mount such a volume, or remove the labels");
 }
 
+/* Each service of a stack has the labels for the stack's backups, whatever it mounts. */
+static bool needs_volumes(const struct service_spec *spec)
+{
+    for (const struct label_def *d = label_defs; d->key != NULL; d++)
+        if (label_protects(d) && str_map_get(&spec->labels, d->key) != NULL &&
+            (strncmp(d->key, LABEL_BACKUP_PREFIX, strlen(LABEL_BACKUP_PREFIX)) != 0 ||
+             strcmp(d->key, LABEL_BACKUP_HOOK) == 0))
+            return true;
+    return !protection_is_of_stack(spec);
+}
+
 int protection_check(struct plan *p, const struct service *s, struct errmsg *why)
 {
     const struct node *old = manager_lacking(p->store, CAPABILITY_PROTECTION);
@@ -155,5 +176,5 @@ int protection_check(struct plan *p, const struct service *s, struct errmsg *why
         (labels_first_of(&s->spec.labels, LABEL_BACKUP_PREFIX) != NULL &&
          protection_read_backups(p, s, &(struct backup_settings){ 0 }, why) < 0))
         return ERR_INVALID;
-    return check_volumes(p, s, why);
+    return needs_volumes(&s->spec) ? check_volumes(p, s, why) : 0;
 }

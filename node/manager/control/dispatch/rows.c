@@ -387,9 +387,11 @@ static void split_ports(const struct port_list *all, struct port room[OBJECT_LIS
 }
 
 /* The label counts only in a new service, so that a rollback to its first spec does not close the ports again. */
-static bool has_closed_ports(const struct service *s)
+static bool has_closed_ports(const struct store *store, const struct service *s)
 {
-    return s->spec_version <= 1 && label_is_true(&s->spec.labels, LABEL_PORTS_CLOSED);
+    return (s->spec_version <= 1 && label_is_true(&s->spec.labels, LABEL_PORTS_CLOSED)) ||
+           stack_is_being_restored(
+               object_stack(store_find_name(store, OBJECT_STACK, stack_of(&s->spec))));
 }
 
 static void offer_service(const struct derivation *d, const struct service *s,
@@ -413,7 +415,7 @@ static void offer_service(const struct derivation *d, const struct service *s,
     }
     if (snprintf(stack, sizeof(stack), "%s", stack_of(&s->spec)) < (int)sizeof(stack))
         r.stack = stack;
-    if (n->spec.ingress && !has_closed_ports(s)) {
+    if (n->spec.ingress && !has_closed_ports(d->store, s)) {
         split_ports(&s->endpoint.ports, ports, &r);
         r.takes_ports = port_conflict_is_overridden(&s->spec.task);
     }

@@ -1,10 +1,11 @@
-/* Reports for each volume with backups how old its last good one is, whether later ones fail, and how its
+/* Reports for each volume or stack with backups how old its last good one is, whether later ones fail, and how its
  * last trial has ended. */
 #include <stdio.h>
 #include <string.h>
 
 #include "base/time/time_text.h"
 #include "node/manager/control/explain/health.h"
+#include "node/manager/control/stacks/backups/backups.h"
 #include "node/manager/control/volumes/recovery.h"
 
 #define LATE_NS       (600 * (int64_t)NS_PER_S) /* after the time of the next one */
@@ -56,16 +57,40 @@ static void check_trial(const struct volume *v, wall_ns now, struct cluster_heal
                          "a backup of volume %s was restored and started, %s ago", v->name, age);
 }
 
+/* A backup may upload for hours, so it is late only after a day. */
+static void check_stack(const struct stack *st, wall_ns now, struct cluster_health *out)
+{
+    const struct stack_backups *b = &st->backups;
+    const struct errmsg keys = stack_keys_problem(st);
+    const bool is_late = b->next_at != 0 && now > b->next_at + TRIAL_LATE_NS;
+    char outline[BACKUP_ERROR_MAX + 1];
+
+    if (keys.text[0] != '\0')
+        finding_add(out, FINDING_STACK_KEYS, &st->id, "%.700s", keys.text);
+    if (!str_is_empty(b->error) || is_late)
+        finding_add_with(
+            out, FINDING_STACK_BACKUP_FAILS, &st->id, PARTICULARS(st->name),
+            "the backups of stack %s fail: %.640s", st->name,
+            str_or(backup_error_outline(b->error, outline), "the next one is a day overdue"));
+    if (!str_is_empty(b->trial.error))
+        finding_add_with(out, FINDING_STACK_TRIAL_FAILED, &st->id, PARTICULARS(st->name),
+                         "the trial restore of stack %s failed: %.640s", st->name,
+                         backup_error_outline(b->trial.error, outline));
+}
+
 /* For a volume that awaits a restore, the advice to back it up would be wrong. */
 int health_check_backups(const struct store *s, wall_ns now, struct cluster_health *out)
 {
     struct store_iter it;
 
     STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v) {
-        if (v->backup.settings != NULL && !v->protection.awaits_restore)
+        if (v->backup.settings != NULL && !v->protection.awaits_restore &&
+            (!v->protection.is_saved_with_stack || volume_is_lost(s, v)))
             check_backup(s, v, now, out);
         if (volume_has_trials(v) && v->backup.good_at != 0)
             check_trial(v, now, out);
     }
+    STORE_EACH (&it, s, OBJECT_STACK, struct stack, st)
+        check_stack(st, now, out);
     return out->err;
 }

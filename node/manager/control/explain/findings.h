@@ -416,6 +416,18 @@
       "{VOLUME}` continues with the present data") \
     F(FINDING_TWO_WRITERS, "volume_writers", SEVERITY_WARNING, \
       "An update would run two tasks on one volume.", TO_STOP_FIRST) \
+    F(FINDING_STACK_NO_BACKUP, "stack_backup", SEVERITY_NOTE, \
+      "A stack that is to survive has no backup of its own.", \
+      "add `backup` to `x-shoal` at the top of its file") \
+    F(FINDING_STACK_BACKUP_FAILS, "stack_backup", SEVERITY_WARNING, \
+      "The backups of a stack fail or are overdue.", \
+      "`shoal stack backup {STACK}` tries again, and shows the whole error") \
+    F(FINDING_STACK_KEYS, "stack_backup_keys", SEVERITY_WARNING, \
+      "A stack's new repository or keys do not work.", \
+      "correct them, and deploy the stack again, which shows the whole error") \
+    F(FINDING_STACK_TRIAL_FAILED, "stack_trial", SEVERITY_WARNING, \
+      "The backup of a stack has failed its trial restore.", \
+      "`shoal stack restore --as NAME {STACK}` makes a copy that stays, so that you can read its logs") \
     F(FINDING_BACKUP_AGE, "volume_backup", SEVERITY_NOTE, "Gives the age of a backup.", \
       TO_BACK_UP) \
     F(FINDING_BACKUP_FAILS, "volume_backup", SEVERITY_WARNING, "Backups fail or are overdue.", \

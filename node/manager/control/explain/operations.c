@@ -75,7 +75,8 @@ int health_check_operations(const struct store *s, wall_ns now, const struct ope
         if (op->state == OUTCOME_IN_PROGRESS || op->state == OUTCOME_DONE ||
             kind == OPERATION_DEPLOY || kind == OPERATION_MOVE || kind == OPERATION_STANDBY ||
             kind == OPERATION_MIRROR || kind == OPERATION_BACKUP || kind == OPERATION_TRIAL ||
-            kind == OPERATION_RESTORE || kind == OPERATION_FAILOVER)
+            kind == OPERATION_RESTORE || kind == OPERATION_FAILOVER ||
+            kind == OPERATION_STACK_BACKUP || kind == OPERATION_STACK_TRIAL)
             continue;
         if (kind == OPERATION_UPDATE)
             check_update(op, out);

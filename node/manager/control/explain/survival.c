@@ -9,6 +9,8 @@
 #include "base/utf8.h"
 #include "node/manager/control/explain/exposure.h"
 #include "node/manager/control/explain/survival_impl.h"
+#include "node/manager/control/stacks/backups/backups.h"
+#include "node/manager/control/stacks/stacks.h"
 #include "node/manager/control/tasks/periodic.h"
 #include "node/manager/control/tasks/service.h"
 #include "node/manager/control/volumes/claim.h"
@@ -22,6 +24,7 @@ FIELDS_ENUM_DEFINE(survival_verdict, SURVIVAL_VERDICT_LIST);
 FIELDS_DEFINE(stack_loss, STACK_LOSS_FIELDS);
 FIELDS_DEFINE(stack_backup, STACK_BACKUP_FIELDS);
 FIELDS_DEFINE(stack_entrance, STACK_ENTRANCE_FIELDS);
+FIELDS_DEFINE(total_loss, TOTAL_LOSS_FIELDS);
 FIELDS_DEFINE(stack_survival, STACK_SURVIVAL_FIELDS);
 FIELDS_DEFINE(survival, SURVIVAL_FIELDS);
 
@@ -123,7 +126,8 @@ static int list_stacks(const struct store *store, enum survival_scope scope, str
     if (keys == NULL)
         return -ENOMEM;
     STORE_EACH (&it, store, OBJECT_SERVICE, struct service, s)
-        if (is_application(s) && (scope != SURVIVAL_OF_ASKED || service_is_to_survive(&s->spec)))
+        if (is_application(s) && !stack_is_trial(stack_named(store, stack_of(&s->spec))) &&
+            (scope != SURVIVAL_OF_ASKED || service_is_to_survive(&s->spec)))
             keys[count++] = key_of(s);
     qsort(keys, count, sizeof(*keys), compare_stacks);
     for (size_t i = 0; i < count && rc == 0; i++) {
@@ -176,6 +180,10 @@ static void add_backup(struct plan *p, struct stack_survival *stack, const struc
     b->backed_up_at = v->backup.good_at;
     b->tried_at = v->backup.trial.ended_at;
     b->has_trial_failed = !str_is_empty(v->backup.trial.error);
+    if (v->protection.is_saved_with_stack) {
+        b->tried_at = stack->total_loss.tried_at;
+        b->has_trial_failed = stack->total_loss.has_trial_failed;
+    }
     if (volume_is_mirrored(v) && points_are_kept(&v->mirror->points)) {
         b->oldest_point = v->mirror->points.oldest;
         b->reach = v->mirror->points.reach;
@@ -286,6 +294,21 @@ static void check_writes(struct plan *p, const struct volume *v, struct stack_su
 
 /* --- The answer */
 
+static void describe_total_loss(struct plan *p, const struct service *s, struct total_loss *out)
+{
+    const struct stack *st = stack_named(p->store, stack_of(&s->spec));
+
+    if (st == NULL || st->backups.settings == NULL)
+        return;
+    out->has_repository = true;
+    out->backed_up_at = st->backups.good_at;
+    out->has_backup_failed = !str_is_empty(st->backups.error);
+    out->tried_at = st->backups.trial.ended_at;
+    out->has_trial_failed = !str_is_empty(st->backups.trial.error);
+    if (stack_backup_omissions(p->store, &s->spec, &out->omissions) < 0)
+        p->err = -ENOMEM;
+}
+
 /* Adds what does not depend on the lost node. */
 static void describe_stacks(struct plan *p, struct survival *all)
 {
@@ -298,6 +321,7 @@ static void describe_stacks(struct plan *p, struct survival *all)
         stack->is_asked = stack->is_asked || service_is_to_survive(&s->spec);
         check_service(p, s, stack);
         way_in_describe(p, s, stack);
+        describe_total_loss(p, s, &stack->total_loss);
     }
     STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, v)
         for (size_t i = 0; i < v->services.count && p->err == 0; i++) {

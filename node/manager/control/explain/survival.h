@@ -42,6 +42,16 @@ FIELDS_STRUCT(stack_backup, STACK_BACKUP_FIELDS);
     X(S, 3, STR, ANY, way, "Way", ALWAYS)
 FIELDS_STRUCT(stack_entrance, STACK_ENTRANCE_FIELDS);
 
+/* What is left of a stack after the loss of all machines. */
+#define TOTAL_LOSS_FIELDS(X, S)                                                            \
+    X(S, 1, BOOL, ANY, has_repository, "HasRepository", ALWAYS)                            \
+    X(S, 2, TIME, ANY, backed_up_at, "BackedUpAt", OPTIONAL)                               \
+    X(S, 3, BOOL, ANY, has_backup_failed, "BackupFailed", OPTIONAL) /* the last attempt */ \
+    X(S, 4, TIME, ANY, tried_at, "TriedAt", OPTIONAL)                                      \
+    X(S, 5, BOOL, ANY, has_trial_failed, "TrialFailed", OPTIONAL)                          \
+    X(S, 6, LIST_STR, COUNT(0), omissions, "Omissions", OPTIONAL)
+FIELDS_STRUCT(total_loss, TOTAL_LOSS_FIELDS);
+
 #define SURVIVAL_VERDICT_LIST(E)         \
     E(VERDICT_NOT_KNOWN, 0, "not known") \
     E(VERDICT_SURVIVES, 1, "survives")   \
@@ -58,6 +68,7 @@ FIELDS_ENUM(survival_verdict, SURVIVAL_VERDICT_LIST);
     X(S, 6, STR, ANY, caveat, "Caveat", OPTIONAL) /* the first of `unknown` about the way in */   \
     X(S, 7, LIST_STR, COUNT(0), unknown, "Unknown", OPTIONAL) /* and what would settle each */    \
     X(S, 8, LIST, OF(stack_entrance, 0), entrances, "Entrances", ALWAYS)                          \
+    X(S, 10, STRUCT, total_loss, total_loss, "AllMachines", ALWAYS)                               \
     X(S, 9, ENUM, survival_verdict, verdict, "Verdict", ALWAYS)
 FIELDS_STRUCT(stack_survival, STACK_SURVIVAL_FIELDS);
 

@@ -39,6 +39,12 @@ static void check_stack(const struct store *s, const struct stack_survival *stac
     /* A deploy reports on the protection itself, when it ends. */
     if (record != NULL && stack_is_busy(record))
         return;
+    if (record != NULL && stack->backups.count > 0 && !stack->total_loss.has_repository &&
+        record->backups.new_keys.settings == NULL)
+        finding_add(
+            out, FINDING_STACK_NO_BACKUP, subject,
+            "stack %s has no backup from which it could be restored after the loss of all machines",
+            stack->name);
     if (worst != NULL && worst->cost >= COST_OUTAGE)
         finding_add_with(out, FINDING_WOULD_NOT_SURVIVE, subject,
                          PARTICULARS(str_or_empty(worst->remedy)),

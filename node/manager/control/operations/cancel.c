@@ -8,6 +8,7 @@
 #include "base/text/parse.h"
 #include "node/manager/control/admit/impl.h"
 #include "node/manager/control/copies/copies.h"
+#include "node/manager/control/stacks/backups/backups.h"
 #include "node/manager/control/stacks/stacks.h"
 
 /* Whether the record names the activity: by the ID that activity_id() gives, by the ID of its move or job, or as
@@ -114,6 +115,17 @@ static int cancel(struct plan *p, const struct operation *op, struct errmsg *why
     return activity_cancel(p, v, a, why);
 }
 
+static int cancel_stack_work(struct admit *a, const struct operation *op)
+{
+    uint64_t number = 0;
+
+    if (!str_is_empty(op->instance) && !parse_uint(op->instance, 1, UINT64_MAX, &number))
+        number = UINT64_MAX; /* none has it */
+    return admit_stack_work_cancel(
+        a, op->target, op->kind == OPERATION_STACK_TRIAL ? STACK_WORK_TRIAL : STACK_WORK_BACKUP,
+        number);
+}
+
 int admit_operation_cancel(struct admit *a, const char *id, enum outcome_state *out_end)
 {
     struct operation op = { 0 };
@@ -124,6 +136,11 @@ int admit_operation_cancel(struct admit *a, const char *id, enum outcome_state *
     /* A rollback that has failed has left its services in between. */
     *out_end = st != NULL && stack_last(st)->cause == STACK_ROLLBACK ? OUTCOME_ROLLED_BACK
                                                                      : OUTCOME_FAILED;
+    if (rc == 0 && (op.kind == OPERATION_STACK_BACKUP || op.kind == OPERATION_STACK_TRIAL)) {
+        rc = cancel_stack_work(a, &op);
+        fields_deinit(&operation_type, &op);
+        return rc;
+    }
     if (st != NULL)
         rc = check_revision(st, &op, a->err);
     if (rc == 0 && st != NULL && st->deploy.data.phase != DATA_REWINDING) {

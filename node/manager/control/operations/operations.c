@@ -20,6 +20,7 @@
 #include "node/manager/control/keys/gossip_key.h"
 #include "node/manager/control/maintenance/request.h"
 #include "node/manager/control/operations/cancel.h"
+#include "node/manager/control/operations/stack_backups.h"
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/policy/floating.h"
 #include "node/manager/control/stacks/stacks.h"
@@ -250,6 +251,15 @@ static int derive_deploy(struct walk *w, const struct object *o, struct operatio
         rc = add_volumes(w, &st, op);
     fields_deinit(&stack_type, &st);
     return rc;
+}
+
+static int derive_stack_backup(struct walk *w, const struct object *o, struct operation *op)
+{
+    const enum error_detail detail = w->may_quote ? ERROR_WHOLE : ERROR_OUTLINE;
+
+    return op->kind == OPERATION_STACK_TRIAL
+               ? operation_of_stack_trial(op, object_stack(o), detail)
+               : operation_of_stack_backup(op, w->store, object_stack(o), detail);
 }
 
 /* --- Volumes */
@@ -580,6 +590,8 @@ static const struct kind {
 } kinds[] = {
     [OPERATION_UPDATE] = { OBJECT_SERVICE, ACCESS_READ, derive_update },
     [OPERATION_DEPLOY] = { OBJECT_STACK, ACCESS_READ, derive_deploy },
+    [OPERATION_STACK_BACKUP] = { OBJECT_STACK, ACCESS_READ, derive_stack_backup },
+    [OPERATION_STACK_TRIAL] = { OBJECT_STACK, ACCESS_READ, derive_stack_backup },
     [OPERATION_MOVE] = { OBJECT_VOLUME, ACCESS_READ, derive_move },
     [OPERATION_FAILOVER] = { OBJECT_VOLUME, ACCESS_READ, derive_move },
     [OPERATION_STANDBY] = { OBJECT_VOLUME, ACCESS_READ, derive_standby },

@@ -264,6 +264,10 @@ const char *node_cannot_store(const struct store *s, const struct node *n)
             what = "grants with the role deploy or refresh";
         else if (grant_has_limits(g) && !node_has(&n->description, CAPABILITY_ONLINE_MIRRORS))
             what = "the limits of grants";
+    STORE_EACH (&it, s, OBJECT_STACK, struct stack, st)
+        if ((st->backups.settings != NULL || stack_is_being_restored(st)) &&
+            !node_has(&n->description, CAPABILITY_STACK_BACKUPS))
+            what = "the backups of stacks";
     if (store_count(s, OBJECT_STACK) > 0 && !node_has(&n->description, CAPABILITY_STACKS))
         what = "the history of stacks";
     if (store_count(s, OBJECT_MAINTENANCE) > 0 &&

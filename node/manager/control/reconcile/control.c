@@ -259,6 +259,11 @@ static void forget_node(struct control *c, const struct id *node)
     conditions_forget(&c->conditions, node);
 }
 
+static bool stack_concerns_volumes(const struct stack *st)
+{
+    return st != NULL && (st->backups.settings != NULL || st->deploy.data.phase == DATA_FETCHING);
+}
+
 static void mark_change(struct control *c, const struct store_change *change)
 {
     const struct object *any = change->after != NULL ? change->after : change->before;
@@ -300,6 +305,11 @@ static void mark_change(struct control *c, const struct store_change *change)
         break;
     case OBJECT_NETWORK:
         c->networks_dirty = c->all_dirty = true;
+        break;
+    case OBJECT_STACK:
+        c->volumes_dirty = c->volumes_dirty ||
+                           stack_concerns_volumes(object_stack(change->before)) ||
+                           stack_concerns_volumes(object_stack(change->after));
         break;
     case OBJECT_VOLUME:
         c->volumes_dirty = true;

@@ -45,7 +45,7 @@ static const char *const allowed_labels[] = {
     LABEL_AUTOSCALE_REQUESTS, LABEL_AUTOSCALE_WARM_UP,
     LABEL_BACKUP_CREDENTIALS_SECRET, LABEL_BACKUP_HOOK, LABEL_BACKUP_HOST_KEY, LABEL_BACKUP_KEEP_DAILY,
     LABEL_BACKUP_KEEP_LAST, LABEL_BACKUP_KEEP_MONTHLY, LABEL_BACKUP_KEEP_WEEKLY,
-    LABEL_BACKUP_PASSWORD_SECRET, LABEL_BACKUP_REPOSITORY, LABEL_BACKUP_SCHEDULE,
+    LABEL_BACKUP_PASSWORD_SECRET, LABEL_BACKUP_REPOSITORY, LABEL_BACKUP_SCHEDULE, LABEL_BACKUP_STACK,
     LABEL_BACKUP_TRIAL_CMD, LABEL_BACKUP_TRIAL_SCHEDULE, LABEL_BACKUP_TRIAL_TIMEOUT,
     LABEL_CANARY, LABEL_CANARY_CHECK, LABEL_FOLLOW, LABEL_FOLLOW_WINDOW, LABEL_HTTPS_HOSTS,
     LABEL_IDENTITY, LABEL_JOB_ON_ROLLBACK, LABEL_PORTS_CLOSED, LABEL_PRIMARY_CMD, LABEL_PUBLISH_PREFIX,
@@ -131,16 +131,35 @@ static int check_backup_secret(const struct scope_check *sc, const char *name)
     return check_name(sc, OBJECT_SECRET, of_stack);
 }
 
-static int check_service(struct scope_check *sc, const void *obj)
+static bool has_label(const struct service_spec *s, const char *key, const char *value)
 {
-    const struct service_spec *s = obj;
+    return strcmp(str_or_empty(str_map_get(&s->labels, key)), value) == 0;
+}
+
+/* The backup of a stack also has secrets that the grant may not use, such as the keys of certificates. So a client
+ * can only keep the repository and the keys that an admin has deployed. It need not have access to those keys. */
+static int check_stack_backups(const struct scope_check *sc, const struct service_spec *s)
+{
+    const struct stack *st = object_stack(store_find_name(sc->store, OBJECT_STACK, stack_of(s)));
+    const struct backup_settings *set = st == NULL ? NULL : st->backups.settings;
+
+    if (set != NULL && has_label(s, LABEL_BACKUP_REPOSITORY, set->repository) &&
+        has_label(s, LABEL_BACKUP_HOST_KEY, set->host_key) &&
+        has_label(s, LABEL_BACKUP_PASSWORD_SECRET, set->password) &&
+        has_label(s, LABEL_BACKUP_CREDENTIALS_SECRET, set->credentials))
+        return 0;
+    return errmsg_set(sc->why, ERR_FORBIDDEN,
+                      "only an admin may choose the repository and the keys of a stack's backups; "
+                      "have an admin deploy this file once");
+}
+
+static int check_backups(const struct scope_check *sc, const struct service_spec *s)
+{
     const char *repository = str_map_get(&s->labels, LABEL_BACKUP_REPOSITORY);
     int rc = 0;
 
-    if (!scope_owns_object_name(sc, OBJECT_SERVICE, str_or_empty(s->name)))
-        return errmsg_set(sc->why, ERR_FORBIDDEN,
-                          "that name is not one of the stacks of grant %s; choose another",
-                          sc->grant->name);
+    if (str_map_get(&s->labels, LABEL_BACKUP_STACK) != NULL)
+        return check_stack_backups(sc, s);
     /* The grant must list the repository. The node's daemon writes the backups with its own
      * privileges, and a repository may be any directory of the node. */
     if (!str_is_empty(repository) &&
@@ -149,6 +168,19 @@ static int check_service(struct scope_check *sc, const void *obj)
     for (const struct label_def *d = label_defs; rc == 0 && d->key != NULL; d++)
         if (d->names_secret && str_map_get(&s->labels, d->key) != NULL)
             rc = check_backup_secret(sc, str_map_get(&s->labels, d->key));
+    return rc;
+}
+
+static int check_service(struct scope_check *sc, const void *obj)
+{
+    const struct service_spec *s = obj;
+    int rc;
+
+    if (!scope_owns_object_name(sc, OBJECT_SERVICE, str_or_empty(s->name)))
+        return errmsg_set(sc->why, ERR_FORBIDDEN,
+                          "that name is not one of the stacks of grant %s; choose another",
+                          sc->grant->name);
+    rc = check_backups(sc, s);
     return rc < 0 ? rc : check_hosts(sc, str_map_get(&s->labels, LABEL_HTTPS_HOSTS));
 }
 

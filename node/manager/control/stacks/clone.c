@@ -27,7 +27,7 @@ struct cloning {
 };
 
 /* A clone that has failed may be replaced, unless a user has mended it since. */
-static int check_stack_is_new(struct admit *a, const char *name)
+int check_stack_is_new(struct admit *a, const char *name)
 {
     const struct stack *st = stack_named(a->store, name);
     bool is_partial = false;
@@ -37,7 +37,8 @@ static int check_stack_is_new(struct admit *a, const char *name)
                       "stack %s exists, and is being deployed; `shoal operation wait deploy:%s` "
                       "waits for that",
                       name, name);
-    if (st != NULL && st->good == 0 && !str_is_empty(stack_last(st)->clone_of) &&
+    if (st != NULL && st->good == 0 &&
+        !str_is_empty(str_or(stack_last(st)->clone_of, stack_last(st)->backup_of)) &&
         stack_is_partial(a->store, st, a->wall, &is_partial) < 0)
         return -ENOMEM;
     return is_partial || !stack_has_services(a->store, name)
@@ -231,7 +232,9 @@ static int begin(const struct cloning *k, char *token)
         .sequence = st == NULL ? 0 : st->sequence,
         .token = token,
     };
-    const struct clone_source source = { k->names.from, k->copied.targets, k->names.keeps_egress };
+    const struct clone_source source = { .stack = k->names.from,
+                                         .points = k->copied.targets,
+                                         .has_egress = k->names.keeps_egress };
     const int rc = request_begin(k->a, k->names.to, &r, &source, &k->answer->revision);
 
     return rc < 0 ? rc : rehearse(k->a, k->names.to, &r);

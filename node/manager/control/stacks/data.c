@@ -3,6 +3,7 @@
  *
  *     a rollback with data    checking -> pinned -> waiting -> rewinding
  *     a clone                 copying -> installing
+ *     a restore               fetching, from a backup instead of points
  *
  * deploy.c changes the services of a rollback while the phase is `pinned`. They go back before the data,
  * because their newer version would migrate the older data again. The services of a clone come last.
@@ -20,6 +21,7 @@
 #include "node/manager/control/admit/impl.h"
 #include "node/manager/control/copies/copies.h"
 #include "node/manager/control/copies/pins.h"
+#include "node/manager/control/copies/stack_parts.h"
 #include "node/manager/control/stacks/impl.h"
 #include "node/manager/control/volumes/claim.h"
 #include "node/shared/object/stack_clone.h"
@@ -89,24 +91,29 @@ static int rank_of(int result)
 }
 
 /* Returns the worst result of any volume, which `why` describes. */
-static int advance_volumes(struct plan *p, const struct stack *st, struct errmsg *why)
+static int advance_volumes(struct plan *p, struct stack *st, struct errmsg *why)
 {
     static const char *const verbs[] = { [DATA_CHECKING] = "checking the point of",
                                          [DATA_DUE] = "waiting to rewind",
                                          [DATA_REWINDING] = "rewinding",
                                          [DATA_COPYING] = "copying",
-                                         [DATA_INSTALLING] = "installing the copy of" };
+                                         [DATA_INSTALLING] = "installing the copy of",
+                                         [DATA_FETCHING] = "fetching" };
     const struct stack_data *d = &st->deploy.data;
+    const struct stack_content *wanted = stack_content_of(p->store, st, stack_last(st)->number);
+    const bool fetches = d->phase == DATA_FETCHING;
     int worst = 1;
 
-    for (size_t i = 0; i < d->points.count; i++) {
+    for (size_t i = 0; i < (fetches ? d->fetch.volumes.count : d->points.count); i++) {
+        const char *name = fetches ? d->fetch.volumes.items[i].name : d->points.items[i].volume;
         struct errmsg cause = { "" };
-        const int rc = advance_volume(p, st, &d->points.items[i], &cause);
+        const int rc = fetches ? part_await_fetch(p, st, wanted, &d->fetch.volumes.items[i], &cause)
+                               : advance_volume(p, st, &d->points.items[i], &cause);
 
         if (rank_of(rc) <= rank_of(worst))
             continue;
         worst = rc;
-        errmsg_set(why, 0, "%s volume %.100s%s%s%.800s", verbs[d->phase], d->points.items[i].volume,
+        errmsg_set(why, 0, "%s volume %.100s%s%s%.800s", verbs[d->phase], name,
                    rc < 0 && rc != ERR_UNAVAILABLE ? " failed" : "",
                    cause.text[0] == '\0' ? "" : ": ", cause.text);
     }
@@ -154,8 +161,10 @@ bool data_has_turn(const struct stack_deploy *d)
 {
     if (d->data.phase == DATA_PINNED)
         return d->data.is_cancelled;
-    /* A clone first removes the services of the failed clone that it replaces. */
-    return d->data.phase != DATA_NONE && (d->data.phase != DATA_COPYING || d->removals.count == 0);
+    /* A clone or restore first removes the services of the failed one that it replaces. */
+    return d->data.phase != DATA_NONE &&
+           ((d->data.phase != DATA_COPYING && d->data.phase != DATA_FETCHING) ||
+            d->removals.count == 0);
 }
 
 int data_advance(struct admit *a, struct stack *st, wall_ns listens_since, struct errmsg *why)
@@ -163,7 +172,7 @@ int data_advance(struct admit *a, struct stack *st, wall_ns listens_since, struc
     static const enum data_phase next[] = {
         [DATA_CHECKING] = DATA_PINNED, [DATA_DUE] = DATA_REWINDING,
         [DATA_REWINDING] = DATA_NONE,  [DATA_COPYING] = DATA_INSTALLING,
-        [DATA_INSTALLING] = DATA_NONE,
+        [DATA_INSTALLING] = DATA_NONE, [DATA_FETCHING] = DATA_NONE,
     };
     struct stack_data *d = &st->deploy.data;
     struct plan p;
@@ -172,9 +181,13 @@ int data_advance(struct admit *a, struct stack *st, wall_ns listens_since, struc
     if (d->is_cancelled)
         return errmsg_set(why, -ECANCELED, WAS_CANCELLED);
     admit_plan_begin(a, &p);
-    rc = admit_plan_end(a, &p, advance_volumes(&p, st, why));
+    rc = advance_volumes(&p, st, why);
+    /* An obstacle for one volume does not keep the others from being fetched. */
+    if (admit_plan_end(a, &p, d->phase == DATA_FETCHING && rc == ERR_UNAVAILABLE ? 0 : rc) ==
+        -ENOMEM)
+        return -ENOMEM;
     if (rc == ERR_UNAVAILABLE)
-        return endure(a, &st->deploy, listens_since, why);
+        return a->out->changes.count > 0 ? 0 : endure(a, &st->deploy, listens_since, why);
     d->blocked_since = 0;
     if (rc == 1 && d->phase == DATA_INSTALLING && (rc = make_network(a, st)) < 0)
         errmsg_set(why, rc, "%s", str_or(a->err->text, err_text(rc)));
@@ -199,8 +212,11 @@ int64_t stack_data_delay(const struct store *s, const struct stack *st)
     const struct stack_data *d = &st->deploy.data;
     uint64_t seconds = 0;
 
-    if ((d->phase != DATA_COPYING && d->phase != DATA_REWINDING) || d->blocked_since != 0)
+    if ((d->phase != DATA_COPYING && d->phase != DATA_REWINDING && d->phase != DATA_FETCHING) ||
+        d->blocked_since != 0)
         return 0;
+    for (size_t i = 0; i < d->fetch.volumes.count; i++)
+        seconds += MIN(d->fetch.volumes.items[i].files, MIRROR_SIZE_MAX) / SLOW_BYTES_PER_S;
     for (size_t i = 0; i < d->points.count; i++) {
         const struct volume *v =
             object_volume(store_find_name(s, OBJECT_VOLUME, d->points.items[i].volume));
@@ -243,11 +259,24 @@ int data_begin_rollback(struct admit *a, struct stack *st, const struct rewind_t
     return admit_plan_end(a, &p, pin_all(a, &p, st, points));
 }
 
+static int begin_fetching(struct admit *a, struct stack *st, const struct clone_source *source)
+{
+    struct stack_revision *last = history_last(st);
+
+    last->data_at = source->taken_at;
+    last->is_trial = source->is_trial;
+    st->deploy.data.id = admit_fresh_id(a);
+    st->deploy.data.phase = DATA_FETCHING;
+    return fields_copy(&stack_fetch_type, source->fetch, &st->deploy.data.fetch);
+}
+
 int data_begin_clone(struct admit *a, struct stack *st, const struct clone_source *source)
 {
     struct stack_deploy *d = &st->deploy;
     struct plan p;
-    int rc = str_set(&history_last(st)->clone_of, source->stack);
+    int rc =
+        str_set(source->fetch != NULL ? &history_last(st)->backup_of : &history_last(st)->clone_of,
+                source->stack);
 
     /* The services of a failed clone would keep its volumes and networks in use. */
     for (size_t i = 0; rc == 0 && i < d->steps.count; i++) {
@@ -255,6 +284,8 @@ int data_begin_clone(struct admit *a, struct stack *st, const struct clone_sourc
             rc = str_list_append(&d->removals, d->steps.items[i].name);
         d->steps.items[i].is_new = true;
     }
+    if (source->fetch != NULL)
+        return rc < 0 ? rc : begin_fetching(a, st, source);
     d->data.phase = DATA_COPYING;
     d->data.has_egress = source->has_egress;
     admit_plan_begin(a, &p);

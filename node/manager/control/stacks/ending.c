@@ -175,7 +175,7 @@ int deploy_fail(struct run *r, struct stack_step *s, const char *text)
 
     s->state = STEP_FAILED;
     /* A restore has nothing to fall back to, so it continues with the other services. */
-    if (rc < 0 || restores(r))
+    if (rc < 0 || restores(r) || (stack_is_being_restored(&r->st) && !stack_is_trial(&r->st)))
         return rc;
     return may_undo(d, s) ? undo(r) : end_failed(r, d->failure);
 }

@@ -14,15 +14,23 @@ NODISCARD int check_stack_name(struct admit *a, const char *name);
 /* The revision that a request with this token has begun; NULL: none. `st` may be NULL. */
 const struct stack_revision *request_find_token(const struct stack *st, const char *token);
 
-/* What a clone has besides its request. It borrows everything. */
+/* What a clone or a restore has besides its request. It borrows everything. */
 struct clone_source {
     const char *stack;
     struct rewind_target_list points;
     bool has_egress;
+    const struct stack_fetch *fetch; /* a restore has this and the rest, in place of points */
+    wall_ns taken_at;
+    bool is_trial;
 };
-/* As admit_stack_deploy(). `source` is NULL unless the deploy is a clone. */
+/* As admit_stack_deploy(). `source` is NULL unless the deploy is a clone or a restore. */
 NODISCARD int request_begin(struct admit *a, const char *name, const struct stack_request *r,
                             const struct clone_source *source, uint64_t *out_revision);
+
+/* --- clone.c */
+
+/* Fails unless the stack has no services, or only those of a clone or restore that has failed.  ERR_CONFLICT */
+NODISCARD int check_stack_is_new(struct admit *a, const char *name);
 
 /* --- data.c: the part of a rollback or clone that concerns volumes */
 

@@ -22,6 +22,7 @@
 #include "node/manager/control/admit/impl.h"
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/plan/reach.h"
+#include "node/manager/control/stacks/backups/impl.h"
 #include "node/manager/control/stacks/impl.h"
 #include "node/manager/control/volumes/claim.h"
 #include "node/shared/object/operation.h"
@@ -320,6 +321,7 @@ int stack_lacks_protection(const struct store *s, const struct stack *st, bool *
     int rc = stack_volumes_read(s, st, &all);
 
     *out = stack_last(st)->protection == STACK_UNPROTECTED ||
+           st->backups.new_keys.settings != NULL ||
            stack_volumes_find(&all, VOLUME_PENDING) != NULL ||
            stack_volumes_find(&all, VOLUME_UNPROTECTED) != NULL;
     free(all.items);
@@ -466,7 +468,8 @@ int protect_begin(struct admit *a, struct stack *st)
     for (size_t i = 0; i < all.count; i++)
         if (!was_tried(st, &all, all.items[i].volume))
             forget_failures(&p, &all.items[i]);
-    if (all.count > 0) {
+    str_clear(&st->backups.new_keys.error);
+    if (all.count > 0 || settings_find_service(a->store, st) != NULL) {
         history_last(st)->protection = STACK_PROTECTING;
         st->deploy.least_to_protect = UINT64_MAX;
         st->deploy.protection_progressed_at = a->wall;
@@ -511,6 +514,19 @@ int protect_end(struct stack *st, const char *failure, wall_ns now)
     return failure == NULL ? 0 : set_text(&last->reason, failure, STACK_REASON_LEN_MAX);
 }
 
+/* The volumes get their repository only after the leader has tested the stack's keys. */
+static int await_keys(struct stack *st, wall_ns listens_since, wall_ns now)
+{
+    const struct stack_deploy *d = &st->deploy;
+    struct errmsg why = stack_keys_problem(st);
+
+    if (why.text[0] == '\0' && d->settings.timeout != 0 &&
+        now - MAX(d->protection_progressed_at, listens_since) > d->settings.timeout)
+        errmsg_set(&why, 0, "the repository of stack %s has not answered within --timeout",
+                   st->name);
+    return why.text[0] == '\0' ? 0 : protect_end(st, why.text, now);
+}
+
 static int conclude(struct stack *st, const struct stack_volumes *all, wall_ns listens_since,
                     wall_ns now)
 {
@@ -521,6 +537,8 @@ static int conclude(struct stack *st, const struct stack_volumes *all, wall_ns l
     uint64_t left = 0;
     int64_t idle;
 
+    if (st->backups.new_keys.settings != NULL)
+        return await_keys(st, listens_since, now);
     if (pending == NULL && lacking == NULL)
         return protect_end(st, NULL, now);
     for (size_t i = 0; i < all->count; i++)

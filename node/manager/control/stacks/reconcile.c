@@ -3,6 +3,7 @@
 
 #include "base/err.h"
 #include "base/log.h"
+#include "node/manager/control/stacks/backups/impl.h"
 #include "node/manager/control/stacks/impl.h"
 
 #define WATCH_NS (200 * NS_PER_MS) /* between two looks at the services of a deploy */
@@ -18,6 +19,9 @@ void stacks_changed(struct stacks *all, const struct store_change *change)
 {
     const struct stack *before, *after;
 
+    if (all->has_backups && (change->kind == OBJECT_VOLUME || change->kind == OBJECT_SERVICE ||
+                             change->kind == OBJECT_SECRET))
+        all->due = 0;
     if (change->kind != OBJECT_STACK)
         return;
     before = object_stack(change->before);
@@ -34,7 +38,7 @@ static bool is_abandoned(const struct store *s, const struct stack *st, wall_ns 
 {
     struct store_iter it;
 
-    if (stack_is_deploying(st) || now - st->updated_at < KEEP_NS)
+    if (stack_is_deploying(st) || stack_is_trial(st) || now - st->updated_at < KEEP_NS)
         return false;
     STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service)
         if (is_of_stack(&service->spec.labels, st->name))
@@ -86,6 +90,33 @@ static int advance_one(struct stacks *all, struct admit *a, bool is_after, struc
     return 0;
 }
 
+static int advance_backups(struct stacks *all, struct admit *a, struct control_time now)
+{
+    struct store_iter it;
+
+    all->has_backups = false;
+    STORE_EACH (&it, a->store, OBJECT_STACK, struct stack, st) {
+        wall_ns due = INT64_MAX;
+        int rc;
+
+        if (!backups_concern(a->store, st))
+            continue;
+        all->has_backups = true;
+        rc = backups_advance(a, st, &due);
+        if (rc == -ENOMEM)
+            return rc;
+        if (rc < 0) {
+            log_warn_limited(st->id.text, "stacks", "cannot continue the backups of %s: %s",
+                             st->name, err_text(rc));
+            fields_deinit(&transaction_type, a->out);
+        }
+        if (a->out->changes.count > 0)
+            break;
+        all->due = MIN(all->due, mono_after(now.mono, (mono_ns)(due - now.wall)));
+    }
+    return 0;
+}
+
 int stacks_pass(struct stacks *all, const struct store *s, struct control_time now,
                 struct prng *ids, struct transaction *out)
 {
@@ -96,6 +127,9 @@ int stacks_pass(struct stacks *all, const struct store *s, struct control_time n
     all->due = MONO_NEVER;
     rc = all->may_release ? data_release(&a) : 0;
     all->may_release = rc < 0 || out->changes.count > 0; /* the entry may be lost */
+    /* Backups come before deploys, because tasks may be frozen for them. */
+    if (!all->may_release)
+        rc = advance_backups(all, &a, now);
     if (out->changes.count > 0)
         all->due = now.mono;
     else if (rc == 0)

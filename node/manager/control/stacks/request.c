@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "base/unconst.h"
 #include "node/manager/control/admit/impl.h"
+#include "node/manager/control/stacks/backups/impl.h"
 #include "node/manager/control/stacks/impl.h"
 #include "node/manager/control/tasks/followed.h"
 #include "node/manager/control/tasks/kept_volumes.h"
@@ -292,6 +293,8 @@ int admit_stack_remove(struct admit *a, const char *name)
         return refuse(a, ERR_NOT_FOUND, "stack %.64s has no history", name);
     rc = past_keep(a, st);
     is_kept = rc == 1;
+    if (rc >= 0)
+        rc = saving_drop_content(a, &st->backups.saving);
     if (rc >= 0)
         rc = transaction_remove(a->out, OBJECT_STACK, stack_object(st));
     for (size_t i = 0; rc == 0 && i < st->revisions.count; i++) {

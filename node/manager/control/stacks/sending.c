@@ -65,7 +65,7 @@ static bool has_completed(const struct store *store, const struct service *s,
  * would start the task once it leads. */
 static bool skips_run(struct run *r, const struct service *live, const struct service_spec *spec)
 {
-    if (!restores(r) || periodic_is_wanted(spec) ||
+    if (!(restores(r) || stack_is_being_restored(&r->st)) || periodic_is_wanted(spec) ||
         manager_lacking(r->a->store, CAPABILITY_SKIPPED_RUNS) != NULL ||
         strcmp(str_or_empty(str_map_get(&spec->labels, LABEL_JOB_ON_ROLLBACK)), "run") == 0)
         return false;

@@ -127,6 +127,7 @@ NODISCARD int stack_lacks_protection(const struct store *s, const struct stack *
 struct stacks {
     mono_ns due, sweep_at;
     mono_ns led_since;
+    bool has_backups;       /* some stack has, so other objects matter too */
     bool may_release;       /* a deploy may have ended its need of pins and copies */
     struct id changed_last; /* the stack that changed last; the others come first */
 };

@@ -10,6 +10,8 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "node/manager/control/copies/protection.h"
+#include "node/manager/control/stacks/backups/impl.h"
 #include "node/manager/control/stacks/impl.h"
 #include "node/manager/control/volumes/wanted.h"
 #include "node/shared/object/image_volumes.h"
@@ -192,12 +194,37 @@ static int keep_key(const struct store *s, const struct service *live, struct se
                                               "the services the label " LABEL_SURVIVE "=false");
 }
 
+/* A new service gets the labels of another, but not that service's commands. */
+static int keep_backups(const struct store *s, const struct service *live,
+                        struct service_spec *spec, struct str_list *warnings)
+{
+    const struct stack *st = stack_named(s, stack_of(spec));
+    const struct service *model = live != NULL || st == NULL ? live : settings_find_service(s, st);
+
+    if (model == NULL || !protection_is_of_stack(&model->spec) ||
+        labels_first_of(&spec->labels, LABEL_BACKUP_PREFIX) != NULL)
+        return 0;
+    for (size_t i = 0; i < model->spec.labels.count; i++) {
+        const struct str_map_item *label = &model->spec.labels.items[i];
+
+        if (strncmp(label->key, LABEL_BACKUP_PREFIX, strlen(LABEL_BACKUP_PREFIX)) == 0 &&
+            (model == live || !label_is_backup_command(label->key)) &&
+            str_map_set(&spec->labels, label->key, label->value) < 0)
+            return -ENOMEM;
+    }
+    return str_list_append(warnings,
+                           "the stack keeps its backups, because this client may have ignored that "
+                           "key; to end them, deploy with shoal 0.15.0 or later");
+}
+
 int stack_keep_key(const struct store *s, struct service_spec *spec, struct str_list *warnings,
                    struct errmsg *why)
 {
     const struct service *live = service_named(s, str_or_empty(spec->name));
-    const int rc = keep_reading(s, live, spec, why);
+    int rc = keep_reading(s, live, spec, why);
 
+    if (rc == 0)
+        rc = keep_backups(s, live, spec, warnings);
     return rc < 0 ? rc : keep_key(s, live, spec, warnings, why);
 }
 
@@ -208,5 +235,6 @@ bool stack_has_deployed_key(const struct store *s, const struct service_spec *sp
         st == NULL ? NULL : content_find(stack_content_of(s, st, st->good), spec->name);
 
     return deployed != NULL && deployed->spec != NULL &&
-           (service_is_to_survive(deployed->spec) || service_is_read_as_compose(deployed->spec));
+           (service_is_to_survive(deployed->spec) || service_is_read_as_compose(deployed->spec) ||
+            protection_is_of_stack(deployed->spec));
 }

@@ -72,10 +72,14 @@ struct wanted_volume mirror_size_at_first(const struct plan *p, const struct wan
 
     if (w->is_sized_by_shoal && !volume_is_mirrored(v)) {
         const struct node_volume *copy = holder == NULL ? NULL : node_copy(holder, w->name);
-        const uint64_t files =
-            MIN(MAX(copy == NULL ? 0 : copy->size, w->first_bytes), MIRROR_SIZE_MAX);
+        const uint64_t expected =
+            v != NULL && v->clone.files != 0 ? v->clone.files : w->first_bytes;
+        const uint64_t files = MIN(MAX(copy == NULL ? 0 : copy->size, expected), MIRROR_SIZE_MAX);
 
         sized.mirror_size = MAX(size_when_empty(holder), size_for_files(files, room_of(holder)));
+        /* The size in a backup is known to suffice, also for many small files. */
+        if (v != NULL && v->clone.size <= MIN(room_of(holder) / 2, MIRROR_SIZE_MAX))
+            sized.mirror_size = MAX(sized.mirror_size, v->clone.size);
     }
     return sized;
 }

@@ -1,0 +1,108 @@
+/* Describes the backup and the trial of a stack. A user's request has the next number before it has begun. */
+#include "node/manager/control/operations/stack_backups.h"
+
+#include <errno.h>
+
+#include "base/text/parse.h"
+#include "base/time/time_text.h"
+
+/* What backups and trials have in common. */
+struct series {
+    uint64_t number;
+    bool is_running, is_asked;
+    wall_ns ended_at;
+};
+
+enum turn { TURN_UNKNOWN, TURN_NEXT, TURN_RUNNING, TURN_ENDED };
+
+/* Gives the record its number. Returns an enum turn, or -ENOMEM. */
+static int find_turn(struct operation *op, struct series s)
+{
+    uint64_t number = s.number + (s.is_asked && !s.is_running);
+
+    if (!str_is_empty(op->instance) && !parse_uint(op->instance, 1, UINT64_MAX, &number))
+        return TURN_UNKNOWN;
+    if (operation_set_revision(op, number) < 0)
+        return -ENOMEM;
+    if (s.is_asked && number == s.number + 1)
+        return TURN_NEXT;
+    if (s.is_running && number == s.number)
+        return TURN_RUNNING;
+    if (s.ended_at == 0 || number != s.number - s.is_running)
+        return TURN_UNKNOWN;
+    op->ended_at = s.ended_at;
+    return TURN_ENDED;
+}
+
+static const char *shown(const char *error, enum error_detail detail,
+                         char out[BACKUP_ERROR_MAX + 1])
+{
+    return detail == ERROR_WHOLE ? str_or_empty(error) : backup_error_outline(error, out);
+}
+
+static int describe_saving(struct operation *op, const struct store *s,
+                           const struct stack_saving *saving, enum error_detail detail)
+{
+    const char *phase = enum_text(&saving_phase_names, (int)saving->phase),
+               *obstacle = saving->obstacle;
+    char outline[BACKUP_ERROR_MAX + 1];
+    uint64_t done = 0;
+
+    for (size_t i = 0; i < saving->volumes.count; i++) {
+        const struct volume *v =
+            object_volume(store_find_name(s, OBJECT_VOLUME, saving->volumes.items[i].name));
+
+        if (v != NULL && v->backup.job != NULL)
+            obstacle = str_or(obstacle, v->backup.job->complaint);
+        done += v == NULL || v->backup.job == NULL || v->backup.job->is_done;
+    }
+    if (operation_count(op, phase, done, saving->volumes.count, "volumes") < 0)
+        return -ENOMEM;
+    return operation_say(op, OUTCOME_IN_PROGRESS, "%s%s%s", phase,
+                         str_is_empty(obstacle) ? "" : ": ", shown(obstacle, detail, outline));
+}
+
+int operation_of_stack_backup(struct operation *op, const struct store *s, const struct stack *st,
+                              enum error_detail detail)
+{
+    const struct stack_backups *b = &st->backups;
+    const int turn = find_turn(
+        op, (struct series){ b->number, b->saving.phase != SAVING_NONE, b->is_asked, b->ended_at });
+    char outline[BACKUP_ERROR_MAX + 1], time[TIME_TEXT_MAX];
+
+    if (turn == TURN_NEXT)
+        return operation_say(op, OUTCOME_IN_PROGRESS, "%s",
+                             b->saving.phase == SAVING_NONE ? "waiting"
+                                                            : "waiting for the previous backup");
+    if (turn == TURN_RUNNING)
+        return describe_saving(op, s, &b->saving, detail);
+    if (turn != TURN_ENDED)
+        return MIN(turn, 0);
+    if (!str_is_empty(b->error))
+        return operation_say(op, OUTCOME_FAILED, "the backup of stack %s failed: %s", st->name,
+                             shown(b->error, detail, outline));
+    time_format(b->good_at / (wall_ns)NS_PER_S * (wall_ns)NS_PER_S, time);
+    return operation_say(op, OUTCOME_DONE, "stack %s is backed up, as of %s", st->name, time);
+}
+
+int operation_of_stack_trial(struct operation *op, const struct stack *st, enum error_detail detail)
+{
+    const struct stack_trial *t = &st->backups.trial;
+    const int turn = find_turn(
+        op, (struct series){ t->number, !str_is_empty(t->stack), t->is_asked, t->ended_at });
+    char outline[BACKUP_ERROR_MAX + 1];
+
+    if (turn == TURN_NEXT)
+        return operation_say(op, OUTCOME_IN_PROGRESS, "waiting for a backup or for another trial");
+    if (turn == TURN_RUNNING)
+        return operation_say(op, OUTCOME_IN_PROGRESS, "restoring the last backup as stack %s",
+                             t->stack);
+    if (turn != TURN_ENDED)
+        return MIN(turn, 0);
+    return str_is_empty(t->error)
+               ? operation_say(op, OUTCOME_DONE,
+                               "a backup of stack %s was restored, and its services were healthy",
+                               st->name)
+               : operation_say(op, OUTCOME_FAILED, "the trial restore of stack %s failed: %s",
+                               st->name, shown(t->error, detail, outline));
+}

@@ -1,0 +1,16 @@
+/* node/manager/control/operations/stack_backups.h - Computes the records of a stack's backup and of its trial. Pure. */
+#ifndef NODE_MANAGER_CONTROL_OPERATIONS_STACK_BACKUPS_H
+#define NODE_MANAGER_CONTROL_OPERATIONS_STACK_BACKUPS_H
+
+#include "node/shared/object/operation.h"
+#include "node/shared/store/store.h"
+
+enum error_detail { ERROR_OUTLINE, ERROR_WHOLE /* it may quote the repository, or a hook */ };
+
+/* As the functions of operation.h.  -ENOMEM */
+NODISCARD int operation_of_stack_backup(struct operation *op, const struct store *s,
+                                        const struct stack *st, enum error_detail detail);
+NODISCARD int operation_of_stack_trial(struct operation *op, const struct stack *st,
+                                       enum error_detail detail);
+
+#endif /* NODE_MANAGER_CONTROL_OPERATIONS_STACK_BACKUPS_H */

@@ -1,0 +1,76 @@
+/* node/manager/control/stacks/backups/impl.h - Declares what the files for the backups of stacks share. Functions that return int may
+ * fail with -ENOMEM. */
+#ifndef NODE_MANAGER_CONTROL_STACKS_BACKUPS_IMPL_H
+#define NODE_MANAGER_CONTROL_STACKS_BACKUPS_IMPL_H
+
+#include "base/time/timer_scale.h"
+#include "node/manager/control/stacks/backups/backups.h"
+#include "node/manager/control/stacks/impl.h"
+
+#define BACKUP_RETRY_NS ((int64_t)timer_scaled(300 * NS_PER_S))
+#define BACKUP_WATCH_NS ((int64_t)NS_PER_S) /* between two passes for work in progress */
+
+/* One pass over one stack. */
+struct backup_pass {
+    struct admit *a;
+    struct stack st; /* an owned copy, which becomes the stack's next state */
+    wall_ns due;     /* the next pass */
+};
+
+/* --- backups.c */
+
+bool backups_concern(const struct store *s, const struct stack *st);
+NODISCARD int backups_advance(struct admit *a, const struct stack *st, wall_ns *out_due);
+/* True if that time has come. Otherwise it requests a pass for then. */
+bool backups_are_due(struct backup_pass *b, wall_ns when);
+
+/* --- settings.c */
+
+/* The service whose labels have the settings of the stack's backups; NULL: none. */
+const struct service *settings_find_service(const struct store *s, const struct stack *st);
+NODISCARD int settings_follow(struct backup_pass *b);
+NODISCARD int settings_end_test(struct backup_pass *b, const char *error);
+
+/* --- saving.c */
+
+NODISCARD int saving_advance(struct backup_pass *b);
+NODISCARD int saving_end(struct backup_pass *b, const char *error, const char *snapshot);
+NODISCARD int saving_drop_content(struct admit *a, const struct stack_saving *saving);
+
+/* --- trial.c */
+
+NODISCARD int stack_trial_advance(struct backup_pass *b);
+NODISCARD int stack_trial_end(struct backup_pass *b, const char *error);
+/* For the stack that a trial has deployed: removes the next piece of it, once the trial is over. */
+NODISCARD int stack_trial_clean(struct admit *a, const struct stack *st);
+
+/* --- manifest.c */
+
+/* A network, secret or config: pointers into a manifest. */
+struct manifest_part {
+    unsigned kind;
+    const void *spec;
+    char **name;
+    struct str_map *labels;
+    const struct bytes *data; /* NULL for a network */
+};
+/* False: it has no more than `index`. */
+bool manifest_part_at(const struct stack_manifest *m, size_t index, struct manifest_part *out);
+NODISCARD int manifest_add_part(struct stack_manifest *m, unsigned kind,
+                                const void *spec); /* copies */
+/* Adds the networks, secrets and configs that the spec needs.  ERR_NOT_FOUND */
+NODISCARD int manifest_add_references(const struct store *s, const struct service_spec *spec,
+                                      struct stack_manifest *m, struct errmsg *why);
+
+/* --- adapt.c: both change the manifest of a restore, and add warnings to its answer */
+
+NODISCARD int adapt_to_copy(struct restore *r, struct errmsg *why);
+NODISCARD int adapt_to_nodes(const struct store *s, struct restore *r);
+
+/* --- proxy.c: the HTTPS proxy of a stack that has host names */
+
+NODISCARD int proxy_capture(const struct store *s, struct stack_manifest *m, struct errmsg *why);
+/* Creates the proxy, or gives it the certificates that it lacks. Appends nothing if neither is needed. */
+NODISCARD int proxy_restore(struct admit *a, const struct restore *r);
+
+#endif /* NODE_MANAGER_CONTROL_STACKS_BACKUPS_IMPL_H */

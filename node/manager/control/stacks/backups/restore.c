@@ -1,0 +1,214 @@
+/* Admits the restore of a stack from its manifest. Each step creates one thing that the cluster lacks, and the last
+ * begins a deploy, which fetches the volumes: data.c. So a request that is repeated continues where the last one stopped.
+ *
+ * Invariant: a restore changes no network, secret, config or volume that exists, except what a failed restore has left. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/unconst.h"
+#include "node/manager/control/admit/impl.h"
+#include "node/manager/control/copies/stack_parts.h"
+#include "node/manager/control/stacks/backups/impl.h"
+
+/* A user whose client was interrupted repeats the command. Much later, the same command means to go back again. */
+#define REPEATED_WITHIN_NS (3600 * (int64_t)NS_PER_S)
+
+/* --- Preparing */
+
+static int warn(struct restore *r, const struct errmsg *text)
+{
+    return str_list_append(&r->answer->warnings, text->text);
+}
+
+/* The restored stack soon has a newer backup, so a request without a time matches any. */
+static const struct stack_revision *find_begun(const struct admit *a, const struct restore *r)
+{
+    const struct stack *st = stack_named(a->store, r->answer->stack);
+    const struct stack_revision *last = st == NULL ? NULL : stack_last(st);
+
+    if (last == NULL || strcmp(last->backup_of, r->manifest->stack) != 0 ||
+        (r->request->time != 0 && last->data_at != r->manifest->taken_at))
+        return NULL;
+    return stack_is_deploying(st) ||
+                   (last->state == OUTCOME_DONE && a->wall - last->ended_at < REPEATED_WITHIN_NS &&
+                    stack_has_services(a->store, st->name))
+               ? last
+               : NULL;
+}
+
+static int check_volumes(struct admit *a, const struct restore *r)
+{
+    const struct saved_volume_list *all = &r->manifest->volumes;
+    struct str_map names = { 0 };
+    struct plan p;
+    int rc = 0;
+
+    admit_plan_begin(a, &p);
+    for (size_t i = 0; rc == 0 && i < all->count; i++) {
+        const struct saved_volume *v = &all->items[i];
+
+        rc = check_name_up_to(a, "volume", v->name, VOLUME_NAME_LEN_MAX);
+        if (rc == 0 && str_map_get(&names, v->name) != NULL)
+            rc = refuse(a, ERR_INVALID,
+                        "volumes %s and %s would get the same name in a copy; restore the stack "
+                        "under its own name",
+                        v->source, str_map_get(&names, v->name));
+        if (rc == 0)
+            rc = part_check_target(&p, v->name, r->answer->stack, a->err);
+        if (rc == 0)
+            rc = str_map_set(&names, v->name, v->source);
+    }
+    plan_deinit(&p);
+    str_map_clear(&names);
+    return rc;
+}
+
+static bool is_same(const struct manifest_part *part, const struct object *o)
+{
+    if (part->kind == OBJECT_NETWORK)
+        return ((const struct network_spec *)part->spec)->internal ==
+               object_network(o)->spec.internal;
+    return slice_equal(bytes_slice(part->data),
+                       bytes_slice(part->kind == OBJECT_SECRET ? &object_secret(o)->spec.data
+                                                               : &object_config(o)->spec.data));
+}
+
+/* An external part is shared with other stacks, so the cluster's version of it counts. */
+static int check_part(struct admit *a, struct restore *r, const struct manifest_part *part)
+{
+    const struct object *o = store_find_name(a->store, part->kind, *part->name);
+    const char *stack = r->answer->stack;
+    const bool is_own = is_of_stack(part->labels, stack);
+    struct errmsg text;
+
+    if (o == NULL ||
+        (is_same(part, o) && (!is_own || is_of_stack(part_labels(part->kind, o), stack))))
+        return 0;
+    errmsg_set(&text, 0, "%s %s exists, and differs from that in the backup; %s",
+               object_kind_text(part->kind), *part->name,
+               is_own ? "remove it, or choose another name" : "the stack gets the existing one");
+    return is_own ? refuse(a, ERR_CONFLICT, "%s", text.text) : warn(r, &text);
+}
+
+/* The holders get the keys as secrets. These belong to the stack but to no revision, so the deploy removes them at its end. */
+static int add_key(struct admit *a, struct restore *r, const struct bytes *data,
+                   char name[sizeof(r->password)])
+{
+    struct str_map_item label = { unconst(STACK_LABEL), r->answer->stack };
+
+    if (data->len == 0)
+        return 0;
+    (void)snprintf(name, sizeof(r->password), "restore-key-%s", admit_fresh_id(a).text);
+    return manifest_add_part(
+        r->manifest, OBJECT_SECRET,
+        &(struct secret_spec){ .name = name, .labels = { &label, 1 }, .data = *data });
+}
+
+static int adapt(struct admit *a, struct restore *r)
+{
+    struct stack_manifest *m = r->manifest;
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && i < m->omissions.count; i++)
+        rc = str_list_append(&r->answer->warnings, m->omissions.items[i]);
+    for (size_t i = 0; rc == 0 && i < m->volumes.count; i++) {
+        m->volumes.items[i].job = m->volumes.items[i].node_id = (struct id){ "" };
+        rc = str_set(&m->volumes.items[i].source, m->volumes.items[i].name);
+    }
+    if (rc == 0 && strcmp(r->answer->stack, m->stack) != 0)
+        rc = adapt_to_copy(r, a->err);
+    if (rc == 0)
+        rc = add_key(a, r, &r->request->password, r->password);
+    if (rc == 0)
+        rc = add_key(a, r, &r->request->credentials, r->credentials);
+    return rc < 0 ? rc : adapt_to_nodes(a->store, r);
+}
+
+int admit_restore_begin(struct admit *a, struct restore *r)
+{
+    const struct stack_revision *begun;
+    struct manifest_part part;
+    int rc = str_set(&r->answer->stack, str_or(r->request->as, r->manifest->stack));
+
+    if (rc < 0 || (rc = check_stack_name(a, r->answer->stack)) < 0)
+        return rc;
+    if ((begun = find_begun(a, r)) != NULL) {
+        r->answer->revision = begun->number;
+        r->answer->time = begun->data_at;
+        return begun->state == OUTCOME_DONE
+                   ? warn(r, &(struct errmsg){ "an earlier command has restored this stack, so its "
+                                               "data stays as it is now" })
+                   : 0;
+    }
+    r->answer->time = r->manifest->taken_at;
+    rc = check_managers_have(a, CAPABILITY_STACK_BACKUPS, "restores of stacks");
+    if (rc == 0)
+        rc = check_stack_is_new(a, r->answer->stack);
+    if (rc == 0)
+        rc = adapt(a, r);
+    for (size_t i = 0; rc == 0 && manifest_part_at(r->manifest, i, &part); i++)
+        rc = check_part(a, r, &part);
+    return rc < 0 ? rc : check_volumes(a, r);
+}
+
+/* --- The steps */
+
+/* A restore whose services fail stays, because it may be all that is left of the application. */
+static int begin_deploy(struct admit *a, struct restore *r)
+{
+    const char *name = r->answer->stack;
+    const struct stack *st = stack_named(a->store, name);
+    struct backup_settings keys = { .repository = r->request->repository,
+                                    .password = r->password,
+                                    .credentials = r->credentials,
+                                    .host_key = r->request->host_key };
+    const struct clone_source source = {
+        .stack = r->manifest->stack,
+        .fetch = &(struct stack_fetch){ .settings = &keys, .volumes = r->manifest->volumes },
+        .taken_at = r->manifest->taken_at,
+        .is_trial = !str_is_empty(r->request->trial_of)
+    };
+    struct stack_request request = {
+        .services = r->manifest->services,
+        .settings = { .prunes = true, .keeps_failure = true, .timeout = r->request->timeout },
+        .sequence = st == NULL ? 0 : st->sequence
+    };
+    struct manifest_part part;
+    int rc = check_stack_is_new(a, name);
+
+    for (size_t i = 0; rc == 0 && manifest_part_at(r->manifest, i, &part); i++)
+        if (is_of_stack(part.labels, name) && strcmp(*part.name, r->password) != 0 &&
+            strcmp(*part.name, r->credentials) != 0)
+            rc = parts_add(&request.parts, part.kind, *part.name);
+    if (rc == 0)
+        rc = rehearse(a, name, &request);
+    if (rc == 0)
+        rc = request_begin(a, name, &request, &source, &r->answer->revision);
+    parts_clear(&request.parts);
+    free(request.parts.items);
+    return rc;
+}
+
+int admit_restore_step(struct admit *a, struct restore *r)
+{
+    const struct stack_revision *begun = find_begun(a, r);
+    struct manifest_part part;
+    struct id id;
+    int rc;
+
+    r->answer->revision = begun == NULL ? 0 : begun->number;
+    if (begun != NULL) /* by the request that this one repeats */
+        return 0;
+    for (size_t i = 0; manifest_part_at(r->manifest, i, &part); i++) {
+        if (store_find_name(a->store, part.kind, *part.name) != NULL)
+            continue;
+        rc = part.kind == OBJECT_NETWORK ? admit_network_create(a, part.spec, &id)
+                                         : admit_data_create(a, part.kind, part.spec, &id);
+        return rc < 0 ? errmsg_prefix(a->err, rc, "%s %s", object_kind_text(part.kind), *part.name)
+                      : 0;
+    }
+    rc = r->manifest->proxy == NULL ? 0 : proxy_restore(a, r);
+    return rc < 0 || a->out->changes.count > 0 ? rc : begin_deploy(a, r);
+}

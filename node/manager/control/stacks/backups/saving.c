@@ -1,0 +1,182 @@
+/* Makes one backup of a stack.
+ *
+ *     waiting     until no deploy runs, and each volume can be saved
+ *     preparing   the holders run the hooks, and copy the volumes that have no points
+ *     freezing    until all holders have frozen the stack's tasks; each then takes its point, and thaws them
+ *     uploading   the holders write their volumes to the repository
+ *     recording   the leader finds those snapshots, and writes the catalog
+ *
+ * Invariants:
+ *   - The volumes and the specs of a backup are those of one instant, at which no deploy was running.
+ *   - One stack at a time is freezing. A node has one freeze at a time, so two stacks could wait for each other.
+ *   - A backup counts only once the catalog has it.
+ *   - The schedule saves no stack whose first deploy has failed. Such a backup would become the newest one. */
+#include <errno.h>
+
+#include "base/err.h"
+#include "node/manager/control/admit/impl.h"
+#include "node/manager/control/copies/backups.h"
+#include "node/manager/control/copies/stack_parts.h"
+#include "node/manager/control/stacks/backups/impl.h"
+
+#define OBSTACLE_NS_MAX (300 * (int64_t)NS_PER_S) /* a backup that waits longer has failed */
+
+static void enter(struct backup_pass *b, enum saving_phase phase)
+{
+    b->st.backups.saving.phase = phase;
+    b->st.backups.saving.since = b->a->wall;
+    str_clear(&b->st.backups.saving.obstacle);
+}
+
+/* The new ID ends the jobs of an earlier attempt. */
+static void begin(struct backup_pass *b, bool is_asked)
+{
+    struct stack_saving *s = &b->st.backups.saving;
+
+    fields_deinit(&stack_saving_type, s);
+    s->id = admit_fresh_id(b->a);
+    s->is_asked = is_asked;
+    enter(b, SAVING_WAITING);
+}
+
+int saving_drop_content(struct admit *a, const struct stack_saving *saving)
+{
+    const struct object *content = store_get(a->store, OBJECT_STACK_CONTENT, &saving->content);
+
+    return content == NULL ? 0 : transaction_remove(a->out, OBJECT_STACK_CONTENT, content);
+}
+
+int saving_end(struct backup_pass *b, const char *error, const char *snapshot)
+{
+    struct stack_backups *all = &b->st.backups;
+    int rc = saving_drop_content(b->a, &all->saving);
+
+    all->ended_at = b->a->wall;
+    all->next_at = backup_next_time(all->settings->schedule, b->a->wall);
+    if (snapshot[0] == '\0') {
+        all->next_at = MIN(all->next_at, b->a->wall + BACKUP_RETRY_NS);
+    } else if (rc == 0) {
+        all->good_at = all->saving.taken_at;
+        rc = str_set(&all->snapshot, snapshot);
+        if (!str_is_empty(all->trial.error)) /* the new backup is tried at once */
+            all->trial.next_at = 0;
+    }
+    fields_deinit(&stack_saving_type, &all->saving);
+    return rc < 0 ? rc : copy_error_set(&all->error, error);
+}
+
+/* --- The phases. Each returns 1 when it is complete, 0 until then, or an error that `why` explains. */
+
+static int await_volumes(struct backup_pass *b, struct plan *p, struct errmsg *why)
+{
+    struct stack_saving *s = &b->st.backups.saving;
+    const int rc = stack_is_busy(&b->st)
+                       ? errmsg_set(why, ERR_UNAVAILABLE, "the stack is being deployed")
+                       : parts_begin(p, &b->st, s, why);
+
+    s->sequence = b->st.sequence;
+    if (rc == ERR_UNAVAILABLE && b->a->wall - s->since <= OBSTACLE_NS_MAX)
+        return copy_error_set(&s->obstacle, why->text);
+    return rc < 0 ? rc : 1;
+}
+
+static bool is_any_freezing(const struct store *store)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, store, OBJECT_STACK, struct stack, st)
+        if (st->backups.saving.phase == SAVING_FREEZING)
+            return true;
+    return false;
+}
+
+static int keep_specs(struct backup_pass *b, struct errmsg *why)
+{
+    const struct store *store = b->a->store;
+    struct stack_saving *s = &b->st.backups.saving;
+    struct stack_content live;
+    int rc = content_capture(store, &b->st, &stack_content_of(store, &b->st, b->st.good)->services,
+                             &live);
+
+    s->taken_at = b->a->wall;
+    if (rc == 0 && (rc = content_store(b->a, &live, &s->content)) < 0)
+        *why = *b->a->err;
+    fields_deinit(&stack_content_type, &live);
+    return rc;
+}
+
+static int await_barrier(struct backup_pass *b, struct plan *p, enum barrier barrier,
+                         struct errmsg *why)
+{
+    const struct stack_saving *s = &b->st.backups.saving;
+    int rc;
+
+    if (s->sequence != b->st.sequence) { /* a deploy may have added volumes, or be halfway */
+        begin(b, s->is_asked);
+        return 0;
+    }
+    if ((rc = parts_await_barrier(p, s, barrier, why)) != 1)
+        return rc;
+    if (barrier == BARRIER_READY && is_any_freezing(p->store))
+        return 0;
+    if (barrier == BARRIER_FROZEN && (rc = keep_specs(b, why)) < 0)
+        return rc;
+    parts_pass_barrier(p, s, barrier);
+    return 1;
+}
+
+static int await_phase(struct backup_pass *b, struct plan *p, struct errmsg *why)
+{
+    switch (b->st.backups.saving.phase) {
+    case SAVING_WAITING:
+        return await_volumes(b, p, why);
+    case SAVING_PREPARING:
+        return await_barrier(b, p, BARRIER_READY, why);
+    case SAVING_FREEZING:
+        return await_barrier(b, p, BARRIER_FROZEN, why);
+    case SAVING_UPLOADING:
+        return parts_await_end(p, &b->st.backups.saving, why);
+    case SAVING_NONE:
+    case SAVING_RECORDING:
+        break;
+    }
+    return 0;
+}
+
+/* --- The schedule */
+
+static void follow_schedule(struct backup_pass *b)
+{
+    struct stack_backups *all = &b->st.backups;
+    const wall_ns next = backup_next_time(all->settings->schedule, b->a->wall);
+    const bool is_settled = b->st.good != 0 && !stack_is_busy(&b->st) &&
+                            stack_last(&b->st)->protection != STACK_PROTECTING;
+
+    if (next != 0 && next < all->next_at) /* a leader's clock was ahead */
+        all->next_at = next;
+    if (!all->is_asked && !(is_settled && all->next_at != 0 && backups_are_due(b, all->next_at)))
+        return;
+    begin(b, all->is_asked);
+    all->is_asked = false;
+    all->number++;
+}
+
+int saving_advance(struct backup_pass *b)
+{
+    const enum saving_phase phase = b->st.backups.saving.phase;
+    struct errmsg why = { "" };
+    struct plan p;
+    int rc;
+
+    if (phase == SAVING_NONE) {
+        follow_schedule(b);
+        return 0;
+    }
+    b->due = MIN(b->due, b->a->wall + BACKUP_WATCH_NS);
+    admit_plan_begin(b->a, &p);
+    rc = await_phase(b, &p, &why);
+    rc = admit_plan_end(b->a, &p, p.err < 0 ? p.err : rc);
+    if (rc == 1)
+        enter(b, phase + 1);
+    return rc < 0 && rc != -ENOMEM ? saving_end(b, str_or(why.text, err_text(rc)), "") : MIN(rc, 0);
+}

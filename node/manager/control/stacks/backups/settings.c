@@ -1,0 +1,153 @@
+/* Keeps the settings of a stack's backups in line with the labels of its services.
+ *
+ * Invariants:
+ *   - A repository and its keys count only after the leader has opened that repository with them. Until then the
+ *     previous settings stay in use.
+ *   - Nothing changes during a deploy, whose services may yet be rolled back. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "node/manager/control/admit/impl.h"
+#include "node/manager/control/copies/backups.h"
+#include "node/manager/control/copies/protection.h"
+#include "node/manager/control/stacks/backups/impl.h"
+
+#define NOT_WANTED "the settings of the stack's backups were changed"
+
+static bool has_settings(const struct service *s, const struct stack *st)
+{
+    return s != NULL && protection_is_of_stack(&s->spec) && is_of_stack(&s->spec.labels, st->name);
+}
+
+/* A deploy gives all its services the same settings. A service that the file no longer has may have older ones. */
+const struct service *settings_find_service(const struct store *s, const struct stack *st)
+{
+    const struct stack_step_list *steps = &st->deploy.steps;
+    const struct service *first = steps->count == 0 ? NULL : service_named(s, steps->items[0].name);
+    struct store_iter it;
+
+    if (has_settings(first, st))
+        return first;
+    if (st->backups.settings != NULL)
+        STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service)
+            if (has_settings(service, st))
+                return service;
+    return NULL;
+}
+
+static bool is_same_repository(const struct backup_settings *a, const struct backup_settings *b)
+{
+    return a != NULL && b != NULL && strcmp(a->repository, b->repository) == 0;
+}
+
+struct errmsg stack_keys_problem(const struct stack *st)
+{
+    const struct stack_backups *all = &st->backups;
+    char outline[BACKUP_ERROR_MAX + 1];
+    struct errmsg text = { "" };
+
+    if (backup_error_outline(all->new_keys.error, outline)[0] == '\0')
+        return text;
+    if (is_same_repository(all->settings, all->new_keys.settings))
+        errmsg_set(&text, 0, "stack %s: " KEYS_FAIL, st->name, outline);
+    else
+        errmsg_set(&text, 0, "stack %s cannot use its repository (%.200s)%s", st->name, outline,
+                   all->settings == NULL ? "" : ", so its backups still go to the previous one");
+    return text;
+}
+
+static int replace(struct backup_settings **member, const struct backup_settings *with)
+{
+    if (*member == NULL && (*member = calloc(1, sizeof(**member))) == NULL)
+        return -ENOMEM;
+    fields_deinit(&backup_settings_type, *member);
+    return fields_copy(&backup_settings_type, with, *member);
+}
+
+/* Ends the work in progress, and forgets what is known of the repository. The numbers of operations continue. */
+static int forget_repository(struct backup_pass *b)
+{
+    struct stack_backups *all = &b->st.backups;
+    int rc = all->saving.phase == SAVING_NONE ? 0 : saving_end(b, NOT_WANTED, "");
+    const struct stack_backups kept = { .new_keys = all->new_keys,
+                                        .number = all->number,
+                                        .trial.number = all->trial.number };
+
+    if (rc == 0 && !str_is_empty(all->trial.stack))
+        rc = stack_trial_end(b, NOT_WANTED);
+    all->new_keys = (struct stack_keys){ 0 };
+    fields_deinit(&stack_backups_type, all);
+    *all = kept;
+    return rc;
+}
+
+/* `wanted` may be that of the new keys, which this frees. */
+static int put_in_use(struct backup_pass *b, const struct backup_settings *wanted,
+                      uint64_t keys_hash)
+{
+    struct stack_backups *all = &b->st.backups;
+    int rc = 0;
+
+    if (!is_same_repository(all->settings, wanted)) {
+        rc = forget_repository(b);
+        all->next_at = b->a->wall;
+    } else if (strcmp(all->settings->schedule, str_or_empty(wanted->schedule)) != 0) {
+        all->next_at = backup_next_time(wanted->schedule, b->a->wall);
+    }
+    if (all->settings != NULL && strcmp(all->settings->trial, str_or_empty(wanted->trial)) != 0)
+        all->trial.next_at = 0;
+    all->keys_hash = keys_hash;
+    if (rc == 0)
+        rc = replace(&all->settings, wanted);
+    fields_deinit(&stack_keys_type, &all->new_keys);
+    return rc;
+}
+
+static int follow_labels(struct backup_pass *b, const struct backup_settings *wanted)
+{
+    const uint64_t hash = backup_keys_hash(b->a->store, wanted);
+    struct stack_keys *keys = &b->st.backups.new_keys;
+
+    if (hash == b->st.backups.keys_hash)
+        return put_in_use(b, wanted, hash);
+    if (hash != keys->hash)
+        fields_deinit(&stack_keys_type, keys);
+    keys->hash = hash;
+    if (id_is_none(&keys->job) &&
+        (str_is_empty(keys->error) || backups_are_due(b, keys->failed_at + BACKUP_RETRY_NS)))
+        keys->job = admit_fresh_id(b->a);
+    return replace(&keys->settings, wanted);
+}
+
+int settings_follow(struct backup_pass *b)
+{
+    const struct service *service;
+    struct backup_settings wanted; /* borrows */
+    struct plan p;
+    int rc;
+
+    if (stack_is_deploying(&b->st))
+        return 0;
+    if ((service = settings_find_service(b->a->store, &b->st)) == NULL) {
+        fields_deinit(&stack_keys_type, &b->st.backups.new_keys);
+        return forget_repository(b);
+    }
+    admit_plan_begin(b->a, &p);
+    rc = protection_read_backups(&p, service, &wanted, &(struct errmsg){ "" });
+    plan_deinit(&p);
+    wanted.hook = NULL;
+    return rc < 0 ? 0 : follow_labels(b, &wanted); /* `shoal doctor` reports invalid labels */
+}
+
+int settings_end_test(struct backup_pass *b, const char *error)
+{
+    struct stack_keys *keys = &b->st.backups.new_keys;
+
+    b->st.deploy.protection_progressed_at = b->a->wall;
+    if (error[0] == '\0')
+        return put_in_use(b, keys->settings, keys->hash);
+    keys->job = (struct id){ "" };
+    keys->failed_at = b->a->wall;
+    return copy_error_set(&keys->error, error);
+}

@@ -1,0 +1,184 @@
+/* Tries the last backup of a stack. The leader restores it as an isolated stack, whose deploy waits until all services
+ * are healthy. That stack is then removed with its volumes.
+ *
+ * Invariants:
+ *   - A trial restores only a snapshot that this cluster has written, because anyone with the repository's keys can add others.
+ *   - One trial at a time runs in a cluster.
+ *   - Only what carries the name of a trial's stack is removed. The stack itself goes last, so a node that is
+ *     down deletes its volumes when it returns. */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "node/manager/control/admit/impl.h"
+#include "node/manager/control/copies/backups.h"
+#include "node/manager/control/stacks/backups/impl.h"
+
+/* `name` NULL: any. */
+static bool is_trial_running(const struct store *s, const char *name)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_STACK, struct stack, st)
+        if (name == NULL ? !str_is_empty(st->backups.trial.stack)
+                         : strcmp(str_or_empty(st->backups.trial.stack), name) == 0)
+            return true;
+    return false;
+}
+
+/* --- Removing */
+
+/* A part that is still in use stays for a later pass. Returns whether the stack has any. */
+static int remove_parts(struct admit *a, const char *stack)
+{
+    struct store_iter it;
+    bool has_any = false;
+
+    for (unsigned kind = OBJECT_NETWORK; kind <= OBJECT_CONFIG; kind++)
+        STORE_EACH (&it, a->store, kind, struct object, o) {
+            if (!is_of_stack(part_labels(kind, o), stack))
+                continue;
+            has_any = true;
+            if ((kind == OBJECT_NETWORK ? admit_network_remove(a, &o->id)
+                                        : admit_data_remove(a, kind, &o->id)) == -ENOMEM)
+                return -ENOMEM;
+        }
+    return has_any;
+}
+
+static bool is_of(const struct node_volume *v, const struct stack *st)
+{
+    return !v->is_removed && !v->has_options && strcmp(str_or_empty(v->stack), st->name) == 0;
+}
+
+static bool has_volumes(const struct store *s, const struct stack *st)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        for (size_t i = 0; i < n->description.volumes.list.count; i++)
+            if (is_of(&n->description.volumes.list.items[i], st))
+                return true;
+    return false;
+}
+
+void trial_each_leftover(const struct store *s,
+                         void (*each)(void *ctx, const struct node *n, const char *volume),
+                         void *ctx)
+{
+    struct store_iter stacks, nodes;
+
+    STORE_EACH (&stacks, s, OBJECT_STACK, struct stack, st) {
+        if (!stack_is_trial(st) || stack_is_deploying(st) || stack_has_services(s, st->name))
+            continue;
+        STORE_EACH (&nodes, s, OBJECT_NODE, struct node, n)
+            for (size_t i = 0;
+                 n->status.state == NODE_READY && i < n->description.volumes.list.count; i++)
+                if (is_of(&n->description.volumes.list.items[i], st))
+                    each(ctx, n, n->description.volumes.list.items[i].name);
+    }
+}
+
+/* A holder that has not listed its volume yet is about to. */
+static bool awaits_node(const struct store *s, const struct volume *v)
+{
+    return v->backup.job != NULL ||
+           (v->state == VOLUME_BOUND && v->made_at == 0 && store_node(s, &v->node_id) != NULL);
+}
+
+static int end_deploy(struct admit *a, const struct stack *st)
+{
+    struct stack next;
+    int rc = fields_copy(&stack_type, st, &next);
+
+    if (rc == 0)
+        rc = history_end(&next, OUTCOME_FAILED, "its trial has ended", a->wall);
+    if (rc == 0)
+        rc = history_write(a, st, &next);
+    fields_deinit(&stack_type, &next);
+    return rc;
+}
+
+int stack_trial_clean(struct admit *a, const struct stack *st)
+{
+    struct store_iter it;
+    int rc;
+
+    if (is_trial_running(a->store, st->name))
+        return 0;
+    if (stack_is_deploying(st))
+        return end_deploy(a, st);
+    STORE_EACH (&it, a->store, OBJECT_SERVICE, struct service, s)
+        if (is_of_stack(&s->spec.labels, st->name))
+            return admit_service_remove(a, &s->id);
+    if ((rc = remove_parts(a, st->name)) != 0 || has_volumes(a->store, st))
+        return MIN(rc, 0);
+    STORE_EACH (&it, a->store, OBJECT_VOLUME, struct volume, v)
+        if (strcmp(v->stack, st->name) == 0)
+            return awaits_node(a->store, v)
+                       ? 0
+                       : transaction_remove(a->out, OBJECT_VOLUME, volume_object(v));
+    return admit_stack_remove(a, st->name);
+}
+
+/* --- The record */
+
+int stack_trial_end(struct backup_pass *b, const char *error)
+{
+    struct stack_trial *t = &b->st.backups.trial;
+
+    /* The leader may have created parts, but not yet the stack that would remove them. */
+    if (stack_named(b->a->store, t->stack) == NULL && remove_parts(b->a, t->stack) < 0)
+        return -ENOMEM;
+    str_clear(&t->stack);
+    t->job = (struct id){ "" };
+    t->ended_at = b->a->wall;
+    t->next_at = backup_next_time(b->st.backups.settings->trial, b->a->wall);
+    if (error[0] == '\0' && str_set(&t->proven, t->snapshot) < 0)
+        return -ENOMEM;
+    return copy_error_set(&t->error, error);
+}
+
+static int begin(struct backup_pass *b)
+{
+    struct stack_trial *t = &b->st.backups.trial;
+    char name[OBJECT_NAME_LEN_MAX + 1];
+
+    t->job = admit_fresh_id(b->a);
+    t->is_asked = false;
+    t->number++;
+    (void)snprintf(name, sizeof(name), "trial-%s", t->job.text + ID_LEN - 8);
+    if (str_set(&t->stack, name) < 0 || str_set(&t->snapshot, b->st.backups.snapshot) < 0)
+        return -ENOMEM;
+    return b->st.backups.good_at == 0 ? stack_trial_end(b, "the stack has no backup yet") : 0;
+}
+
+static int watch(struct backup_pass *b)
+{
+    struct stack_trial *t = &b->st.backups.trial;
+    const struct stack *copy = stack_named(b->a->store, t->stack);
+    const struct stack_revision *last = copy == NULL ? NULL : stack_last(copy);
+
+    if (last == NULL || !last->is_trial)
+        return id_is_none(&t->job)
+                   ? stack_trial_end(b, "its stack was removed or deployed by a user")
+                   : 0;
+    t->job = (struct id){ "" };
+    if (stack_is_deploying(copy))
+        return 0;
+    return stack_trial_end(
+        b, last->state == OUTCOME_DONE ? "" : str_or(last->reason, "its deploy has failed"));
+}
+
+int stack_trial_advance(struct backup_pass *b)
+{
+    const struct stack_backups *all = &b->st.backups;
+
+    if (!str_is_empty(all->trial.stack))
+        return watch(b);
+    if (all->saving.phase != SAVING_NONE ||
+        !(all->trial.is_asked || (all->good_at != 0 && !str_is_empty(all->settings->trial) &&
+                                  backups_are_due(b, all->trial.next_at))))
+        return 0;
+    return is_trial_running(b->a->store, NULL) ? 0 : begin(b);
+}

@@ -1,0 +1,75 @@
+/* Defines the types of the catalog, and reads a manifest. */
+#include "node/shared/object/catalog.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/err.h"
+
+#define SNAPSHOT_ID_LEN 64
+
+FIELDS_DEFINE(catalog_image, CATALOG_IMAGE_FIELDS);
+FIELDS_DEFINE(stack_manifest, STACK_MANIFEST_FIELDS);
+FIELDS_DEFINE(catalog_request, CATALOG_REQUEST_FIELDS);
+FIELDS_DEFINE(catalog_row, CATALOG_ROW_FIELDS);
+FIELDS_DEFINE(catalog_answer, CATALOG_ANSWER_FIELDS);
+
+/* IDs become arguments of restic, and the names of volumes become parts of paths. */
+static bool is_snapshot_id(const char *text)
+{
+    return strspn(text, "0123456789abcdef") == SNAPSHOT_ID_LEN;
+}
+
+static const char *find_fault(const struct stack_manifest *m)
+{
+    for (size_t i = 0; i < m->services.count; i++)
+        if (m->services.items[i].spec == NULL || m->services.items[i].spec->task.container == NULL)
+            return "a service has no container";
+    for (size_t i = 0; i < m->volumes.count; i++) {
+        const struct saved_volume *v = &m->volumes.items[i];
+
+        if (!is_snapshot_id(v->snapshot) || v->name[0] == '.' || strchr(v->name, '/') != NULL)
+            return "a volume has an invalid name or snapshot";
+    }
+    if (m->images_snapshot[0] != '\0' && !is_snapshot_id(m->images_snapshot))
+        return "its images have an invalid snapshot";
+    if (m->proxy != NULL && m->proxy->task.container == NULL)
+        return "its proxy has no container";
+    return m->taken_at <= 0 ? "it has no time" : NULL;
+}
+
+int stack_manifest_read(struct slice bytes, struct stack_manifest *out, struct errmsg *why)
+{
+    struct errmsg cause = { "" };
+    const int rc = fields_decode(&stack_manifest_type, bytes, out, &cause);
+    const char *fault = rc < 0 ? str_or(cause.text, err_text(rc)) : find_fault(out);
+
+    if (rc == -ENOMEM)
+        return rc;
+    if (rc == 0 && out->format != MANIFEST_FORMAT)
+        return errmsg_set(why, ERR_UNSUPPORTED,
+                          "a later version of Shoal has made this backup; upgrade first");
+    return fault == NULL
+               ? 0
+               : errmsg_set(why, ERR_MALFORMED,
+                            "the manifest of this backup is invalid: %.300s; choose another backup",
+                            fault);
+}
+
+int catalog_request_check(const struct catalog_request *r, struct errmsg *why)
+{
+    enum repository_kind kind;
+    struct slice server;
+
+    if (repository_parse(r->repository, &kind, &server, why) < 0)
+        return ERR_INVALID;
+    if ((kind == REPOSITORY_DIRECTORY) != (r->credentials.len == 0))
+        return errmsg_set(why, ERR_INVALID,
+                          "an SFTP or S3 repository needs --credentials-file; for a directory, "
+                          "leave that option out");
+    if ((kind == REPOSITORY_SFTP) == str_is_empty(r->host_key))
+        return errmsg_set(why, ERR_INVALID,
+                          "an SFTP repository needs --host-key, which `ssh-keyscan HOST` prints "
+                          "after the host's name; for other repositories, leave that option out");
+    return 0;
+}

@@ -69,9 +69,9 @@ int node_volume_serve(const struct peer_call *call)
 
     if (q->removes) {
         log_info("volumes", "manager %s asks to remove volume %s", call->from->text, q->name);
-        if (kept_name_of(q->name).how != KEPT_REMOVED)
+        if (kept_name_of(q->name).how != KEPT_REMOVED && !q->is_of_trial)
             set_aside(call, q->name);
-        else /* it was set aside before */
+        else
             runtime_volume_remove(call->server->runtime, q->name, on_removed, call->reply);
     } else {
         runtime_volume_inspect(call->server->runtime, q->name, on_inspected, call->reply);

@@ -6,7 +6,8 @@
 
 #define VOLUME_QUESTION_FIELDS(X, S)                \
     X(S, 1, STR, LEN(1, 255), name, NULL, REQUIRED) \
-    X(S, 2, BOOL, ANY, removes, NULL, OPTIONAL)
+    X(S, 2, BOOL, ANY, removes, NULL, OPTIONAL)     \
+    X(S, 3, BOOL, ANY, is_of_trial, NULL, OPTIONAL) /* its data is not worth setting aside */
 FIELDS_STRUCT(volume_question, VOLUME_QUESTION_FIELDS);
 
 /* The first two are the runtime's error. The next four describe the volume, unless it was removed. */

@@ -3,11 +3,13 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "base/err.h"
 #include "base/sys/clock.h"
 #include "node/shared/object/secret.h"
+#include "node/shared/object/stack.h"
 #include "node/worker/volumes/btrfs.h"
 #include "node/worker/volumes/copier_impl.h"
 #include "node/worker/volumes/data_dir.h"
@@ -104,14 +106,16 @@ static int await_secret(struct background_job *bg, const struct id *id, struct s
     return rc;
 }
 
-/* Reports the newest snapshots; after a backup, those that the retention leaves. */
+/* Reports the newest snapshots; after a backup, those that the retention leaves. The leader applies the retention of a
+ * stack's backups. */
 static int list(struct copy *c, const struct restic *r)
 {
     struct volume_backup newest = { 0 };
     struct backup_history h = { 0 };
     int rc = restic_list(r, &h);
 
-    if (rc == 0 && c->report.command.action == COPY_SAVE)
+    if (rc == 0 && c->report.command.action == COPY_SAVE &&
+        !backup_is_part(c->report.command.backup))
         rc = retention_apply(c, r, &h);
     for (size_t i = h.list.count - MIN(h.list.count, BACKUP_SNAPSHOTS_MAX);
          rc == 0 && i < h.list.count; i++) {
@@ -167,7 +171,9 @@ static int make_consistent(struct copy *c, struct point_view *view)
     if (mirrored_is_set(data_dir.text) || !btrfs_snapshot(data_dir.text, c->dir.text))
         return run_send(&c->job);
     rc = set_meet(c); /* as run_send() does */
-    return rc < 0 || !copy_is_in_set(c) ? rc : set_freeze_during(c, renew_snapshot, c);
+    if (rc < 0 || !(copy_is_in_set(c) || backup_is_part(c->report.command.backup)))
+        return rc;
+    return set_freeze_during(c, renew_snapshot, c);
 }
 
 /* Saves the copy in the repository. A set is identified by the time of its freeze, and not by
@@ -181,8 +187,13 @@ static int add_snapshot(struct copy *c, const struct restic *r)
 
     buf_init(&tags, TAGS_LEN_MAX);
     buf_putf(&tags, "%s%s," TAG_JOB "%s," TAG_SIZE "%" PRIu64,
-             command->is_companion ? TAG_COMPANION : TAG_CLUSTER, command->cluster_id.text,
-             c->id.text, tree_size(path_of("%s/data", c->dir.text).text, &c->job.is_cancelled));
+             backup_is_part(command) ? TAG_PART
+             : command->is_companion ? TAG_COMPANION
+                                     : TAG_CLUSTER,
+             command->cluster_id.text, c->id.text,
+             tree_size(path_of("%s/data", c->dir.text).text, &c->job.is_cancelled));
+    if (backup_is_part(command))
+        buf_putf(&tags, "," TAG_BACKUP "%s", command->part.of.text);
     if (copy_is_in_set(c))
         buf_putf(&tags, "," TAG_SET "%" PRId64, c->taken_at);
     for (size_t i = 0; i < all.volumes.count; i++)
@@ -252,6 +263,7 @@ static int save(struct copy *c, const struct restic *r)
         c->taken_at = 0;
         return rc;
     }
+    c->taken_at = MAX(c->taken_at, c->point_at);
     rc = list(c, r);
     return rc < 0 ? errmsg_prefix(&c->job.errmsg, rc,
                                   "the backup is saved, but old backups were not removed")
@@ -261,6 +273,16 @@ static int save(struct copy *c, const struct restic *r)
 bool copy_is_fetched(const char *dir)
 {
     return access(path_of("%s/labels", dir).text, F_OK) == 0;
+}
+
+/* The labels of the original would make the copy a part of the original's stack. */
+static int relabel_copy(const struct copy_command *command, struct str_map *labels)
+{
+    if (!backup_is_part(command->backup) ||
+        strcmp(command->backup->part.source, command->volume) == 0)
+        return 0;
+    str_map_clear(labels);
+    return str_map_set(labels, STACK_LABEL, command->backup->part.stack);
 }
 
 static int complete_fetched(struct copy *c)
@@ -277,7 +299,9 @@ static int complete_fetched(struct copy *c)
     if (rc < 0)
         return errmsg_system(&c->job.errmsg, rc, "cannot read the volume's labels from the backup");
     meta.taken_at = c->taken_at;
-    rc = staging_sync(c->dir.text, &meta, &c->job.errmsg);
+    rc = relabel_copy(&c->report.command, &meta.labels);
+    if (rc == 0)
+        rc = staging_sync(c->dir.text, &meta, &c->job.errmsg);
     fields_deinit(&volume_sync_type, &meta);
     return rc;
 }
@@ -328,18 +352,30 @@ static int fetch(struct copy *c, const struct restic *r, int opened)
     return rc < 0 ? rc : set_meet(c);
 }
 
+/* The catalog has named the snapshot, so nothing has to be listed. */
+static int fetch_part(struct copy *c, const struct restic *r)
+{
+    const struct backup_command *command = c->report.command.backup;
+
+    return fetch_snapshot(
+        c, r, &(struct snapshot_record){ .id = command->snapshot, .time = command->part.taken_at });
+}
+
 static int use_repository(struct copy *c, const struct secret *password,
                           const struct secret *credentials)
 {
     const struct copy_command *command = &c->report.command;
     struct restic r;
-    int rc = restic_open(&r, &c->job, &command->backup->settings, command->volume, c->dir.text,
+    int rc = restic_open(&r, &c->job, &command->backup->settings,
+                         str_or(command->backup->part.source, command->volume), c->dir.text,
                          bytes_slice(&password->spec.data), bytes_slice(&credentials->spec.data));
 
     r.on_complaint = set_complaint;
-    if (rc == 0 && command->action != COPY_SAVE)
+    if (rc == 0 && command->action != COPY_SAVE && !backup_is_part(command->backup))
         rc = restic_reach(&r);
-    if (command->action == COPY_FETCH)
+    if (command->action == COPY_FETCH && backup_is_part(command->backup))
+        rc = rc < 0 ? rc : fetch_part(c, &r);
+    else if (command->action == COPY_FETCH)
         rc = fetch(c, &r, rc);
     else if (rc == 0)
         rc = command->action == COPY_SAVE ? save(c, &r) : list(c, &r);
@@ -375,7 +411,7 @@ int run_backup(struct background_job *bg)
     const struct backup_command *command = c->report.command.backup;
     int rc = command == NULL ? ERR_MALFORMED : trial_clear(c);
 
-    c->taken_at = 0;
+    c->taken_at = c->point_at = 0;
     if (rc < 0)
         return rc;
     if (!str_is_empty(command->as) &&

@@ -1,4 +1,5 @@
-/* Gives a backup of a mirrored volume a point to read, so that no task is frozen and no file is copied. */
+/* Gives a backup of a mirrored volume a point to read, so that no file is copied. No task is frozen either, except
+ * for a moment in the backup of a stack. */
 #include <errno.h>
 #include <string.h>
 #include <sys/mount.h>
@@ -13,9 +14,10 @@
 #include "node/worker/volumes/set.h"
 
 /* The point lies this far ahead, so that the processes of all volumes of a set hear of it in time. */
-#define LEAD_NS (500 * (int64_t)NS_PER_MS)
-#define WAIT_MS 60000
-#define POLL_MS 50
+#define LEAD_NS        (500 * (int64_t)NS_PER_MS)
+#define FROZEN_LEAD_NS (20 * (int64_t)NS_PER_MS)
+#define WAIT_MS        60000
+#define POLL_MS        50
 
 struct search {
     const struct str_list *volumes;
@@ -60,19 +62,43 @@ static int mark(const char *dir, wall_ns time)
     return rc;
 }
 
-static int await_point(struct copy *c, const char *dir)
+static int await_point(struct copy *c, const char *dir, wall_ns time)
 {
     struct point found, newest;
     int rc = ERR_NOT_FOUND;
 
     for (int ms = 0; ms < WAIT_MS && rc == ERR_NOT_FOUND && !c->job.is_cancelled; ms += POLL_MS) {
         uv_sleep(POLL_MS);
-        if (clock_wall_exact() > c->taken_at)
-            rc = point_files_find(dir, c->taken_at, &found, &newest, &(struct errmsg){ "" });
+        if (clock_wall_exact() > time)
+            rc = point_files_find(dir, time, &found, &newest, &(struct errmsg){ "" });
     }
-    return rc < 0 ? errmsg_set(&c->job.errmsg, -EIO,
-                               "the volume has not taken a point; check the space on its disk")
-                  : 0;
+    return rc < 0
+               ? errmsg_set(
+                     &c->job.errmsg, -EIO,
+                     "cannot save the volume's state for the backup; check the space on its disk")
+               : 0;
+}
+
+static int take_point(struct copy *c, const char *dir, wall_ns time)
+{
+    const int rc = mark(dir, time);
+
+    c->point_at = time;
+    return rc < 0 ? rc : await_point(c, dir, time);
+}
+
+struct frozen_point {
+    struct copy *c;
+    const char *dir;
+};
+
+/* The point also gets the writes that were not synced: a database on another volume may refer to them. */
+static int take_frozen_point(void *arg)
+{
+    const struct frozen_point *f = arg;
+    const int rc = file_system_sync(copy_data_dir(f->c, f->c->report.command.volume).text);
+
+    return rc < 0 ? rc : take_point(f->c, f->dir, clock_wall_exact() + FROZEN_LEAD_NS);
 }
 
 int mirror_mount_for_backup(struct copy *c, struct point_view *view)
@@ -80,7 +106,9 @@ int mirror_mount_for_backup(struct copy *c, struct point_view *view)
     const struct path data = path_of("%s/data", c->dir.text);
     struct set_members all = { 0 };
     struct search search = { .volumes = &all.volumes };
-    int rc = copy_is_in_set(c) ? set_find_all(c, &all) : 0;
+    /* Under a freeze, the other volumes of the set need not have points. */
+    const bool freezes = backup_is_part(c->report.command.backup);
+    int rc = copy_is_in_set(c) && !freezes ? set_find_all(c, &all) : 0;
 
     if (rc == 0)
         rc = background_job_call(&c->job, find_holders, &search);
@@ -93,11 +121,11 @@ int mirror_mount_for_backup(struct copy *c, struct point_view *view)
         rc = set_meet(c);
     c->taken_at = c->met_at + LEAD_NS;
     if (rc == 0)
-        rc = mark(search.dir.text, c->taken_at);
+        rc = freezes ? set_freeze_during(c, take_frozen_point,
+                                         &(struct frozen_point){ c, search.dir.text })
+                     : take_point(c, search.dir.text, c->taken_at);
     if (rc == 0)
-        rc = await_point(c, search.dir.text);
-    if (rc == 0)
-        rc = point_view_open(view, search.dir.text, c->taken_at,
+        rc = point_view_open(view, search.dir.text, c->point_at,
                              reserve_room(search.dir.text, &c->copier->cfg.min_free),
                              &c->job.errmsg);
     if (rc == 0)

@@ -26,6 +26,7 @@
 #include "base/time/timer_scale.h"
 #include "node/worker/mirror/control.h"
 #include "node/worker/mirror/image.h"
+#include "node/worker/volumes/barrier.h"
 #include "node/worker/volumes/btrfs.h"
 #include "node/worker/volumes/copier_impl.h"
 #include "node/worker/volumes/data_dir.h"
@@ -619,6 +620,7 @@ void copier_command(struct copier *c, const struct copy_command_list *commands)
         }
         fields_deinit(&copy_command_type, &copy->wanted);
         copy->wanted = command;
+        barrier_follow(copy);
     }
     advance_all(c);
     if (!uv_is_active((uv_handle_t *)&c->timer) || uv_timer_get_due_in(&c->timer) > TICK_MS)

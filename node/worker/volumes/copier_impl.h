@@ -72,6 +72,7 @@ struct copy {
     struct baseline baseline;
     struct peer_stream *question;
     wall_ns taken_at;
+    wall_ns point_at; /* of the point that a backup reads, or 0 */
 
     /* A mirrored copy */
     struct process_child server, mounter, loss_finder, write_back;

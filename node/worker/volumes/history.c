@@ -19,19 +19,11 @@ static const char *after(const char *text, const char *prefix)
     return strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix) : NULL;
 }
 
-const char *snapshot_tag(const struct snapshot_record *s, const char *prefix)
-{
-    const char *rest = NULL;
-
-    for (size_t i = 0; i < s->tags.count && rest == NULL; i++)
-        rest = after(s->tags.items[i], prefix);
-    return str_or_empty(rest);
-}
-
 bool snapshot_is_of(const struct snapshot_record *s, const struct id *cluster)
 {
-    return strcmp(str_or(snapshot_tag(s, TAG_CLUSTER), snapshot_tag(s, TAG_COMPANION)),
-                  cluster->text) == 0;
+    const char *uncounted = str_or(snapshot_tag(s, TAG_COMPANION), snapshot_tag(s, TAG_PART));
+
+    return strcmp(str_or(snapshot_tag(s, TAG_CLUSTER), uncounted), cluster->text) == 0;
 }
 
 /* In local time, as restic counts. */

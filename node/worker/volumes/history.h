@@ -3,11 +3,16 @@
 #ifndef NODE_WORKER_VOLUMES_HISTORY_H
 #define NODE_WORKER_VOLUMES_HISTORY_H
 
+#include <string.h>
+
 #include "base/fields/fields.h"
 
 /* The beginnings of tags */
 #define TAG_CLUSTER   "cluster-"
 #define TAG_COMPANION "companion-" /* in its place, so that no --keep option counts the snapshot */
+#define TAG_PART      "part-"      /* the same, for a part of the backup of a stack */
+#define TAG_STACK     "stack-"
+#define TAG_BACKUP    "backup-" /* the ID of that backup */
 #define TAG_SET       "set-"
 #define TAG_MEMBER    "member-"
 #define TAG_JOB       "job-"
@@ -36,7 +41,14 @@ FIELDS_STRUCT(backup_history, BACKUP_HISTORY_FIELDS);
 FIELDS_STRUCT(set_history, SET_HISTORY_FIELDS);
 
 /* Borrows the rest of the first tag that begins so; "": none. */
-const char *snapshot_tag(const struct snapshot_record *s, const char *prefix);
+static inline const char *snapshot_tag(const struct snapshot_record *s, const char *prefix)
+{
+    for (size_t i = 0; i < s->tags.count; i++)
+        if (strncmp(s->tags.items[i], prefix, strlen(prefix)) == 0)
+            return s->tags.items[i] + strlen(prefix);
+    return "";
+}
+
 bool snapshot_is_of(const struct snapshot_record *s, const struct id *cluster);
 
 enum keep_period { KEEP_LAST, KEEP_DAILY, KEEP_WEEKLY, KEEP_MONTHLY };

@@ -367,6 +367,11 @@ int restic_init(const struct restic *r)
                                                                          : rc;
 }
 
+int restic_capture(const struct restic *r, const char *const *args, struct buf *out)
+{
+    return perform(&(struct run){ .restic = r, .args = args }, out);
+}
+
 int restic_json(const struct restic *r, const char *const *args, json_t **out)
 {
     struct buf text;
@@ -374,7 +379,7 @@ int restic_json(const struct restic *r, const char *const *args, json_t **out)
 
     *out = NULL;
     buf_init(&text, LISTING_LEN_MAX);
-    rc = perform(&(struct run){ .restic = r, .args = args }, &text);
+    rc = restic_capture(r, args, &text);
     if (rc == 0 && text.len > 0 &&
         (*out = json_loadb((const char *)text.ptr, text.len, JSON_DECODE_ANY, NULL)) == NULL)
         rc = errmsg_set(&r->job->errmsg, ERR_MALFORMED, "`restic %s` has printed no JSON", args[0]);

@@ -46,6 +46,9 @@ NODISCARD int restic_reach(const struct restic *r); /* such a look that changes 
 /* Creates the repository, in the format that every version of restic reads. */
 NODISCARD int restic_init(const struct restic *r);
 
+/* As restic_run(), and appends what it prints. */
+NODISCARD int restic_capture(const struct restic *r, const char *const *args, struct buf *out);
+
 /* As restic_run(); *out is what it prints, owned, or NULL. */
 NODISCARD int restic_json(const struct restic *r, const char *const *args, struct json_t **out);
 #define RESTIC_JSON(r, out, ...) \

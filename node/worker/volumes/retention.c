@@ -1,11 +1,12 @@
 /* Removes old backups. restic tells which ones the --keep options let go, and history.h spares some. */
+#include "node/worker/volumes/retention.h"
+
 #include <errno.h>
 #include <inttypes.h>
 #include <jansson.h>
 #include <string.h>
 #include <sys/stat.h>
 
-#include "node/worker/volumes/restic.h"
 #include "node/worker/volumes/set.h"
 
 static const struct id *cluster_of(const struct copy *c)
@@ -13,33 +14,28 @@ static const struct id *cluster_of(const struct copy *c)
     return &c->report.command.backup->cluster_id;
 }
 
-static int mark_expired(const struct copy *c, const struct restic *r, struct backup_history *h)
+int retention_mark(const struct restic *r, const struct backup_settings *s,
+                   const struct id *cluster, const char *tags, struct backup_history *h)
 {
-    const struct backup_settings *s = &c->report.command.backup->settings;
     json_auto_t *groups = NULL;
     const json_t *expired;
     int rc;
 
-    for (size_t i = 0; i < h->list.count; i++)
-        h->list.items[i].is_expired =
-            strcmp(snapshot_tag(&h->list.items[i], TAG_COMPANION), cluster_of(c)->text) == 0;
     if (s->keep_last + s->keep_daily + s->keep_weekly + s->keep_monthly == 0)
         return 0;
-    rc =
-        RESTIC_JSON(r, &groups, "forget", "--dry-run", "--no-lock", "--host", "shoal", "--group-by",
-                    "host", "--tag", path_of(TAG_CLUSTER "%s", cluster_of(c)->text).text,
-                    path_of("--keep-last=%" PRIu32,
-                            history_keep_count(h, cluster_of(c), s->keep_last, KEEP_LAST))
-                        .text,
-                    path_of("--keep-daily=%" PRIu32,
-                            history_keep_count(h, cluster_of(c), s->keep_daily, KEEP_DAILY))
-                        .text,
-                    path_of("--keep-weekly=%" PRIu32,
-                            history_keep_count(h, cluster_of(c), s->keep_weekly, KEEP_WEEKLY))
-                        .text,
-                    path_of("--keep-monthly=%" PRIu32,
-                            history_keep_count(h, cluster_of(c), s->keep_monthly, KEEP_MONTHLY))
-                        .text);
+    rc = RESTIC_JSON(
+        r, &groups, "forget", "--dry-run", "--no-lock", "--host", "shoal", "--group-by", "host",
+        "--tag", tags,
+        path_of("--keep-last=%" PRIu32, history_keep_count(h, cluster, s->keep_last, KEEP_LAST))
+            .text,
+        path_of("--keep-daily=%" PRIu32, history_keep_count(h, cluster, s->keep_daily, KEEP_DAILY))
+            .text,
+        path_of("--keep-weekly=%" PRIu32,
+                history_keep_count(h, cluster, s->keep_weekly, KEEP_WEEKLY))
+            .text,
+        path_of("--keep-monthly=%" PRIu32,
+                history_keep_count(h, cluster, s->keep_monthly, KEEP_MONTHLY))
+            .text);
     expired = json_object_get(json_array_get(groups, 0), "remove");
     for (size_t i = 0; i < json_array_size(expired); i++) {
         const char *id = json_string_value(json_object_get(json_array_get(expired, i), "id"));
@@ -49,6 +45,15 @@ static int mark_expired(const struct copy *c, const struct restic *r, struct bac
                 h->list.items[k].is_expired = true;
     }
     return rc;
+}
+
+static int mark_expired(const struct copy *c, const struct restic *r, struct backup_history *h)
+{
+    for (size_t i = 0; i < h->list.count; i++)
+        h->list.items[i].is_expired =
+            strcmp(snapshot_tag(&h->list.items[i], TAG_COMPANION), cluster_of(c)->text) == 0;
+    return retention_mark(r, &c->report.command.backup->settings, cluster_of(c),
+                          path_of(TAG_CLUSTER "%s", cluster_of(c)->text).text, h);
 }
 
 /* Versions before 0.7 noted no size. The volume may have shrunk since their last snapshot. */
@@ -76,8 +81,7 @@ static int measure_last_untagged(const struct copy *c, const struct restic *r,
     return str_list_append(&s->tags, path_of(TAG_SIZE "%" PRId64, size).text);
 }
 
-/* Removes the expired snapshots from the repository and from `h`. */
-static int forget_expired(const struct restic *r, struct backup_history *h)
+int retention_forget(const struct restic *r, struct backup_history *h)
 {
     const char *args[RESTIC_ARGS_MAX + 1] = { "forget", "--prune" };
     size_t count = 2, kept = 0;
@@ -141,5 +145,5 @@ int retention_apply(struct copy *c, const struct restic *r, struct backup_histor
     if (rc == 0)
         history_spare_sets(h, &all);
     fields_deinit(&set_history_type, &all);
-    return rc < 0 ? rc : forget_expired(r, h);
+    return rc < 0 ? rc : retention_forget(r, h);
 }

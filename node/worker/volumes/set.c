@@ -10,6 +10,7 @@
 
 #include "base/err.h"
 #include "base/sys/clock.h"
+#include "node/worker/volumes/barrier.h"
 #include "node/worker/volumes/freeze.h"
 #include "node/worker/volumes/staging.h"
 
@@ -139,6 +140,8 @@ static int pass_together(void *frozen)
 
     pass->c->taken_at = pass->c->met_at;
     if (rc == 0)
+        rc = barrier_await(pass->c, BARRIER_FROZEN);
+    if (rc == 0)
         rc = pass->run(pass->arg);
     return rc < 0 ? rc : set_meet(pass->c);
 }
@@ -151,6 +154,8 @@ int set_freeze_during(struct copy *c, int (*pass)(void *arg), void *arg)
     struct set_members all = { 0 };
     int rc = set_find_all(c, &all);
 
+    if (rc == 0)
+        rc = barrier_await(c, BARRIER_READY);
     if (rc == 0)
         rc = set_meet(c);
     if (rc == 0 && id_equal(&all.ids.items[0], &c->id))

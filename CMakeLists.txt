@@ -478,11 +478,15 @@ shoal_library(node_maintenance DIR node/daemon/maintenance
   USES base base_sys runtime_host node_object node_release node_control_maintenance node_package_cache node_host node_peer
        node_manager node_member LIBS PkgConfig::UV)
 shoal_embed(node/daemon/maintenance/machine.c GUARD_FILE ${CMAKE_SOURCE_DIR}/node/daemon/maintenance/guard.sh)
+shoal_library(node_catalog DIR node/daemon/catalog
+  USES base base_sys base_threads runtime_host runtime node_object node_https node_control_stacks node_manager node_peer
+       node_volumes node_member LIBS PkgConfig::UV PURE_FILES entries.c)
 shoal_library(node DIR node/daemon
   USES base base_sys base_threads overlaynet_address overlaynet runtime runtime_host node_object node_control_allocate
        node_control_admit node_control_follow node_backup node_manager node_agent node_local node_api node_options
        node_logs node_https_watch node_space node_host node_peer node_member node_volumes node_maintenance
        node_task_api node_report node_control_explain node_control_operations node_control_plan node_history node_notify
+       node_catalog
   LIBS PkgConfig::UV)
 shoal_library(node_main DIR node USES node node_cli node_tools) # main.c, main_client.c
 

@@ -20,6 +20,7 @@
 #include "base/log.h"
 #include "base/time/timer_scale.h"
 #include "node/daemon/backend.h"
+#include "node/daemon/catalog/catalog.h"
 #include "node/daemon/daemon_config.h"
 #include "node/daemon/daemon_options.h"
 #include "node/daemon/maintenance/machine.h"
@@ -521,6 +522,17 @@ static int open_local(struct daemon *d)
     return rc;
 }
 
+static void ask_catalog(void *ctx, enum catalog_use use, const struct catalog_request *request,
+                        const char *author, catalog_done done, void *owner)
+{
+    const struct daemon *d = ctx;
+
+    if (d->stopping)
+        done(owner, ERR_UNAVAILABLE, "the manager is stopping; try again", NULL);
+    else
+        catalog_ask(periodic_tasks_catalog(d->periodic_tasks), use, request, author, done, owner);
+}
+
 static int open_api(struct daemon *d)
 {
     struct api_config cfg = { .loop = &d->loop,
@@ -532,6 +544,8 @@ static int open_api(struct daemon *d)
                               .state_dir = d->options.state_dir,
                               .commit = d->commit,
                               .local = d->local,
+                              .ask_catalog = ask_catalog,
+                              .catalog_ctx = d,
                               .runtime = d->runtime };
     struct errmsg why = { "" };
     int rc;

@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "node/daemon/backup_timer.h"
+#include "node/daemon/catalog/catalog.h"
 #include "node/daemon/maintenance/upgrade_agent.h"
 #include "node/daemon/member/member_images.h"
 #include "node/daemon/notifier.h"
@@ -47,6 +48,7 @@ struct periodic_tasks {
     struct notifier *notifier;           /* the same */
     struct tag_watch *tags;              /* the same */
     struct timeline_keeper *timeline;    /* the same */
+    struct catalog *catalog;             /* the same */
     struct usage_meter meter;
     uv_timer_t tick;
     unsigned ticks;
@@ -209,6 +211,7 @@ static void on_tick(uv_timer_t *timer)
     upgrade_agent_tick(p->upgrade_agent);
     notifier_tick(p->notifier);
     tag_watch_tick(p->tags);
+    catalog_tick(p->catalog);
     if (++p->ticks % TRIM_TICKS == 0)
         memory_trim();
 }
@@ -245,7 +248,16 @@ int periodic_tasks_open(uv_loop_t *loop, const struct daemon_options *options,
                                   &p->timeline);
     if (rc == 0)
         rc = tag_watch_open(member, runtime, &p->tags);
+    if (rc == 0)
+        rc = catalog_open(
+            &(struct catalog_config){ loop, member, runtime, options->state_dir, options->run_dir },
+            &p->catalog);
     return rc < 0 ? rc : uv_timer_start(&p->tick, on_tick, 0, TICK_MS);
+}
+
+struct catalog *periodic_tasks_catalog(const struct periodic_tasks *p)
+{
+    return p->catalog;
 }
 
 static void on_tick_closed(uv_handle_t *handle)
@@ -282,7 +294,9 @@ void periodic_tasks_close(struct periodic_tasks *p, void (*on_closed)(void *ctx)
     built_gc_close(p->built_images);
     tag_watch_close(p->tags);
     p->open_parts = 1U + (p->backups != NULL) + (p->upgrade_agent != NULL) + (p->notifier != NULL) +
-                    (p->timeline != NULL);
+                    (p->timeline != NULL) + (p->catalog != NULL);
+    if (p->catalog != NULL)
+        catalog_close(p->catalog, on_part_closed, p);
     if (p->timeline != NULL)
         timeline_keeper_close(p->timeline, on_part_closed, p);
     usage_meter_deinit(&p->meter);

@@ -20,6 +20,8 @@ NODISCARD int periodic_tasks_open(uv_loop_t *loop, const struct daemon_options *
 /* Accepts NULL, and then calls `on_closed` at once. */
 void periodic_tasks_close(struct periodic_tasks *p, void (*on_closed)(void *ctx), void *ctx);
 
+struct catalog *periodic_tasks_catalog(const struct periodic_tasks *p); /* borrowed */
+
 /* Any event of a container. Accepts NULL. */
 void periodic_tasks_on_container(struct periodic_tasks *p, enum container_event_kind kind,
                                  const struct container_info *info);

@@ -19,6 +19,7 @@
 
 #include <uv.h>
 
+#include "node/shared/object/catalog.h"
 #include "node/shared/object/grant.h"
 #include "node/shared/object/membership.h"
 #include "node/shared/object/network.h"
@@ -179,6 +180,10 @@ struct api_config {
     struct runtime *runtime;    /* borrowed until api_close's on_closed; ready. NULL: none */
     struct local *local;        /* the same. NULL, for tests: the host's network stays untouched */
     struct api_backend backend; /* copied */
+    /* As catalog_ask() of node/daemon/catalog/catalog.h, on a manager. NULL: there is no way. */
+    void (*ask_catalog)(void *ctx, enum catalog_use use, const struct catalog_request *request,
+                        const char *author, catalog_done done, void *owner);
+    void *catalog_ctx;
 };
 
 /* Listens with mode 0660. The group is docker if it exists. As with dockerd, access to the socket

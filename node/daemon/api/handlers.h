@@ -178,6 +178,12 @@ void handle_stack_check(struct request *r);
 void handle_stack_clone(struct request *r);
 void handle_stack_deploy(struct request *r);
 void handle_stack_remove(struct request *r);
+
+/* stack_backups.c */
+void handle_stack_backup(struct request *r);
+void handle_stack_trial(struct request *r);
+void handle_stack_backups(struct request *r);
+void handle_stack_restore(struct request *r);
 void handle_survival(struct request *r);
 /* volumes.c */
 void handle_cluster_volume_list(struct request *r);

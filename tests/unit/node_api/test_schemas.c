@@ -7,6 +7,7 @@
 #include "node/daemon/api/http/scoped.h"
 #include "node/daemon/api/routes/routes.h"
 #include "node/shared/object/answers.h"
+#include "node/shared/object/catalog.h"
 #include "node/shared/object/labels.h"
 #include "node/shared/object/point_marks.h"
 #include "node/shared/report/timeline_report.h"
@@ -118,6 +119,10 @@ static const struct own_route {
       .in.type = &stack_request_type, .out.more = "Revision:integer NewVolumes:array Warnings:array" },
     { "POST /stacks/{id}/clone", "Begin a deploy of the services and the data that the stack `From` had at `Time`", "201",
       .in.type = &clone_request_type, .out.type = &clone_answer_type },
+    { "POST /stacks/{id}/backup", "Begin a backup of the whole stack", .out.more = "Number:integer" },
+    { "POST /stacks/{id}/trial", "Begin a trial restore of its last backup", .out.more = "Number:integer" },
+    { "POST /stacks/backups", "List the backups of stacks in a repository", .in.type = &catalog_request_type, .out.type = &catalog_answer_type },
+    { "POST /stacks/restore", "Begin a deploy from a backup", .in.type = &catalog_request_type, .out.type = &catalog_answer_type },
     { "DELETE /stacks/{id}", "End the deploy and drop the history; its services stay", .status = "204" },
     { "POST /secrets/{id}/rotate", "Create the next version of a secret, and update its services", "201",
       .in.type = &next_version_type, .out = { &rotated_type, .more = "Warnings:array" } },
@@ -436,6 +441,12 @@ TEST(test_the_schema_of_x_shoal_has_each_label_of_a_service)
         if (label_find(d->key, places) == d && !d->is_written_by_shoal)
             (d->prefix != NULL ? add_pattern : add_setting)(settings, d->key + strlen(LABEL_PREFIX),
                                                             d);
+    for (const struct label_def *d = label_defs; d->key != NULL; d++)
+        if (strncmp(d->key, LABEL_BACKUP_PREFIX, strlen(LABEL_BACKUP_PREFIX)) == 0 &&
+            !d->is_written_by_shoal && !label_is_backup_command(d->key))
+            add_setting(
+                child(child(child(child(schema, "properties"), "x-shoal"), "properties"), "backup"),
+                d->key + strlen(LABEL_BACKUP_PREFIX), d);
     add_setting(child(child(schema, "properties"), "x-shoal"), "survive",
                 label_find(LABEL_SURVIVE, places));
     (void)json_object_set_new(

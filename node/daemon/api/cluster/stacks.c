@@ -20,6 +20,7 @@
 #include "node/manager/control/explain/names.h"
 #include "node/manager/control/explain/volumes.h"
 #include "node/manager/control/plan/nodes.h"
+#include "node/manager/control/stacks/backups/backups.h"
 #include "node/manager/control/tasks/followed.h"
 #include "node/shared/object/answers.h"
 #include "node/shared/object/capability.h"
@@ -39,7 +40,8 @@ static int put_support(const struct store *store, const char *name, struct json_
     struct stack_support support = {
         .is_managed = manager_lacking(store, CAPABILITY_STACKS) == NULL,
         .reads_as_compose = manager_lacking(store, CAPABILITY_COMPOSE) == NULL,
-        .pins_points = manager_lacking(store, CAPABILITY_PINS) == NULL
+        .pins_points = manager_lacking(store, CAPABILITY_PINS) == NULL,
+        .backs_up = manager_lacking(store, CAPABILITY_STACK_BACKUPS) == NULL
     };
     int rc = stack_former_services(store, name, &support.former_services);
 
@@ -174,6 +176,9 @@ static int complete_spec(struct request *r, json_t *json, struct stack_service *
                               &texts, NULL);
     if (rc == 0)
         rc = warnings_add_all(r, follow_warn(request_store(r), s->spec, &texts), &texts, s->name);
+    if (rc == 0 && str_map_get(&s->spec->labels, LABEL_BACKUP_STACK) != NULL)
+        rc = warnings_add_all(r, stack_backup_omissions(request_store(r), s->spec, &texts), &texts,
+                              NULL);
     if (rc == 0 && login != NULL)
         rc = images_read_login(login, s->spec);
     if (rc == ERR_TOO_LARGE)

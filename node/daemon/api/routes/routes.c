@@ -116,6 +116,10 @@ static const struct route routes[] = {
     { "POST", "stacks/*/check", ROUTE_MANAGER | ROUTE_UNAUDITED, handle_stack_check, ACCESS_ADMIN },
     { "POST", "stacks/*/deploy", ROUTE_MANAGER, handle_stack_deploy, ACCESS_ADMIN },
     { "POST", "stacks/*/clone", ROUTE_MANAGER, handle_stack_clone, ACCESS_ADMIN },
+    { "POST", "stacks/*/backup", ROUTE_MANAGER, handle_stack_backup, ACCESS_ADMIN },
+    { "POST", "stacks/*/trial", ROUTE_MANAGER, handle_stack_trial, ACCESS_ADMIN },
+    { "POST", "stacks/backups", ROUTE_MANAGER, handle_stack_backups, ACCESS_ADMIN },
+    { "POST", "stacks/restore", ROUTE_MANAGER, handle_stack_restore, ACCESS_ADMIN },
     { "DELETE", "stacks/*", ROUTE_MANAGER, handle_stack_remove, ACCESS_ADMIN },
 
     { "GET", "networks", ROUTE_CLUSTER, handle_network_list, ACCESS_DISCOVER },

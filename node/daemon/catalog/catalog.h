@@ -1,0 +1,30 @@
+/* node/daemon/catalog/catalog.h - Reads and writes the catalogs of stacks' backups on a manager: docs/formats/stack-backups.md.
+ *
+ * The leader does the jobs that node/manager/control/stacks/backups orders. Any manager lists and restores for a client. */
+#ifndef NODE_DAEMON_CATALOG_CATALOG_H
+#define NODE_DAEMON_CATALOG_CATALOG_H
+
+#include "node/daemon/member/member.h"
+#include "node/shared/object/catalog.h"
+
+struct catalog;
+
+/* All is borrowed until catalog_close(). */
+struct catalog_config {
+    uv_loop_t *loop;
+    struct member *member;
+    struct runtime *runtime;
+    const char *state_dir, *run_dir;
+};
+
+NODISCARD int catalog_open(const struct catalog_config *cfg, struct catalog **out); /* -ENOMEM */
+void catalog_tick(struct catalog *c);
+/* Cancels what runs, and waits for it. */
+void catalog_close(struct catalog *c, void (*on_closed)(void *ctx), void *ctx);
+
+/* Copies the request and the author, which may be NULL. `done` comes exactly once, perhaps before this returns. A restore
+ * is done when its deploy has begun. */
+void catalog_ask(struct catalog *c, enum catalog_use use, const struct catalog_request *request,
+                 const char *author, catalog_done done, void *owner);
+
+#endif /* NODE_DAEMON_CATALOG_CATALOG_H */

@@ -1,0 +1,150 @@
+/* Reads the backups of stacks from the tags of a catalog. */
+#include "node/daemon/catalog/entries.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/text/parse.h"
+#include "base/time/time_text.h"
+
+#define SKEW_NS (600 * (int64_t)NS_PER_S) /* between the nodes that save and restore */
+
+static bool has_tag(const struct snapshot_record *s, const char *prefix, const char *value)
+{
+    return value[0] != '\0' && strcmp(snapshot_tag(s, prefix), value) == 0;
+}
+
+const struct snapshot_record *entries_find(const struct backup_history *h, const char *prefix,
+                                           const char *value)
+{
+    for (size_t i = h->list.count; i-- > 0;)
+        if (has_tag(&h->list.items[i], prefix, value))
+            return &h->list.items[i];
+    return NULL;
+}
+
+/* --- Choosing */
+
+static int compare_rows(const void *a, const void *b)
+{
+    const struct catalog_row *x = a, *y = b;
+
+    return x->time != y->time ? (x->time > y->time) - (x->time < y->time) : strcmp(x->id, y->id);
+}
+
+int entries_list(const struct backup_history *catalog, const char *stack,
+                 struct catalog_row_list *out)
+{
+    for (size_t i = 0; i < catalog->list.count; i++) {
+        const struct snapshot_record *s = &catalog->list.items[i];
+        const char *name = snapshot_tag(s, TAG_STACK);
+        struct catalog_row *row;
+
+        if (!has_tag(s, TAG_STACK, str_or(stack, name)))
+            continue;
+        if ((row = LIST_ADD(out)) == NULL || str_set(&row->id, s->id) < 0 ||
+            str_set(&row->stack, name) < 0)
+            return -ENOMEM;
+        row->time = (wall_ns)MIN(leading_uint(snapshot_tag(s, TAG_TAKEN)), (uint64_t)INT64_MAX);
+        row->size = leading_uint(snapshot_tag(s, TAG_SIZE));
+    }
+    if (out->count > 1)
+        qsort(out->items, out->count, sizeof(*out->items), compare_rows);
+    return 0;
+}
+
+/* Returns ", A, B". */
+static struct errmsg names_of(const struct catalog_row_list *all)
+{
+    struct errmsg names = { "" };
+
+    for (size_t i = 0; i < all->count; i++) {
+        const size_t len = strlen(names.text);
+        size_t first = 0;
+
+        while (strcmp(all->items[first].stack, all->items[i].stack) != 0)
+            first++;
+        if (first == i && len < 500)
+            (void)snprintf(names.text + len, sizeof(names.text) - len, ", %.64s",
+                           all->items[i].stack);
+    }
+    return names;
+}
+
+/* A list shows whole seconds, and such a time must find its backup. A backup with a future date comes from a wrong clock,
+ * and is taken only for lack of others. */
+int entries_choose(const struct catalog_row_list *all, const struct catalog_request *r, wall_ns now,
+                   const struct catalog_row **out, struct errmsg *why)
+{
+    const wall_ns limit = r->time != 0 ? r->time : now + SKEW_NS;
+    const struct catalog_row *first = NULL, *last = NULL;
+    char time[TIME_TEXT_MAX];
+
+    *out = NULL;
+    if (all->count == 0)
+        return errmsg_set(why, ERR_NOT_FOUND, "the repository has no backup of a stack yet");
+    for (const struct catalog_row *row = all->items; row < all->items + all->count; row++) {
+        if (str_is_empty(r->stack) && strcmp(row->stack, all->items[0].stack) != 0)
+            return errmsg_set(why, ERR_INVALID,
+                              "the repository has backups of several stacks; name one of: %s",
+                              names_of(all).text + 2);
+        if (strcmp(row->stack, str_or(r->stack, row->stack)) != 0)
+            continue;
+        first = first != NULL ? first : row;
+        last = row;
+        if (row->time / (wall_ns)NS_PER_S <= limit / (wall_ns)NS_PER_S)
+            *out = row;
+    }
+    if (first == NULL)
+        return errmsg_set(why, ERR_NOT_FOUND,
+                          "the repository has no backup of stack %s, only of: %s", r->stack,
+                          names_of(all).text + 2);
+    if (*out == NULL && r->time == 0)
+        *out = last;
+    time_format(first->time, time);
+    return *out != NULL
+               ? 0
+               : errmsg_set(why, ERR_NOT_FOUND,
+                            "the oldest backup of stack %s is from %s; choose a later time",
+                            first->stack, time);
+}
+
+/* --- Expiring */
+
+static bool is_needed(const struct backup_history *catalog, const char *prefix, const char *value)
+{
+    for (size_t i = 0; i < catalog->list.count; i++)
+        if (!catalog->list.items[i].is_expired && has_tag(&catalog->list.items[i], prefix, value))
+            return true;
+    return false;
+}
+
+void entries_expire_images(struct backup_history *catalog, const struct id *cluster)
+{
+    for (size_t i = 0; i < catalog->list.count; i++) {
+        struct snapshot_record *s = &catalog->list.items[i];
+
+        if (has_tag(s, TAG_PART, cluster->text))
+            s->is_expired = !is_needed(catalog, TAG_USES, s->id);
+    }
+}
+
+/* A part that the catalog does not know is of a failed backup, if it follows one that the catalog knows. An earlier
+ * one may be all that is left after the loss of a catalog. */
+void entries_expire_parts(struct backup_history *volume, const struct backup_history *catalog,
+                          const struct id *cluster)
+{
+    bool has_seen_known = false;
+
+    for (size_t i = 0; i < volume->list.count; i++) {
+        struct snapshot_record *s = &volume->list.items[i];
+        const char *backup = snapshot_tag(s, TAG_BACKUP);
+
+        has_seen_known = has_seen_known || entries_find(catalog, TAG_BACKUP, backup) != NULL;
+        s->is_expired = has_seen_known && has_tag(s, TAG_PART, cluster->text) &&
+                        !is_needed(catalog, TAG_BACKUP, backup);
+    }
+}

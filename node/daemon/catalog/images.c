@@ -1,0 +1,305 @@
+/* Saves and restores the images of a stack that no registry has. They are one archive in a snapshot of their own, which
+ * all backups with the same images share. The archive has no names, so that loading it moves no tag. */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/err.h"
+#include "base/text/reference.h"
+#include "node/daemon/catalog/entries.h"
+#include "node/daemon/catalog/job.h"
+#include "node/shared/object/image_name.h"
+
+#define ARCHIVE       "images.tar"
+#define INDEX_LEN_MAX (4 * MIB)
+
+/* The arguments and results of the calls about one image. */
+struct image_call {
+    struct background_job *bg;
+    struct catalog_image *image;
+    const char *name;
+    char id[80], manifest[80];
+    struct blob_reader *reader;
+    struct blob_ingest *ingest;
+};
+
+static struct runtime *runtime_of(struct background_job *bg)
+{
+    return job_of(bg)->catalog->cfg.runtime;
+}
+
+static struct path archive_of(const struct catalog_job *j)
+{
+    return path_of("%s/" ARCHIVE, j->disk_dir.text);
+}
+
+static void on_image(void *call, int err, const char *message, const struct image_info *info)
+{
+    struct image_call *c = call;
+
+    if (err == 0) {
+        (void)snprintf(c->id, sizeof(c->id), "%s", info->id);
+        (void)snprintf(c->manifest, sizeof(c->manifest), "%s", info->manifest_digest);
+    }
+    background_job_on_done(c->bg, err, message);
+}
+
+static void inspect(struct background_job *bg, void *call)
+{
+    runtime_image_inspect(runtime_of(bg), ((struct image_call *)call)->name, on_image, call);
+}
+
+static bool is_here(struct catalog_job *j, const char *name)
+{
+    return background_job_call(&j->bg, inspect,
+                               &(struct image_call){ .bg = &j->bg, .name = name }) == 0;
+}
+
+/* --- Saving */
+
+static void fetch(struct background_job *bg, void *reference)
+{
+    if (job_manager(bg) != NULL)
+        member_fetch_image(job_of(bg)->catalog->cfg.member, reference, NULL, NULL,
+                           background_job_on_done, bg);
+}
+
+static void on_index_open(void *call, int err, const char *message, struct blob_reader *reader,
+                          UNUSED uint64_t size)
+{
+    struct image_call *c = call;
+
+    c->reader = reader;
+    background_job_on_done(c->bg, err, message);
+}
+
+static void open_index(struct background_job *bg, void *call)
+{
+    runtime_blob_open(runtime_of(bg), ((struct image_call *)call)->image->digest, on_index_open,
+                      call);
+}
+
+/* An archive has only the manifest of this node's platform, but a spec may name the index of all. */
+static int read_index(struct image_call *c)
+{
+    uint8_t piece[4096];
+    struct buf bytes;
+    ssize_t len;
+    int rc = background_job_call(c->bg, open_index, c);
+
+    buf_init(&bytes, INDEX_LEN_MAX);
+    while (rc == 0 && (len = runtime_blob_read(c->reader, piece, sizeof(piece))) != 0)
+        rc = len < 0 ? (int)len : buf_append(&bytes, piece, (size_t)len);
+    if (rc == 0)
+        rc = bytes_set(&c->image->index, buf_slice(&bytes));
+    runtime_blob_close(c->reader);
+    buf_deinit(&bytes);
+    return rc;
+}
+
+/* Brings the image to this node, and appends what runtime_image_save() takes for it. */
+static int describe(struct catalog_job *j, struct catalog_image *image, struct str_list *names)
+{
+    struct image_call c = { .bg = &j->bg, .image = image, .name = image->reference };
+    const char *pinned = strchr(image->reference, '@');
+    int rc =
+        is_here(j, image->reference) ? 0 : background_job_call(&j->bg, fetch, image->reference);
+
+    if (rc == 0)
+        rc = background_job_call(&j->bg, inspect, &c);
+    if (rc < 0) {
+        errmsg_set(&j->shortfall, 0, "the backup is saved, but it lacks the image %s: %.500s",
+                   image_short_name(image->reference).text, j->bg.errmsg.text);
+        return 0;
+    }
+    rc = str_set(&image->digest, pinned != NULL ? pinned + 1 : c.manifest);
+    if (rc == 0 && strcmp(image->digest, c.manifest) != 0)
+        rc = read_index(&c);
+    return rc < 0 ? rc : str_list_append(names, pinned != NULL ? image->reference : c.id);
+}
+
+struct archive_call {
+    const char **names;
+    int fd;
+};
+
+static void write_archive(struct background_job *bg, void *call)
+{
+    const struct archive_call *c = call;
+
+    runtime_image_save(runtime_of(bg), c->names, c->fd, background_job_on_done, bg);
+}
+
+static int add_archive(struct catalog_job *j, const struct str_list *names, const char *hash)
+{
+    struct archive_call c = { .names = calloc(names->count + 1, sizeof(*c.names)) };
+    int rc;
+
+    if (c.names == NULL)
+        return -ENOMEM;
+    memcpy(c.names, names->items, names->count * sizeof(*c.names));
+    c.fd = open(archive_of(j).text, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    rc = c.fd < 0 ? errmsg_system(&j->bg.errmsg, -errno, "cannot create %s", archive_of(j).text)
+                  : background_job_call(&j->bg, write_archive, &c);
+    free(c.names);
+    return rc < 0 ? rc
+                  : RESTIC(&j->restic, "backup", "--host", "shoal", "--tag",
+                           path_of(TAG_PART "%s," TAG_IMAGES "%s", j->cluster.text, hash).text,
+                           ARCHIVE);
+}
+
+static int find_or_add_archive(struct catalog_job *j, const struct str_list *names,
+                               struct backup_history *h)
+{
+    const struct path hash =
+        path_of("%" PRIx64, fields_hash(&stack_manifest_type,
+                                        &(struct stack_manifest){ .images = j->manifest.images }));
+    const struct snapshot_record *s = entries_find(h, TAG_IMAGES, hash.text);
+    int rc;
+
+    if (s == NULL && ((rc = add_archive(j, names, hash.text)) < 0 || (rc = job_list(j, h)) < 0))
+        return rc;
+    if ((s = entries_find(h, TAG_IMAGES, hash.text)) == NULL)
+        return errmsg_set(
+            &j->bg.errmsg, -EIO,
+            "the repository does not list the images that were just written; check its server");
+    return str_set(&j->manifest.images_snapshot, s->id);
+}
+
+int catalog_save_images(struct catalog_job *j, struct backup_history *h)
+{
+    struct str_list names = { 0 };
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && i < j->manifest.images.count; i++)
+        rc = describe(j, &j->manifest.images.items[i], &names);
+    if (rc == 0 && names.count > 0)
+        rc = find_or_add_archive(j, &names, h);
+    str_list_clear(&names);
+    return rc;
+}
+
+/* --- Restoring */
+
+static void on_loaded(UNUSED void *bg, UNUSED const char *id, UNUSED const char *name)
+{
+}
+
+static void load_archive(struct background_job *bg, UNUSED void *arg)
+{
+    runtime_image_load(runtime_of(bg), archive_of(job_of(bg)).text, -1, NULL, on_loaded,
+                       background_job_on_done, bg);
+}
+
+static int fetch_archive(struct catalog_job *j)
+{
+    const int rc = RESTIC(&j->restic, "restore", "--no-lock", "--include", ARCHIVE, "--target",
+                          j->disk_dir.text, j->manifest.images_snapshot);
+    struct stat file;
+
+    if (rc < 0 || (lstat(archive_of(j).text, &file) == 0 && S_ISREG(file.st_mode)))
+        return rc;
+    return errmsg_set(&j->bg.errmsg, ERR_MALFORMED,
+                      "snapshot %.8s has no file " ARCHIVE "; choose another backup",
+                      j->manifest.images_snapshot);
+}
+
+static void on_index_written(void *call, int err, const char *message)
+{
+    struct image_call *c = call;
+
+    if (err == 0) {
+        runtime_blob_commit(c->ingest, background_job_on_done, c->bg);
+        return;
+    }
+    runtime_blob_abort(c->ingest);
+    background_job_on_done(c->bg, err, message);
+}
+
+static void write_index(struct background_job *bg, void *call)
+{
+    struct image_call *c = call;
+    const int rc =
+        runtime_blob_begin(runtime_of(bg), c->image->digest, c->image->index.len, &c->ingest);
+
+    if (rc == 0)
+        runtime_blob_write(c->ingest, bytes_slice(&c->image->index), on_index_written, c);
+    else
+        background_job_on_done(bg, rc == ERR_EXISTS ? 0 : rc, err_text(rc));
+}
+
+static void name_image(struct background_job *bg, void *call)
+{
+    struct image_call *c = call;
+
+    runtime_image_register(runtime_of(bg), c->image->reference, c->image->digest, NULL, on_image,
+                           c);
+}
+
+static void tag_image(struct background_job *bg, void *call)
+{
+    const struct image_call *c = call;
+
+    runtime_image_tag(runtime_of(bg), c->image->reference, c->name, IMAGE_NAMER_ADMIN,
+                      background_job_on_done, bg);
+}
+
+static void on_resolved(void *bg, int err, UNUSED const char *message,
+                        UNUSED const struct distribution_info *info)
+{
+    background_job_return(bg, err);
+}
+
+static void resolve_tag(struct background_job *bg, void *tag)
+{
+    if (job_manager(bg) != NULL)
+        member_resolve_image(job_of(bg)->catalog->cfg.member, tag, "", NULL, on_resolved, bg);
+}
+
+/* The next deploy of the stack's file finds the image by its tag. A tag that any node has keeps its meaning. */
+static int restore_image(struct catalog_job *j, struct catalog_image *image)
+{
+    struct path tag = path_of("%.*s", (int)strcspn(image->reference, "@"), image->reference);
+    struct image_call c = { .bg = &j->bg, .image = image, .name = tag.text };
+    const bool gets_tag = reference_untagged(tag.text).len != strlen(tag.text) &&
+                          background_job_call(&j->bg, resolve_tag, tag.text) == ERR_NOT_FOUND;
+    int rc = image->index.len == 0 ? 0 : background_job_call(&j->bg, write_index, &c);
+
+    if (rc == 0)
+        rc = background_job_call(&j->bg, name_image, &c);
+    if (rc == 0 && gets_tag)
+        rc = background_job_call(&j->bg, tag_image, &c);
+    return rc < 0 ? errmsg_prefix(&j->bg.errmsg, rc, "image %s",
+                                  image_short_name(image->reference).text)
+                  : 0;
+}
+
+/* A trial only reads the archive. The cluster has the images, and no admin has chosen to trust the repository. */
+int catalog_restore_images(struct catalog_job *j)
+{
+    const struct catalog_image_list *all = &j->manifest.images;
+    const bool is_trial = !str_is_empty(j->request.trial_of);
+    bool *lacks = calloc(all->count + 1, sizeof(*lacks)), lacks_any = false;
+    int rc = lacks == NULL ? -ENOMEM : 0;
+
+    for (size_t i = 0; rc == 0 && i < all->count; i++) {
+        const struct catalog_image *image = &all->items[i];
+
+        lacks[i] = !str_is_empty(image->digest) && (is_trial || !is_here(j, image->reference));
+        lacks_any = lacks_any || lacks[i];
+        if (!str_is_empty(image->digest))
+            continue;
+        errmsg_set(&j->bg.errmsg, 0, "the backup lacks the image %s",
+                   image_short_name(image->reference).text);
+        rc = is_trial ? ERR_NOT_FOUND : str_list_append(&j->answer.warnings, j->bg.errmsg.text);
+    }
+    if (rc == 0 && lacks_any && (rc = fetch_archive(j)) == 0 && !is_trial)
+        rc = background_job_call(&j->bg, load_archive, NULL);
+    for (size_t i = 0; rc == 0 && !is_trial && i < all->count; i++)
+        rc = lacks[i] ? restore_image(j, &all->items[i]) : 0;
+    free(lacks);
+    return rc;
+}

@@ -1,0 +1,80 @@
+/* node/daemon/catalog/job.h - Declares what the files of this folder share. A job runs on its own thread, and reaches the
+ * cluster through background_job_call(). Errors are explained in `bg.errmsg`. */
+#ifndef NODE_DAEMON_CATALOG_JOB_H
+#define NODE_DAEMON_CATALOG_JOB_H
+
+#include "base/collections/list.h"
+#include "node/daemon/catalog/catalog.h"
+#include "node/manager/control/stacks/backups/backups.h"
+#include "node/manager/role/manager.h"
+#include "node/worker/volumes/restic.h"
+
+struct catalog {
+    struct catalog_config cfg; /* `member` is NULL while it closes */
+    struct list jobs;
+    size_t job_count;
+    void (*on_closed)(void *ctx);
+    void *closed_ctx;
+};
+
+struct catalog_job {
+    struct list link;
+    struct catalog *catalog;
+    struct background_job bg;
+    int (*run)(struct catalog_job *j);
+    struct id id, cluster;
+    struct path memory_dir, disk_dir; /* for what has secrets, and for what is large */
+    struct catalog_request request;
+    struct restic restic; /* on the catalog */
+    struct stack_manifest manifest;
+    struct catalog_answer answer;
+
+    /* Of a client */
+    catalog_done done;
+    void *owner;
+    char *author;
+
+    /* Of the leader */
+    enum catalog_work work;
+    struct stack_backups record; /* the stack's, when the job began */
+    char snapshot[65];           /* that it has saved */
+    struct errmsg shortfall;     /* what that backup lacks */
+};
+
+static inline struct catalog_job *job_of(struct background_job *bg)
+{
+    return CONTAINER_OF(bg, struct catalog_job, bg);
+}
+
+/* --- job.c */
+
+/* On the loop, in a call of the thread. NULL: the job cannot continue, and the call has returned. */
+struct manager *job_manager(struct background_job *bg);
+
+/* Proposes what `decide` appends on the loop, and decides again after a lost race. */
+NODISCARD int job_propose(struct catalog_job *j, int (*decide)(struct admit *a, void *arg),
+                          void *arg);
+
+/* `name` is a volume or CATALOG_NAME. restic_close() also after an error. */
+NODISCARD int job_open_repository(struct catalog_job *j, const char *name, struct restic *out);
+
+/* Replaces *h, which is owned or zeroed. */
+NODISCARD int job_list(struct catalog_job *j, struct backup_history *h);
+
+int job_run(struct background_job *bg);
+
+/* --- What a job runs: save.c and restore.c */
+
+int catalog_test_keys(struct catalog_job *j);
+int catalog_save(struct catalog_job *j);
+int catalog_list(struct catalog_job *j);
+int catalog_restore(struct catalog_job *j);
+
+/* --- images.c and certificates.c. What cannot be saved is noted in `shortfall`. */
+
+/* `h` lists the catalog, also afterwards. */
+NODISCARD int catalog_save_images(struct catalog_job *j, struct backup_history *h);
+NODISCARD int catalog_restore_images(struct catalog_job *j);
+NODISCARD int catalog_read_certificates(struct catalog_job *j);
+
+#endif /* NODE_DAEMON_CATALOG_JOB_H */

@@ -1,0 +1,97 @@
+/* Lists the backups of a catalog, and restores one as far as its deploy, which the leader then carries out. */
+#include <sodium.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/sys/clock.h"
+#include "node/daemon/catalog/entries.h"
+#include "node/daemon/catalog/job.h"
+
+static int read_rows(struct catalog_job *j, const char *stack)
+{
+    struct backup_history h = { 0 };
+    int rc = restic_reach(&j->restic);
+
+    if (rc == 0)
+        rc = job_list(j, &h);
+    if (rc == ERR_NOT_FOUND)
+        errmsg_set(
+            &j->bg.errmsg, rc,
+            "%.400s has no backups of stacks, which would be in its folder " CATALOG_NAME
+            "; check the address. `shoal volume restore` reads the backups of single volumes",
+            j->request.repository);
+    else if (rc < 0 && strstr(j->bg.errmsg.text, "wrong password") != NULL)
+        errmsg_set(&j->bg.errmsg, rc,
+                   "wrong password for repository %.400s; give the content of the stack's "
+                   "`password-secret`",
+                   j->request.repository);
+    else if (rc == 0)
+        rc = entries_list(&h, stack, &j->answer.backups);
+    fields_deinit(&backup_history_type, &h);
+    return rc < 0 ? ERR_INVALID
+                  : 0; /* another status would be taken for one about the client's own access */
+}
+
+int catalog_list(struct catalog_job *j)
+{
+    return read_rows(j, j->request.stack);
+}
+
+static int read_manifest(struct catalog_job *j, const char *snapshot)
+{
+    struct buf bytes;
+    int rc;
+
+    buf_init(&bytes, MANIFEST_LEN_MAX);
+    rc = restic_capture(&j->restic,
+                        (const char *const[]){ "dump", "--no-lock", snapshot, "/manifest", NULL },
+                        &bytes);
+    if (rc == 0)
+        rc = stack_manifest_read(buf_slice(&bytes), &j->manifest, &j->bg.errmsg);
+    buf_wipe(&bytes);
+    return rc;
+}
+
+static int choose_manifest(struct catalog_job *j)
+{
+    const struct catalog_row *row = NULL;
+    int rc = read_rows(j, "");
+
+    if (rc == 0)
+        rc = entries_choose(&j->answer.backups, &j->request, clock_wall(), &row, &j->bg.errmsg);
+    if (rc == 0)
+        rc = read_manifest(j, row->id);
+    if (rc == 0 && strcmp(j->manifest.stack, row->stack) != 0)
+        return errmsg_set(
+            &j->bg.errmsg, ERR_MALFORMED,
+            "backup %.8s is not of the stack that its tag names; choose another backup", row->id);
+    return rc;
+}
+
+static int prepare(struct admit *a, void *restore)
+{
+    return admit_restore_begin(a, restore);
+}
+
+static int step(struct admit *a, void *restore)
+{
+    return admit_restore_step(a, restore);
+}
+
+int catalog_restore(struct catalog_job *j)
+{
+    struct restore r = { .request = &j->request, .manifest = &j->manifest, .answer = &j->answer };
+    uint8_t key[HTTPS_KEY_LEN];
+    int rc = str_is_empty(j->request.trial_of) ? choose_manifest(j)
+                                               : read_manifest(j, j->request.trial_of);
+
+    randombytes_buf(key, sizeof(key));
+    (void)sodium_bin2hex(r.proxy_key, sizeof(r.proxy_key), key, sizeof(key));
+    if (rc == 0)
+        rc = job_propose(j, prepare, &r);
+    if (rc == 0 && j->answer.revision == 0)
+        rc = catalog_restore_images(j);
+    while (rc == 0 && j->answer.revision == 0)
+        rc = job_propose(j, step, &r);
+    return rc;
+}

@@ -1,0 +1,246 @@
+/* Writes a backup into the catalog, once the holders have saved its volumes, and removes the old backups.
+ *
+ * Invariant: all that a backup in the catalog needs is in the repository. So its manifest is written last, and removed first. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/text/parse.h"
+#include "node/daemon/catalog/entries.h"
+#include "node/daemon/catalog/job.h"
+#include "node/worker/volumes/retention.h"
+
+/* --- New keys */
+
+static int list_volumes_in_use(struct admit *a, void *job)
+{
+    struct catalog_job *j = job;
+    struct saved_volume *added;
+    struct store_iter it;
+
+    STORE_EACH (&it, a->store, OBJECT_VOLUME, struct volume, v)
+        if (v->protection.is_saved_with_stack && v->backup.good_at != 0 &&
+            v->backup.settings != NULL &&
+            strcmp(v->backup.settings->repository, j->request.repository) == 0 &&
+            strcmp(v->backup.settings->password, j->record.settings->password) == 0 &&
+            ((added = LIST_ADD(&j->manifest.volumes)) == NULL ||
+             str_set(&added->name, v->name) < 0))
+            return -ENOMEM;
+    return 0;
+}
+
+/* Each volume's repository has its own list of passwords. */
+static int test_volumes(struct catalog_job *j)
+{
+    int rc = job_propose(j, list_volumes_in_use, j);
+
+    for (size_t i = 0; rc == 0 && i < j->manifest.volumes.count; i++) {
+        struct restic r;
+
+        rc = job_open_repository(j, j->manifest.volumes.items[i].name, &r);
+        if (rc == 0)
+            rc = RESTIC_LOOK(&r, "cat", "config", "--no-lock");
+        restic_close(&r);
+    }
+    return rc;
+}
+
+/* The lock that restic takes shows that the keys may also write. */
+int catalog_test_keys(struct catalog_job *j)
+{
+    const bool has_backups = j->record.good_at != 0 &&
+                             strcmp(j->record.settings->repository, j->request.repository) == 0;
+    int rc = RESTIC_LOOK(&j->restic, "cat", "config");
+
+    if (rc == -EBUSY) /* a lost leader may have left its lock */
+        rc = 0;
+    if (rc == ERR_NOT_FOUND && !has_backups)
+        return restic_init(&j->restic);
+    if (rc == ERR_FORBIDDEN && j->record.settings == NULL &&
+        strstr(j->bg.errmsg.text, "wrong password") != NULL)
+        return errmsg_prefix(&j->bg.errmsg, rc,
+                             "all stacks in one repository need the same password");
+    return rc == 0 && has_backups ? test_volumes(j) : rc;
+}
+
+/* --- Writing */
+
+static int find_part(struct catalog_job *j, struct saved_volume *v, struct backup_history *h)
+{
+    const struct snapshot_record *s;
+    struct restic r;
+    int rc = job_open_repository(j, v->name, &r);
+
+    if (rc == 0)
+        rc = restic_list(&r, h);
+    restic_close(&r);
+    if (rc < 0 && rc != ERR_NOT_FOUND)
+        return rc;
+    if ((s = entries_find(h, TAG_BACKUP, j->id.text)) == NULL)
+        return errmsg_set(&j->bg.errmsg, ERR_NOT_FOUND,
+                          "the backup of volume %s is not in %.400s; all nodes must see the same "
+                          "repository there",
+                          v->name, j->request.repository);
+    v->files = leading_uint(snapshot_tag(s, TAG_SIZE));
+    return str_set(&v->snapshot, s->id);
+}
+
+/* The second file has the same for people. */
+static int write_manifest(struct catalog_job *j)
+{
+    struct buf bytes;
+    int rc;
+
+    buf_init(&bytes, MANIFEST_LEN_MAX);
+    rc = fields_encode(&stack_manifest_type, &j->manifest, &bytes, NULL);
+    if (rc == 0)
+        rc = file_write(path_of("%s/manifest", j->memory_dir.text).text, buf_slice(&bytes), 0600);
+    buf_clear(&bytes);
+    if (rc == 0)
+        rc = fields_to_json_text(&stack_manifest_type, &j->manifest, FIELDS_JSON_SECRETS, &bytes);
+    if (rc == 0)
+        rc = file_write(path_of("%s/stack.json", j->memory_dir.text).text, buf_slice(&bytes), 0600);
+    buf_wipe(&bytes);
+    return rc < 0 ? errmsg_system(&j->bg.errmsg, rc, "cannot write the manifest to %s",
+                                  j->memory_dir.text)
+                  : 0;
+}
+
+static int add_manifest(struct catalog_job *j)
+{
+    const struct stack_manifest *m = &j->manifest;
+    struct restic r = j->restic; /* borrows */
+    uint64_t size = 0;
+    struct path tags;
+    int rc = write_manifest(j);
+
+    for (size_t i = 0; i < m->volumes.count; i++)
+        size += m->volumes.items[i].files;
+    tags = path_of(TAG_CLUSTER "%s," TAG_STACK "%s," TAG_BACKUP "%s," TAG_TAKEN "%" PRId64
+                               "," TAG_SIZE "%" PRIu64 "," TAG_USES "%s",
+                   j->cluster.text, m->stack, j->id.text, m->taken_at, size,
+                   str_or(m->images_snapshot, "none"));
+    r.dir = j->memory_dir.text;
+    return rc < 0 ? rc
+                  : RESTIC(&r, "backup", "--host", "shoal", "--tag", tags.text, "manifest",
+                           "stack.json");
+}
+
+static int record(struct catalog_job *j, struct backup_history *catalog)
+{
+    int rc = job_list(j, catalog);
+
+    if (rc == 0)
+        rc = catalog_save_images(j, catalog);
+    if (rc == 0)
+        rc = catalog_read_certificates(j);
+    if (rc < 0 || entries_find(catalog, TAG_BACKUP, j->id.text) != NULL) /* by the last leader */
+        return rc;
+    rc = add_manifest(j);
+    return rc < 0 ? rc : job_list(j, catalog);
+}
+
+/* --- The retention */
+
+static bool is_of_stack(const struct snapshot_record *s, const struct catalog_job *j)
+{
+    return strcmp(snapshot_tag(s, TAG_STACK), j->manifest.stack) == 0;
+}
+
+/* As for a volume, only a backup that is older than the new one can expire, and not the last that has passed a trial. */
+static int mark_expired(struct catalog_job *j, struct backup_history *catalog, wall_ns saved_at)
+{
+    struct backup_history own = { .listed_at = catalog->listed_at }; /* its items borrow */
+    struct snapshot_record *added;
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && i < catalog->list.count; i++) {
+        if (!is_of_stack(&catalog->list.items[i], j))
+            continue;
+        if ((added = LIST_ADD(&own.list)) == NULL)
+            rc = -ENOMEM;
+        else
+            *added = catalog->list.items[i];
+    }
+    if (rc == 0)
+        rc = retention_mark(
+            &j->restic, j->record.settings, &j->cluster,
+            path_of(TAG_CLUSTER "%s," TAG_STACK "%s", j->cluster.text, j->manifest.stack).text,
+            &own);
+    history_spare_shrinks(&own, &j->cluster);
+    for (size_t i = 0, k = 0; rc == 0 && k < own.list.count; i++) {
+        struct snapshot_record *s = &catalog->list.items[i];
+
+        if (is_of_stack(s, j))
+            s->is_expired = own.list.items[k++].is_expired && s->time < saved_at &&
+                            strcmp(s->id, j->record.trial.proven) != 0;
+    }
+    free(own.list.items);
+    return rc;
+}
+
+static int remove_old(struct catalog_job *j, struct backup_history *catalog,
+                      const struct backup_history_list *volumes, wall_ns saved_at)
+{
+    int rc = mark_expired(j, catalog, saved_at);
+
+    entries_expire_images(catalog, &j->cluster);
+    for (size_t i = 0; i < volumes->count; i++) {
+        entries_expire_parts(&volumes->items[i], catalog, &j->cluster);
+        history_spare_shrinks(&volumes->items[i], &j->cluster);
+    }
+    if (rc == 0)
+        rc = retention_forget(&j->restic, catalog);
+    for (size_t i = 0; rc == 0 && i < volumes->count; i++) {
+        struct restic r;
+
+        rc = job_open_repository(j, j->manifest.volumes.items[i].name, &r);
+        if (rc == 0)
+            rc = retention_forget(&r, &volumes->items[i]);
+        restic_close(&r);
+    }
+    return rc < 0 ? errmsg_prefix(&j->bg.errmsg, rc,
+                                  "the backup is saved, but old backups were not removed")
+                  : 0;
+}
+
+/* A backup that lacks something replaces no other. During a trial, restic must not move the data that is being read. */
+static int conclude(struct catalog_job *j, struct backup_history *catalog,
+                    const struct backup_history_list *volumes)
+{
+    const struct snapshot_record *saved = entries_find(catalog, TAG_BACKUP, j->id.text);
+
+    if (saved == NULL)
+        return errmsg_set(
+            &j->bg.errmsg, -EIO,
+            "the repository does not list the backup that was just written; check its server");
+    (void)snprintf(j->snapshot, sizeof(j->snapshot), "%s", saved->id);
+    return j->shortfall.text[0] != '\0' || !str_is_empty(j->record.trial.stack)
+               ? 0
+               : remove_old(j, catalog, volumes, saved->time);
+}
+
+int catalog_save(struct catalog_job *j)
+{
+    struct backup_history catalog = { 0 }, *h;
+    struct set_history volumes = { 0 };
+    int rc = RESTIC_LOOK(&j->restic, "unlock"); /* it removes only stale locks */
+
+    if (rc == ERR_NOT_FOUND)
+        errmsg_prefix(
+            &j->bg.errmsg, rc,
+            "its earlier backups are not found; make their disk available on every manager");
+    for (size_t i = 0; rc == 0 && i < j->manifest.volumes.count; i++)
+        rc = (h = LIST_ADD(&volumes.members)) == NULL
+                 ? -ENOMEM
+                 : find_part(j, &j->manifest.volumes.items[i], h);
+    if (rc == 0)
+        rc = record(j, &catalog);
+    if (rc == 0)
+        rc = conclude(j, &catalog, &volumes.members);
+    fields_deinit(&backup_history_type, &catalog);
+    fields_deinit(&set_history_type, &volumes);
+    return rc;
+}

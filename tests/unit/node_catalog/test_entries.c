@@ -1,0 +1,99 @@
+/* The tags of a catalog decide which backup is restored, and which snapshots may go. */
+#include <string.h>
+
+#include "base/err.h"
+#include "base/unconst.h"
+#include "node/daemon/catalog/entries.h"
+#include "tests/support/unit.h"
+
+#define SECONDS "000000000"
+
+static const struct id ours = { "us" };
+
+static void add(struct backup_history *h, const char *id, const char *tag, const char *another)
+{
+    struct snapshot_record *s = LIST_ADD(&h->list);
+
+    assert_non_null(s);
+    assert_int_equal(str_set(&s->id, id), 0);
+    assert_int_equal(str_list_append(&s->tags, tag), 0);
+    assert_int_equal(str_list_append(&s->tags, another), 0);
+}
+
+/* Returns the first letter of the ID, or an error. The time is 1000 s. */
+static int choose(const struct backup_history *h, const char *stack, int64_t second)
+{
+    const struct catalog_request r = { .stack = unconst(stack),
+                                       .time = second * (int64_t)NS_PER_S };
+    struct catalog_answer all = { 0 };
+    const struct catalog_row *row;
+    int rc;
+
+    assert_int_equal(entries_list(h, "", &all.backups), 0);
+    rc = entries_choose(&all.backups, &r, 1000 * NS_PER_S, &row, &(struct errmsg){ "" });
+    rc = rc < 0 ? rc : row->id[0];
+    fields_deinit(&catalog_answer_type, &all);
+    return rc;
+}
+
+TEST(test_a_restore_takes_the_last_backup_up_to_its_time)
+{
+    struct backup_history h = { 0 };
+
+    add(&h, "i", "part-us", "images-1");
+    assert_int_equal(choose(&h, "", 0), ERR_NOT_FOUND);
+    add(&h, "f", "stack-shop", "taken-9000" SECONDS);
+    assert_int_equal(choose(&h, "", 0), 'f');
+    add(&h, "b", "stack-shop", "taken-20900000000");
+    add(&h, "a", "stack-shop", "taken-10" SECONDS);
+    assert_int_equal(choose(&h, "", 0), 'b');
+    assert_int_equal(choose(&h, "", 20), 'b');
+    assert_int_equal(choose(&h, "", 19), 'a');
+    assert_int_equal(choose(&h, "", 9), ERR_NOT_FOUND);
+    add(&h, "c", "stack-shop2", "taken-30" SECONDS);
+    assert_int_equal(choose(&h, "", 0), ERR_INVALID);
+    assert_int_equal(choose(&h, "shop", 0), 'b');
+    assert_int_equal(choose(&h, "sho", 0), ERR_NOT_FOUND);
+    fields_deinit(&backup_history_type, &h);
+}
+
+/* Frees `h`. The snapshots that are to expire have IDs that begin with x. */
+static void assert_expired(struct backup_history *h)
+{
+    for (size_t i = 0; i < h->list.count; i++)
+        if (h->list.items[i].is_expired != (h->list.items[i].id[0] == 'x'))
+            fail_msg("%s", h->list.items[i].id);
+    fields_deinit(&backup_history_type, h);
+}
+
+TEST(test_only_our_parts_that_no_backup_needs_expire)
+{
+    struct backup_history catalog = { 0 }, volume = { 0 };
+
+    add(&catalog, "x-backup", "backup-1", "uses-x-images");
+    catalog.list.items[0].is_expired = true;
+    add(&catalog, "kept", "backup-3", "uses-images");
+    add(&catalog, "x-images", "part-us", "images-1");
+    add(&catalog, "images", "part-us", "images-2");
+    add(&catalog, "foreign", "part-them", "images-3");
+    add(&volume, "of-a-lost-catalog", "part-us", "backup-0");
+    add(&volume, "x-expired", "part-us", "backup-1");
+    add(&volume, "x-failed", "part-us", "backup-2");
+    add(&volume, "kept", "part-us", "backup-3");
+    add(&volume, "foreign", "part-them", "backup-4");
+    add(&volume, "of-the-volume-alone", "cluster-us", "job-1");
+    entries_expire_images(&catalog, &ours);
+    entries_expire_parts(&volume, &catalog, &ours);
+    assert_expired(&catalog);
+    assert_expired(&volume);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_restore_takes_the_last_backup_up_to_its_time),
+        cmocka_unit_test(test_only_our_parts_that_no_backup_needs_expire),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

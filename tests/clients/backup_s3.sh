@@ -5,7 +5,8 @@ set -eu
 cd "$(dirname "$0")"
 . ../e2e/lib_cluster.sh
 . ../e2e/lib_volume.sh
-need minio restic /usr/bin/restic rsync python3 socat
+. ../e2e/lib_backup.sh
+need jq minio restic /usr/bin/restic rsync python3 socat
 [ "$(restic version | cut -d . -f 2)" -ge 17 ] || skip "$(type -P restic) is older than 0.17"
 CURRENT=$(type -P restic) SERVER=$(address 100)
 mkdir "$WORK/bin"
@@ -42,6 +43,22 @@ for name in current debian; do
     ln -sf /usr/bin/restic "$WORK/bin/restic"
     hash -r
 done
+
+say "-- the current restic saves a stack, and Debian's restores it"
+cat >"$WORK/shop.yaml" <<END
+x-shoal: {backup: {repository: "s3:http://$SERVER:9000/stacks/a/prefix", password-secret: word, credentials-secret: "\$KEYS"}}
+services:
+  web: {image: "web:1", command: [sh, -c, "hostname >>/data/names; sleep 1d"], volumes: ["data:/data"]}
+volumes: {data: {}}
+secrets: {word: {external: true}, keys: {external: true}, mistyped: {external: true}}
+END
+ln -sf "$CURRENT" "$WORK/bin/restic"
+KEYS=mistyped expect_error signature shoal 1 stack deploy -c "$WORK/shop.yaml" shop
+KEYS=keys expect_exit 0 shoal 1 stack deploy -c "$WORK/shop.yaml" shop
+expect_within 180 has_backup 1 shop
+ln -sf /usr/bin/restic "$WORK/bin/restic"
+expect_exit 0 shoal 1 stack restore --as copy shop
+expect_prints "$(cat "$(volumes_of 1)/shop_data/_data/names")" head -n 1 "$(volumes_of 1)/copy_data/_data/names"
 
 say "-- through the proxy"
 host client socat "TCP-LISTEN:3128,bind=$SERVER,fork,reuseaddr" "TCP:$SERVER:9000" </dev/null >/dev/null 2>&1 &

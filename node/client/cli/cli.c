@@ -218,14 +218,17 @@ static bool has_lost_output(void)
 int cli_main(int argc, char **argv, const struct cli_program *program)
 {
     const struct command *const tables[] = {
-        cluster_commands,     context_commands,       machine_commands,        node_commands,
-        reboot_commands,      service_commands,       stack_commands,          https_commands,
-        network_commands,     secret_commands,        image_commands,          run_commands,
-        exec_commands,        container_commands,     program->copy_commands,  volume_commands,
-        volume_copy_commands, volume_backup_commands, point_commands,          address_commands,
-        notify_commands,      system_commands,        program->chaos_commands, backup_commands,
-        recover_commands,     upgrade_commands,       access_commands,         identity_commands,
-        operation_commands,   usage_commands,
+        cluster_commands, context_commands,      machine_commands,
+        node_commands,    reboot_commands,       service_commands,
+        stack_commands,   https_commands,        network_commands,
+        secret_commands,  image_commands,        run_commands,
+        exec_commands,    container_commands,    program->copy_commands,
+        volume_commands,  volume_copy_commands,  volume_backup_commands,
+        point_commands,   stack_backup_commands, address_commands,
+        notify_commands,  system_commands,       program->chaos_commands,
+        backup_commands,  recover_commands,      upgrade_commands,
+        access_commands,  identity_commands,     operation_commands,
+        usage_commands,
     };
     int status;
 

@@ -268,7 +268,12 @@ static void create(struct run *r, struct setup_machine *m)
     struct errmsg why = { "" };
     int status = client_point_at(r->client, api_url_of(t, m).text) < 0 ? ERR_INVALID : 200;
 
-    if (exit_of(status) == EXIT_OK && m->facts.daemon.state == DAEMON_ALONE) {
+    if (exit_of(status) == EXIT_OK && m->facts.daemon.state == DAEMON_ALONE &&
+        r->request->create != NULL) {
+        begin_step(t, "restoring the cluster", "");
+        if (r->request->create(r->request->ctx, address_of(r, m)) != EXIT_OK)
+            status = errmsg_set(&why, ERR_INVALID, "the cluster was not restored");
+    } else if (exit_of(status) == EXIT_OK && m->facts.daemon.state == DAEMON_ALONE) {
         begin_step(t, "creating the cluster", "");
         (void)json_object_set_new(r->request->init, "AdvertiseAddr", json_string(address_of(r, m)));
         status = client_try(r->client, "POST", "/swarm/init", r->request->init, NULL, why.text,

@@ -18,6 +18,9 @@ struct setup_request {
     const char *manager;   /* the address of the client's node, which the machines join */
     const json_t *info;    /* that node's GET /info; NULL for the first manager */
     json_t *init;          /* SETUP_FIRST_MANAGER: the body of POST /swarm/init; it is changed */
+    /* In place of that request, or NULL. It returns the exit status, and has printed its error. */
+    int (*create)(void *ctx, const char *advertise);
+    void *ctx;
 };
 
 /* `client` calls a manager; for the first manager it is pointed at that. Machines that are ready as

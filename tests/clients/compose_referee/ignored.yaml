@@ -1,5 +1,7 @@
 # Compose accepts this file. The deploy must warn of the first key of each line that is marked.
-x-shoal: {survive: true}
+x-shoal:
+  survive: true
+  backup: nightly # named
 services:
   all:
     image: app:1

@@ -3,6 +3,7 @@
 set -eu
 cd "$(dirname "$0")"
 . ../lib_cluster.sh
+. ../lib_backup.sh
 . ../lib_volume.sh
 need restic rsync ssh /usr/sbin/sshd python3
 cluster_up 1
@@ -12,21 +13,8 @@ db_create 1 'exec sleep 1d'
 tree_fill "$(data_on 1)"
 tree_describe "$(data_on 1)" >"$WORK/before"
 
-for key in server user stranger; do ssh-keygen -q -t ed25519 -N '' -C '' -f "$WORK/$key"; done
-mkdir -p /run/sshd "$WORK/store"
-cat >"$WORK/sshd_config" <<T
-ListenAddress $(address 100):2222
-HostKey $WORK/server
-AuthorizedKeysFile $WORK/user.pub
-AuthenticationMethods publickey
-PidFile none
-StrictModes no
-DisableForwarding yes
-Subsystem sftp internal-sftp
-ForceCommand internal-sftp
-T
-host client /usr/sbin/sshd -D -e -f "$WORK/sshd_config" </dev/null >"$WORK/sshd.log" 2>&1 &
-expect_within 30 grep -q 'Server listening' "$WORK/sshd.log"
+sftp_start
+ssh-keygen -q -t ed25519 -N '' -C '' -f "$WORK/stranger"
 expect_exit 0 shoal 1 secret create word - <<<hidden
 for key in user stranger; do expect_exit 0 shoal 1 secret create $key "$WORK/$key"; done
 back_up() { # PORT KEY HOST-KEY
@@ -34,10 +22,10 @@ back_up() { # PORT KEY HOST-KEY
         --credentials-secret "$2" --host-key "$(cut -d ' ' -f 1,2 "$WORK/$3.pub")" data
 }
 
-expect_error 'Connection refused' back_up 2223 user server
-expect_error 'does not match --host-key' back_up 2222 user stranger
-expect_error 'Permission denied' back_up 2222 stranger server
-expect_exit 0 back_up 2222 user server
+expect_error 'Connection refused' back_up 2201 user server
+expect_error 'does not match --host-key' back_up 2200 user stranger
+expect_error 'Permission denied' back_up 2200 stranger server
+expect_exit 0 back_up 2200 user server
 expect_exit 0 shoal 1 volume restore --as again data
 tree_describe "$(volumes_of 1)/again/_data" | diff "$WORK/before" - || fail "the restored files differ"
 say "backups to SFTP work"

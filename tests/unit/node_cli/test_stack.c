@@ -71,7 +71,7 @@ TEST(test_x_shoal_spells_the_table_of_labels)
           "{'com.docker.stack.image':'web'," OF_STACK },
         { "x-shoal: {survive: always}\n" WEB(""), .message = "a:1: survive: must be" },
         { "x-shoal: {survives: true}\n" WEB(""), .path = "Name", "'s'",
-          "only the settings `survive` and `paths`" },
+          "only the settings `survive`, `backup` and `paths`" },
 #define NAMED .path = "Name", "'s'", "write `x-shoal: {survive: true}`"
         { "x-shoal.survive: true\n" WEB(""), NAMED },
         { "x-Shoal: {survive: true}\n" WEB(""), NAMED },

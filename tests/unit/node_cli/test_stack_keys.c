@@ -416,12 +416,19 @@ TEST(test_the_keys_of_a_build)
 
 TEST(test_settings_of_shoal_and_their_near_misses)
 {
+#define BACKS_UP \
+    "x-shoal: {backup: {repository: /b, password-secret: p}}\nsecrets: {p: {external: true}}\n"
     static const struct row rows[] = {
         { WEB("x-shoal: {allow: [[a]]}"), REFUSED("must be") },
         { WEB("x-shoal: {canary: }"), IS_QUIET },
         { WEB("x-shoal: {survive: ''}"), IS_QUIET },
         { WEB("x-shoal: {https: {}, cache: 1}"), REFUSED("has no setting cache") },
         { "x-shoal: {paths: {a: data}}\n" WEB(""), WARNS("each path stays a bind") },
+        { BACKS_UP WEB("x-shoal: {backup: {hook: a}}"), IS_QUIET },
+        { BACKS_UP WEB("x-shoal: {backup: {keep-last: 1}}"), REFUSED("remove backup.keep-last") },
+        { "x-shoal: {backup: {repository: /b}}\n" WEB(""), REFUSED("`password-secret`") },
+        { "x-shoal: {backup: {hook: a}}\n" WEB(""), REFUSED("move it") },
+        { "x-shoal: {backup: true}\n" WEB(""), WARNS("must be a mapping") },
         { "x-shoal: {paths: {a: data, b: bind}}\n" WEB(""), .path = "PathSettings",
           "{'/app/a':'data','/app/b':'bind'}", COMPOSE },
         { "x-shell: {a: {b: SURVIVE}}\n" WEB(""), WARNS("did you mean") },

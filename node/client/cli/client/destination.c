@@ -135,9 +135,21 @@ bool destination_is_saved_cluster(void)
     return is_saved_cluster;
 }
 
+char *destination_new_machine(const struct invocation *in)
+{
+    const char *name = in->command->name;
+    char *last = in->args.count == 0 ? NULL : in->args.positional[in->args.count - 1];
+
+    if (strcmp(name, "stack restore") == 0 || strcmp(name, "stack backups") == 0)
+        return last != NULL && (in->args.count == 2 || strpbrk(last, ":@") != NULL) ? last : NULL;
+    return strcmp(name, "init") == 0 || (strcmp(name, "restore") == 0 && in->args.count == 2)
+               ? last
+               : NULL;
+}
+
 int destination_open(struct destination given, struct invocation *in)
 {
-    bool is_setup = strcmp(in->command->name, "init") == 0 && in->args.count > 0;
+    bool is_setup = destination_new_machine(in) != NULL;
     bool is_local = !is_setup && is_about_this_machine(in->command);
     const char *host =
         given.host != NULL || given.context != NULL ? given.host : value_of(host_variable());

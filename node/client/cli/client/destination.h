@@ -18,6 +18,9 @@ struct destination {
 /* Selects the context and opens in->client. Returns an exit status; an error has been printed. */
 int destination_open(struct destination given, struct invocation *in);
 
+/* Borrows the argument that names a machine which the command is to set up as a first manager; NULL: none. */
+char *destination_new_machine(const struct invocation *in);
+
 /* Whether destination_open() lets the client choose among the managers of a saved context. */
 bool destination_is_saved_cluster(void);
 

@@ -7,6 +7,8 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "node/client/cli/client/destination.h"
+#include "node/client/cli/cluster/bare_machine.h"
 #include "node/client/cli/commands.h"
 #include "node/client/cli/output/printable.h"
 #include "node/client/cli/prompt.h"
@@ -29,9 +31,7 @@ static const struct option_def key_options[] = {
 };
 
 static const struct option_def restore_options[] = {
-    { .name = "advertise-addr",
-      .placeholder = "ADDR",
-      .help = "address other nodes use to reach this one (required if the host has several)" },
+    { .include = bare_machine_options },
     { .name = "check",
       .kind = OPTION_FLAG,
       .help = "only verify the backup and show what it contains; needs no daemon" },
@@ -169,32 +169,57 @@ static void print_missing(const struct store *s)
     }
 }
 
-static int upload(struct invocation *in, int fd, const uint8_t key[BACKUP_KEY_LEN])
+struct upload {
+    struct invocation *in;
+    int fd;
+    const uint8_t *key;
+    bool is_done;
+};
+
+static int upload(void *ctx, const char *advertise)
 {
+    struct upload *u = ctx;
+    struct invocation *in = u->in;
     char path[PATH_MAX_LEN], text[BACKUP_KEY_TEXT_LEN], header[sizeof(text) + 32], *address;
 
-    if (lseek(fd, 0, SEEK_SET) < 0)
+    if (lseek(u->fd, 0, SEEK_SET) < 0)
         return refuse_file(in, "must be a regular file");
-    address = client_escape(in->client, args_text(&in->args, "advertise-addr", ""));
+    address = client_escape(in->client, advertise);
     if (address == NULL)
         return refuse_file(in, err_text(-ENOMEM));
     (void)snprintf(path, sizeof(path), "/swarm/restore?force=%d&advertiseAddr=%s",
                    args_flag(&in->args, "force"), address);
     free(address);
-    backup_key_format(key, text);
+    backup_key_format(u->key, text);
     (void)snprintf(header, sizeof(header), "X-Backup-Key: %s", text);
-    return exit_of(client_upload(in->client, path, fd, header));
+    u->is_done = exit_of(client_upload(in->client, path, u->fd, header)) == EXIT_OK;
+    return u->is_done ? EXIT_OK : EXIT_ERROR;
 }
 
 static int restore(struct invocation *in, int fd, const uint8_t key[BACKUP_KEY_LEN],
                    const struct backup *b)
 {
+    char *machine = destination_new_machine(in);
+    struct upload u = { .in = in, .fd = fd, .key = key };
+    int status;
+
     (void)puts("\nThis node replaces that manager and becomes the only manager. Changes since the "
                "backup are lost:\nworkers that still run return to the state in the backup.\n");
-    if (!prompt_confirm(in, "Restore the cluster on this node?") || upload(in, fd, key) != EXIT_OK)
+    if (!prompt_confirm(in, "Restore the cluster on this node?"))
         return EXIT_ERROR;
-    (void)puts(
-        "Restored. Add nodes with `shoal token`, and remove lost ones with `shoal node rm`.");
+    status = machine == NULL
+                 ? upload(&u, args_text(&in->args, "advertise-addr", ""))
+                 : bare_machine_prepare(
+                       in, machine,
+                       &(struct bare_cluster){ store_the_cluster(b->store)->id.text, upload, &u });
+    if (status != EXIT_OK)
+        return status;
+    if (!u.is_done)
+        return refuse_file(
+            in, "not restored, because that machine is a manager of this cluster already");
+    (void)printf(
+        "Restored. Add nodes with `shoal %s`, and remove lost ones with `shoal node rm`.\n",
+        machine == NULL ? "token" : "node add");
     if (store_the_cluster(b->store)->spec.encryption.auto_lock)
         (void)puts(
             "Autolock is on: the next start needs the key that `shoal unlock-key` prints now.");
@@ -228,6 +253,8 @@ static int run_restore(struct invocation *in)
 {
     int fd, result;
 
+    if (in->args.count == 1 && !bare_machine_options_are_unused(in))
+        return EXIT_USAGE;
     if (sodium_init() < 0)
         return refuse_file(in, "cannot initialise libsodium");
     fd = open(in->args.positional[0], O_RDONLY | O_CLOEXEC);
@@ -251,11 +278,11 @@ const struct command backup_commands[] = {
       .options = key_options,
       .run = run_key },
     { .name = "restore",
-      .usage = "FILE",
+      .usage = "FILE [ssh://[USER@]HOST[:PORT]]",
       .help = "restore a cluster from a backup, with the backup key from standard input",
       .options = restore_options,
       .min_args = 1,
-      .max_args = 1,
+      .max_args = 2,
       .run = run_restore },
     COMMANDS_END,
 };

@@ -10,6 +10,7 @@
 #include "node/client/cli/prompt.h"
 #include "node/client/cli/services/service_listing.h"
 #include "node/client/cli/spec/moment.h"
+#include "node/client/cli/stacks/backup_notice.h"
 #include "node/client/cli/stacks/rewind.h"
 #include "node/client/cli/stacks/stack_files.h"
 #include "node/client/cli/stacks/stack_import.h"
@@ -191,7 +192,7 @@ static enum attempt try_deploy(struct stack_api *api, struct stack_plan *plan,
     const char *name = text_at(plan->wanted, "Name");
     const uint64_t last = stack_status_last(status);
 
-    if (!show_plan(api, plan, status, a))
+    if (!backup_notice_check(plan->wanted, status) || !show_plan(api, plan, status, a))
         return ATTEMPT_FAILED;
     if (!status->support.is_managed)
         return attempt_of(stack_plan_is_empty(plan) || stack_apply_deploy(api, plan, &s->settings));
@@ -220,6 +221,8 @@ bool stack_deploy(struct stack_api *api, const json_t *wanted,
                          : stack_status_await_idle)(api, text_at(wanted, "Name"), &status)
                    ? try_deploy(api, &plan, &status, &s, a)
                    : ATTEMPT_FAILED;
+        if (last == ATTEMPT_DONE)
+            backup_notice_print(plan.wanted, &status);
         stack_status_deinit(&status);
         stack_plan_deinit(&plan);
     }

@@ -57,6 +57,34 @@ static void add_losses(struct listing *t, const json_t *stack, const json_t *nod
     }
 }
 
+/* An older manager does not say. */
+static void add_total_loss(struct listing *t, const json_t *stack)
+{
+    const json_t *all = at(stack, "AllMachines");
+    char backup[64], trial[64], text[256];
+
+    if (all == NULL || json_is_true(at(stack, "IsService")))
+        return;
+    if (at(all, "BackedUpAt") == NULL) {
+        add_loss(t, stack, "all machines", "the stack",
+                 json_is_true(at(all, "BackupFailed"))
+                     ? "its first backup has failed; see `shoal doctor`"
+                 : json_is_true(at(all, "HasRepository"))
+                     ? "its first backup has not ended yet"
+                     : "note: it has no backup as a whole; add `backup` to `x-shoal`");
+        return;
+    }
+    (void)snprintf(text, sizeof(text), "last backup: %s%s; last trial: %s%s",
+                   ago(text_at(all, "BackedUpAt"), backup, sizeof(backup)),
+                   json_is_true(at(all, "BackupFailed")) ? ", and the last attempt has failed" : "",
+                   at(all, "TriedAt") == NULL             ? "none"
+                   : json_is_true(at(all, "TrialFailed")) ? "failed "
+                                                          : "passed ",
+                   at(all, "TriedAt") == NULL ? ""
+                                              : ago(text_at(all, "TriedAt"), trial, sizeof(trial)));
+    add_loss(t, stack, "all machines", "a restore", text);
+}
+
 static void add_points(struct listing *t, const json_t *volume)
 {
     const int64_t reach = json_integer_value(at(volume, "Reach"));
@@ -129,6 +157,8 @@ static void print_verdict(const json_t *stack)
     EACH_ITEM (loss, at(stack, "Losses"))
         (void)json_object_set_new(texts, text_at(loss.value, "Remedy"), json_true());
     (void)json_object_set_new(texts, text_at(stack, "Caveat"), json_true());
+    EACH_ITEM (omission, at(stack, "AllMachines.Omissions"))
+        (void)json_object_set_new(texts, text_at(omission.value, ""), json_true());
     (void)json_object_del(texts, "");
     if (!survives(stack))
         printable_printf(stdout, "\n%s depends on a single machine\n", name);
@@ -151,8 +181,10 @@ static void print_report(const json_t *answer)
     struct listing losses;
 
     listing_init(&losses, loss_titles);
-    EACH_ITEM (stack, at(answer, "Stacks"))
+    EACH_ITEM (stack, at(answer, "Stacks")) {
         add_losses(&losses, stack.value, at(answer, "Nodes"));
+        add_total_loss(&losses, stack.value);
+    }
     listing_print(&losses, LISTING_ALIGNED);
     listing_deinit(&losses);
     print_table(at(answer, "Stacks"), "Entrances", entrance_titles, add_entrances);

@@ -469,6 +469,7 @@ static json_t *translate(struct compose *c, const struct compose_project *projec
     (void)reader_any(&r, project->root, "version"); /* obsolete: all versions are read alike */
     stack_file_own_settings(&r);
     read_definitions(&r);
+    stack_file_backups(&r);
     if (project->reading == COMPOSE_AS_COMPOSE)
         describe_project(&r);
     COMPOSE_EACH (service, services) {
@@ -493,6 +494,7 @@ static json_t *translate(struct compose *c, const struct compose_project *projec
         READER_REFUSE(&r, project->root,
                       "needs `services`, with at least one in an active profile");
     json_decref(r.defined);
+    json_decref(r.backup_labels);
     if (!r.has_failed)
         return r.stack;
     json_decref(r.stack);

@@ -17,6 +17,8 @@ struct stack_reader {
     json_t *stack;   /* the result */
     json_t *defined; /* section -> key -> spec; an external object has only a "Name" */
     bool survives;   /* the top-level `x-shoal` asks for it */
+    const struct compose_value *backup_key; /* of that `x-shoal`, or NULL */
+    json_t *backup_labels;                  /* what that key gives each service; owned, or NULL */
     bool has_failed;
 };
 
@@ -67,6 +69,7 @@ void stack_file_container(struct stack_reader *r, struct compose_value *service,
 void stack_file_mounts(struct stack_reader *r, struct compose_value *service, json_t *spec);
 void stack_file_service(struct stack_reader *r, struct compose_value *service, json_t *spec);
 void stack_file_own_settings(struct stack_reader *r); /* `x-shoal` at the top level */
+void stack_file_backups(struct stack_reader *r);      /* after that, and after the secrets */
 /* Reports an unused key that seems meant as `x-shoal` or `survive`. False: it does not. */
 bool stack_file_report_near_miss(struct stack_reader *r, struct compose_value *v);
 /* Call it after `labels` are read. `places` is a mask of enum label_place. */

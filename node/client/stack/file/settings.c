@@ -8,7 +8,8 @@
 #include "node/client/stack/file/reader.h"
 #include "node/shared/object/labels.h"
 
-#define OWN_KEY "x-shoal"
+#define OWN_KEY          "x-shoal"
+#define DEFAULT_SCHEDULE "0 3 * * *"
 #define RIGHT_FORM                                      \
     "to survive the loss of a machine, write `" OWN_KEY \
     ": {survive: true}`, at the top level or in a service"
@@ -115,11 +116,58 @@ static void name_secrets(struct stack_reader *r, const struct compose_value *ser
     }
 }
 
+/* --- The backups of the whole stack, which become labels of each service */
+
+static bool is_for_backups(const char *key)
+{
+    return strncmp(key, LABEL_BACKUP_PREFIX, strlen(LABEL_BACKUP_PREFIX)) == 0;
+}
+
+void stack_file_backups(struct stack_reader *r)
+{
+    const struct compose_value *v = r->backup_key;
+    json_auto_t *spec = json_object();
+
+    if (v == NULL)
+        return;
+    read_map(&(struct settings){ r, LABEL_ON_SERVICE, spec }, v, LABEL_BACKUP_PREFIX);
+    EACH_FIELD (label, at(spec, "Labels")) {
+        if (label_is_backup_command(label.key))
+            READER_REFUSE(r, v, "%s runs in a container; move it to x-shoal of that service",
+                          short_key(label.key));
+    }
+    if (!r->has_failed && (stack_label(spec, LABEL_BACKUP_REPOSITORY)[0] == '\0' ||
+                           stack_label(spec, LABEL_BACKUP_PASSWORD_SECRET)[0] == '\0'))
+        READER_REFUSE(
+            r, v,
+            "needs `repository`, and `password-secret` with the key of a secret of this file");
+    r->backup_labels = json_pack("{s:s, s:s}", LABEL_BACKUP_STACK, "true", LABEL_BACKUP_SCHEDULE,
+                                 DEFAULT_SCHEDULE);
+    (void)json_object_update(r->backup_labels, spec_at(spec, "Labels"));
+}
+
+static void add_backup_labels(struct stack_reader *r, const struct compose_value *service,
+                              json_t *spec)
+{
+    EACH_FIELD (label, at(spec, "Labels")) {
+        if (is_for_backups(label.key) && !label_is_backup_command(label.key))
+            READER_REFUSE(r, service,
+                          "the stack is backed up as a whole, so a service can set only "
+                          "backup.hook and backup.trial.cmd; remove %.100s",
+                          short_key(label.key));
+    }
+    (void)json_object_update(spec_object(spec, "Labels"), r->backup_labels);
+}
+
+/* --- Services, and the top of the file */
+
 void stack_file_settings(struct stack_reader *r, struct compose_value *service, unsigned places,
                          json_t *spec)
 {
     read_map(&(struct settings){ r, places, spec }, reader_take(r, service, "x-shoal", COMPOSE_MAP),
              LABEL_PREFIX);
+    if (r->backup_labels != NULL && (places & LABEL_ON_SERVICE) != 0)
+        add_backup_labels(r, service, spec);
     name_secrets(r, service, spec);
 }
 
@@ -153,10 +201,15 @@ void stack_file_own_settings(struct stack_reader *r)
             read_paths(r, reader_take(r, own, "paths", COMPOSE_MAP));
         else if (strcmp(v->key, "paths") == 0)
             reader_ignore(r, v, "this stack is read as Swarm does, so each path stays a bind");
+        else if (strcmp(v->key, "backup") == 0 && v->kind == COMPOSE_MAP)
+            r->backup_key = reader_take(r, own, "backup", COMPOSE_MAP);
+        else if (strcmp(v->key, "backup") == 0)
+            reader_ignore(r, v, "it must be a mapping with `repository` and `password-secret`");
         else if (strcmp(v->key, "survive") != 0)
-            reader_ignore(r, v,
-                          "at the top level, x-shoal has only the settings `survive` and `paths`; "
-                          "write `survive: true`");
+            reader_ignore(
+                r, v,
+                "at the top level, x-shoal has only the settings `survive`, `backup` and `paths`; "
+                "write `survive: true`");
         else if (v->kind == COMPOSE_NULL)
             reader_ignore(r, v, "it has no value; " RIGHT_FORM);
     }

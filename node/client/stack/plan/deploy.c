@@ -459,7 +459,8 @@ void stack_warn_of_volumes(struct stack_api *api, const char *name, uint64_t rev
 }
 
 /* Reports a deploy whose services are done. */
-static bool report_done(const struct display *d, const struct stack_revision *r)
+static bool report_done(const struct display *d, const struct stack *st,
+                        const struct stack_revision *r)
 {
     if (r->protection != STACK_UNPROTECTED) {
         if (d->has_awaited_volumes)
@@ -469,7 +470,9 @@ static bool report_done(const struct display *d, const struct stack_revision *r)
             (void)stack_report("warning: stack %s: %s", d->name, moment_localize(r->reason).text);
         return true;
     }
-    if (report_volumes(d, "") == 0)
+    if (!str_is_empty(st->backups.new_keys.error))
+        (void)stack_report("%s", st->backups.new_keys.error);
+    if (!str_is_empty(st->backups.new_keys.error) || report_volumes(d, "") == 0)
         (void)stack_report("%s", r->reason);
     return stack_report(
         "the services of stack %s are deployed, but its data is not protected; correct "
@@ -482,6 +485,12 @@ static bool report_failure(const struct display *d, const struct stack_status *s
 {
     if (!d->is_undoing || r->state != OUTCOME_ROLLED_BACK)
         (void)stack_report("%s", moment_localize(r->reason).text);
+    if (!str_is_empty(status->stack.deploy.data.fetch.error))
+        (void)stack_report("%s", status->stack.deploy.data.fetch.error);
+    if (!str_is_empty(r->backup_of))
+        return stack_report("the restore of stack %s has failed; remove the cause and repeat the "
+                            "command, which keeps the volumes that are complete",
+                            d->name);
     if (!str_is_empty(r->clone_of))
         return stack_report(
             "the clone has failed; `shoal stack clone` with the name %s replaces what it has left",
@@ -511,7 +520,7 @@ static bool report(const struct display *d, const struct stack_status *status,
             "points",
             r->without_point.items[i], d->name);
     if (r->state == OUTCOME_DONE)
-        return report_done(d, r);
+        return report_done(d, &status->stack, r);
     if (r->state == OUTCOME_AWAITING_PROMOTION) {
         stack_say(d->name, "the deploy awaits promotion, and the old tasks still run");
         stack_say(d->name, r->reason);

@@ -1,0 +1,80 @@
+/* Prints what an owner needs after the loss of all machines, while the stack's file is still at hand. */
+#include "node/client/cli/stacks/backup_notice.h"
+
+#include <string.h>
+
+#include "base/text/encoding.h"
+#include "node/client/cli/output/printable.h"
+
+/* All services have the same labels for it. NULL: the files ask for no backups of the stack. */
+static const json_t *find_spec(const json_t *wanted)
+{
+    EACH_FIELD (service, at(wanted, "services")) {
+        if (stack_label(service.value, LABEL_BACKUP_STACK)[0] != '\0')
+            return service.value;
+    }
+    return NULL;
+}
+
+bool backup_notice_check(const json_t *wanted, const struct stack_status *before)
+{
+    return find_spec(wanted) == NULL || before->support.backs_up ||
+           stack_report("a manager is too old for `backup` at the top of x-shoal; upgrade all "
+                        "managers first");
+}
+
+static bool differs(const json_t *spec, const char *label, const char *value)
+{
+    return strcmp(stack_label(spec, label), str_or_empty(value)) != 0;
+}
+
+/* Only an admin sees the repository, and only an admin can change it. */
+static bool has_new_keys(const json_t *spec, const struct backup_settings *old)
+{
+    return old == NULL || differs(spec, LABEL_BACKUP_PASSWORD_SECRET, old->password) ||
+           differs(spec, LABEL_BACKUP_CREDENTIALS_SECRET, old->credentials) ||
+           differs(spec, LABEL_BACKUP_HOST_KEY, old->host_key) ||
+           (!str_is_empty(old->repository) &&
+            differs(spec, LABEL_BACKUP_REPOSITORY, old->repository));
+}
+
+static void print_option(const char *option, const char *value)
+{
+    struct buf word;
+
+    buf_init(&word, 64 * KIB);
+    text_put_shell_word(&word, value);
+    if (value[0] != '\0' && buf_error(&word) == 0)
+        printable_printf(stdout, " --%s %.*s", option, (int)word.len, (const char *)word.ptr);
+    buf_deinit(&word);
+}
+
+void backup_notice_print(const json_t *wanted, const struct stack_status *before)
+{
+    const json_t *spec = find_spec(wanted);
+    const char *name = text_at(wanted, "Name"), *credentials;
+
+    if (spec == NULL || !has_new_keys(spec, before->stack.backups.settings))
+        return;
+    credentials = stack_label(spec, LABEL_BACKUP_CREDENTIALS_SECRET);
+    printable_printf(stdout,
+                     "\nKeep these outside the cluster and the project's folder, such as in a "
+                     "password manager:\n"
+                     "  - PASSWORD, a file with the content of the secret %s; without it no backup "
+                     "can be read\n",
+                     stack_label(spec, LABEL_BACKUP_PASSWORD_SECRET));
+    if (credentials[0] != '\0')
+        printable_printf(stdout, "  - CREDENTIALS, a file with the content of the secret %s\n",
+                         credentials);
+    if (stack_label(spec, LABEL_BACKUP_REPOSITORY)[0] == '/')
+        (void)puts(
+            "  - the repository itself: that directory must be mounted from another machine");
+    printable_printf(stdout,
+                     "  - this command, which brings stack %s back on a bare machine:\n\n    shoal "
+                     "stack restore",
+                     name);
+    print_option("repository", stack_label(spec, LABEL_BACKUP_REPOSITORY));
+    print_option("host-key", stack_label(spec, LABEL_BACKUP_HOST_KEY));
+    printable_printf(stdout, " --password-file PASSWORD%s %s ssh://root@HOST\n\n",
+                     credentials[0] == '\0' ? "" : " --credentials-file CREDENTIALS", name);
+}

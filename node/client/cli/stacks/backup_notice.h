@@ -1,0 +1,14 @@
+/* node/client/cli/stacks/backup_notice.h - Tells the user of a deploy what the stack's backups need.
+ * `wanted` is the stack of the files, and `before` its status before the deploy. */
+#ifndef NODE_CLIENT_CLI_STACKS_BACKUP_NOTICE_H
+#define NODE_CLIENT_CLI_STACKS_BACKUP_NOTICE_H
+
+#include "node/client/stack/plan/deploy.h"
+
+/* False: a manager is too old for the backups that the files ask for, which has been printed. */
+bool backup_notice_check(const json_t *wanted, const struct stack_status *before);
+
+/* If the repository or a key is new, prints what must be kept outside the cluster. */
+void backup_notice_print(const json_t *wanted, const struct stack_status *before);
+
+#endif /* NODE_CLIENT_CLI_STACKS_BACKUP_NOTICE_H */

@@ -109,3 +109,4 @@ say "two volumes of $MEGABYTES MB with 10 MB changing in each (freeze under 2 s)
 
 expect_exit 0 shoal 1 service rm pair
 ./restore.sh
+./restore_stack.sh

@@ -178,6 +178,17 @@ run 2
 expect_exit 0 shoal 1 operation wait trial:shop_data
 leave_out 2 "runs below, when the cluster is lost"
 
+guide stack-backups
+mkdir wiki-backups
+{ guide_yaml | sed "s|s3:https.*|$WORK/wiki-backups|; /backup_keys/d; /trial/d" && cat; } >wiki.yaml <<'YAML'
+services:
+  web: {image: "web:1", deploy: {update_config: {monitor: 100ms}}}
+YAML
+given shoal stack deploy -c wiki.yaml wiki
+run 3
+leave_out 1 "runs below, when the cluster is lost"
+given shoal stack rm wiki
+
 guide volume-backups
 REPLACE="s|/mnt/backups|$WORK/backups|"
 run 8
@@ -242,6 +253,12 @@ given DB_PASSWORD=example shoal stack deploy -c protected.yaml shop
 await
 run 1
 given shoal stack rm shop
+
+guide stack-backups
+leave_out 3 "ran above"
+REPLACE="s|s3:https[^ ]*|$WORK/wiki-backups|; s|--credentials-file [^ ]*||; s|ssh://.*||" # e2e/machines/restore has SSH
+run 1
+given shoal stack rm wiki
 
 if can_mirror; then
     guide survive

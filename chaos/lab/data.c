@@ -14,6 +14,7 @@
 #include "chaos/lab/lab_impl.h"
 #include "chaos/lab/machine.h"
 #include "chaos/lab/sites/sites.h"
+#include "chaos/lab/zone.h"
 #include "chaos/scenario/judge.h"
 
 enum { LIST_EVERY_S = 2, RETRY_MS = 300, OPS_OF_KEY = 100, SAID_MAX = 160 };
@@ -89,13 +90,13 @@ static bool go_outside(const struct lab *lab)
 
 static struct address_text endpoint_of(const struct lab *lab, size_t probe, size_t node)
 {
-    const char *floating = data_of(lab, probe)->address;
+    const struct address_text floating = zone_resolve(lab, data_of(lab, probe));
     struct address_text out = client_endpoint(lab, node, (unsigned)lab->ports[probe]);
 
-    if (floating[0] != '\0')
+    if (data_of(lab, probe)->address[0] != '\0')
         (void)snprintf(out.text, sizeof(out.text),
-                       strchr(floating, ':') != NULL ? "[%.45s]:%u" : "%.45s:%u", floating,
-                       (uint16_t)lab->ports[probe]);
+                       strchr(floating.text, ':') != NULL ? "[%.45s]:%u" : "%.45s:%u",
+                       floating.text, (uint16_t)lab->ports[probe]);
     return out;
 }
 
@@ -176,7 +177,7 @@ static enum answer_kind run_command(struct lab *lab, size_t probe, size_t node, 
     arguments_add(&variables, "OLD=%llu", (unsigned long long)v->old);
     arguments_add(&variables, "N=%llu", (unsigned long long)v->value);
     if (floating[0] != '\0')
-        arguments_add(&variables, "ADDRESS=%s", floating);
+        arguments_add(&variables, "ADDRESS=%s", zone_resolve(lab, data_of(lab, probe)).text);
     if (container != 0 && (floating[0] == '\0' || go_outside(lab)))
         rc = container_run(container, floating[0] == '\0', command, &variables,
                            (unsigned)(data_of(lab, probe)->timeout / NS_PER_MS), output);
@@ -194,6 +195,11 @@ static enum answer_kind perform(struct lab *lab, size_t probe, size_t node, enum
     enum answer_kind outcome;
 
     buf_clear(output);
+    if (data_has_name(d) && zone_resolve(lab, d).text[0] == '\0') {
+        buf_putf(output, "%s has no record; add `setup shoal address create --hook public %s`",
+                 d->address, d->address);
+        return ANSWER_FAILED;
+    }
     outcome =
         (data_is_http(command) ? send_request : run_command)(lab, probe, node, command, v, output);
     return outcome == ANSWER_UNKNOWN && data_is_refusal(d, buf_slice(output)) ? ANSWER_FAILED

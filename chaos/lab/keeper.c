@@ -154,6 +154,8 @@ static pid_t start_daemon(const struct keeping *k, size_t node)
     arguments_add(&a, "--state-dir=%s", state);
     arguments_add(&a, "--run-dir=%s", run);
     arguments_add(&a, "--cgroup-parent=%s", group);
+    if (k->config.has_zone)
+        arguments_add(&a, "--public-address=%s", k->config.addresses[node]);
     if (a.overflowed)
         return -E2BIG;
     arguments_vector(&a, argv);

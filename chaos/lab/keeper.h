@@ -45,6 +45,7 @@ struct keeper_config {
     struct disk_speed disk_speed;
     char program[256]; /* shoal */
     bool preload;      /* for faults of clocks and disks: preload.h */
+    bool has_zone;     /* daemons are told their public addresses: zone.h */
     struct arguments daemon_options;
     struct topology topology;
 };

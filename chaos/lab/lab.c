@@ -16,6 +16,7 @@
 #include "base/time/time_text.h"
 #include "chaos/lab/lab_impl.h"
 #include "chaos/lab/sites/sites.h"
+#include "chaos/lab/zone.h"
 #include "chaos/scenario/judge.h"
 
 enum {
@@ -157,7 +158,9 @@ static int start_machines(struct lab *lab, struct errmsg *why)
         (void)lab_path(&lab->dir, i, "run/shoal.sock", lab->nodes[i].socket, SOCKET_MAX);
         (void)ip_format(&address, lab->nodes[i].address);
     }
-    rc = start_keeper(lab, &config, why);
+    rc = zone_make(lab, &config, why);
+    if (rc == 0)
+        rc = start_keeper(lab, &config, why);
     while (rc == 0 && !lab->is_ready) {
         if (lab_is_interrupted())
             return -EINTR;

@@ -22,6 +22,14 @@ bool data_is_client(const char *service)
     return strncmp(service, DATA_CLIENT_PREFIX, strlen(DATA_CLIENT_PREFIX)) == 0;
 }
 
+bool data_has_name(const struct scenario_data *d)
+{
+    const char *dot = strrchr(d->address, '.');
+
+    return dot != NULL && dot[1] >= 'a' &&
+           d->address[strspn(d->address, "abcdefghijklmnopqrstuvwxyz0123456789-.")] == '\0';
+}
+
 bool data_is_http(const char *command)
 {
     size_t len = strspn(command, "ABCDEFGHIJKLMNOPQRSTUVWXYZ");
@@ -103,10 +111,12 @@ static int parse_settings(struct scenario_data *d, struct words *w, struct errms
     };
     int rc = values_parse(w, defs, ARRAY_LEN(defs), why);
 
-    return rc == 0 && d->address[0] != '\0' &&
+    return rc == 0 && d->address[0] != '\0' && !data_has_name(d) &&
                    ip_parse(slice_of_str(d->address), &(struct ip_addr){ 0 }) < 0
                ? errmsg_set(why, ERR_INVALID,
-                            "address=%s: must be an IP address, such as 10.99.0.150", d->address)
+                            "address=%s: must be an IP address, such as 10.99.0.150, or a name in "
+                            "lower case, such as shop.test",
+                            d->address)
                : rc;
 }
 

@@ -39,6 +39,8 @@ struct data_variables {
 
 bool data_is_client(const char *service);
 
+bool data_has_name(const struct scenario_data *d); /* its address is a name in DNS */
+
 const char *data_verb_word(enum data_verb verb);
 
 /* Whether it has the form "POST /path BODY". */

@@ -75,6 +75,9 @@ TEST(test_data_lines_that_cannot_check_anything_are_refused)
 {
     static const char *const wrong[][2] = {
         { "data db write put $N", "needs both" },
+        { "data db address=shop.test", "needs both" },
+        { "data db address=10.99.0.256", "must be an IP address" },
+        { "data db address=../shop.test", "must be an IP address" },
         { "data db clients=2", "needs both" },
         { "data db write put $NAME\ndata db list all", "must contain $N" },
         { "data db list a\ndata db list b", "given twice" },

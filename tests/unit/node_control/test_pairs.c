@@ -6,6 +6,8 @@
 #include "node/manager/control/copies/rebalance.h"
 #include "node/manager/control/explain/volumes.h"
 #include "node/manager/control/schedule/pair.h"
+#include "node/manager/control/schedule/schedule.h"
+#include "node/manager/control/volumes/claim.h"
 #include "node/shared/object/stack.h"
 #include "tests/unit/node_control/support_sketch.h"
 
@@ -48,6 +50,31 @@ static void say_better_mirror(struct plan *p)
     order = pair_compare(&second, &third);
     assert_int_equal(order, -pair_compare(&third, &second));
     say("%s", order == 0 ? "either" : order < 0 ? "h2" : "h3");
+}
+
+static void say_first_holder(struct plan *p)
+{
+    struct schedule *s = schedule_new(p);
+    const struct volume *v;
+
+    if (s != NULL)
+        schedule_task(s, p, &sketch_get(p, "t1")->id);
+    v = volume_named(p, "v2");
+    if (v != NULL && p->err == 0)
+        say_whether(id_equal(&v->node_id, &node(p, "h1")->id));
+}
+
+TEST(test_a_new_volume_joins_its_stack_only_where_its_first_size_fits)
+{
+    static const struct sketch_case cases[] = {
+        { "it fits", ROOM(h1, "200000000"), "yes" },
+        { "only the least size of a mirror would", ROOM(h1, "100000000"), "no" },
+    };
+
+    check_answers("z1" ROOM(h2, G_1) ROOM(h3, G_1) PAIRED(v1, s1, h1, h2)
+                      OF_STACK(s1, "a") "s2.spec.labels[" LABEL_SURVIVE "]=true" OF_STACK(s2, "a")
+                          MOUNTS(s2, 0, v2) "t1.service_id=s2 .node_id= .state=pending",
+                  cases, say_first_holder);
 }
 
 TEST(test_a_pair_is_rated_by_reach_size_distance_and_the_stack)
@@ -302,6 +329,7 @@ TEST(test_doctor_names_the_small_disk_and_the_node_that_carries_everything)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_new_volume_joins_its_stack_only_where_its_first_size_fits),
         cmocka_unit_test(test_a_pair_is_rated_by_reach_size_distance_and_the_stack),
         cmocka_unit_test(test_a_mirror_that_blocks_growth_gives_way_to_a_node_with_room),
         cmocka_unit_test(test_a_relayed_mirror_tries_each_other_node_once),

@@ -444,7 +444,7 @@ static void rate_holders(struct schedule *s, struct plan *p, const struct task *
 
     for (const struct wanted_volume *w = wanted.items; w != NULL && w < wanted.items + wanted.count;
          w++) {
-        needs.bytes += w->mirror_size;
+        needs.bytes += mirror_size_at_least(w);
         is_left_to_shoal = is_left_to_shoal || w->is_sized_by_shoal;
         if (w->mirror_size != 0 && !w->is_of_replicas && service != NULL &&
             service_replicas(&service->spec) > 1)

@@ -84,6 +84,13 @@ struct wanted_volume mirror_size_at_first(const struct plan *p, const struct wan
     return sized;
 }
 
+uint64_t mirror_size_at_least(const struct wanted_volume *w)
+{
+    return w->is_sized_by_shoal
+               ? MAX(EMPTY_SIZE_MIN, size_for_files(MIN(w->first_bytes, MIRROR_SIZE_MAX), 0))
+               : w->mirror_size;
+}
+
 /* Until a change is complete, the percentage is still that of the former size. */
 static bool is_fuller_than(const struct volume_mirror *m, uint32_t percent)
 {

@@ -12,6 +12,9 @@
 struct wanted_volume mirror_size_at_first(const struct plan *p, const struct wanted_volume *w,
                                           const struct node *holder);
 
+/* Returns the room that `w` needs on any holder. An empty volume begins larger only where room abounds. */
+uint64_t mirror_size_at_least(const struct wanted_volume *w);
+
 /* Returns the size that the mirrored volume should have now, which is its present size or a larger one. */
 uint64_t mirror_size_next(const struct plan *p, const struct volume *v);
 

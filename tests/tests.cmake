@@ -179,6 +179,8 @@ shoal_add_test(scenario/sim/cluster_exits 300 ${sim} --once --seed 1 --count ${e
 shoal_add_test(scenario/sim/cluster_receivers 300 ${sim} --once --seed 1 --count ${count} --set receivers=1)
 math(EXPR years "${count} / 4")
 shoal_add_test(scenario/sim/cluster_year 300 ${sim} --once --seed 1 --count ${years} --set year=5)
+# These machines would let a stack survive, unless its copies are badly placed.
+shoal_add_test(scenario/sim/cluster_year_placement 300 ${sim} --once --seed 10 --count 1 --set year=8)
 # The four seeds restart nobody, the workers, and all daemons in two ways.
 shoal_add_test(scenario/sim/cluster_overload 300 ${sim} --once --seed 1 --count 4 --set overload=1000
   --set computers=20 --set duration_ms=60000)

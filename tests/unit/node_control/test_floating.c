@@ -1,4 +1,5 @@
 /* Which node gets a floating address, and what users are told about it. The first node is the holder. */
+#include "node/manager/control/explain/impl.h"
 #include "node/manager/control/policy/floating.h"
 #include "tests/unit/node_control/support_state.h"
 
@@ -219,6 +220,25 @@ TEST(test_an_address_is_done_only_when_a_ready_holder_has_it_alone)
     }
 }
 
+/* The history would take the failure of a second name for that of the first. */
+TEST(test_the_findings_of_two_names_have_different_subjects)
+{
+    struct floating_address names[] = {
+        { .name = unconst("a"), .address = unconst("a.test"), .epoch = 1 },
+        { .name = unconst("b"), .address = unconst("b.test"), .epoch = 1 }
+    };
+    struct cluster c = { .id = state_id(100), .subnet_size = 24, .floating = { names, 2 } };
+    struct cluster_health health = { 0 };
+
+    store = state_new();
+    state_add(store, OBJECT_CLUSTER, cluster_object(&c));
+    health_check_floating(store, &health);
+    assert_int_equal(health.findings.count, 2);
+    assert_false(id_equal(&health.findings.items[0].subject, &health.findings.items[1].subject));
+    fields_deinit(&cluster_health_type, &health);
+    store_free(store);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -227,6 +247,7 @@ int main(void)
         cmocka_unit_test(test_an_address_is_new_until_its_holder_has_taken_it),
         cmocka_unit_test(test_an_address_without_a_spare_node_names_the_most_useful_reason),
         cmocka_unit_test(test_an_address_is_done_only_when_a_ready_holder_has_it_alone),
+        cmocka_unit_test(test_the_findings_of_two_names_have_different_subjects),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,16 +1,22 @@
 /* Reports a floating address if no node holds it, if another machine uses it too, or if no other
  * node could take it over. */
 #include "node/manager/control/policy/floating.h"
+#include "base/hash.h"
 #include "node/manager/control/explain/impl.h"
 #include "overlaynet/address/ip.h"
 
 /* The history identifies a finding by the ID of its subject. A floating address has no ID, so
- * derive an ID from the IP address. */
+ * derive an ID from the IP address, or from the name in DNS. */
 static struct id subject_of(const struct floating_address *a)
 {
     struct ip_addr address = { 0 };
 
-    IGNORE(ip_parse(slice_of_str(a->address), &address)); /* admission has validated the text */
+    if (ip_parse(slice_of_str(a->address), &address) < 0) {
+        const uint64_t hash = hash_bytes(&(struct hash_seed){ 0 }, slice_of_str(a->address));
+
+        for (size_t i = 0; i < sizeof(hash); i++)
+            address.bytes[i] = (uint8_t)(hash >> (8 * i));
+    }
     return id_from_random(address.bytes);
 }
 

@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/sys/clock.h"
+#include "node/shared/object/deletion.h"
 #include "node/worker/volumes/copier_impl.h"
 #include "node/worker/volumes/data_dir.h"
 #include "node/worker/volumes/freeze.h"
@@ -342,6 +343,16 @@ static void inspect_source(struct background_job *bg, void *source)
     runtime_volume_inspect(c->copier->cfg.runtime, c->report.command.source, on_source, source);
 }
 
+/* An empty source is a mistake, unless it is the copy of a volume that had no files, and replaces none here. */
+static bool may_be_empty(const struct copy *c)
+{
+    const struct copy_command *command = &c->report.command;
+
+    return kept_name_of(command->source).how == KEPT_COPIED &&
+           access(copy_data_dir(c, command->source).text, F_OK) == 0 &&
+           data_dir_is_empty(copy_data_dir(c, command->volume).text);
+}
+
 static int take_source(void *job)
 {
     struct background_job *bg = job;
@@ -351,7 +362,7 @@ static int take_source(void *job)
     struct source source = { bg, { .copy_id = c->id } };
     int rc;
 
-    if (data_dir_is_empty(from.text))
+    if (data_dir_is_empty(from.text) && !may_be_empty(c))
         return errmsg_set(&bg->errmsg, ERR_NOT_FOUND, "volume %s is empty or gone",
                           command->source);
     if (incomplete_check(from.text, &bg->errmsg) < 0)

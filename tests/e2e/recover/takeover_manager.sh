@@ -9,7 +9,9 @@ cd "$(dirname "$0")"
 two_machines_up 2 1
 expect_error 'does not count as lost' shoal 2 recover --take-over --yes
 
-say "-- doctor and recover lead to the command, which asks first"
+say "-- doctor and recover lead to the command, which asks first, and ends a pause"
+expect_exit 0 shoal 1 node update --availability pause h2
+expect_settled
 host_unplug 1
 expect_match_within 60 'shoal recover --take-over' shoal 2 doctor
 expect_error 'shoal recover --take-over' shoal 2 recover </dev/null

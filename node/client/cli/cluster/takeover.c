@@ -110,6 +110,23 @@ static int remove_other(const struct takeover *t)
     return nodes == NULL ? EXIT_ERROR : EXIT_OK;
 }
 
+/* A survivor that is drained or paused could take no volume. */
+static int activate(const struct takeover *t)
+{
+    const char *id = text_at(t->info, "Swarm.NodeID");
+    json_auto_t *node = get_json(t->in, "/nodes/%s", id);
+    json_t *spec = json_object_get(node, "Spec");
+
+    if (text_is(spec, "Availability", "active"))
+        return EXIT_OK;
+    if (json_object_set_new(spec, "Availability", json_string("active")) < 0 ||
+        exit_of(call(t->in, "POST", spec, NULL, "/nodes/%s/update?version=%lld", id,
+                     (long long)number_at(node, "Version.Index"))) != EXIT_OK)
+        return EXIT_ERROR;
+    (void)puts("this node is active again");
+    return EXIT_OK;
+}
+
 /* A node can be removed only when its demotion is complete. */
 static int look_at_managers(struct waiter *w)
 {
@@ -141,7 +158,8 @@ static int keep_cluster(struct takeover *t)
         return EXIT_ERROR;
     if (has_two_managers && exit_of(call(t->in, "POST", body, NULL, "/swarm/init")) != EXIT_OK)
         return EXIT_ERROR;
-    return await(t, look_at_managers) == EXIT_OK ? remove_other(t) : EXIT_ERROR;
+    return await(t, look_at_managers) == EXIT_OK && remove_other(t) == EXIT_OK ? activate(t)
+                                                                               : EXIT_ERROR;
 }
 
 static int replace_cluster(struct takeover *t)
@@ -240,7 +258,7 @@ static int adopt(struct invocation *in, const json_t *rows, const char *copy)
     EACH_ITEM (row, rows) {
         const struct kept_name other = kept_name_of(text_at(row.value, "Name"));
 
-        if (text_is(row.value, "Name", kept.of)) {
+        if (text_is(row.value, "Name", kept.of) && !text_is(row.value, "State", "abandoned")) {
             printable_printf(stdout, "volume %s exists, so %s stays unused\n", kept.of, copy);
             return EXIT_OK;
         }

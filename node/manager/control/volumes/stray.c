@@ -7,11 +7,19 @@
 #include "node/manager/control/volumes/claim.h"
 #include "node/shared/object/deletion.h"
 
+/* A failed adoption or restore leaves a temporary claim behind, which has no data. */
+static bool is_known(const struct store *s, const char *name)
+{
+    const struct volume *v = object_volume(store_find_name(s, OBJECT_VOLUME, name));
+
+    return v != NULL && !(v->state == VOLUME_UNBOUND && v->backup.drop_at != 0);
+}
+
 bool copy_is_stray(const struct store *s, const char *name)
 {
     const struct kept_name kept = kept_name_of(name);
 
-    return kept.how == KEPT_COPIED && store_find_name(s, OBJECT_VOLUME, kept.of) == NULL &&
+    return kept.how == KEPT_COPIED && !is_known(s, kept.of) &&
            store_find_name(s, OBJECT_VOLUME, name) == NULL;
 }
 
@@ -28,7 +36,7 @@ struct stray_copy stray_copy_awaited(const struct store *s, const struct wanted_
     const char *volume = w->name;
     bool exists = false;
 
-    if (w->is_shared || w->is_cache || store_find_name(s, OBJECT_VOLUME, volume) != NULL)
+    if (w->is_shared || w->is_cache || is_known(s, volume))
         return found;
     STORE_EACH (&it, s, OBJECT_NODE, struct node, n) {
         const struct node_volumes *all = &n->description.volumes;

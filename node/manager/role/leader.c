@@ -3,6 +3,7 @@
  * requests. On any other manager the pass only keeps the dispatcher ready to lead. */
 #include "base/err.h"
 #include "base/log.h"
+#include "node/manager/control/plan/successor.h"
 #include "node/manager/role/manager_impl.h"
 #include "node/manager/role/membership.h"
 #include "node/shared/object/backlog.h"
@@ -10,6 +11,7 @@
 #define SYNC_RETRY_NS   (1 * NS_PER_S)
 #define QUEUES_POLL_NS  (5 * NS_PER_MS)
 #define MEMORY_RETRY_NS (1 * NS_PER_S)
+#define RELIEF_WAIT_NS  (30 * NS_PER_S) /* a second election must not delay a failover */
 
 /* --- Gaining and losing leadership */
 
@@ -21,6 +23,7 @@ static void lead(struct manager *m)
     m->leading = true;
     m->planning = false;
     m->changing = false;
+    m->relief_at = 0;
     /* The time in which this node leads must not count as a gap in the former leader's messages. */
     m->lateness = (struct raft_lateness){ 0 };
     dispatcher_set_leader(m->dispatcher, &m->cfg.node_id);
@@ -252,6 +255,22 @@ static void run_members(struct manager *m, mono_ns *deadline)
     }
 }
 
+static void run_relief(struct manager *m, mono_ns *deadline)
+{
+    const struct node *next = successor_of(m->store, &m->cfg.node_id);
+
+    if (next == NULL) {
+        m->relief_at = 0;
+        return;
+    }
+    if (uv_hrtime() >= m->relief_at) {
+        if (m->relief_at != 0 && raft_driver_is_active(m->raft, next->manager->raft_id))
+            raft_driver_transfer(m->raft, next->manager->raft_id);
+        m->relief_at = uv_hrtime() + RELIEF_WAIT_NS;
+    }
+    *deadline = MIN(*deadline, m->relief_at);
+}
+
 static void leader_on_timer(uv_timer_t *timer)
 {
     manager_wake(timer->data);
@@ -271,6 +290,7 @@ void leader_on_pump(uv_prepare_t *pump)
         run_dispatcher(m, &deadline);
         run_routing(m, &deadline);
         run_members(m, &deadline);
+        run_relief(m, &deadline);
     } else {
         run_following(m, &deadline);
     }

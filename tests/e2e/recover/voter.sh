@@ -77,3 +77,9 @@ expect_exit 0 shoal 1 node update --availability active h3
 expect_exit 0 shoal 1 node update --voter --wait h2
 expect_mirror_on 3
 expect_success 'h2 +ready +drain' shoal 1 node ls
+
+say "-- a voter does not stay the leader"
+expect_exit 0 shoal 1 node update --availability active h2
+voter=$(leader 1)
+expect_exit 0 shoal 1 node update --voter "h$voter"
+expect_within 90 node_is 1 "$voter" reachable

@@ -32,6 +32,16 @@ static bool has_link(const struct reach *r, const struct node *a, const struct n
     return false;
 }
 
+bool reach_is_direct_to_all(const struct store *s, const struct node *manager)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        if (!node_is_down(n) && !is_direct(n, manager, REACH_AT_WORST))
+            return false;
+    return true;
+}
+
 /* --- The quorum */
 
 /* A demoted manager votes until Raft has removed it. */

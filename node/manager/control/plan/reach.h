@@ -35,6 +35,9 @@ static inline bool nodes_have_quorum_without(const struct store *s, const struct
     return reach_without(s, lost, REACH_AT_BEST).quorum == QUORUM_HOLDS;
 }
 
+/* Whether every node that is up is known to have a direct link to this manager. */
+bool reach_is_direct_to_all(const struct store *s, const struct node *manager);
+
 /* Says why the two views differ, and what would settle it. */
 void reach_describe_doubt(const struct store *s, const struct node *lost, struct errmsg *out);
 

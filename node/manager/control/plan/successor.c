@@ -1,0 +1,31 @@
+/* Looks for an active manager that would lead at least as well, and would not hand back. */
+#include "node/manager/control/plan/successor.h"
+
+#include <string.h>
+
+#include "node/manager/control/plan/nodes.h"
+#include "node/manager/control/plan/reach.h"
+
+static bool could_lead(const struct store *s, const struct node *n)
+{
+    return n->spec.role == ROLE_MANAGER && n->manager != NULL && node_takes_tasks(n) &&
+           node_is_fit(n) && !node_disk_fails(n) && !n->description.problems.log_lags &&
+           reach_is_direct_to_all(s, n);
+}
+
+const struct node *successor_of(const struct store *s, const struct id *leader)
+{
+    struct store_iter it;
+    const struct maintenance *m = object_maintenance(store_first(s, OBJECT_MAINTENANCE, &it));
+    const struct node *self = store_node(s, leader);
+
+    /* An upgrade or a reboot moves the leadership itself. */
+    if (self == NULL || self->spec.availability != AVAILABILITY_DRAIN ||
+        (m != NULL && m->state == MAINTENANCE_RUNNING))
+        return NULL;
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        if (could_lead(s, n) && strcmp(str_or_empty(n->description.engine.version),
+                                       str_or_empty(self->description.engine.version)) == 0)
+            return n;
+    return NULL;
+}

@@ -318,7 +318,7 @@ shoal_library(node_control_operations DIR node/manager/control/operations PURE
        node_control_stacks node_control_explain node_control_maintenance node_control_policy node_control_copies
        node_control_volumes)
 shoal_library(node_control_dispatch DIR node/manager/control/dispatch PURE
-  USES base node_object node_store node_control_allocate)
+  USES base node_object node_store node_control_plan node_control_allocate)
 shoal_library(node_control_reconcile DIR node/manager/control/reconcile PURE
   USES base node_object node_store node_control_plan node_control_allocate node_control_tasks node_control_policy
        node_control_keys node_control_volumes node_control_copies node_control_stacks)

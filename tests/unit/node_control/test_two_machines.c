@@ -1,4 +1,5 @@
 /* The manager of two machines does not continue alone after its start, and no task starts empty beside a stray copy. */
+#include "node/manager/control/plan/successor.h"
 #include "node/manager/control/plan/two_machines.h"
 #include "node/manager/control/schedule/reason.h"
 #include "tests/unit/node_control/support_sketch.h"
@@ -30,6 +31,80 @@ TEST(test_only_the_copy_of_the_one_worker_is_doubted)
     check_effects(PAIR, cases, doubt);
 }
 
+#define ABSENT " h2.status.message='it has been down since before the manager started' "
+
+static void note_absence(struct plan *p)
+{
+    two_machines_note_absence(p, &sketch_get(p, "h2")->id);
+}
+
+static void doubt_mirror(struct plan *p)
+{
+    struct volume *v = plan_edit_volume(p, &sketch_get(p, "v1")->id);
+
+    if (v != NULL)
+        two_machines_doubt_mirror(p, v);
+}
+
+TEST(test_a_worker_that_was_down_before_the_start_is_awaited_too)
+{
+    static const struct sketch_case starts[] = {
+        { "the manager may still serve", "", ABSENT },
+        { "the worker holds the volume", SWAPPED, ABSENT "v1.of_holder.is_in_doubt" },
+        { "three machines", "h3", "" },
+        { "a plain volume", "v1.mirror=", "" },
+    };
+    static const struct sketch_case wishes[] = {
+        { "it was down before", ABSENT, "v1.of_mirror.is_in_doubt" },
+        { "it has gone down since", "", "" },
+        { "the wish is its own", ABSENT SWAPPED, "" },
+    };
+
+    check_effects(PAIR "h2.state=down", starts, note_absence);
+    check_effects(PAIR "h2.state=down", wishes, doubt_mirror);
+}
+
+static void has_rival(struct plan *p)
+{
+    say_whether(two_machines_rival(p->store) != NULL);
+}
+
+TEST(test_addresses_are_left_only_to_a_worker_that_is_down_and_awaited)
+{
+    static const struct sketch_case cases[] = {
+        { "both", "h2.state=down v1.of_mirror.is_in_doubt", "yes" },
+        { "only down", "h2.state=down", "no" },
+        { "it is back", "v1.of_mirror.is_in_doubt", "no" },
+    };
+
+    check_answers(PAIR, cases, has_rival);
+}
+
+static void has_successor(struct plan *p)
+{
+    say_whether(successor_of(p->store, &sketch_get(p, "h1")->id) != NULL);
+}
+
+TEST(test_a_voter_hands_over_only_to_a_sound_active_manager)
+{
+    static const struct sketch_case cases[] = {
+        { "there is one", "", "yes" },
+        { "the leader is active", "h1.availability=active", "no" },
+        { "both are drained", "h2.availability=drain", "no" },
+        { "it is down", "h2.state=down", "no" },
+        { "it is demoted", "h2.spec.role=worker", "no" },
+        { "it lags", "h2.log_lags", "no" },
+        { "its disk is full", "h2.disk_full", "no" },
+        { "it has another version", "h2.engine.version=0.1.0", "no" },
+        { "a node reaches it only by a relay", "h3.observed.relayed.0=h2", "no" },
+        { "that node is down", "h3.observed.relayed.0=h2 h3.state=down", "yes" },
+    };
+
+    check_answers("h1.spec.role=manager .availability=drain h1.observed.direct.0=h2"
+                  " h2.spec.role=manager h2.manager.raft_id=2",
+                  cases, has_successor);
+}
+
 static void hold(struct plan *p)
 {
     say_whether(schedule_hold_for_stray(p, object_task(sketch_get(p, "t1"))));
@@ -48,6 +123,8 @@ TEST(test_a_task_waits_for_a_stray_copy)
         { "a user has created the volume", STRAY LISTS(h1, v1), "no" },
         { "that may be the mount point of a pending copy", PENDING LISTS(h2, v1), "yes" },
         { "the cluster knows the volume", STRAY PENDING "v1", "no" },
+        { "its adoption has failed", STRAY "v1.state=abandoned .node_id= v1.drop_at=1m", "yes" },
+        { "a user has unbound the volume", STRAY "v1.state=abandoned .node_id=", "no" },
         { "a service uses the copy", STRAY "v2.name=v1.copied-12345678", "no" },
         { "a copy of another volume", "h2.list.0.name=v11.copied-12345678", "no" },
         { "the data of a removed volume", "h2.list.0.name=v1.removed-12345678", "no" },
@@ -62,6 +139,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_only_the_copy_of_the_one_worker_is_doubted),
+        cmocka_unit_test(test_a_worker_that_was_down_before_the_start_is_awaited_too),
+        cmocka_unit_test(test_addresses_are_left_only_to_a_worker_that_is_down_and_awaited),
+        cmocka_unit_test(test_a_voter_hands_over_only_to_a_sound_active_manager),
         cmocka_unit_test(test_a_task_waits_for_a_stray_copy),
     };
 

@@ -597,6 +597,8 @@ static void follow_holder(struct plan *p, struct volume *v, const struct mirror_
         m->remaining = s->remaining;
     follow_damage(p, m, s);
     follow_file_system(m, s);
+    if (s->wish != WISH_NONE)
+        two_machines_doubt_mirror(p, v);
     /* A set in doubt may be outdated, so the holder's requests are not granted. If neither node has
      * an image any more, the doubt could never end, and the mirror is given up. */
     if (mirror_is_in_doubt(m)) {

@@ -8,6 +8,7 @@
 
 #include "base/collections/omap_records.h"
 #include "base/slice.h"
+#include "node/manager/control/plan/two_machines.h"
 #include "node/shared/object/capability.h"
 #include "node/shared/object/port_conflict.h"
 #include "node/shared/object/readiness.h"
@@ -539,6 +540,8 @@ static void offer_cluster(const struct derivation *d)
                                  .kept_images = n->kept_images,
                                  .raft_id = n->manager == NULL ? 0 : n->manager->raft_id,
                                  .stopped = n->description.stopped };
+    if (two_machines_rival(d->store) != NULL)
+        r.floating.count = 0;
     find_overlap(d, n, overlap, sizeof(overlap));
     r.overlap = overlap;
     r.roots.items = roots;

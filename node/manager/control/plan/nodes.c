@@ -380,6 +380,7 @@ bool nodes_reconcile(struct liveness *l, struct plan *p)
         const struct node *n = object_node(nodes.items[i]);
         mono_ns at;
         enum node_state state = state_of(l, p, n, &at);
+        const bool was_down_at_start = node_is_down(n) && n->version.index <= l->doubted_index;
         struct id id = n->id;
 
         /* Remove only one node in each pass, so that the last manager is never removed. */
@@ -401,6 +402,8 @@ bool nodes_reconcile(struct liveness *l, struct plan *p)
             set_doubt(p, &id, !node_is_unconfirmed(n));
             changed = true;
         }
+        if (was_down_at_start && state != NODE_READY)
+            two_machines_note_absence(p, &id);
     }
     return changed;
 }

@@ -1,8 +1,13 @@
 /* Decides when the manager of two machines must assume that its worker has taken over. */
 #include "node/manager/control/plan/two_machines.h"
 
+#include <errno.h>
+#include <string.h>
+
 #include "node/manager/control/plan/nodes.h"
 #include "node/shared/object/volume_mirror.h"
+
+#define ABSENT "it has been down since before the manager started"
 
 const struct node *two_machines_worker(const struct store *s, const struct volume *v)
 {
@@ -40,4 +45,53 @@ void two_machines_doubt_copies(struct plan *p, const struct id *node)
         else if (v != NULL)
             v->mirror->of_mirror.is_in_doubt = true;
     }
+}
+
+static bool is_absent(const struct node *n)
+{
+    return strcmp(str_or_empty(n->status.message), ABSENT) == 0;
+}
+
+void two_machines_note_absence(struct plan *p, const struct id *node)
+{
+    struct store_iter it;
+
+    if (store_count(p->store, OBJECT_NODE) != 2 || is_absent(plan_get_node(p, node)))
+        return;
+    STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, stored) {
+        const struct volume *seen = plan_get_volume(p, &stored->id);
+        const struct node *worker = seen == NULL ? NULL : two_machines_worker(p->store, seen);
+        struct node *n =
+            worker != NULL && id_equal(&worker->id, node) ? plan_edit_node(p, node) : NULL;
+        struct volume *held =
+            n != NULL && id_equal(&seen->node_id, node) ? plan_edit_volume(p, &seen->id) : NULL;
+
+        if (n != NULL && str_set(&n->status.message, ABSENT) < 0)
+            p->err = -ENOMEM;
+        if (held != NULL)
+            held->mirror->of_holder.is_in_doubt = true;
+    }
+}
+
+void two_machines_doubt_mirror(const struct plan *p, struct volume *v)
+{
+    const struct node *worker = two_machines_worker(p->store, v);
+
+    if (worker != NULL && !id_equal(&worker->id, &v->node_id) && is_absent(worker))
+        v->mirror->of_mirror.is_in_doubt = true;
+}
+
+const struct node *two_machines_rival(const struct store *s)
+{
+    struct store_iter it;
+
+    if (store_count(s, OBJECT_NODE) != 2)
+        return NULL; /* only faster */
+    STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v) {
+        const struct node *worker = two_machines_worker(s, v);
+
+        if (worker != NULL && node_is_down(worker) && mirror_is_in_doubt(v->mirror))
+            return worker;
+    }
+    return NULL;
 }

@@ -5,7 +5,8 @@
  * quorum, and cannot tell that from a worker that is down. So after its start it continues with a mirrored volume only
  * once the worker has reported, or a user has given the worker up.
  *
- * It does not wait for a worker that it has seen go down, or each reboot would stop a cluster that has lost its worker. */
+ * That includes a worker that was down before the start: both may have been shut down, or the manager's network may
+ * have failed first. Only a volume that is still served alone goes on, as after a restart of just the daemon. */
 #ifndef NODE_MANAGER_CONTROL_PLAN_TWO_MACHINES_H
 #define NODE_MANAGER_CONTROL_PLAN_TWO_MACHINES_H
 
@@ -19,5 +20,15 @@ bool two_machines_await_worker(const struct plan *p, const struct volume *v);
 
 /* For a node that goes down without having reported: if it is that worker, its copies are in doubt from now on. */
 void two_machines_doubt_copies(struct plan *p, const struct id *node);
+
+/* For a node that was down before the manager started: if it is that worker, its message says so until it returns. */
+void two_machines_note_absence(struct plan *p, const struct id *node);
+
+/* For a holder that cannot go on without a change of the set: the mirror of such a worker is in doubt from now on. */
+void two_machines_doubt_mirror(const struct plan *p, struct volume *v);
+
+/* Returns the worker if it is down and a volume waits for it, and otherwise NULL. It may then serve the clients, so the
+ * manager leaves the floating addresses alone. */
+const struct node *two_machines_rival(const struct store *s);
 
 #endif /* NODE_MANAGER_CONTROL_PLAN_TWO_MACHINES_H */

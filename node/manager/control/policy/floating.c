@@ -19,6 +19,7 @@
 #include <string.h>
 
 #include "base/invariant.h"
+#include "node/manager/control/plan/two_machines.h"
 #include "node/manager/control/schedule/constraint.h"
 
 const struct floating_address *floating_named(const struct store *s, const char *name)
@@ -195,7 +196,13 @@ enum outcome_state floating_outcome(const struct store *s, const struct floating
     const struct node *holder = store_node(s, &a->node_id);
     const struct floating_status *status = status_of(holder, a);
     const char *obstacle = obstacle_of(holder, a);
+    const struct node *rival = two_machines_rival(s);
 
+    if (rival != NULL) {
+        errmsg_set(out, 0, "it is left to %s, which may have taken over; see `shoal doctor`",
+                   node_name(rival));
+        return OUTCOME_FAILED;
+    }
     /* Look for a conflict first, because the holder may report that it holds the address and also
      * that another machine uses it. The report of a node that is not ready is stale, and is ignored
      * in both checks. */

@@ -1,0 +1,43 @@
+#!/usr/bin/env bash
+# The only manager has seen its worker go down. The worker may still take over while the manager is off.
+set -eu
+cd "$(dirname "$0")"
+. ../lib_cluster.sh
+. ../lib_volume.sh
+. ../lib_two_machines.sh
+
+has_address() { prints_match 10.99.0.50 host 1 ip addr; }
+
+two_machines_up 1 1
+expect_exit 0 shoal 1 address create public 10.99.0.50
+host_unplug 2
+expect_within 60 node_is 1 2 down
+write_row 1 alone
+
+say "-- a restart of its daemon stops nothing"
+daemon_restart 1 TERM
+write_row 1 restarted
+expect_within 60 has_address
+
+say "-- after a boot it waits, without the address"
+host_unplug 1
+host_boot 1
+expect_match_within 60 'volume data waits for h2' shoal 1 doctor
+expect_exit 1 test -e "$(mounted_on 1)/row"
+expect_match_within 60 'it is left to h2' shoal 1 doctor
+expect_within 60 prints_no 10.99.0.50 host 1 ip addr
+
+say "-- the worker's return ends the wait"
+host_boot 2
+expect_row 1 restarted
+expect_match_within 60 'held by' shoal 1 address ls
+
+say "-- and so does a takeover"
+host_unplug 2
+expect_within 60 node_is 1 2 down
+host_unplug 1
+host_boot 1
+expect_match_within 60 'volume data waits for h2' shoal 1 doctor
+expect_exit 0 shoal 1 recover --take-over --yes
+expect_row 1 restarted
+expect_within 60 has_address

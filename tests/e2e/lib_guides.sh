@@ -16,6 +16,13 @@ guide() { # NAME
     mapfile -d '' STEPS < <(python3 "$TREE/tests/manual/examples.py" list "$GUIDE")
 }
 leave_out_guide() { GUIDES_SEEN+=" $1 "; say "-- $1 is left out, $2"; } # NAME WHY
+guides_run_in() { # SCRIPT NAME..: these guides need other surroundings, which that test has
+    local name
+    for name in "${@:2}"; do
+        grep -qE "^guide $name\$|^GUIDE=.*/$name.md\$" "$TREE/tests/e2e/$1" || fail "$1 does not follow the guide $name"
+        GUIDES_SEEN+=" $name "
+    done
+}
 guides_end() {
     local page
     guide_end

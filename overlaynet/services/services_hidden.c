@@ -5,7 +5,8 @@
 #include "overlaynet/control/overlay_impl.h"
 #include "overlaynet/services/services_impl.h"
 
-/* A program that cannot connect asks again long before that. */
+/* How long a hidden name is remembered. A program that cannot connect looks it up again much
+ * sooner. */
 #define REMEMBERED_MS (30 * 60 * UINT64_C(1000))
 
 /* A new name replaces the one that was looked up longest ago. */

@@ -24,9 +24,10 @@
 
 #define VERSION_ATTRIBUTE "trusted.shoal_files"
 #define DIGEST_ATTRIBUTE  "trusted.shoal_sent"
-#define FILLING           "filling" /* in the place of a version */
-#define TEMPORARY         ".shoal-sending"
-#define DEPTH_MAX         256
+/* Stored in place of a version while the volume is being filled. */
+#define FILLING   "filling"
+#define TEMPORARY ".shoal-sending"
+#define DEPTH_MAX 256
 
 struct walk {
     const struct sent_files *s;
@@ -35,8 +36,8 @@ struct walk {
     bool gives_away;  /* the files of `sender` go to the container's user */
     uid_t sender;
     unsigned depth;
-    char path
-        [PATH_TEXT_MAX]; /* below the top, of the present entry; after an error, of the one that has failed */
+    /* The present entry's path below the top; after an error, that of the failed entry. */
+    char path[PATH_TEXT_MAX];
 };
 
 /* A folder of the sent files, and the same folder in the volume. `from` is -1 if it was not sent. */

@@ -14,9 +14,9 @@
 
 struct sent_files {
     int from_dir;          /* -1: nothing was sent, and the volume starts empty */
-    const char *from_name; /* of the file or folder in `from_dir` */
-    const char *
-        to_name; /* of that file in the volume; "": the folder's contents go to the top of the volume */
+    const char *from_name; /* the name of the file or folder in `from_dir` */
+    /* The file's name in the volume; "": the folder's contents go to the top of the volume. */
+    const char *to_name;
     const char *version; /* differs whenever the files do */
     bool updates;        /* false: only an empty volume is filled */
     uid_t uid; /* the container's user; it gets the files if it could not write them otherwise */

@@ -61,8 +61,8 @@ struct setup_machine {
     size_t file;           /* PHASE_TO_INSTALL: index of `files` */
     bool is_manager;       /* PHASE_READY */
     bool is_changed;
-    struct errmsg mirror_failure;   /* PHASE_READY: why it cannot mount mirrored volumes; or "" */
-    bool reserves_nothing;          /* PHASE_READY: its file system */
+    struct errmsg mirror_failure; /* PHASE_READY: why it cannot mount mirrored volumes; or "" */
+    bool reserves_nothing; /* PHASE_READY: the machine's file system reserves no space for files */
     struct errmsg missing_modules;  /* PHASE_READY: " tun loop", of its kernel; or "" */
     char new_name[FACT_CAP];        /* for a node whose host name is taken, or "" */
     char manager_address[FACT_CAP]; /* PHASE_TO_DIAL */

@@ -18,9 +18,10 @@
 #define DISTANCE_SETTLES_NS \
     (10 * NS_PER_S) /* the first samples are from the busy start of a link */
 #define PRESENT_EVERY_NS timer_scaled(300 * NS_PER_S)
-#define ABSENT_EVERY_NS  timer_scaled(10 * NS_PER_S) /* the owner may be about to create it */
-#define CHECK_HANGS_NS   (30 * NS_PER_S)
-#define CHECKS_PER_TICK  64
+/* A missing source is checked often, because the owner may be about to create it. */
+#define ABSENT_EVERY_NS timer_scaled(10 * NS_PER_S)
+#define CHECK_HANGS_NS  (30 * NS_PER_S)
+#define CHECKS_PER_TICK 64
 
 enum way { WAY_UNKNOWN, WAY_DIRECT, WAY_RELAYED };
 
@@ -48,7 +49,8 @@ static bool proves_direct_way(const struct member *m, const struct link_info *li
            id_equal(&link->peer.node, &m->finder.target);
 }
 
-/* Each change of the description is a log entry, so only a change by half counts. */
+/* Each change of the description is a log entry, so a round trip is updated only when it has
+ * changed by half. */
 static void note_round_trip(struct way_to_manager *w, mono_ns round_trip, mono_ns now)
 {
     uint32_t ms;
@@ -215,7 +217,7 @@ static void follow_sources(struct member *m)
             omap_open_record(all, slice_of_str(name), sizeof(*s) + strlen(name) + 1);
 
         if (s == NULL)
-            return; /* until the next tick */
+            return; /* the next tick tries again */
         memcpy(s->name, name, strlen(name) + 1);
         if (s->running != NULL)
             collect_check(s, now);

@@ -18,13 +18,14 @@
 #include "node/daemon/member/member_impl.h"
 #include "node/worker/agent/image_report.h"
 
-#define RESOLVED_MAX       256
-#define RETRY_NS           NS_PER_S
-#define RETRY_NS_MAX       (300 * NS_PER_S)
-#define FAILURES_TO_REPORT 3 /* in a row; a link may be missing for a moment */
+#define RESOLVED_MAX 256
+#define RETRY_NS     NS_PER_S
+#define RETRY_NS_MAX (300 * NS_PER_S)
+/* Failures in a row; a single one may be a link that is missing for a moment. */
+#define FAILURES_TO_REPORT 3
 
 struct image_call {
-    struct member *member; /* NULL: it has closed meanwhile */
+    struct member *member; /* NULL: the member has closed meanwhile */
     struct image_report report;
     char reference[KEPT_IMAGE_LEN_MAX + 1];
 };
@@ -139,7 +140,8 @@ static void list(struct member *m)
 
 /* --- Fetching */
 
-/* A success counts as well, until the list shows the image. So nothing is fetched in a tight loop. */
+/* A successful fetch also delays the next attempt, until the list shows the image. So nothing is
+ * fetched in a tight loop. */
 static void note_attempt(struct member *m, const char *reference, int err, const char *message)
 {
     struct retry *retry =
@@ -179,7 +181,8 @@ static void on_tagged(void *owner, int err, const char *message,
     on_fetched(owner, err, message);
 }
 
-/* Unlike a user's tag, this one has no time, so that any other node's meaning of it wins. */
+/* Tags the fetched image. Unlike a user's tag, this tag has no time, so it loses if another node
+ * has the same tag on a different image. */
 static void tag(struct member *m, struct image_call *c)
 {
     const char *digest = strchr(c->reference, '@');

@@ -438,7 +438,8 @@ int member_describe(const struct member *m, struct node_description *out)
     return rc < 0 ? rc : member_describe_claims(m, out);
 }
 
-/* Without waiting for the next tick: a drain may follow the creation of a service at once. */
+/* Reports at once instead of at the next tick, because a drain may directly follow the creation
+ * of a service. */
 static void report_images(void *ctx)
 {
     own_images_turn(ctx);

@@ -20,7 +20,8 @@ struct naming {
     struct str_list *taken;
     char owner[2 * (OBJECT_NAME_LEN_MAX + 1)]; /* the name of its service in the stack */
     const struct task_container *now;          /* may be NULL */
-    const struct task_container *main;         /* whose mounts it gets too; may be NULL */
+    /* The container whose mounts this one gets too; may be NULL. */
+    const struct task_container *main;
     struct task_container *container;
 };
 

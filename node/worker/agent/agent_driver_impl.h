@@ -77,8 +77,8 @@ struct driver_operation {
     struct sidecar_list sidecars; /* of `task`; read only for an image or a new container */
     unsigned container;           /* its number in the task */
     struct id container_id;
-    struct str_list images;      /* that the container needs */
-    size_t image_index;          /* the one that is looked for or fetched */
+    struct str_list images;      /* the images that the container needs */
+    size_t image_index;          /* the image that is being looked up or fetched */
     mono_ns signal_by, check_at; /* of a stop that has not sent its signal; else signal_by is 0 */
 
     struct layer_progress *layers;

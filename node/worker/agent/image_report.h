@@ -17,7 +17,8 @@ struct image_report {
     int err;
 };
 
-/* Copies. An image among `kept` is listed even if there are too many others. */
+/* Adds a copy of the image's facts. An image among `kept` is listed even if there are too many
+ * others. */
 void image_report_add(struct image_report *r, const struct image_info *image,
                       const struct kept_image_list *kept);
 /* Completes `r->images`, which the caller may then take.  -ENOMEM */

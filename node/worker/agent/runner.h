@@ -30,7 +30,7 @@ struct runner_container {
     bool unhealthy;
     bool
         is_late; /* it has failed its check before it ever passed, and may go on until `late_until` */
-    bool has_volumes; /* anonymous ones, also of its image */
+    bool has_volumes; /* the container has anonymous volumes, including those of its image */
     bool exited, oom_killed, is_lost;
     int64_t exit_code;
     wall_ns exited_at;

@@ -28,7 +28,7 @@ struct description {
 
 struct entry {
     struct entry *next;
-    struct ip_addr address; /* none: it is a name in DNS */
+    struct ip_addr address; /* unset if the floating address is a name in DNS */
     char text[TEXT_MAX];
     bool is_listed, has_hook;
     struct holding_input wanted; /* what the managers say */

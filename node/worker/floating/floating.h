@@ -12,8 +12,8 @@ struct floating_config {
     struct id self;
     const char *hook; /* borrowed for good; NULL: none */
     mono_ns hook_limit;
-    const char
-        *public_address; /* borrowed for good; NULL: that of an interface, if one is public */
+    /* Borrowed for good; NULL: use a public address of an interface, if there is one. */
+    const char *public_address;
     void *ctx;
     bool (*has_leader)(void *ctx);
     void (*on_change)(void *ctx); /* of what floating_describe() gives */

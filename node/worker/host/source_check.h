@@ -12,6 +12,7 @@ struct source_check;
 struct source_check *source_check_begin(const char *name);
 /* Borrowed from the check; NULL: it has not ended. */
 const struct source_report *source_check_result(const struct source_check *c);
-void source_check_free(struct source_check *c); /* also before its end; accepts NULL */
+/* May be called while the check runs; accepts NULL. */
+void source_check_free(struct source_check *c);
 
 #endif /* NODE_WORKER_HOST_SOURCE_CHECK_H */

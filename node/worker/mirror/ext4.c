@@ -348,8 +348,8 @@ static void set_bits(uint8_t *bits, uint64_t first, uint64_t end)
         bits[i / 8] |= (uint8_t)(1u << (i % 8));
 }
 
-/* Some kernels leave extents out of the map, so only those count that it calls free. A map that has more of them than the
- * file system is not believed. */
+/* Some kernels leave extents out of the map, so a block counts as free only if the map says so.
+ * A map with more free blocks than the file system has is rejected. */
 static int map_free_blocks(int root, struct fsmap_head *map, uint8_t *bits, uint64_t count)
 {
     struct statvfs fs;

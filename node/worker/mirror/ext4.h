@@ -41,8 +41,9 @@ struct path ext4_device_of(const char *target);
 /* Makes programs wait that write faster than the device. False: the kernel cannot. */
 bool ext4_limit_dirty_data(const char *target);
 
-/* For such a kernel: makes each write wait until it is flushed, in a way that ext4_examine() tells from
- * ext4_set_sync(). The second ends that if it is in effect, and returns false if it has to be repeated. */
+/* For a kernel that cannot limit dirty data: makes each write wait until it is flushed.
+ * ext4_examine() can tell this from ext4_set_sync(). The next function ends the throttle, and
+ * returns false if it has to be repeated. */
 void ext4_throttle(const char *target);
 bool ext4_end_throttle(const char *target);
 
@@ -59,7 +60,7 @@ NODISCARD int ext4_find_unused(const char *target, uint8_t *bits, uint64_t count
 struct ext4_state {
     bool syncs_writes, is_throttled;
     uint32_t write_delay_s; /* at least 1 */
-    bool has_errors;        /* since the last e2fsck; the kernel refuses writes after one */
+    bool has_errors;        /* ext4 has found errors since the last e2fsck, and refuses writes */
     unsigned used_percent;  /* of the blocks or of the inodes, whichever is more */
 };
 

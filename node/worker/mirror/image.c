@@ -45,7 +45,8 @@ static int read_at(int fd, uint64_t offset, uint8_t *out, size_t len)
     return result_of(pread(fd, out, len, (off_t)offset), len);
 }
 
-/* Leaves the pages of `zeros` untouched that get no bit, so that they need no memory. */
+/* Reads a bitmap into zeroed memory. Pages that get no bit are not touched, so they take no
+ * memory. */
 static int read_bitmap(int fd, uint64_t offset, uint8_t *zeros)
 {
     static const uint8_t empty[MIRROR_SECTOR_LEN];
@@ -371,7 +372,7 @@ bool mirror_image_has_cached_checksums(const struct mirror_image *m, uint64_t of
 
 void mirror_image_cache_checksums(const struct mirror_image *m, uint64_t offset, size_t len)
 {
-    (void)touch_checksums(m, offset, len, 0); /* whoever reads them gets the error */
+    (void)touch_checksums(m, offset, len, 0); /* a later read of the checksums gets the error */
 }
 
 int mirror_image_write_checksums(const struct mirror_image *m, uint64_t offset,

@@ -47,7 +47,8 @@ NODISCARD int mirror_image_complete(const char *dir);
 NODISCARD int mirror_image_open(const char *dir, struct mirror_image *out);
 void mirror_image_close(struct mirror_image *m);
 
-/* Reads the header through `state_fd`, and the marks into MIRROR_MARKS_LEN zeros unless that is NULL. */
+/* Reads the header through `state_fd`. `out_marks` is NULL, or MIRROR_MARKS_LEN zeroed bytes
+ * that get the marks. */
 NODISCARD int mirror_image_load(struct mirror_image *m, uint8_t *out_marks);
 
 /* After mirror_image_load(). Creates the file if it is missing, and reads the dirty bits into MIRROR_MARKS_LEN zeros.
@@ -67,10 +68,12 @@ NODISCARD int mirror_image_read_checked(const struct mirror_image *m, uint64_t o
 
 /* Sets `is_direct` if the file system allows it. Buffers must then be aligned to a sector. */
 void mirror_image_bypass_cache(struct mirror_image *m);
-/* Without `is_direct`, drops a range from the cache; with a length of 0, all. */
+/* Drops a range of the image from the page cache; a length of 0 drops all. Does nothing with
+ * `is_direct`. */
 void mirror_image_uncache(const struct mirror_image *m, uint64_t offset, size_t len);
 
-/* Both take a range of the image. If the file system cannot tell, its checksums count as cached. */
+/* The next two functions take a range of the image. If the file system cannot tell what is
+ * cached, the range's checksums count as cached. */
 bool mirror_image_has_cached_checksums(const struct mirror_image *m, uint64_t offset, size_t len);
 void mirror_image_cache_checksums(const struct mirror_image *m, uint64_t offset, size_t len);
 

@@ -24,10 +24,11 @@
 
 /* An existing file is locked, because a new file could not be created on a full disk. */
 #define LOCK_FILE "image"
-#define STALL_S   1 /* after which a freeze is looked for */
+#define STALL_S   1 /* after a stall this long, check for a frozen file system */
 /* The kernel's limit on dirty data is a share of the host's, which changes with the free memory. */
 #define LIMIT_LASTS_NS (10 * NS_PER_S)
-/* Between two checks of dirty data that the kernel does not limit: after a write, and if writes cannot be watched. */
+/* The pauses between checks of dirty data that the kernel does not limit. The first applies
+ * after a write, the second if writes cannot be watched. */
 #define CHECK_MS       10
 #define BLIND_CHECK_NS (100 * NS_PER_MS)
 
@@ -43,8 +44,8 @@ struct write_back {
     bool is_limited; /* by the kernel */
     bool is_throttled;
     mono_ns limited_at;
-    uint64_t written;          /* at the end of the last round */
-    struct device_counts seen; /* at the last check for a stall */
+    uint64_t written;          /* the device's count of writes at the end of the last round */
+    struct device_counts seen; /* the device's counts at the last check for a stall */
     mono_ns seen_at;
 };
 

@@ -17,7 +17,8 @@ NODISCARD int write_back_run(const char *dir, const char *target, struct errmsg 
  * wait for the volume. */
 mono_ns write_back_progress(const char *dir);
 
-/* Returns the write delay that this process keeps, in seconds. One of 0.14.0 keeps 1, whatever the mount says. */
+/* Returns the write delay that the copy's write-back process applies, in seconds. A process of
+ * 0.14.0 always applies 1. */
 uint32_t write_back_delay(const char *dir);
 
 #endif /* NODE_WORKER_MIRROR_WRITE_BACK_H */

@@ -24,7 +24,8 @@ struct image_gc_config { /* all borrowed until image_gc_close() */
     /* As images_find_keeper() of node/worker/peer/images.h. */
     void (*find_keeper)(void *ctx, const char *reference, bool wants_source, image_gc_found done,
                         void *owner);
-    /* It counts as used: an update has pre-pulled it, or the leader has told this node to keep it. */
+    /* Whether the image counts as used: an update has pre-pulled it, or the leader has told this
+     * node to keep it. */
     bool (*is_awaited)(void *ctx, const struct image_info *image);
 };
 

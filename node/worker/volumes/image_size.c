@@ -27,7 +27,8 @@ uint64_t image_size_for(struct tree_size files, uint64_t too_small, uint32_t ino
     return (MAX(bytes + bytes / 4 + GRAIN, for_inodes) + GRAIN - 1) / GRAIN * GRAIN;
 }
 
-/* The number never changes, so it can be read while the image is in use. 0: it is not known. */
+/* Returns ext4's inodes per block group, or 0 if unknown. The number never changes, so it can be
+ * read while the image is in use. */
 static uint32_t read_inodes_per_group(const char *image)
 {
     const int fd = open(image, O_RDONLY | O_CLOEXEC);

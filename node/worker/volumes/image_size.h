@@ -10,7 +10,8 @@
  * is to grow; 0: a new one is made. */
 uint64_t image_size_for(struct tree_size files, uint64_t too_small, uint32_t inodes_per_group);
 
-/* The same for the file system that is mounted on `dir`. `image` is its file, or NULL if it is made again. Blocks. */
+/* As image_size_for(), for the file system that is mounted on `dir`. `image` is its file, or
+ * NULL if it is made again. Blocks. */
 uint64_t image_size_needed(struct tree_size files, const char *dir, const char *image);
 
 #endif /* NODE_WORKER_VOLUMES_IMAGE_SIZE_H */

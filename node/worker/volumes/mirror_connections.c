@@ -61,7 +61,7 @@ static void open_relay(struct background_job *bg, UNUSED void *arg)
     background_job_return(bg, 0);
 }
 
-/* Each copy has tried all addresses of the other by then, or nearly. */
+/* After this time, each copy has tried nearly all addresses of the other. */
 #define DIRECT_TRIAL_NS (4 * NS_PER_S)
 #define RELAY_RETRY_NS  (3 * NS_PER_S)
 

@@ -13,8 +13,8 @@ struct mirror_support {
     struct process_child test;
     struct errmsg failure; /* "": the test has passed */
     bool lacks_rsync;      /* only the conversion of a volume needs it */
-    bool reserves_nothing; /* the file system of the state directory */
-    bool grows_unmounted;  /* for lack of CAP_SYS_RESOURCE */
+    bool reserves_nothing; /* the file system of the state directory reserves no space for files */
+    bool grows_unmounted;  /* a volume must be unmounted to grow, for lack of CAP_SYS_RESOURCE */
     mono_ns retry_at;
 };
 

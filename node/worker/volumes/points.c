@@ -333,7 +333,7 @@ static int stage_point(struct copy *c, const char *image_dir, wall_ns time)
 {
     struct errmsg *why = &c->job.errmsg;
     struct point_view view;
-    int rc = tree_remove(c->dir.text); /* of an attempt that was cut short */
+    int rc = tree_remove(c->dir.text); /* removes what an interrupted attempt has left */
 
     if (rc < 0)
         return rc;

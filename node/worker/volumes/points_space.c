@@ -56,7 +56,7 @@ static struct sharing share(struct copy *c)
     return s;
 }
 
-/* The managers' budget, which is the volume's size, is the least. */
+/* The result is at least the managers' budget, which is the volume's size. */
 uint64_t mirror_points_budget(struct copy *c, const struct points_command *points)
 {
     const uint64_t budget = points->follows_disk ? share(c).budget : 0;

@@ -18,7 +18,7 @@ NODISCARD int relay_accept(uv_loop_t *loop, struct link_stream *stream, struct r
  * here ends at once. Returns why the stream has failed so far, or 0. */
 int relay_close(struct relay *r, int status);
 
-/* The same, but the relay goes on until its socket or its stream ends. */
+/* Gives up the caller's reference. The relay continues until its socket or its stream ends. */
 void relay_release(struct relay *r);
 
 #endif /* NODE_WORKER_VOLUMES_RELAY_H */

@@ -19,7 +19,7 @@
 
 struct walk {
     const struct tree_diff *diff;
-    char path[PATH_MAX]; /* of the present file; "" for the top */
+    char path[PATH_MAX]; /* the path of the present file; "" for the top */
     uint8_t pieces[2][PIECE_LEN];
 };
 

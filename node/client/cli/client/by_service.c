@@ -62,8 +62,9 @@ static bool is_preferred(const json_t *a, const json_t *b)
                : strcmp(text_at(a, "CreatedAt"), text_at(b, "CreatedAt")) > 0;
 }
 
-/* Returns 1 if the name is the id of a task or begins it, or is such as "web.2"; else as by_service_applies().
- * The routes of tasks serve the role `deploy` too, unlike those of containers. */
+/* Returns 1 if the name is a task's ID, a prefix of one, or a name such as "web.2"; otherwise as
+ * by_service_applies(). It uses the routes of tasks, because the role `deploy` may not use those
+ * of containers. */
 static int find_task(struct invocation *in, const char *name, char out[PATH_MAX_LEN])
 {
     const char *dot = strchr(name, '.');

@@ -105,7 +105,8 @@ static void show(struct waiter *w, const struct followed *f, const json_t *recor
     if (f->shown < (status == EXIT_ERROR ? SHOWS_FAILURE
                     : status == EXIT_OK  ? SHOWS_RESULT
                                          : SHOWS_PROGRESS)) {
-        if (f->shown == SHOWS_RESULT || at(record, "Error") != NULL) /* what holds it up */
+        /* The error says what holds the operation up. */
+        if (f->shown == SHOWS_RESULT || at(record, "Error") != NULL)
             show_details(f, record, stderr);
         return;
     }

@@ -19,7 +19,7 @@ bool spec_seccomp_mode(const char *word, json_t *container);
 /* False: `text` is not a JSON object. */
 bool spec_seccomp_profile(const char *text, json_t *container);
 
-/* Before spec_options_apply(). The two functions that fold come after it. */
+/* Call it before spec_options_apply(), and the two functions that fold afterwards. */
 void spec_access_unfold(const struct args *a, json_t *spec);
 
 #endif /* NODE_CLIENT_CLI_SPEC_ACCESS_H */

@@ -38,7 +38,7 @@ static bool from_local(wall_ns reading, int is_dst, wall_ns *out)
     return true;
 }
 
-/* The name also tells which of the two is meant in the hour that occurs twice. */
+/* The zone's name also tells summer from winter time in the hour that occurs twice. */
 static bool from_own_zone(wall_ns reading, const char *name, wall_ns *out)
 {
     for (int is_dst = 0; is_dst <= 1; is_dst++) {
@@ -310,7 +310,7 @@ struct moment_text moment_for_api(const char *text, wall_ns now)
     wall_ns time;
     int64_t age;
 
-    /* An age stays one, because the node's clock may differ. */
+    /* An age is passed on as an age, because the node's clock may differ. */
     if (parse_real(text, 0, 9e9, &seconds) || !moment_read(text, now, &time))
         (void)snprintf(result.text, sizeof(result.text), "%s", text);
     else if (read_age(trimmed(text).text, &age))

@@ -139,7 +139,7 @@ static int free_points(struct invocation *in)
     fields_deinit(&volume_type, &claim);
     if (!is_read)
         return EXIT_ERROR;
-    /* An older manager sets none aside, and would take the request for another. */
+    /* An older manager sets no points aside, and would misread the request. */
     if (!has_any) {
         printable_printf(stdout, "volume %s has no points that are set aside\n", volume);
         return EXIT_OK;

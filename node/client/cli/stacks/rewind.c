@@ -60,7 +60,7 @@ static bool fetch_past(struct invocation *in, const char *volume, struct point_s
     if (is_good && v.mirror != NULL) {
         *points = v.mirror->points;
         v.mirror->points = (struct volume_points){ 0 };
-        /* Only a connected holder fetches. */
+        /* A holder fetches points only while it is connected to its mirror. */
         points->holder_lacks_past = points->holder_lacks_past && v.mirror->of_holder.is_connected;
     }
     fields_deinit(&volume_type, &v);
@@ -399,7 +399,8 @@ static void warn_of_eviction(struct invocation *in, const struct rewind_target *
     fields_deinit(&volume_type, &v);
 }
 
-/* The points before a fetched one lead past it, so the holder gives them up too, and fetches them again. */
+/* If the target was fetched from the mirror, the holder loses the earlier points too, and needs
+ * the mirror to fetch them again. */
 static void warn_of_missing_mirror(struct invocation *in, const struct rewind_target *t)
 {
     struct volume v = { 0 };

@@ -21,12 +21,14 @@ bool rewind_plan_add_stack(struct invocation *in, struct rewind_plan *plan, cons
 bool rewind_plan_aim(struct invocation *in, struct rewind_plan *plan, wall_ns time);
 /* Aims each volume at its state before its last rewind, and leaves out those that have had none. */
 bool rewind_plan_aim_at_undo(struct invocation *in, struct rewind_plan *plan);
-/* Aims each volume at its state before the first of its rewinds, and leaves out those that are there. */
+/* Sets each volume's target to its state before the first of its rewinds, and leaves out the
+ * volumes that are in that state. */
 bool rewind_plan_aim_at_present(struct invocation *in, struct rewind_plan *plan);
 
-/* Also warns if the rewind may cost earlier points. */
+/* Prints the plan, and warns if the rewind may cost earlier points. */
 void rewind_plan_print(struct invocation *in, const struct rewind_plan *plan);
-/* `undo` is the command that reverts the rewind, without its option. The second returns the exit status. */
+/* `undo` is the command that reverts the rewind, without its option. The next function returns
+ * the exit status. */
 void rewind_print_done(const char *undo);
 int rewind_plan_run(struct invocation *in, const struct rewind_plan *plan, const char *undo);
 

@@ -45,7 +45,8 @@ struct compose_host stack_host_in(const char *dir)
     };
 }
 
-/* Returns the one that Compose would choose, whatever the name of the main file. NULL: there is none. */
+/* Returns the override file that Compose would choose, whatever the name of the main file, or
+ * NULL. */
 static const char *find_override(void)
 {
     static const char *const names[] = { "compose.override.yml", "compose.override.yaml",
@@ -58,7 +59,7 @@ static const char *find_override(void)
     return NULL;
 }
 
-/* Returns owned, and so is *out_services, as with stack_reading_read(). */
+/* The caller owns the result and *out_services, as with stack_reading_read(). */
 static json_t *read_files(struct stack_api *api, const struct args *a, json_t **out_services)
 {
     static const char *const usual[] = { "compose.yaml", "compose.yml", "docker-compose.yaml",

@@ -37,7 +37,8 @@
 extern char **environ;
 #endif
 
-#define DEPLOY_WAIT_NS  (600 * NS_PER_S) /* at least, once the stack serves */
+/* The shortest wait for the final deploy, once the stack serves. */
+#define DEPLOY_WAIT_NS  (600 * NS_PER_S)
 #define REMOVAL_WAIT_NS (120 * NS_PER_S)
 
 const struct option_def stack_import_options[] = {
@@ -68,11 +69,11 @@ struct import {
     json_t *info;    /* of this node */
     json_t *project; /* docker.h */
     json_t *plan;    /* plan.h */
-    json_t *stack;   /* of the files and the override, with the binds of the roots */
+    json_t *stack;   /* read from the files and the override; the project's paths are still binds */
     const char *name;
     struct path override_path;
     struct buf override; /* its text; empty: none is needed */
-    json_t *ports;       /* that have answered: ports.h */
+    json_t *ports;       /* the ports that have answered under Docker: ports.h */
     time_t round;        /* files.h */
     mono_ns stopped_at;
 };
@@ -107,7 +108,8 @@ static bool list_paths(const json_t *paths, struct str_list *out)
     return true;
 }
 
-/* Only the second reading warns. Returns owned. */
+/* Returns the stack of the Compose files, owned. They are read twice, and only the second
+ * reading prints warnings. */
 static json_t *read_files(struct import *m)
 {
     struct compose_host host = stack_host_in(text_at(m->project, "Dir"));
@@ -504,7 +506,7 @@ static bool deploy(struct import *m)
     json_auto_t *stack = wanted_stack(m);
     struct stack_settings patient = m->settings;
 
-    spec_put(stack, "ImageVolumes", NULL); /* it asks the cluster, as later deploys will */
+    spec_put(stack, "ImageVolumes", NULL); /* the cluster is asked for these, as in later deploys */
     patient.timeout = MAX(patient.timeout, (int64_t)DEPLOY_WAIT_NS);
     return stack_deploy(&m->api, stack, &patient, NULL);
 }

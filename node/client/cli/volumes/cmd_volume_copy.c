@@ -70,7 +70,7 @@ static const struct option_def adopt_options[] = {
     OPTIONS_END,
 };
 
-/* What shows that the leader has understood a request about a mirror. */
+/* The members of an answer that show whether the leader has understood a request about a mirror. */
 struct mirror_flags {
     bool syncs_writes, is_verifying, has_checksums, knows_fsck;
 };
@@ -278,7 +278,7 @@ static int run_standby(struct invocation *in)
     return result;
 }
 
-/* Of the copy that a failover would use; 0: there is none. */
+/* Returns the time of the copy that a failover would use, or 0 if there is none. */
 static wall_ns copy_time(const struct volume *v)
 {
     if (v->standby == NULL)
@@ -359,7 +359,8 @@ static void print_node(struct invocation *in, const char *what, const char *id)
     const char *name = id;
     struct named_nodes nodes;
 
-    (void)answer_read(&named_nodes_type, json, &nodes); /* the ID will do */
+    /* On failure, nodes are shown by their IDs. */
+    (void)answer_read(&named_nodes_type, json, &nodes);
     for (size_t i = 0; i < nodes.list.count; i++)
         if (strcmp(nodes.list.items[i].id, id) == 0)
             name = nodes.list.items[i].description.hostname;

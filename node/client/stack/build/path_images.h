@@ -12,8 +12,8 @@ struct path_facts stack_path_look(const char *path, const json_t *skipped);
 /* Is the `follow` of a path_planner, for the paths of this computer. */
 json_t *stack_path_follow(const char *path, const char *dir);
 
-/* Gives each root that "Sends" the "Image" of its present files, and builds those that the cluster lacks. A dry
- * run builds none. False: the reason has been printed. */
+/* Sets the "Image" of each root that has "Sends" to the image of its present files, and builds
+ * the images that the cluster lacks. A dry run builds none. False: the reason has been printed. */
 bool stack_send_paths(struct stack_api *api, const char *stack, json_t *roots, bool is_dry);
 
 #endif /* NODE_CLIENT_STACK_BUILD_PATH_IMAGES_H */

@@ -10,7 +10,7 @@
 bool build_request(struct stack_api *api, const struct context *c, const json_t *query,
                    const char *image);
 
-/* The same for a context that is packed already. It prints only errors. */
+/* Requests the build of a context that is packed already. It prints only errors. */
 bool build_request_quietly(struct stack_api *api, int tar_fd, const char *image);
 
 /* Has the other managers copy the image before a spec names it, so that the deploy does not depend on one node.

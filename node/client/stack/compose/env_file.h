@@ -9,7 +9,8 @@ enum compose_env_format {
     COMPOSE_ENV_DOTENV, /* Compose's: quotes, escapes, comments after values, variables, `export` */
     COMPOSE_ENV_RAW,    /* the value is the rest of the line */
     COMPOSE_ENV_STACK, /* that of `docker stack deploy`: raw; warns of values that look like DOTENV */
-    COMPOSE_ENV_COMPOSE, /* DOTENV; names the variables to which STACK would give another value */
+    /* As DOTENV, and warns of variables to which STACK would give another value. */
+    COMPOSE_ENV_COMPOSE,
 };
 
 /* Adds the lines of `file`, a text, to scope->variables. KEY alone copies a variable of the scope.

@@ -530,7 +530,8 @@ static int find_files(struct loader *here, const struct compose_request *request
     rc = compose_add_text(here->c, files, files, slice_of_str(""), usual);
     if (rc < 0 || override == NULL)
         return rc;
-    /* It often has settings for development, so the user must know either way. */
+    /* An override file often has settings for development, so the user is told whether it is
+     * read. */
     if (request->reading == COMPOSE_AS_SWARM)
         (void)errmsg_set(&text, 0, "%s is read only if it is named: -c %s -c %s", override, usual,
                          override);

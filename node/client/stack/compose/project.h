@@ -20,10 +20,11 @@ enum compose_reading {
 };
 
 struct compose_request {
-    const char *name;          /* NULL: COMPOSE_PROJECT_NAME, the key `name`, or the directory */
-    struct str_list files;     /* none: those of COMPOSE_FILE, or else `usual_file` */
-    const char *usual_file;    /* in the working directory; may be NULL */
-    const char *override_file; /* follows `usual_file`, but not as Swarm reads it; may be NULL */
+    const char *name;       /* NULL: COMPOSE_PROJECT_NAME, the key `name`, or the directory */
+    struct str_list files;  /* none: those of COMPOSE_FILE, or else `usual_file` */
+    const char *usual_file; /* in the working directory; may be NULL */
+    /* Read after `usual_file`, except with COMPOSE_AS_SWARM; may be NULL. */
+    const char *override_file;
     struct str_list env_files; /* none: .env next to the first file, if it exists */
     struct str_list profiles;  /* none: those of COMPOSE_PROFILES */
     char *const *environment;  /* KEY=VALUE; ends with NULL */

@@ -31,7 +31,7 @@ static const char *after_colon(const struct compose_value *v)
     return colon == NULL ? "" : colon + 1;
 }
 
-/* NULL: it is a sidecar, or there is none. */
+/* Returns the service's spec, or NULL for a sidecar or an unknown service. */
 static json_t *spec_of(const struct stack_reader *r, const struct compose_value *service)
 {
     json_auto_t *name = service == NULL ? NULL : reader_scoped(r, service->key);

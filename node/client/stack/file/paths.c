@@ -63,7 +63,8 @@ static json_t *relative_to(const char *dir, const char *path)
     return json_sprintf("%s%s", str_or(text_at(up, ""), "."), path + (len > 1 ? len : 0));
 }
 
-/* Returns owned: "db-data_" for "./db/data". A path that its words do not tell from others gets a hash too. */
+/* Returns owned: "db-data_" for "./db/data". If another path could give the same words, a hash
+ * is added. */
 static json_t *words_of(const char *path)
 {
     const char *below = paths_below(path, ".");
@@ -457,7 +458,8 @@ static struct path_facts look_at_root(const struct planner *p, const char *sourc
     return p->in->look(source, inner);
 }
 
-/* A path that the first deploy has missed became an empty folder of data. Returns whether it is a file after all. */
+/* A path that was missing at the first deploy became an empty folder of data. Returns whether it
+ * has since appeared as a file. */
 static bool has_appeared_as_file(const struct planner *p, const char *source, const json_t *bind)
 {
     const json_t *volume = recorded_volume(p, bind);

@@ -16,7 +16,7 @@
 
 #include "node/client/stack/file/stack.h"
 
-#define PATH_BYTES_MAX     (16 * GIB) /* that a deploy sends of one root */
+#define PATH_BYTES_MAX     (16 * GIB) /* the most that a deploy sends of one root */
 #define PATH_BYTES_TO_COPY GIB /* a larger read-only path is data, for a caller that can copy it */
 
 struct path_facts {
@@ -35,8 +35,7 @@ struct path_planner {
     const json_t *stack; /* from the files, read as Compose does */
     const json_t
         *services; /* the specs that the cluster has for that stack, by their names; may be NULL */
-    struct path_facts (*look)(const char *path,
-                              const json_t *skipped); /* by absolute path; may be NULL */
+    struct path_facts (*look)(const char *path, const json_t *skipped); /* `path` is absolute */
     /* PATH_BYTES_MAX, unless the caller copies data in a way of its own. */
     uint64_t bytes_max;
     /* Returns owned: the path below `dir` to which symbolic links lead `path`. NULL: it has none, or they lead elsewhere.

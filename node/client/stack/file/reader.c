@@ -162,7 +162,8 @@ const char *reader_path(struct stack_reader *r, const struct compose_value *v, c
         }
         path += 1 + strspn(path + 1, "/");
     }
-    if (path[0] != '/' || r->project->reading == COMPOSE_AS_COMPOSE) /* one spelling for each */
+    /* So that each path has one spelling. */
+    if (path[0] != '/' || r->project->reading == COMPOSE_AS_COMPOSE)
         path = compose_path(r->c, dir, path);
     return reader_check(r, path == NULL ? ERR_TOO_LARGE : 0) ? path : "/";
 }

@@ -12,9 +12,9 @@
     "run `docker compose up -d` first, and give this command the same variables and profiles"
 
 struct import_pair {
-    const json_t *container; /* of a project: docker.h */
+    const json_t *container; /* a container of the Compose project: docker.h */
     const json_t *service;   /* the spec of the service in whose tasks it is to run */
-    const json_t *spec;      /* that of the container there */
+    const json_t *spec;      /* the spec of this container within `service` */
 };
 
 /* Checks what the program needs to go on as before: its variables, command, user, directory, host name

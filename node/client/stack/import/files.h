@@ -10,7 +10,7 @@
 
 #include "node/client/stack/file/stack.h"
 
-/* For `seems_written` in plan.h. */
+/* Implements `seems_written` of plan.h. */
 bool import_files_seem_written(const char *path, const char *since, const char *compose_file);
 
 /* Adds "Bytes" and "Identity" to each copy, and checks that rsync is there and that the disk of `dir` has room for all. */

@@ -24,7 +24,7 @@ struct planner {
     const struct import_facts *f;
     json_t *plan;
     const json_t *bound; /* the stack as a deploy would complete it, but with all its binds */
-    const json_t *moved; /* the same with its roots in place of their binds */
+    const json_t *moved; /* `bound` with the roots in place of their binds */
     json_t *specs;       /* the key of each service that has a container -> its container spec */
     struct errmsg *why;
 };
@@ -191,7 +191,8 @@ static bool has_alias(const json_t *service, const char *name)
     return false;
 }
 
-/* Other containers may call it by its name. That of Compose's numbering is kept only if they seem to. */
+/* Other containers may call this container by its name. A name that Compose has generated is
+ * kept only if they seem to use it. */
 static void keep_name(const struct planner *p, const json_t *c, const json_t *service)
 {
     const char *name = text_at(c, "Name") + 1, *key = text_at(c, "Service");
@@ -274,7 +275,7 @@ static int copy_volume(const struct planner *p, const json_t *has, json_t *what,
     return 0;
 }
 
-/* Each replica has its own. `number` counts the service's containers from 1. */
+/* Each replica has its own anonymous volume. `number` counts the service's containers from 1. */
 static int copy_unnamed_volume(const struct planner *p, const char *key, const json_t *has,
                                const char *volume, json_int_t number)
 {

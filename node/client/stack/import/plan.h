@@ -21,7 +21,7 @@
 struct import_facts {
     const json_t *project; /* docker.h */
     const json_t *stack;   /* what the project's files ask for: stack.h */
-    const json_t *roots;   /* of that stack: paths.h */
+    const json_t *roots;   /* the roots of the stack: paths.h */
     const char *node;      /* the host name of this machine in the cluster */
     bool survives;
     /* Returns whether a program may have written to `path`: it has a file that has changed after the time `since`,

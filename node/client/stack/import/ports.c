@@ -106,7 +106,7 @@ json_t *import_ports_observe(struct client *docker, const json_t *project, const
     json_auto_t *list = json_array();
 
     EACH_ITEM (c, at(project, "Containers")) {
-        /* It may have been restarted while the files were copied. */
+        /* The container may have been restarted while the files were copied. */
         json_auto_t *now = docker_is_running(c.value) ? docker_inspect(docker, c.value) : NULL;
 
         if (docker_is_running(c.value) && now == NULL)

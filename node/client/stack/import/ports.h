@@ -18,13 +18,14 @@ struct import_ports {
     const json_t *list;
     const char *address; /* of this node */
     mono_ns timeout;
-    bool are_tasks_here; /* so this node has the ports of host mode too */
+    bool are_tasks_here; /* the tasks run on this node, so it has their ports of host mode too */
 };
 
-/* Waits until all listen at once in the stack's tasks, which must run on this node. It works while they are closed. */
+/* Waits until the stack's tasks listen on all ports at once. The tasks must run on this node;
+ * the ports may still be closed to clients. */
 bool import_ports_await_tasks(struct import_ports p);
 
-/* Waits until this node accepts connections for those that are published for TCP. */
+/* Waits until this node accepts connections on the published TCP ports. */
 bool import_ports_await_published(struct import_ports p);
 
 #endif /* NODE_CLIENT_STACK_IMPORT_PORTS_H */

@@ -8,7 +8,7 @@
 struct source {
     const char *path, *what;
     bool is_root;
-    bool is_written; /* by the stack; otherwise another reader misses nothing */
+    bool is_written; /* the stack writes to it; otherwise another reader misses nothing */
 };
 
 /* Monitors mount the whole machine, so a folder above the source is no reason to refuse. */

@@ -5,8 +5,9 @@
 
 #include "node/client/stack/file/stack.h"
 
-/* Refuses a running container that mounts such files. Of one that is stopped, or mounts a folder above them, it
- * appends a text to `notes`. `plan`: plan.h; `others`: docker.h.  ERR_CONFLICT */
+/* Refuses a running container outside the project that mounts files which the import copies. If
+ * it is stopped, or mounts a folder above them, `notes` gets a text instead. `plan`: plan.h;
+ * `others`: docker.h.  ERR_CONFLICT */
 NODISCARD int import_check_sharing(const json_t *plan, const json_t *others, json_t *notes,
                                    struct errmsg *why);
 

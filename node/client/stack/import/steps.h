@@ -18,17 +18,17 @@
 #include "base/units.h"
 
 enum import_step {
-    IMPORT_BRING,   /* send the images and the paths that are sent, and create the volumes */
+    IMPORT_BRING,   /* send the images and the project's paths, and create the volumes */
     IMPORT_COPY,    /* copy the files once */
     IMPORT_CHECK,   /* ask the managers, which can now see the images and the data */
     IMPORT_SAVE,    /* flush the copies, and write the override */
     IMPORT_OBSERVE, /* record which ports of the project answer */
     IMPORT_STOP_PROJECT,
     IMPORT_COPY_LAST,
-    IMPORT_START_STACK, /* on this node, with its ports closed, until it is healthy */
-    IMPORT_PROVE,       /* wait until those ports answer in its tasks */
+    IMPORT_START_STACK, /* start on this node with closed ports, and wait for health */
+    IMPORT_PROVE,       /* wait until the recorded ports answer in the stack's tasks */
     IMPORT_OPEN,
-    IMPORT_DEPLOY,  /* as the files ask: on any node, and with mirrors */
+    IMPORT_DEPLOY,  /* deploy as the files ask: on any node, and with mirrors */
     IMPORT_CONFIRM, /* wait until the published ports answer */
     IMPORT_STOP_STACK,
     IMPORT_START_PROJECT,
@@ -48,12 +48,12 @@ struct import_steps {
     bool shares_files;    /* the project and the stack can write to the same files */
     bool is_left_stopped; /* START_PROJECT has failed */
     unsigned rounds;
-    mono_ns last_round; /* how long it took */
+    mono_ns last_round; /* how long the last round of copying took */
 };
 
 struct import_outcome {
     bool is_good;
-    bool is_interrupted; /* by a signal, at any time so far */
+    bool is_interrupted; /* a signal has arrived at some time */
     mono_ns took;
 };
 

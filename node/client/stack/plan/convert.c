@@ -92,7 +92,7 @@ bool stack_convert_check(struct stack_api *api, const json_t *writers, const jso
     return true;
 }
 
-/* Changes nothing but the number, and leaves a service alone that has been converted. */
+/* Changes only the number of replicas, and skips a service that has been converted. */
 static bool scale(struct stack_api *api, const char *name, json_int_t replicas)
 {
     int status = HTTP_OUT_OF_SEQUENCE;

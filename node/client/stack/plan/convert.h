@@ -17,7 +17,8 @@ bool stack_convert_stop(struct stack_api *api, const json_t *writers);
 /* Gives each writer that is still stopped, and still has its binds, its replicas back. */
 void stack_convert_resume(struct stack_api *api, const json_t *writers);
 
-/* The same after a deploy that has succeeded, for the writers that `wanted` lacks. It warns that they keep their binds. */
+/* After a successful deploy, resumes the writers that `wanted` lacks, and warns that they keep
+ * their binds. */
 void stack_convert_resume_others(struct stack_api *api, const json_t *writers,
                                  const json_t *wanted);
 

@@ -20,7 +20,8 @@ bool stack_status_read(struct stack_api *api, const char *name, struct stack_sta
 /* The same once no deploy is busy. */
 bool stack_status_await_idle(struct stack_api *api, const char *name, struct stack_status *out);
 
-uint64_t stack_status_last(const struct stack_status *status); /* its last revision; 0: none */
+/* Returns the number of the last revision, or 0. */
+uint64_t stack_status_last(const struct stack_status *status);
 bool stack_status_is_running(const struct stack_status *status);
 
 /* The services with the stack's label. The caller owns *out, also after an error. */
@@ -35,8 +36,8 @@ struct stack_submission {
     bool is_rollback;
     bool is_check, is_quiet;             /* set only by stack_check() and stack_check_quietly() */
     uint64_t rollback_to;                /* 0: to the record */
-    const struct rewind_request *rewind; /* of a rollback with data, or NULL */
-    json_t *created;                     /* array of what they have created; the caller frees it */
+    const struct rewind_request *rewind; /* the rewind of a rollback with data, or NULL */
+    json_t *created;  /* array of what the submissions have created; the caller frees it */
     json_t *unplaced; /* array of the names of new volumes whose node is not known yet; the same */
     char token[33];
 };

@@ -5,7 +5,8 @@
 
 #include "node/client/stack/plan/plan.h"
 
-/* These change `spec`, a service of plan->wanted, only if it is read as Compose does. */
+/* The next functions change `spec`, a service of plan->wanted, only if its stack has Compose's
+ * meaning. */
 
 void stack_keep_names(const struct stack_plan *plan, json_t *spec);
 
@@ -16,7 +17,7 @@ void stack_share_volumes(const json_t *source, bool is_read_only, json_t *spec);
  * unknown. Adds to plan->notes. False: the error has been printed. */
 bool stack_keep_volumes(struct stack_plan *plan, json_t *spec, const json_t *declared);
 
-/* The steps that make requests. */
+/* The callbacks that make requests to the cluster. */
 struct stack_cluster {
     struct stack_api *api;
     json_t *(*describe)(struct stack_api *api, const char *image);

@@ -7,11 +7,11 @@
 struct point_row {
     wall_ns time;
     wall_ns name; /* the time rounded up to a second, unless that would name a later row or point */
-    uint64_t changed;              /* bytes, from this time to each volume's next row */
+    uint64_t changed;              /* bytes written from this time to each volume's next row */
     uint64_t most_changed;         /* of one volume */
     size_t volume;                 /* the index of that volume */
     const struct point_mark *mark; /* borrowed; NULL: none */
-    bool is_marked;                /* for a cause that is not on record */
+    bool is_marked;                /* the point is marked, for a cause that is not on record */
     bool lacks_point;              /* a volume has the mark, but not its point */
 };
 
@@ -24,8 +24,8 @@ struct point_rows {
 NODISCARD int point_rows_make(const struct point_spans *spans, const struct volume_points *points,
                               size_t count, struct point_rows *out);
 
-/* Only the exact time of a mark finds a point that its holder knows by another time. Returns that time if `name` is
- * the name of such a mark's row, and otherwise `name`. */
+/* The holder may know a marked point by another time, and then only the mark's exact time finds
+ * it. If `name` names the row of such a mark, returns that exact time, and otherwise `name`. */
 wall_ns point_rows_exact_time(const struct point_spans *spans, const struct volume_points *points,
                               size_t count, wall_ns name);
 

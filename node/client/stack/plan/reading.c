@@ -91,7 +91,8 @@ static json_t *choose(struct stack_api *api, const json_t *outline, bool convert
     return is_read ? json_incref(services) : NULL;
 }
 
-/* The override file may have the key, or another name. It has no say about a stack that runs with Swarm's meaning. */
+/* The override file may add `survive`, or change the stack's name. It is ignored for a stack
+ * that runs with Swarm's meaning. */
 static json_t *choose_with_override(struct stack_api *api, const struct compose_host *host,
                                     struct compose_request *request, bool converts)
 {

@@ -20,8 +20,8 @@ bool undo_choose_volumes(struct last_rewind *volumes, size_t count)
     /* Undoing an earlier rewind of another volume would discard all that was written to that volume since. */
     for (size_t i = 0; i < count; i++)
         volumes[i].is_earlier = volumes[i].ended_at < last_good;
-    /* A rewind that has failed has replaced the record of the rewind before it. A single volume needs
-     * no record, because there is nothing to choose. */
+    /* A failed rewind overwrites the record of the previous one, so it is then unknown which
+     * volumes that one changed. With a single volume there is no doubt. */
     return count <= 1 || last_failed <= last_good;
 }
 
@@ -60,7 +60,8 @@ static bool is_lowered(const struct str_map *present, const struct str_map *olde
 {
     const struct points_wish now = points_wish_of(present), then = points_wish_of(older);
 
-    /* Without its label the space is the volume's size, which may be more or less than the other. */
+    /* Without a label, the points' space is the volume's size, which may be more or less than
+     * what the other spec asks for. */
     return points_wish_keep(then) < points_wish_keep(now) || then.space < now.space ||
            (now.space == 0 && then.space != 0) ||
            (asks_for_mirror(present) && !asks_for_mirror(older));

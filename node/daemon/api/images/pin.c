@@ -332,8 +332,8 @@ static bool has_image(const struct service *s, const char *image)
 
     if (s->spec.task.container == NULL)
         return false;
-    IGNORE(
-        sidecars_read(&s->spec.task, &sidecars, &(struct errmsg){ "" })); /* then there are none */
+    /* After an error there are no sidecars. */
+    IGNORE(sidecars_read(&s->spec.task, &sidecars, &(struct errmsg){ "" }));
     for (unsigned i = 0; i <= sidecars.count && !is_found; i++)
         is_found = strcmp(image_of(&s->spec.task, &sidecars, i), image) == 0;
     sidecars_clear(&sidecars);

@@ -82,7 +82,8 @@ static int cancel_change_of_mirror(struct plan *p, struct volume *v, enum activi
     }
     if (a == ACTIVITY_VERIFICATION) {
         m->is_verifying = false;
-        m->verified_at = 0; /* or the result of an earlier one would pass for its own */
+        /* Otherwise an earlier verification's result would pass for this one's. */
+        m->verified_at = 0;
     } else if (a == ACTIVITY_FSCK) {
         m->fsck = (struct fsck_result){ .number = m->fsck_due, .outcome = FSCK_FAILED };
         m->fsck_due = 0;

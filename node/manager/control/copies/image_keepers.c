@@ -18,9 +18,11 @@
 #include "node/manager/control/copies/image_sources.h"
 #include "node/manager/control/plan/nodes.h"
 
-#define KEEPERS              2
-#define FAILED_KEEPERS_MAX   3 /* then the source is the likely cause, and no further node tries */
-#define PAUSE_PER_LOOK_NS    (10 * NS_PER_US) /* for one image on one node */
+#define KEEPERS 2
+/* After this many, the source is the likely cause, and no further node tries. */
+#define FAILED_KEEPERS_MAX 3
+/* The pause that checking one image on one node adds. */
+#define PAUSE_PER_LOOK_NS    (10 * NS_PER_US)
 #define PAUSE_PER_SERVICE_NS (200 * NS_PER_US)
 
 bool node_may_keep_images(const struct node *n)
@@ -69,7 +71,8 @@ static bool ranks_before(const struct keeper *a, const struct keeper *b)
 {
     if (b->node == NULL || a->claim != b->claim)
         return b->node == NULL || a->claim < b->claim;
-    if (a->claim != COULD_FETCH_IT) /* the room changes, and the choice must not follow it */
+    /* Free space varies, and must not change a choice that was made. */
+    if (a->claim != COULD_FETCH_IT)
         return false;
     if (a->node->spec.availability != b->node->spec.availability)
         return a->node->spec.availability == AVAILABILITY_ACTIVE;
@@ -78,7 +81,7 @@ static bool ranks_before(const struct keeper *a, const struct keeper *b)
 
 struct choice {
     struct keeper best[KEEPERS];
-    const struct node *failed; /* one of those that have; NULL: none */
+    const struct node *failed; /* a keeper that has failed to fetch the image; NULL: none */
 };
 
 static struct choice choose(const struct store *s, const struct needed_image *need,
@@ -177,7 +180,7 @@ static void add_keeper(struct pass *w, const struct node *n, struct needed_image
                                       .base_of = need->base_of };
 }
 
-/* For the nodes that can store the copy of `source`. */
+/* Chooses keepers among the nodes that can store the copy of `source`. */
 static void add_keepers(struct pass *w, struct needed_image *need, const struct node *source,
                         bool takes_tag)
 {

@@ -15,10 +15,11 @@ bool image_keepers_may_change(const struct store_change *c);
 /* Whether a node has changed in nothing but its images. Accepts NULL. */
 bool node_changed_only_images(const struct node *before, const struct node *after);
 
-/* Whether the node can be one of the two: it is up, is not drained, and lists its images. */
+/* Whether the node can keep one of an image's two copies: it is up, is not drained, and lists
+ * its images. */
 bool node_may_keep_images(const struct node *n);
 
-/* Whether only drained nodes have the tag of the image, and on `n` it means that image. */
+/* Whether only drained nodes have the image's tag, and the tag names that image on `n`. */
 bool image_tag_is_leaving(const struct store *s, const struct needed_image *need,
                           const struct node *n);
 

@@ -42,7 +42,8 @@ static bool is_address_of_cluster(const struct store *s, const char *host)
     return false;
 }
 
-/* Any name may lead to a published port. A wrong guess only costs a second copy of an image. */
+/* Returns whether the registry may be a service of this cluster. Any name may lead to a
+ * published port, and a wrong guess only costs a second copy of an image. */
 static bool may_be_service(const struct store *s, const char *host, uint64_t port)
 {
     struct https_host served;
@@ -134,8 +135,8 @@ struct findings {
     const struct node *unlisted; /* it may have the image */
     const struct node *cut_off;  /* it has the image, but no link to the target */
     const struct node *unsuited; /* it has the image for another architecture */
-    const struct node *fetching; /* it was told to keep the image .. */
-    const struct node *failing;  /* .. and cannot fetch it */
+    const struct node *fetching; /* it was told to keep the image */
+    const struct node *failing;  /* it was told to keep the image, and cannot fetch it */
 };
 
 static bool has_link(const struct image_question *q, const struct node *n)

@@ -24,7 +24,7 @@ bool image_suits_node(const struct node *from, const struct node *to, uint64_t k
 struct image_question {
     const char *image;         /* as a spec names it */
     const struct node *lost;   /* NULL: none */
-    const struct node *target; /* it would run the task */
+    const struct node *target; /* the node that would run the task */
     /* Whether two nodes still have a link, direct or relayed, after the loss. NULL: all have. */
     bool (*can_reach)(void *ctx, const struct node *from, const struct node *to);
     void *ctx;

@@ -38,7 +38,7 @@ static bool stays_up(const struct search *q, const struct id *node)
 
 /* --- Volumes */
 
-/* The machine has joined again, as a new node. */
+/* Returns whether the machine has joined again, as a new node. */
 static bool has_returned(const struct store *s, const struct volume *v)
 {
     struct store_iter it;
@@ -216,7 +216,7 @@ static void examine_image(const struct search *q, const struct needed_image *nee
     if (copy.kind == LAST_COPY_OF_TAG && !image_tag_is_leaving(s, need, n))
         return;
     describe_image(s, n, need, &copy);
-    /* No task needs the tag, so one that no node can take holds nothing up. */
+    /* No task needs the tag, so a tag that no other node can take does not block anything. */
     if (copy.kind == LAST_COPY_OF_IMAGE || copy.is_being_copied)
         q->on_copy(q->ctx, &copy);
 }

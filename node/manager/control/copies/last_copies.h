@@ -9,15 +9,15 @@
 enum last_copy_kind {
     LAST_COPY_OF_VOLUME,
     LAST_COPY_OF_IMAGE,
-    LAST_COPY_OF_TAG, /* only on a drained node, whose image has another copy */
+    LAST_COPY_OF_TAG, /* the tag is only on a drained node, but its image has another copy */
 };
 
 struct last_copy {
     enum last_copy_kind kind;
-    const char *name;    /* of the volume, or the image as a spec names it */
-    const char *service; /* one that needs it */
+    const char *name;    /* the volume's name, or the image as a spec names it */
+    const char *service; /* a service that needs the volume or image */
     bool is_being_copied;
-    struct errmsg text; /* names it, and says what happens next or what a user can do */
+    struct errmsg text; /* names the copy, and says what happens next or what a user can do */
 };
 
 /* `copy` is borrowed for the call. */

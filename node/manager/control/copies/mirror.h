@@ -20,14 +20,15 @@ void mirror_place_group(struct plan *p, const struct group *g, struct id node);
 void mirror_follow_fitness(struct plan *p, struct volume *v);
 /* Moves volumes to their mirrors for tasks that their holders cannot run. */
 void mirrors_follow_waiting_tasks(struct plan *p);
-/* The same for volumes that their holders' disks keep from growing. */
+/* Moves the volumes that their holders' disks keep from growing. */
 void mirrors_leave_full_holders(struct plan *p);
 /* Whether the volume could move to node `to` now, without copying anything. */
 bool mirror_can_swap_with(const struct plan *p, const struct volume *v, const struct id *to);
 bool mirror_may_be_replaced(const struct plan *p, const struct volume *v);
 void mirror_replace(struct plan *p, struct volume *v, struct id node);
 void mirror_abandon(struct plan *p, struct volume *v, struct id node);
-void mirror_forget_relays(struct volume_mirror *m); /* which the former holder has needed */
+/* Forgets which relays the former holder needed. */
+void mirror_forget_relays(struct volume_mirror *m);
 
 /* gather.c */
 
@@ -68,7 +69,8 @@ NODISCARD int mirror_force_failover(struct plan *p, const struct volume *v, stru
 
 /* points.c */
 void points_follow_copy(struct volume_mirror *m, const struct mirror_status *s, bool holds);
-bool mirror_has_more_past(const struct volume_mirror *m); /* and the holder is fetching it */
+/* Whether the holder is fetching points that only the mirror has. */
+bool mirror_has_more_past(const struct volume_mirror *m);
 bool mirror_fetches_past(const struct volume_mirror *m);
 
 #endif /* NODE_MANAGER_CONTROL_COPIES_MIRROR_H */

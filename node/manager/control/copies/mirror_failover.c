@@ -231,7 +231,8 @@ static bool still_flushes(const struct plan *p, const struct volume *v, const st
            v->mirror->of_mirror.is_connected && p->now.wall < holder->status.since + SHUTDOWN_NS;
 }
 
-/* Returns whether the mirror's node has only just returned from an outage that the holder's may soon return from too. */
+/* Returns whether the mirror's node has only just returned from an outage, so that the holder
+ * may be about to return too. */
 static bool may_return_too(const struct plan *p, const struct volume *v, const struct node *holder)
 {
     const struct node *mirror = plan_get_node(p, &v->mirror->set.mirror.node_id);

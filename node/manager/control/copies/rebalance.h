@@ -26,7 +26,7 @@ NODISCARD int rebalance_request(struct plan *p, struct begun_move_list *out);
 
 /* Checks the window in the labels of a cluster.  ERR_INVALID */
 NODISCARD int rebalance_check_window(const struct str_map *labels, struct errmsg *why);
-/* Begins them if the window is open, and requests a pass for when it opens. */
+/* Begins the swaps if the window is open, and requests a pass for when it opens. */
 void rebalance_in_window(struct plan *p);
 
 #endif /* NODE_MANAGER_CONTROL_COPIES_REBALANCE_H */

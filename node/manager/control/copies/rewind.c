@@ -27,7 +27,8 @@
 /* The time of the oldest point advances each minute. It is stored only in steps of this size, since
  * each stored value costs a log entry. */
 #define OLDEST_STEP_NS (10 * POINTS_INTERVAL_NS)
-/* A rewind to a time so long after the end of the last one means that the user has kept the result of that one. */
+/* If a rewind's target is this long after the previous rewind, the user has evidently kept that
+ * rewind's result. */
 #define KEPT_AFTER_NS (60 * POINTS_INTERVAL_NS)
 
 static struct volume_rewind *rewind_of(const struct volume *v)
@@ -214,7 +215,7 @@ void rewind_follow_holder(struct plan *p, struct volume *v, const struct mirror_
         r->is_done = !s->is_attached && (r->has_no_undo ? s->points.outcome != REWIND_PENDING
                                                         : s->points.outcome == REWIND_WRITTEN);
         if (r->has_no_undo && s->points.outcome == REWIND_WRITTEN)
-            copy_set_error(p, &r->error, ""); /* of a former holder */
+            copy_set_error(p, &r->error, ""); /* the error was a former holder's */
         if (s->points.outcome == REWIND_UNREADABLE)
             note_error(p, v,
                        str_or(error, "its holder cannot read the point; choose a later time"));
@@ -260,7 +261,8 @@ bool rewind_allows_failover(const struct volume_mirror *m)
 
 /* --- Steps */
 
-/* Records a rewind that has succeeded. The origin is another time on each volume, but its mark has the same. */
+/* Records a rewind that has succeeded. The undo points of its volumes have different times, but
+ * their marks have the same. */
 static void note_success(struct plan *p, struct volume_points *points)
 {
     const struct volume_rewind *r = &points->rewind;
@@ -327,7 +329,7 @@ static bool has_finished(struct plan *p, const struct volume *v, struct errmsg *
                : r->is_done;
 }
 
-/* Nothing waits for a holder that is down, nor for long. */
+/* Ends the wait for a point if the holder is down or takes too long. */
 static void limit_wait_for_marks(struct plan *p, struct volume *v)
 {
     struct volume_points *points = &v->mirror->points;

@@ -9,7 +9,8 @@
 bool exposure_of_task(struct plan *p, const struct service *s, const struct task *t,
                       struct errmsg *reason, struct errmsg *remedy);
 
-/* The same for the data that the runs of a job leave on node `n`. An anonymous volume serves only one run. */
+/* Finds the exposure of the data that the runs of a job leave on node `n`. An anonymous volume
+ * serves only one run. */
 bool exposure_of_runs(struct plan *p, const struct service *s, const struct node *n,
                       struct errmsg *reason, struct errmsg *remedy);
 bool exposure_allows_node(const struct service_spec *spec,

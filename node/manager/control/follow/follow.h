@@ -44,7 +44,7 @@ struct tag_check *follower_begin_check(struct follower *f, const struct store *s
 struct tag_answer {
     const char *digest, *error; /* one is NULL */
     uint64_t retry_after_s;
-    const struct str_list *volumes; /* that the image declares; may be NULL */
+    const struct str_list *volumes; /* the volumes that the image declares; may be NULL */
 };
 void follower_end_check(struct follower *f, struct tag_check *check, struct tag_answer answer,
                         mono_ns now);

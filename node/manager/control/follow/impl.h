@@ -12,9 +12,10 @@ struct followed_tag {
     mono_ns interval;      /* the shortest; 0: none follows it */
     struct id service;     /* one of them, which has the login .. */
     uint64_t spec_version; /* .. in this spec */
-    bool needs_volumes;    /* one of them is read as Compose does */
-    bool is_awaited;       /* an update lacks only a fresh answer */
-    wall_ns refresh_at;    /* the latest that is due */
+    /* A service of this tag has Compose's meaning, and needs the image's volumes. */
+    bool needs_volumes;
+    bool is_awaited;    /* an update lacks only a fresh answer */
+    wall_ns refresh_at; /* the latest that is due */
 
     /* Of the last check */
     bool is_being_checked;

@@ -13,7 +13,8 @@ static bool lists(const struct id_list *ids, const struct node *n)
     return false;
 }
 
-/* A node lists only managers, so for a worker its own word counts alone. */
+/* Nodes report only their links to managers, so for a link with a worker only the worker's
+ * report counts. */
 static bool is_direct(const struct node *a, const struct node *b, enum reach_view view)
 {
     const struct observed *x = &a->description.observed, *y = &b->description.observed;

@@ -7,7 +7,8 @@
 
 #include "node/shared/store/store.h"
 
-/* What to make of a way that no node has reported, and of a manager that may be away only for a moment. */
+/* How to count a link that no node has reported, and a manager that may be away only for a
+ * moment. */
 enum reach_view { REACH_AT_BEST, REACH_AT_WORST };
 
 enum quorum {
@@ -19,7 +20,7 @@ enum quorum {
 struct reach { /* borrows from the store */
     enum reach_view view;
     enum quorum quorum;
-    const struct node *voters[OBSERVED_MANAGERS_MAX]; /* that would be up */
+    const struct node *voters[OBSERVED_MANAGERS_MAX]; /* the managers that would be up */
     bool may_lead[OBSERVED_MANAGERS_MAX];
     size_t count;
 };

@@ -16,7 +16,7 @@
 #include "node/shared/object/stack.h"
 #include "node/shared/object/volume_mirror.h"
 
-/* A node with this much is not small, however large the others are. */
+/* A node with this much disk space or memory is not small, however large the others are. */
 #define AMPLE_ROOM   (64 * (uint64_t)GIB)
 #define AMPLE_MEMORY (7 * (uint64_t)GIB) /* what the kernel leaves of 8 GiB */
 #define FAR_FROM_MS  40
@@ -247,7 +247,8 @@ static uint32_t round_trip_ms(const struct node *from, const struct id *manager)
     return 0;
 }
 
-/* Two nodes are at least as far apart as their distances from a manager differ, which may be one of them. */
+/* Returns a lower bound of the distance between two nodes: the difference of their round trips
+ * to a manager, which may be one of the two. */
 static uint32_t farther_by_ms(const struct node *a, const struct node *b)
 {
     const struct distance_list *distant = &a->description.observed.distant;

@@ -11,20 +11,24 @@
 /* What is to be placed. Zeros rate a swap, which needs no room. */
 struct pair_needs {
     const struct group *group; /* NULL: the volumes have no claims yet */
-    uint64_t bytes;            /* on a node that gets a new copy, beyond the sizes of `group` */
-    const char *stack;         /* whose other volumes attract these; NULL or "": none do */
-    bool is_spread;            /* over the nodes on purpose, so zones and distances do not count */
+    /* The space needed on a node that gets a new copy, beyond the sizes of `group`. */
+    uint64_t bytes;
+    /* Prefer the nodes of this stack's other volumes; NULL or "": no preference. */
+    const char *stack;
+    bool is_spread; /* the volumes are spread on purpose, so zones and distances do not count */
 };
 
 /* The reasons against a pair. pair_compare() weighs them in the order of the fields. */
 struct pair_rating {
     bool holder_lacks_room;
-    bool holder_holds_quorum;                /* the volumes could never fail over */
+    /* The holder's loss would end the quorum, so nothing could fail over. */
+    bool holder_holds_quorum;
     enum disk_room holder_room, mirror_room; /* they count together */
     bool is_hindered;         /* the tasks would not start on the mirror's node after a loss */
     bool is_relayed;          /* neither node can dial the other */
-    bool mirror_holds_quorum; /* writes would wait while that node is down */
-    bool is_holder_small, is_mirror_small; /* in disk or memory, beside the cluster's other nodes */
+    bool mirror_holds_quorum; /* the mirror's loss would end the quorum, so writes would wait */
+    /* In disk or memory, compared with the cluster's other nodes. */
+    bool is_holder_small, is_mirror_small;
     bool shares_zone;
     unsigned distance; /* a class of round trips; each synced write waits for one */
     /* The stack's other volumes that another node holds, and that have no copy on the mirror's node. */
@@ -32,7 +36,7 @@ struct pair_rating {
 
     /* The load, with which callers break a tie. */
     size_t held;   /* mirrored volumes that the holder holds, or that are moving to it */
-    size_t copies; /* on the mirror's node, as holder or mirror */
+    size_t copies; /* the copies on the mirror's node, as holder or mirror */
 };
 
 /* Counts once what all ratings for `needs` share. Borrowed from the plan's arena; NULL: out of memory (p->err). */

@@ -21,7 +21,7 @@
 #include "node/shared/object/capability.h"
 #include "node/shared/object/volume_mirror.h"
 
-/* Oldest first. It borrows the contents. */
+/* The states of a stack, oldest first. The list borrows their contents. */
 struct states {
     struct state {
         wall_ns at;
@@ -99,7 +99,7 @@ static void drop_spec(struct stack_service *s)
 
 struct sighting {
     wall_ns since;
-    uint64_t revision;               /* of the service; 0: not known */
+    uint64_t revision;               /* the service's revision; 0: not known */
     const struct service_spec *spec; /* NULL: the service's own history has it */
 };
 
@@ -107,7 +107,7 @@ struct sighting {
 struct sightings {
     wall_ns time;
     struct sighting last, next;
-    wall_ns unkept_since; /* of the last spec up to the time that was too large to be kept */
+    wall_ns unkept_since; /* when the last spec began that was too large to be kept */
 };
 
 static void consider(struct sightings *all, struct sighting s)
@@ -293,7 +293,8 @@ static int remove_record(struct admit *a, const struct stack_content *record)
     return rc;
 }
 
-/* A record that is too large loses first the specs that a revision has too, and then the last of the others. */
+/* If the record is too large, the specs that a revision also has are dropped first, and then the
+ * others from the end. */
 static int store_what_fits(struct admit *a, const struct states *revisions,
                            struct stack_content *record)
 {
@@ -365,7 +366,8 @@ int past_sweep(struct admit *a)
         if (str_is_empty(record->removed_stack))
             continue;
         add_record(a->store, record, &all);
-        /* Until the stack is deployed again, every later point has the data that it has left. */
+        /* Until the stack is deployed again, all later points have the data that the removed
+         * stack has left. */
         if (!has_points_until(a->store, &all,
                               stack_named(a->store, record->removed_stack) == NULL
                                   ? INT64_MAX

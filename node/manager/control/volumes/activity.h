@@ -18,9 +18,10 @@ enum activity {
     ACTIVITY_BACKUP,
     ACTIVITY_LISTING, /* of its backups */
     ACTIVITY_TRIAL,
-    ACTIVITY_REFRESH,     /* of its standby copy */
-    ACTIVITY_MIRRORING,   /* its conversion; as a request, also a change of the mirror's settings */
-    ACTIVITY_UNMIRRORING, /* its conversion to plain files */
+    ACTIVITY_REFRESH, /* a refresh of the standby copy */
+    /* The conversion to a mirrored volume; as a request, also a change of its settings. */
+    ACTIVITY_MIRRORING,
+    ACTIVITY_UNMIRRORING, /* the conversion to plain files */
     ACTIVITY_GROWTH,
     ACTIVITY_FSCK,
     ACTIVITY_REWIND,
@@ -29,18 +30,21 @@ enum activity {
     ACTIVITY_CLONE, /* it is being filled from the point of another volume */
     ACTIVITY_LASTING_COUNT,
 
-    /* The others take no time, or last as one of the above. So they have a row, and no column. */
-    ACTIVITY_UNASKED_MOVE = ACTIVITY_LASTING_COUNT, /* that the managers begin, as for a drain */
+    /* The activities below take no time, or continue as one of those above. So the table in
+     * activity.c has a row for each, but no column. */
+    /* A move that the managers begin, as for a drain. */
+    ACTIVITY_UNASKED_MOVE = ACTIVITY_LASTING_COUNT,
     ACTIVITY_AT_REST, /* whatever needs the data to stay where it is, such as deleting another copy */
     ACTIVITY_LABELLED_SIZE, /* a conversion or growth for the labels of a task that is placed */
     ACTIVITY_STANDBY_CHANGE,
-    ACTIVITY_POINTS_CHANGE,  /* of how long points are kept */
-    ACTIVITY_POINTS_FREEING, /* of those that are set aside */
+    ACTIVITY_POINTS_CHANGE,  /* a change of how long points are kept */
+    ACTIVITY_POINTS_FREEING, /* deleting the points that are set aside */
     ACTIVITY_UNBINDING,
     ACTIVITY_COUNT
 };
 
-/* Those before it have operations of their own. The others are steps of a deploy. */
+/* The activities before ACTIVITY_PIN have operations of their own. The others are steps of a
+ * deploy. */
 #define ACTIVITY_OPERATION_COUNT ACTIVITY_PIN
 
 /* What happens to a new activity that meets a present one. */
@@ -60,7 +64,7 @@ struct activity_id {
 /* Returns the ID of the operation by which users know a present activity. */
 struct activity_id activity_id(const struct volume *v, enum activity a);
 
-/* Returns that of the volume's restore in place or adoption, or NULL. */
+/* Returns the installation of the volume's restore in place or adoption, or NULL. */
 const struct installation *volume_installation(const struct volume *v);
 
 /* An activity that has gone too far to give way makes the new one wait instead. */
@@ -69,7 +73,8 @@ enum encounter activity_meets(const struct store *s, const struct volume *v, enu
 
 bool volume_may_begin(const struct store *s, const struct volume *v, enum activity wanted);
 
-/* The same for a request. `why` says what "it" is doing.  ERR_CONFLICT */
+/* Refuses a request for an activity that may not begin now. `why` says what the volume is doing,
+ * and calls it "it".  ERR_CONFLICT */
 NODISCARD int volume_check_begin(const struct store *s, const struct volume *v,
                                  enum activity wanted, struct errmsg *why);
 

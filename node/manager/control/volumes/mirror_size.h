@@ -23,7 +23,7 @@ uint64_t mirror_size_to_hold(const struct plan *p, const struct volume *v, uint6
 
 /* Whether the mirrored volume is due to grow, and the disk of `n` has no room for the least step. Accepts NULL. */
 bool mirror_size_is_blocked_by(const struct volume *v, const struct node *n);
-/* A node that has this much room left is certain not to block. */
+/* A node with this much free space never keeps a volume from growing. */
 #define MIRROR_SIZE_SPARE (256 * (uint64_t)MIB)
 
 /* Returns the node whose disk keeps the mirrored volume from growing although it is due to, or NULL. */

@@ -6,14 +6,15 @@
 #include "node/manager/control/volumes/activity.h"
 
 struct obstacle {
-    struct errmsg error; /* the last that a node has reported; "": none. Every role may see it */
+    struct errmsg error; /* the last error that a node has reported, or ""; every role may see it */
     struct errmsg way_out;
 };
 
-/* For an activity that is present. The way out is also set without an error. */
+/* Returns what holds up an activity that is in progress. The way out is set even if there is no
+ * error. */
 struct obstacle activity_obstacle(const struct store *s, const struct volume *v, enum activity a);
 
-/* The same for old data of the volume that a node has to put away. */
+/* Returns what keeps a node from setting the volume's old data aside. */
 struct obstacle removal_obstacle(const struct volume *v);
 
 /* Returns the leftover that `leftover_obstacle` is about, or NULL. */

@@ -1,4 +1,4 @@
-/* Follows the wall clock, and those of its steps that last. */
+/* Follows the wall clock, but follows a jump of that clock only once it has lasted. */
 #include "node/worker/mirror/points/clock.h"
 
 #include "base/attr.h"

@@ -19,11 +19,11 @@ struct point_clock {
 
 void point_clock_advance(struct point_clock *c, wall_ns wall, mono_ns now);
 
-/* Returns whether the wall clock has made a step that is to be followed now: one that has lasted for `patience`, or for as
- * long as the time before it, or one that takes the last step back. */
+/* Returns whether to follow a step of the wall clock now. That is so if the step has lasted for
+ * `patience`, has lasted as long as the setting before it, or reverts the last step. */
 bool point_clock_has_lasting_step(const struct point_clock *c, mono_ns now, mono_ns patience);
 
-/* Follows the wall clock, which differs. Returns whether this takes the last step back. */
+/* Adopts the wall clock's time after a step. Returns whether this reverts the previous step. */
 bool point_clock_follow(struct point_clock *c, mono_ns now);
 
 #endif /* NODE_WORKER_MIRROR_POINTS_CLOCK_H */

@@ -25,8 +25,9 @@ int point_log_forgo_after(struct point_log *l, wall_ns time)
     forgo_end(l);
     if (target == NULL)
         return l->error;
-    job_cancel(l);        /* a fetched point might lead to one that is given up */
-    log_sync_removals(l); /* or a crash could bring back a later point that is still confirmed */
+    job_cancel(l); /* a fetched point might lead to one that is given up */
+    /* Otherwise a crash could bring back a later point that is still confirmed. */
+    log_sync_removals(l);
     l->forgoing.to_learn = l->syncs.confirmed = target->number;
     l->syncs.confirmed_on_disk = MIN(l->syncs.confirmed_on_disk, target->number);
     l->first_unconfirmed = 0;
@@ -56,8 +57,8 @@ bool forgo_may_return(const struct point_log *l, const struct point *p)
                               (l->syncs.first_file != 0 && l->syncs.first_file <= p->number));
 }
 
-/* Points before the target are given up if the target was fetched, because they lead past it. The other copy has them in
- * the target's chain. */
+/* If the rewind's target was fetched, the chain of the earlier points skips it, so those points
+ * are given up. The other copy still has them. */
 bool forgo_drop_oldest(struct point_log *l)
 {
     const uint64_t number = l->all.items[0].number;

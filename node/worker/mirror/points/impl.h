@@ -8,37 +8,38 @@
  * gets a second record of it, which readers ignore. */
 struct record_writer {
     uint64_t file;
-    uint64_t padded_len; /* of the file, if that is more than its records take */
+    uint64_t padded_len; /* the file's length with its padding, if it has any */
     struct saved_group {
         uint64_t group, sectors;
-        uint64_t blanks; /* those that were zeros, and have got no data since */
+        uint64_t blanks; /* the saved sectors that were zeros, and have got no data since */
     } * saved;           /* may be NULL */
 };
 
 /* The syncs of the points' files are numbered, and one runs at a time. */
 struct files_syncs {
     uint64_t begun, ended, awaited;
-    uint64_t first_file;         /* of the running sync; 0: none runs */
-    uint64_t newest, newest_len; /* of the newest point when the last sync began */
-    uint64_t newest_synced;      /* the same point, once that sync has ended */
-    uint64_t confirmed;          /* the newest confirmed point when the last sync began */
-    uint64_t confirmed_on_disk;  /* the same, once that sync has ended */
+    uint64_t first_file; /* the first file of the running sync; 0: none runs */
+    /* The number and length of the newest point when the last sync began. */
+    uint64_t newest, newest_len;
+    uint64_t newest_synced;     /* `newest` of the last sync that has ended */
+    uint64_t confirmed;         /* the newest confirmed point when the last sync began */
+    uint64_t confirmed_on_disk; /* `confirmed` of the last sync that has ended */
 };
 
 /* Work in the background, of which one piece runs at a time. */
 struct job {
     enum job_kind { JOB_NONE, JOB_MERGE, JOB_SURVEY, JOB_CHECK, JOB_FETCH, JOB_FORGO } kind;
     enum job_stage {
-        STAGE_LEARNING, /* which sectors the draft has already */
+        STAGE_LEARNING, /* finding out which sectors the draft has already */
         STAGE_COPYING,
         STAGE_SYNCING_RECORDS,
         STAGE_SYNCING_HEADER,
     } stage,
         syncing_stage;
-    bool is_syncing;     /* perhaps for a job that was cancelled */
+    bool is_syncing;     /* a sync runs, perhaps for a job that was cancelled */
     uint64_t subject;    /* the point that is merged, read, or lacks its past */
     struct point draft;  /* the file that gets records */
-    uint64_t syncs_from; /* the files from this one up to the draft are synced with it */
+    uint64_t syncs_from; /* the files from this number up to the draft are synced together */
     struct point_reader reader;
 };
 
@@ -46,19 +47,19 @@ struct job {
 struct seen_sectors {
     uint8_t *bits;
     uint64_t count;
-    uint64_t of_file; /* they are exactly those of this file; 0: of none */
+    uint64_t of_file; /* the file that has exactly these sectors; 0: none */
 };
 
 struct forgoing {
-    uint64_t to_learn; /* the target, until its job has begun; else 0 */
+    uint64_t to_learn; /* the rewind's target, until JOB_FORGO has begun; else 0 */
     struct seen_sectors covered;
 };
 
 struct survey {
     bool is_valid;
-    uint64_t recorded; /* the log's, when the survey began */
-    int64_t span;      /* the age of the oldest point then */
-    uint64_t len;      /* of the files that it has read, if they were merged */
+    uint64_t recorded; /* the log's `recorded` when the survey began */
+    int64_t span;      /* the age of the oldest point when the survey began */
+    uint64_t len;      /* the length that the files read so far would have if merged */
 };
 
 /* Two results of earlier surveys of the same oldest point. The later has at least twice the span of the earlier. */
@@ -71,10 +72,10 @@ struct growth {
 };
 
 struct fetching {
-    uint64_t lacking;         /* the number of the point before which to fetch; 0: none */
-    uint64_t least_shared;    /* the other copy cannot lead to an earlier point */
+    uint64_t lacking;      /* the number of the point before which to fetch; 0: none */
+    uint64_t least_shared; /* the other copy has no chain of records to a point before this one */
     struct point_name passed; /* the next request is for the point before this one; zeros: none */
-    unsigned refusals;        /* how often it could lead to none of the points */
+    unsigned refusals; /* how often the other copy had no chain to any of this copy's points */
     bool shares_none;
     mono_ns retry_at;
 };
@@ -83,14 +84,14 @@ struct fetching {
 struct shortage {
     bool is_disk_low;
     mono_ns until;
-    mono_ns fetched_at; /* the last record since the disk was short; 0: none */
+    mono_ns fetched_at; /* when a record was last fetched after a shortage; 0: never */
     unsigned relapses;  /* shortages in a row that have followed a fetch */
 };
 
 struct sending {
     struct point_reader reader;
-    uint64_t last;    /* the point up to which it reads */
-    bool is_outdated; /* a file up to that point has gone */
+    uint64_t last;    /* the last point that the reader needs */
+    bool is_outdated; /* a file up to `last` has been removed */
 };
 
 struct point_log {
@@ -112,13 +113,13 @@ struct point_log {
     uint64_t newest_in_image_sync,
         newest_on_image; /* points whose earlier writes that sync covers */
 
-    mono_ns now;       /* of the last step or point */
+    mono_ns now;       /* the time of the last step or point */
     mono_ns newest_at; /* when the newest point was taken, or else when the first step ran */
     bool has_now, has_taken, was_absent;
     uint64_t recorded; /* bytes that this process has added */
 
     bool needs_review;
-    mono_ns review_at, merge_at; /* no earlier than that */
+    mono_ns review_at, merge_at; /* the earliest times of the next review and merge */
     struct point_summary summary;
     struct job job;
     struct seen_sectors seen;
@@ -142,7 +143,8 @@ static inline struct point_name name_of(const struct point *p)
     return (struct point_name){ p->since, p->epoch };
 }
 
-/* The records of a rewind do not count against the budget, so that trying one time does not cost another. */
+/* Returns whether the point has the state just before a rewind. Its records do not count against
+ * the budget, so that one rewind does not push out the points that a second attempt needs. */
 static inline bool is_origin(const struct point *p)
 {
     return p->is_marked && p->purpose == POINT_FOR_REWIND;

@@ -28,7 +28,8 @@ bool seen_reset(struct point_log *l)
     return l->seen.bits != NULL;
 }
 
-/* Returns a bit for each sector of the record that is new. Those by which the volume has grown meanwhile always are. */
+/* Marks the record's sectors as seen, and returns a bit for each that was not seen before.
+ * Sectors that the volume has gained since the job began always count as new. */
 uint64_t seen_add(struct point_log *l, const struct point_record *r)
 {
     uint64_t added = 0;
@@ -81,7 +82,8 @@ void job_cancel(struct point_log *l)
     l->needs_review = true;
 }
 
-/* For lack of space or memory. Until the next attempt, pressure drops points. */
+/* Ends a job that lacks space or memory. Until the next attempt, the log makes room by dropping
+ * points instead of merging them. */
 void job_give_up(struct point_log *l)
 {
     job_cancel(l);

@@ -12,7 +12,8 @@
 #define RELAPSES_MAX       10u
 /* A disk that runs low within so many intervals of a fetch may have been filled by it. */
 #define RELAPSE_INTERVALS 10
-/* After so many, a copy counts as one without room, for which no drain waits. */
+/* After this many relapses, the copy counts as having no room, and a drain no longer waits for
+ * its fetches. */
 #define AWAITED_RELAPSES 2
 
 static bool has_free_number_before(const struct point_log *l, const struct point *p)
@@ -28,7 +29,7 @@ static bool is_worth_asking(const struct point_log *l, const struct point *p)
                               p->crowded_at <= l->policy.budget / 4 * 3);
 }
 
-/* Thinning begins at one half. */
+/* Thinning begins when half of the budget is used. */
 static bool has_ample_room(const struct point_log *l)
 {
     return log_used(l) < l->policy.budget / 8 * 3 && l->all.count < l->all.cap / 8 * 3;
@@ -57,7 +58,7 @@ void lacks_review(struct point_log *l)
         l->fetching = (struct fetching){ .lacking = lacking };
 }
 
-/* Returns the point to ask about now, or NULL. */
+/* Returns the point whose predecessors are to be requested from the other copy now, or NULL. */
 struct point *lacks_next(struct point_log *l)
 {
     struct point *p = log_find_number(l, l->fetching.lacking);
@@ -78,7 +79,8 @@ bool point_log_lacks_past(const struct point_log *l)
            (s->relapses <= AWAITED_RELAPSES || l->now >= s->until);
 }
 
-/* The header is not synced. If a crash brings the former one back, the free numbers still show the lack. */
+/* The header is not synced. If a crash brings the old header back, the gap in the files' numbers
+ * still shows that points are missing. */
 void log_set_lacks_past(struct point_log *l, struct point *p, bool lacks_past)
 {
     if (p->lacks_past != lacks_past) {
@@ -88,7 +90,7 @@ void log_set_lacks_past(struct point_log *l, struct point *p, bool lacks_past)
     log_note_change(l);
 }
 
-/* There is nothing more to fetch just before this point. */
+/* Records that there is nothing more to fetch just before this point. */
 void lacks_settle(struct point_log *l, struct point *p)
 {
     p->is_compared = true;
@@ -103,7 +105,8 @@ void lacks_compare_anew(struct point_log *l)
     log_note_change(l);
 }
 
-/* The disk is low or full. Each relapse doubles the wait for the next fetch. */
+/* Records that the disk is low or full. Each shortage that follows a fetch doubles the wait for
+ * the next fetch. */
 void lacks_note_shortage(struct point_log *l)
 {
     struct shortage *s = &l->shortage;

@@ -82,7 +82,7 @@ void log_set_time(struct point_log *l, mono_ns now)
     l->now = now;
 }
 
-/* The list of points has changed. */
+/* Call it after each change of the list of points. */
 void log_note_change(struct point_log *l)
 {
     lacks_review(l);
@@ -284,7 +284,8 @@ static void remove_padding(struct point_log *l)
         l->writer.padded_len = 0;
 }
 
-/* The clock of the holder that has named the points is compared with this copy's monotonic one. */
+/* Returns whether the time between two points, by the holder's clock, agrees with this copy's
+ * monotonic clock. */
 static bool is_measured(const struct point_log *l, const struct point *previous, wall_ns since)
 {
     return l->has_taken &&
@@ -361,7 +362,7 @@ int point_log_redate(struct point_log *l, uint64_t number, int64_t step)
 
     if (p == NULL)
         return l->error;
-    /* The point that is on its way has a name of the wrong clock. */
+    /* The point that is being fetched still has a time from the wrong clock. */
     if (l->job.kind == JOB_FETCH)
         job_cancel(l);
     p->since = redated(p->since, step);

@@ -12,10 +12,11 @@
 
 struct point_log_config {
     struct point_store store;
-    int64_t interval;      /* between two points of a volume that changes; the unit of thinning */
+    /* The time between two points of a volume that changes; the unit of thinning. */
+    int64_t interval;
     size_t points_max;     /* at least 4 */
     size_t step_len;       /* work in the background reads about so many bytes in one step */
-    size_t draft_sync_len; /* and syncs a file that it writes after so many */
+    size_t draft_sync_len; /* work in the background syncs its file after this many bytes */
     /* So many numbers are left free for the points that a copy has missed; 0: it fetches none. */
     uint64_t gap_len;
     /* At most so many bytes are written ahead of the records; less than 63 sectors. */
@@ -30,16 +31,16 @@ struct point_policy {
     /* The image is between two states, and only the points lead to either. So the copy stops rather
      * than dropping them. */
     bool is_rewinding;
-    bool packs; /* the records of new files */
+    bool packs; /* new files get packed records: zero_runs.h */
     uint64_t volume_size;
 };
 
-/* As of the last step that has looked at all points, which is at most a sixtieth of an interval ago. */
+/* Figures about all points. They are at most a sixtieth of an interval old. */
 struct point_summary {
     uint64_t used; /* bytes */
     int64_t
         reach; /* how far back the points will go at the measured rate of writes; 0: not known yet */
-    uint64_t needed; /* the budget with which that would be all of `keep` */
+    uint64_t needed; /* the budget with which the points would reach back for all of `keep` */
 };
 
 struct point_log;
@@ -62,7 +63,8 @@ struct point_summary point_log_summary(const struct point_log *l);
 /* The next steps read all files. A damaged one is dropped with the points that need it, and these are then lacking. */
 void point_log_begin_check(struct point_log *l);
 bool point_log_is_checking(const struct point_log *l);
-uint32_t point_log_take_damage_count(struct point_log *l); /* files, since the last call */
+/* Returns the number of damaged files found since the last call. */
+uint32_t point_log_take_damage_count(struct point_log *l);
 
 /* --- Points. The pointers are valid until the next call that changes the log. */
 
@@ -78,8 +80,9 @@ NODISCARD int point_log_end_current(struct point_log *l, wall_ns until);
 /* The clock that has named the point was wrong: adds `step` to its times. */
 NODISCARD int point_log_redate(struct point_log *l, uint64_t number, int64_t step);
 
-/* For a rewind without an undo: gives up all points but the one of that time and those that lead to it. Until the next point,
- * no sector is saved that these have already. The next steps learn which those are, and writes should wait for that. */
+/* For a rewind without an undo: gives up all points except the one at `time` and those whose
+ * chain leads to it. Until the next point, sectors that the remaining points have are not saved
+ * again. The next steps list those sectors, and writes should wait for that. */
 NODISCARD int point_log_forgo_after(struct point_log *l, wall_ns time);
 bool point_log_is_learning(const struct point_log *l);
 

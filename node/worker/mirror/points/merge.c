@@ -73,7 +73,7 @@ void merge_commit_header(struct point_log *l)
     first->added += victim->added;
     first->is_packed = l->job.draft.is_packed;
     l->seen.of_file = first->number;
-    /* Either header is right as long as the victim stays. */
+    /* As long as the victim's file exists, both the old and the new header are valid. */
     if (point_header_write(&l->cfg.store, first) < 0)
         job_give_up(l);
 }

@@ -17,7 +17,7 @@
 #define READ_ATTEMPTS 3
 
 enum { VERSION_PLAIN = 1, VERSION_PACKED = 2 };
-/* Any other form is the length of packed sectors. */
+/* Any other value of a record's form is the length of its packed sectors. */
 enum { FORM_PLAIN = 0, FORM_ZEROS = 1 };
 
 enum {

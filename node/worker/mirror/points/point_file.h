@@ -46,20 +46,22 @@ struct point {
     bool is_marked;     /* someone has asked for this point, so thinning spares it */
     bool is_confirmed;  /* all writes before the point are on disk; only such a point is offered */
     bool is_unmeasured; /* a clock may have been set between this point and the next */
-    bool is_redated; /* so the point before it is unmeasured, even if a crash has lost that flag */
+    /* Its times were corrected, which implies `is_unmeasured` for the point before it. */
+    bool is_redated;
     bool is_packed;  /* the file may have packed records, so 0.14.0 must not read it */
     bool lacks_past; /* the other copy may have points just before this one that are missing here */
-    enum point_purpose purpose; /* of a marked point */
+    enum point_purpose purpose; /* only valid with `is_marked` */
 
-    /* The log keeps these in memory. */
-    bool is_precious;     /* it is the last to go */
+    /* The members below are not stored in the file. */
+    bool is_precious;     /* thinning never merges this point away */
     size_t predecessors;  /* files that name this one as their next */
-    uint64_t predecessor; /* the number of one of those */
-    bool is_given_up;     /* for a rewind without an undo */
+    uint64_t predecessor; /* the number of one of those files */
+    bool is_given_up;     /* a rewind without an undo has discarded this point */
     bool is_compared;     /* the other copy has no point to add just before this one */
     uint64_t crowded_at;  /* the budget that was too small for the point before this one; 0: none */
     int64_t age;          /* measured, of `since` */
-    uint64_t least_len;   /* of all files from this one on if they were merged, as last surveyed */
+    /* The length of all files from this one on if they were merged, as last surveyed. */
+    uint64_t least_len;
 };
 
 /* The files to make durable: those from `first` to `last` that exist, and perhaps the directory. */
@@ -110,7 +112,8 @@ NODISCARD int points_list(const struct point_store *s, struct point_list *out);
  * the later time counts. */
 const struct point *points_find(const struct point_list *all, wall_ns time);
 
-/* For a listing: a point stays confirmed only if points_find() returns it, and its span keeps the times for which it does. */
+/* Prepares a list for display: withdraws each point that points_find() never returns, and
+ * narrows the others to the times for which it does. */
 void points_withdraw_hidden(struct point_list *all);
 
 /* --- Records */
@@ -139,7 +142,7 @@ struct point_reader {
     uint8_t *buffer; /* borrowed; of point_record_len_max() bytes */
     struct point point;
     uint64_t offset;
-    size_t data_len; /* of the last record, in the file */
+    size_t data_len; /* the stored length of the last record's data */
     bool skips_data; /* records are not checked, and their `data` only says whether they have any */
 };
 
@@ -149,7 +152,8 @@ NODISCARD int point_reader_start(struct point_reader *r, uint64_t number);
  * records later. The record borrows the buffer.  ERR_CORRUPT, -ENOENT: the point was dropped */
 NODISCARD int point_reader_next_in_file(struct point_reader *r, struct point_record *out);
 
-/* The same, but it continues along the chain.  -ENOENT also if files were merged meanwhile: start again. */
+/* Reads the next record, and continues with the next file of the chain.  -ENOENT also if files
+ * were merged meanwhile: start again. */
 NODISCARD int point_reader_next(struct point_reader *r, struct point_record *out);
 
 #endif /* NODE_WORKER_MIRROR_POINTS_POINT_FILE_H */

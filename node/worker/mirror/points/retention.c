@@ -13,7 +13,7 @@
 
 #define PRECIOUS_DEPLOYS 5
 #define AGE_MAX          (INT64_MAX / 4)
-/* These count intervals, normally minutes. */
+/* The unit of these constants is the interval between points, normally a minute. */
 #define PREDICTION_SPAN_MIN  10
 #define REVIEWS_PER_INTERVAL 60
 /* A reader in another process needs a moment to finish a file that has just been closed. */
@@ -22,10 +22,11 @@
 /* Among points older than `age`, one point in each `spacing` stays. All volumes of a stack so keep the same times. */
 static const struct tier {
     int64_t age, spacing;
-    double worth; /* of such a point under pressure, to one of another minute */
+    double worth; /* the weight of such a point when space is short; an ordinary point has 1 */
 } tiers[] = { { 360, 60, 8 }, { 60, 10, 3 } };
 #define WORTH_OF_MARK 16.0
-/* The last hour stays whole if it fits into half of the budget. This outweighs the square of any gap. */
+/* All points of the last hour stay if they fit into half of the budget. Their weight exceeds any
+ * other factor in merit_of_merging(). */
 #define LAST_HOUR          61
 #define WORTH_OF_LAST_HOUR 1e6
 
@@ -47,8 +48,9 @@ struct deploys {
     size_t count;
 };
 
-/* Meets the points from the newest on. A deploy's point may be taken again after a failover or a catch-up. Only the newest
- * counts, as for points_find(). */
+/* Returns whether the point precedes one of the last deploys. Call it for the points from the
+ * newest on. If a failover or catch-up has taken a deploy's point twice, only the newer counts,
+ * as in points_find(). */
 static bool is_of_last_deploys(struct deploys *d, const struct point *p)
 {
     for (size_t i = 0; i < d->count; i++)
@@ -107,7 +109,8 @@ static bool has_oldest_expired(const struct point_log *l)
 
 struct space {
     uint64_t used, counted, limit; /* `counted` and `limit` leave out the files of origins */
-    uint64_t least_at_most;        /* `counted` if all were merged, without a survey */
+    /* An upper bound of `counted` after merging all points, known without a survey. */
+    uint64_t least_at_most;
 };
 
 static uint64_t whole_volume_len(const struct point_log *l)
@@ -219,13 +222,14 @@ static bool is_of_round_time(const struct point_log *l, const struct point *p, c
     return p->is_confirmed && p->until / spacing * spacing >= p->since;
 }
 
-/* For a point that is not the oldest. */
+/* `p` must not be the oldest point. */
 static bool can_be_merged(const struct point *p)
 {
     return !p->is_precious && !p->lacks_past && p->predecessors <= 1;
 }
 
-/* If a crash brings the victim's file back, it must not be taken for the newest. */
+/* Returns whether the point may be merged away already. If a crash brought its file back, that
+ * file must not pass for the newest. */
 static bool is_ripe(const struct point_log *l, const struct point *p)
 {
     return p->next != 0 && p->next <= l->syncs.confirmed_on_disk && !forgo_may_return(l, p) &&
@@ -288,11 +292,11 @@ static const struct point *find_victim(const struct point_log *l, bool *out_wait
         }
     }
     *out_waits = unripe_len > 0;
-    /* Small points are not given up while the burst's own are about to become victims. */
+    /* If much larger points can be merged soon, wait for those instead of giving up a small one. */
     return best != NULL && unripe_len / 8 > MIN(best->len, best[-1].len) ? NULL : best;
 }
 
-/* Returns whether the oldest point takes at least half of its time's share of the space. */
+/* Returns whether the oldest point takes at least half as much space per minute as the average. */
 static bool is_oldest_costly(const struct point_log *l, const struct space *s)
 {
     const struct point *p = l->all.items;
@@ -303,7 +307,7 @@ static bool is_oldest_costly(const struct point_log *l, const struct space *s)
 
 /* --- Steps */
 
-/* The point that becomes the oldest is not to fetch the dropped one again. */
+/* Drops the oldest point, and keeps it from being fetched again. */
 static bool drop_oldest(struct point_log *l)
 {
     if (!log_may_drop_oldest(l))
@@ -314,7 +318,7 @@ static bool drop_oldest(struct point_log *l)
     return true;
 }
 
-/* What a low disk has cost is fetched again with the same budget. */
+/* A point that is lost to a low disk may be fetched again even if the budget does not grow. */
 static void note_crowding(struct point_log *l, const struct space *s, const struct point *leaving)
 {
     const size_t next = (size_t)(leaving - l->all.items) + 1;
@@ -335,8 +339,9 @@ static void merge_for_space(struct point_log *l, const struct space *s, const st
     merge_begin(l, victim);
 }
 
-/* A copy that has often been alone has many points that lack their past. The next point takes the lack over. The point that was fetched last is
- * such a victim only on a low disk, or it would be fetched again and again. */
+/* Finds a victim among the points with `lacks_past`, of which a copy that was often disconnected
+ * has many. The next point inherits the flag. The point that was fetched last is chosen only on
+ * a low disk, or it would be fetched again and again. */
 static const struct point *find_lacking_victim(struct point_log *l)
 {
     for (struct point *p = l->all.items + 1; p + 1 < l->all.items + l->all.count; p++) {

@@ -8,10 +8,12 @@
 #include "node/worker/mirror/points/impl.h"
 
 #define RETRIES_PER_INTERVAL 60
-/* Each refusal doubles the wait, so these take two intervals, in which the holder has announced a point again. */
+/* Each refusal doubles the wait. This many take two intervals, by when the holder has announced
+ * another point. */
 #define REFUSALS_MAX 7u
 
-/* For points that no sequence orders. Times that are further apart than the points are kept may be of different clocks. */
+/* Compares two points by their times, where no file numbers order them. Times that are further
+ * apart than points are kept may come from different clocks. */
 bool log_may_be_earlier(const struct point_log *l, struct point_name a, struct point_name b)
 {
     if (a.epoch != b.epoch)
@@ -136,10 +138,12 @@ void point_fetch_end(struct point_log *l, enum point_answer answer, const struct
     const uint64_t shared = j->draft.next;
     struct point *lacking = log_find_number(l, j->subject);
     const struct point *known = answer == POINT_SENT ? point_log_find_name(l, name_of(sent)) : NULL;
-    /* Otherwise only the resolution is at stake, which is worth neither a search nor the last room. */
+    /* Any other fetch only fills a gap that thinning has left, which is not worth a search or
+     * the last free space. */
     const bool is_needed = lacking->lacks_past || lacking == l->all.items;
 
-    /* Where a clock was wrong, the copies may order some points differently. The past goes on before those. */
+    /* After a wrong clock, the copies may order some points differently. Fetching continues
+     * before those points. */
     if (known != NULL) {
         answer = lacking == l->all.items ? POINT_FAILED : POINT_NONE;
         l->fetching.passed = name_of(sent);
@@ -196,7 +200,8 @@ static bool leads_to(const struct point_log *l, const struct point *p, const str
     return p == goal;
 }
 
-/* The sequence decides what is earlier. Names do so only for a point that this copy does not have. */
+/* The order of the files decides which point is earlier. Times decide only for a point that this
+ * copy does not have. */
 static enum point_answer send_up_to(struct point_log *l, const struct point *shared,
                                     const struct point_request *request, struct point *out)
 {

@@ -7,7 +7,7 @@
 
 #include "node/worker/mirror/points/log.h"
 
-/* Means the same point in both copies. */
+/* Identifies a point in both copies. */
 struct point_name {
     wall_ns since;
     uint64_t epoch;
@@ -24,10 +24,11 @@ struct point_request {
 /* As on the wire. */
 enum point_answer {
     POINT_SENT = 0,
-    POINT_NONE = 1,       /* the sender has no such point */
-    POINT_NOT_SHARED = 2, /* it cannot lead to `shared`; a later point may do */
-    POINT_FAILED = 3,     /* its files have changed meanwhile, or cannot be read */
-    POINT_PAUSED = 4,     /* more records follow on request */
+    POINT_NONE = 1, /* the sender has no such point */
+    /* The sender has no chain to `shared`; it may have one to a later point. */
+    POINT_NOT_SHARED = 2,
+    POINT_FAILED = 3, /* the sender's files have changed meanwhile, or cannot be read */
+    POINT_PAUSED = 4, /* more records follow on request */
 };
 
 /* --- The receiver */
@@ -35,7 +36,8 @@ enum point_answer {
 /* Says whether the other copy may have taken points that this one has not heard of. The next point then lacks its past. */
 void point_log_set_absent(struct point_log *l, bool was_absent);
 bool point_log_was_absent(const struct point_log *l);
-/* False also while the disk has no room for it, or the copies have long shared no point from which to fetch it. */
+/* Returns whether points remain to be fetched. It is false while the disk has no room for them,
+ * or if the copies have long had no point in common. */
 bool point_log_lacks_past(const struct point_log *l);
 
 /* Returns whether a request is to be sent now. */

@@ -235,7 +235,7 @@ bool device_step(void)
     answer_writes();
     if (!device.is_ending)
         return replica_needs_step(device.replica);
-    answer_reads();                       /* one of them may just have failed the disk */
+    answer_reads();                       /* a request may just have marked the disk as failed */
     fuse_session_destroy(device.session); /* closes the only descriptor, so the kernel aborts */
     device.session = NULL;
     return false;

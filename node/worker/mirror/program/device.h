@@ -13,7 +13,8 @@
 
 #define DEVICE_IO_LEN_MAX (EXT4_REQUEST_KIB * KIB)
 
-#define DEVICE_WRITES_THROUGH 1 /* that time of access */
+/* The file's time of access if writes are answered only when safe. */
+#define DEVICE_WRITES_THROUGH 1
 /* The writes of a descriptor with this flag are answered at once, and are safe only after fsync(). */
 #define DEVICE_WRITE_BACK O_NONBLOCK
 

@@ -17,7 +17,7 @@
 
 #define AIO_DEPTH   256
 #define BATCH       64
-#define THREADS_MAX 64 /* they are started when they are needed */
+#define THREADS_MAX 64 /* threads are started on demand */
 #define STACK_LEN   (128 * KIB)
 
 #define REQUEST_AT(it) CONTAINER_OF(it, struct disk_request, link)
@@ -32,17 +32,18 @@ static struct {
     bool uses_aio;
     struct list added;
 
-    /* These are shared with the threads. */
+    /* The members below are shared with the threads. */
     pthread_mutex_t lock;
     pthread_cond_t has_work, has_saved;
     struct list waiting, refused, ended;
-    struct disk_request resubmission; /* waits in the place of all of `refused` */
+    /* One request in the threads' queue that stands for all of `refused`. */
+    struct disk_request resubmission;
     size_t waiting_count, threads, idle_threads, saves;
 } disk = { .lock = PTHREAD_MUTEX_INITIALIZER,
            .has_work = PTHREAD_COND_INITIALIZER,
            .has_saved = PTHREAD_COND_INITIALIZER };
 
-/* These fail only for a mutex that is used wrongly. */
+/* Locking and unlocking fail only for a mutex that is used wrongly. */
 static void lock(void)
 {
     (void)pthread_mutex_lock(&disk.lock);
@@ -181,7 +182,7 @@ static void give_to_thread(struct disk_request *q)
     unlock();
     (void)pthread_cond_signal(&disk.has_work);
     if (needs_thread && disk.threads < THREADS_MAX)
-        (void)start_thread(); /* or the request waits for one that exists */
+        (void)start_thread(); /* on failure, the request waits for an existing thread */
 }
 
 void disk_await_saves(void)

@@ -9,10 +9,10 @@
 NODISCARD int disk_open(struct mirror_image *image);
 
 void disk_add(struct disk_request *request);
-void disk_submit(void); /* all that were added */
+void disk_submit(void); /* submits all requests that were added */
 
 int disk_fd(void); /* is readable when a request has ended */
-/* Appends those requests to the list, each with its `result`. */
+/* Appends the requests that have ended to the list, each with its `result`. */
 void disk_collect(struct list *ended);
 
 /* Blocks until the requests that save bits or the state are done. */

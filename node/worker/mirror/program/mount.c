@@ -82,7 +82,8 @@ static int open_whole_file(const char *dir, struct errmsg *why)
     return rc < 0 ? rc : open_image(dir, 0, why);
 }
 
-/* A process of an older release needs the device's flushes. One that answers a write only when it is safe does not. */
+/* The serving process of an older release needs the device's flushes. A newer one does not,
+ * because it answers a write only when it is safe. */
 static int prove_flush(int file, int device, const char *name, struct errmsg *why)
 {
     struct stat before, after;
@@ -294,7 +295,8 @@ int rewind_copy(const char *dir, const struct rewind_order *order, struct errmsg
 
     if (rc == 0)
         rc = write_target(dir, order, why);
-    /* An image that cannot return must be written again, whatever has failed. */
+    /* Without an undo, a half-written image cannot be reverted, so the rewind must be repeated
+     * after any error. */
     if (rc < 0 && order->has_no_undo && !is_whole(image))
         rc = -EIO;
     fd_close(image);

@@ -33,7 +33,7 @@
 #define NONCE_LEN    16
 /* A mirror lets the holder try first, unless it has made the last connection itself. */
 #define MIRROR_WAIT_NS NS_PER_S
-/* A relayed pair tries the direct way again after as long as it has been relayed, and at least this often. */
+/* A relayed pair retries a direct connection at doubling intervals, up to this one. */
 #define DIRECT_RETRY_NS (60 * NS_PER_S)
 #define IN_LEN          (256 * KIB)
 /* Writes are accepted while less than half of the send buffer is used. The other half is for the

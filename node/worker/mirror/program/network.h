@@ -29,14 +29,14 @@ struct handshake {
 struct network {
     struct replica *replica;
     const uint8_t *secret;
-    struct str_list addresses; /* of the other copy's node; the owner sets them */
+    struct str_list addresses; /* the addresses of the other copy's node; the caller sets them */
     int dial_error;            /* of the last attempt */
 
     struct handshake handshakes[WAY_COUNT];
     size_t attempts;
     mono_ns dial_at;
     int fd;
-    enum network_way way; /* these two: of the present or last connection */
+    enum network_way way; /* this member and the next describe the present or last connection */
     bool is_of_holder;
     mono_ns connected_at;
     struct noise_cipher send, receive;
@@ -46,7 +46,7 @@ struct network {
 
 /* For the life of the process. Borrows both.  -ENOMEM */
 NODISCARD int network_init(struct network *n, struct replica *r, const uint8_t *secret);
-/* These three take the socket. */
+/* The next three functions take the socket. */
 void network_accept_holder(struct network *n, int fd);
 void network_accept_mirror(struct network *n, int fd);
 void network_accept_relay(struct network *n, int fd);

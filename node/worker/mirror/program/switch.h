@@ -13,7 +13,7 @@ struct switch_order {
     struct point target;
     wall_ns origin; /* for the marker */
     bool has_no_undo;
-    struct slice unused; /* as in struct past */
+    struct slice unused; /* see `unused` in past.h */
 };
 
 /* `file` is the served image of the copy in `dir`.  ERR_NOT_FOUND, ERR_CORRUPT: of the points */

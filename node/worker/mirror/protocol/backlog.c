@@ -73,7 +73,7 @@ void backlog_clear(struct replica *r)
 
 /* --- Preparing */
 
-/* For the entries' own use. */
+/* Loads a range of the image that the entry needs. */
 enum readiness entry_load(struct replica *r, struct entry *e, uint64_t offset, size_t len)
 {
     if (load_range(r, POOL_BACKLOG, &e->load, offset, len))
@@ -98,7 +98,7 @@ static enum readiness prepare_write(struct replica *r, struct entry *e,
     const bool has_bits = replica_prepare_bits(r, offset, len);
     enum readiness is = entry_load_checksums(r, e, offset, len);
 
-    /* The earlier write will save this range too, as one that lies ahead of it. */
+    /* The earlier write saves the sectors ahead of it, which include this range. */
     if (is == READY && e->load == NULL && earlier != NULL && earlier->offset <= offset &&
         offset + len <= earlier->offset + earlier->len)
         return NOT_YET_KNOWN;

@@ -50,7 +50,7 @@ bool bits_prepare(struct replica *r, enum replica_bitmap which, uint8_t *recent,
     return are_durable;
 }
 
-/* The caller has cleared bits. */
+/* Schedules a save after the caller has cleared bits. */
 void bits_save_soon(struct replica *r, enum replica_bitmap which)
 {
     note_change(&r->bitmaps[which], 0, bitmap_used(r));

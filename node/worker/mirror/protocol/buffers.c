@@ -11,7 +11,8 @@
 
 static size_t pool_sectors(const struct replica_config *cfg, enum pool_name pool)
 {
-    /* Beside the extents that are compared there is one that is summed, and room for all small loads. */
+    /* Room for the extents that are being compared, for one whose checksums are computed, and
+     * for all small loads. */
     const size_t background = (COMPARE_WINDOW + 4) * cfg->extent_blocks * cfg->block_sectors;
 
     return pool == POOL_BACKGROUND ? background : cfg->queue_len / cfg->sector_len;

@@ -296,7 +296,7 @@ static bool sum_extent(struct replica *r, uint64_t extent)
     return write_entries(r, start, extent_sectors(r));
 }
 
-/* Returns whether it has summed another stale extent. */
+/* Computes the checksums of the next stale extent, and returns whether it has done so. */
 static bool sum_next(struct replica *r)
 {
     struct checksums *c = &r->checksums;

@@ -8,7 +8,7 @@
 #include "base/collections/list.h"
 #include "node/worker/mirror/points/point_file.h"
 
-/* Each has one bit for each extent. */
+/* Each bitmap has one bit for each extent. */
 enum replica_bitmap {
     BITMAP_MARKS, /* the two images may differ there */
     BITMAP_DIRTY, /* a crash may leave the checksums there older or newer than the data */
@@ -22,7 +22,7 @@ enum disk_verb {
     VERB_WRITE,
     VERB_SYNC, /* makes the writes durable that have ended, and perhaps the checksums */
     VERB_SYNC_POINTS,
-    VERB_SAVE_BITS, /* these two are durable when they end */
+    VERB_SAVE_BITS, /* this save and the next are durable when they end */
     VERB_SAVE_STATE,
 };
 
@@ -34,7 +34,7 @@ struct disk_request {
     size_t len;
     uint8_t *data; /* for the image, its address is a multiple of the sector's length */
     union {
-        bool is_durable; /* a write, when it ends */
+        bool is_durable; /* the write is durable when it ends */
         bool with_checksums;
         struct point_sync points;
         enum replica_bitmap bitmap;

@@ -57,7 +57,8 @@ static struct replica_state with_changes(struct replica *r, struct replica_state
     return next;
 }
 
-/* Saves `next` with those changes, and waits for the disk. Returns false once the disk has failed. */
+/* Saves with_changes() of `next`, and waits for the disk. Returns false once the disk has
+ * failed. */
 bool generation_save(struct replica *r, struct replica_state next)
 {
     generation_outdate_save(r);

@@ -41,12 +41,12 @@ enum message_kind {
     MESSAGE_POINT = 15, /* since, until or 0, the point's epoch and flags */
     /* Only in version 4. Both copies send the first four: past.c */
     MESSAGE_ASK = 16, /* the request's number, -, a point_request */
-    MESSAGE_RECORD =
-        17, /* that number, first sector * 256 + count, the sectors unless they are zeros */
-    MESSAGE_ANSWER = 18, /* that number, a point_answer, the point that was sent */
+    /* The request's number, first sector * 256 + count, the sectors unless they are zeros. */
+    MESSAGE_RECORD = 17,
+    MESSAGE_ANSWER = 18, /* the request's number, a point_answer, the point that was sent */
     MESSAGE_MORE = 19,   /* that number */
     MESSAGE_CHECK = 20,  /* -, in the mirror's answer the number of damaged files */
-    MESSAGE_REDATE = 21, /* `since` of a point, the step, its epoch */
+    MESSAGE_REDATE = 21, /* a point's `since`, the clock's correction, the point's epoch */
     MESSAGE_KINDS
 };
 
@@ -64,11 +64,11 @@ struct compared_extent {
     uint64_t extent;
     enum { EXTENT_NEEDS_HASHES, EXTENT_AWAITS_ANSWER, EXTENT_DIFFERS, EXTENT_IS_DONE } state;
     struct buffer *load;
-    uint64_t differing;  /* have yet to be sent */
-    uint64_t undecided;  /* those of them that are not damaged at the mirror */
-    uint64_t unrepaired; /* their repair has failed */
-    uint64_t sent;       /* by a full comparison */
-    uint64_t sent_flush; /* covers them; 0: some have yet to be sent */
+    uint64_t differing;  /* blocks that have yet to be sent */
+    uint64_t undecided;  /* differing blocks that are not damaged at the mirror */
+    uint64_t unrepaired; /* blocks whose repair has failed */
+    uint64_t sent;       /* blocks that a full comparison has sent */
+    uint64_t sent_flush; /* the flush that covers `sent`; 0: some blocks have yet to be sent */
 };
 
 /* The holder's progress through the extents of `to_compare`. */
@@ -76,7 +76,7 @@ struct comparison {
     struct compared_extent window[COMPARE_WINDOW];
     size_t count;
     uint64_t next;      /* the first extent after the window */
-    uint64_t end;       /* the volume may grow meanwhile, but only by blank space */
+    uint64_t end;       /* the extent at which to stop; later growth adds only blank space */
     uint64_t remaining; /* extents */
     uint64_t blank_run; /* the length of the run that BLANK has asked about; 0: no answer is due */
     struct buffer *checksums_load;
@@ -87,11 +87,11 @@ struct comparison {
 
 /* past.c */
 struct past_exchange {
-    uint64_t asked; /* the number of the last own request */
+    uint64_t asked; /* the number of this copy's last request */
     bool is_paused; /* its answer */
 
-    uint64_t answered; /* the number of the peer's */
-    size_t credit;     /* bytes that may yet be sent for it */
+    uint64_t answered; /* the number of the peer's last request */
+    size_t credit;     /* bytes that may yet be sent for the peer's request */
     bool is_sending;
     struct point sent;
 
@@ -113,14 +113,15 @@ struct session {
     uint64_t sweep_flush; /* covers the writes that are not in `recent` */
     mono_ns sweep_at;
     uint64_t common;          /* the last flush that both have on disk */
-    uint64_t peer_progress;   /* from its last ping */
-    uint64_t slower_progress; /* of the disk that is behind, at the last step */
-    mono_ns moved_at;         /* when that or `common` has last changed, or no disk was behind */
+    uint64_t peer_progress;   /* the progress of the mirror's disk, from its last ping */
+    uint64_t slower_progress; /* the progress of the disk that is behind, at the last step */
+    mono_ns moved_at; /* when `slower_progress` or `common` last changed, or no disk was behind */
     struct comparison comparison;
     enum { FETCH_NONE, FETCH_SENT, FETCH_ANSWERED } fetch;
     uint64_t fetched_damage; /* the sectors that the mirror has called damaged */
-    bool is_fetched_equal;   /* the mirror was known to have the same data then */
-    uint64_t overwritten;    /* the sectors of that block that were written since then */
+    /* The mirror was known to have the same data when the block was fetched. */
+    bool is_fetched_equal;
+    uint64_t overwritten; /* the sectors of the fetched block that were written since the fetch */
     size_t retried_losses;
     uint64_t point_of_mirror; /* the number here of the point that is current there */
     struct past_exchange past;
@@ -135,8 +136,8 @@ struct session {
 struct checksums {
     uint8_t *stale;      /* extents that were dirty at the start, and have not been summed again */
     uint8_t *written;    /* extents whose data or checksums were written since the last sweep */
-    uint8_t *entries;    /* room for those of one extent */
-    struct buffer *load; /* of the extent that is summed */
+    uint8_t *entries;    /* room for the checksums of one extent */
+    struct buffer *load; /* the extent whose checksums are being computed */
     uint64_t stale_count, next_stale;
     uint64_t summed_extents, summed_at_sweep;
     uint32_t of_zeros;
@@ -170,7 +171,7 @@ struct repair {
     mono_ns mirror_seen_at;  /* or when this epoch began; 0: no step has run in it */
     mono_ns failed_until;
     uint64_t repaired;   /* bytes */
-    uint64_t count;      /* of the repairs that have ended */
+    uint64_t count;      /* how many repairs have ended */
     struct buffer *load; /* of `block` */
 };
 
@@ -180,12 +181,12 @@ struct repair {
 struct substitutes {
     struct substitute {
         uint64_t offset;
-        uint64_t flush;  /* covers the write of the repair */
+        uint64_t flush;  /* the flush that covers the repair's write */
         bool is_refused; /* the disk has not stored it */
     } items[SUBSTITUTE_BLOCKS * 64];
     size_t count;
     uint8_t *data;       /* a sector for each item */
-    struct buffer *load; /* of the sector that is read back */
+    struct buffer *load; /* the sector that is being read back */
 };
 
 /* points.c */
@@ -203,13 +204,13 @@ struct points {
         wall_ns at;       /* 0: there is none */
         mono_ns deadline; /* 0: no step has seen it */
         enum point_purpose purpose;
-        bool may_be_served; /* by an earlier process */
+        bool may_be_served; /* an earlier process may have taken this point already */
     } of_managers, of_node;
     struct served_mark {
         wall_ns at, time;
-        uint64_t point; /* until that is on disk */
+        uint64_t point; /* the point's number, until the point is on disk */
     } served;
-    uint32_t damaged; /* files, in the last comparison */
+    uint32_t damaged; /* damaged files of points that the last comparison has found */
     bool has_taken_origin, has_command, has_policy;
     struct buffer *marker_load;
     wall_ns marker_origin; /* points/marker.h; 0: the image is whole */
@@ -240,16 +241,16 @@ struct saved_bitmap {
 /* backlog.c */
 struct entry {
     struct message message;
-    struct buffer *data; /* of the message; may be NULL */
+    struct buffer *data; /* the message's data; may be NULL */
     struct buffer *load;
-    uint64_t stream_len; /* of the sequential writes that a write continues */
+    uint64_t stream_len; /* the length of the sequential run that this write continues */
     bool has_checksums;
-    bool has_asked; /* the disk for all that it needs */
+    bool has_asked; /* all that the entry needs has been requested from the disk */
 };
 
 enum readiness {
     READY,
-    AWAITS_DISK,   /* has been asked for all that is missing */
+    AWAITS_DISK,   /* all that is missing has been requested */
     NOT_YET_KNOWN, /* more may be needed than has been asked for */
     LACKS_MEMORY,
 };
@@ -282,7 +283,7 @@ struct replica {
     struct mirror_losses losses; /* these two are saved now and then */
     struct mirror_scrub scrub;
     mono_ns now, wake_at;
-    mono_ns used_at; /* by the application; the mirror knows only of its flushes */
+    mono_ns used_at; /* the application's last request; the mirror sees only its flushes */
     int disk_error;
     bool is_serving, is_syncing, is_departing, is_closing;
     uint8_t *block; /* room for one */
@@ -301,7 +302,7 @@ struct replica {
     mono_ns whole_at;     /* when a mirror that had everything was last heard */
     mono_ns dial_at;
     struct repair repair;
-    uint8_t *fetched; /* the mirror's block for that repair */
+    uint8_t *fetched; /* the mirror's block for the running repair */
     struct substitutes substitutes;
     uint64_t comparison_due, comparison_done, mended, undecided, unmended;
     bool is_comparison_urgent;
@@ -342,7 +343,7 @@ static inline bool is_all_zeros(const uint8_t *bytes, size_t len)
     return bytes[0] == 0 && memcmp(bytes, bytes + 1, len - 1) == 0;
 }
 
-/* Work in the background then yields to the application. */
+/* While this is true, work in the background yields to the application. */
 static inline bool is_in_use(const struct replica *r)
 {
     return r->now - r->used_at < IN_USE_NS;

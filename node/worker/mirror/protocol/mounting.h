@@ -33,7 +33,7 @@ enum mount_action {
 /* What a copy remembers from one command to the next. It starts as zeros. */
 struct mounting {
     enum mount_action running;
-    uint64_t running_for; /* the size, the delay or the number of the request */
+    uint64_t running_for; /* the running action's size, delay or request number */
     unsigned failures;    /* since the last mount */
     bool has_errors, must_look_for_flag, cannot_grow;
     uint64_t grown_to;
@@ -57,12 +57,12 @@ void mounting_begin(struct mounting *m, enum mount_action action,
  * rewind has FSCK_DAMAGED if it cannot read its target. */
 void mounting_end(struct mounting *m, enum fsck_outcome outcome);
 
-/* Takes the write delay that the mount has. */
+/* Records the write delay that the mount has. */
 void mounting_note_delay(struct mounting *m, uint32_t delay_s, const struct mirror_command *command,
                          wall_ns now);
 
-/* Takes the write delay that is kept, and the time before which all writes of the mount are flushed; MONO_NEVER:
- * nothing writes it back. */
+/* Records the write delay in effect, and the time before which all writes of the mount are
+ * flushed; MONO_NEVER: no process writes the mount back. */
 void mounting_note_write_back(struct mounting *m, uint32_t delay_s, mono_ns flushed_until,
                               mono_ns now);
 

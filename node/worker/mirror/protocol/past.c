@@ -13,7 +13,8 @@
 #define REQUEST_LEN (3 * NAME_LEN)
 #define ANSWER_LEN  28
 #define COUNT_BITS  8
-/* A portion is so many of the largest writes, and one while the application is at work. */
+/* A portion has the size of this many of the largest writes, or of one while the application
+ * uses the volume. */
 #define PORTION_WRITES 4
 
 bool past_is_exchanged(const struct replica *r)
@@ -225,7 +226,7 @@ bool past_is_message(const struct replica *r, const struct message *m)
            (m->kind == MESSAGE_CHECK && replica_is_holder(r));
 }
 
-/* Returns false if no honest peer sends that. */
+/* Returns false if the message violates the protocol. */
 bool past_receive(struct replica *r, const struct message *m)
 {
     struct past_exchange *x = &r->session.past;

@@ -30,7 +30,7 @@
 #define REDATE_DATA_LEN 8
 enum {
     POINT_IS_MARKED = 1,
-    POINT_IS_PRESENT = 2, /* the mirror's image has that state */
+    POINT_IS_PRESENT = 2, /* the mirror's image is now in the state of this point */
     POINT_IS_FOR_JOB = 4,
     POINT_IS_FOR_REWIND = 8,
 };
@@ -275,8 +275,9 @@ static wall_ns next_full_interval(const struct replica *r, wall_ns time)
     return (time / interval + 1) * interval;
 }
 
-/* Makes the present state a point, which is valid from `time` on unless a write has come later. After the clock has gone
- * back, it begins some nanoseconds earlier, so that it differs from the point that has had this time before. */
+/* Makes the present state a point, which is valid from `time` on, or from the last write if that
+ * is later. If the clock was set back, an older point may have the same time, so the new one
+ * then begins some nanoseconds earlier. */
 static void take(struct replica *r, wall_ns time, const enum point_purpose *purpose)
 {
     struct point_log *log = r->cfg.points;
@@ -357,7 +358,7 @@ void points_take_now(struct replica *r)
 
 /* --- The clock */
 
-/* A process that has just started takes an old request for one that was served before. */
+/* A process that has just started assumes that its predecessor has served any old request. */
 static void watch_mark(struct replica *r, struct mark_request *m)
 {
     const int64_t interval = point_log_interval(r->cfg.points);
@@ -370,7 +371,7 @@ static void watch_mark(struct replica *r, struct mark_request *m)
     m->may_be_served = false;
 }
 
-/* The points since the last step were named by a wrong clock. */
+/* Corrects the times of the points that were taken since the clock's last step. */
 static void redate(struct replica *r, int64_t step)
 {
     const struct point_list *all = point_log_points(r->cfg.points);
@@ -476,7 +477,8 @@ bool points_note_write(struct replica *r, wall_ns now)
 
 /* --- The status */
 
-/* Each change of the status is reported to the managers, so a figure keeps only its first bits. */
+/* Each change of the status is reported to the managers, so figures are rounded to their leading
+ * bits. */
 static uint64_t rounded(uint64_t n)
 {
     const int dropped = n < 32 ? 0 : 59 - __builtin_clzll(n);

@@ -91,7 +91,8 @@ static void dequeue(struct queue *q, struct buffer *b)
     list_remove(&b->link);
 }
 
-/* Most commits are one write, which then saves the disk a request, and both copies a turn of their loops. */
+/* Returns whether a durable write can replace a write and a sync. Most commits are one write, so
+ * this saves the disk a request, and both copies a turn of their loops. */
 static bool can_replace_sync(const struct replica *r, const struct buffer *b)
 {
     const struct queue *q = &r->queue;
@@ -213,7 +214,7 @@ static void end_read(struct replica *r, struct buffer *b, int err)
 {
     const bool has_data = b->state == BUFFER_READS;
 
-    /* If checksums cannot be fetched, whoever reads them gets the error. */
+    /* If checksums cannot be loaded, a later read of them gets the error. */
     if (has_data && read_on(r, b, err))
         return;
     dequeue(&r->queue, b);

@@ -12,7 +12,7 @@
 /* Each user of memory has its own pool, so none can wait for ever for memory that another holds. */
 enum pool_name {
     POOL_WRITES,     /* the data of the backlog's entries, until it is on the disk */
-    POOL_BACKLOG,    /* the loads that those entries need */
+    POOL_BACKLOG,    /* the loads that the backlog's entries need */
     POOL_READS,      /* of the application */
     POOL_BACKGROUND, /* comparisons, repairs, and other work that nobody waits for */
     POOL_COUNT
@@ -44,15 +44,15 @@ struct buffer {
     size_t len;
     size_t blockers;     /* the earlier unfinished buffers that must end first */
     uint64_t hold;       /* the write also waits for this sync of the points: points/log.h */
-    bool is_before_sync; /* the sync that waits covers this write */
-    bool has_failed;     /* a part of the read */
+    bool is_before_sync; /* the pending sync covers this write */
+    bool has_failed;     /* a part of the read has failed */
     bool is_released;    /* it is freed when the disk has finished with it */
 };
 
 struct pool {
     size_t sectors;
     uint8_t *is_used;       /* a byte for each sector */
-    struct buffer *buffers; /* by their first sector */
+    struct buffer *buffers; /* indexed by their first sector */
     uint8_t *data;
 };
 
@@ -73,7 +73,7 @@ struct queue {
     size_t writes_before_sync;
 
     size_t unwritten; /* bytes of the unfinished writes */
-    size_t window;    /* the backlog waits while there are so many */
+    size_t window;    /* the backlog waits while `unwritten` is this large */
     mono_ns narrowed_at;
 
     uint64_t progress; /* counts the ends of operations that a flush may wait for */
@@ -84,7 +84,7 @@ struct queue {
 /* --- buffers.c */
 
 size_t buffers_memory_len(const struct replica_config *cfg);
-void buffers_init(struct replica *r, uint8_t *memory); /* which is all zeros */
+void buffers_init(struct replica *r, uint8_t *memory); /* `memory` must be zeroed */
 void buffers_step(struct replica *r);
 
 bool pool_has_room(const struct replica *r, enum pool_name pool, size_t len);
@@ -109,7 +109,7 @@ bool load_range(struct replica *r, enum pool_name pool, struct buffer **load, ui
 bool load_checksums(struct replica *r, enum pool_name pool, struct buffer **load, uint64_t offset,
                     size_t len);
 void load_release(struct replica *r,
-                  struct buffer **load); /* which may be NULL, and is afterwards */
+                  struct buffer **load); /* `*load` may be NULL, and becomes NULL */
 
 /* Takes the buffer, and writes its first `len` bytes after all earlier reads and writes of that range. */
 void queue_write(struct replica *r, struct buffer *b, uint64_t offset, size_t len);

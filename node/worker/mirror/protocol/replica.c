@@ -274,7 +274,8 @@ static enum mirror_wish wish(const struct replica *r)
     return r->disk_error < 0 || state->is_behind || state->went_back ? WISH_RESIGN : WISH_RESTART;
 }
 
-/* The managers take a connected mirror for current unless it says otherwise, so it must first have heard that. */
+/* The managers assume that a connected mirror is current unless it reports otherwise. So the
+ * mirror reports a connection only once the holder has told it whether it is behind. */
 static bool reports_connection(const struct replica *r)
 {
     return is_connected(r) && (replica_is_holder(r) || r->session.has_heard_holder);

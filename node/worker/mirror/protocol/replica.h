@@ -65,9 +65,11 @@ struct replica_config {
     size_t block_sectors; /* the unit of comparison; at most 64, and REPLICA_DATA_LEN_MAX bytes */
     size_t extent_blocks; /* the unit of the bitmaps; at most 64 */
     size_t sync_every;    /* bytes; at most twice as many are written and not on disk */
-    size_t write_len_max; /* of one read or write, and of the data of a message */
-    size_t queue_depth;   /* so many writes or messages can wait for the disk */
-    /* Bytes for those, as many for what they replace, and as many for reads. At least an extent, and four writes. */
+    /* The maximum length of one read or write, and of the data of a message. */
+    size_t write_len_max;
+    size_t queue_depth; /* so many writes or messages can wait for the disk */
+    /* Bytes for the waiting writes. The content that they replace gets as many, and so do reads.
+     * At least an extent and four writes. */
     size_t queue_len;
     bool joins_syncs;      /* a sync for a single write is replaced by making that write durable */
     bool has_no_checksums; /* the disk has no room for them, and `io` drops what is written */
@@ -114,7 +116,7 @@ bool replica_is_closed(const struct replica *r);
 bool replica_can_write(const struct replica *r);
 /* Copies the data. Returns the write's number, or 0 for an error. */
 NODISCARD uint64_t replica_write(struct replica *r, uint64_t offset, struct slice data);
-void replica_flush(struct replica *r);              /* all writes so far */
+void replica_flush(struct replica *r);              /* flushes all writes so far */
 uint64_t replica_accepted(const struct replica *r); /* the last write, unless it has failed */
 uint64_t replica_applied(const struct replica *r);  /* the last write that a read sees */
 uint64_t replica_flushed(const struct replica *r);  /* the last write that is safe */

@@ -7,7 +7,7 @@
 
 #include "base/attr.h"
 
-#define BUSY_PERIOD_NS (400 * NS_PER_MS) /* from one start to the next */
+#define BUSY_PERIOD_NS (400 * NS_PER_MS) /* from the start of one round to that of the next */
 #define IDLE_PERIOD_NS (500 * NS_PER_MS)
 /* Even after a long round there is a pause, or a process that waits for the mount might never get it. */
 #define PAUSE_NS (2 * NS_PER_MS)

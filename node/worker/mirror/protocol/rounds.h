@@ -12,8 +12,8 @@
 
 /* What is known of a volume's dirty data, in bytes, where the kernel does not limit it. */
 struct dirty_data {
-    uint64_t unallocated; /* exact, but without overwrites */
-    uint64_t of_host;     /* of all file systems */
+    uint64_t unallocated; /* dirty data that has no blocks yet: exact, but without overwrites */
+    uint64_t of_host;     /* the dirty data of all file systems */
 };
 
 /* It starts as zeros. */

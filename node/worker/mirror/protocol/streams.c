@@ -56,7 +56,8 @@ static void begin_fill(struct replica *r, struct write_stream *s)
         (void)load_range(r, POOL_BACKGROUND, &r->streams.fill, from, len);
 }
 
-/* Call it once the sync has been asked for, which then does not wait for the zeros. */
+/* Call it after the sync has been submitted, so that the sync does not wait for the zeros that
+ * are written ahead. */
 void streams_sync_has_begun(struct replica *r)
 {
     for (size_t i = 0; i < ARRAY_LEN(r->streams.items); i++) {

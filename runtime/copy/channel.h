@@ -20,7 +20,7 @@ struct channel {
 NODISCARD ssize_t channel_send(struct channel *c, struct slice bytes);
 NODISCARD ssize_t channel_receive(struct channel *c, void *out, size_t cap); /* 0 at the end */
 
-/* Returns `err`, after a look whether it was cancelled. */
+/* Returns `err`, after checking whether it was cancelled. */
 NODISCARD int channel_check(struct channel *c);
 
 #endif /* RUNTIME_COPY_CHANNEL_H */

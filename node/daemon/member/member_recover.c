@@ -125,7 +125,7 @@ static int demote_others(struct member *m, struct transaction *t)
     return rc;
 }
 
-/* This manager may have missed the last changes of an in-sync set. */
+/* This manager may have missed the last changes of an in-sync list. */
 static int doubt_mirrors(struct member *m, struct transaction *t)
 {
     struct store_iter it;

@@ -5,7 +5,7 @@
  *   - The cause is why the node considers the deletion.
  *   - The needs are the leader's answer about what the cluster uses the node's volumes for
  *     (node/manager/control/volumes/needs.c).
- *   - A kept volume is data that was set aside as NAME.moved-ID, NAME.diverged-ID,
+ *   - A set-aside volume is data that was set aside as NAME.moved-ID, NAME.diverged-ID,
  *     NAME.copied-ID or NAME.removed-ID. It is superseded if the holder of NAME has data that makes
  *     it redundant.
  *
@@ -18,7 +18,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* The number of characters of an ID that the name of a kept volume ends with. */
+/* The number of characters of an ID that the name of a set-aside volume ends with. */
 #define KEPT_ID_LEN 8
 
 FIELDS_DEFINE(volume_need, VOLUME_NEED_FIELDS);
@@ -110,7 +110,7 @@ static const char *refusal_of_volume(const struct deletion *d)
     /* The user's removal is the evidence for deleting this data, once it has expired. */
     if (kept_name_of(d->volume).how == KEPT_REMOVED && !need.may_be_last)
         return d->cause == DELETION_EXPIRED ? NULL : "it is needed to undo a removal";
-    /* A prune may delete an ordinary unused volume. A kept volume is always unused, so it is
+    /* A prune may delete an ordinary unused volume. A set-aside volume is always unused, so it is
      * deleted only if it is also superseded. */
     return need.may_be_last || (needs_newer && !need.is_superseded)
                ? "it may be the last copy of its data"

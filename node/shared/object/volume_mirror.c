@@ -1,20 +1,20 @@
-/* Defines the records of a mirrored volume, and the transitions of its in-sync set. The managers
+/* Defines the records of a mirrored volume, and the transitions of its in-sync list. The managers
  * and the simulator of the protocol both use these functions. docs/decisions/mirrors.md has the
  * rules.
  *
  * Terms:
- *   - The in-sync set lists the copies that have every acknowledged write: always the holder's
+ *   - The in-sync list names the copies that have every acknowledged write: always the holder's
  *     copy, and the mirror if `is_in_sync` is set.
- *   - The version counts the changes of the set.
+ *   - The version counts the changes of the in-sync list.
  *   - An epoch is a period in which one holder serves the volume. A mirror accepts writes only from
  *     a holder of its own epoch, which fences a former holder.
- *   - A wish is a holder's request to change the set.
+ *   - A wish is a holder's request to change the in-sync list.
  *
  * Invariants:
  *   - Every change raises the version, and a wish is granted only for the version that the holder
  *     has seen. So of two competing changes, such as a drop and a promotion, only one takes effect.
- *   - Only a mirror in the set is promoted.
- *   - Every epoch begins with the holder alone in the set. The copies may differ in writes that
+ *   - Only a mirror in the in-sync list is promoted.
+ *   - Every epoch begins with the holder alone in the in-sync list. The copies may differ in writes that
  *     were never acknowledged, so the mirror has to catch up before it is added again. */
 #include "node/shared/object/volume_mirror.h"
 
@@ -41,7 +41,7 @@ FIELDS_DEFINE(mirror_request, MIRROR_REQUEST_FIELDS);
 void mirror_doubt(struct volume_mirror *m)
 {
     m->of_holder.is_in_doubt = true;
-    /* Only a mirror whose image is on record has to confirm the set. */
+    /* Only a mirror whose image is on record has to confirm the in-sync list. */
     m->of_mirror.is_in_doubt = mirror_copy_is_made(&m->set.mirror);
     /* A pending conversion to plain files (size 0) is cancelled, and the requested size does not
      * stay below a size that the images have reached. */
@@ -137,7 +137,7 @@ void mirror_view_follow_generation(struct mirror_view *view, const struct mirror
     }
 }
 
-/* --- The set */
+/* --- The in-sync list */
 
 bool mirror_set_drop(struct mirror_set *s)
 {
@@ -155,7 +155,7 @@ void mirror_set_begin_epoch(struct mirror_set *s)
     s->is_in_sync = false;
 }
 
-/* A drop raises the version even if the mirror is not in the set. An earlier wish to add the mirror
+/* A drop raises the version even if the mirror is not in the in-sync list. An earlier wish to add the mirror
  * may still be in transit, and must not be granted after the holder has stopped waiting for the
  * mirror. */
 bool mirror_set_grant(struct mirror_set *s, const struct mirror_status *holder)
@@ -164,10 +164,10 @@ bool mirror_set_grant(struct mirror_set *s, const struct mirror_status *holder)
     if (holder->set.version != s->version || holder->wish == WISH_NONE)
         return false;
     if (holder->wish == WISH_RESIGN) {
-        /* The managers answer a resignation with a failover, which needs a mirror in the set. One
+        /* The managers answer a resignation with a failover, which needs a mirror in the in-sync list. One
          * case needs a change here: the holder is behind, because it was promoted after it had
          * stopped replicating, and has never served since. The former holder, which is now the
-         * mirror, then has every write, and is added to the set so that it can take the volume
+         * mirror, then has every write, and is added to the in-sync list so that it can take the volume
          * back. */
         if (!holder->is_behind || s->is_in_sync)
             return false;
@@ -186,7 +186,7 @@ bool mirror_set_promote(struct mirror_set *s)
 {
     const struct mirror_copy former = s->holder;
 
-    /* A mirror outside the set may lack writes that were acknowledged to the application. */
+    /* A mirror outside the in-sync list may lack writes that were acknowledged to the application. */
     if (!s->is_in_sync)
         return false;
     s->holder = s->mirror;

@@ -15,7 +15,7 @@
 #include "base/sys/clock.h"
 #include "base/sys/file.h"
 
-#define LOOK_NS   NS_PER_S /* a deploy waits for the answer */
+#define LIST_NS   NS_PER_S /* a deploy waits for the answer */
 #define DEPTH_MAX 32
 
 /* Docker's own packages, and the snap that Ubuntu offers. */
@@ -122,7 +122,7 @@ int docker_volumes_read(const char *root, const struct docker_question *q, mono_
 
 /* --- On a thread */
 
-struct look {
+struct listing {
     uv_work_t work;
     struct docker_question question;
     struct docker_volumes found;
@@ -134,14 +134,14 @@ struct look {
 
 static void read_on_worker(uv_work_t *work)
 {
-    struct look *l = work->data;
+    struct listing *l = work->data;
 
     l->err = docker_volumes_read("", &l->question, l->deadline, &l->found);
 }
 
 static void on_read(uv_work_t *work, int status)
 {
-    struct look *l = work->data;
+    struct listing *l = work->data;
 
     l->done(l->owner, status < 0 ? status : l->err, &l->found);
     fields_deinit(&docker_question_type, &l->question);
@@ -149,15 +149,15 @@ static void on_read(uv_work_t *work, int status)
     free(l);
 }
 
-int docker_volumes_look(uv_loop_t *loop, const struct docker_question *q, docker_volumes_done done,
+int docker_volumes_list(uv_loop_t *loop, const struct docker_question *q, docker_volumes_done done,
                         void *owner)
 {
-    struct look *l = malloc(sizeof(*l));
+    struct listing *l = malloc(sizeof(*l));
 
     if (l == NULL)
         return -ENOMEM;
-    *l = (struct look){
-        .work.data = l, .deadline = clock_mono() + LOOK_NS, .done = done, .owner = owner
+    *l = (struct listing){
+        .work.data = l, .deadline = clock_mono() + LIST_NS, .done = done, .owner = owner
     };
     if (fields_copy(&docker_question_type, q, &l->question) < 0) {
         free(l);

@@ -16,7 +16,7 @@ NODISCARD int docker_volumes_read(const char *root, const struct docker_question
  * take the contents of `found` and zero them.  -ENOMEM: it is not called */
 struct uv_loop_s;
 typedef void (*docker_volumes_done)(void *owner, int err, struct docker_volumes *found);
-NODISCARD int docker_volumes_look(struct uv_loop_s *loop, const struct docker_question *q,
+NODISCARD int docker_volumes_list(struct uv_loop_s *loop, const struct docker_question *q,
                                   docker_volumes_done done, void *owner);
 
 #endif /* NODE_WORKER_PEER_DOCKER_VOLUMES_H */

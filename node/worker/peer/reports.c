@@ -38,7 +38,7 @@ static void reply_with_volumes(void *reply, int err, struct docker_volumes *foun
 
 int reports_serve_docker(const struct peer_call *call)
 {
-    return docker_volumes_look(call->server->loop, call->request, reply_with_volumes, call->reply);
+    return docker_volumes_list(call->server->loop, call->request, reply_with_volumes, call->reply);
 }
 
 int reports_serve_usage(const struct peer_call *call)
@@ -73,12 +73,12 @@ int reports_serve_timeline(const struct peer_call *call)
 struct question {
     struct collection *collection;
     struct node_probe *probe;
-    struct peer_stream *stream; /* NULL: not open */
-    struct own_look *look;      /* NULL: none is under way */
+    struct peer_stream *stream;  /* NULL: not open */
+    struct own_listing *listing; /* NULL: none is under way */
 };
 
-/* This node's look at Docker's volumes. Its thread cannot be stopped, so it may outlive the collection. */
-struct own_look {
+/* This node's listing at Docker's volumes. Its thread cannot be stopped, so it may outlive the collection. */
+struct own_listing {
     struct question *question; /* NULL: nobody waits for it */
 };
 
@@ -128,7 +128,7 @@ static void on_answer(void *owner, UNUSED const struct id *node, int err, void *
         q->probe->answered_at = clock_wall();
     }
     q->stream = NULL;
-    q->look = NULL;
+    q->listing = NULL;
     q->collection->open--;
     finish_if_complete(q->collection);
 }
@@ -140,33 +140,33 @@ static void on_deadline(uv_timer_t *timer)
     for (struct question *q = c->questions; q < c->questions + c->count; q++) {
         if (q->stream != NULL) {
             peer_stream_abort(q->stream, ERR_TIMEOUT);
-        } else if (q->look != NULL) {
-            q->look->question = NULL;
+        } else if (q->listing != NULL) {
+            q->listing->question = NULL;
             on_answer(q, NULL, ERR_TIMEOUT, NULL);
         }
     }
 }
 
-static void on_own_look(void *owner, int err, struct docker_volumes *found)
+static void on_own_listing(void *owner, int err, struct docker_volumes *found)
 {
-    struct own_look *look = owner;
+    struct own_listing *listing = owner;
 
-    if (look->question != NULL)
-        on_answer(look->question, NULL, err, found);
-    free(look);
+    if (listing->question != NULL)
+        on_answer(listing->question, NULL, err, found);
+    free(listing);
 }
 
-static int look_here(struct question *q)
+static int list_here(struct question *q)
 {
-    struct own_look *look = malloc(sizeof(*look));
+    struct own_listing *listing = malloc(sizeof(*listing));
 
-    if (look == NULL || docker_volumes_look(q->collection->deadline.loop, q->probe->wants_docker,
-                                            on_own_look, look) < 0) {
-        free(look);
+    if (listing == NULL || docker_volumes_list(q->collection->deadline.loop, q->probe->wants_docker,
+                                               on_own_listing, listing) < 0) {
+        free(listing);
         return -ENOMEM;
     }
-    look->question = q;
-    q->look = look;
+    listing->question = q;
+    q->listing = listing;
     return 0;
 }
 
@@ -186,7 +186,7 @@ static void ask(struct collection *c, struct links *links, struct node_probe *pr
     *q = (struct question){ .collection = c, .probe = probe };
     probe->asked_at = clock_wall();
     if ((probe->is_own
-             ? look_here(q)
+             ? list_here(q)
              : peer_ask(links, &probe->node, kind, request, on_answer, q, &q->stream)) == 0)
         c->open++;
 }

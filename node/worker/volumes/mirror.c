@@ -215,7 +215,7 @@ static int allocate_room(struct watch *w)
 }
 
 /* Frees the space that was allocated for a growth that the managers have refused. Nothing is
- * freed while the versions of the set differ: managers that were restored from a backup may know
+ * freed while the versions of the in-sync list differ: managers that were restored from a backup may know
  * only an older, smaller size. */
 static void give_room_back(const struct watch *w)
 {
@@ -261,7 +261,7 @@ static int ask(struct watch *w)
                           "the copy in %s is not the one that this cluster created", w->dir.text);
     /* A process outlives the upgrade of its daemon. One without a mount is replaced at once, which
      * the holder sees as a short break of the connection. During a move, a new process would ask for
-     * an epoch, and so take the mirror out of the set. */
+     * an epoch, and so take the mirror out of the in-sync list. */
     if (w->is_of_other_release && !w->status.is_attached && !w->command->unmounts &&
         !w->has_ended_old_process) {
         w->has_ended_old_process = true;

@@ -204,7 +204,7 @@ static int mark_name(struct copy *c)
 
 /* If the volume's name is already marked as mirrored by this copy, its plain files are those
  * that were copied into the image, so they are set aside as redundant and may expire. Any other
- * files are kept as diverged data. */
+ * files are set aside as NAME.diverged-ID. */
 int mirror_take_name(struct copy *c)
 {
     const struct path data_dir = copy_data_dir(c, c->report.command.volume);

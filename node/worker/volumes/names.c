@@ -1,4 +1,4 @@
-/* Decides which data has a volume's name on this node, by installing copies and putting old data aside.
+/* Decides which data has a volume's name on this node, by installing copies and setting old data aside.
  * Data that loses the name becomes a volume of its own, so it can be listed, mounted and removed like any
  * other. Each command can be repeated after a crash. */
 #include <errno.h>
@@ -423,7 +423,7 @@ static int check_source_fits(struct background_job *bg)
 }
 
 /* Returns -EINPROGRESS if the command must be retried instead of failing. That applies once a
- * restore or adoption has created the volume or put its data aside, because tasks would
+ * restore or adoption has created the volume or set its data aside, because tasks would
  * otherwise start on an empty directory. */
 int run_install(struct background_job *bg)
 {

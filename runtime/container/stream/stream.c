@@ -18,7 +18,7 @@
 #include "base/err.h"
 
 #define DRAIN_MS 500 /* for output of what the command left running */
-#define LOOK_MS  5   /* between looks for the start of a command */
+#define POLL_MS  5   /* between polls for the start of a command */
 
 /* The OCI runtime can need longer than such a time limit, so it counts from the command's start. That
  * start is awaited for this long at most. */
@@ -107,10 +107,10 @@ static void look_for_command(struct runtime_stream *s)
     bool has_begun = has_command_begun(s);
 
     s->awaits_command =
-        !has_begun && !s->exited && (s->timeout_ms == 0 || ++s->looks < SHORT_LIMIT_MS / LOOK_MS);
+        !has_begun && !s->exited && (s->timeout_ms == 0 || ++s->looks < SHORT_LIMIT_MS / POLL_MS);
     (void)uv_timer_stop(&s->timer); /* cannot fail, nor can starting it again */
     if (s->awaits_command)
-        (void)start_timer(s, LOOK_MS);
+        (void)start_timer(s, POLL_MS);
     else if (s->timeout_ms > 0 && !s->exited)
         (void)start_timer(s, s->timeout_ms);
     if (has_begun && s->callbacks.on_started != NULL)
@@ -254,7 +254,7 @@ static int go_on(struct runtime_stream *s)
         s->kind == KIND_EXEC &&
         (s->callbacks.on_started != NULL || (s->timeout_ms > 0 && s->timeout_ms < SHORT_LIMIT_MS));
     if (rc == 0 && (s->awaits_command || s->timeout_ms > 0))
-        rc = start_timer(s, s->awaits_command ? LOOK_MS : s->timeout_ms);
+        rc = start_timer(s, s->awaits_command ? POLL_MS : s->timeout_ms);
     return rc < 0 ? errmsg_system(&s->errmsg, rc, "exec in container %s", s->id) : 0;
 }
 

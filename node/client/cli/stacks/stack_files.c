@@ -111,7 +111,7 @@ static bool provide_paths(struct stack_api *api, json_t *wanted, const json_t *s
         return out_writers == NULL || stack_report("--as-compose needs `x-shoal: {survive: true}` "
                                                    "at the top of the file, and version "
                                                    "0.15.0 on all managers");
-    roots = stack_paths_decide(&(struct path_planner){ wanted, services, stack_path_look,
+    roots = stack_paths_decide(&(struct path_planner){ wanted, services, stack_path_examine,
                                                        PATH_BYTES_MAX, stack_path_follow });
     EACH_FIELD (root, roots) {
         json_auto_t *line = stack_paths_describe(root.value);

@@ -45,7 +45,7 @@ static bool is_binary(int dir_fd, const char *name)
            !(len >= 2 && MIN(start[0], start[1]) == 0xfe && MAX(start[0], start[1]) == 0xff);
 }
 
-struct look {
+struct path_scan {
     struct path_facts facts;
     struct path dir;
     const json_t *skipped;
@@ -54,9 +54,9 @@ struct look {
 
 /* What cannot be read is left out here, and reported when the path is packed. A file that begins with a dot, such
  * as those of Git or of a desktop, says nothing about the use of its folder. */
-static int look_at_entry(void *look, int dir_fd, const char *name)
+static int scan_entry(void *scan, int dir_fd, const char *name)
 {
-    struct look *l = look;
+    struct path_scan *l = scan;
     const size_t len = strlen(l->dir.text);
     const bool was_hidden = l->is_hidden;
     struct stat st;
@@ -73,16 +73,18 @@ static int look_at_entry(void *look, int dir_fd, const char *name)
     if (S_ISDIR(st.st_mode) && len + 1 + strlen(name) < sizeof(l->dir.text)) {
         l->dir.text[len] = '/';
         memcpy(l->dir.text + len + 1, name, strlen(name) + 1);
-        rc = dir_each(l->dir.text, look_at_entry, l);
+        rc = dir_each(l->dir.text, scan_entry, l);
         l->dir.text[len] = '\0';
     }
     l->is_hidden = was_hidden;
     return rc == -EFBIG || l->facts.bytes > PATH_BYTES_MAX ? -EFBIG : 0;
 }
 
-struct path_facts stack_path_look(const char *path, const json_t *skipped)
+struct path_facts stack_path_examine(const char *path, const json_t *skipped)
 {
-    struct look l = { .facts.kind = PATH_FOLDER, .dir = path_of("%s", path), .skipped = skipped };
+    struct path_scan l = { .facts.kind = PATH_FOLDER,
+                           .dir = path_of("%s", path),
+                           .skipped = skipped };
     struct stat st;
 
     if (stat(path, &st) < 0)
@@ -91,7 +93,7 @@ struct path_facts stack_path_look(const char *path, const json_t *skipped)
         return (struct path_facts){ PATH_FILE, (uint64_t)st.st_size, 1, is_binary(AT_FDCWD, path) };
     if (!S_ISDIR(st.st_mode))
         return (struct path_facts){ .kind = PATH_SPECIAL };
-    IGNORE(dir_each(path, look_at_entry, &l));
+    IGNORE(dir_each(path, scan_entry, &l));
     return l.facts;
 }
 

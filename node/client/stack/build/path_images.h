@@ -7,7 +7,7 @@
 #include "node/client/stack/file/paths.h"
 
 /* Examines a path of this computer. */
-struct path_facts stack_path_look(const char *path, const json_t *skipped);
+struct path_facts stack_path_examine(const char *path, const json_t *skipped);
 
 /* Is the `follow` of a path_planner, for the paths of this computer. */
 json_t *stack_path_follow(const char *path, const char *dir);

@@ -22,7 +22,7 @@
 /* After this many, the source is the likely cause, and no further node tries. */
 #define FAILED_KEEPERS_MAX 3
 /* The pause that checking one image on one node adds. */
-#define PAUSE_PER_LOOK_NS    (10 * NS_PER_US)
+#define PAUSE_PER_CHECK_NS   (10 * NS_PER_US)
 #define PAUSE_PER_SERVICE_NS (200 * NS_PER_US)
 
 bool node_may_keep_images(const struct node *n)
@@ -301,7 +301,7 @@ mono_ns image_keepers_reconcile(struct plan *p)
         keep_image(&w, omap_value(e));
     if (p->err == 0)
         write_nodes(&w);
-    pause = needs.count * store_count(p->store, OBJECT_NODE) * PAUSE_PER_LOOK_NS +
+    pause = needs.count * store_count(p->store, OBJECT_NODE) * PAUSE_PER_CHECK_NS +
             store_count(p->store, OBJECT_SERVICE) * PAUSE_PER_SERVICE_NS;
     for (const struct omap_node *e = omap_first(&w.kept); e != NULL; e = omap_next(e))
         free(((struct kept_image_list *)omap_value(e))->items);

@@ -1,6 +1,6 @@
 /* Checks users' requests about mirrors, and steps a mirrored volume through its conversion, its growth
  * and the checks of its file system. mirror_placement.c chooses the mirror's node. mirror_failover.c
- * processes the nodes' reports, and defines holder, in-sync set, whole, doubt and group.
+ * processes the nodes' reports, and defines holder, in-sync list, whole, doubt and group.
  *
  *     precopying -> stopping -> filling -> on -> stopping -> unmounting -> on     after e2fsck, or to grow
  *          `-----------------------`-> off                        `-> extracting  a plain volume again
@@ -13,9 +13,9 @@
  *   - A copy is made once its node has created the image and reported the image's key.
  *
  * Invariants:
- *   - The set gets a larger size only after the holder, and a mirror that is up, have allocated the
- *     space. The file system grows only after a connected mirror has saved that set.
- *   - While the set is in doubt, no resize, conversion or replacement changes it. */
+ *   - The in-sync list gets a larger size only after the holder, and a mirror that is up, have allocated the
+ *     space. The file system grows only after a connected mirror has saved that list.
+ *   - While the in-sync list is in doubt, no resize, conversion or replacement changes it. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -52,7 +52,7 @@ static int request_end(struct plan *p, const struct group *g, struct volume *v, 
     if (volume_check_begin(p->store, v, ACTIVITY_UNMIRRORING, why) < 0)
         return ERR_CONFLICT;
     /* If no image exists yet, the plain files are still in place, and the mirror can end at once.
-     * Otherwise the files must be extracted, which is refused in two cases. If the set is in doubt,
+     * Otherwise the files must be extracted, which is refused in two cases. If the in-sync list is in doubt,
      * the holder's image may be outdated. If writes need both copies and no mirror is in sync,
      * flushes block, so the volume could not be unmounted. */
     if (!volume_is_mirrored(v) || !mirror_copy_is_made(&v->mirror->set.holder)) {
@@ -284,7 +284,7 @@ int mirror_request(struct plan *p, const struct volume *seen, const struct node 
         return -ENOMEM;
     if (r->min_copies != 0 && v->mirror->set.needs_both != (r->min_copies == 2)) {
         v->mirror->set.needs_both = r->min_copies == 2;
-        /* The nodes act on a changed set only if its version is newer. */
+        /* The nodes act on a changed list only if its version is newer. */
         v->mirror->set.version++;
     }
     /* Epoch 0 means that no image exists yet. Refuse now if no node can take the mirror, rather
@@ -416,7 +416,7 @@ static void after_unmounting(struct volume_mirror *m)
     if (m->size == 0 && m->points.pins.count == 0) {
         m->phase = MIRROR_EXTRACTING;
         /* Extracting changes the image without replication, so the mirror must leave the in-sync
-         * set. */
+         * list. */
         mirror_set_begin_epoch(&m->set);
     } else if (can_grow(m)) {
         /* A node that runs 0.13.1 cannot grow a mounted volume, and learns the new size only from a
@@ -531,7 +531,7 @@ void mirror_reconcile(struct plan *p, const struct id *volume)
         return;
     }
     rewind_reconcile(p, v);
-    /* While the set is in doubt, the holder's image may be outdated, and must not be resized or
+    /* While the in-sync list is in doubt, the holder's image may be outdated, and must not be resized or
      * converted. A volume that has no image yet is exempt. */
     if (!mirror_is_in_doubt(m) || !mirror_copy_is_made(&m->set.holder))
         step_phase(p, v);

@@ -4,23 +4,23 @@
  * Terms:
  *   - The holder is the node that mounts the volume and runs its tasks. The mirror is the copy on a
  *     second node, to which the holder sends its writes.
- *   - The in-sync set lists the copies that have every acknowledged write. The holder's copy is
+ *   - The in-sync list names the copies that have every acknowledged write. The holder's copy is
  *     always a member. The mirror is a member if `is_in_sync` is set.
  *   - A copy is whole if it has a state that a crash could have left, so that its file system can
  *     be mounted. A whole copy may still lack recent writes.
  *   - A view is what the managers have recorded from the reports of one of the two nodes.
- *   - The set is in doubt after the cluster's state was restored or recovered, because the nodes
- *     may then know a newer set than the managers do. plan/two_machines.h has a third cause.
+ *   - The in-sync list is in doubt after the cluster's state was restored or recovered, because the nodes
+ *     may then know a newer list than the managers do. plan/two_machines.h has a third cause.
  *   - A group is the volumes that tasks mount together.
  *
  * Invariants:
- *   - An automatic failover promotes only a mirror in the in-sync set, so it loses no acknowledged
+ *   - An automatic failover promotes only a mirror in the in-sync list, so it loses no acknowledged
  *     write. Only a user can force a failover to a mirror that is behind.
  *   - All volumes of a group fail over in one log entry, since a task needs them on one node.
  *   - Only a report from the mirror's node triggers an automatic failover, so that node is known to
  *     be running. If both nodes lose power while in sync, the first to return gets the volume.
- *   - The set stays in doubt until both nodes have reported. If a node reports a newer set
- *     meanwhile, the managers adopt that set. */
+ *   - The in-sync list stays in doubt until both nodes have reported. If a node reports a newer list
+ *     meanwhile, the managers adopt that list. */
 #include <errno.h>
 #include <string.h>
 
@@ -72,7 +72,7 @@ static void forget_views(struct volume_mirror *m, bool is_exchange)
     str_clear(&m->missing);
 }
 
-/* Moves the claim to the node that the set now names as the holder. `is_whole` means that the new
+/* Moves the claim to the node that the in-sync list now names as the holder. `is_whole` means that the new
  * holder has every acknowledged write. In that case the standby copy continues to be refreshed. If
  * writes were lost, older copies may be the only copies that have those writes, so pending
  * deletions are withdrawn. */
@@ -154,7 +154,7 @@ static struct id fail_over(struct plan *p, const struct group *g)
         } else {
             /* A user has forced the failover. The former holder may have writes that the mirror
              * lacks, and would lose them by catching up as the new mirror. So its copy is dropped
-             * from the set, and stays on its node. */
+             * from the in-sync list, and stays on its node. */
             s->holder = s->mirror;
             mirror_set_replace(s, &(struct mirror_copy){ 0 });
             mirror_set_begin_epoch(s);
@@ -207,8 +207,8 @@ static bool is_holder_lost(const struct plan *p, const struct volume *v)
 }
 
 /* Returns whether the mirror can take over without losing data. That requires all of these:
- *   - The mirror is in the in-sync set, or it might lack acknowledged writes.
- *   - The set is not in doubt, or the holder might have dropped the mirror in a newer set.
+ *   - The mirror is in the in-sync list, or it might lack acknowledged writes.
+ *   - The in-sync list is not in doubt, or the holder might have dropped the mirror in a newer list.
  *   - The mirror's node has no error, or the volume would go to a node that cannot serve it.
  *   - No adoption is in progress and no restore is being installed. Both replace the files one by
  *     one, and the new holder would mount a part of them as if they were all.
@@ -348,7 +348,7 @@ int mirror_force_failover(struct plan *p, const struct volume *v, struct id *out
             volume_check_begin(p->store, each, ACTIVITY_FAILOVER, why) < 0)
             return ERR_CONFLICT;
         /* The failover is refused if the mirror is not whole, because its image then mixes old and
-         * new blocks. It is also refused if the mirror's node has not confirmed the set since a
+         * new blocks. It is also refused if the mirror's node has not confirmed the in-sync list since a
          * restore of the cluster. A missing confirmation by the holder is accepted: forcing a
          * failover is how a user gives up a holder that never reports again. */
         if (each->mirror->of_mirror.is_in_doubt || !rewind_allows_failover(each->mirror) ||
@@ -429,7 +429,7 @@ static void follow_mirror(struct plan *p, struct volume *v, const struct mirror_
         return;
     }
     /* The mirror may lack writes, because it has stopped replicating for a shutdown or its disk was
-     * reset to an older state. Drop it from the in-sync set, so that it is not promoted. */
+     * reset to an older state. Drop it from the in-sync list, so that it is not promoted. */
     if ((s->is_behind || m->of_mirror.went_back) && !mirror_is_in_doubt(m))
         (void)mirror_set_drop(&m->set);
     /* The mirror refuses the holder, because the holder's disk may have been reset to an older
@@ -600,7 +600,7 @@ static void follow_holder(struct plan *p, struct volume *v, const struct mirror_
     follow_file_system(m, s);
     if (s->wish != WISH_NONE)
         two_machines_doubt_mirror(p, v);
-    /* A set in doubt may be outdated, so the holder's requests are not granted. If neither node has
+    /* An in-sync list in doubt may be outdated, so the holder's requests are not granted. If neither node has
      * an image any more, the doubt could never end, and the mirror is given up. */
     if (mirror_is_in_doubt(m)) {
         if (s->is_lost && !m->of_mirror.is_in_doubt && m->of_mirror.room == 0)
@@ -618,16 +618,16 @@ static void follow_holder(struct plan *p, struct volume *v, const struct mirror_
     } else if (holds_old_data(p, v, s)) {
         m->resigns = true;
     } else if (!(s->is_behind && m->of_mirror.went_back)) {
-        /* Grant the holder's request to change the set. The exception is a holder that is behind
+        /* Grant the holder's request to change the in-sync list. The exception is a holder that is behind
          * while the mirror's disk was reset to an older state: both copies then lack writes, and a
          * user has to choose one. */
         (void)mirror_set_grant(&m->set, s);
     }
 }
 
-/* Adopts a set that a node has saved and that the managers have lost, for example by a restore from
- * a backup. If that set names another holder, a failover or move has happened meanwhile, so the
- * claim moves to that holder. The other node may know an even newer set, so both nodes have to
+/* Adopts an in-sync list that a node has saved and that the managers have lost, for example by a restore from
+ * a backup. If that list names another holder, a failover or move has happened meanwhile, so the
+ * claim moves to that holder. The other node may know an even newer list, so both nodes have to
  * report again. */
 static void take_newer_set(struct plan *p, struct volume *v, const struct mirror_set *s)
 {
@@ -719,14 +719,14 @@ static void take_status(struct plan *p, struct volume *v, const struct copy_repo
     bool holds = id_equal(&r->command.copy_id, &m->set.holder.id);
     struct mirror_view *view = holds ? &m->of_holder : &m->of_mirror;
 
-    /* The managers issue every version of the set. So a node can know a newer version only if the
+    /* The managers issue every version of the in-sync list. So a node can know a newer version only if the
      * managers have lost state. */
     if (view->is_in_doubt && s->set.version > m->set.version) {
         take_newer_set(p, v, &s->set);
         return;
     }
-    /* After a restore or recovery of the cluster, a node may know a newer in-sync set than the
-     * managers do. That is ruled out once the node reports the same version of the set as the
+    /* After a restore or recovery of the cluster, a node may know a newer in-sync list than the
+     * managers do. That is ruled out once the node reports the same version of the in-sync list as the
      * managers have. A mirror that has lost its image has no set to report, so the managers stop
      * waiting for it too. */
     if (s->set.version == m->set.version || (s->is_lost && !holds))
@@ -797,8 +797,8 @@ bool mirror_reported(struct plan *p, const struct volume *seen, const struct cop
     copy_set_error(p, holds ? &v->mirror->of_holder.error : &v->mirror->of_mirror.error, error);
     /* The report is one of five kinds: the result of a conversion to plain files, the end of
      * precopying, the status of a known image, the announcement of a new image, or the holder's failure to create the first
-     * image. A new mirror is not recorded while the set is in doubt: that would raise the version,
-     * and the managers could then mistake a node's newer set for their own. */
+     * image. A new mirror is not recorded while the in-sync list is in doubt: that would raise the version,
+     * and the managers could then mistake a node's newer list for their own. */
     if (r->command.action == COPY_INSTALL)
         end_extracting(p, v, error);
     else if (r->command.mirror->precopies && str_is_empty(error))

@@ -1,6 +1,6 @@
 /* Chooses the node for a volume's mirror, replaces a mirror that is unfit, and moves a volume to its
  * mirror when the holder cannot run its tasks or has no room. schedule/pair.h rates the nodes.
- * mirror_failover.c defines holder, in-sync set, whole, doubt and group.
+ * mirror_failover.c defines holder, in-sync list, whole, doubt and group.
  *
  * Terms:
  *   - A mirror is misplaced if its node could not mount the volumes or run their tasks at all. It is

@@ -1,16 +1,16 @@
 /* Takes mirrored volumes back to points, all of them or none. volume_points.h defines the terms.
  *
  *     checking -> stopping -> marking -> writing -> ended
- *         `-----------`----------`          `-> writing, towards the origin -> ended with an error
+ *         `-----------`----------`          `-> writing, towards the undo point -> ended with an error
  *                                `-> ended with an error
  *
  * Invariants:
  *   - All volumes of a rewind take each step together, in one log entry.
- *   - From the origin to the end, no volume is mounted. A task therefore sees either the old state or
+ *   - From the undo point to the end, no volume is mounted. A task therefore sees either the old state or
  *     the new state of all of them.
  *   - Once writing has begun, the rewind ends only when each holder has reported a whole state. No
  *     timeout applies, and a new holder repeats the writing.
- *   - The mirror takes over during that time only if it has the origin to return to.
+ *   - The mirror takes over during that time only if it has the undo point to return to.
  *   - A rewind without an undo never returns. A volume whose target cannot be read stays as it was, and the others go back. */
 #include <errno.h>
 
@@ -109,7 +109,7 @@ int rewind_request(struct plan *p, const struct volume *seen, wall_ns target, co
         volume_check_begin(p->store, seen, ACTIVITY_REWIND, why) < 0 ||
         check_at_rest(p, seen, why) < 0)
         return ERR_CONFLICT;
-    /* Refuse a time in the future, which would otherwise match the current point. An origin has its time from the
+    /* Refuse a time in the future, which would otherwise match the current point. An undo point has its time from the
      * holder, whose clock may be ahead. */
     if (target <= 0 ||
         (target > p->now.wall + POINTS_INTERVAL_NS && target != seen->mirror->points.undo_to &&
@@ -225,7 +225,7 @@ void rewind_follow_holder(struct plan *p, struct volume *v, const struct mirror_
     }
 }
 
-/* A first request makes the rewind fail. If a holder then cannot return to the origin, a second request hands the
+/* A first request makes the rewind fail. If a holder then cannot return to the undo point, a second request hands the
  * return to the mirror. */
 int rewind_cancel(struct plan *p, struct volume *v, struct errmsg *why)
 {
@@ -384,7 +384,7 @@ void rewind_reconcile(struct plan *p, struct volume *v)
         have_all_finished =
             has_finished(p, plan_get_volume(p, &g.volumes[i]), &why) && have_all_finished;
     /* An error before the writing ends the rewind. An error during the writing begins the return to
-     * the origin. That return cannot be given up, so an error during it is only kept for the
+     * the undo point. That return cannot be given up, so an error during it is only kept for the
      * user. */
     if (why.text[0] != '\0' && !r.is_returning && !cannot_return(&r))
         enter(p, &g, r.step == REWIND_WRITING ? REWIND_WRITING : REWIND_NONE, why.text);

@@ -268,7 +268,7 @@ static void explain_allocation(struct explainer *e, struct why_reason *r, const 
                  EXPLAIN_ERR(t->status.err));
 }
 
-/* Slots that wait for the same reason share one look at the nodes. */
+/* Slots that wait for the same reason share one check of the nodes. */
 static void explain_pending(struct explainer *e, struct why_reason *r, const struct task *t)
 {
     struct why_reason *like = NULL;

@@ -111,13 +111,13 @@ static struct range find(const struct search *s, const char *network, const char
     return (struct range){ bound(s, network, text, 0), bound(s, network, text, 1) };
 }
 
-/* `asker` is a service that sees both. */
+/* `requester` is a service that sees both. */
 static void report(struct search *s, const struct name *a, const struct name *b,
-                   const struct id *asker)
+                   const struct id *requester)
 {
     char text[1024];
 
-    if ((s->health == NULL && a->id != NULL && b->id != NULL && asker != NULL) ||
+    if ((s->health == NULL && a->id != NULL && b->id != NULL && requester != NULL) ||
         !is_first_time(s, &s->listed, slice_of_str(a->text)))
         return;
     (void)snprintf(text, sizeof(text),
@@ -154,7 +154,7 @@ static bool has_name(const struct search *s, const struct name *n, const char *n
 }
 
 static void compare_networks(struct search *s, const char *one, const char *other,
-                             const struct id *asker)
+                             const struct id *requester)
 {
     const struct range both[] = { find(s, one, NULL), find(s, other, NULL) };
     size_t smaller = both[1].end - both[1].first < both[0].end - both[0].first;
@@ -167,7 +167,7 @@ static void compare_networks(struct search *s, const char *one, const char *othe
         struct range same = find(s, larger, n->text);
 
         if (same.first < same.end && !has_name(s, n, larger))
-            report(s, n, &s->names[same.first], asker);
+            report(s, n, &s->names[same.first], requester);
     }
 }
 

@@ -44,10 +44,10 @@ static void check_mirror_set(struct plan *p, const struct volume *before,
 {
     const struct mirror_set *old = &before->mirror->set, *set = &after->mirror->set;
 
-    /* A set in doubt may be replaced with whatever set a node reports. */
+    /* After a restore of the cluster the stored in-sync list may be outdated, so a node's report wins. */
     if (mirror_is_in_doubt(before->mirror) || fields_equal(&mirror_set_type, old, set))
         return;
-    /* A changed set needs a new version. Otherwise the nodes would ignore the change, and the
+    /* A changed list needs a new version. Otherwise the nodes would ignore the change, and the
      * holder could drop a mirror that was promoted. */
     PLAN_REQUIRE(p, after->name, set->version != old->version);
     /* Only a new epoch fences the former holder. */

@@ -159,17 +159,17 @@ enum homing room_at_home(struct plan *p, const struct task *t, const struct home
 
 /* The volumes that tie a task to a node. Each pointer may be NULL. A volume without an ID stands
  * for a copy that the task uses without a claim. */
-struct tie {
+struct tying_volumes {
     const struct volume *volume;  /* the task can only go to its holder */
     const struct volume *apart;   /* a second such volume, with another holder */
     const struct volume *cache;   /* the task prefers its holder */
     struct wanted_volumes wanted; /* to be claimed on the node that the task gets */
 };
 
-/* tie.c: returns the task's tie. If a volume has no claim but a node has a copy, this may first
+/* tie.c: returns the volumes that tie the task. If a volume has no claim but a node has a copy, this may first
  * create a claim on that node. `h` may be NULL. */
-struct tie tie_of(const struct schedule *s, struct plan *p, const struct task *t,
-                  const struct home *h);
+struct tying_volumes tying_volumes_of(const struct schedule *s, struct plan *p,
+                                      const struct task *t, const struct home *h);
 
 /* home.c: fills s->homes from the tasks of s->service. */
 void home_find_all(struct schedule *s, struct plan *p, const struct tasks_view *tasks);

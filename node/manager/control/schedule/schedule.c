@@ -660,7 +660,7 @@ static bool is_worth_moving(const struct schedule *s, const struct home *h,
  * merely tried first, in the same way as a home. `h` is passed by value because it is changed
  * here. */
 static struct choice choose_from(struct schedule *s, struct plan *p, const struct task *t,
-                                 struct home h, const struct tie *tie)
+                                 struct home h, const struct tying_volumes *tie)
 {
     const struct volume *v = tie->volume != NULL ? tie->volume : tie->cache;
     struct choice c = { .how = MOVES, .refusal = FILTER_READY };
@@ -684,7 +684,7 @@ static struct choice choose_from(struct schedule *s, struct plan *p, const struc
 }
 
 static struct choice choose(struct schedule *s, struct plan *p, const struct task *t,
-                            struct home *home, const struct tie *tie)
+                            struct home *home, const struct tying_volumes *tie)
 {
     bool was_kept = home != NULL && home->is_kept;
     struct choice c = { .how = MOVES };
@@ -818,7 +818,7 @@ static void decide(struct schedule *s, struct plan *p, const struct task *t)
 {
     struct home *home;
     struct choice c;
-    struct tie tie;
+    struct tying_volumes tie;
 
     if (task_wait_for_move(p, t))
         return;
@@ -826,7 +826,7 @@ static void decide(struct schedule *s, struct plan *p, const struct task *t)
     if (schedule_hold_for_stray(p, t))
         return;
     home = home_of(s, t);
-    tie = tie_of(s, p, t, home);
+    tie = tying_volumes_of(s, p, t, home);
     c = choose(s, p, t, home, &tie);
     if (c.candidate == NULL && tie.volume != NULL) {
         schedule_set_tied(p, t, tie.volume, tie.apart, c.refusal);

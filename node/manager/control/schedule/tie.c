@@ -57,7 +57,7 @@ static const struct node *find_copy(const struct schedule *s, const char *name,
     return best;
 }
 
-static void add_claim(struct tie *tie, const struct volume *v, bool is_cache)
+static void add_claim(struct tying_volumes *tie, const struct volume *v, bool is_cache)
 {
     if (is_cache)
         tie->cache = v;
@@ -80,9 +80,9 @@ struct question {
 
 enum bond { PREFERS, NEEDS };
 
-/* Ties the task to the node of a copy that has no claim. The tie needs a struct volume, so the
+/* Ties the task to the node of a copy that has no claim. The result needs a struct volume, so the
  * copy gets a temporary struct without an ID. */
-static void add_copy(const struct question *q, struct tie *tie, const struct id *node,
+static void add_copy(const struct question *q, struct tying_volumes *tie, const struct id *node,
                      enum bond how)
 {
     const struct node *n = plan_get_node(q->p, node);
@@ -99,7 +99,7 @@ static void add_copy(const struct question *q, struct tie *tie, const struct id 
     add_claim(tie, v, how == PREFERS || q->w->is_cache || q->w->is_read_only);
 }
 
-static void follow(const struct question *q, struct tie *tie, const struct volume *v)
+static void follow(const struct question *q, struct tying_volumes *tie, const struct volume *v)
 {
     tie->wanted.items[tie->wanted.count++] = *q->w;
     if (v != NULL && v->state != VOLUME_UNBOUND)
@@ -110,7 +110,7 @@ static void follow(const struct question *q, struct tie *tie, const struct volum
  * an upgrade or because a user has put it there, and the task then goes to that node. If no node
  * has a copy, the task prefers the node of another task that mounts the name, so that the two
  * tasks share the volume. */
-static void tie_unclaimed(const struct question *q, struct tie *tie)
+static void tie_unclaimed(const struct question *q, struct tying_volumes *tie)
 {
     const struct node *n = q->own != NULL ? q->own : find_copy(q->s, q->w->name, tie->volume);
     const struct task *other = n != NULL ? NULL : volume_other_user(q->p, q->t, q->w->name);
@@ -130,7 +130,7 @@ static void tie_unclaimed(const struct question *q, struct tie *tie)
 
 /* Handles a volume whose claim is unbound. Unbinding has abandoned only the former holder's
  * data, so a slot with its own copy on another node stays with that copy. */
-static void tie_unbound(const struct question *q, struct tie *tie, const struct volume *v)
+static void tie_unbound(const struct question *q, struct tying_volumes *tie, const struct volume *v)
 {
     if (!wanted_chooses_holder(q->w))
         return;
@@ -165,7 +165,7 @@ static bool has_a_service(const struct plan *p, const struct volume *v)
 /* Handles a volume that has a holder. The task normally follows the claim. But a slot that has
  * written to its own copy on another node stays with that copy, or it would suddenly see other
  * data. A service whose placement excludes the holder uses a separate copy. */
-static void tie_claimed(const struct question *q, struct tie *tie, const struct volume *v)
+static void tie_claimed(const struct question *q, struct tying_volumes *tie, const struct volume *v)
 {
     bool keeps_own = q->had_own && !q->w->is_read_only && !id_equal(&v->node_id, &q->old->node_id);
     bool is_apart = is_pinned_apart(q, v);
@@ -175,7 +175,7 @@ static void tie_claimed(const struct question *q, struct tie *tie, const struct 
         add_copy(q, tie, &q->old->node_id, NEEDS);
     else if (copy != NULL && !(q->w->is_read_only && q->own != NULL))
         /* Use the separate copy. The condition leaves out a task that only reads and has its own
-         * copy, because such a task stays on its predecessor's node without a tie. */
+         * copy, because such a task stays on its predecessor's node without being tied. */
         add_copy(q, tie, &copy->id, NEEDS);
     else if (!is_apart || (copy == NULL && !has_a_service(q->p, v)))
         follow(q, tie, v);
@@ -184,7 +184,7 @@ static void tie_claimed(const struct question *q, struct tie *tie, const struct 
 /* Handles a name that several replicas mount, each on its own node. If the volume was claimed
  * while the service had one replica, the slot that had the claim keeps it. The other slots are
  * not tied. */
-static void tie_shared(const struct question *q, struct tie *tie, const struct volume *v)
+static void tie_shared(const struct question *q, struct tying_volumes *tie, const struct volume *v)
 {
     const struct task_volume *had =
         q->old == NULL ? NULL : task_volume_find(&q->old->volumes, q->w->name);
@@ -193,13 +193,13 @@ static void tie_shared(const struct question *q, struct tie *tie, const struct v
         follow(q, tie, v);
 }
 
-struct tie tie_of(const struct schedule *s, struct plan *p, const struct task *t,
-                  const struct home *h)
+struct tying_volumes tying_volumes_of(const struct schedule *s, struct plan *p,
+                                      const struct task *t, const struct home *h)
 {
     struct wanted_volumes all = volumes_of_task(p, t);
     const struct task *old =
         h == NULL || all.count == 0 ? NULL : plan_get_task(p, &h->predecessor_id);
-    struct tie tie = { .wanted.items = all.items };
+    struct tying_volumes tie = { .wanted.items = all.items };
 
     for (size_t i = 0; i < all.count; i++) {
         const struct wanted_volume w = all.items[i];

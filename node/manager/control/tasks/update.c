@@ -150,23 +150,23 @@ static bool is_dirty(struct plan *p, const struct service *s, const struct slot 
 /* --- Progress */
 
 /* The start of an update: the revision of the service that it introduced, and its time. */
-struct origin {
+struct update_start {
     uint64_t revision;
     wall_ns at; /* 0: no update */
 };
 
-static struct origin last_origin(const struct service *s)
+static struct update_start last_start(const struct service *s)
 {
-    return (struct origin){ s->spec_version,
-                            s->update_status == NULL ? 0 : s->update_status->started_at };
+    return (struct update_start){ s->spec_version,
+                                  s->update_status == NULL ? 0 : s->update_status->started_at };
 }
 
 /* Returns the start of the earliest update in the current series of unfinished updates. That
  * earliest update may already have stopped all working tasks, so only the state before it shows how
  * the service used to run. */
-static struct origin first_origin(const struct service *s)
+static struct update_start first_start(const struct service *s)
 {
-    struct origin o = last_origin(s);
+    struct update_start o = last_start(s);
 
     for (size_t i = s->revisions.count; revision_present(s) != NULL && i-- > 1;) {
         const struct revision *r = &s->revisions.items[i - 1];
@@ -174,13 +174,13 @@ static struct origin first_origin(const struct service *s)
         if (r->outcome == OUTCOME_DONE || r->cause == REVISION_CREATE ||
             r->cause == REVISION_REVERT)
             break;
-        o = (struct origin){ r->number, r->made_at };
+        o = (struct update_start){ r->number, r->made_at };
     }
     return o;
 }
 
-/* Returns whether `t` is a task of an earlier revision that occupied a node at origin `o`. */
-static bool was_there_at(struct plan *p, struct origin o, const struct task *t)
+/* Returns whether `t` is a task of an earlier revision that occupied a node at the start `o`. */
+static bool was_there_at(struct plan *p, struct update_start o, const struct task *t)
 {
     const struct task *stored;
 
@@ -188,7 +188,7 @@ static bool was_there_at(struct plan *p, struct origin o, const struct task *t)
         return false;
     if (!task_state_is_terminal(t->status.state))
         return !task_is_dead(p, t);
-    /* The task has ended; find out whether it ended after the origin. Use the time at which the
+    /* The task has ended; find out whether it ended after the update's start. Use the time at which the
      * store was updated, because the status has a time from the node's clock, which may be off. */
     stored = plan_stored_task(p, t);
     return stored != NULL &&
@@ -198,12 +198,12 @@ static bool was_there_at(struct plan *p, struct origin o, const struct task *t)
 bool update_began_with(struct plan *p, const struct service *s, const struct task *t)
 {
     return s->update_status != NULL &&
-           (was_there_at(p, last_origin(s), t) || was_there_at(p, first_origin(s), t));
+           (was_there_at(p, last_start(s), t) || was_there_at(p, first_start(s), t));
 }
 
-/* Of the dirty tasks that ran at the origin, returns the task that started first, or NULL. */
+/* Of the dirty tasks that ran at the update's start, returns the task that started first, or NULL. */
 static const struct task *longest_running(struct plan *p, const struct service *s,
-                                          struct origin origin, struct tasks_view tasks)
+                                          struct update_start start, struct tasks_view tasks)
 {
     const struct task *found = NULL;
 
@@ -211,9 +211,9 @@ static const struct task *longest_running(struct plan *p, const struct service *
         const struct task *t = tasks.items[i];
 
         if ((t->status.state == TASK_RUNNING || t->status.state == TASK_SHUTDOWN ||
-             t->status.timestamp >= origin.at) &&
+             t->status.timestamp >= start.at) &&
             t->running_since != 0 && (found == NULL || t->running_since < found->running_since) &&
-            was_there_at(p, origin, t) && update_is_dirty(s, t, plan_get_node(p, &t->node_id)))
+            was_there_at(p, start, t) && update_is_dirty(s, t, plan_get_node(p, &t->node_id)))
             found = t;
     }
     return found;
@@ -223,19 +223,19 @@ static const struct task *longest_running(struct plan *p, const struct service *
  * An early exit with status 0 is a failure for a server, but normal for a one-shot task. The spec
  * does not say which kind a service is, and an old task that is running does not prove a server
  * either. So a new task is expected to run only as long as an old task has run. */
-static int64_t run_shown(struct plan *p, const struct service *s, struct origin origin)
+static int64_t run_shown(struct plan *p, const struct service *s, struct update_start start)
 {
     struct tasks_view tasks;
     const struct task *old;
     int64_t shown;
 
-    if (origin.at == 0)
+    if (start.at == 0)
         return 0;
     tasks = plan_tasks_of_service(p, &s->id);
-    old = longest_running(p, s, origin, tasks);
+    old = longest_running(p, s, start, tasks);
     if (old == NULL)
         return 0;
-    shown = origin.at - old->running_since;
+    shown = start.at - old->running_since;
     if (shown >= update_monitor(s))
         return update_monitor(s);
     /* If a task of the same old spec has completed, then exiting is normal for this service. */
@@ -252,7 +252,7 @@ static int64_t run_shown(struct plan *p, const struct service *s, struct origin 
  * nothing. */
 int64_t update_run_expected(struct plan *p, const struct service *s)
 {
-    const struct origin first = first_origin(s), last = last_origin(s);
+    const struct update_start first = first_start(s), last = last_start(s);
     int64_t shown;
 
     if (s->previous_spec == NULL ||

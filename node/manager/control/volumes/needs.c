@@ -2,13 +2,13 @@
  * it prunes volumes or lets them expire, and deletion.c decides from the answer.
  *
  * Terms:
- *   - A kept volume is data that a node has set aside under another name: NAME.moved-ID after a
+ *   - A set-aside volume is data that a node has set aside under another name: NAME.moved-ID after a
  *     move, or NAME.diverged-ID after a restore, failover or adoption.
- *   - A kept volume is superseded if the holder of NAME has data that makes it redundant.
+ *   - A set-aside volume is superseded if the holder of NAME has data that makes it redundant.
  *   - The ancestors of a claim are the IDs of the copies through which its present data has moved.
  *
  * Invariants:
- *   - A kept volume counts as superseded only on current evidence that the holder has its data.
+ *   - A set-aside volume counts as superseded only on current evidence that the holder has its data.
  *   - The answer omits the volumes without any need. So the leader gives no answer at all while the
  *     node's list of volumes is unknown or stale: an omission would permit a deletion. */
 #include "node/manager/control/volumes/needs.h"
@@ -34,7 +34,7 @@ bool volume_is_superseded(const struct store *s, const struct node_volume *kept)
     const struct node *holder = v == NULL ? NULL : store_node(s, &v->node_id);
     const char *id;
 
-    /* If the holder's data is out of reach, unconfirmed or being replaced, the kept volume may turn
+    /* If the holder's data is out of reach, unconfirmed or being replaced, the set-aside volume may turn
      * out to be the last copy. */
     if (holder == NULL || holder->status.state != NODE_READY || node_disk_fails(holder) ||
         holder->description.volumes.is_stale || v->state != VOLUME_BOUND ||

@@ -145,7 +145,7 @@ static inline struct point_name name_of(const struct point *p)
 
 /* Returns whether the point has the state just before a rewind. Its records do not count against
  * the budget, so that one rewind does not push out the points that a second attempt needs. */
-static inline bool is_origin(const struct point *p)
+static inline bool is_undo_point(const struct point *p)
 {
     return p->is_marked && p->purpose == POINT_FOR_REWIND;
 }

@@ -75,7 +75,7 @@ static void assess(struct point_log *l)
         p->age = i + 1 == l->all.count ? (int64_t)MIN(l->now - l->newest_at, (mono_ns)AGE_MAX)
                                        : MIN(p[1].age + time_to_neighbour(p, next), AGE_MAX);
         p->is_precious = p->is_confirmed && p->is_marked && p->purpose != POINT_FOR_JOB &&
-                         (is_origin(p) || is_of_last_deploys(&deploys, p));
+                         (is_undo_point(p) || is_of_last_deploys(&deploys, p));
         p->predecessors = 0;
         if (next != NULL) {
             next->predecessors++;
@@ -108,7 +108,7 @@ static bool has_oldest_expired(const struct point_log *l)
 /* --- Space */
 
 struct space {
-    uint64_t used, counted, limit; /* `counted` and `limit` leave out the files of origins */
+    uint64_t used, counted, limit; /* `counted` and `limit` leave out the files of undo points */
     /* An upper bound of `counted` after merging all points, known without a survey. */
     uint64_t least_at_most;
 };
@@ -129,7 +129,7 @@ static struct space space_of(const struct point_log *l)
         const struct point *p = &l->all.items[i];
 
         s.used += p->len;
-        section += is_origin(p) ? 0 : p->len;
+        section += is_undo_point(p) ? 0 : p->len;
         if (p->is_precious || i == 0) {
             s.counted += section;
             s.least_at_most += MIN(section, whole_volume_len(l));

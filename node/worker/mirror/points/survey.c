@@ -18,7 +18,7 @@ void survey_take_record(struct point_log *l, const struct point_record *r)
 {
     const size_t count = (size_t)__builtin_popcountll(seen_add(l, r));
 
-    if (count > 0 && !is_origin(log_find_number(l, l->job.subject)))
+    if (count > 0 && !is_undo_point(log_find_number(l, l->job.subject)))
         l->survey.len += POINT_RECORD_HEAD_LEN + l->job.reader.data_len * count / r->count;
 }
 

@@ -31,7 +31,7 @@ struct rewind_order {
     bool has_no_undo;
 };
 /* Gives a copy that is not mounted the state of the point `target`.
- *   ERR_NOT_FOUND, ERR_CORRUPT; ERR_FULL: the origin could not be kept, and nothing was written. Without an undo, the image is whole after each of these. */
+ *   ERR_NOT_FOUND, ERR_CORRUPT; ERR_FULL: the undo point could not be kept, and nothing was written. Without an undo, the image is whole after each of these. */
 NODISCARD int rewind_copy(const char *dir, const struct rewind_order *order, struct errmsg *why);
 
 /* As unmount_copy(), but a flush that fails is an error. */

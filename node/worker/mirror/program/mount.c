@@ -186,9 +186,9 @@ int check_copy(const char *dir, enum ext4_check how, struct errmsg *why)
     return rc;
 }
 
-/* Returns how many bytes the origin's file can get and keep. If that file takes the disk below its
+/* Returns how many bytes the undo point's file can get and keep. If that file takes the disk below its
  * reserve, the older points are dropped first, so their space counts too. */
-static uint64_t room_for_origin(const char *dir, uint64_t room)
+static uint64_t room_for_undo_point(const char *dir, uint64_t room)
 {
     struct point_list all;
     struct statvfs fs;
@@ -230,12 +230,12 @@ static struct slice find_unused(const char *dir, const struct rewind_order *orde
     return slice_of(bits, point_view_close(&view, rc, &ignored) < 0 ? 0 : count / 8);
 }
 
-/* Fails unless the origin's file can keep all that the rewind replaces. Otherwise the present state would be dropped right
+/* Fails unless the undo point's file can keep all that the rewind replaces. Otherwise the present state would be dropped right
  * after the rewind. Space that was blank and unused at the target is left as it is, if that is worth mounting the target. */
 static int plan_switch(const char *dir, const struct rewind_order *order, struct switch_order *s,
                        struct errmsg *why)
 {
-    const uint64_t room = order->has_no_undo ? UINT64_MAX : room_for_origin(dir, order->room);
+    const uint64_t room = order->has_no_undo ? UINT64_MAX : room_for_undo_point(dir, order->room);
     const uint64_t most = order->has_no_undo ? UINT64_MAX : MIN(order->budget, room);
     struct past counted;
     int rc = count_writes(dir, s, &counted, why);
@@ -256,7 +256,7 @@ static int plan_switch(const char *dir, const struct rewind_order *order, struct
                                                       : "free that much space on its holder");
 }
 
-/* The writes go through the served file, so the mirror receives them, and the origin's file records
+/* The writes go through the served file, so the mirror receives them, and the undo point's file records
  * what they replace. Those records come last in the chain, and repeat sectors that are copied already.
  * So the rewind can be repeated from any state that a crash or a failover leaves. */
 static int write_target(const char *dir, const struct rewind_order *order, struct errmsg *why)
@@ -266,14 +266,14 @@ static int write_target(const char *dir, const struct rewind_order *order, struc
     struct point newest = { 0 };
     int file, rc = point_files_find(dir, order->target, &s.target, &newest, why);
 
-    /* No point is taken during a rewind. So a point after the origin means that this rewind has
+    /* No point is taken during a rewind. So a point after the undo point means that this rewind has
      * ended, and that the command comes from managers that were restored from a backup. */
     if (newest.since > order->origin)
         return 0;
     if (rc == 0 && newest.since != order->origin && !order->has_no_undo)
         rc = errmsg_set(why, ERR_NOT_FOUND,
                         "its holder has no point of the state before the rewind");
-    /* A return to the origin skips the check, because it must be done even if space is short. */
+    /* A return to the undo point skips the check, because it must be done even if space is short. */
     if (rc == 0 && (s.target.number != newest.number || order->has_no_undo))
         rc = plan_switch(dir, order, &s, why);
     file = rc < 0 ? rc : open_served_file(dir, why);

@@ -2,8 +2,8 @@
  * a mixture of the two states. Blocks.
  *
  * The first sector has the file system's superblock. It is replaced by a marker before any other sector
- * changes, and is written last. The marker names the rewind's origin. It reaches the mirror like any
- * write, so either copy can return to that origin, even if the managers have forgotten the rewind. */
+ * changes, and is written last. The marker names the rewind's undo point. It reaches the mirror like any
+ * write, so either copy can return to that undo point, even if the managers have forgotten the rewind. */
 #ifndef NODE_WORKER_MIRROR_PROGRAM_SWITCH_H
 #define NODE_WORKER_MIRROR_PROGRAM_SWITCH_H
 
@@ -20,7 +20,7 @@ struct switch_order {
 NODISCARD int switch_to_point(const char *dir, int file, const struct switch_order *order,
                               struct errmsg *why);
 
-/* Returns the image to the origin of an interrupted rewind. Does nothing if the image is whole. */
+/* Returns the image to the undo point of an interrupted rewind. Does nothing if the image is whole. */
 NODISCARD int switch_back_if_interrupted(const char *dir, int file, struct errmsg *why);
 
 #endif /* NODE_WORKER_MIRROR_PROGRAM_SWITCH_H */

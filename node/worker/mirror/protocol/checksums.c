@@ -379,7 +379,7 @@ void checksums_step(struct replica *r)
 {
     struct checksums *c = &r->checksums;
 
-    /* Without a set, the size of the image is not known. */
+    /* Without an in-sync list, the size of the image is not known. */
     if (r->disk_error < 0 || extent_count(r) == 0)
         return;
     if (r->now < c->sum_at) {

@@ -3,7 +3,7 @@
  *
  * Terms:
  *   - A replica's generation is a number on its disk. The replica raises it within a second after its
- *     image has changed on disk. Its upper half is the version of the set at that time.
+ *     image has changed on disk. Its upper half is the version of the in-sync list at that time.
  *   - The shared generation is the last generation that a replica had while it was connected. The
  *     replica announces that number in each ping, and its peer records the highest one.
  *   - A replica has gone back if its peer has heard a higher shared generation than it has now.
@@ -106,12 +106,12 @@ static bool has_unsaved_changes(const struct replica *r)
 
 /* --- Serving */
 
-/* Adjusts the state that is about to be saved with a new set. */
+/* Adjusts the state that is about to be saved with a new in-sync list. */
 void generation_change_set(struct replica *r, struct replica_state *next, bool has_new_peer)
 {
     struct generations *g = &r->generations;
 
-    /* The set may name another peer, or may be far newer than the one that the inquiry was for. */
+    /* The in-sync list may name another peer, or may be far newer than the one that the inquiry was for. */
     g->has_inquired = false;
     g->inquiry_ends_at = 0;
     g->has_refused_holder = false;
@@ -123,7 +123,7 @@ void generation_change_set(struct replica *r, struct replica_state *next, bool h
     next->is_behind = next->went_back = false;
 }
 
-/* Decides whether the holder of `s`, a set with a new epoch, may serve that epoch. The saved set is
+/* Decides whether the holder of `s`, an in-sync list with a new epoch, may serve that epoch. The saved list is
  * still the previous one. */
 bool generation_may_serve(const struct replica *r, const struct mirror_set *s)
 {

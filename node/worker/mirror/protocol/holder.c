@@ -19,9 +19,9 @@
  * The mirror is whole once it has confirmed a flush that followed all the data that it lacked.
  *
  * Invariants:
- *   - A flush succeeds only when each replica that may be in the in-sync set has all earlier writes
+ *   - A flush succeeds only when each replica that may be in the in-sync list has all earlier writes
  *     on disk. The holder starts to wait for the mirror before it asks the managers to add the
- *     mirror, and stops only when it has seen a later version of the set without the mirror, or when
+ *     mirror, and stops only when it has seen a later version of the in-sync list without the mirror, or when
  *     the mirror has recorded on its own disk that it must not be promoted.
  *   - An extent's mark is on disk before a write to the extent is applied or sent. The mark is
  *     cleared only after both replicas have flushed, on a connection that has caught up.

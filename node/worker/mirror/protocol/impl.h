@@ -152,7 +152,7 @@ struct generations {
     uint64_t reported; /* in the status */
     bool has_changed;  /* the image on disk, since the generation was last raised */
     bool is_trusted;   /* this process knows that its image has not gone back in time */
-    bool has_inquired; /* for the present set */
+    bool has_inquired; /* for the present in-sync list */
     bool has_refused_holder;
     uint64_t wished_restart_in; /* a version */
     mono_ns inquiry_ends_at, save_at, report_at;
@@ -211,7 +211,7 @@ struct points {
         uint64_t point; /* the point's number, until the point is on disk */
     } served;
     uint32_t damaged; /* damaged files of points that the last comparison has found */
-    bool has_taken_origin, has_command, has_policy;
+    bool has_taken_undo_point, has_command, has_policy;
     struct buffer *marker_load;
     wall_ns marker_origin; /* points/marker.h; 0: the image is whole */
     enum { MARKER_STAYS, MARKER_OVERWRITTEN, MARKER_SYNCING } marker;

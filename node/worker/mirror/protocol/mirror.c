@@ -7,7 +7,7 @@
  *   - The image counts as partial from the first write of a catch-up until all the data that it lacked
  *     is on disk. Catching up copies blocks by position, not in the order in which they were
  *     written, so a partial image may not be a consistent file system, unless the mirror is still
- *     in the in-sync set.
+ *     in the in-sync list.
  *   - The mirror may have marks from a time when it was the holder. It clears them only when the
  *     image stops being partial, so an interrupted catch-up compares those extents again.
  *   - The mirror records that it is behind before it lets the holder continue alone. */

@@ -45,8 +45,8 @@ enum mount_action mounting_decide(const struct mounting *m, const struct mirror_
 {
     if (has_mount && !status->is_mounted)
         return ACTION_KILL_AND_UNMOUNT;
-    /* The node may know a newer set than the managers, as after a restore of the cluster. Do
-     * nothing until they have learnt that set from the report. */
+    /* The node may know a newer list than the managers, as after a restore of the cluster. Do
+     * nothing until they have learnt that list from the report. */
     if (status->set.version != command->set.version)
         return ACTION_NONE;
     if (status->is_mounted && command->unmounts)

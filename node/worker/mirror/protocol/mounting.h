@@ -8,7 +8,7 @@
  *   - A file system in which the kernel has found errors counts as unmounted at once, and is mounted again only
  *     after e2fsck has left it without errors.
  *   - Only a user's request runs a repair that may drop files.
- *   - From the origin of a rewind to its end, nothing else uses the image. */
+ *   - From the undo point of a rewind to its end, nothing else uses the image. */
 #ifndef NODE_WORKER_MIRROR_PROTOCOL_MOUNTING_H
 #define NODE_WORKER_MIRROR_PROTOCOL_MOUNTING_H
 

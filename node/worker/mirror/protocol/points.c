@@ -11,7 +11,7 @@
  * Invariants:
  *   - The mirror takes a point only where its image equals the holder's, so not while it catches up.
  *   - During a rewind no point is taken, because the image is then a mixture of two states.
- *   - While the image has the marker of a rewind, its origin is kept, whatever the managers know. */
+ *   - While the image has the marker of a rewind, its undo point is kept, whatever the managers know. */
 #include <string.h>
 
 #include "base/byte_order.h"
@@ -170,7 +170,7 @@ static void set_policy(struct replica *r)
 }
 
 /* Reads the image's rewind marker once, before the undo log gets its first policy. The log drops no
- * point until then, so the origin that the marker names cannot be lost. */
+ * point until then, so the undo point that the marker names cannot be lost. */
 static void read_marker(struct replica *r)
 {
     struct points *p = &r->points;
@@ -331,16 +331,16 @@ static void take_due_points(struct replica *r)
 
     if (!may_take_points(r))
         return;
-    /* A rewind first takes a point of the present state, its origin, to which it returns if it
+    /* A rewind first takes a point of the present state, its undo point, to which it returns if it
      * fails. No further point may be taken, even if the repair of a damaged sector writes to the
-     * image, because rewind_copy() rewinds only while the origin is the newest point. */
+     * image, because rewind_copy() rewinds only while the undo point is the newest point. */
     if (p->command.step == REWIND_MARKING) {
-        if (!p->has_taken_origin)
+        if (!p->has_taken_undo_point)
             take(r, 0, &(enum point_purpose){ POINT_FOR_REWIND });
-        p->has_taken_origin = true;
+        p->has_taken_undo_point = true;
         return;
     }
-    p->has_taken_origin = false;
+    p->has_taken_undo_point = false;
     if (is_mark_due(r, &p->of_managers))
         serve_mark(r, &p->of_managers);
     if (is_mark_due(r, &p->of_node))
@@ -407,7 +407,7 @@ static void follow_step(struct replica *r)
     p->due_at = 0;
 }
 
-/* A rewind names its origin by a time, so the clock makes no step meanwhile. */
+/* A rewind names its undo point by a time, so the clock makes no step meanwhile. */
 static void read_clock(struct replica *r)
 {
     struct points *p = &r->points;

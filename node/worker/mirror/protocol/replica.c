@@ -5,19 +5,19 @@
  * Terms:
  *   - A replica is one copy: a block image with its saved state and its marks. The holder is the
  *     replica that serves reads and writes. The mirror receives the holder's writes.
- *   - The set (struct mirror_set) is the managers' record of which replica has which role, and of
- *     whether the mirror is in the in-sync set, that is, has every acknowledged write. Only a
- *     mirror in the in-sync set is promoted automatically.
- *   - The set's version grows with every change. Its epoch grows whenever a holder begins to serve:
+ *   - The in-sync list (struct mirror_set) is the managers' record of which replica has which role, and of
+ *     whether the mirror is in sync, that is, has every acknowledged write. Only a
+ *     mirror in the in-sync list is promoted automatically.
+ *   - The in-sync list's version grows with every change. Its epoch grows whenever a holder begins to serve:
  *     after a failover, and after a restart of the holder.
- *   - A wish is a change of the set that the holder asks the managers for.
+ *   - A wish is a change of the in-sync list that the holder asks the managers for.
  *   - The image consists of sectors, which form blocks, which form extents. An extent's mark is a
  *     bit on disk that says that the two images may differ in that extent.
- *   - A replica is behind if it knows that it may lack acknowledged writes although the set lists
+ *   - A replica is behind if it knows that it may lack acknowledged writes although the in-sync list has
  *     it: it has left for a shutdown, or the holder has told it that it has gone back in time.
  *
  * Invariants:
- *   - A replica saves a set before it acts on the set, so a crash cannot take it back to an earlier
+ *   - A replica saves an in-sync list before it acts on the in-sync list, so a crash cannot take it back to an earlier
  *     role.
  *   - A holder serves only an epoch that began while its process was running. After a crash it may
  *     have lost writes that the mirror has, so it needs a new epoch.
@@ -227,12 +227,12 @@ void replica_command(struct replica *r, const struct mirror_command *command)
     r->comparison_due = command->comparison;
     r->is_comparison_urgent = command->is_comparison_urgent;
     points_command(r, command);
-    /* Ignore a set that is not newer, since a delayed command must not undo a failover. Also ignore
-     * a set that does not name this replica, or whose size exceeds what the bitmaps can cover. */
+    /* Ignore an in-sync list that is not newer, since a delayed command must not undo a failover. Also ignore
+     * an in-sync list that does not name this replica, or whose size exceeds what the bitmaps can cover. */
     if (r->disk_error < 0 || r->is_closing || s->version <= r->cfg.state.set.version ||
         !(holds || is_own(r, &s->mirror)) || s->size > 8 * r->cfg.bitmap_len * extent_len(r))
         return;
-    /* Stop before the new set is saved, so that no flush of the old epoch succeeds afterwards. */
+    /* Stop before the new in-sync list is saved, so that no flush of the old epoch succeeds afterwards. */
     if (is_new_epoch)
         replica_stop_serving(r);
     if (has_new_peer) {
@@ -268,7 +268,7 @@ static enum mirror_wish wish(const struct replica *r)
         return holder_wish(r);
     if (!replica_is_holder(r) || generation_must_inquire(r))
         return WISH_NONE;
-    /* The set names this replica as the holder, but it does not serve. With a failed disk or old
+    /* The in-sync list names this replica as the holder, but it does not serve. With a failed disk or old
      * data it asks for a failover. Otherwise it has restarted or was refused by its peer, and needs
      * a new epoch. */
     return r->disk_error < 0 || state->is_behind || state->went_back ? WISH_RESIGN : WISH_RESTART;

@@ -87,7 +87,7 @@ NODISCARD int replica_new(const struct replica_config *cfg, struct replica **out
 /* Accepts NULL. The disk must have finished with all requests. */
 void replica_free(struct replica *r);
 
-/* From the managers. A set is ignored if it is not newer, or does not have this copy's key. */
+/* From the managers. An in-sync list is ignored if it is not newer, or does not have this copy's key. */
 void replica_command(struct replica *r, const struct mirror_command *command);
 void replica_end_request(struct replica *r, struct disk_request *request, int err);
 mono_ns replica_step(struct replica *r, mono_ns now); /* returns the time of the next step */

@@ -254,7 +254,7 @@ static int copy_folder(const struct level *l, const char *name, struct stat st)
     const int from = open_dir(l->from, name), to = open_dir(l->to, name);
 
     if (rc == 0 && (to == -ENOTDIR || to == -ELOOP))
-        rc = report_kept(l->w, "it is a folder only in the project");
+        rc = report_kept(l->w, "it is a folder in the project, but not in the volume");
     else if (rc == 0)
         rc = MIN(from, to) < 0 ? MIN(from, to)
                                : each_entry((struct level){ l->w, from, to, copy_entry }, from);

@@ -155,7 +155,8 @@ static void note_attempt(struct member *m, const char *reference, int err, const
         return;
     (void)snprintf(retry->reference, sizeof(retry->reference), "%s", reference);
     (void)snprintf(retry->message, sizeof(retry->message), "%s",
-                   err == 0 ? "it is gone after each fetch" : str_or(message, err_text(err)));
+                   err == 0 ? "the image disappears after each fetch"
+                            : str_or(message, err_text(err)));
     utf8_repair(retry->message);
     if (retry->failures == FAILURES_TO_REPORT)
         log_warn("images", "cannot keep a copy of %s: %s", reference, retry->message);

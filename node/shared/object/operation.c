@@ -425,7 +425,7 @@ static int describe_restore(struct operation *op, const struct volume *v)
     if (!str_is_empty(v->backup.restored_as.name))
         return describe_copy(op, v);
     time_format(v->backup.restored_from, time);
-    if (add_detail(op, "any data that it had is kept as volume %s.diverged-*", v->name) < 0)
+    if (add_detail(op, "any data that it had is set aside as volume %s.diverged-*", v->name) < 0)
         return -ENOMEM;
     if (add_detail(op, "%s`shoal volume adopt %.200s.diverged-%.8s` goes back to it",
                    id_is_none(&v->backup.expiring) ? "" : "it is removed after a day; until then ",

@@ -84,7 +84,8 @@ static int check_fits(struct copy *c, const char *inner)
     int rc = dir_make(inner, 0755);
 
     if (rc == 0 && !reserve_has_inodes(inner, size.inodes))
-        return refuse_as_too_small(c, inner, ", because each needs 8 KiB of the size");
+        return refuse_as_too_small(c, inner,
+                                   ", because the volume has room for one file per 8 KiB");
     if (rc == 0 && !reserve_has_room(inner, size.block_bytes, NULL))
         return refuse_as_too_small(c, inner, "");
     return rc;

@@ -154,7 +154,7 @@ int names_set_aside(struct background_job *bg, const char *data_dir, enum copy_a
         return errmsg_system(&bg->errmsg, rc, "cannot move %s to volume %s", data_dir, name);
     if (does_expire)
         IGNORE(retired_set(copy_data_dir(c, name).text)); /* without the mark it is kept */
-    log_info("volumes", "volume %s: this node's data is kept as %s", c->report.command.volume,
+    log_info("volumes", "volume %s: this node's data is set aside as %s", c->report.command.volume,
              name);
     return 0;
 }
@@ -198,11 +198,10 @@ static int keep_staged(struct background_job *bg, const char *volume)
         rc = staging_install(c->dir.text, data_dir.text, bg);
     if (rc < 0)
         return rc;
-    log_warn(
-        "volumes",
-        "volume %s: this node's copy of it is kept as the volume %s, as it may be the last one; "
-        "`shoal volume rm %s` deletes it",
-        volume, name.text, name.text);
+    log_warn("volumes",
+             "volume %s: this node's copy of it is set aside as the volume %s, as it may be the "
+             "last one; `shoal volume rm %s` deletes it",
+             volume, name.text, name.text);
     return 1;
 }
 

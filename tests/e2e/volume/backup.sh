@@ -75,7 +75,7 @@ echo newer >"$(data_on 2)/rows"
 expect_success 'is restored as old on h2' shoal 2 volume restore --as old data
 expect_prints $'kept\nnewer' cat "$(volumes_of 2)/old/_data/rows" "$(data_on 2)/rows"
 expect_error 'volume old (exists|has data)' shoal 2 volume restore --as old data
-expect_success 'is kept as volume data.diverged' shoal 2 volume restore --replace data
+expect_success 'is set aside as volume data.diverged' shoal 2 volume restore --replace data
 kept=$(basename "$(volumes_of 2)"/data.diverged-*)
 expect_prints null jq '.[0].Labels["shoal.volume.expires"]' <(shoal 2 volume inspect "$kept")
 expect_exit 0 shoal 2 volume prune --all

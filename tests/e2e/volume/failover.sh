@@ -130,7 +130,7 @@ expect_exit 0 shoal 2 init --advertise-addr "$(address 2)"
 expect_within 30 has_no_copies 2
 expect_success '^data.copied-' shoal 2 volume ls
 expect_prints new cat "$(volumes_of 2)"/data.copied-*/_data/rows
-expect_exit 0 grep -q 'is kept as the volume data.copied-' "$WORK/2/log"
+expect_exit 0 grep -q 'is set aside as the volume data.copied-' "$WORK/2/log"
 
 say "-- prune spares what is kept, and the new cluster adopts it"
 expect_success 'may be the last copy' shoal 2 volume prune --all

@@ -69,7 +69,7 @@ expect_match '^shoal: read volume blog_db as of 20.* XST$'
 expect_prints one cat table
 shoal 1 volume extract --at "$before" blog_db /table >table 2>note
 expect_success 'as of 20.* XST' cat note
-expect_error 'it is only .* XST; for the day before, give --to "20' shoal 1 stack rewind --yes --to "$(date -d '+20 min' +%R)" blog
+expect_error 'it is only .* XST; for the day before, use --to "20' shoal 1 stack rewind --yes --to "$(date -d '+20 min' +%R)" blog
 
 say "-- a folder at two times"
 expect_prints 'C /table' changes --from "$second" --to "$before" blog_db

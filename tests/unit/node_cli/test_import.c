@@ -302,7 +302,7 @@ TEST(test_other_users_of_the_files_are_refused_or_named)
 TEST(test_files_that_do_not_describe_what_runs_are_refused)
 {
     static const struct row rows[] = {
-        { "a variable", WEB("environment: [A=2]"), "", NULL, "another value of A " },
+        { "a variable", WEB("environment: [A=2]"), "", NULL, "a value of A that differs" },
         { "another source", WEB("volumes: ['./new:/up']"), BIND("/app/up", "/up"), NULL,
           "another mount at /up" },
         { "another kind", WEB("volumes: ['db:/up']"), BIND("/app/up", "/up"), NULL,
@@ -331,8 +331,9 @@ TEST(test_files_that_do_not_describe_what_runs_are_refused)
 TEST(test_no_setting_of_a_container_is_dropped_unseen)
 {
 #define PASSES "Notes", "null"
-#define NOTED(what) \
-    "Notes", "['the container of web has " what ", which the stack does not get from the files']"
+#define NOTED(what)                             \
+    "Notes", "['the container of web has " what \
+             ", which the stack does not get from the Compose files']"
 #define PORT "'HostConfig':{'PortBindings':{'80/tcp':[{'HostPort':'8080'}]}},"
     static const struct {
         const char *members;

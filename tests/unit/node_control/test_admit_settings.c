@@ -60,7 +60,7 @@ TEST(test_a_floating_address_must_be_free)
         { "a free address", ASKS("192.0.2.50"), "yes" },
         { "not a subnet", ASKS("192.0.2.50/24"), "192.0.2.50/24 is not an IP address" },
         { "a name with a hook", ASKS("WWW.example.com") " .has_hook", "yes" },
-        { "not without one", ASKS("www.example.com"), "www.example.com is a name" },
+        { "not without one", ASKS("www.example.com"), "www.example.com is a DNS name" },
         { "a slip is no name", ASKS("192.0.2.500") " .has_hook",
           "192.0.2.500 is not an IP address" },
         { "nor is an option", ASKS("-f.example.com") " .has_hook",

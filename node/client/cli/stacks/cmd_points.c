@@ -27,7 +27,8 @@ static const struct option_def rewind_options[] = {
       .help = "return to the data from before the first of several rewinds" },
     { .name = "no-undo",
       .kind = OPTION_FLAG,
-      .help = "need no free space; the present data and the points after that time are lost" },
+      .help = "rewind even without free disk space; the present data and the points after that "
+              "time are lost" },
     { .name = "dry-run", .kind = OPTION_FLAG, .help = "only show what would happen" },
     { .name = "yes", .letter = 'y', .kind = OPTION_FLAG, .help = "do not ask for confirmation" },
     { .include = detach_options },
@@ -60,7 +61,7 @@ static const struct option_def diff_options[] = {
     { .name = "from", .placeholder = "TIME", .help = MOMENT_FORMS },
     { .name = "to",
       .placeholder = "TIME",
-      .help = "the other time (default: the files as they are now)" },
+      .help = "the time to compare with (default: the files as they are now)" },
     OPTIONS_END,
 };
 
@@ -147,7 +148,8 @@ static int free_points(struct invocation *in)
     if (exit_of(call(in, "POST", body, NULL, "/volumes/%s/mirror", in_url(in, volume).text)) !=
         EXIT_OK)
         return EXIT_ERROR;
-    printable_printf(stdout, "volume %s keeps only what its labels ask for\n", volume);
+    printable_printf(stdout, "volume %s now keeps only the points that its labels ask for\n",
+                     volume);
     return EXIT_OK;
 }
 

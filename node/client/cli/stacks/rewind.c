@@ -30,8 +30,9 @@ static bool check_day(const char *option, const char *text, wall_ns time, wall_n
     wall_ns next;
 
     if (moment_read(text, now + SLIP_NS, &next) && next > now)
-        return stack_report("--%s %s: it is only %s; for the day before, give --%s \"%s\"", option,
-                            text, moment_show(now).text, option, shown.text);
+        return stack_report("--%s %s: that time is still ahead, as it is only %s; for the day "
+                            "before, use --%s \"%s\"",
+                            option, text, moment_show(now).text, option, shown.text);
     if (strncmp(shown.text, moment_show(now).text, strlen("2026-12-31")) != 0)
         (void)stack_report("warning: --%s %s means yesterday, %s", option, text, shown.text);
     return true;
@@ -368,11 +369,10 @@ bool rewind_plan_aim_at_present(struct invocation *in, struct rewind_plan *plan)
             return false;
         t->time = times.present;
         if (t->time == 0 && targets->count == 1)
-            return stack_report(
-                "there is no present to return to: %s is there already, or its points of that time "
-                "have "
-                "expired, or a version before 0.15.0 has rewound it; --to takes any time",
-                in->args.positional[0]);
+            return stack_report("there is no present to return to: %s is not rewound, the points "
+                                "from before its rewind have expired, or a version before 0.15.0 "
+                                "has rewound it; choose a time with --to",
+                                in->args.positional[0]);
         if (t->time == 0 && !leave_out(plan, i, "has not left the present"))
             return false;
     }
@@ -391,10 +391,10 @@ static void warn_of_eviction(struct invocation *in, const struct rewind_target *
         v.mirror != NULL &&
         points_undo_may_evict(&spans, marks_holder_time(&v.mirror->points, t->time),
                               v.mirror->set.size))
-        (void)stack_report("warning: keeping the present data of volume %s may take the disk of %s "
-                           "below --disk-min-free, which "
-                           "costs the earlier points; free some space there first",
-                           t->volume, v.node_name);
+        (void)stack_report(
+            "warning: keeping the present data of volume %s may take the disk of %s below "
+            "--disk-min-free, which deletes the earlier points; free some space there first",
+            t->volume, v.node_name);
     fields_deinit(&point_spans_type, &spans);
     fields_deinit(&volume_type, &v);
 }
@@ -408,10 +408,11 @@ static void warn_of_missing_mirror(struct invocation *in, const struct rewind_ta
     if (get_claim(in, t->volume, &v) && v.mirror != NULL &&
         (!v.mirror->set.is_in_sync || !v.mirror->of_holder.is_connected ||
          v.mirror->points.mirror_lacks_past))
-        (void)stack_report("warning: volume %s may also lose points before that time, because its "
-                           "mirror cannot supply them now; to keep them, wait until `shoal volume "
-                           "status %s` shows a mirror that is in sync and fetches nothing",
-                           t->volume, t->volume);
+        (void)stack_report(
+            "warning: volume %s may also lose points before that time, because its mirror cannot "
+            "supply them now; to keep them, wait until `shoal volume status %s` shows that the "
+            "mirror is in sync, and that no points are being fetched",
+            t->volume, t->volume);
     fields_deinit(&volume_type, &v);
 }
 

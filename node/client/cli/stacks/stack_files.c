@@ -88,9 +88,9 @@ static json_t *read_files(struct stack_api *api, const struct args *a, json_t **
          i++)
         if (request.usual_file != NULL && usual[i] != request.usual_file &&
             access(usual[i], F_OK) == 0)
-            (void)stack_report(
-                "%s hides %s; if that is your file, move the lines there and remove %s",
-                request.usual_file, usual[i], request.usual_file);
+            (void)stack_report("%s hides %s; if the second is your Compose file, move the lines "
+                               "into it and remove %s",
+                               request.usual_file, usual[i], request.usual_file);
     return stack;
 }
 

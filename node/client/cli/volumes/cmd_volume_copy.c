@@ -128,8 +128,9 @@ static int run_rebalance(struct invocation *in)
     if (result == EXIT_OK && !answer_read(&begun_moves_type, answer, &begun))
         result = EXIT_ERROR;
     else if (result == EXIT_OK && begun.moves.count == 0)
-        printable_printf(stdout, "no volume moves: the load is as even as the mirrors that are "
-                                 "ready to take over allow\n");
+        printable_printf(
+            stdout,
+            "no volume moves: no swap with a mirror that is ready would spread the load better\n");
     for (size_t i = 0; i < begun.moves.count && (result == EXIT_OK || result == EXIT_ERROR); i++) {
         const struct begun_move *m = &begun.moves.items[i];
         const int waited = operation_wait(in, SHOWS_PROGRESS, args_flag(&in->args, "detach"),
@@ -409,8 +410,8 @@ static void print_points(const char *volume, const struct volume_mirror *m)
     if (points->aside.until != 0)
         printable_printf(
             stdout,
-            "its points are set aside until %s, while the disk has room; they return with the "
-            "former labels, and `shoal volume points --free %s` deletes them now\n",
+            "its points are set aside until %s, while the disk has room; the former labels bring "
+            "them back, and `shoal volume points --free %s` deletes them now\n",
             moment_show(points->aside.until).text, volume);
     if (points->rewind.step != REWIND_NONE)
         printable_printf(stdout, "it is being rewound to %s: %s\n",
@@ -595,9 +596,8 @@ const struct command volume_copy_commands[] = {
       .run = run_failover },
     { .name = "volume adopt",
       .usage = "VOLUME",
-      .help = "use a copy that a node has kept, or what `volume rm` has set aside, as the volume's "
-              "data; the present data is kept "
-              "under another name",
+      .help = "make data that was set aside the volume's current data; the present data is set "
+              "aside in turn",
       .options = adopt_options,
       .min_args = 1,
       .max_args = 1,

@@ -418,8 +418,8 @@ static bool sends_again(const struct planner *p, const char *source, const json_
     if (text_is(root, "Use", "read-only"))
         return true;
     if (was_file != (facts->kind == PATH_FILE))
-        return stack_report("warning: %s is not sent, because it was a %s when the stack got it; "
-                            "give it another name",
+        return stack_report("warning: %s is not sent, because it was a %s when it was first "
+                            "deployed; give it another name",
                             path, was_file ? "file" : "folder");
     if (facts->has_binary && *setting_of(p, source) == '\0')
         return stack_report("warning: %s is not sent, because it now has binary files, which may "
@@ -473,8 +473,8 @@ static bool has_appeared_as_file(const struct planner *p, const char *source, co
     if (facts.kind == PATH_FOLDER && *setting_of(p, source) == '\0' &&
         strcmp(guess_use(bind, &facts), "settings") == 0)
         (void)stack_report("warning: %s is not sent, because it was missing at the first deploy, "
-                           "and so counts as data; "
-                           "to send it, add `paths: {\"%s\": settings}` to x-shoal, or else `data`",
+                           "and so counts as data; to send it, add `paths: {\"%s\": settings}` to "
+                           "x-shoal; `data` instead of `settings` ends this warning",
                            path, path);
     return facts.kind == PATH_FILE;
 }
@@ -582,10 +582,9 @@ static void warn_of_settings_in_data(const struct planner *p, const char *source
         return;
     facts = p->in->look(source, NULL);
     if (facts.kind == PATH_FILE && !facts.has_binary)
-        (void)stack_report(
-            "warning: %s is a part of the data in %s, so a deploy sends no change of it; "
-            "to send them, add `paths: {\"%s\": settings}` to x-shoal",
-            path, text_at(root, "Path"), path);
+        (void)stack_report("warning: %s is a part of the data in %s, so a deploy does not send its "
+                           "changes; to send them, add `paths: {\"%s\": settings}` to x-shoal",
+                           path, text_at(root, "Path"), path);
 }
 
 /* A volume stays a root as long as a bind shows any of its data, also if that bind is narrower or wider now. */

@@ -72,11 +72,11 @@ static int check_variables(const struct import_pair *p, struct errmsg *why)
 
         if (strchr(text, '=') != NULL && !is_in_container(c, text))
             return errmsg_set(why, ERR_CONFLICT,
-                              "the files give service %s another value of %.*s than its container "
-                              "has; %s" IMPORT_UP_TO_DATE,
+                              "the Compose files give service %s a value of %.*s that differs from "
+                              "its container's; %s" IMPORT_UP_TO_DATE,
                               text_at(c, "Service"), (int)strcspn(text, "="), text,
                               strspn(strchr(text, '=') + 1, "0123456789") > 0
-                                  ? "put the number in quotes if it has none, and "
+                                  ? "if the value is an unquoted number, quote it; then "
                                   : "");
     }
     EACH_ITEM (variable, at(c, "ImageConfig") == NULL ? NULL : at(c, "Config.Env")) {
@@ -85,10 +85,9 @@ static int check_variables(const struct import_pair *p, struct errmsg *why)
         if (strchr(text, '=') != NULL && !is_in_spec(p->spec, text) &&
             !has_text(at(c, "ImageConfig.Env"), variable.value))
             return errmsg_set(why, ERR_CONFLICT,
-                              "the container of service %s has the variable %.*s, but the files "
-                              "give it no value; "
-                              "if it comes from your shell, put it into the project's .env file, "
-                              "or else add it to `environment`",
+                              "the container of service %s has the variable %.*s, but the Compose "
+                              "files give it no value; if it comes from your shell, put it into "
+                              "the project's .env file, or else add it to `environment`",
                               text_at(c, "Service"), (int)strcspn(text, "="), text);
     }
     return 0;
@@ -97,8 +96,8 @@ static int check_variables(const struct import_pair *p, struct errmsg *why)
 static int refuse(const struct import_pair *p, const char *key, struct errmsg *why)
 {
     return errmsg_set(why, ERR_CONFLICT,
-                      "the container of service %s has another value of `%s` than the files give "
-                      "it; " IMPORT_UP_TO_DATE,
+                      "the container of service %s has another value of `%s` than the Compose "
+                      "files give it; " IMPORT_UP_TO_DATE,
                       text_at(p->container, "Service"), key);
 }
 

@@ -135,12 +135,13 @@ static int compare_with_files(const struct planner *p, const json_t *c, const js
 
     EACH_ITEM (what, dropped)
         note(p,
-             json_sprintf("the container of %s has %s, which the stack does not get from the files",
-                          key, text_at(what.value, "")));
+             json_sprintf(
+                 "the container of %s has %s, which the stack does not get from the Compose files",
+                 key, text_at(what.value, "")));
     EACH_ITEM (other, at(p->f->project, "Containers"))
         running += text_is(other.value, "Service", key) && docker_is_running(other.value);
     if (running > (replicas == NULL ? 1 : json_integer_value(replicas)))
-        note(p, json_sprintf("%s has %lld containers, but the files ask for fewer; set "
+        note(p, json_sprintf("%s has %lld containers, but the Compose files ask for fewer; set "
                              "`deploy.replicas` to keep them",
                              key, (long long)running));
     return import_compare_essentials(&pair, p->why);
@@ -326,15 +327,15 @@ static int check_device(const struct planner *p, const json_t *has, const json_t
 
     if (*device == '\0' && *wanted != '\0')
         return errmsg_set(p->why, ERR_CONFLICT,
-                          "the files mount volume %s from %.200s, but Docker has created it "
-                          "without options, and keeps its files; remove its `driver_opts`",
+                          "the Compose files mount volume %s from %.200s, but Docker has created "
+                          "it without options, and keeps its files; remove its `driver_opts`",
                           name, wanted);
     /* Compose makes a relative path absolute. */
     if (*device != '\0' && (*wanted == '\0' || (*wanted != '.' && !is_same_target(device, wanted))))
         return errmsg_set(p->why, ERR_CONFLICT,
-                          "Docker mounts volume %s from %.200s, but the files do not say so; in "
-                          "place of `external`, give it `name: %s` and the `driver_opts` that "
-                          "`docker volume inspect %s` shows as Options",
+                          "Docker mounts volume %s from %.200s, but the Compose files do not say "
+                          "so; in place of `external`, give it `name: %s` and the `driver_opts` "
+                          "that `docker volume inspect %s` shows as Options",
                           name, device, name, name);
     return 0;
 }
@@ -441,10 +442,10 @@ static void plan_remaining_binds(const struct planner *p, const char *service, c
 
 static int refuse_mount(const struct planner *p, const char *service, const char *target)
 {
-    return errmsg_set(
-        p->why, ERR_CONFLICT,
-        "the files give service %s another mount at %s than its container has; " IMPORT_UP_TO_DATE,
-        service, target);
+    return errmsg_set(p->why, ERR_CONFLICT,
+                      "the Compose files give service %s another mount at %s than its container "
+                      "has; " IMPORT_UP_TO_DATE,
+                      service, target);
 }
 
 static const char *last_part(const char *path)

@@ -34,10 +34,10 @@ static bool check_task_is_here(struct stack_api *api, const char *service, const
         return false;
     (void)gethostname(own, sizeof(own) - 1);
     return text_is(node, "Description.Hostname", own) ||
-           stack_report("%s has its files on %s, and this machine is %s; run this command there. "
-                        "Services that "
-                        "write on several nodes need their files, and their tasks, on one first",
-                        service, text_at(node, "Description.Hostname"), own);
+           stack_report(
+               "%s has its files on %s, and this machine is %s; run this command there. If "
+               "services write on several nodes, first move their files and tasks to one node",
+               service, text_at(node, "Description.Hostname"), own);
 }
 
 static bool check_writer(struct stack_api *api, const char *name, const json_t *spec)
@@ -165,8 +165,8 @@ void stack_convert_resume_others(struct stack_api *api, const json_t *writers, c
         if (stack_get(wanted, "services", w.key) != NULL)
             continue;
         (void)stack_report(
-            "warning: %s is not in the files, so it starts again on its binds, and no longer "
-            "shares their files with the stack; `shoal service rm %s` removes it",
+            "warning: %s is not in the Compose files, so it starts again on its binds, and no "
+            "longer shares their files with the stack; `shoal service rm %s` removes it",
             w.key, w.key);
         resume(api, w.key, w.value);
     }

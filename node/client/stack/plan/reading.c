@@ -107,11 +107,10 @@ static json_t *choose_with_override(struct stack_api *api, const struct compose_
     keeps_meaning =
         !converts && json_object_size(services) > 0 && request->reading == COMPOSE_AS_SWARM;
     if (keeps_meaning && json_is_true(at(outline, "Survives")))
-        (void)stack_report(
-            "stack %s keeps its binds, host names and variables; to let the key cover the folders "
-            "of "
-            "the project and the volumes of images too, run `shoal stack deploy --as-compose`",
-            text_at(outline, "Name"));
+        (void)stack_report("stack %s keeps its binds, host names and variables; to let `survive: "
+                           "true` cover the folders of the project and the volumes of images too, "
+                           "run `shoal stack deploy --as-compose`",
+                           text_at(outline, "Name"));
     if (services == NULL || request->override_file == NULL || keeps_meaning)
         return json_incref(services);
     whole = stack_file_outline(host, request);

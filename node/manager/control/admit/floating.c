@@ -37,8 +37,8 @@ static int parse_address(struct admit *a, const struct floating_address *asked,
     if (read_name(text, out))
         return asked->has_hook
                    ? 0
-                   : refuse(a, ERR_INVALID, "%s is a name, which only a hook can move; add --hook",
-                            text);
+                   : refuse(a, ERR_INVALID,
+                            "%s is a DNS name, which only a hook can move; add --hook", text);
     if (ip_parse(slice_of_str(text), &address) < 0)
         return refuse(a, ERR_INVALID,
                       "%s is not an IP address; write one such as 192.0.2.50, without a prefix "

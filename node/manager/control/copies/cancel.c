@@ -123,7 +123,7 @@ int removal_cancel(struct plan *p, const struct volume *seen, struct errmsg *why
     struct volume *v;
 
     if (stuck == NULL)
-        return errmsg_set(why, ERR_CONFLICT, "no node has failed to put its old data away");
+        return errmsg_set(why, ERR_CONFLICT, "no node has failed to set its old data aside");
     if ((v = plan_edit_volume(p, &seen->id)) == NULL)
         return -ENOMEM;
     v->leftovers.items[stuck - seen->leftovers.items] = v->leftovers.items[v->leftovers.count - 1];

@@ -240,7 +240,7 @@ int check_target(struct plan *p, const struct group *g, const struct node *n, st
          * first, the node might rename the new data instead. */
         if (volume_has_leftover_on(v, &n->id))
             return errmsg_set(why, ERR_CONFLICT,
-                              "node %s has not yet put its old copy of volume %s aside; try again",
+                              "node %s has not yet set its old copy of volume %s aside; try again",
                               node_name(n), v->name);
     }
     return check_fit(p, g, n, FIT_AT_ALL, why);

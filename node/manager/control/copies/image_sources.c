@@ -202,8 +202,8 @@ static enum image_standing judge_missing(const struct store *s, const struct ima
                    image_failure_find(&f->failing->description.images, key)->message);
     } else {
         errmsg_set(why, 0,
-                   "is only on %.64s; it is copied when another node of that architecture is "
-                   "ready and has room, or push it to a registry",
+                   "is only on %.64s; push it to a registry, or wait until another node of that "
+                   "architecture is ready and has room for a copy",
                    node_name(q->lost));
     }
     return IMAGE_MISSING;

@@ -17,11 +17,12 @@ int check_undoes(const struct plan *p, const struct id *node, struct errmsg *why
 
     if (n == NULL || node_has(&n->description, CAPABILITY_UNDO))
         n = manager_lacking(p->store, CAPABILITY_UNDO);
-    return n == NULL ? 0
-                     : errmsg_set(
-                           why, ERR_CONFLICT,
-                           "node %s needs version 0.15.0 to undo an installation; upgrade it first",
-                           node_name(n));
+    return n == NULL
+               ? 0
+               : errmsg_set(
+                     why, ERR_CONFLICT,
+                     "node %s needs version 0.15.0 to undo a restore or adoption; upgrade it first",
+                     node_name(n));
 }
 
 struct installation installation_begin(struct plan *p, const struct volume *v,

@@ -233,7 +233,7 @@ int rewind_cancel(struct plan *p, struct volume *v, struct errmsg *why)
 
     if (cannot_return(rewind_of(v)))
         return errmsg_set(why, ERR_CONFLICT,
-                          "it has no undo, and has begun to write; wait for its end");
+                          "the rewind has no undo, and has begun to write; wait until it ends");
     if (!rewind_of(v)->is_returning) {
         note_error(p, v, WAS_CANCELLED);
         return 0;
@@ -242,10 +242,11 @@ int rewind_cancel(struct plan *p, struct volume *v, struct errmsg *why)
         if (rewind_of(v)->is_done || str_is_empty(v->mirror->of_holder.error))
             continue;
         if (!rewind_may_leave_holder(v))
-            return errmsg_set(
-                why, ERR_CONFLICT,
-                "it is returning already, and no mirror of volume %.100s can take over; %.400s",
-                v->name, activity_obstacle(p->store, v, ACTIVITY_REWIND).way_out.text);
+            return errmsg_set(why, ERR_CONFLICT,
+                              "the rewind is being undone already, and no mirror of volume %.100s "
+                              "can take over; %.400s",
+                              v->name,
+                              activity_obstacle(p->store, v, ACTIVITY_REWIND).way_out.text);
         rewind_of(v)->leaves_holder = v->mirror->resigns = true;
     }
     return 0;

@@ -333,7 +333,9 @@ static void warn_of_lowering(struct plan *p, const struct service_spec *now,
          "while the disk has room, and "
          "return with the former setting; `shoal volume points --free %s` deletes them now%s",
          w->name, ends_mirror ? "loses its mirror and its points" : "loses points", keep, w->name,
-         ends_mirror ? ". The mirror stays as long, and the tasks restart when it ends" : "");
+         ends_mirror
+             ? ". The mirror stays for that time too, and the tasks restart when it is removed"
+             : "");
 }
 
 static void warn_of_lowerings(struct plan *p, const struct service *s, struct str_list *out)

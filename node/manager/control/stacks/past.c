@@ -197,7 +197,7 @@ static int add_service(const struct reading *r, const struct stack_service *list
     rc = read_spec(r->store, live, all.last.since != 0 ? &all.last : &all.next, s->spec);
     errmsg_set(&text, 0,
                "service %s may have run another version at that time, which is no longer kept; its "
-               "clone gets the %s one that is",
+               "clone gets the %s version that is kept",
                listed->name, all.last.since != 0 ? "last earlier" : "oldest");
     return rc == 0 && has_gap(&all) ? str_list_append(r->warnings, text.text) : rc;
 }

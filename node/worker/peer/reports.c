@@ -77,7 +77,7 @@ struct question {
     struct own_listing *listing; /* NULL: none is under way */
 };
 
-/* This node's listing at Docker's volumes. Its thread cannot be stopped, so it may outlive the collection. */
+/* This node's listing of Docker's volumes. Its thread cannot be stopped, so it may outlive the collection. */
 struct own_listing {
     struct question *question; /* NULL: nobody waits for it */
 };

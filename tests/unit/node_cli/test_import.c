@@ -116,7 +116,7 @@ static void check_beside(const struct row *row, const char *members, const char 
 
     assert_non_null(stack);
     roots = stack_paths_decide(
-        &(struct path_planner){ .stack = stack, .look = look, .bytes_max = UINT64_MAX });
+        &(struct path_planner){ .stack = stack, .examine = look, .bytes_max = UINT64_MAX });
     assert_non_null(roots);
     plan = import_plan_make(
         &(struct import_facts){ project, stack, roots, "h1", false, seems_written }, &why);

@@ -238,7 +238,7 @@ static bool make_plan(struct import *m)
     roots = as_written == NULL
                 ? NULL
                 : stack_paths_decide(&(struct path_planner){ .stack = as_written,
-                                                             .look = stack_path_examine,
+                                                             .examine = stack_path_examine,
                                                              .bytes_max = UINT64_MAX,
                                                              .follow = stack_path_follow });
     if (roots == NULL)

@@ -445,7 +445,7 @@ static void check_size(struct planner *p, const json_t *root, const struct path_
 static bool begins_volume(const struct planner *p, const char *source, const json_t *bind);
 
 /* Examines a path without the volumes inside it, whose files say nothing about the rest. */
-static struct path_facts look_at_root(const struct planner *p, const char *source, bool is_new)
+static struct path_facts examine_root(const struct planner *p, const char *source, bool is_new)
 {
     json_auto_t *inner = json_object();
 
@@ -455,7 +455,7 @@ static struct path_facts look_at_root(const struct planner *p, const char *sourc
              (is_new && begins_volume(p, b.key, b.value))))
             (void)json_object_set_new(inner, b.key, json_true());
     }
-    return p->in->look(source, inner);
+    return p->in->examine(source, inner);
 }
 
 /* A path that was missing at the first deploy became an empty folder of data. Returns whether it
@@ -469,7 +469,7 @@ static bool has_appeared_as_file(const struct planner *p, const char *source, co
     if (!text_is(volume, "Use", "data") || at(volume, "Image") != NULL ||
         at(volume, "Name") != NULL)
         return false;
-    facts = look_at_root(p, source, /*is_new=*/false);
+    facts = examine_root(p, source, /*is_new=*/false);
     if (facts.kind == PATH_FOLDER && *setting_of(p, source) == '\0' &&
         strcmp(guess_use(bind, &facts), "settings") == 0)
         (void)stack_report("warning: %s is not sent, because it was missing at the first deploy, "
@@ -490,7 +490,7 @@ static void add_root(struct planner *p, const char *source, const json_t *bind, 
     const bool is_filled =
         volume != NULL && strcmp(str_or(setting, text_at(volume, "Use")), "data") == 0;
     const struct path_facts facts =
-        is_filled ? (struct path_facts){ 0 } : look_at_root(p, source, volume == NULL);
+        is_filled ? (struct path_facts){ 0 } : examine_root(p, source, volume == NULL);
     json_t *root;
 
     if (facts.kind == PATH_SPECIAL)
@@ -543,7 +543,7 @@ static bool needs_volume(const struct planner *p, const char *source, const json
 
 static bool is_folder_of_data(const struct planner *p, const char *source, const json_t *bind)
 {
-    const struct path_facts facts = p->in->look(source, NULL);
+    const struct path_facts facts = p->in->examine(source, NULL);
 
     return facts.kind != PATH_FILE && strcmp(guess_use(bind, &facts), "data") == 0;
 }
@@ -580,7 +580,7 @@ static void warn_of_settings_in_data(const struct planner *p, const char *source
     if (needs_volume(p, source, bind) || !text_is(root, "Use", "data") ||
         strcmp(outer, source) == 0)
         return;
-    facts = p->in->look(source, NULL);
+    facts = p->in->examine(source, NULL);
     if (facts.kind == PATH_FILE && !facts.has_binary)
         (void)stack_report("warning: %s is a part of the data in %s, so a deploy does not send its "
                            "changes; to send them, add `paths: {\"%s\": settings}` to x-shoal",

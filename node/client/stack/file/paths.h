@@ -35,7 +35,8 @@ struct path_planner {
     const json_t *stack; /* from the files, read as Compose does */
     const json_t
         *services; /* the specs that the cluster has for that stack, by their names; may be NULL */
-    struct path_facts (*look)(const char *path, const json_t *skipped); /* `path` is absolute */
+    /* `skipped` has the absolute paths to leave out as its keys, and may be NULL. */
+    struct path_facts (*examine)(const char *path, const json_t *skipped);
     /* PATH_BYTES_MAX, unless the caller copies data in a way of its own. */
     uint64_t bytes_max;
     /* Returns owned: the path below `dir` to which symbolic links lead `path`. NULL: it has none, or they lead elsewhere.

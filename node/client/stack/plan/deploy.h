@@ -37,7 +37,7 @@ struct stack_submission {
     bool is_check, is_quiet;             /* set only by stack_check() and stack_check_quietly() */
     uint64_t rollback_to;                /* 0: to the record */
     const struct rewind_request *rewind; /* the rewind of a rollback with data, or NULL */
-    json_t *created;  /* array of what the submissions have created; the caller frees it */
+    json_t *created;  /* array of what the attempts have created; the caller frees it */
     json_t *unplaced; /* array of the names of new volumes whose node is not known yet; the same */
     char token[33];
 };

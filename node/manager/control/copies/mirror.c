@@ -13,8 +13,8 @@
  *   - A copy is made once its node has created the image and reported the image's key.
  *
  * Invariants:
- *   - The in-sync list gets a larger size only after the holder, and a mirror that is up, have allocated the
- *     space. The file system grows only after a connected mirror has saved that list.
+ *   - `set.size` grows only after the holder, and a mirror that is up, have allocated the
+ *     space. The file system grows only after a connected mirror has saved that size.
  *   - While the in-sync list is in doubt, no resize, conversion or replacement changes it. */
 #include <errno.h>
 #include <stdlib.h>
@@ -284,7 +284,7 @@ int mirror_request(struct plan *p, const struct volume *seen, const struct node 
         return -ENOMEM;
     if (r->min_copies != 0 && v->mirror->set.needs_both != (r->min_copies == 2)) {
         v->mirror->set.needs_both = r->min_copies == 2;
-        /* The nodes act on a changed list only if its version is newer. */
+        /* The nodes act on a changed in-sync list only if its version is newer. */
         v->mirror->set.version++;
     }
     /* Epoch 0 means that no image exists yet. Refuse now if no node can take the mirror, rather

@@ -727,7 +727,7 @@ static void take_status(struct plan *p, struct volume *v, const struct copy_repo
     }
     /* After a restore or recovery of the cluster, a node may know a newer in-sync list than the
      * managers do. That is ruled out once the node reports the same version of the in-sync list as the
-     * managers have. A mirror that has lost its image has no set to report, so the managers stop
+     * managers have. A mirror that has lost its image has no list to report, so the managers stop
      * waiting for it too. */
     if (s->set.version == m->set.version || (s->is_lost && !holds))
         view->is_in_doubt = false;

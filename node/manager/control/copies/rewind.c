@@ -6,7 +6,7 @@
  *
  * Invariants:
  *   - All volumes of a rewind take each step together, in one log entry.
- *   - From the undo point to the end, no volume is mounted. A task therefore sees either the old state or
+ *   - From taking the undo point (`origin`) to the end, no volume is mounted. A task therefore sees either the old state or
  *     the new state of all of them.
  *   - Once writing has begun, the rewind ends only when each holder has reported a whole state. No
  *     timeout applies, and a new holder repeats the writing.

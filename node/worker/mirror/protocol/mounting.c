@@ -45,7 +45,7 @@ enum mount_action mounting_decide(const struct mounting *m, const struct mirror_
 {
     if (has_mount && !status->is_mounted)
         return ACTION_KILL_AND_UNMOUNT;
-    /* The node may know a newer list than the managers, as after a restore of the cluster. Do
+    /* The node may know a newer in-sync list than the managers, as after a restore of the cluster. Do
      * nothing until they have learnt that list from the report. */
     if (status->set.version != command->set.version)
         return ACTION_NONE;

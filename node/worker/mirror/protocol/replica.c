@@ -17,7 +17,7 @@
  *     it: it has left for a shutdown, or the holder has told it that it has gone back in time.
  *
  * Invariants:
- *   - A replica saves an in-sync list before it acts on the in-sync list, so a crash cannot take it back to an earlier
+ *   - A replica saves an in-sync list before it acts on it, so a crash cannot take it back to an earlier
  *     role.
  *   - A holder serves only an epoch that began while its process was running. After a crash it may
  *     have lost writes that the mirror has, so it needs a new epoch.

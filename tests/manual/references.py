@@ -7,10 +7,12 @@ import os
 import re
 import subprocess
 import sys
+from collections import Counter
 from pathlib import Path
 
 MARK = " -->\n"
 SHARED_OPTIONS_MIN = 6
+COMMON_OPTION_USES_MIN = 20
 
 
 def shoal(*words):
@@ -58,6 +60,10 @@ def options(text):
     return [(" or ".join(map(code, form.split("|"))), prose(meaning)) for form, meaning in rows]
 
 
+def option_names(rows):
+    return code(*(re.search(r"--[\w-]+|-\w", form)[0] for form, _ in rows))
+
+
 def option_table(rows, earlier):
     """Only names the options that an earlier command explains alike, if there are many."""
     model = max(earlier, key=lambda name: len(set(rows) & set(earlier[name])), default=None)
@@ -66,23 +72,29 @@ def option_table(rows, earlier):
     own = [row for row in rows if row not in shared]
     text = table(("option", "meaning"), own) if own else ""
     if shared:
-        names = code(*(re.search(r"--[\w-]+|-\w", form)[0] for form, _ in shared))
-        text += f"\nAs in [`shoal {model}`](#shoal-{model.replace(' ', '-')}): {names}.\n"
+        text += f"\nAs in [`shoal {model}`](#shoal-{model.replace(' ', '-')}): {option_names(shared)}.\n"
     return text, own
 
 
 def commands(_):
-    text, groups, earlier = "", {}, {}
+    groups, helps, earlier = {}, {}, {}
     for name in re.findall(r"^\.SS shoal (.*)", re.sub(r"\\&?", "", shoal("help", "--roff")), re.M):
         groups.setdefault(name.split()[0] if " " in name else "", []).append(name)
+        helps[name] = shoal("help", *name.split()).split("\n", 3)
+    uses = Counter(row for *_, rest in helps.values() for row in options(rest))
+    common = [row for row, count in uses.items() if count >= COMMON_OPTION_USES_MIN]
+    text = "\n## Common options\n" + table(("option", "meaning"), common)
     for group, names in sorted(groups.items()):
         text += f"\n## {group or 'The cluster and this node'}\n"
         for name in names:
-            usage, _, summary, rest = shoal("help", *name.split()).split("\n", 3)
+            usage, _, summary, rest = helps[name]
             text += f"\n### shoal {name}\n\n    {usage.removeprefix('usage: ').strip()}\n\n"
             text += prose(summary[0].upper() + summary[1:]) + ".\n"
-            part, earlier[name] = option_table(options(rest), earlier)
+            rows = options(rest)
+            part, earlier[name] = option_table([row for row in rows if row not in common], earlier)
             text += part
+            if used := [row for row in rows if row in common]:
+                text += f"\n[Common options](#common-options): {option_names(used)}.\n"
     return text
 
 

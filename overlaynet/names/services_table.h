@@ -60,7 +60,7 @@ struct service_group {
     char service_name[OVERLAY_NAME_MAX]; /* as its backends have it; "" = none */
     struct list backends;                /* in the order in which they came */
     size_t ready_count;
-    size_t primary_count;         /* how many of the ready backends are primaries */
+    size_t primary_count;         /* of those that are ready */
     bool is_stated;               /* the rest is filled */
     char stack[OVERLAY_NAME_MAX]; /* "" = none */
     enum overlay_service_mode mode;

@@ -351,7 +351,7 @@ struct inquiry {
     struct distribution_info info;
     char media_type[257];
     struct str_list platforms, volumes;
-    bool is_offline; /* it was asked without credentials, not even empty ones */
+    bool is_offline; /* the caller has passed no credentials, not even empty ones */
 };
 
 static int add_platform(struct inquiry *q, const struct image_platform *p)

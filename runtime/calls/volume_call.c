@@ -298,7 +298,7 @@ static int run_set_aside(struct job *job)
         return rc;
     into = j->copies[1].mountpoint.text;
     rc = volume_remove_into(&job->rt->volumes, j->name, into, &job->errmsg);
-    IGNORE(retired_set(into)); /* without the mark it does not expire */
+    IGNORE(retired_set(into)); /* on failure, the volume does not expire */
     j->has_heir = dir_check_empty(into) != 0;
     if (!j->has_heir) /* with the mark, it counts as absent even if this fails */
         IGNORE(volume_remove(&job->rt->volumes, j->heir, &(struct errmsg){ "" }));

@@ -21,7 +21,8 @@ struct sent_files {
     bool updates;        /* false: only an empty volume is filled */
     uid_t uid; /* the container's user; it gets the files if it could not write them otherwise */
     gid_t gid;
-    int hidden_dir; /* what the volume covers in the container's image, or -1; an empty volume gets its owner */
+    /* The directory that the volume hides in the image, or -1; an empty volume gets its owner. */
+    int hidden_dir;
     /* Reports a file that stays as it is, although the files that were sent differ. */
     void (*on_kept)(void *ctx, const char *path, const char *reason);
     void *ctx;

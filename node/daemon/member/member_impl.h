@@ -85,13 +85,13 @@ struct own_volumes {
     struct volume_call *listing, *measuring; /* in progress; NULL: none */
     struct str_map put_away; /* names that commands remove, until a listing has followed them */
     mono_ns measure_at;
-    bool may_have_pending; /* copies may wait to become volumes; a member gets no new ones */
+    bool may_have_pending; /* copies; their number only falls while the node is a member */
     bool is_open, is_outdated;
 };
 
 struct own_images {
     struct image_call *listing, *fetching; /* in progress; NULL: none */
-    uint64_t generation;                   /* the runtime's image generation at the last listing */
+    uint64_t generation;                   /* of the runtime, at the last listing */
     bool is_open, is_outdated;
     struct u64_list resolved; /* registry keys, the oldest first */
     struct omap retries;      /* reference -> struct retry, of the kept images that have failed */
@@ -101,7 +101,7 @@ struct own_images {
 struct observations {
     struct omap ways;    /* by the id of a manager */
     struct omap sources; /* by name */
-    bool is_of_manager;  /* this node was a manager when it found `ways` */
+    bool is_of_manager;  /* this node was one when it found those ways */
 };
 
 /* member_last_copies.c: the nodes that this leader has lately allowed to leave */
@@ -314,8 +314,7 @@ void member_wipe(struct member *m); /* deletes the state of a cluster that the n
 /* member_saver.c. Unlike member_save(), a request does not wait for the disk. */
 void saver_request(struct member *m, enum save_scope scope);
 bool saver_is_busy(const struct member *m);
-/* Calls `then` once no save is running. */
-void saver_then(struct member *m, void (*then)(struct member *m));
+void saver_then(struct member *m, void (*then)(struct member *m)); /* once it is no longer busy */
 void saver_finish(struct member *m); /* blocks until the running save is on disk */
 
 /* member.c: this node's id in Raft according to a store; 0: none */

@@ -151,7 +151,8 @@ static void note_attempt(struct member *m, const char *reference, int err, const
         return;
     retry->failures++;
     retry->at = uv_hrtime() + backoff_doubling(RETRY_NS, RETRY_NS_MAX, retry->failures);
-    if (retry->failures > FAILURES_TO_REPORT) /* each new text would be a log entry */
+    /* Each new error text would cost an entry in the Raft log. */
+    if (retry->failures > FAILURES_TO_REPORT)
         return;
     (void)snprintf(retry->reference, sizeof(retry->reference), "%s", reference);
     (void)snprintf(retry->message, sizeof(retry->message), "%s",
@@ -255,7 +256,8 @@ void own_images_on_registry_answer(void *member, const char *image)
         return;
     if (resolved->count == RESOLVED_MAX)
         memmove(resolved->items, resolved->items + 1, --resolved->count * sizeof(key));
-    IGNORE(image_keys_add(resolved, key)); /* the image is then treated as one without a registry */
+    /* On failure, the image is treated as one without a registry. */
+    IGNORE(image_keys_add(resolved, key));
     m->own_images.is_outdated = true;
     own_images_turn(m);
 }

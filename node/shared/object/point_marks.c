@@ -82,8 +82,8 @@ wall_ns marks_holder_time(const struct volume_points *p, wall_ns time)
 
 /* --- Confirmations */
 
-/* The holder hears only of the last request. A request that this one has just replaced gets the same point, because
- * its deploy or restore still waits. */
+/* The holder receives only the latest request for a point. An earlier request that it has just
+ * replaced gets the same point, because its deploy or restore still waits. */
 bool mark_is_awaited(const struct volume_points *p, const struct point_mark *mark)
 {
     return p->confirms_marks && p->mark_at != 0 && mark->state == MARK_ASKED &&

@@ -233,7 +233,8 @@ static void replace_container_status(struct runner *tr, const struct container_s
     tr->status.container = copy;
 }
 
-/* The status describes the main container, and says of the sidecars only whether they have volumes. */
+/* Records a container's state. The task's status describes the main container, and says of the
+ * sidecars only whether they have volumes. */
 static void take_container(struct runner *tr, unsigned number, const struct container_status *c)
 {
     if (c == NULL)

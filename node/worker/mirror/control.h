@@ -36,7 +36,8 @@ FIELDS_ENUM(mirror_packet_kind, MIRROR_PACKET_KIND_LIST);
     X(S, 2, STRUCT, mirror_command, command, NULL, OPTIONAL)             \
     X(S, 3, STRUCT, mirror_status, status, NULL, OPTIONAL)               \
     X(S, 4, BOOL, ANY, is_disk_low, NULL, OPTIONAL) /* with a command */ \
-    X(S, 5, STR, LEN(64), release, NULL, OPTIONAL) /* of the process, with a status; since 0.15.0 */
+    X(S, 5, STR, LEN(64), release, NULL,                                 \
+      OPTIONAL) /* in a status: the process's release; since 0.15.0 */
 FIELDS_STRUCT(mirror_packet, MIRROR_PACKET_FIELDS);
 
 /* Starts `shoal-mirror VERB` for the copy in `dir`, with its open image and its socket. */

@@ -61,7 +61,7 @@ struct ext4_state {
     bool syncs_writes, is_throttled;
     uint32_t write_delay_s; /* at least 1 */
     bool has_errors;        /* ext4 has found errors since the last e2fsck, and refuses writes */
-    unsigned used_percent;  /* of the blocks or of the inodes, whichever is more */
+    unsigned used_percent;  /* the share of blocks or of inodes in use, whichever is higher */
 };
 
 /* Does no I/O on the file system, so it does not wait for a flush. */

@@ -266,7 +266,7 @@ static void on_own_answer(void *owner, int err, const struct image_answer *answe
     advance(r);
 }
 
-/* For a digest the runtime may have answered by itself. */
+/* For a digest, the runtime may have answered without asking a registry. */
 static void note_resolved(const struct resolution *r, const char *digest)
 {
     char pinned[sizeof(r->present)];

@@ -61,7 +61,7 @@ enum built_need { BUILT_NEED_UNKNOWN, BUILT_IS_NEEDED, BUILT_IS_UNNEEDED };
 
 /* All zero when it is first seen, and again when a deploy announces that it will use it. */
 struct built_image {
-    enum built_need need; /* at the last check */
+    enum built_need need; /* at the last look */
     bool was_needed;
     mono_ns unneeded_since; /* 0: no answer has said so since it was needed */
 };

@@ -25,7 +25,7 @@ struct changes {
     bool is_everything; /* there is no list */
     bool has_holes;     /* one of the files has a hole */
     uint64_t count, bytes;
-    uint64_t block_bytes; /* the size in whole blocks of 4 KiB, with one for each directory */
+    uint64_t block_bytes; /* the same in whole blocks of 4 KiB, with one for each directory */
     double inodes;        /* of all entries, changed or not; each hard link counts for its share */
 };
 

@@ -36,7 +36,7 @@
 #define MOUNTER_MS    10
 #define ANSWER_MS     8000
 #define RETRY_NS      (2 * NS_PER_S)
-#define DISK_RETRY_NS (10 * NS_PER_S)  /* a failover comes first */
+#define DISK_RETRY_NS (10 * NS_PER_S)  /* long enough for a failover to happen first */
 #define ROOM_WAIT_NS  (300 * NS_PER_S) /* a pin may keep points from making room */
 #define FETCH_NS      (15 * NS_PER_S)
 
@@ -464,7 +464,8 @@ static void refresh(struct watch *w)
 
     w->has_mount = has_mount(w);
     if (w->has_mount) {
-        /* It is read first, because a shorter delay is announced after the progress that it needs. */
+        /* The delay is read first, because the process announces a shorter delay only after it
+         * has flushed accordingly. */
         const uint32_t delay_s = write_back_delay(w->dir.text);
         const mono_ns flushed_until = mirror_keep_writing_back(w->copy, w->data_dir.text);
 

@@ -470,7 +470,7 @@ int mirror_extract(struct copy *c, bool is_orphan)
                           dir.text, volume);
     rc = mark_all(dir.text);
     if (rc == 0)
-        rc = point_files_remove(dir.text); /* the files may need their room */
+        rc = point_files_remove(dir.text); /* the extracted files may need the points' space */
     if (rc == 0)
         rc = stage_files(c, volume);
     return rc < 0 ? rc : mirror_discard(c);

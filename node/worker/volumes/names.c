@@ -219,7 +219,7 @@ static int keep_removed(struct background_job *bg, const char *volume)
         rc = staging_install(c->dir.text, data_dir.text, bg);
     if (rc < 0)
         return rc;
-    IGNORE(retired_set(data_dir.text)); /* without the mark it is kept */
+    IGNORE(retired_set(data_dir.text)); /* on failure, the volume does not expire */
     log_info("volumes", "volume %s is removed; its data is set aside as %s", volume, name.text);
     return 0;
 }
@@ -515,7 +515,8 @@ static int give_source_back(struct background_job *bg)
                                                                 .arg = bg });
 }
 
-/* A volume that installing has not touched may be in use or unmounted, which may be why it was cancelled. */
+/* Reverts an installation. A volume that it has not touched may be in use or unmounted, which
+ * may be why it was cancelled. */
 static int undo(struct background_job *bg)
 {
     const struct copy *c = copy_of(bg);

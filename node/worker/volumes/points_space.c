@@ -16,7 +16,7 @@ static const struct points_command *command_if_sharing(const struct copy *c)
     return m != NULL && m->points.follows_disk ? &m->points : NULL;
 }
 
-/* No points go while the figures are incomplete, as in a daemon's first second. */
+/* No points are dropped while the figures are incomplete, as in a daemon's first second. */
 static void share_out(struct background_job *bg, void *sharing)
 {
     const struct copy *own = copy_of(bg);

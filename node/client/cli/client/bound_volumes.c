@@ -162,8 +162,8 @@ static void tell_of_aside(struct invocation *in, const char *volume, const char 
     struct awaited_volume a = { in, volume, aside, clock_mono() + SET_ASIDE_WAIT_NS, false };
 
     (void)fflush(stdout);
-    (void)wait_without_id(
-        &(struct waiter){ .look = look_for_aside, .ctx = &a }); /* the removal has succeeded */
+    /* The removal has succeeded, even if this wait fails. */
+    (void)wait_without_id(&(struct waiter){ .look = look_for_aside, .ctx = &a });
     printable_printf(stderr,
                      "shoal: the data of %s is %sset aside for a day, while the disk has room; "
                      "`shoal volume adopt %s` "

@@ -29,7 +29,7 @@ const struct option_def volume_inspect_options[] = {
 
 /* What is known before the first volume is looked at. */
 struct cluster_view {
-    struct info_answer info; /* of the node that answers */
+    struct info_answer info; /* the answering node's information */
     struct volume_rows rows; /* empty if that node is no manager, refuses or fails */
     bool is_loaded;
     bool has_list_failed; /* for example without a leader, or while the daemon stops */

@@ -30,7 +30,7 @@
 
 #define TAR_BLOCK_LEN 512
 #define WRAPPING_LEN \
-    (3L * TAR_BLOCK_LEN) /* a short Dockerfile with its header, and the next header */
+    (3L * TAR_BLOCK_LEN) /* room for a short Dockerfile with its tar header, and the next header */
 
 /* --- The Dockerfile and the rules */
 
@@ -170,7 +170,8 @@ struct walk {
     const struct context *c;
     struct archive *tar; /* NULL: only the fingerprint is wanted */
     struct errmsg *f;
-    const json_t *hollow; /* NULL: a build's context is read; else a path of the project */
+    /* NULL for a build's context; for a project's path, the folders to pack empty. */
+    const json_t *hollow;
     bool is_in_git;
     char path[IGNORE_PATH_MAX];
     char piece[64 * KIB]; /* of a file; the target of a link */

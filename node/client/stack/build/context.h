@@ -42,8 +42,9 @@ NODISCARD int context_rename_bases(struct context *c, const json_t *query,
 NODISCARD int context_read(const struct context *c, int tar_fd, struct fingerprint *out,
                            struct errmsg *f);
 
-/* The same for a file or folder that a service mounts, and an empty file `tar_fd`. The image of that context
- * has the path as its entry PROJECT_FILES_ENTRY. Nothing is ignored, and owners are kept. The folders that the array `hollow` names below it are packed empty; it may be NULL. */
+/* Packs a file or folder that a service mounts as a build context, into the empty file `tar_fd`.
+ * The resulting image has the path as its entry PROJECT_FILES_ENTRY. Nothing is ignored, and
+ * owners are kept. The folders in the array `hollow`, which may be NULL, are packed empty. */
 NODISCARD int context_read_path(const char *path, const json_t *hollow, int tar_fd,
                                 struct fingerprint *out, struct errmsg *f);
 

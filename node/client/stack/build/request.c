@@ -96,7 +96,8 @@ bool build_request_quietly(struct stack_api *api, int tar_fd, const char *image)
 
 bool build_share(struct stack_api *api, const char *image, const json_t *digest)
 {
-    struct stack_api once = { .client = api->client }; /* "unavailable" is its answer */
+    /* No retries, because "unavailable" is an expected answer. */
+    struct stack_api once = { .client = api->client };
     json_auto_t *pinned = json_sprintf("%s@%s", image, text_at(digest, ""));
     int status = stack_api_try(&once, "POST", "images", text_at(pinned, ""), "/share", NULL, NULL);
 

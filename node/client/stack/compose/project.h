@@ -16,7 +16,8 @@
 enum compose_reading {
     COMPOSE_AS_SWARM,   /* as `docker stack deploy` does */
     COMPOSE_AS_COMPOSE, /* as `docker compose up` does */
-    COMPOSE_OUTLINE, /* only the name and the keys, to choose between the two: no `env_file` is read */
+    /* Only the name and the keys, to choose one of the above; no `env_file` is read. */
+    COMPOSE_OUTLINE,
 };
 
 struct compose_request {

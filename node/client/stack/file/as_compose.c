@@ -140,7 +140,7 @@ static void name_container(const struct stack_reader *r, const struct compose_va
 
     if (name == NULL || name->kind != COMPOSE_TEXT)
         return;
-    name->is_used = true; /* Nobody finds a sidecar by that name under Compose either. */
+    name->is_used = true; /* Under Compose, that name does not lead to a sidecar either. */
     EACH_ITEM (network, name->text[0] == '\0' ? NULL : at(spec_of(r, service), NETWORKS)) {
         if (!text_is(network.value, "Target", "host"))
             stack_add_alias(network.value, name->text);

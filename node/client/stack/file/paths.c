@@ -548,8 +548,9 @@ static bool is_folder_of_data(const struct planner *p, const char *source, const
     return facts.kind != PATH_FILE && strcmp(guess_use(bind, &facts), "data") == 0;
 }
 
-/* A path inside another volume is a part of that volume. A setting makes it a root of its own. So does being a folder
- * of data inside one that may be settings, such as ./data beside `.:/app`. But data stays in a volume that has it already. */
+/* Returns whether the path gets a volume of its own. A path inside another volume is a part of
+ * that volume, unless x-shoal names it, or it is a folder of data inside one that may be
+ * settings, such as ./data beside `.:/app`. But data stays in a volume that has it already. */
 static bool begins_volume(const struct planner *p, const char *source, const json_t *bind)
 {
     const char *outer = paths_root_of(p->roots, source);

@@ -26,7 +26,7 @@ struct path_facts {
         PATH_FOLDER,
         PATH_SPECIAL
     } kind;              /* special: a socket, a device */
-    uint64_t bytes;      /* on a disk; counting may stop above PATH_BYTES_MAX */
+    uint64_t bytes;      /* the space on disk; counting may stop above PATH_BYTES_MAX */
     uint64_t file_count; /* without those whose names begin with a dot, such as .gitkeep */
     bool has_binary;     /* a file that is neither text nor a picture or font */
 };
@@ -49,7 +49,8 @@ const char *paths_below(const char *path, const char *dir);
 /* Returns whether two paths are equal, or one is below the other. */
 bool paths_overlap(const char *a, const char *b);
 
-/* Returns the path by which the roots know the source of a bind, borrowed. It differs only for a link. */
+/* Returns the path under which `roots` lists a bind's source, borrowed. It differs from `source`
+ * only for a symbolic link. */
 const char *paths_followed(const json_t *roots, const char *source);
 
 /* Returns the roots, owned. It prints a warning for each path that stays a bind although its data would not

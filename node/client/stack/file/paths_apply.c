@@ -30,8 +30,8 @@ static void mount_root(const struct rewrite *w, const json_t *root, const char *
                       text_at(root, "Volume"), "Target", target, "ReadOnly", is_read_only,
                       "VolumeOptions", "NoCopy", true, "Subpath", subpath, "Labels", STACK_LABEL,
                       text_at(w->stack, "Name"));
-    IGNORE(stack_normalize(&mount_type, mount,
-                           &(struct errmsg){ "" })); /* else the managers name what is wrong */
+    /* On failure, the managers name what is wrong. */
+    IGNORE(stack_normalize(&mount_type, mount, &(struct errmsg){ "" }));
     (void)json_array_append_new(w->mounts, mount);
 }
 

@@ -27,7 +27,7 @@
 #define RUN_MAX_MS  (24 * 3600 * 1000)
 #define SPARE_BYTES (256 * MIB)
 #define OWNERS_MAX \
-    (64 * KIB) /* of the text that lists them; an argument of a program may have 128 KiB */
+    (64 * KIB) /* the limit for the list of owners; a program's argument may have 128 KiB */
 #define LARGE       "+4194304c" /* for find's -size */
 #define LIST_MAX    (64 * MIB)
 #define BLOCK_BYTES (64 * KIB)

@@ -389,8 +389,9 @@ static const char *writable_since(const struct planner *p, const char *path)
     return oldest;
 }
 
-/* All files of settings count as sent by the import. A deploy from a checkout that lacks those which the application
- * has written, such as its keys, would replace or remove them. */
+/* After the import, all files of settings count as sent by a deploy. A later deploy from a
+ * checkout would then replace or remove files that the application has written, such as its
+ * keys. */
 static void protect_written_settings(const struct planner *p, const char *source, json_t *root)
 {
     const char *since = writable_since(p, source), *path = text_at(root, "Path");

@@ -157,7 +157,7 @@ static json_t *look_up_volumes(const struct stack_cluster *cluster, const struct
 
         if (paths == NULL && cluster != NULL)
             paths = look_up(cluster, text_at(c.value, "Image"));
-        /* A diff builds nothing, and says so. */
+        /* `stack diff` builds no image, and has said so already. */
         if (paths == NULL && cluster != NULL && stack_get(plan->wanted, "Builds", c.key) == NULL)
             (void)stack_report(
                 "warning: %s: cannot find out which volumes the image %s declares, so "
@@ -209,7 +209,7 @@ static int list_taken(const json_t *stack, struct str_list *out)
     return rc;
 }
 
-/* Of a spec, only the container changes. */
+/* Changes only the container in the spec. */
 static int rewrite(struct image_volumes in, json_t *held, json_t *spec, struct errmsg *why)
 {
     struct service_spec now = { 0 }, next = { 0 };

@@ -15,8 +15,9 @@ struct stack_support;
 enum compose_reading stack_reading_choose(const json_t *outline, const json_t *services,
                                           const struct stack_support *support);
 
-/* Asks the cluster, sets request->reading, and reads the files so. Each file is opened only once, since it may be
- * a pipe. With `converts`, a running stack is read like a new one. Returns owned, and so is *out_services, which is as above. NULL: the errors have been printed. */
+/* Asks the cluster how to read the files, sets request->reading, and reads them. Each file is
+ * opened only once, since it may be a pipe. With `converts`, a running stack is read like a new
+ * one. The caller owns the result and *out_services. NULL: the errors have been printed. */
 json_t *stack_reading_read(struct stack_api *api, const struct compose_host *host,
                            struct compose_request *request, bool converts, json_t **out_services);
 

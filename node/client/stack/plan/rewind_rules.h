@@ -12,7 +12,7 @@ struct last_rewind {
     wall_ns ended_at; /* equal for all volumes of one rewind; 0: there has been none */
     bool has_failed;
     bool can_be_undone; /* this rewind or an earlier one has succeeded */
-    bool is_earlier;    /* the result: another volume has been rewound since */
+    bool is_earlier;    /* output: another volume has been rewound since */
 };
 
 /* Sets `is_earlier` of each volume. Returns false if it is unknown which volumes the last successful
@@ -23,7 +23,7 @@ bool undo_choose_volumes(struct last_rewind *volumes, size_t count);
 
 struct rollback_aim {
     uint64_t revision;
-    /* The last deploy has reverted its services by itself, and has left only its data. */
+    /* The last deploy has reverted its services by itself, so only the data has to go back. */
     bool has_specs;
     wall_ns time; /* 0: the deploy to revert has taken no point */
 };

@@ -32,7 +32,7 @@ struct pin {
     size_t platform_count;
     char names[PLATFORMS_MAX][2][33]; /* architecture and os, for `platforms` */
     char image[256];                  /* the name being resolved, for a warning */
-    unsigned next_described; /* as `next`, for the question which volumes an image declares */
+    unsigned next_described; /* the next container whose image is asked for its declared volumes */
     char volumes[TASK_CONTAINERS_MAX][VOLUMES_LEN_MAX]; /* paths, each with a NUL; then "" */
 };
 

@@ -108,7 +108,7 @@ int admit_volume_with_points(const struct store *s, const char *name, const stru
                : 0;
 }
 
-/* A mirror of an older version keeps its undo, which does no harm. */
+/* A mirror of an older version still saves the undo records, which does no harm. */
 static int forgo_undo(struct admit *a, struct plan *p, const struct volume *seen)
 {
     struct volume *v = plan_edit_volume(p, &seen->id);

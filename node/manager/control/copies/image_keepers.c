@@ -260,8 +260,8 @@ static void write_node(struct plan *p, const struct id *id, const struct kept_im
     *n = copy;
 }
 
-/* The nodes forget what registries have answered, and they are replaced. So the store remembers it in the
- * node of the first manager, which cannot be removed. */
+/* Nodes forget what registries have answered, and nodes get replaced. So the store keeps those
+ * answers in the record of the first manager, which cannot be removed. */
 static void write_nodes(const struct pass *w)
 {
     bool has_manager = false;

@@ -82,7 +82,7 @@ bool installation_may_remount(const struct plan *p, const struct volume *v)
            check_undoes(p, &v->node_id, &(struct errmsg){ "" }) == 0;
 }
 
-/* Forgets that the volume was too small, also for the other volumes of the set, which have got that text too. */
+/* Clears the error that the volume was too small, also in the other volumes of its set. */
 static void forget_obstacle(struct plan *p, struct volume *v)
 {
     struct volume *each;

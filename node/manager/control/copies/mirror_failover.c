@@ -778,9 +778,9 @@ static void end_conversion(struct plan *p, struct volume *v, uint64_t needed, co
         needed > v->mirror->size && needed <= MIRROR_SIZE_MAX && protection_chooses_size(p, v);
 
     mirror_give_up(p, v, error);
+    /* A failure is recorded in p->err. */
     if (grows)
-        (void)volume_want_mirror(p, v,
-                                 mirror_size_to_hold(p, v, needed)); /* p->err has a failure */
+        (void)volume_want_mirror(p, v, mirror_size_to_hold(p, v, needed));
 }
 
 bool mirror_reported(struct plan *p, const struct volume *seen, const struct copy_report *r,

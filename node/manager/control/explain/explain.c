@@ -174,7 +174,8 @@ static void add_node_errors(struct explainer *e, struct why_reason *r, const str
     }
 }
 
-/* A task's status cannot have these: it is not written again when a node reports an error or lists a volume. */
+/* These reasons cannot be in the task's status, which is not rewritten when a node reports an
+ * error or lists a volume. */
 static void add_kept_volumes(struct explainer *e, struct why_reason *r, const struct task *t)
 {
     struct wanted_volumes all = volumes_of_task(&e->p, t);

@@ -20,8 +20,8 @@ struct tag_check {
     struct followed_tag *tag; /* NULL: this slot is free */
     const char *name;
     struct slice login; /* encoded; borrowed from the store */
-    /* The digest whose volumes are known, or "". The answer for another digest must have its volumes. NULL: no service
-     * needs them. */
+    /* The digest whose declared volumes are known already, or "". If the tag now has another
+     * digest, the answer must list that image's volumes. NULL: no service needs them. */
     const char *described;
 };
 

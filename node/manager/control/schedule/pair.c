@@ -18,7 +18,7 @@
 
 /* A node with this much disk space or memory is not small, however large the others are. */
 #define AMPLE_ROOM   (64 * (uint64_t)GIB)
-#define AMPLE_MEMORY (7 * (uint64_t)GIB) /* what the kernel leaves of 8 GiB */
+#define AMPLE_MEMORY (7 * (uint64_t)GIB) /* the usable memory of a machine with 8 GiB */
 #define FAR_FROM_MS  40
 
 enum measure { MEASURE_ROOM, MEASURE_CAPACITY, MEASURE_MEMORY, MEASURE_COUNT };
@@ -40,7 +40,7 @@ struct pairs {
     size_t site_count;
     uint64_t typical[MEASURE_COUNT];
     uint64_t group_bytes;
-    size_t of_stack; /* volumes outside the group */
+    size_t of_stack; /* the stack's volumes outside the group */
 };
 
 /* --- The survey */

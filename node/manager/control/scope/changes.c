@@ -97,7 +97,8 @@ static int check_result(struct scope_check *sc, unsigned kind, const struct obje
     }
 }
 
-/* What is kept of a removed stack starts nothing, unless an admin clones it. */
+/* Returns whether the object is the record of a removed stack, which starts nothing unless an
+ * admin clones it. */
 static bool is_record(unsigned kind, const struct object *o)
 {
     return kind == OBJECT_STACK_CONTENT && !str_is_empty(object_stack_content(o)->removed_stack);

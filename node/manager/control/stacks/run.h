@@ -43,8 +43,9 @@ NODISCARD int deploy_fail(struct run *r, struct stack_step *s, const char *text)
 /* Fails a step whose change admission has refused, and discards what admission has already added to
  * the transaction. Running out of memory is not the step's fault, and fails only this call. */
 NODISCARD int deploy_fail_refused(struct run *r, struct stack_step *s, int err);
-/* The data is as it was, so the services return to the version that fits it. The revision forgets its point, or a
- * client would offer to rewind to that. */
+/* Fails a rollback whose rewind has failed. The data is unchanged, so the services return to the
+ * version that fits it. The revision forgets its point, or a client would offer to rewind to
+ * that. */
 NODISCARD int deploy_fail_data(struct run *r, const char *text);
 
 /* --- sending.c */

@@ -300,7 +300,8 @@ static bool has_just_got_node_back(struct plan *p, const struct task *t)
            !plan_is_due(p, n->status.since + NODES_RETURN_WAIT_NS);
 }
 
-/* The nodes that constraints allow are often at one site, and count as down some seconds apart. */
+/* The nodes that a task's constraints allow are often at one site. If that is cut off, they
+ * count as down some seconds apart. */
 static bool may_be_cut_off_too(const struct task *t)
 {
     return t->status.state == TASK_ASSIGNED && t->spec.placement != NULL &&

@@ -11,7 +11,7 @@
 
 enum activity {
     ACTIVITY_MOVE,
-    ACTIVITY_FAILOVER, /* to a standby copy; one to a mirror takes no time */
+    ACTIVITY_FAILOVER, /* a failover to a standby copy; one to a mirror takes no time */
     ACTIVITY_ADOPTION,
     ACTIVITY_RESTORE,
     ACTIVITY_RESTORE_AS, /* under another name */
@@ -27,14 +27,15 @@ enum activity {
     ACTIVITY_REWIND,
     ACTIVITY_VERIFICATION,
     ACTIVITY_PIN,   /* a clone or a rollback needs its points */
-    ACTIVITY_CLONE, /* it is being filled from the point of another volume */
+    ACTIVITY_CLONE, /* the volume is being filled from a point of another volume */
     ACTIVITY_LASTING_COUNT,
 
     /* The activities below take no time, or continue as one of those above. So the table in
      * activity.c has a row for each, but no column. */
     /* A move that the managers begin, as for a drain. */
     ACTIVITY_UNASKED_MOVE = ACTIVITY_LASTING_COUNT,
-    ACTIVITY_AT_REST, /* whatever needs the data to stay where it is, such as deleting another copy */
+    /* Any work that needs the data to stay in place, such as deleting another copy. */
+    ACTIVITY_AT_REST,
     ACTIVITY_LABELLED_SIZE, /* a conversion or growth for the labels of a task that is placed */
     ACTIVITY_STANDBY_CHANGE,
     ACTIVITY_POINTS_CHANGE,  /* a change of how long points are kept */

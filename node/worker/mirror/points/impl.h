@@ -74,7 +74,7 @@ struct growth {
 struct fetching {
     uint64_t lacking;      /* the number of the point before which to fetch; 0: none */
     uint64_t least_shared; /* the other copy has no chain of records to a point before this one */
-    struct point_name passed; /* the next request is for the point before this one; zeros: none */
+    struct point_name passed; /* the next request asks for the point before this one; zeros: none */
     unsigned refusals; /* how often the other copy had no chain to any of this copy's points */
     bool shares_none;
     mono_ns retry_at;

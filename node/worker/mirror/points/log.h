@@ -21,7 +21,7 @@ struct point_log_config {
     uint64_t gap_len;
     /* At most so many bytes are written ahead of the records; less than 63 sectors. */
     size_t padding_len;
-    size_t cache_len; /* entries of the set of saved sectors; a power of two */
+    size_t cache_len; /* the number of entries of the set of saved sectors; a power of two */
 };
 
 struct point_policy {

@@ -157,7 +157,8 @@ static double mean_rate(uint64_t len, int64_t span)
     return (double)len / (double)MAX(span, 1);
 }
 
-/* A load that writes the same sectors again and again costs much at first, and little later. */
+/* Estimates from the surveys how fast the points grow. A load that writes the same sectors again
+ * and again costs much at first, and little later. */
 static double surveyed_rate(const struct point_log *l, uint64_t len, int64_t span)
 {
     const struct growth_sample *s = &l->growth.earlier;
@@ -191,7 +192,7 @@ static bool wants_survey(const struct point_log *l, const struct space *s)
                (double)s->limit;
 }
 
-/* The last prediction stands while a survey is due. */
+/* Predicts how far back the points will reach. The last prediction stands while a survey is due. */
 static void predict(struct point_log *l, const struct space *s)
 {
     const int64_t span = l->all.items[0].age;
@@ -252,8 +253,9 @@ static const struct point *find_surplus(const struct point_log *l, const struct 
     return NULL;
 }
 
-/* A merge frees at most the smaller of its two files. So the last point before a burst of writes stays, and those within
- * the burst go. Where all files are alike, the gaps come to grow with their age. */
+/* Rates a point as a victim. A merge frees at most the smaller of its two files. So the last
+ * point before a burst of writes stays, and those within the burst go. Where all files are
+ * alike, the gaps come to grow with their age. */
 static double merit_of_merging(const struct point_log *l, const struct point *p)
 {
     const double freed =
@@ -357,8 +359,9 @@ static const struct point *find_lacking_victim(struct point_log *l)
     return NULL;
 }
 
-/* Points that fit only if nearly all are merged would all go at once a little later. So a steady load that needs more than
- * three quarters of the budget loses its oldest points instead. */
+/* Frees space by merging or dropping a point. Points that fit only if nearly all are merged
+ * would all go at once a little later. So a steady load that needs more than three quarters of
+ * the budget loses its oldest points instead. */
 static bool relieve_pressure(struct point_log *l, const struct space *s)
 {
     const uint64_t least = least_len(l, s);

@@ -72,7 +72,8 @@ uint32_t point_log_take_damage_count(struct point_log *l)
     return count;
 }
 
-/* Each file is a job of its own, so that merges need not wait for the whole check. */
+/* Checks one file. Each file is a job of its own, so that merges need not wait for the whole
+ * check. */
 void check_next_file(struct point_log *l)
 {
     size_t count = l->all.count;

@@ -108,7 +108,7 @@ void point_fetch_cancel(struct point_log *l)
     l->fetching = (struct fetching){ .lacking = l->fetching.lacking };
 }
 
-/* A copy does without the points for which it has no room. */
+/* Stores a fetched record. A copy does without the points for which it has no room. */
 void point_fetch_add(struct point_log *l, const struct point_record *r)
 {
     l->shortage.fetched_at = l->now;
@@ -233,7 +233,7 @@ static enum point_answer send_up_to(struct point_log *l, const struct point *sha
     return POINT_FAILED;
 }
 
-/* If this copy has taken the shared point twice, a crash may have spoilt the first. */
+/* If this copy has taken the shared point twice, a crash may have left the first one incomplete. */
 enum point_answer point_send_begin(struct point_log *l, const struct point_request *request,
                                    struct point *out)
 {

@@ -162,7 +162,7 @@ static void answer_passed_comparisons(struct replica *r)
         struct entry e = b->passed[0];
 
         memmove(b->passed, b->passed + 1, --b->passed_count * sizeof(e));
-        (void)mirror_apply(r, &e); /* only writes and points can fail */
+        (void)mirror_apply(r, &e); /* applying can fail only for writes and points */
         free_entry(r, &e);
     }
 }
@@ -177,7 +177,8 @@ static enum readiness apply_first(struct replica *r)
 
     if (r->disk_error < 0)
         return AWAITS_DISK;
-    /* A new point has changed the needs of this entry, and so probably those of the others. */
+    /* A new point has changed what this entry needs from the disk, and probably what the others
+     * need. */
     if (is == LACKS_MEMORY || (first->has_asked && !had_load && first->load != NULL))
         ask_again(r, /*releases_loads=*/is == LACKS_MEMORY);
     if (is == AWAITS_DISK && first->message.kind == MESSAGE_COMPARE &&

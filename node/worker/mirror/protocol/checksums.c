@@ -24,7 +24,8 @@
 #include "base/check.h"
 #include "node/worker/mirror/protocol/impl.h"
 
-/* Recorded for a lost sector whose former checksum may be that of older data, which an outdated mirror could match. */
+/* The checksum of a lost sector, if its former checksum may belong to older data, which an
+ * outdated mirror could match. */
 #define CHECKSUM_UNKNOWN UINT32_MAX
 
 static size_t extent_sectors(const struct replica *r)

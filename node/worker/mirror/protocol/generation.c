@@ -76,7 +76,8 @@ static void begin_save(struct replica *r)
     queue_submit(r, &g->save);
 }
 
-/* Another state is about to replace the one that is being saved, whose generation then has never been announced. */
+/* Call it before another state replaces the one that is being saved. That save's generation is
+ * then never announced. */
 void generation_outdate_save(struct replica *r)
 {
     struct generations *g = &r->generations;

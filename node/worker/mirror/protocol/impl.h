@@ -158,7 +158,7 @@ struct generations {
     mono_ns inquiry_ends_at, save_at, report_at;
     struct operation save; /* in the background */
     struct replica_state saving;
-    bool is_save_outdated; /* a later save has replaced it */
+    bool is_save_outdated; /* a later save has replaced `save` */
 };
 
 /* repair.c. Blocks are named by their offset. */
@@ -197,12 +197,11 @@ struct points {
     /* The holder's */
     wall_ns due_at, written_at;
     bool is_beginning, follows_wall_clock;
-    uint64_t
-        first_after_step; /* the number after the newest point when the clock last made a step */
+    uint64_t first_after_step; /* the number of the first point after the clock's last step */
     int64_t steps_back;
     struct mark_request {
         wall_ns at;       /* 0: there is none */
-        mono_ns deadline; /* 0: no step has seen it */
+        mono_ns deadline; /* 0: not set yet; the next step sets it */
         enum point_purpose purpose;
         bool may_be_served; /* an earlier process may have taken this point already */
     } of_managers, of_node;
@@ -235,7 +234,7 @@ struct saved_bitmap {
     uint8_t *durable, *saving;
     size_t changed_from, changed_to; /* bytes; `changed_to` is 0 if there are none */
     struct operation save;
-    bool is_save_outdated; /* a later save has replaced it */
+    bool is_save_outdated; /* a later save has replaced `save` */
 };
 
 /* backlog.c */
@@ -271,7 +270,7 @@ struct open_flushes {
 };
 
 struct replica {
-    struct replica_config cfg; /* its state is kept equal to that on disk */
+    struct replica_config cfg; /* `cfg.state` is kept equal to the state on disk */
     struct queue queue;
     struct backlog backlog;
     struct saved_bitmap bitmaps[BITMAP_COUNT];

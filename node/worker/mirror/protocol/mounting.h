@@ -21,7 +21,7 @@ enum mount_action {
     ACTION_DETACH,
     ACTION_LEAVE_NAME,
     ACTION_MOUNT,
-    ACTION_REMOUNT,   /* to change whether each write waits */
+    ACTION_REMOUNT,   /* switches between synchronous and delayed writes */
     ACTION_SET_DELAY, /* to `wanted_delay_s` */
     ACTION_REWIND,
     ACTION_GROW,

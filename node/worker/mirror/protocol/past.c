@@ -27,7 +27,7 @@ static bool are_both_whole(const struct replica *r)
     return replica_is_holder(r) ? holder_has_whole_mirror(r) : r->session.stage == STAGE_CAUGHT_UP;
 }
 
-/* A mirror that catches up does not know yet what it has missed. */
+/* A mirror that is still catching up does not know yet which points it has missed. */
 bool past_is_lacking(const struct replica *r)
 {
     if (r->points.command.keep == 0 || (is_connected(r) && !past_is_exchanged(r)))

@@ -334,7 +334,7 @@ static bool has_overdue_request(const struct replica *r)
            r->now - CONTAINER_OF(oldest, const struct operation, link)->began_at >= REQUEST_NS;
 }
 
-/* Writes and syncs are left out, because holder.c compares them with those of the mirror. */
+/* Only reads count here, because holder.c compares writes and syncs with those of the mirror. */
 bool queue_hangs(const struct replica *r, mono_ns patience)
 {
     const struct queue *q = &r->queue;

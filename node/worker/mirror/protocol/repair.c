@@ -50,7 +50,7 @@ static void finish(struct replica *r, uint64_t lost)
     struct repair *p = &r->repair;
 
     repair_reset(r);
-    replica_wake_at(r, r->now); /* for a comparison that waits */
+    replica_wake_at(r, r->now); /* a comparison may be waiting for this repair */
     for (size_t i = 0; i < r->cfg.block_sectors; i++) {
         const uint64_t sector = p->block / r->cfg.sector_len + i;
 

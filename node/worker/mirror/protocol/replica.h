@@ -42,8 +42,9 @@ struct replica_io {
     bool (*has_cached_checksums)(void *ctx, uint64_t offset, size_t len); /* a range of the image */
     int (*read_checksums)(void *ctx, uint64_t offset, uint8_t *out, size_t len);
     int (*write_checksums)(void *ctx, uint64_t offset, struct slice checksums);
-    /* These four wait for the disk, and so are only for a change of role or connection, and for damage. They come after
-     * all saves that were submitted. A crash leaves the state, and each byte, old or new. */
+    /* The next four functions wait for the disk, so they are used only for a change of role or
+     * connection, and after damage. They run after all saves that were submitted. A crash leaves
+     * the state, and each byte, either old or new. */
     int (*save_checksums)(void *ctx); /* all that were written */
     int (*save_state)(void *ctx, const struct replica_state *state);
     int (*save_bits)(void *ctx, enum replica_bitmap which, size_t offset, struct slice bits);

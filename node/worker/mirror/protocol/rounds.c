@@ -11,7 +11,8 @@
 #define IDLE_PERIOD_NS (500 * NS_PER_MS)
 /* Even after a long round there is a pause, or a process that waits for the mount might never get it. */
 #define PAUSE_NS (2 * NS_PER_MS)
-/* Half of the limit that newer kernels keep, because writers continue until they are noticed. */
+/* Half of the limit on dirty data that newer kernels enforce, because writers continue until the
+ * next check. */
 #define DIRTY_MAX       (8 * MIB)
 #define IGNORES_HOST_NS (5 * NS_PER_S)
 

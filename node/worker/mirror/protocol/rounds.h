@@ -33,7 +33,7 @@ bool rounds_must_throttle(struct rounds *r, struct dirty_data b, mono_ns now);
 struct round {
     mono_ns began, ended;
     bool has_throttled;
-    uint64_t written;       /* bytes, since the end of the previous round */
+    uint64_t written;       /* bytes written since the end of the previous round */
     uint64_t dirty_of_host; /* at its end */
 };
 void rounds_end(struct rounds *r, struct round last);

@@ -8,7 +8,8 @@
 #define FILL_BLOCKS 16
 #define ENDED_NS    NS_PER_S /* without a write */
 
-/* A new stream replaces the one that has ended first, or else the shortest. So scattered writes push out no log. */
+/* A new stream replaces the one that ended first, or else the shortest. So scattered writes do
+ * not displace a database's log. */
 static bool is_worth_less(const struct replica *r, const struct write_stream *a,
                           const struct write_stream *b)
 {
@@ -38,7 +39,8 @@ uint64_t streams_follow(struct replica *r, uint64_t offset, size_t len)
     return 0;
 }
 
-/* After a new point, a stream has to prove again how much is worth saving ahead of it. */
+/* After a new point, each stream's length starts at 0 again, and with it the amount that is
+ * saved ahead. */
 void streams_forget_lengths(struct replica *r)
 {
     for (size_t i = 0; i < ARRAY_LEN(r->streams.items); i++)

@@ -16,7 +16,7 @@ struct cloning {
     const struct stack_clone *c;
     struct stack_content *out;
     struct str_list *warnings;
-    const char *service; /* the original of the one that is being cloned */
+    const char *service; /* the name of the service that is being cloned */
     bool shares_volume;  /* it has a volume whose name is the same for all replicas */
     int err;             /* the first */
 };
@@ -269,7 +269,7 @@ static void clone_spec(struct cloning *k, struct service_spec *spec, struct errm
     clone_networks(k, spec);
 }
 
-/* A job may be the very migration whose damage the user wants to look behind. */
+/* A job may be the very migration whose damage the clone is meant to avoid. */
 static bool is_left_out(const struct stack_clone *c, const struct service_spec *spec)
 {
     return str_is_empty(str_map_get(&spec->labels, LABEL_SCHEDULE)) ? service_is_job(spec)

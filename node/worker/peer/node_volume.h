@@ -10,7 +10,8 @@
     X(S, 3, BOOL, ANY, is_of_trial, NULL, OPTIONAL) /* its data is not worth setting aside */
 FIELDS_STRUCT(volume_question, VOLUME_QUESTION_FIELDS);
 
-/* The first two are the runtime's error. The next four describe the volume, unless it was removed. */
+/* `err` and `message` are the runtime's error. Tags 3 to 6 describe the volume, unless it was
+ * removed. */
 #define VOLUME_ANSWER_FIELDS(X, S)                                                                 \
     X(S, 1, I64, RANGE(-100000, 0), err, NULL, OPTIONAL)                                           \
     X(S, 2, STR, LEN(1024), message, NULL, OPTIONAL)                                               \

@@ -44,7 +44,7 @@
 #define RETRY_NS       timer_scaled(30 * NS_PER_S)
 #define ORPHAN_NS      (30 * NS_PER_S) /* restored managers may yet learn of a mirrored copy */
 #define EXPIRE_TICK_NS timer_scaled(600 * NS_PER_S)
-#define IDLE_TICK_NS   (5 * NS_PER_S) /* a full disk is noticed that soon */
+#define IDLE_TICK_NS   (5 * NS_PER_S) /* so that a full disk is noticed soon */
 
 struct path copy_data_dir(const struct copy *c, const char *volume)
 {
@@ -301,9 +301,9 @@ static void on_swept(struct background_job *bg, int err)
     if (err < 0)
         log_warn("volumes", "the copy in %s cannot be turned into a volume, and stays there: %s",
                  c->dir.text, str_or(bg->errmsg.text, err_text(err)));
+    /* The error is logged too. */
     if (err < 0 && !c->is_wanted)
-        IGNORE(copy_error_set(&c->obstacle,
-                              str_or(bg->errmsg.text, err_text(err)))); /* the log has it */
+        IGNORE(copy_error_set(&c->obstacle, str_or(bg->errmsg.text, err_text(err))));
     c->is_swept = err == 0;
     c->sweep_at = err == 0 ? 0 : uv_hrtime() + RETRY_NS;
     c->report.command.copy_id = (struct id){ "" };

@@ -28,8 +28,8 @@ struct copier {
     struct list readings; /* struct point_reading */
     uv_timer_t timer;
     mono_ns expired_at;              /* when the last search for expired volumes began */
-    struct oldest_removed gives_way; /* during that search, on a full disk */
-    struct str_list expired;         /* volumes, while the leader is asked about them */
+    struct oldest_removed gives_way; /* the removed volume that expires early if the disk is full */
+    struct str_list expired;         /* expired volumes, while the leader is asked about them */
     size_t calls;                 /* of the runtime, the readings, and the closing of the timer */
     void (*on_closed)(void *ctx); /* set while it closes */
     void *closed_ctx;
@@ -53,7 +53,8 @@ struct copy {
     struct copy_command wanted; /* the last command */
     struct copy_report report;  /* of the one that was begun last */
     char *obstacle;             /* why `wanted` has to be repeated */
-    uint64_t needed_size;       /* the job has found the mirrored volume too small */
+    /* The size to grow to, if the job has found the mirrored volume too small. */
+    uint64_t needed_size;
     /* The mirrored copy that a restore or adoption fills; none: a plain directory. */
     struct id image;
     bool is_wanted, is_busy, is_swept;
@@ -81,10 +82,11 @@ struct copy {
     mono_ns restart_at; /* of its process, after an error of the disk */
     struct mounting mounting;
     bool is_precopied;    /* its first image has the files of `baseline` */
-    uint64_t points_used; /* bytes, when its process last answered */
+    uint64_t points_used; /* bytes of points, as the copy's process has last reported */
     bool has_reported;
     uint64_t awaited_room; /* bytes that points are to give up, so that the volume can grow */
-    mono_ns relay_at;      /* of a holder that cannot reach its mirror; 0: it can */
+    /* When a holder that cannot reach its mirror tries a relay; 0: it can reach it. */
+    mono_ns relay_at;
     bool was_relayed;
     bool may_serve;
     unsigned protocol; /* of its process, when it last answered */

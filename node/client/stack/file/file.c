@@ -89,7 +89,7 @@ static void read_network(struct stack_reader *r, struct compose_value *v, json_t
     check_name(r, v, spec);
 }
 
-/* The managers read Shoal's own from the specs. */
+/* Shoal's own labels do not count, because the managers read them from the services' specs. */
 static bool has_foreign_label(const struct compose_value *volume)
 {
     COMPOSE_EACH (label, compose_get(volume, "labels")) {

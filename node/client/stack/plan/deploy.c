@@ -32,7 +32,8 @@ bool stack_status_read(struct stack_api *api, const char *name, struct stack_sta
     int code;
 
     *out = (struct stack_status){ 0 };
-    if (*name == '\0' || strchr(name, '/') != NULL) /* no path names it, so it has no history */
+    /* Such a name cannot be in a URL, so it has no history. */
+    if (*name == '\0' || strchr(name, '/') != NULL)
         return true;
     code = stack_api_try(api, "GET", "stacks", name, "", NULL, &json);
     return code == HTTP_NOT_FOUND || (stack_api_check(api, code, name) &&
@@ -229,7 +230,7 @@ static void print_answer(const struct stack_plan *plan, const json_t *answer, js
         const bool is_per_node = json_is_true(at(v.value, "PerNode"));
 
         if (stack_paths_fill(plan->wanted, name))
-            continue; /* the line of its path has named it */
+            continue; /* the line about its path has named the volume already */
         printable_printf(stdout, "+ volume %s (new, empty, on %s)\n", name,
                          str_or(node, is_per_node ? "each node that gets a task"
                                                   : "the node that gets its task"));
@@ -405,7 +406,8 @@ static bool show(struct display *d, const struct stack_deploy *deploy)
     }
     if (explains)
         d->explain_at = now + (now - d->started_at);
-    for (size_t i = 0; i < steps->count; i++) /* first, because others may have waited for them */
+    /* These come first, because other steps may have waited for them. */
+    for (size_t i = 0; i < steps->count; i++)
         if (steps->items[i].state == STEP_DONE)
             show_step(d, &steps->items[i], explains);
     for (size_t i = 0; i < steps->count; i++) {

@@ -224,7 +224,8 @@ static int admit_request(struct request *r, struct stack_request *request, uint6
     struct admit a = { 0 };
     int rc = keep_key(r, request);
 
-    /* As for POST /volumes/rewind, and before any refusal tells of a volume. */
+    /* This needs the same role as POST /volumes/rewind. It is checked first, so that no error
+     * reveals a volume. */
     if (request->rewind.count > 0 && !role_includes(r->role, ACCESS_ADMIN))
         return errmsg_set(&r->err, ERR_FORBIDDEN,
                           "Rewind: a rollback with data needs the role admin");

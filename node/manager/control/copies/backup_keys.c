@@ -80,7 +80,7 @@ static bool await_test(struct plan *p, struct volume *v, const struct backup_set
 void backup_keys_forget(struct volume *v)
 {
     if (v->protection.keys.wanted != 0)
-        earlier_backups_drop_look(v);
+        earlier_backups_drop_listing(v);
     fields_deinit(&keys_test_type, &v->protection.keys);
 }
 
@@ -94,7 +94,7 @@ void backup_keys_follow(struct plan *p, struct volume *v, struct backup_settings
     if (present != NULL && strcmp(present->repository, wanted->repository) == 0)
         accepted = t->accepted != 0 ? t->accepted : backup_keys_hash(p->store, present);
     if (keys != accepted && keys != t->wanted) {
-        earlier_backups_drop_look(v);
+        earlier_backups_drop_listing(v);
         str_clear(&t->error);
         t->accepted = accepted;
         t->wanted = keys;

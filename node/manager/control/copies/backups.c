@@ -431,7 +431,7 @@ static bool keeps_points(const struct volume *v)
 static void mark_backup(struct plan *p, struct volume *v, wall_ns taken_at)
 {
     const struct backup_snapshot_list *all = &v->backup.snapshots;
-    char id[9] = ""; /* as lists show it */
+    char id[9] = ""; /* the short ID, as lists show it */
     const struct point_mark mark = { .time = MIN(taken_at, p->now.wall),
                                      .holder_time = taken_at > p->now.wall ? taken_at : 0,
                                      .cause = MARK_BACKUP,

@@ -131,8 +131,9 @@ static void match_command(void *ctx, const struct id *node, const struct copy_co
         as_read.backup = &backup;
     }
     as_read.discards = command->discards && m->command->discards; /* nodes before 0.6 drop it */
-    as_read.may_grow = command->may_grow && m->command->may_grow; /* nodes before 0.15 drop it */
-    as_read.epoch = m->command->epoch == 0 ? 0 : command->epoch;  /* nodes before 0.7 drop it */
+    /* Nodes before 0.15 drop this field. */
+    as_read.may_grow = command->may_grow && m->command->may_grow;
+    as_read.epoch = m->command->epoch == 0 ? 0 : command->epoch; /* nodes before 0.7 drop it */
     /* Installing ends only with a report, so the report on an install must match even if the node was
      * downgraded meanwhile. The fields that an older node might drop are therefore not compared. */
     if (command->action == COPY_INSTALL)
@@ -212,7 +213,8 @@ static void note_obstacle(struct plan *p, const struct volume *seen, const struc
     }
 }
 
-/* Records why a node cannot put its old data away. Only one leftover's obstacle is kept at a time. */
+/* Records why a node cannot set its old data aside. Only one leftover's obstacle is kept at a
+ * time. */
 static void note_leftover_obstacle(struct plan *p, const struct volume *seen, const struct node *n,
                                    const struct copy_report *r)
 {

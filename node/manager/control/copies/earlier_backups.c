@@ -7,7 +7,7 @@
  * as if its data were missing, until a user restores it or backs it up.
  *
  * Terms:
- *   - A look is the listing job that searches the repository for earlier backups.
+ *   - A listing (`protection.look`) is the job that searches the repository for earlier backups.
  *   - A volume owns the backups in a repository if its present data was saved there or restored. */
 #include <errno.h>
 #include <string.h>
@@ -20,7 +20,7 @@ static bool is_looking(const struct volume *v)
     return v->backup.job != NULL && id_equal(&v->backup.job->id, &v->protection.look);
 }
 
-void earlier_backups_drop_look(struct volume *v)
+void earlier_backups_drop_listing(struct volume *v)
 {
     if (is_looking(v))
         backup_drop_job(v);
@@ -52,12 +52,12 @@ void earlier_backups_configure(struct plan *p, struct volume *v, const struct ba
 
     if (old != NULL || s != NULL)
         note_owner(p, v, old != NULL ? old->repository : s->repository);
-    earlier_backups_drop_look(v);
+    earlier_backups_drop_listing(v);
     backup_configure(p, v, s);
     v->protection.looked_at = 0;
     str_clear(&v->protection.look_error);
     /* The schedule may have been suspended because the old repository had earlier backups. Lift the
-     * suspension; a look into the new repository decides again. */
+     * suspension; a listing of the new repository decides again. */
     if (changes_repository) {
         v->backup.unbound_at = v->unbound_at;
         v->backup.was_missing = v->protection.awaits_restore = false;
@@ -74,7 +74,7 @@ static void take_result(struct plan *p, struct volume *v)
     v->protection.looked_at = p->now.wall;
     copy_set_error(p, &v->protection.look_error,
                    has_failed ? backup_error_outline(error, outline) : "");
-    /* After a failed look, earlier backups may still exist, so the next backup waits for a retry. */
+    /* After a failed listing, earlier backups may still exist, so the next backup waits for a retry. */
     if (has_failed && b->next_at != 0)
         b->next_at = MAX(b->next_at, p->now.wall + COPY_RETRY_NS);
     if (error[0] == '\0' && b->snapshots.count > 0)
@@ -82,7 +82,7 @@ static void take_result(struct plan *p, struct volume *v)
     backup_drop_job(v);
 }
 
-/* A look is due once at first, before each scheduled backup, and some time after a failed look. */
+/* A listing is due when backups are first set, before each scheduled backup, and some time after a failed listing. */
 static bool is_look_due(struct plan *p, const struct volume *v)
 {
     const struct volume_protection *own = &v->protection;
@@ -92,7 +92,7 @@ static bool is_look_due(struct plan *p, const struct volume *v)
            (!str_is_empty(own->look_error) && plan_is_due(p, own->looked_at + COPY_RETRY_NS));
 }
 
-void earlier_backups_look(struct plan *p, struct volume *v)
+void earlier_backups_list(struct plan *p, struct volume *v)
 {
     struct volume_protection *own = &v->protection;
     struct volume_backup *b = &v->backup;

@@ -11,7 +11,7 @@
 struct needed_image {
     uint64_t key;                          /* image_key() */
     uint64_t base_of;                      /* the key of an image that was built from it; or 0 */
-    char service[OBJECT_NAME_LEN_MAX + 1]; /* one that needs it */
+    char service[OBJECT_NAME_LEN_MAX + 1]; /* a service that needs the image */
     char reference[];
 };
 

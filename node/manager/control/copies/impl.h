@@ -125,8 +125,8 @@ void standby_follow_holder(struct plan *p, struct volume *v, const struct id *fo
 
 /* earlier_backups.c. `v` is being edited in `p`, and has its backups from labels. */
 void earlier_backups_configure(struct plan *p, struct volume *v, const struct backup_settings *s);
-void earlier_backups_look(struct plan *p, struct volume *v);
-void earlier_backups_drop_look(struct volume *v);
+void earlier_backups_list(struct plan *p, struct volume *v);
+void earlier_backups_drop_listing(struct volume *v);
 
 /* backup_keys.c, for the same volumes. The first puts the previous keys into `wanted`, which borrows its texts,
  * until the new keys have opened the repository. */

@@ -3,7 +3,7 @@
  *
  * Terms:
  *   - The wish is what the labels of all those services together request for one volume.
- *   - An asker is the service whose labels request one kind of protection. The request is unclear
+ *   - A requester is the service whose labels request one kind of protection. The request is unclear
  *     if a label is invalid, or if two services contradict each other.
  *   - The origin records whether the labels or a user's command have set a kind of protection.
  *
@@ -28,21 +28,21 @@
 
 /* --- What the labels ask for */
 
-struct asker {
+struct requester {
     const struct service *service; /* NULL: none asks */
     bool is_unclear;
 };
 
 struct wish {
     bool is_mounted;
-    struct asker backups, standby;
+    struct requester backups, standby;
     struct backup_settings settings; /* borrows */
     bool is_saved_with_stack;
     int64_t interval;
     bool has_mirror_label;
     struct wanted_volume mirror; /* the mount that asks for the largest size */
     struct points_wish points;
-    int64_t write_delay; /* the shortest that a label asks for, or 0 */
+    int64_t write_delay; /* the shortest delay that a label asks for, or 0 */
     struct errmsg problem;
 };
 
@@ -112,8 +112,8 @@ enum write_mode protection_write_mode(struct plan *p, const struct volume *v)
 /* Merges the request of service `s` into `a`. `is_same` says whether it equals the request of the
  * previous service. Only a contradiction is recorded as a problem of the volume; `shoal doctor`
  * reports an invalid label with its service. */
-static void add_asker(struct wish *w, struct asker *a, const struct service *s, bool is_valid,
-                      bool is_same)
+static void add_requester(struct wish *w, struct requester *a, const struct service *s,
+                          bool is_valid, bool is_same)
 {
     a->is_unclear = a->is_unclear || !is_valid;
     if (a->service != NULL && !a->is_unclear && !is_same) {
@@ -141,8 +141,8 @@ static void add_stack_backups(struct wish *w, const struct service *s,
         others.hook = unconst(str_or(others.hook, hook));
     }
     w->is_saved_with_stack = of_stack != NULL;
-    add_asker(w, &w->backups, s, of_stack != NULL,
-              fields_equal(&backup_settings_type, &others, &w->settings));
+    add_requester(w, &w->backups, s, of_stack != NULL,
+                  fields_equal(&backup_settings_type, &others, &w->settings));
 }
 
 static void add_service(struct plan *p, struct wish *w, const struct service *s,
@@ -162,13 +162,13 @@ static void add_service(struct plan *p, struct wish *w, const struct service *s,
         const struct backup_settings others = w->settings;
         int rc = protection_read_backups(p, s, &w->settings, &(struct errmsg){ "" });
 
-        add_asker(w, &w->backups, s, rc == 0,
-                  fields_equal(&backup_settings_type, &others, &w->settings));
+        add_requester(w, &w->backups, s, rc == 0,
+                      fields_equal(&backup_settings_type, &others, &w->settings));
     }
     if (str_map_get(labels, LABEL_STANDBY_EVERY) != NULL) {
         int64_t interval = label_number(labels, LABEL_STANDBY_EVERY);
 
-        add_asker(w, &w->standby, s, interval != 0, interval == w->interval);
+        add_requester(w, &w->standby, s, interval != 0, interval == w->interval);
         w->interval = interval;
     }
     if (str_map_get(labels, LABEL_VOLUME_MIRROR) != NULL || service_is_to_survive(&s->spec))
@@ -203,7 +203,7 @@ static struct wish wish_for(struct plan *p, const struct volume *v)
 /* Updates the origin of one kind of protection, and returns whether the volume has to be changed to
  * match the labels. `is_set` says that the volume has this protection, and `is_same` that its
  * settings equal those of the labels. */
-static bool must_change(enum protection_origin *origin, const struct asker *a, bool is_set,
+static bool must_change(enum protection_origin *origin, const struct requester *a, bool is_set,
                         bool is_same)
 {
     if (a->is_unclear)
@@ -248,7 +248,7 @@ static void follow_backups(struct plan *p, struct volume *v, struct wish *w)
     if (changes)
         earlier_backups_configure(p, v, w->backups.service != NULL ? &w->settings : NULL);
     if (b->settings != NULL && p->err == 0)
-        earlier_backups_look(p, v);
+        earlier_backups_list(p, v);
 }
 
 /* Returns whether the holder is up and has the data, and no move or restore is in progress. Only
@@ -497,7 +497,7 @@ void protection_before_backup(struct plan *p, const struct volume *seen, enum ba
 
     for (size_t i = 0; (v = group_edit(p, &g, i)) != NULL; i++) {
         /* The search for earlier backups occupies the volume's one job, and yields to a user. */
-        earlier_backups_drop_look(v);
+        earlier_backups_drop_listing(v);
         if (step != BACKUP_SAVING || v->protection.backups == ORIGIN_NONE)
             continue;
         /* A backup without new settings means that the user keeps the present data instead of

@@ -133,7 +133,7 @@ int admit_operation_cancel(struct admit *a, const char *id, enum outcome_state *
     const struct stack *st = rc < 0 ? NULL : stack_awaiting_data(a->store, &op);
     struct plan p;
 
-    /* A rollback that has failed has left its services in between. */
+    /* A rollback that has failed has reverted only some of its services. */
     *out_end = st != NULL && stack_last(st)->cause == STACK_ROLLBACK ? OUTCOME_ROLLED_BACK
                                                                      : OUTCOME_FAILED;
     if (rc == 0 && (op.kind == OPERATION_STACK_BACKUP || op.kind == OPERATION_STACK_TRIAL)) {

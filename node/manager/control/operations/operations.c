@@ -284,7 +284,7 @@ static int derive_mirror(UNUSED struct walk *w, const struct object *o, struct o
     return operation_of_mirror(op, object_volume(o));
 }
 
-/* A list has it only while a node fails at it, because it usually takes an instant. */
+/* A removal is listed only while a node fails at it, because it usually takes an instant. */
 static int derive_removal(struct walk *w, const struct object *o, struct operation *op)
 {
     const struct volume *v = object_volume(o);
@@ -474,7 +474,7 @@ static int add_last_copies(const struct walk *w, const struct node *n, struct op
     return rc < 0 ? rc : r.err;
 }
 
-/* For a node that is empty otherwise. */
+/* Adds what the drain still waits for in copies of volumes, once the node is otherwise empty. */
 static int add_copies(const struct walk *w, const struct node *n, struct operation *op)
 {
     struct store_iter it;

@@ -40,7 +40,7 @@
 
 #define REPORTS_MAX       65536 /* waiting for a pass */
 #define PASS_REPORTED_MAX 256   /* objects that reports change in one pass */
-#define TASKS_PER_STEP    32    /* a look at so many costs as much as a step */
+#define TASKS_PER_STEP    32    /* checking so many costs as much as a step */
 
 struct queued_report {
     struct list link;
@@ -80,7 +80,7 @@ struct control {
         reports_went_last; /* reports have filled the plan, so the services wait for the next plan */
     bool all_dirty, nodes_dirty, networks_dirty, volumes_dirty;
     bool images_dirty;
-    mono_ns images_due; /* the keepers of images are not decided again before */
+    mono_ns images_due; /* the earliest time at which the keepers of images are chosen again */
     bool started, planning;
     mono_ns started_at;
     mono_ns nodes_due; /* the first pass from then on decides the states and conditions of nodes */

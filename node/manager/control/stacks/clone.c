@@ -67,7 +67,8 @@ static int choose_networks(struct cloning *k)
 
 /* --- Secrets and configs */
 
-/* The copy belongs to the clone, and goes with it. A failed clone may have left it. */
+/* Copies a secret or config. The copy belongs to the clone, and is removed with it. A failed
+ * clone may have left it already. */
 static int copy_data(struct cloning *k, unsigned kind, const struct object *kept, char *name)
 {
     const struct object *left = store_find_name(k->a->store, kind, name);
@@ -94,7 +95,8 @@ static int copy_data(struct cloning *k, unsigned kind, const struct object *kept
     return admit_data_create(k->a, kind, &config, &id);
 }
 
-/* One that was removed with the stack comes before a later one of its name, whose password may not fit the data. */
+/* Chooses the clone's secret or config. One that was removed with the stack wins over a newer
+ * one of that name, whose password may not fit the data. */
 static int choose_data(struct cloning *k, const char *service, unsigned kind, char **name)
 {
     const struct object *live = store_find_name(k->a->store, kind, *name),

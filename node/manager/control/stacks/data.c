@@ -145,7 +145,7 @@ static int make_network(struct admit *a, const struct stack *st)
     return 1;
 }
 
-/* Returns 0 while an obstacle may still pass. */
+/* Returns 0 as long as the obstacle may still go away. */
 static int endure(const struct admit *a, struct stack_deploy *d, wall_ns listens_since,
                   struct errmsg *why)
 {
@@ -240,7 +240,8 @@ static int pin_all(struct admit *a, struct plan *p, struct stack *st,
 
         if (rc == 0)
             rc = pin_request(p, kept, &d->id, a->err);
-        /* A client takes a conflict for another deploy that has come between, and would try again. */
+        /* A client would take a conflict to mean that another deploy has come between, and would
+         * try again. */
         if (rc < 0)
             return rc == -ENOMEM
                        ? rc

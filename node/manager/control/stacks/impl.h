@@ -6,7 +6,7 @@
 #include "node/manager/control/stacks/stacks.h"
 #include "node/shared/object/stack_steps.h"
 
-#define TIMEOUT_DEFAULT_NS (600 * (int64_t)NS_PER_S) /* as that of `stack deploy` */
+#define TIMEOUT_DEFAULT_NS (600 * (int64_t)NS_PER_S) /* the same default as in `stack deploy` */
 
 /* --- request.c */
 
@@ -34,7 +34,7 @@ NODISCARD int check_stack_is_new(struct admit *a, const char *name);
 
 /* --- data.c: the part of a rollback or clone that concerns volumes */
 
-/* Both pin the points for the revision that has just been added. */
+/* The next two functions pin the points for the revision that has just been added. */
 NODISCARD int data_begin_rollback(struct admit *a, struct stack *st,
                                   const struct rewind_target_list *points);
 NODISCARD int data_begin_clone(struct admit *a, struct stack *st,
@@ -57,7 +57,7 @@ NODISCARD int past_read(const struct store *s, const char *stack, wall_ns time,
                         struct stack_content *out, struct str_list *warnings);
 /* For the removal of a stack. Returns 1 if it has appended a record that keeps the contents of its revisions. */
 NODISCARD int past_keep(struct admit *a, const struct stack *st);
-/* Appends the removal of one such record, if no point needs it any more. */
+/* Appends the removal of one record of past_keep(), if no point needs it any more. */
 NODISCARD int past_sweep(struct admit *a);
 
 /* --- content.c */
@@ -76,7 +76,7 @@ const struct stack_service *content_find(const struct stack_content *c, const ch
 
 bool stack_has_services(const struct store *s, const char *stack);
 
-/* Whether one of its services has used the volume. */
+/* Whether one of the content's services has used the volume. */
 bool content_has_used(const struct stack_content *c, const struct volume *v);
 
 /* A copy that refers to other objects by name, without what the managers choose. The caller owns *out,
@@ -164,7 +164,8 @@ NODISCARD int protect_begin(struct admit *a, struct stack *st);
 NODISCARD int protect_mark_point(struct admit *a, const char *stack, const struct point_mark *mark);
 /* Returns 1 while a holder has yet to confirm the deploy's point. Then notes the volumes that have none. */
 NODISCARD int protect_await_point(const struct store *s, struct stack *st);
-bool protect_has_write_delay(const struct store *s, const char *stack); /* any of its volumes */
+/* Whether any volume of the stack has a write delay. */
+bool protect_has_write_delay(const struct store *s, const char *stack);
 
 /* As deploy_advance(), for a stack whose last revision is STACK_PROTECTING. */
 NODISCARD int protect_advance(struct admit *a, const struct stack *st, wall_ns listens_since);

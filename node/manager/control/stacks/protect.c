@@ -7,7 +7,7 @@
  *          `-> unprotected   a volume lacks its copy, or nothing has progressed for the timeout
  *
  * Terms:
- *   - An asker is a service of the stack together with one of its volumes, if a label asks for a
+ *   - A requester is a service of the stack together with one of its volumes, if a label asks for a
  *     copy of that volume.
  *   - A copy exists once it has been complete. It still counts while its node is down, because a
  *     stack must stay deployable during the loss of a machine.
@@ -36,19 +36,20 @@
 
 /* --- What the labels ask for */
 
-struct asker {
+struct requester {
     const struct service *service;
     const struct volume *volume;
     struct wanted_volume mount;
     bool wants_standby, wants_backups;
 };
 
-struct askers {
-    struct asker *items; /* owned; the items borrow from the store and the plan */
+struct requesters {
+    struct requester *items; /* owned; the items borrow from the store and the plan */
     size_t count;
 };
 
-static bool has_asker(const struct askers *all, const struct service *s, const struct volume *v)
+static bool has_requester(const struct requesters *all, const struct service *s,
+                          const struct volume *v)
 {
     for (size_t i = 0; i < all->count; i++)
         if (all->items[i].volume == v && all->items[i].service == s)
@@ -57,17 +58,18 @@ static bool has_asker(const struct askers *all, const struct service *s, const s
 }
 
 /* Returns whether a label asks for anything. A volume without a claim has no data to protect. */
-static bool add_slot(struct plan *p, const struct service *s, uint64_t slot, struct askers *out)
+static bool add_slot(struct plan *p, const struct service *s, uint64_t slot, struct requesters *out)
 {
     const struct wanted_volumes mounts = volumes_of_slot(p, s, slot);
-    struct asker a = { .service = s,
-                       .wants_standby = str_map_get(&s->spec.labels, LABEL_STANDBY_EVERY) != NULL,
-                       .wants_backups =
-                           labels_first_of(&s->spec.labels, LABEL_BACKUP_PREFIX) != NULL };
+    struct requester a = { .service = s,
+                           .wants_standby =
+                               str_map_get(&s->spec.labels, LABEL_STANDBY_EVERY) != NULL,
+                           .wants_backups =
+                               labels_first_of(&s->spec.labels, LABEL_BACKUP_PREFIX) != NULL };
     bool asks = false;
 
     for (size_t i = 0; i < mounts.count; i++) {
-        struct asker *added;
+        struct requester *added;
 
         a.mount = mounts.items[i];
         if (a.mount.is_cache || (a.mount.mirror_size == 0 && !a.wants_standby && !a.wants_backups))
@@ -75,7 +77,7 @@ static bool add_slot(struct plan *p, const struct service *s, uint64_t slot, str
         asks = true;
         a.volume = object_volume(store_find_name(p->store, OBJECT_VOLUME, a.mount.name));
         if (a.volume == NULL || !volume_serves(a.volume, s->spec.name) ||
-            has_asker(out, s, a.volume))
+            has_requester(out, s, a.volume))
             continue;
         if ((added = LIST_ADD(out)) == NULL)
             p->err = -ENOMEM;
@@ -85,7 +87,7 @@ static bool add_slot(struct plan *p, const struct service *s, uint64_t slot, str
     return asks;
 }
 
-static void add_service(struct plan *p, const struct service *s, struct askers *out)
+static void add_service(struct plan *p, const struct service *s, struct requesters *out)
 {
     struct store_iter it;
 
@@ -96,9 +98,9 @@ static void add_service(struct plan *p, const struct service *s, struct askers *
             (void)add_slot(p, s, t->slot, out);
 }
 
-static struct askers askers_of(struct plan *p, const char *stack)
+static struct requesters requesters_of(struct plan *p, const char *stack)
 {
-    struct askers all = { 0 };
+    struct requesters all = { 0 };
     struct store_iter it;
 
     if (store_count(p->store, OBJECT_VOLUME) > 0)
@@ -163,8 +165,8 @@ static bool cannot_fail_over(const struct store *s, const struct volume *v)
            nodes_have_quorum_without(s, holder);
 }
 
-/* Returns a task of the asker that writes to a directory of its own on another node than the holder, or NULL. */
-static const struct task *find_stray_writer(struct plan *p, const struct asker *a)
+/* Returns a task of the requester that writes to a directory of its own on another node than the holder, or NULL. */
+static const struct task *find_stray_writer(struct plan *p, const struct requester *a)
 {
     struct store_iter it;
 
@@ -177,7 +179,7 @@ static const struct task *find_stray_writer(struct plan *p, const struct asker *
 }
 
 /* The record is the one that `shoal volume mirror` waits for. */
-static void judge_mirror(struct plan *p, const struct asker *a, wall_ns since,
+static void judge_mirror(struct plan *p, const struct requester *a, wall_ns since,
                          struct stack_volume *out)
 {
     struct volume v = *a->volume; /* borrows */
@@ -278,15 +280,15 @@ int stack_volumes_read(const struct store *s, const struct stack *st, struct sta
 {
     const struct stack_revision *last = stack_last(st);
     const wall_ns since = last->protection == STACK_PROTECTING ? last->made_at : INT64_MAX;
-    struct askers all;
+    struct requesters all;
     struct plan p;
     int rc;
 
     *out = (struct stack_volumes){ 0 };
     plan_init(&p, s, (struct control_time){ 0 }, NULL);
-    all = askers_of(&p, st->name);
+    all = requesters_of(&p, st->name);
     for (size_t i = 0; i < all.count && p.err == 0; i++) {
-        const struct asker *a = &all.items[i];
+        const struct requester *a = &all.items[i];
         struct stack_volume *entry = entry_for(out, a->volume);
 
         if (entry == NULL) {
@@ -331,7 +333,7 @@ int stack_lacks_protection(const struct store *s, const struct stack *st, bool *
 /* --- Trying again */
 
 /* Erases what keeps the labels from repeating a failed attempt. */
-static void forget_failures(struct plan *p, const struct asker *a)
+static void forget_failures(struct plan *p, const struct requester *a)
 {
     struct volume *v = plan_edit_volume(p, &a->volume->id);
 
@@ -362,7 +364,7 @@ int protect_with_spec(struct admit *a, const struct service_spec *spec)
     const struct service *live = service_named(a->store, spec->name);
     const struct service next = { .id = live == NULL ? (struct id){ "" } : live->id,
                                   .spec = *spec }; /* borrows */
-    struct askers all = { 0 };
+    struct requesters all = { 0 };
     struct plan p;
 
     admit_plan_begin(a, &p);
@@ -446,7 +448,7 @@ int protect_await_point(const struct store *s, struct stack *st)
 }
 
 /* Whether the deploy has sent the spec of a service that asks for a copy of `v`. */
-static bool was_tried(const struct stack *st, const struct askers *all, const struct volume *v)
+static bool was_tried(const struct stack *st, const struct requesters *all, const struct volume *v)
 {
     for (size_t i = 0; i < all->count; i++) {
         const struct stack_step *s =
@@ -460,11 +462,11 @@ static bool was_tried(const struct stack *st, const struct askers *all, const st
 
 int protect_begin(struct admit *a, struct stack *st)
 {
-    struct askers all;
+    struct requesters all;
     struct plan p;
 
     admit_plan_begin(a, &p);
-    all = askers_of(&p, st->name);
+    all = requesters_of(&p, st->name);
     for (size_t i = 0; i < all.count; i++)
         if (!was_tried(st, &all, all.items[i].volume))
             forget_failures(&p, &all.items[i]);
@@ -482,11 +484,11 @@ int protect_begin(struct admit *a, struct stack *st)
  * replaced none. The label of a service needs no help: copies/protection.c applies it in each pass. */
 static int request_mirrors(struct admit *a, const struct stack *st)
 {
-    struct askers all;
+    struct requesters all;
     struct plan p;
 
     admit_plan_begin(a, &p);
-    all = askers_of(&p, st->name);
+    all = requesters_of(&p, st->name);
     for (size_t i = 0; i < all.count; i++) {
         const struct volume *v = plan_get_volume(&p, &all.items[i].volume->id);
         const struct node *holder = store_node(a->store, &v->node_id);

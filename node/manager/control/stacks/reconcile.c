@@ -6,7 +6,7 @@
 #include "node/manager/control/stacks/backups/impl.h"
 #include "node/manager/control/stacks/impl.h"
 
-#define WATCH_NS (200 * NS_PER_MS) /* between two looks at the services of a deploy */
+#define WATCH_NS (200 * NS_PER_MS) /* between two checks of the services of a deploy */
 #define SWEEP_NS (60 * NS_PER_S)
 #define KEEP_NS  (600 * (int64_t)NS_PER_S) /* for the outcome of a deploy that has left nothing */
 
@@ -126,7 +126,8 @@ int stacks_pass(struct stacks *all, const struct store *s, struct control_time n
 
     all->due = MONO_NEVER;
     rc = all->may_release ? data_release(&a) : 0;
-    all->may_release = rc < 0 || out->changes.count > 0; /* the entry may be lost */
+    /* The log entry may be lost, so check again. */
+    all->may_release = rc < 0 || out->changes.count > 0;
     /* Backups come before deploys, because tasks may be frozen for them. */
     if (!all->may_release)
         rc = advance_backups(all, &a, now);

@@ -220,7 +220,7 @@ static bool has_own_label(const struct str_map *labels)
 {
     for (size_t i = 0; i < labels->count; i++)
         if (strncmp(labels->items[i].key, LABEL_PREFIX, strlen(LABEL_PREFIX)) == 0 &&
-            strcmp(labels->items[i].key, LABEL_SURVIVE) != 0) /* it acts only on volumes */
+            strcmp(labels->items[i].key, LABEL_SURVIVE) != 0) /* this label affects only volumes */
             return true;
     return false;
 }

@@ -126,7 +126,7 @@ static bool has_compose_service(const struct store *s, const char *stack)
     return false;
 }
 
-/* Only the policy that a service without `restart` gets. */
+/* Keeps only the default restart policy, which a service without `restart` gets. */
 static int keep_restart(const struct task_spec *now, struct task_spec *next)
 {
     if (next->restart != NULL || now->restart == NULL ||
@@ -176,7 +176,8 @@ static int keep_key(const struct store *s, const struct service *live, struct se
     if (stack[0] == '\0' || str_map_get(&spec->labels, LABEL_SURVIVE) != NULL ||
         !(live != NULL ? service_is_to_survive(&live->spec) : seems_to_have_key(s, stack)))
         return 0;
-    /* An import writes the key and its volumes into an override file, which such a client does not read. */
+    /* An import writes `survive` and the volumes into an override file, which an older client
+     * does not read. */
     replaced =
         live == NULL ? NULL : find_replaced_volume(live->spec.task.container, spec->task.container);
     if (replaced != NULL)

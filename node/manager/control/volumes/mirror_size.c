@@ -8,12 +8,13 @@
 #define GRAIN          (64 * (uint64_t)MIB) /* every size and step is a multiple of this */
 #define EMPTY_SIZE_MIN (128 * (uint64_t)MIB)
 #define EMPTY_SIZE_MAX (2 * (uint64_t)GIB)
-/* A volume in use gets 1/USED_SHARE of the free space, and an empty one 1/EMPTY_SHARE. But a growth
- * takes seconds, which an import must be able to fill, so the latter does not go below IMPORT_ROOM. */
+/* A volume in use gets 1/USED_SHARE of the free space, and an empty one 1/EMPTY_SHARE. The
+ * smaller share stops at IMPORT_ROOM, so that a bulk import does not fill the volume in the
+ * seconds that a growth takes. */
 #define USED_SHARE      16
 #define EMPTY_SHARE     64
 #define IMPORT_ROOM     (512 * (uint64_t)MIB)
-#define USED_AT_PERCENT 15 /* leaves most of the volume for the writes of those seconds */
+#define USED_AT_PERCENT 15 /* leaves most of the volume for the writes during a growth */
 #define DOUBLES_UP_TO   (16 * (uint64_t)GIB) /* a larger volume grows by a quarter */
 
 /* How full a volume is when it grows. Both are below the 75 % at which `shoal doctor` warns. */
@@ -37,7 +38,8 @@ static uint64_t size_within(uint64_t bytes)
     return size;
 }
 
-/* There a growth restarts the tasks, which must not happen during a database's first start. */
+/* On such a node a growth restarts the tasks, which must not happen during a database's first
+ * start. */
 static bool grows_unmounted(const struct node *n)
 {
     return n != NULL && n->description.problems.grows_unmounted;
@@ -110,7 +112,8 @@ static uint64_t room_of_both(const struct plan *p, const struct volume *v)
                room_of(plan_get_node(p, &v->mirror->set.mirror.node_id)));
 }
 
-/* If the disks allow it, the volume is then not due to grow again at once. */
+/* If the disks allow it, the size leaves enough room that the volume need not grow again at
+ * once. */
 uint64_t mirror_size_to_hold(const struct plan *p, const struct volume *v, uint64_t needed)
 {
     const uint64_t ample = needed <= DOUBLES_UP_TO / 2 ? needed * 2 : needed + needed / 4;

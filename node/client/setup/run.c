@@ -403,7 +403,7 @@ static void report_ends(struct run *r)
             say(stderr, t, "its kernel lacks these modules:%s; `shoal doctor` says what needs them",
                 m->missing_modules.text);
         if (m->phase == PHASE_READY && m->mirror_failure.text[0] != '\0')
-            say(stderr, t, "it cannot have a copy of the data of a stack that is to survive: %s",
+            say(stderr, t, "it cannot keep mirrored volumes, which `survive: true` needs: %s",
                 m->mirror_failure.text);
         if (m->phase == PHASE_READY && m->reserves_nothing)
             say(stderr, t,

@@ -550,8 +550,8 @@ TEST(test_the_key_gives_compose_s_meaning_where_swarm_has_another)
           NULL,
           "needs exactly one" },
         { .as_compose = { WEB("ports: ['127.0.0.1:80:80']"), .path = "Name", "'s'",
-                          "a:4: ports: a port on 127.0.0.1 is out of the floating address's "
-                          "reach" },
+                          "a:4: ports: a port on 127.0.0.1 cannot be reached at the floating "
+                          "address" },
           "'s'" },
         { .as_compose = { WEB("ports: ['10.0.0.1:80:80']"), .path = "Name", "'s'" }, "'s'" },
     };

@@ -55,9 +55,8 @@ static const struct option_def file_options[] = {
       .help = "build nothing; a service that has `build` and `image` runs that image" },
     { .name = "as-compose",
       .kind = OPTION_FLAG,
-      .help = "give a running stack with the key `survive` Compose's meaning, and move the files "
-              "of its binds "
-              "into volumes; run it on the node that has them" },
+      .help = "from now on read a running stack with `survive: true` as Compose does, and move the "
+              "files of its bind mounts into volumes; run it on the node that has those files" },
     { .name = "prune",
       .kind = OPTION_FLAG,
       .help = "remove the stack's services that are not in the files" },
@@ -399,7 +398,7 @@ static bool check_points_stay(struct invocation *in, const struct stack_status *
     if (is_good && (lowered = rollback_find_lowered(&present.list, &older)) != NULL)
         is_good = stack_report(
             "the rollback could delete the points before the data is rewound, because service %s "
-            "would ask for less of them; upgrade all managers, or run `shoal stack rewind %s --to "
+            "would keep fewer points; upgrade all managers, or run `shoal stack rewind %s --to "
             "TIME`, then deploy the older compose file with the current labels",
             lowered, name);
     fields_deinit(&stack_content_type, &older);

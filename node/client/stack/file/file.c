@@ -112,8 +112,9 @@ static void read_volume(struct stack_reader *r, struct compose_value *v, json_t 
     reader_rows(r, v, rows, spec);
     if (r->survives && r->project->reading == COMPOSE_AS_COMPOSE && device == NULL &&
         has_foreign_label(v))
-        compose_warn(r->c, compose_get(v, "labels"),
-                     "a mirrored volume does not get them, so tools must find it by its name");
+        compose_warn(
+            r->c, compose_get(v, "labels"),
+            "a mirrored volume does not get these labels, so tools must find it by its name");
     if (device != NULL &&
         strchr("/{", device->text[0]) == NULL && /* not empty, absolute or a template */
         strstr(compose_get_text(options, "o"), "bind") != NULL)

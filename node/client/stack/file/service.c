@@ -202,8 +202,8 @@ static void warn_of_loopback(struct stack_reader *r, const struct compose_value 
         (strncmp(address, "127.", 4) == 0 || strcmp(address, "::1") == 0))
         compose_warn(
             r->c, v,
-            "a port on %s is out of the floating address's reach, and a proxy on a host does not "
-            "move with it; to open the port to the network, remove that address",
+            "a port on %s cannot be reached at the floating address, and a proxy on the host does "
+            "not fail over; to open the port to the network, publish it without an address",
             address);
 }
 

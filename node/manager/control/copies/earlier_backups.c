@@ -109,7 +109,7 @@ void earlier_backups_list(struct plan *p, struct volume *v)
     } else if (was_saved_or_restored(b) ||
                (own->own_epoch == v->epoch &&
                 strcmp(own->own_repository, b->settings->repository) == 0)) {
-        /* The backups in the repository are of this data, so no look is needed. */
+        /* The backups in the repository are of this data, so no listing is needed. */
         str_clear(&own->look_error);
     } else if (b->job == NULL && is_look_due(p, v) &&
                check_copies(plan_get_node(p, &v->node_id), &why) == 0 &&

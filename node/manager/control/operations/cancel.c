@@ -50,9 +50,10 @@ static int refuse_other_kind(const struct operation *op, struct errmsg *why)
 
     if ((size_t)op->kind >= ARRAY_LEN(commands) || commands[op->kind] == NULL)
         return errmsg_set(why, ERR_CONFLICT,
-                          "this kind cannot be cancelled; it stops no task meanwhile");
-    return errmsg_set(why, ERR_CONFLICT, "this kind is ended by `shoal %s%s%s`", commands[op->kind],
-                      is_of_cluster ? "" : " ", is_of_cluster ? "" : op->target);
+                          "this kind of operation cannot be cancelled; it does not stop any task");
+    return errmsg_set(why, ERR_CONFLICT, "this kind of operation is ended by `shoal %s%s%s`",
+                      commands[op->kind], is_of_cluster ? "" : " ",
+                      is_of_cluster ? "" : op->target);
 }
 
 /* Returns the stack if the operation is its rollback with data, or a clone that has no services yet. */

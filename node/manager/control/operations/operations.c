@@ -292,7 +292,7 @@ static int derive_removal(struct walk *w, const struct object *o, struct operati
     if (w->is_listing && volume_stuck_leftover(v) == NULL)
         return 0;
     return v->leftovers.count == 0
-               ? operation_say(op, OUTCOME_DONE, "no node has to put old data of volume %s away",
+               ? operation_say(op, OUTCOME_DONE, "no node has to set old data of volume %s aside",
                                v->name)
                : operation_say(op, OUTCOME_IN_PROGRESS, "%s", "");
 }

@@ -62,7 +62,7 @@ static int await_rewind(const struct plan *p, const struct stack_data *d, const 
 
     if (r == NULL || !id_equal(&r->id, &d->id))
         return errmsg_set(why, ERR_CONFLICT,
-                          "it was removed, abandoned or rewound again meanwhile");
+                          "it was removed, unbound or rewound by another command meanwhile");
     errmsg_set(why, 0, "%s", str_or(r->error, enum_text(&rewind_step_names, (int)r->step)));
     if (r->step != REWIND_NONE)
         return 0;

@@ -61,10 +61,10 @@ NODISCARD int admit_stack_remove(struct admit *a, const char *name);
 
 /* --- The key `survive` of a Compose file, which the client turns into a label of each service */
 
-/* For a spec from a client that may have ignored `survive: true`: adds the label that this key
- * would have set, and appends a warning. A spec that has the label, with any value, stays as it
- * is. A service with Compose's meaning keeps that meaning. ERR_INVALID: the spec replaces a
- * volume by a directory of the host, or lacks what Compose's meaning has added. */
+/* Gives a spec from a client that may have ignored the key the label that the key would have given it, and
+ * appends a warning. A spec that has the label, with any value, stays as it is.
+ * A service that is read as Compose does also stays so.
+ *   ERR_INVALID: the spec replaces a volume by a directory of the host, or lacks what that reading has found */
 NODISCARD int stack_keep_key(const struct store *s, struct service_spec *spec,
                              struct str_list *warnings, struct errmsg *why);
 /* Whether the last successful deploy by the managers has given the service that label, or Compose's meaning. */

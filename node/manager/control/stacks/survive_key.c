@@ -143,7 +143,7 @@ static int keep_reading(const struct store *s, const struct service *live,
                         struct service_spec *spec, struct errmsg *why)
 {
     struct task_container *c = spec->task.container;
-    struct errmsg loss = { "the meaning of its keys" };
+    struct errmsg loss = { "Compose's meaning of its settings" };
     int rc;
 
     if (service_is_read_as_compose(spec) || c == NULL || stack_of(spec)[0] == '\0' ||

@@ -29,14 +29,10 @@ given_images() {
 given_images
 can_mirror() { [ -c /dev/fuse ] && [ -c /dev/loop-control ]; }
 
-leave_out_guide chaos "starts a cluster of its own"
-leave_out_guide clusters "needs several clusters"
-leave_out_guide deploy-from-ci "from_ci.sh follows it"
-leave_out_guide follow-a-tag "needs a registry"
-leave_out_guide https "needs a certificate authority"
-leave_out_guide registries "needs a registry and Docker's daemon"
-leave_out_guide upgrades "needs a package"
-leave_out_guide web-page "does not end"
+guides_run_in chaos/guide.sh chaos
+guides_run_in machines/guides.sh clusters upgrades web-page
+guides_run_in stack/from_ci.sh deploy-from-ci
+guides_run_in stack/guides_servers.sh follow-a-tag https registries
 
 guide operations
 await

@@ -11,7 +11,7 @@ from collections import Counter
 from pathlib import Path
 
 MARK = " -->\n"
-SHARED_OPTIONS_MIN = 6
+SHARED_OPTIONS_MIN = 4
 COMMON_OPTION_USES_MIN = 20
 
 

@@ -175,7 +175,7 @@ TEST(test_a_rewind_without_an_undo_needs_no_room_and_is_not_cancelled)
     assert_int_equal(
         admit_operation_cancel(world_admit(&t.l.w), "mirror:a:rewind", &(enum outcome_state){ 0 }),
         ERR_CONFLICT);
-    assert_non_null(strstr(world_error.text, "it has no undo"));
+    assert_non_null(strstr(world_error.text, "the rewind has no undo"));
     t.says[t.holder].points.outcome = REWIND_WRITTEN;
     expect_end(OUTCOME_DONE, "has the data of");
     assert_int_equal(mirror_of("a")->points.undo_to, 0);

@@ -46,7 +46,7 @@ done
 
 say "-- the current restic saves a stack, and Debian's restores it"
 cat >"$WORK/shop.yaml" <<END
-x-shoal: {backup: {repository: "s3:http://$SERVER:9000/stacks/a/prefix", password-secret: word, credentials-secret: "\$KEYS"}}
+x-shoal: {backup: {repository: "s3:http://$SERVER:9000/stacks//prefix/", password-secret: word, credentials-secret: "\$KEYS"}}
 services:
   web: {image: "web:1", command: [sh, -c, "hostname >>/data/names; sleep 1d"], volumes: ["data:/data"]}
 volumes: {data: {}}

@@ -56,8 +56,8 @@ int catalog_test_keys(struct catalog_job *j)
 
     if (rc == -EBUSY) /* a lost leader may have left its lock */
         rc = 0;
-    if (rc == ERR_NOT_FOUND && !has_backups)
-        return restic_init(&j->restic);
+    if (rc == ERR_NOT_FOUND && !has_backups && (rc = restic_init(&j->restic)) == 0)
+        return RESTIC_LOOK(&j->restic, "cat", "config"); /* keys may write, but not list */
     if (rc == ERR_FORBIDDEN && j->record.settings == NULL &&
         strstr(j->bg.errmsg.text, "wrong password") != NULL)
         return errmsg_prefix(&j->bg.errmsg, rc,

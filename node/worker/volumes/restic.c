@@ -71,6 +71,20 @@ static int s3_file(const char *name, struct slice secret, struct errmsg *why)
     return rc;
 }
 
+/* With a doubled slash in an S3 address, restic creates a repository that it cannot open. */
+static struct path repository_of(const char *place, const char *volume)
+{
+    struct path joined = path_of("%s/%s", place, volume);
+    char *to = strncmp(place, "s3:", strlen("s3:")) == 0 ? strstr(joined.text, "//") : NULL;
+
+    if (to == NULL)
+        return joined;
+    for (const char *from = ++to + 1; *to != '\0'; from++)
+        if (*from != '/' || *to != '/')
+            *++to = *from;
+    return joined;
+}
+
 int restic_open(struct restic *r, struct background_job *bg, const struct backup_settings *s,
                 const char *volume, const char *dir, struct slice password,
                 struct slice credentials)
@@ -79,7 +93,7 @@ int restic_open(struct restic *r, struct background_job *bg, const struct backup
 
     *r = (struct restic){ .job = bg,
                           .dir = dir,
-                          .repository = path_of("%s/%s", s->repository, volume),
+                          .repository = repository_of(s->repository, volume),
                           .password_fd = memory_file("", password),
                           .credentials_fd = -1,
                           .host_key_fd = memory_file("* ", slice_of_str(s->host_key)) };

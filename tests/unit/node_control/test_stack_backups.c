@@ -1,4 +1,5 @@
 /* A stack is saved at one instant, with keys that have worked, and its backups are tried. */
+#include <stdio.h>
 #include <string.h>
 
 #include "base/err.h"
@@ -314,6 +315,44 @@ TEST(test_a_failed_trial_proves_nothing_and_is_repeated_with_the_next_backup)
     assert_operation("stack-trial:s:2", OUTCOME_DONE);
 }
 
+/* --- What is left out */
+
+TEST(test_each_mount_whose_data_is_not_saved_is_named)
+{
+    static const struct {
+        const char *mount;
+        size_t omissions;
+    } rows[] = {
+        { "'Type':'bind','Source':'/srv/data'", 1 },
+        { "'Type':'bind','Source':'/system.conf','ReadOnly':true", 1 },
+        { "'Type':'bind','Source':'/etc/localtime','ReadOnly':true", 0 },
+        { "'Type':'bind','Source':'/var/run/docker.sock'", 0 },
+        { "'Type':'tmpfs'", 0 },
+        { "'Type':'volume'", 1 },
+        { "'Type':'volume','Source':'media','ReadOnly':true", 1 },
+        { "'Type':'volume','Source':'s_a','ReadOnly':true", 0 },
+        { "'Type':'volume','Source':'new'", 0 },
+    };
+    const struct id b = store_find_name(site.w.store, OBJECT_SERVICE, "s_b")->id;
+
+    list_volume(&site.w, &site.w.nodes[1], &(struct node_volume){ .name = unconst("media") });
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        struct str_list named = { 0 };
+        char json[256];
+
+        (void)snprintf(json, sizeof(json),
+                       "'TaskTemplate':{'ContainerSpec':{'Mounts':[{'Target':'/d',%s}]}}",
+                       rows[i].mount);
+        assert_int_equal(update_from(&site.w, &b, json), 0);
+        assert_int_equal(
+            stack_backup_omissions(site.w.store, &store_service(site.w.store, &b)->spec, &named),
+            0);
+        if (named.count != rows[i].omissions)
+            fail_msg("%s", rows[i].mount);
+        str_list_clear(&named);
+    }
+}
+
 #define CASE(test) cmocka_unit_test_setup_teardown(test, site_set_up, site_tear_down)
 
 int main(void)
@@ -333,6 +372,7 @@ int main(void)
         CASE(test_a_pipeline_cannot_choose_the_repository_or_the_password),
         CASE(test_a_trial_passes_once_its_copy_runs_and_then_removes_only_that_copy),
         CASE(test_a_failed_trial_proves_nothing_and_is_repeated_with_the_next_backup),
+        CASE(test_each_mount_whose_data_is_not_saved_is_named),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -27,23 +27,39 @@ static int omit(const struct service_spec *spec, const char *source, const char 
     return out->count < STACK_PARTS_MAX ? str_list_append(out, text.text) : 0;
 }
 
+/* Every machine has its own version of these. */
+static bool is_path_of_system(const char *path)
+{
+    static const char *const all[] = { "/etc/localtime",     "/etc/timezone", "/etc/ssl/certs",
+                                       "/lib/modules",       "/proc",         "/sys",
+                                       "/usr/share/zoneinfo" };
+
+    for (size_t i = 0; i < ARRAY_LEN(all); i++)
+        if (strncmp(path, all[i], strlen(all[i])) == 0 && strcspn(path + strlen(all[i]), "/") == 0)
+            return true;
+    return false;
+}
+
 static const char *why_mount_is_omitted(struct plan *p, const struct service *s,
                                         const struct mount *m)
 {
     const struct driver *driver =
         m->volume_options == NULL ? NULL : m->volume_options->driver_config;
 
-    if (m->read_only || mount_is_cache(m))
+    if (mount_is_cache(m))
         return NULL;
     if (m->type == MOUNT_BIND)
-        return mount_may_bind_sockets(m) ? NULL : "it is a path of the host";
+        return mount_may_bind_sockets(m) || is_path_of_system(m->source)
+                   ? NULL
+                   : "it is a path of the host";
     if (m->type != MOUNT_VOLUME)
         return NULL;
     if (str_is_empty(m->source))
         return "its volume has no name";
     if (driver != NULL && driver->options.count > 0)
         return "that volume has mount options";
-    return mount_is_per_node(p, s, m) ? "each node has its own volume of that name" : NULL;
+    return !m->read_only && mount_is_per_node(p, s, m) ? "each node has its own volume of that name"
+                                                       : NULL;
 }
 
 static int omit_mounts(struct plan *p, const struct service *s, const struct task_container *c,
@@ -59,16 +75,30 @@ static int omit_mounts(struct plan *p, const struct service *s, const struct tas
     return 0;
 }
 
+static bool is_on_any_node(const struct store *s, const char *volume)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        if (node_copy(n, volume) != NULL)
+            return true;
+    return false;
+}
+
 static const char *why_volume_is_omitted(const struct plan *p, const struct service *s,
                                          const struct wanted_volume *w)
 {
     const struct volume *v = volume_named(p, w->name);
 
-    if (w->is_cache || w->is_read_only)
+    if (w->is_cache)
         return NULL;
+    if (w->is_read_only && v == NULL)
+        return is_on_any_node(p->store, w->name)
+                   ? "no service writes to it; remove `ro` from one of its mounts"
+                   : NULL;
     if (!protection_is_of_stack(&s->spec))
         return "that service is not in the stack's file";
-    if (w->is_shared)
+    if (w->is_shared && !w->is_read_only)
         return "each node has its own volume of that name; with `survive: true` the replicas share "
                "one";
     if (!volume_may_be_claimed(p, w->name))

@@ -10,6 +10,7 @@
 #include "base/text/parse.h"
 #include "base/time/time_text.h"
 
+#define WEEK_NS (7 * 86400 * (int64_t)NS_PER_S)
 #define SKEW_NS (600 * (int64_t)NS_PER_S) /* between the nodes that save and restore */
 
 static bool has_tag(const struct snapshot_record *s, const char *prefix, const char *value)
@@ -27,6 +28,11 @@ const struct snapshot_record *entries_find(const struct backup_history *h, const
 }
 
 /* --- Choosing */
+
+static wall_ns time_of(const struct snapshot_record *s)
+{
+    return (wall_ns)MIN(leading_uint(snapshot_tag(s, TAG_TAKEN)), (uint64_t)INT64_MAX);
+}
 
 static int compare_rows(const void *a, const void *b)
 {
@@ -48,7 +54,7 @@ int entries_list(const struct backup_history *catalog, const char *stack,
         if ((row = LIST_ADD(out)) == NULL || str_set(&row->id, s->id) < 0 ||
             str_set(&row->stack, name) < 0)
             return -ENOMEM;
-        row->time = (wall_ns)MIN(leading_uint(snapshot_tag(s, TAG_TAKEN)), (uint64_t)INT64_MAX);
+        row->time = time_of(s);
         row->size = leading_uint(snapshot_tag(s, TAG_SIZE));
     }
     if (out->count > 1)
@@ -110,6 +116,25 @@ int entries_choose(const struct catalog_row_list *all, const struct catalog_requ
                : errmsg_set(why, ERR_NOT_FOUND,
                             "the oldest backup of stack %s is from %s; choose a later time",
                             first->stack, time);
+}
+
+wall_ns entries_other_cluster(const struct backup_history *catalog,
+                              const struct catalog_row *chosen)
+{
+    const char *cluster = "";
+    wall_ns last = 0;
+
+    for (size_t i = 0; i < catalog->list.count; i++)
+        if (strcmp(catalog->list.items[i].id, chosen->id) == 0)
+            cluster = snapshot_tag(&catalog->list.items[i], TAG_CLUSTER);
+    for (size_t i = 0; i < catalog->list.count; i++) {
+        const struct snapshot_record *s = &catalog->list.items[i];
+
+        if (has_tag(s, TAG_STACK, chosen->stack) && !has_tag(s, TAG_CLUSTER, cluster) &&
+            time_of(s) < chosen->time)
+            last = MAX(last, time_of(s));
+    }
+    return chosen->time - last < WEEK_NS ? last : 0;
 }
 
 /* --- Expiring */

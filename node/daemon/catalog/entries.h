@@ -22,6 +22,11 @@ NODISCARD int entries_list(const struct backup_history *catalog, const char *sta
 NODISCARD int entries_choose(const struct catalog_row_list *all, const struct catalog_request *r,
                              wall_ns now, const struct catalog_row **out, struct errmsg *why);
 
+/* Returns the time of the last backup of that stack which another cluster has made in the week before; 0: none. One of the
+ * two clusters may be a forgotten rehearsal. */
+wall_ns entries_other_cluster(const struct backup_history *catalog,
+                              const struct catalog_row *chosen);
+
 /* These two mark snapshots as expired that `cluster` has made, and that no backup needs which stays in the catalog. */
 void entries_expire_images(struct backup_history *catalog, const struct id *cluster);
 void entries_expire_parts(struct backup_history *volume, const struct backup_history *catalog,

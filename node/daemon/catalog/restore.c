@@ -4,16 +4,16 @@
 
 #include "base/err.h"
 #include "base/sys/clock.h"
+#include "base/time/time_text.h"
 #include "node/daemon/catalog/entries.h"
 #include "node/daemon/catalog/job.h"
 
-static int read_rows(struct catalog_job *j, const char *stack)
+static int read_rows(struct catalog_job *j, const char *stack, struct backup_history *h)
 {
-    struct backup_history h = { 0 };
     int rc = restic_reach(&j->restic);
 
     if (rc == 0)
-        rc = job_list(j, &h);
+        rc = job_list(j, h);
     if (rc == ERR_NOT_FOUND)
         errmsg_set(
             &j->bg.errmsg, rc,
@@ -26,15 +26,18 @@ static int read_rows(struct catalog_job *j, const char *stack)
                    "`password-secret`",
                    j->request.repository);
     else if (rc == 0)
-        rc = entries_list(&h, stack, &j->answer.backups);
-    fields_deinit(&backup_history_type, &h);
+        rc = entries_list(h, stack, &j->answer.backups);
     return rc < 0 ? ERR_INVALID
                   : 0; /* another status would be taken for one about the client's own access */
 }
 
 int catalog_list(struct catalog_job *j)
 {
-    return read_rows(j, j->request.stack);
+    struct backup_history h = { 0 };
+    const int rc = read_rows(j, j->request.stack, &h);
+
+    fields_deinit(&backup_history_type, &h);
+    return rc;
 }
 
 static int read_manifest(struct catalog_job *j, const char *snapshot)
@@ -52,13 +55,30 @@ static int read_manifest(struct catalog_job *j, const char *snapshot)
     return rc;
 }
 
+static int warn_of_other_cluster(struct catalog_job *j, wall_ns last)
+{
+    char time[TIME_TEXT_MAX];
+    struct errmsg text;
+
+    time_format(last, time);
+    errmsg_set(&text, 0,
+               "another cluster has backed up this stack too; if that one had the right data, "
+               "restore with `--at %.19sZ`",
+               time);
+    return last == 0 ? 0 : str_list_append(&j->answer.warnings, text.text);
+}
+
 static int choose_manifest(struct catalog_job *j)
 {
     const struct catalog_row *row = NULL;
-    int rc = read_rows(j, "");
+    struct backup_history h = { 0 };
+    int rc = read_rows(j, "", &h);
 
     if (rc == 0)
         rc = entries_choose(&j->answer.backups, &j->request, clock_wall(), &row, &j->bg.errmsg);
+    if (rc == 0 && j->request.time == 0)
+        rc = warn_of_other_cluster(j, entries_other_cluster(&h, row));
+    fields_deinit(&backup_history_type, &h);
     if (rc == 0)
         rc = read_manifest(j, row->id);
     if (rc == 0 && strcmp(j->manifest.stack, row->stack) != 0)

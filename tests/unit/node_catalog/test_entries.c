@@ -57,6 +57,22 @@ TEST(test_a_restore_takes_the_last_backup_up_to_its_time)
     fields_deinit(&backup_history_type, &h);
 }
 
+TEST(test_a_recent_backup_of_another_cluster_is_found)
+{
+    struct catalog_row chosen = { .id = unconst("b"), .stack = unconst("shop"), .time = 30 };
+    struct backup_history h = { 0 };
+
+    add(&h, "b", "stack-shop", "taken-20");
+    assert_int_equal(str_list_append(&h.list.items[0].tags, "cluster-us"), 0);
+    add(&h, "c", "stack-blog", "taken-15");
+    assert_int_equal(entries_other_cluster(&h, &chosen), 0);
+    add(&h, "a", "stack-shop", "taken-10");
+    assert_int_equal(entries_other_cluster(&h, &chosen), 10);
+    chosen.time = INT64_MAX;
+    assert_int_equal(entries_other_cluster(&h, &chosen), 0);
+    fields_deinit(&backup_history_type, &h);
+}
+
 /* Frees `h`. The snapshots that are to expire have IDs that begin with x. */
 static void assert_expired(struct backup_history *h)
 {
@@ -92,6 +108,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_restore_takes_the_last_backup_up_to_its_time),
+        cmocka_unit_test(test_a_recent_backup_of_another_cluster_is_found),
         cmocka_unit_test(test_only_our_parts_that_no_backup_needs_expire),
     };
 

@@ -63,7 +63,6 @@ TEST(test_volumes_come_first_and_ports_last)
     assert_ends("s", OUTCOME_DONE);
     assert_true(id_equal(&claim_of(&site.w, "s_b")->node_id, &site.w.nodes[1]));
     assert_int_equal(store_count(site.w.store, OBJECT_SECRET), 1);
-    assert_int_equal(site.recorded, 2);
     holder_deinit(&h);
     dispatcher_free(site.w.dispatcher);
 }
@@ -164,6 +163,21 @@ TEST(test_a_manifest_cannot_name_another_path_or_an_option)
     assert_int_equal(read_changed("v", "--help", MANIFEST_FORMAT), ERR_MALFORMED);
 }
 
+TEST(test_a_restored_stack_waits_for_its_schedule)
+{
+    const wall_ns taken_at = site_backups()->good_at;
+
+    site_replace_cluster(2);
+    assert_int_equal(restore(NULL), 0);
+    assert_ends("s", OUTCOME_DONE);
+    assert_int_equal(site_backups()->good_at, taken_at);
+    assert_int_equal(site.recorded, 1);
+    assert_int_equal(site_ask(STACK_WORK_TRIAL), ERR_CONFLICT);
+    world_advance(&site.w, 24 * 3600 * SECOND);
+    site_run(20);
+    assert_int_equal(site.recorded, 2);
+}
+
 #define CASE(test) cmocka_unit_test_setup_teardown(test, site_set_up, site_tear_down)
 
 int main(void)
@@ -177,6 +191,7 @@ int main(void)
         CASE(test_an_external_secret_that_differs_stays_with_a_warning),
         CASE(test_a_copy_has_its_own_volumes_and_neither_ports_nor_backups),
         CASE(test_a_manifest_cannot_name_another_path_or_an_option),
+        CASE(test_a_restored_stack_waits_for_its_schedule),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

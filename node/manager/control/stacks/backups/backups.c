@@ -153,11 +153,12 @@ int admit_stack_work(struct admit *a, const char *stack, enum stack_work work, u
 
     if (st == NULL || st->backups.settings == NULL)
         return refuse_without_backups(a, stack, st);
-    if (work == STACK_WORK_TRIAL && st->backups.good_at == 0 &&
+    if (work == STACK_WORK_TRIAL && str_is_empty(st->backups.snapshot) &&
         st->backups.saving.phase == SAVING_NONE)
-        return refuse(a, ERR_CONFLICT,
-                      "stack %s has no backup yet; `shoal stack backup %s` makes one", stack,
-                      stack);
+        return refuse(
+            a, ERR_CONFLICT,
+            "this cluster has made no backup of stack %s yet; `shoal stack backup %s` makes one",
+            stack, stack);
     next = *st;
     *(work == STACK_WORK_TRIAL ? &next.backups.trial.is_asked : &next.backups.is_asked) = true;
     *out_number = (work == STACK_WORK_TRIAL ? st->backups.trial.number : st->backups.number) + 1;

@@ -8,6 +8,7 @@
 
 #include "base/err.h"
 #include "base/unconst.h"
+#include "base/utf8.h"
 #include "node/manager/control/admit/impl.h"
 #include "node/manager/control/copies/stack_parts.h"
 #include "node/manager/control/stacks/backups/impl.h"
@@ -22,14 +23,15 @@ static int warn(struct restore *r, const struct errmsg *text)
     return str_list_append(&r->answer->warnings, text->text);
 }
 
-/* The restored stack soon has a newer backup, so a request without a time matches any. */
+/* A request without a time may also have found a backup that the restored stack has made since. */
 static const struct stack_revision *find_begun(const struct admit *a, const struct restore *r)
 {
     const struct stack *st = stack_named(a->store, r->answer->stack);
     const struct stack_revision *last = st == NULL ? NULL : stack_last(st);
 
     if (last == NULL || strcmp(last->backup_of, r->manifest->stack) != 0 ||
-        (r->request->time != 0 && last->data_at != r->manifest->taken_at))
+        (last->data_at != r->manifest->taken_at &&
+         (r->request->time != 0 || st->backups.good_at != r->manifest->taken_at)))
         return NULL;
     return stack_is_deploying(st) ||
                    (last->state == OUTCOME_DONE && a->wall - last->ended_at < REPEATED_WITHIN_NS &&
@@ -106,6 +108,23 @@ static int add_key(struct admit *a, struct restore *r, const struct bytes *data,
         &(struct secret_spec){ .name = name, .labels = { &label, 1 }, .data = *data });
 }
 
+static int warn_of_other_repository(struct restore *r)
+{
+    const struct stack_service_list *all = &r->manifest->services;
+    const char *place = NULL;
+    struct errmsg text;
+
+    for (size_t i = 0; place == NULL && i < all->count; i++)
+        place = str_map_get(&all->items[i].spec->labels, LABEL_BACKUP_REPOSITORY);
+    if (place == NULL || strcmp(place, r->request->repository) == 0)
+        return 0;
+    errmsg_set(&text, 0,
+               "the next backups go to %.400s, until you deploy a file with another `repository`",
+               place);
+    utf8_repair(text.text);
+    return warn(r, &text);
+}
+
 static int adapt(struct admit *a, struct restore *r)
 {
     struct stack_manifest *m = r->manifest;
@@ -119,6 +138,8 @@ static int adapt(struct admit *a, struct restore *r)
     }
     if (rc == 0 && strcmp(r->answer->stack, m->stack) != 0)
         rc = adapt_to_copy(r, a->err);
+    if (rc == 0)
+        rc = warn_of_other_repository(r);
     if (rc == 0)
         rc = add_key(a, r, &r->request->password, r->password);
     if (rc == 0)

@@ -82,6 +82,18 @@ static int forget_repository(struct backup_pass *b)
     return rc;
 }
 
+/* A restored stack already has a backup, and waits for its schedule. Otherwise old data would at once become the newest
+ * backup, and a user who has chosen the wrong time could not simply restore again. */
+static void plan_first_backup(struct backup_pass *b, const struct backup_settings *wanted)
+{
+    const struct backup_settings *source = b->st.deploy.data.fetch.settings;
+
+    b->st.backups.next_at =
+        source == NULL ? b->a->wall : backup_next_time(wanted->schedule, b->a->wall);
+    if (is_same_repository(source, wanted))
+        b->st.backups.good_at = stack_last(&b->st)->data_at;
+}
+
 /* `wanted` may be that of the new keys, which this frees. */
 static int put_in_use(struct backup_pass *b, const struct backup_settings *wanted,
                       uint64_t keys_hash)
@@ -91,7 +103,7 @@ static int put_in_use(struct backup_pass *b, const struct backup_settings *wante
 
     if (!is_same_repository(all->settings, wanted)) {
         rc = forget_repository(b);
-        all->next_at = b->a->wall;
+        plan_first_backup(b, wanted);
     } else if (strcmp(all->settings->schedule, str_or_empty(wanted->schedule)) != 0) {
         all->next_at = backup_next_time(wanted->schedule, b->a->wall);
     }

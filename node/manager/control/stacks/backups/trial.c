@@ -150,7 +150,7 @@ static int begin(struct backup_pass *b)
     (void)snprintf(name, sizeof(name), "trial-%s", t->job.text + ID_LEN - 8);
     if (str_set(&t->stack, name) < 0 || str_set(&t->snapshot, b->st.backups.snapshot) < 0)
         return -ENOMEM;
-    return b->st.backups.good_at == 0 ? stack_trial_end(b, "the stack has no backup yet") : 0;
+    return str_is_empty(t->snapshot) ? stack_trial_end(b, "the stack has no backup yet") : 0;
 }
 
 static int watch(struct backup_pass *b)
@@ -177,8 +177,9 @@ int stack_trial_advance(struct backup_pass *b)
     if (!str_is_empty(all->trial.stack))
         return watch(b);
     if (all->saving.phase != SAVING_NONE ||
-        !(all->trial.is_asked || (all->good_at != 0 && !str_is_empty(all->settings->trial) &&
-                                  backups_are_due(b, all->trial.next_at))))
+        !(all->trial.is_asked ||
+          (!str_is_empty(all->snapshot) && !str_is_empty(all->settings->trial) &&
+           backups_are_due(b, all->trial.next_at))))
         return 0;
     return is_trial_running(b->a->store, NULL) ? 0 : begin(b);
 }

@@ -230,7 +230,9 @@ static void follow_backups(struct plan *p, struct volume *v, struct wish *w)
     const struct volume_backup *b = &v->backup;
     bool changes;
 
-    if (own->backups == ORIGIN_LABELS && w->backups.service != NULL && !w->backups.is_unclear)
+    /* The leader has already tested a change of a stack's keys, on each of its volumes. */
+    if (own->backups == ORIGIN_LABELS && w->backups.service != NULL && !w->backups.is_unclear &&
+        !(own->is_saved_with_stack && w->is_saved_with_stack))
         backup_keys_follow(p, v, &w->settings);
     else
         backup_keys_forget(v);

@@ -16,6 +16,7 @@
 #include "base/err.h"
 #include "base/sys/clock.h"
 #include "base/sys/process.h"
+#include "base/text/parse.h"
 #include "node/shared/object/text/s3_credentials.h"
 #include "node/worker/volumes/data_dir.h"
 #include "node/worker/volumes/holes.h"
@@ -441,14 +442,32 @@ static int check_entry(const struct restic *r, const char *id, const char *name,
                       id, name, type == S_IFDIR ? "directory" : "file");
 }
 
+/* restic checks the hash of each piece that it restores. Older versions can fail at that and still exit with 0, so their
+ * files have to be read again. */
+static bool reports_all_errors(const struct restic *r)
+{
+    static const char start[] = "restic 0.";
+    struct buf text;
+    bool does;
+
+    buf_init(&text, 4 * KIB);
+    does = restic_capture(r, (const char *const[]){ "version", NULL }, &text) == 0 &&
+           buf_append(&text, "", 1) == 0 &&
+           strncmp((const char *)text.ptr, start, strlen(start)) == 0 &&
+           leading_uint((const char *)text.ptr + strlen(start)) >= 14;
+    buf_deinit(&text);
+    return does;
+}
+
 /* The restore takes no lock, so that it also works with a full or read-only repository. Only
  * `data` and `labels` are restored. Any other entry of a snapshot could pass for one of the
  * node's own files in that directory, such as the note that names a volume to empty. */
 int restic_restore(const struct restic *r, const char *id, const struct disk_limit *min_free)
 {
-    const char *const args[] = { "restore", "--no-lock", "--verify", "--include",
-                                 "/data",   "--include", "/labels",  "--target",
-                                 r->dir,    id,          NULL };
+    const char *verify = reports_all_errors(r) ? NULL : "--verify";
+    const char *const args[] = { "restore",   "--no-lock", "--include", "/data",
+                                 "--include", "/labels",   "--target",  r->dir,
+                                 id,          verify,      NULL };
     int rc;
 
     IGNORE(holes_forbid_preallocation()); /* without that, a sparse file needs its full size */

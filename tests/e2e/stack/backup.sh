@@ -78,6 +78,7 @@ expect_error 'wrong password' deploy
 finds 1 stack_backup_keys || fail "doctor does not report the password"
 expect_error 'in use' shoal 1 secret rm shop_password
 expect_exit 0 shoal 1 stack backup shop
+expect_exit 0 inside 1 shop_db 'busybox head -c 600000 /dev/urandom >/data/large'
 BEFORE=$(inside 1 shop_db "sed -n '\$p' /data/last")
 expect_exit 0 shoal 1 stack backup shop
 
@@ -99,10 +100,12 @@ rm -r project
 expect_exit 0 shoal 3 init --advertise-addr "$(address 3)"
 expect_error 'wrong password' shoal 3 stack restore --repository "$WORK/repository" <<<other
 expect_error 'oldest backup of stack shop' restore --at 24h
-mv repository/shop_db away
+pack=$(find repository/shop_db/data -type f -size +500k)
+cp "$pack" intact
+expect_exit 0 dd if=/dev/zero of="$pack" bs=1k seek=300 count=1 conv=notrunc
 expect_error 'the restore of stack shop has failed' restore
 expect_absent shop_ shoal 3 service ls
-mv away repository/shop_db
+cp intact "$pack"
 expect_success 'runs without `node.hostname == h2`' restore
 expect_one_instant 3 shop
 expect_prints token inside 3 shop_db 'cat /run/secrets/token'

@@ -87,7 +87,8 @@ int site_restore(struct catalog_request r)
     int rc;
 
     r.repository = unconst("/b");
-    r.password = (struct bytes){ unconst("x"), 1 };
+    if (r.password.len == 0)
+        r.password = (struct bytes){ unconst("x\r\n"), 3 };
     r.timeout = 120 * SECOND;
     fields_deinit(&catalog_answer_type, &site.answer);
     assert_int_equal(stack_manifest_read(buf_slice(&site.manifest), &m, &world_error), 0);

@@ -178,6 +178,20 @@ TEST(test_a_restored_stack_waits_for_its_schedule)
     assert_int_equal(site.recorded, 2);
 }
 
+TEST(test_backups_continue_with_a_newer_key_of_the_request)
+{
+    struct catalog_request in_use = { .stack = NULL };
+
+    site_replace_cluster(2);
+    assert_int_equal(site_restore((struct catalog_request){ .password = { unconst("xy"), 2 } }), 0);
+    assert_ends("s", OUTCOME_DONE);
+    assert_int_equal(
+        catalog_request_take_keys(site.w.store, site_backups()->settings, &in_use, &world_error),
+        0);
+    assert_int_equal(in_use.password.len, 2);
+    fields_deinit(&catalog_request_type, &in_use);
+}
+
 #define CASE(test) cmocka_unit_test_setup_teardown(test, site_set_up, site_tear_down)
 
 int main(void)
@@ -192,6 +206,7 @@ int main(void)
         CASE(test_a_copy_has_its_own_volumes_and_neither_ports_nor_backups),
         CASE(test_a_manifest_cannot_name_another_path_or_an_option),
         CASE(test_a_restored_stack_waits_for_its_schedule),
+        CASE(test_backups_continue_with_a_newer_key_of_the_request),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

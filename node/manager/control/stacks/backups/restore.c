@@ -10,6 +10,7 @@
 #include "base/unconst.h"
 #include "base/utf8.h"
 #include "node/manager/control/admit/impl.h"
+#include "node/manager/control/copies/protection.h"
 #include "node/manager/control/copies/stack_parts.h"
 #include "node/manager/control/stacks/backups/impl.h"
 
@@ -94,7 +95,8 @@ static int check_part(struct admit *a, struct restore *r, const struct manifest_
     return is_own ? refuse(a, ERR_CONFLICT, "%s", text.text) : warn(r, &text);
 }
 
-/* The holders get the keys as secrets. These belong to the stack but to no revision, so the deploy removes them at its end. */
+/* The holders get the keys as secrets. These belong to the stack but to no revision, so the deploy removes them at its end,
+ * unless the backups continue with them. */
 static int add_key(struct admit *a, struct restore *r, const struct bytes *data,
                    char name[sizeof(r->password)])
 {
@@ -106,6 +108,54 @@ static int add_key(struct admit *a, struct restore *r, const struct bytes *data,
     return manifest_add_part(
         r->manifest, OBJECT_SECRET,
         &(struct secret_spec){ .name = name, .labels = { &label, 1 }, .data = *data });
+}
+
+static size_t skip_space(const struct bytes *b, size_t at)
+{
+    while (at < b->len && b->ptr[at] <= ' ')
+        at++;
+    return at;
+}
+
+/* A key that was kept in a password manager may have other line ends. */
+static bool is_same_key(const struct bytes *a, const struct bytes *b)
+{
+    size_t i = skip_space(a, 0), k = skip_space(b, 0);
+
+    while (i < a->len && k < b->len && a->ptr[i] == b->ptr[k]) {
+        i = skip_space(a, i + 1);
+        k = skip_space(b, k + 1);
+    }
+    return i == a->len && k == b->len;
+}
+
+static int prefer_key(const struct stack_manifest *m, struct str_map *labels, const char *label,
+                      const struct bytes *given, const char *secret)
+{
+    for (size_t i = 0; i < m->secrets.count; i++)
+        if (strcmp(m->secrets.items[i].name, str_or_empty(str_map_get(labels, label))) == 0 &&
+            !is_same_key(&m->secrets.items[i].data, given))
+            return str_map_set(labels, label, secret);
+    return 0;
+}
+
+/* The keys in the backup may have been revoked since. Those of the request have just opened the same repository. */
+static int prefer_given_keys(const struct restore *r, struct service_spec *spec)
+{
+    const struct catalog_request *given = r->request;
+    struct str_map *labels = &spec->labels;
+
+    if (!protection_is_of_stack(spec) ||
+        strcmp(str_or_empty(str_map_get(labels, LABEL_BACKUP_REPOSITORY)), given->repository) != 0)
+        return 0;
+    if (prefer_key(r->manifest, labels, LABEL_BACKUP_PASSWORD_SECRET, &given->password,
+                   r->password) < 0 ||
+        prefer_key(r->manifest, labels, LABEL_BACKUP_CREDENTIALS_SECRET, &given->credentials,
+                   r->credentials) < 0)
+        return -ENOMEM;
+    return str_is_empty(given->host_key)
+               ? 0
+               : str_map_set(labels, LABEL_BACKUP_HOST_KEY, given->host_key);
 }
 
 static int warn_of_other_repository(struct restore *r)
@@ -144,6 +194,8 @@ static int adapt(struct admit *a, struct restore *r)
         rc = add_key(a, r, &r->request->password, r->password);
     if (rc == 0)
         rc = add_key(a, r, &r->request->credentials, r->credentials);
+    for (size_t i = 0; rc == 0 && i < m->services.count; i++)
+        rc = prefer_given_keys(r, m->services.items[i].spec);
     return rc < 0 ? rc : adapt_to_nodes(a->store, r);
 }
 

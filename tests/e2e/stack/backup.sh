@@ -26,7 +26,7 @@ END
 # shellcheck disable=SC2016
 printf '%s\n' '#!/bin/sh' 'echo "$QUERY_STRING" >>/data/last; echo' >project/app/add
 chmod +x project/app/add
-printf '%s\n' 'FROM base:1' 'COPY files /' 'COPY add /www/cgi-bin/' >project/app/Dockerfile
+printf '%s\n' 'FROM base:1' 'VOLUME /cache' 'COPY files /' 'COPY add /www/cgi-bin/' >project/app/Dockerfile
 cat >project/compose.yaml <<END
 name: shop
 x-shoal:
@@ -77,7 +77,7 @@ echo other >project/password
 expect_error 'wrong password' deploy
 finds 1 stack_backup_keys || fail "doctor does not report the password"
 expect_error 'in use' shoal 1 secret rm shop_password
-expect_exit 0 shoal 1 stack backup shop
+expect_success 'without some data' shoal 1 stack backup shop
 expect_exit 0 inside 1 shop_db 'busybox head -c 600000 /dev/urandom >/data/large'
 BEFORE=$(inside 1 shop_db "sed -n '\$p' /data/last")
 expect_exit 0 shoal 1 stack backup shop

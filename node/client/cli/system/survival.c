@@ -82,7 +82,8 @@ static void add_total_loss(struct listing *t, const json_t *stack)
                                                           : "passed ",
                    at(all, "TriedAt") == NULL ? ""
                                               : ago(text_at(all, "TriedAt"), trial, sizeof(trial)));
-    add_loss(t, stack, "all machines", "a restore", text);
+    add_loss(t, stack, "all machines",
+             json_array_size(at(all, "Omissions")) > 0 ? "some data" : "a restore", text);
 }
 
 static void add_points(struct listing *t, const json_t *volume)

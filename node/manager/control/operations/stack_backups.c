@@ -2,9 +2,11 @@
 #include "node/manager/control/operations/stack_backups.h"
 
 #include <errno.h>
+#include <string.h>
 
 #include "base/text/parse.h"
 #include "base/time/time_text.h"
+#include "node/manager/control/stacks/backups/backups.h"
 
 /* What backups and trials have in common. */
 struct series {
@@ -62,13 +64,32 @@ static int describe_saving(struct operation *op, const struct store *s,
                          str_is_empty(obstacle) ? "" : ": ", shown(obstacle, detail, outline));
 }
 
+static int describe_success(struct operation *op, const struct store *s, const struct stack *st)
+{
+    struct str_list omissions = { 0 };
+    char time[TIME_TEXT_MAX];
+    struct store_iter it;
+    int rc = 0;
+
+    STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service)
+        if (rc == 0 && omissions.count == 0 && strcmp(stack_of(&service->spec), st->name) == 0)
+            rc = stack_backup_omissions(s, &service->spec, &omissions);
+    time_format(st->backups.good_at / (wall_ns)NS_PER_S * (wall_ns)NS_PER_S, time);
+    if (rc == 0)
+        rc = operation_say(
+            op, OUTCOME_DONE, "stack %s is backed up, as of %s%s", st->name, time,
+            omissions.count == 0 ? "" : ", but without some data, which `shoal survival` names");
+    str_list_clear(&omissions);
+    return rc;
+}
+
 int operation_of_stack_backup(struct operation *op, const struct store *s, const struct stack *st,
                               enum error_detail detail)
 {
     const struct stack_backups *b = &st->backups;
     const int turn = find_turn(
         op, (struct series){ b->number, b->saving.phase != SAVING_NONE, b->is_asked, b->ended_at });
-    char outline[BACKUP_ERROR_MAX + 1], time[TIME_TEXT_MAX];
+    char outline[BACKUP_ERROR_MAX + 1];
 
     if (turn == TURN_NEXT)
         return operation_say(op, OUTCOME_IN_PROGRESS, "%s",
@@ -81,8 +102,7 @@ int operation_of_stack_backup(struct operation *op, const struct store *s, const
     if (!str_is_empty(b->error))
         return operation_say(op, OUTCOME_FAILED, "the backup of stack %s failed: %s", st->name,
                              shown(b->error, detail, outline));
-    time_format(b->good_at / (wall_ns)NS_PER_S * (wall_ns)NS_PER_S, time);
-    return operation_say(op, OUTCOME_DONE, "stack %s is backed up, as of %s", st->name, time);
+    return describe_success(op, s, st);
 }
 
 int operation_of_stack_trial(struct operation *op, const struct stack *st, enum error_detail detail)

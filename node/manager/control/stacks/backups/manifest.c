@@ -75,6 +75,31 @@ static int omit_mounts(struct plan *p, const struct service *s, const struct tas
     return 0;
 }
 
+static bool has_mount_at(const struct task_container *c, const char *path)
+{
+    for (size_t i = 0; i < c->mounts.count; i++)
+        if (strcmp(c->mounts.items[i].target, path) == 0)
+            return true;
+    return false;
+}
+
+/* Only a task's node knows the volumes that its image declares. */
+static int omit_declared(const struct store *store, const struct service *s, struct str_list *out)
+{
+    const struct str_map *paths = NULL;
+    struct store_iter it;
+
+    STORE_EACH_OF_SERVICE (&it, store, &s->id, t)
+        if (task_is_live(t) && t->status.container != NULL)
+            paths = &t->status.container->volumes;
+    for (size_t i = 0; paths != NULL && i < paths->count; i++)
+        if (!has_mount_at(s->spec.task.container, paths->items[i].key) &&
+            omit(&s->spec, paths->items[i].key,
+                 "only its image declares that volume; mount a named volume there", out) < 0)
+            return -ENOMEM;
+    return 0;
+}
+
 static bool is_on_any_node(const struct store *s, const char *volume)
 {
     struct store_iter it;
@@ -124,6 +149,8 @@ int stack_backup_omissions(const struct store *s, const struct service_spec *spe
         rc = omit_mounts(&p, &service, spec->task.container, out);
     for (size_t i = 0; rc == 0 && i < sidecars.count; i++)
         rc = omit_mounts(&p, &service, &sidecars.items[i].container, out);
+    if (rc == 0 && live != NULL && spec->task.container != NULL && !service_is_job(spec))
+        rc = omit_declared(s, &service, out);
     named = volumes_of_slot(&p, &service, 1);
     for (size_t i = 0; rc == 0 && i < named.count; i++) {
         const char *reason = why_volume_is_omitted(&p, &service, &named.items[i]);

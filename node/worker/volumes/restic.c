@@ -72,6 +72,21 @@ static int s3_file(const char *name, struct slice secret, struct errmsg *why)
     return rc;
 }
 
+/* ssh refuses a key with the line ends of Windows. */
+static int ssh_key_file(struct slice key)
+{
+    struct buf text;
+    int rc;
+
+    buf_init(&text, key.len + 1);
+    for (size_t i = 0; i < key.len; i++)
+        if (key.ptr[i] != '\r')
+            buf_put_byte(&text, key.ptr[i]);
+    rc = buf_error(&text) < 0 ? buf_error(&text) : memory_file("", buf_slice(&text));
+    buf_wipe(&text);
+    return rc;
+}
+
 /* With a doubled slash in an S3 address, restic creates a repository that it cannot open. */
 static struct path repository_of(const char *place, const char *volume)
 {
@@ -103,7 +118,7 @@ int restic_open(struct restic *r, struct background_job *bg, const struct backup
         return rc;
     r->credentials_fd = r->kind == REPOSITORY_S3
                             ? s3_file(str_or_empty(s->credentials), credentials, &bg->errmsg)
-                            : memory_file("", credentials);
+                            : ssh_key_file(credentials);
     rc = MIN(r->password_fd, MIN(r->credentials_fd, r->host_key_fd));
     if (rc < 0)
         return rc == ERR_INVALID

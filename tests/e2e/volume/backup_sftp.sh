@@ -16,6 +16,7 @@ tree_describe "$(data_on 1)" >"$WORK/before"
 sftp_start
 ssh-keygen -q -t ed25519 -N '' -C '' -f "$WORK/stranger"
 expect_exit 0 shoal 1 secret create word - <<<hidden
+sed -i 's/$/\r/' "$WORK/user" # as saved on Windows
 for key in user stranger; do expect_exit 0 shoal 1 secret create $key "$WORK/$key"; done
 back_up() { # PORT KEY HOST-KEY
     shoal 1 volume backup --repository "sftp://root@$(address 100):$1/$WORK/store" --password-secret word \

@@ -243,6 +243,12 @@ TEST(test_a_new_repository_gets_a_backup_at_once_and_a_new_schedule_does_not)
 
 TEST(test_backups_end_with_their_labels)
 {
+    assert_int_equal(create_from(&site.w,
+                                 "'Name':'s_unpruned','Labels':{'" STACK_LABEL
+                                 "':'s','" LABEL_BACKUP_STACK "':'true','" LABEL_BACKUP_REPOSITORY
+                                 "':'/b','" LABEL_BACKUP_PASSWORD_SECRET "':'other'}",
+                                 &(struct id){ "" }),
+                     0);
     site.stops_before[1] = BARRIER_READY;
     back_up();
     site_deploy(NULL, NULL);

@@ -24,12 +24,17 @@ static bool has_settings(const struct service *s, const struct stack *st)
 const struct service *settings_find_service(const struct store *s, const struct stack *st)
 {
     const struct stack_step_list *steps = &st->deploy.steps;
-    const struct service *first = steps->count == 0 ? NULL : service_named(s, steps->items[0].name);
+    bool has_deployed_service = false;
     struct store_iter it;
 
-    if (has_settings(first, st))
-        return first;
-    if (st->backups.settings != NULL)
+    for (size_t i = 0; i < steps->count; i++) {
+        const struct service *deployed = service_named(s, steps->items[i].name);
+
+        if (has_settings(deployed, st))
+            return deployed;
+        has_deployed_service = has_deployed_service || deployed != NULL;
+    }
+    if (st->backups.settings != NULL && !has_deployed_service)
         STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service)
             if (has_settings(service, st))
                 return service;

@@ -229,9 +229,9 @@ int catalog_save(struct catalog_job *j)
     int rc = RESTIC_LOOK(&j->restic, "unlock"); /* it removes only stale locks */
 
     if (rc == ERR_NOT_FOUND)
-        errmsg_prefix(
-            &j->bg.errmsg, rc,
-            "its earlier backups are not found; make their disk available on every manager");
+        errmsg_prefix(&j->bg.errmsg, rc,
+                      "its earlier backups are not found; make their disk available on every "
+                      "manager, or deploy the stack with a new folder as its `repository`");
     for (size_t i = 0; rc == 0 && i < j->manifest.volumes.count; i++)
         rc = (h = LIST_ADD(&volumes.members)) == NULL
                  ? -ENOMEM

@@ -243,7 +243,10 @@ static int save(struct copy *c, const struct restic *r)
     if (rc == ERR_NOT_FOUND && c->report.command.backup->must_exist)
         return errmsg_prefix(&c->job.errmsg, rc,
                              "its earlier backups are not found; make their disk available, or "
-                             "start a new repository after `shoal volume backup --off`");
+                             "%s",
+                             backup_is_part(c->report.command.backup)
+                                 ? "deploy the stack with a new folder as its `repository`"
+                                 : "start a new repository after `shoal volume backup --off`");
     if (rc == ERR_NOT_FOUND)
         rc = restic_init(r);
     if (rc == 0) {

@@ -14,6 +14,7 @@
 #include <errno.h>
 
 #include "base/err.h"
+#include "base/log.h"
 #include "node/manager/control/admit/impl.h"
 #include "node/manager/control/copies/backups.h"
 #include "node/manager/control/copies/stack_parts.h"
@@ -49,8 +50,12 @@ int saving_drop_content(struct admit *a, const struct stack_saving *saving)
 int saving_end(struct backup_pass *b, const char *error, const char *snapshot)
 {
     struct stack_backups *all = &b->st.backups;
+    char outline[BACKUP_ERROR_MAX + 1];
     int rc = saving_drop_content(b->a, &all->saving);
 
+    if (error[0] != '\0')
+        log_warn_limited(b->st.id.text, "stacks", "the backup of stack %s failed: %s", b->st.name,
+                         backup_error_outline(error, outline));
     all->ended_at = b->a->wall;
     all->next_at = backup_next_time(all->settings->schedule, b->a->wall);
     if (snapshot[0] == '\0') {

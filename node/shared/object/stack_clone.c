@@ -86,7 +86,7 @@ static bool is_at_or_below(const char *path, const char *dir)
 }
 
 /* A read-only mount does not keep a program from using the sockets and devices in it. */
-bool mount_may_bind_sockets(const struct mount *m)
+static bool may_bind_sockets(const struct mount *m)
 {
     static const char *const dirs[] = { "/run", "/var/run", "/dev", "/tmp" };
     const char *suffix = strrchr(m->source, '.');
@@ -124,7 +124,7 @@ static void confine(struct cloning *k, struct task_container *c)
     for (size_t i = 0; i < c->mounts.count; i++) {
         struct mount m = c->mounts.items[i];
 
-        if (!mount_may_bind_sockets(&m)) {
+        if (!may_bind_sockets(&m)) {
             c->mounts.items[kept++] = m;
             continue;
         }

@@ -16,9 +16,6 @@ struct clone_name {
 };
 struct clone_name stack_clone_name(const struct stack_clone *c, const char *name);
 
-/* Whether it binds a path of the host that has sockets or devices rather than data. */
-bool mount_may_bind_sockets(const struct mount *m);
-
 /* The parts of *out are the networks that the clone needs. It shares the secrets and configs. `warnings` gets
  * a sentence for each thing that is left out. The caller owns *out, also after an error.
  *   ERR_INVALID: a service has invalid sidecars; -ENOMEM */

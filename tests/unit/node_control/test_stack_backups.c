@@ -329,7 +329,7 @@ TEST(test_each_mount_whose_data_is_not_saved_is_named)
         const char *mount;
         size_t omissions;
     } rows[] = {
-        { "'Type':'bind','Source':'/srv/data'", 1 },
+        { "'Type':'bind','Source':'/run/media/disk'", 1 },
         { "'Type':'bind','Source':'/system.conf','ReadOnly':true", 1 },
         { "'Type':'bind','Source':'/etc/localtime','ReadOnly':true", 0 },
         { "'Type':'bind','Source':'/var/run/docker.sock'", 0 },

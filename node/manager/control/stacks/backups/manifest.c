@@ -12,7 +12,6 @@
 #include "node/manager/control/volumes/claim.h"
 #include "node/shared/https/hosts.h"
 #include "node/shared/object/sidecar.h"
-#include "node/shared/object/stack_clone.h"
 
 /* --- What is left out */
 
@@ -30,14 +29,15 @@ static int omit(const struct service_spec *spec, const char *source, const char 
 /* Every machine has its own version of these. */
 static bool is_path_of_system(const char *path)
 {
-    static const char *const all[] = { "/etc/localtime",     "/etc/timezone", "/etc/ssl/certs",
-                                       "/lib/modules",       "/proc",         "/sys",
-                                       "/usr/share/zoneinfo" };
+    static const char *const all[] = {
+        "/dev",  "/etc/localtime", "/etc/timezone", "/etc/ssl/certs", "/lib/modules",
+        "/proc", "/run/dbus",      "/run/udev",     "/sys",           "/usr/share/zoneinfo"
+    };
 
     for (size_t i = 0; i < ARRAY_LEN(all); i++)
         if (strncmp(path, all[i], strlen(all[i])) == 0 && strcspn(path + strlen(all[i]), "/") == 0)
             return true;
-    return false;
+    return strcmp(path, "/") == 0 || strcmp(str_or_empty(strrchr(path, '.')), ".sock") == 0;
 }
 
 static const char *why_mount_is_omitted(struct plan *p, const struct service *s,
@@ -49,9 +49,7 @@ static const char *why_mount_is_omitted(struct plan *p, const struct service *s,
     if (mount_is_cache(m))
         return NULL;
     if (m->type == MOUNT_BIND)
-        return mount_may_bind_sockets(m) || is_path_of_system(m->source)
-                   ? NULL
-                   : "it is a path of the host";
+        return is_path_of_system(m->source) ? NULL : "it is a path of the host";
     if (m->type != MOUNT_VOLUME)
         return NULL;
     if (str_is_empty(m->source))

@@ -5,21 +5,16 @@ set -eu
 cd "$(dirname "$0")"
 . ../../e2e/lib_cluster.sh
 . ../../e2e/lib_volume.sh
+. ./lib_restore.sh
 
 need jq restic rsync
 MEGABYTES=${MEGABYTES:-1000} ROUNDS=${ROUNDS:-5}
 declare -A took
 
-# Linux shares busy processors among sessions, and a manager raises the share of its own.
-as_daemon() { # COMMAND..
-    setsid -w sh -c '[ ! -e "$0" ] || cut -d " " -f 3 "$0" >/proc/self/autogroup; exec "$@"' \
-        "/proc/$(cat "$WORK/1/pid")/autogroup" "$@"
-}
-
 by_shoal() { shoal 1 volume restore --replace data; }
 by_verifying() { by_plain --verify; }
 by_plain() { # On disk, as a restored volume is.
-    RESTIC_PASSWORD=word as_daemon restic -q --no-cache -r "$WORK/repository/data" \
+    RESTIC_PASSWORD=word as_daemon 1 restic -q --no-cache -r "$WORK/repository/data" \
         restore --no-lock --target "$WORK/plain" "$@" latest && sync -f "$WORK/plain"
 }
 

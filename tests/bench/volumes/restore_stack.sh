@@ -6,6 +6,7 @@ set -eu
 cd "$(dirname "$0")"
 . ../../e2e/lib_cluster.sh
 . ../../e2e/lib_volume.sh
+. ./lib_restore.sh
 
 need jq restic rsync
 MEGABYTES=${MEGABYTES:-2000} ROUNDS=${ROUNDS:-3}
@@ -20,8 +21,8 @@ timed() { # NAME COMMAND..
 }
 
 by_restic() {
-    restic -q --no-cache -r repository/_stacks -p password restore --no-lock --target plain "$IMAGES" &&
-        restic -q --no-cache -r repository/shop_data -p password restore --no-lock --target plain latest && sync -f plain
+    as_daemon $((round + 1)) restic -q --no-cache -r repository/_stacks -p password restore --no-lock --target plain "$IMAGES" &&
+        as_daemon $((round + 1)) restic -q --no-cache -r repository/shop_data -p password restore --no-lock --target plain latest && sync -f plain
 }
 
 cluster_up $((ROUNDS + 1))
@@ -34,7 +35,7 @@ echo word >password
 cat >compose.yaml <<END
 x-shoal: {survive: ${SURVIVE:-true}}
 services:
-  app: {image: "app:1", command: [sleep, 1d], stop_signal: KILL, volumes: ["data:/data"]}
+  app: {image: "app:1", command: [httpd, -f], ports: ["8080:80"], stop_signal: KILL, volumes: ["data:/data"]}
 volumes: {data: {}}
 secrets: {password: {file: password}}
 END
@@ -50,11 +51,14 @@ host_kill 1
 
 for round in $(seq "$ROUNDS"); do
     [ $((round % 2)) = 1 ] || timed restic by_restic
+    { within 600 host client curl -s -m 1 -o /dev/null --noproxy '*' "http://$(address $((round + 1))):8080/" && milliseconds >opened; } &
     timed shoal shoal $((round + 1)) stack restore --repository "$WORK/repository" --password-file password
-    host_kill $((round + 1)) # before its own first backup
+    wait $!
+    took[late]=$(($(milliseconds) - $(cat opened)))
     [ $((round % 2)) = 0 ] || timed restic by_restic
+    host_kill $((round + 1))
     rm -r plain
-    say "round $round: shoal ${took[shoal]} ms, of which the start ${took[start]} ms; restic ${took[restic]} ms"
+    say "round $round: shoal ${took[shoal]} ms, of which the start ${took[start]} ms, and ${took[late]} ms with open ports; restic ${took[restic]} ms"
     echo $(((took[shoal] - took[start]) * 100 / took[restic])) >>percents
 done
 say "restore of a stack with $MEGABYTES MB, in percent of restic's time (at most 150): $(sort -n percents | xargs)"

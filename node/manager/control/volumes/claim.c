@@ -215,8 +215,8 @@ bool volume_want_mirror(struct plan *p, struct volume *v, uint64_t size)
         m->set = (struct mirror_set){ .size = m->size,
                                       .holder = { .id = fresh_id(p), .node_id = v->node_id } };
         m->phase = MIRROR_STOPPING;
-        m->is_precopying =
-            volume_changes_online(p, v) && (is_in_use(p, v) || v->size >= PRECOPY_SIZE_MIN);
+        m->is_precopying = volume_changes_online(p, v) &&
+                           (is_in_use(p, v) || MAX(v->size, v->clone.files) >= PRECOPY_SIZE_MIN);
         m->compared_at = p->now.wall;
         v->state = VOLUME_BOUND;
     }

@@ -490,15 +490,16 @@ static bool is_zeros(const uint8_t *bytes, size_t len)
 void point_log_note_write(struct point_log *l, uint64_t sector, struct slice data)
 {
     const size_t len = l->cfg.store.sector_len;
+    struct point *newest = newest_point(l);
 
-    for (size_t at = 0; at < data.len && l->all.count > 0; at += len, sector++) {
+    for (size_t at = 0; at < data.len && newest != NULL; at += len, sector++) {
         struct saved_group *slot = slot_of(l, &l->writer, sector);
         const uint64_t bit = UINT64_C(1) << (sector % POINT_RECORD_SECTORS);
 
         if (slot->group == sector / POINT_RECORD_SECTORS && (slot->blanks & bit) != 0 &&
             !is_zeros(data.ptr + at, len)) {
             slot->blanks &= ~bit;
-            newest_point(l)->added += len;
+            newest->added += len;
         }
     }
 }

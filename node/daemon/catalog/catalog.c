@@ -1,4 +1,5 @@
-/* Starts and cancels the jobs on catalogs. The leader's jobs follow from the store, so one that is lost is begun again. */
+/* Starts and cancels the jobs on catalogs. The store says which jobs the leader must run, so a
+ * job that is interrupted is started again. */
 #include "node/daemon/catalog/catalog.h"
 
 #include <errno.h>
@@ -111,7 +112,8 @@ static struct catalog_order order_of(const struct store *s, const struct catalog
     return id_equal(&order.id, &j->id) ? order : (struct catalog_order){ 0 };
 }
 
-/* The removal of old backups needs a catalog for itself. */
+/* Allows the leader one job per repository, because removing old backups needs exclusive access
+ * to the catalog. */
 static bool may_start(const struct catalog *c, const struct store *s, struct catalog_order order)
 {
     LIST_EACH (link, &c->jobs) {
@@ -124,7 +126,8 @@ static bool may_start(const struct catalog *c, const struct store *s, struct cat
     return c->job_count < LEADER_JOBS_MAX;
 }
 
-/* After a failure, the next tick tries again. */
+/* Starts the job that the stack needs for `work`, if any. If the job cannot start, the next tick
+ * tries again. */
 static void follow_order(struct catalog *c, const struct store *s, const struct stack *st,
                          enum catalog_work work)
 {
@@ -143,7 +146,8 @@ static void follow_order(struct catalog *c, const struct store *s, const struct 
         job_free(j);
 }
 
-/* Both ignore a failure, such as for a container that is still stopping, because the next tick asks again. */
+/* These two callbacks ignore a failure to delete a volume, whose container may still be
+ * stopping. The next tick tries again. */
 static void on_deleted(UNUSED void *owner, UNUSED int err, UNUSED const char *message)
 {
 }
@@ -188,7 +192,7 @@ void catalog_tick(struct catalog *c)
     trial_each_leftover(s, delete_leftover, c);
 }
 
-/* --- Life */
+/* --- Opening and closing */
 
 int catalog_open(const struct catalog_config *cfg, struct catalog **out)
 {
@@ -198,7 +202,7 @@ int catalog_open(const struct catalog_config *cfg, struct catalog **out)
         return -ENOMEM;
     c->cfg = *cfg;
     list_init(&c->jobs);
-    /* Only a daemon that was killed leaves anything there. */
+    /* Remove the temporary files that a killed daemon may have left. */
     tree_remove_leftover(path_of("%s/" TEMPORARY_DIR, cfg->run_dir).text);
     tree_remove_leftover(path_of("%s/" TEMPORARY_DIR, cfg->state_dir).text);
     *out = c;

@@ -9,7 +9,7 @@
 
 struct catalog;
 
-/* All is borrowed until catalog_close(). */
+/* All members are borrowed until catalog_close(). */
 struct catalog_config {
     uv_loop_t *loop;
     struct member *member;
@@ -19,11 +19,12 @@ struct catalog_config {
 
 NODISCARD int catalog_open(const struct catalog_config *cfg, struct catalog **out); /* -ENOMEM */
 void catalog_tick(struct catalog *c);
-/* Cancels what runs, and waits for it. */
+/* Cancels all jobs, and calls `on_closed` when they have stopped. */
 void catalog_close(struct catalog *c, void (*on_closed)(void *ctx), void *ctx);
 
-/* Copies the request and the author, which may be NULL. `done` comes exactly once, perhaps before this returns. A restore
- * is done when its deploy has begun. */
+/* Starts a listing or a restore. Copies the request and the author, which may be NULL. `done` is
+ * called exactly once, perhaps before this returns; for a restore, as soon as its deploy has
+ * begun. */
 void catalog_ask(struct catalog *c, enum catalog_use use, const struct catalog_request *request,
                  const char *author, catalog_done done, void *owner);
 

@@ -52,7 +52,7 @@ static void on_deadline(uv_timer_t *timer)
     q->ops->close(q->process);
 }
 
-/* The newest task is the last that an update replaces. */
+/* Returns the proxy's newest running task, which an update would replace last, or NULL. */
 static const struct task *choose_task(const struct store *s)
 {
     const struct object *proxy = store_find_name(s, OBJECT_SERVICE, HTTPS_PROXY);
@@ -108,7 +108,8 @@ static void ask(struct background_job *bg, void *question)
         on_end(q, rc, "", 0);
 }
 
-/* The proxy orders again what does not fit, so the text is cut after its last whole certificate. */
+/* Stores as many whole certificates in the manifest as fit. After a restore, the proxy orders
+ * the others again. */
 static int keep(struct catalog_job *j, struct buf *text)
 {
     static const char end[] = "\n@crt\n";

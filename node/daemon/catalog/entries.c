@@ -11,7 +11,8 @@
 #include "base/time/time_text.h"
 
 #define WEEK_NS (7 * 86400 * (int64_t)NS_PER_S)
-#define SKEW_NS (600 * (int64_t)NS_PER_S) /* between the nodes that save and restore */
+/* The clock of the node that has saved a backup may be this far ahead. */
+#define SKEW_NS (600 * (int64_t)NS_PER_S)
 
 static bool has_tag(const struct snapshot_record *s, const char *prefix, const char *value)
 {
@@ -62,7 +63,7 @@ int entries_list(const struct backup_history *catalog, const char *stack,
     return 0;
 }
 
-/* Returns ", A, B". */
+/* Returns the names of the stacks, in the form ", A, B". */
 static struct errmsg names_of(const struct catalog_row_list *all)
 {
     struct errmsg names = { "" };
@@ -80,8 +81,9 @@ static struct errmsg names_of(const struct catalog_row_list *all)
     return names;
 }
 
-/* A list shows whole seconds, and such a time must find its backup. A backup with a future date comes from a wrong clock,
- * and is taken only for lack of others. */
+/* Times are compared in whole seconds, so that a time copied from a listing finds its backup. A
+ * backup with a future date comes from a wrong clock; by default it is chosen only if the stack
+ * has no other. */
 int entries_choose(const struct catalog_row_list *all, const struct catalog_request *r, wall_ns now,
                    const struct catalog_row **out, struct errmsg *why)
 {
@@ -157,8 +159,9 @@ void entries_expire_images(struct backup_history *catalog, const struct id *clus
     }
 }
 
-/* A part that the catalog does not know is of a failed backup, if it follows one that the catalog knows. An earlier
- * one may be all that is left after the loss of a catalog. */
+/* A volume's snapshot that the catalog does not list expires only if it follows a listed one,
+ * because it then belongs to a failed backup. An earlier snapshot may be all that is left after
+ * the loss of a catalog. */
 void entries_expire_parts(struct backup_history *volume, const struct backup_history *catalog,
                           const struct id *cluster)
 {

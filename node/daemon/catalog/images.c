@@ -82,7 +82,8 @@ static void open_index(struct background_job *bg, void *call)
                       call);
 }
 
-/* An archive has only the manifest of this node's platform, but a spec may name the index of all. */
+/* Reads the index of a multi-platform image. A spec may name the index by its digest, but the
+ * archive has only the manifest for this node's platform. */
 static int read_index(struct image_call *c)
 {
     uint8_t piece[4096];
@@ -100,7 +101,8 @@ static int read_index(struct image_call *c)
     return rc;
 }
 
-/* Brings the image to this node, and appends what runtime_image_save() takes for it. */
+/* Fetches the image to this node, records its digest, and appends its name for
+ * runtime_image_save(). */
 static int describe(struct catalog_job *j, struct catalog_image *image, struct str_list *names)
 {
     struct image_call c = { .bg = &j->bg, .image = image, .name = image->reference };
@@ -259,7 +261,8 @@ static void resolve_tag(struct background_job *bg, void *tag)
         member_resolve_image(job_of(bg)->catalog->cfg.member, tag, "", NULL, on_resolved, bg);
 }
 
-/* The next deploy of the stack's file finds the image by its tag. A tag that any node has keeps its meaning. */
+/* Registers a loaded image and gives it its tag, by which the next deploy of the stack's file
+ * finds it. The tag is not set if any node has it already. */
 static int restore_image(struct catalog_job *j, struct catalog_image *image)
 {
     struct path tag = path_of("%.*s", (int)strcspn(image->reference, "@"), image->reference);
@@ -277,7 +280,8 @@ static int restore_image(struct catalog_job *j, struct catalog_image *image)
                   : 0;
 }
 
-/* A trial only reads the archive. The cluster has the images, and no admin has chosen to trust the repository. */
+/* A trial downloads the archive but does not load it: the cluster has the images already, and no
+ * admin has chosen to trust those in the repository. */
 int catalog_restore_images(struct catalog_job *j)
 {
     const struct catalog_image_list *all = &j->manifest.images;

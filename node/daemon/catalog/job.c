@@ -130,7 +130,8 @@ struct outcome {
     struct errmsg error;
 };
 
-/* An error begins with the node, so that backup_error_outline() hides the rest. */
+/* Stores the job's result in the stack. An error gets the node's name as a prefix, by which
+ * backup_error_outline() recognizes text to hide. */
 static int store_outcome(struct admit *a, void *outcome)
 {
     const struct outcome *o = outcome;

@@ -10,7 +10,7 @@
 #include "node/worker/volumes/restic.h"
 
 struct catalog {
-    struct catalog_config cfg; /* `member` is NULL while it closes */
+    struct catalog_config cfg; /* `member` is NULL while the catalog closes */
     struct list jobs;
     size_t job_count;
     void (*on_closed)(void *ctx);
@@ -23,21 +23,21 @@ struct catalog_job {
     struct background_job bg;
     int (*run)(struct catalog_job *j);
     struct id id, cluster;
-    struct path memory_dir, disk_dir; /* for what has secrets, and for what is large */
+    struct path memory_dir, disk_dir; /* for files with secrets, and for large files */
     struct catalog_request request;
-    struct restic restic; /* on the catalog */
+    struct restic restic; /* opened on the catalog's repository */
     struct stack_manifest manifest;
     struct catalog_answer answer;
 
-    /* Of a client */
+    /* Only in a job for a client */
     catalog_done done;
     void *owner;
     char *author;
 
-    /* Of the leader */
+    /* Only in a job of the leader */
     enum catalog_work work;
-    struct stack_backups record; /* the stack's, when the job began */
-    char snapshot[65];           /* that it has saved */
+    struct stack_backups record; /* a copy of the stack's record, from the job's start */
+    char snapshot[65];           /* the ID of the backup that the job has saved */
     struct errmsg shortfall;     /* what that backup lacks */
 };
 
@@ -48,17 +48,19 @@ static inline struct catalog_job *job_of(struct background_job *bg)
 
 /* --- job.c */
 
-/* On the loop, in a call of the thread. NULL: the job cannot continue, and the call has returned. */
+/* Returns the manager, for a function that background_job_call() runs on the loop. If the job
+ * cannot continue, it completes that call with an error and returns NULL. */
 struct manager *job_manager(struct background_job *bg);
 
-/* Proposes what `decide` appends on the loop, and decides again after a lost race. */
+/* Runs `decide` on the loop and proposes the changes that it appends. Repeats both after a
+ * conflict with another change. */
 NODISCARD int job_propose(struct catalog_job *j, int (*decide)(struct admit *a, void *arg),
                           void *arg);
 
-/* `name` is a volume or CATALOG_NAME. restic_close() also after an error. */
+/* `name` is a volume or CATALOG_NAME. The caller must call restic_close(), also after an error. */
 NODISCARD int job_open_repository(struct catalog_job *j, const char *name, struct restic *out);
 
-/* Replaces *h, which is owned or zeroed. */
+/* Lists the catalog's snapshots into *h, which must be zeroed or hold an earlier list. */
 NODISCARD int job_list(struct catalog_job *j, struct backup_history *h);
 
 int job_run(struct background_job *bg);
@@ -72,7 +74,7 @@ int catalog_restore(struct catalog_job *j);
 
 /* --- images.c and certificates.c. What cannot be saved is noted in `shortfall`. */
 
-/* `h` lists the catalog, also afterwards. */
+/* `h` has the catalog's snapshots, and is updated if this function adds one. */
 NODISCARD int catalog_save_images(struct catalog_job *j, struct backup_history *h);
 NODISCARD int catalog_restore_images(struct catalog_job *j);
 NODISCARD int catalog_read_certificates(struct catalog_job *j);

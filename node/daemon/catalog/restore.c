@@ -28,7 +28,7 @@ static int read_rows(struct catalog_job *j, const char *stack, struct backup_his
     else if (rc == 0)
         rc = entries_list(h, stack, &j->answer.backups);
     return rc < 0 ? ERR_INVALID
-                  : 0; /* another status would be taken for one about the client's own access */
+                  : 0; /* a client would take ERR_FORBIDDEN to be about its own access */
 }
 
 int catalog_list(struct catalog_job *j)

@@ -31,7 +31,7 @@ static int list_volumes_in_use(struct admit *a, void *job)
     return 0;
 }
 
-/* Each volume's repository has its own list of passwords. */
+/* Tests the new keys on each volume's repository, because each has its own list of passwords. */
 static int test_volumes(struct catalog_job *j)
 {
     int rc = job_propose(j, list_volumes_in_use, j);
@@ -47,7 +47,8 @@ static int test_volumes(struct catalog_job *j)
     return rc;
 }
 
-/* The lock that restic takes shows that the keys may also write. */
+/* Reads the catalog's configuration with the new keys. restic writes a lock file for that, so
+ * write access is tested too. */
 int catalog_test_keys(struct catalog_job *j)
 {
     const bool has_backups = j->record.good_at != 0 &&
@@ -57,7 +58,7 @@ int catalog_test_keys(struct catalog_job *j)
     if (rc == -EBUSY) /* a lost leader may have left its lock */
         rc = 0;
     if (rc == ERR_NOT_FOUND && !has_backups && (rc = restic_init(&j->restic)) == 0)
-        return RESTIC_LOOK(&j->restic, "cat", "config"); /* keys may write, but not list */
+        return RESTIC_LOOK(&j->restic, "cat", "config"); /* the keys may lack the right to list */
     if (rc == ERR_FORBIDDEN && j->record.settings == NULL &&
         strstr(j->bg.errmsg.text, "wrong password") != NULL)
         return errmsg_prefix(&j->bg.errmsg, rc,
@@ -87,7 +88,7 @@ static int find_part(struct catalog_job *j, struct saved_volume *v, struct backu
     return str_set(&v->snapshot, s->id);
 }
 
-/* The second file has the same for people. */
+/* Writes the manifest twice: as "manifest" for Shoal, and as "stack.json" for people. */
 static int write_manifest(struct catalog_job *j)
 {
     struct buf bytes;
@@ -136,7 +137,8 @@ static int record(struct catalog_job *j, struct backup_history *catalog)
         rc = catalog_save_images(j, catalog);
     if (rc == 0)
         rc = catalog_read_certificates(j);
-    if (rc < 0 || entries_find(catalog, TAG_BACKUP, j->id.text) != NULL) /* by the last leader */
+    /* The previous leader may have added this backup already. */
+    if (rc < 0 || entries_find(catalog, TAG_BACKUP, j->id.text) != NULL)
         return rc;
     rc = add_manifest(j);
     return rc < 0 ? rc : job_list(j, catalog);
@@ -149,10 +151,12 @@ static bool is_of_stack(const struct snapshot_record *s, const struct catalog_jo
     return strcmp(snapshot_tag(s, TAG_STACK), j->manifest.stack) == 0;
 }
 
-/* As for a volume, only a backup that is older than the new one can expire, and not the last that has passed a trial. */
+/* Marks the stack's backups that the retention rules do not keep. Only backups older than the
+ * new one can expire, and the last that has passed a trial never does. */
 static int mark_expired(struct catalog_job *j, struct backup_history *catalog, wall_ns saved_at)
 {
-    struct backup_history own = { .listed_at = catalog->listed_at }; /* its items borrow */
+    /* Its items are borrowed from `catalog`. */
+    struct backup_history own = { .listed_at = catalog->listed_at };
     struct snapshot_record *added;
     int rc = 0;
 
@@ -206,7 +210,8 @@ static int remove_old(struct catalog_job *j, struct backup_history *catalog,
                   : 0;
 }
 
-/* A backup that lacks something replaces no other. During a trial, restic must not move the data that is being read. */
+/* Records the new backup's ID and removes old backups. Nothing is removed if the new backup is
+ * incomplete, or during a trial, because restic would move data that the trial reads. */
 static int conclude(struct catalog_job *j, struct backup_history *catalog,
                     const struct backup_history_list *volumes)
 {
@@ -226,7 +231,7 @@ int catalog_save(struct catalog_job *j)
 {
     struct backup_history catalog = { 0 }, *h;
     struct set_history volumes = { 0 };
-    int rc = RESTIC_LOOK(&j->restic, "unlock"); /* it removes only stale locks */
+    int rc = RESTIC_LOOK(&j->restic, "unlock"); /* `unlock` removes only stale locks */
 
     if (rc == ERR_NOT_FOUND)
         errmsg_prefix(&j->bg.errmsg, rc,

@@ -38,7 +38,8 @@ int barrier_await(struct copy *c, enum barrier barrier)
 
     if (!backup_is_part(c->report.command.backup))
         return 0;
-    /* The others have passed on the report of an earlier run of this job, and may be thawed again. */
+    /* If the barrier is already passed on arrival, the leader has counted a report from before
+     * this daemon restarted. The other nodes may have thawed their tasks since. */
     if (background_job_call(&c->job, arrive, &barrier) == 1)
         return errmsg_set(
             &c->job.errmsg, -ECANCELED,

@@ -29,13 +29,14 @@ bool bare_machine_options_are_unused(const struct invocation *in)
     return true;
 }
 
-/* Selects the saved context of the cluster, and loads it. False: there is none. */
+/* Selects and loads the saved context of the cluster. Returns false if no context has that
+ * cluster. */
 static bool select_known(const char *cluster, struct cli_context *out)
 {
     struct str_map saved = { 0 };
     bool is_found = false;
 
-    IGNORE(cli_context_list(&saved)); /* the cluster then gets a second name */
+    IGNORE(cli_context_list(&saved)); /* on failure, the cluster is saved under a second name */
     for (size_t i = 0; i < saved.count && !is_found; i++) {
         is_found = saved.items[i].value[0] != '\0' && cli_context_select(saved.items[i].key) &&
                    cli_context_load(out) == 0 && strcmp(str_or_empty(out->cluster), cluster) == 0;
@@ -57,7 +58,8 @@ static void select_free(const char *wanted)
     }
 }
 
-/* The managers from before the restore of a cluster are gone. */
+/* Saves the context and makes it the current one. The managers of the cluster's earlier context
+ * are kept, except after the restore of a whole cluster, whose previous managers are gone. */
 static int remember(struct cli_context *made, const struct bare_cluster *cluster)
 {
     struct cli_context known = { 0 };

@@ -6,7 +6,8 @@
 #include "base/text/encoding.h"
 #include "node/client/cli/output/printable.h"
 
-/* All services have the same labels for it. NULL: the files ask for no backups of the stack. */
+/* Returns any spec with the labels for the stack's backups, which are equal in all services.
+ * Returns NULL if the files ask for no such backups. */
 static const json_t *find_spec(const json_t *wanted)
 {
     EACH_FIELD (service, at(wanted, "services")) {
@@ -28,7 +29,8 @@ static bool differs(const json_t *spec, const char *label, const char *value)
     return strcmp(stack_label(spec, label), str_or_empty(value)) != 0;
 }
 
-/* Only an admin sees the repository, and only an admin can change it. */
+/* Returns whether the spec changes the repository or its keys. `old` shows the repository only
+ * to an admin; other users cannot change it, so an empty one counts as unchanged. */
 static bool has_new_keys(const json_t *spec, const struct backup_settings *old)
 {
     return old == NULL || differs(spec, LABEL_BACKUP_PASSWORD_SECRET, old->password) ||

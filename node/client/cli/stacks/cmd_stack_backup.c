@@ -81,9 +81,10 @@ static int run_trial(struct invocation *in)
     return begin_and_wait(in, "trial");
 }
 
-/* --- The request. False: the error has been printed. */
+/* --- Building the request. A function that returns false has printed the error. */
 
-/* The password keeps its bytes, as it did in the secret. restic itself ignores white space around it. */
+/* Reads the password without trimming it, so that it equals the secret. restic itself ignores
+ * white space around a password. */
 static bool read_password(const struct args *a, struct bytes *out)
 {
     const char *path = args_text(a, "password-file", NULL);
@@ -108,7 +109,8 @@ static bool read_password(const struct args *a, struct bytes *out)
            stack_report("the repository's password is empty; give it with --password-file");
 }
 
-/* A key that has passed through a password manager may have other line ends, which ssh refuses. */
+/* Reads the file without its carriage returns and NULs. A password manager may have changed a
+ * key's line endings, and ssh would then refuse the key. */
 static bool read_credentials(const char *path, struct bytes *out)
 {
     enum text_encoding encoding;
@@ -232,7 +234,7 @@ static int run_backups(struct invocation *in)
 
 /* --- Restoring */
 
-/* One line for each stack, so that the user sees what else there is to restore. */
+/* Prints one line for each stack, so that the user sees what else there is to restore. */
 static void print_overview(const struct catalog_row_list *all)
 {
     json_auto_t *seen = json_object();

@@ -27,7 +27,8 @@ uint64_t backup_keys_hash(const struct store *s, const struct backup_settings *s
     return fields_hash(&backup_command_type, &keys) | 1;
 }
 
-/* The volume's settings are freed when they change. */
+/* Copies a text of the volume's settings into the plan's arena, because those settings are freed
+ * when they change. */
 static char *copy_text(struct plan *p, const char *text)
 {
     const size_t size = strlen(text) + 1;
@@ -46,7 +47,8 @@ static bool is_testing(const struct plan *p, const struct volume *v)
            backup_keys_hash(p->store, &job->command.settings) == v->protection.keys.wanted;
 }
 
-/* Returns whether the new keys work. Before the first backup there may be no repository that they could open. */
+/* Returns whether the new keys work. Before the first backup, a missing repository is not a
+ * failure. */
 static bool take_result(struct plan *p, struct volume *v)
 {
     const char *error = str_or_empty(v->backup.job->error);
@@ -89,7 +91,7 @@ void backup_keys_follow(struct plan *p, struct volume *v, struct backup_settings
     const struct backup_settings *present = v->backup.settings;
     struct keys_test *t = &v->protection.keys;
     const uint64_t keys = backup_keys_hash(p->store, wanted);
-    uint64_t accepted = keys; /* earlier_backups.c reads a new repository */
+    uint64_t accepted = keys; /* earlier_backups.c tests the keys of a new repository */
 
     if (present != NULL && strcmp(present->repository, wanted->repository) == 0)
         accepted = t->accepted != 0 ? t->accepted : backup_keys_hash(p->store, present);

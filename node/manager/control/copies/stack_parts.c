@@ -1,4 +1,5 @@
-/* Saves the volumes of a stack. The jobs of one node are a set, because a node freezes for one set at a time. */
+/* Saves the volumes of a stack. The backup jobs on one node are joined into one set, because a
+ * node can freeze tasks for only one set at a time. */
 #include "node/manager/control/copies/stack_parts.h"
 
 #include <errno.h>
@@ -19,7 +20,8 @@ static int check_version(const struct node *n, struct errmsg *why)
                             "node %s is too old for backups of stacks; upgrade it", node_name(n));
 }
 
-/* No task has used a new claim yet, and `volume backup --off` leaves a volume out. */
+/* Returns false for a volume that is unbound, that no task has used yet, or that `volume backup
+ * --off` has excluded. */
 static bool is_worth_saving(const struct volume *v)
 {
     return v->state != VOLUME_UNBOUND && (v->state != VOLUME_NEW || v->epoch > 1) &&
@@ -110,7 +112,8 @@ static int begin_part(struct plan *p, struct volume *v, uint32_t group, struct s
         part);
 }
 
-/* One freeze serves a whole set, so the shortest limit of its services counts. */
+/* Joins the backup jobs on `node` into one set. Their tasks are frozen together, so each job
+ * gets the shortest `max_pause` among them. */
 static void join_on_node(struct plan *p, const struct group *all, const struct id *node,
                          struct group *set)
 {
@@ -169,7 +172,8 @@ static const struct backup_job *job_of(const struct plan *p, const struct saved_
                : NULL;
 }
 
-/* The volume comes last, because backup_error_outline() knows a node's text by its beginning. */
+/* Fails if the backup of any volume has failed. The message names the volume at its end, because
+ * backup_error_outline() recognizes a node's error by its prefix. */
 static int check_results(const struct plan *p, const struct stack_saving *saving,
                          struct errmsg *why)
 {
@@ -215,7 +219,8 @@ void parts_pass_barrier(struct plan *p, const struct stack_saving *saving, enum 
     }
 }
 
-/* A job may have ended without a result. The leader then misses its snapshot in the repository. */
+/* A job that is gone without a result counts as finished here. If it has saved nothing, the
+ * backup fails later, when the leader looks for the snapshot in the repository. */
 int parts_await_end(const struct plan *p, const struct stack_saving *saving, struct errmsg *why)
 {
     if (check_results(p, saving, why) < 0)

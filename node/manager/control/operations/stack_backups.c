@@ -1,4 +1,5 @@
-/* Describes the backup and the trial of a stack. A user's request has the next number before it has begun. */
+/* Describes the backups and trials of a stack as operations. One that a user has requested
+ * already has its number while it waits to begin. */
 #include "node/manager/control/operations/stack_backups.h"
 
 #include <errno.h>
@@ -17,7 +18,8 @@ struct series {
 
 enum turn { TURN_UNKNOWN, TURN_NEXT, TURN_RUNNING, TURN_ENDED };
 
-/* Gives the record its number. Returns an enum turn, or -ENOMEM. */
+/* Sets the operation's number, and returns as an enum turn whether that backup or trial is next,
+ * running or over.  -ENOMEM */
 static int find_turn(struct operation *op, struct series s)
 {
     uint64_t number = s.number + (s.is_asked && !s.is_running);

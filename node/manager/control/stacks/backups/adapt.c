@@ -13,7 +13,8 @@
 
 /* --- A copy under another name */
 
-/* The command is repeated until it passes, or the deploy times out. */
+/* Makes the service's trial command its health check, which is repeated until it passes or the
+ * deploy times out. */
 static int check_by_trial_command(struct service_spec *spec, int64_t timeout)
 {
     const char *command = str_map_get(&spec->labels, LABEL_BACKUP_TRIAL_CMD);
@@ -50,7 +51,8 @@ static bool is_used(const struct stack_service_list *services, const struct mani
     return false;
 }
 
-/* The copy gets its own secrets and configs, because the original may be gone, or have changed them. */
+/* Gives the copy its own secrets and configs, because those of the original stack may have been
+ * removed or changed. */
 static int copy_data(const struct stack_clone *names, const struct stack_manifest *from,
                      struct stack_manifest *to)
 {
@@ -137,7 +139,8 @@ int adapt_to_copy(struct restore *r, struct errmsg *why)
     return rc;
 }
 
-/* --- Other nodes. A service that waited for a lost machine would keep the ports of all closed. */
+/* --- Dropping placement rules that no node meets. A service that waited for a lost machine
+ * would keep the ports of the whole stack closed. */
 
 static uint64_t count_nodes(const struct store *s, const struct str_list *constraints)
 {

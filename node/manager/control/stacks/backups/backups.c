@@ -1,4 +1,5 @@
-/* Passes requests, the results of the leader's jobs and the time to the machines of this folder, and stores what they decide. */
+/* Drives the state machines of this folder with requests, the results of the leader's jobs and
+ * the clock, and stores their decisions. */
 #include <string.h>
 
 #include "base/err.h"

@@ -26,7 +26,8 @@ static int omit(const struct service_spec *spec, const char *source, const char 
     return out->count < STACK_PARTS_MAX ? str_list_append(out, text.text) : 0;
 }
 
-/* Every machine has its own version of these. */
+/* Returns whether the path belongs to the operating system or is a socket. Every machine has its
+ * own, so a backup need not have it. */
 static bool is_path_of_system(const char *path)
 {
     static const char *const all[] = {
@@ -81,7 +82,8 @@ static bool has_mount_at(const struct task_container *c, const char *path)
     return false;
 }
 
-/* Only a task's node knows the volumes that its image declares. */
+/* Reports the volumes that only the service's image declares. They are read from a task's
+ * status, because only the task's node knows them. */
 static int omit_declared(const struct store *store, const struct service *s, struct str_list *out)
 {
     const struct str_map *paths = NULL;
@@ -206,7 +208,8 @@ int manifest_add_part(struct stack_manifest *m, unsigned kind, const void *spec)
                                  : copy_into(LIST_ADD(&m->configs), &config_spec_type, spec);
 }
 
-/* Returns 1 if the store has no such object. */
+/* Adds the named object to the manifest, unless it is there already. Returns 1 if the store has
+ * no such object. */
 static int add_named(const struct store *s, unsigned kind, const char *name,
                      struct stack_manifest *m)
 {
@@ -226,7 +229,8 @@ int manifest_add_references(const struct store *s, const struct service_spec *sp
     struct data_reference ref;
     int rc = 0;
 
-    for (size_t i = 0; rc >= 0 && i < spec->task.networks.count; i++) /* `host` is no object */
+    /* `host` is not in the store. */
+    for (size_t i = 0; rc >= 0 && i < spec->task.networks.count; i++)
         rc = add_named(s, OBJECT_NETWORK, spec->task.networks.items[i].target, m);
     for (const struct label_def *d = label_defs; rc >= 0 && d->key != NULL; d++)
         if (d->names_secret)
@@ -254,7 +258,8 @@ static int add_image(const struct store *s, const char *reference, struct stack_
     return (added = LIST_ADD(&m->images)) == NULL ? -ENOMEM : str_set(&added->reference, reference);
 }
 
-/* A base that was loaded is saved too, or the next deploy could not build. */
+/* Adds the stack's images that no registry has. That includes the bases of built images, without
+ * which the next deploy could not build. */
 static int add_images(const struct store *s, struct stack_manifest *m)
 {
     struct str_list names = { 0 };
@@ -270,7 +275,7 @@ static int add_images(const struct store *s, struct stack_manifest *m)
     return rc;
 }
 
-/* --- The whole */
+/* --- The whole manifest */
 
 int manifest_hosts(const struct stack_manifest *m, struct str_list *out)
 {
@@ -285,7 +290,8 @@ int manifest_hosts(const struct stack_manifest *m, struct str_list *out)
     return 0;
 }
 
-/* The labels may name keys that have failed their test. A restored stack must get those that wrote its backup. */
+/* Sets the labels to the repository and keys that wrote the backup, which a restored stack
+ * needs. The present labels may name new keys that have failed their test. */
 static int name_working_keys(const struct backup_settings *s, struct str_map *labels)
 {
     const char *const keys[][2] = { { LABEL_BACKUP_REPOSITORY, s->repository },

@@ -78,7 +78,7 @@ int proxy_capture(const struct store *s, struct stack_manifest *m, struct errmsg
 
 /* --- Restoring */
 
-/* Both texts may be a part of the variable's present value. */
+/* Sets the variable to `first` followed by `second`. Both may point into its present value. */
 static int set_variable(struct str_list *env, const char *name, const char *first,
                         const char *second)
 {
@@ -96,7 +96,8 @@ static int set_variable(struct str_list *env, const char *name, const char *firs
     return rc;
 }
 
-/* The tasks have stored the certificates of earlier restores by now, so those give way if the variable is full. */
+/* Adds the certificates to the proxy's environment. If they do not fit, those of earlier
+ * restores are dropped, which the proxy's tasks have stored by now. */
 static int add_issued(struct task_container *c, const char *certificates)
 {
     const char *earlier = str_or_empty(https_proxy_setting(&c->env, HTTPS_RESTORED_VARIABLE));
@@ -105,7 +106,7 @@ static int add_issued(struct task_container *c, const char *certificates)
         return 0;
     if (strlen(earlier) + strlen(certificates) > SAVED_CERTIFICATES_LEN_MAX)
         earlier = "";
-    /* The script of an earlier version does not read the variable. */
+    /* Update the start script, because that of an earlier version does not read the variable. */
     if (c->command.count == 3 && str_set(&c->command.items[2], https_start_script) < 0)
         return -ENOMEM;
     return set_variable(&c->env, HTTPS_RESTORED_VARIABLE, certificates, earlier);

@@ -14,7 +14,8 @@
 #include "node/manager/control/copies/stack_parts.h"
 #include "node/manager/control/stacks/backups/impl.h"
 
-/* A user whose client was interrupted repeats the command. Much later, the same command means to go back again. */
+/* For this long after a restore, the same command counts as the retry of an interrupted client.
+ * Later it counts as a new restore. */
 #define REPEATED_WITHIN_NS (3600 * (int64_t)NS_PER_S)
 
 /* --- Preparing */
@@ -24,7 +25,8 @@ static int warn(struct restore *r, const struct errmsg *text)
     return str_list_append(&r->answer->warnings, text->text);
 }
 
-/* A request without a time may also have found a backup that the restored stack has made since. */
+/* Returns the revision of the restore that this request repeats, or NULL. A repeated request
+ * without a time may have chosen a newer backup, which the restored stack has made since. */
 static const struct stack_revision *find_begun(const struct admit *a, const struct restore *r)
 {
     const struct stack *st = stack_named(a->store, r->answer->stack);
@@ -78,7 +80,9 @@ static bool is_same(const struct manifest_part *part, const struct object *o)
                                                                : &object_config(o)->spec.data));
 }
 
-/* An external part is shared with other stacks, so the cluster's version of it counts. */
+/* Checks a network, secret or config against an existing one of that name. A difference is an
+ * error if the stack owns the part. An external part is shared with other stacks, so the
+ * existing one is used, with a warning. */
 static int check_part(struct admit *a, struct restore *r, const struct manifest_part *part)
 {
     const struct object *o = store_find_name(a->store, part->kind, *part->name);
@@ -95,8 +99,9 @@ static int check_part(struct admit *a, struct restore *r, const struct manifest_
     return is_own ? refuse(a, ERR_CONFLICT, "%s", text.text) : warn(r, &text);
 }
 
-/* The holders get the keys as secrets. These belong to the stack but to no revision, so the deploy removes them at its end,
- * unless the backups continue with them. */
+/* Adds a key of the repository as a secret, for the nodes that fetch the volumes. The secret
+ * belongs to the stack but to no revision, so the deploy removes it at its end, unless the
+ * stack's backups now use it. */
 static int add_key(struct admit *a, struct restore *r, const struct bytes *data,
                    char name[sizeof(r->password)])
 {
@@ -117,7 +122,8 @@ static size_t skip_space(const struct bytes *b, size_t at)
     return at;
 }
 
-/* A key that was kept in a password manager may have other line ends. */
+/* Compares two keys without their white space, because a password manager may have changed the
+ * line endings. */
 static bool is_same_key(const struct bytes *a, const struct bytes *b)
 {
     size_t i = skip_space(a, 0), k = skip_space(b, 0);
@@ -139,7 +145,8 @@ static int prefer_key(const struct stack_manifest *m, struct str_map *labels, co
     return 0;
 }
 
-/* The keys in the backup may have been revoked since. Those of the request have just opened the same repository. */
+/* Makes later backups to the same repository use the request's keys, which have just opened it.
+ * The keys in the backup may have been revoked since. */
 static int prefer_given_keys(const struct restore *r, struct service_spec *spec)
 {
     const struct catalog_request *given = r->request;
@@ -228,7 +235,8 @@ int admit_restore_begin(struct admit *a, struct restore *r)
 
 /* --- The steps */
 
-/* A restore whose services fail stays, because it may be all that is left of the application. */
+/* Begins the deploy of the restored stack. It is not undone if its services fail, because the
+ * stack may be all that is left of the application. */
 static int begin_deploy(struct admit *a, struct restore *r)
 {
     const char *name = r->answer->stack;
@@ -272,7 +280,7 @@ int admit_restore_step(struct admit *a, struct restore *r)
     int rc;
 
     r->answer->revision = begun == NULL ? 0 : begun->number;
-    if (begun != NULL) /* by the request that this one repeats */
+    if (begun != NULL) /* an earlier, identical request has begun the deploy */
         return 0;
     for (size_t i = 0; manifest_part_at(r->manifest, i, &part); i++) {
         if (store_find_name(a->store, part.kind, *part.name) != NULL)

@@ -29,7 +29,7 @@ static void enter(struct backup_pass *b, enum saving_phase phase)
     str_clear(&b->st.backups.saving.obstacle);
 }
 
-/* The new ID ends the jobs of an earlier attempt. */
+/* Begins an attempt under a new ID, which cancels the volumes' jobs of any earlier attempt. */
 static void begin(struct backup_pass *b, bool is_asked)
 {
     struct stack_saving *s = &b->st.backups.saving;
@@ -63,7 +63,7 @@ int saving_end(struct backup_pass *b, const char *error, const char *snapshot)
     } else if (rc == 0) {
         all->good_at = all->saving.taken_at;
         rc = str_set(&all->snapshot, snapshot);
-        if (!str_is_empty(all->trial.error)) /* the new backup is tried at once */
+        if (!str_is_empty(all->trial.error)) /* after a failed trial, try the new backup at once */
             all->trial.next_at = 0;
     }
     fields_deinit(&stack_saving_type, &all->saving);
@@ -116,7 +116,8 @@ static int await_barrier(struct backup_pass *b, struct plan *p, enum barrier bar
     const struct stack_saving *s = &b->st.backups.saving;
     int rc;
 
-    if (s->sequence != b->st.sequence) { /* a deploy may have added volumes, or be halfway */
+    /* Start again if a deploy has begun: it may have added volumes, or be only half done. */
+    if (s->sequence != b->st.sequence) {
         begin(b, s->is_asked);
         return 0;
     }
@@ -157,7 +158,7 @@ static void follow_schedule(struct backup_pass *b)
     const bool is_settled = b->st.good != 0 && !stack_is_busy(&b->st) &&
                             stack_last(&b->st)->protection != STACK_PROTECTING;
 
-    if (next != 0 && next < all->next_at) /* a leader's clock was ahead */
+    if (next != 0 && next < all->next_at) /* `next_at` was set by a clock that was ahead */
         all->next_at = next;
     if (!all->is_asked && !(is_settled && all->next_at != 0 && backups_are_due(b, all->next_at)))
         return;

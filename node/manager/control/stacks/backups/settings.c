@@ -20,7 +20,8 @@ static bool has_settings(const struct service *s, const struct stack *st)
     return s != NULL && protection_is_of_stack(&s->spec) && is_of_stack(&s->spec.labels, st->name);
 }
 
-/* A deploy gives all its services the same settings. A service that the file no longer has may have older ones. */
+/* Prefers the services of the last deploy, which all have the same settings. A service that is
+ * no longer in the stack's file may have older ones. */
 const struct service *settings_find_service(const struct store *s, const struct stack *st)
 {
     const struct stack_step_list *steps = &st->deploy.steps;
@@ -70,7 +71,8 @@ static int replace(struct backup_settings **member, const struct backup_settings
     return fields_copy(&backup_settings_type, with, *member);
 }
 
-/* Ends the work in progress, and forgets what is known of the repository. The numbers of operations continue. */
+/* Cancels any backup or trial in progress, and clears the stack's record of the repository. The
+ * counters that number the operations are kept. */
 static int forget_repository(struct backup_pass *b)
 {
     struct stack_backups *all = &b->st.backups;
@@ -87,8 +89,9 @@ static int forget_repository(struct backup_pass *b)
     return rc;
 }
 
-/* A restored stack already has a backup, and waits for its schedule. Otherwise old data would at once become the newest
- * backup, and a user who has chosen the wrong time could not simply restore again. */
+/* Schedules the first backup: at once, except for a restored stack, which waits for its
+ * schedule. Otherwise the restored data would at once become the newest backup, and a user who
+ * has chosen the wrong time could not simply restore again. */
 static void plan_first_backup(struct backup_pass *b, const struct backup_settings *wanted)
 {
     const struct backup_settings *source = b->st.deploy.data.fetch.settings;
@@ -99,7 +102,8 @@ static void plan_first_backup(struct backup_pass *b, const struct backup_setting
         b->st.backups.good_at = stack_last(&b->st)->data_at;
 }
 
-/* `wanted` may be that of the new keys, which this frees. */
+/* Makes `wanted` the stack's settings. `wanted` may point into `new_keys`, which this function
+ * frees. */
 static int put_in_use(struct backup_pass *b, const struct backup_settings *wanted,
                       uint64_t keys_hash)
 {

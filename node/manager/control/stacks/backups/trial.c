@@ -14,7 +14,8 @@
 #include "node/manager/control/copies/backups.h"
 #include "node/manager/control/stacks/backups/impl.h"
 
-/* `name` NULL: any. */
+/* Returns whether a running trial restores to the stack `name`, or to any stack if `name` is
+ * NULL. */
 static bool is_trial_running(const struct store *s, const char *name)
 {
     struct store_iter it;
@@ -28,7 +29,8 @@ static bool is_trial_running(const struct store *s, const char *name)
 
 /* --- Removing */
 
-/* A part that is still in use stays for a later pass. Returns whether the stack has any. */
+/* Removes the stack's networks, secrets and configs; those still in use stay for a later pass.
+ * Returns whether the stack had any. */
 static int remove_parts(struct admit *a, const char *stack)
 {
     struct store_iter it;
@@ -79,7 +81,8 @@ void trial_each_leftover(const struct store *s,
     }
 }
 
-/* A holder that has not listed its volume yet is about to. */
+/* Returns whether the volume's claim must stay for now, because a job still runs on it or its
+ * holder has yet to report the volume. */
 static bool awaits_node(const struct store *s, const struct volume *v)
 {
     return v->backup.job != NULL ||
@@ -127,7 +130,8 @@ int stack_trial_end(struct backup_pass *b, const char *error)
 {
     struct stack_trial *t = &b->st.backups.trial;
 
-    /* The leader may have created parts, but not yet the stack that would remove them. */
+    /* The leader may have created networks, secrets or configs, but not yet the trial's stack.
+     * stack_trial_clean() would never see those, so they are removed here. */
     if (stack_named(b->a->store, t->stack) == NULL && remove_parts(b->a, t->stack) < 0)
         return -ENOMEM;
     str_clear(&t->stack);

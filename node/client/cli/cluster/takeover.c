@@ -23,10 +23,10 @@
 
 struct takeover {
     struct invocation *in;
-    const json_t *info; /* from before any change */
-    const char *volume; /* that is awaited */
+    const json_t *info; /* this node's info, from before any change */
+    const char *volume; /* the volume that is being waited for */
     mono_ns deadline;
-    json_t *seen; /* the answer to the last look; owned */
+    json_t *seen; /* the answer to the last poll; owned */
 };
 
 static int refuse(const char *why)
@@ -41,7 +41,7 @@ static int await(struct takeover *t, int (*look)(struct waiter *w))
     return wait_without_id(&(struct waiter){ .client = t->in->client, .look = look, .ctx = t });
 }
 
-/* Takes `answer`, and returns whether there is one. */
+/* Stores `answer` in t->seen, which then owns it. Returns false if it is NULL. */
 static bool see(struct takeover *t, json_t *answer)
 {
     json_decref(t->seen);
@@ -207,13 +207,13 @@ static int fail_over(struct takeover *t, const char *name)
     if (await(t, look_at_mirror) != EXIT_OK)
         return EXIT_ERROR;
     if (text_is(t->seen, "NodeID", text_at(t->info, "Swarm.NodeID")))
-        return EXIT_OK; /* it has come with another volume of its task */
+        return EXIT_OK; /* the volume has failed over with another volume of its task */
     if (exit_of(call(t->in, "POST", NULL, &begun, "/volumes/%s/failover",
                      in_url(t->in, name).text)) != EXIT_OK)
         return EXIT_ERROR;
     print_warnings(begun);
     if (json_is_true(at(t->seen, "Mirror.Set.NeedsBoth")))
-        return EXIT_OK; /* it will not be mounted, as check_writable() says */
+        return EXIT_OK; /* do not wait: the volume will not be mounted; see check_writable() */
     return operation_wait(t->in, SHOWS_PROGRESS, false, "failover:%s:%s", name,
                           begun_id(begun).text);
 }

@@ -173,7 +173,8 @@ static wall_ns find_point(struct invocation *in, wall_ns asked)
     return time;
 }
 
-/* After `2>&1`, a note would become a part of the extracted file. */
+/* Returns whether stderr and stdout are different files. After `2>&1`, a note would become a
+ * part of the extracted file. */
 static bool is_stderr_apart(void)
 {
     struct stat out, err;

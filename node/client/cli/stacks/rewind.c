@@ -257,7 +257,8 @@ static bool leave_out_younger(struct invocation *in, struct rewind_plan *plan, w
     return true;
 }
 
-/* The managers translate only the exact time of a mark for the holders, so no earlier time can stand in for it. */
+/* Checks that each volume has a point at exactly the mark's time. An earlier time will not do,
+ * because the managers convert only that exact time to the holder's clock. */
 static bool check_mark(const struct rewind_target_list *targets, const struct pasts *all,
                        wall_ns time)
 {
@@ -457,7 +458,7 @@ int rewind_plan_run(struct invocation *in, const struct rewind_plan *plan, const
         return EXIT_ERROR;
     }
     result = exit_of(call(in, "POST", body, NULL, "/volumes/rewind"));
-    /* All volumes take each step together, so the first speaks for them all. */
+    /* All volumes take each step together, so waiting for the first is enough. */
     if (result == EXIT_OK)
         result = operation_wait(in, SHOWS_FAILURE, detaches, "mirror:%s:rewind",
                                 plan->request.targets.items[0].volume);

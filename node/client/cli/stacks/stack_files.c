@@ -82,7 +82,8 @@ static json_t *read_files(struct stack_api *api, const struct args *a, json_t **
         return NULL;
     }
     stack = stack_reading_read(api, &host, &request, args_flag(a, "as-compose"), out_services);
-    /* Lines that are appended to a file of the wrong name make a file that hides the real one. */
+    /* After an error, report if one default Compose file hides another. A user may have created
+     * it by appending lines to the wrong file name. */
     for (size_t i = 0; stack == NULL && request.files.count == 0 &&
                        getenv("COMPOSE_FILE") == NULL && i < ARRAY_LEN(usual);
          i++)

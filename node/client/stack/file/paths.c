@@ -94,7 +94,8 @@ static void record_container(struct planner *p, const json_t *container)
             if (text_is(m.value, "Target", text_at(e.value, "Target")))
                 spec_put(e.value, "Volume", json_string(text_at(m.value, "Source")));
         }
-        /* After a deploy that has failed halfway, the services may disagree. A volume must not be forgotten. */
+        /* After a deploy that has failed halfway, the services may disagree about a path. An
+         * entry with a volume wins, so that no volume is forgotten. */
         if (at(earlier, "Volume") == NULL)
             (void)json_object_set(p->record, text_at(e.value, "Path"), e.value);
     }
@@ -570,7 +571,8 @@ static bool begins_volume(const struct planner *p, const char *source, const jso
     return true;
 }
 
-/* Another service may write such a file, so it stays a part of the data. */
+/* Warns that a deploy does not update a text file inside a folder of data. The file stays a part
+ * of the data, because another service may write to it. */
 static void warn_of_settings_in_data(const struct planner *p, const char *source,
                                      const json_t *bind)
 {

@@ -85,7 +85,7 @@ static void add_ports(const json_t *container, const char *service, json_t *list
 {
     json_auto_t *sockets = read_sockets(container);
 
-    /* Its keys are such as "80/tcp", and include the published ports. */
+    /* The keys of ExposedPorts look like "80/tcp", and include the published ports. */
     EACH_FIELD (exposed, at(container, "Config.ExposedPorts")) {
         const char *slash = strchr(exposed.key, '/');
         json_auto_t *port =
@@ -133,7 +133,8 @@ static bool leads_to(const json_t *published, const json_t *port)
            text_is(published, "Protocol", text_at(port, "Protocol"));
 }
 
-/* Returns whether clients reach the port at the task's address on the ingress network, and sets `out` to that. */
+/* Returns whether clients reach the port through the ingress network, and sets `out` to the
+ * task's address there. */
 static bool find_ingress_address(const json_t *service, const json_t *task, const json_t *port,
                                  uint8_t out[4])
 {
@@ -190,8 +191,7 @@ static bool accepts(const char *address, json_int_t port)
         struct sockaddr_storage peer;
         socklen_t len = sizeof(peer);
 
-        (void)connect(watch.fd, found->ai_addr,
-                      found->ai_addrlen); /* it has a peer if this works */
+        (void)connect(watch.fd, found->ai_addr, found->ai_addrlen); /* checked by getpeername() */
         (void)poll(&watch, 1, CONNECT_MS);
         has_accepted = getpeername(watch.fd, (struct sockaddr *)&peer, &len) == 0;
     }

@@ -8,10 +8,11 @@
 struct source {
     const char *path, *what;
     bool is_root;
-    bool is_written; /* the stack writes to it; otherwise another reader misses nothing */
+    bool is_written; /* by the stack; if not, a container that only reads misses nothing */
 };
 
-/* Monitors mount the whole machine, so a folder above the source is no reason to refuse. */
+/* Checks whether the container `other` shares files with the source. A mount of a folder above
+ * the source only gets a note, because monitoring tools mount the whole machine. */
 static int check_source(const struct source *s, const json_t *other, json_t *notes,
                         struct errmsg *why)
 {

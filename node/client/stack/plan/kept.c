@@ -38,8 +38,9 @@ static json_t *containers_of(const json_t *spec)
 
 /* --- Names */
 
-/* Compose names a container STACK-SERVICE-1, which others may have in their settings. The usual host name is that
- * name already, and leads to the right replica too. */
+/* Adds the alias STACK-SERVICE-1, Compose's name for the container, which other services may
+ * have in their settings. A service with the default host name has that name already, for the
+ * right replica. */
 static void add_numbered_alias(const struct stack_plan *plan, json_t *spec)
 {
     const char *stack = stack_label(spec, STACK_LABEL), *name = text_at(spec, "Name");
@@ -134,7 +135,8 @@ void stack_share_volumes(const json_t *source, bool is_read_only, json_t *spec)
 
 /* --- The volumes of images */
 
-/* For an image of several platforms, the answer has the volumes only if the question has the digest. */
+/* Returns owned: the volumes that the image declares. A multi-platform image shows them only
+ * when asked for by digest, which takes a second request. */
 static json_t *look_up(const struct stack_cluster *cluster, const char *image)
 {
     json_auto_t *answer = cluster->describe(cluster->api, image), *pinned = NULL;
@@ -145,7 +147,8 @@ static json_t *look_up(const struct stack_cluster *cluster, const char *image)
     return pinned == NULL ? NULL : look_up(cluster, text_at(pinned, ""));
 }
 
-/* Returns owned: `declared`, from the stack's "ImageVolumes" or else from the cluster. */
+/* Returns owned: for each container, the volumes that its image declares, from the stack's
+ * "ImageVolumes" or else from the cluster. */
 static json_t *look_up_volumes(const struct stack_cluster *cluster, const struct stack_plan *plan,
                                const json_t *spec)
 {
@@ -157,7 +160,8 @@ static json_t *look_up_volumes(const struct stack_cluster *cluster, const struct
 
         if (paths == NULL && cluster != NULL)
             paths = look_up(cluster, text_at(c.value, "Image"));
-        /* `stack diff` builds no image, and has said so already. */
+        /* An image that is yet to be built gets no warning: `stack diff` has already said that
+         * it builds none. */
         if (paths == NULL && cluster != NULL && stack_get(plan->wanted, "Builds", c.key) == NULL)
             (void)stack_report(
                 "warning: %s: cannot find out which volumes the image %s declares, so "

@@ -71,7 +71,8 @@ static json_t *fetch_services(struct stack_api *api, const char *name)
     return services;
 }
 
-/* Chooses for the stack that the files name. Returns its services, owned. NULL: the error has been printed. */
+/* Chooses whether the stack's files are read as Compose or as Swarm does. Returns the stack's
+ * services, owned, or NULL after printing an error. */
 static json_t *choose(struct stack_api *api, const json_t *outline, bool converts,
                       enum compose_reading *out)
 {

@@ -27,9 +27,10 @@ bool undo_choose_volumes(struct last_rewind *volumes, size_t count)
 
 /* --- Rollbacks with data */
 
-/* The time is the point of the deploy that has replaced the revision. A deploy that was rolled back by
- * itself has replaced nothing, and its point would discard all that was written until the next. A rollback
- * that was undone has not even changed the data. */
+/* The data goes back to the point taken for the deploy that replaced the wanted revision. A
+ * deploy that was rolled back automatically is skipped: it replaced nothing, and its point would
+ * discard all writes up to the next deploy. A rollback that was undone is skipped too, because
+ * it has not changed the data. */
 struct rollback_aim rollback_aim_find(const struct stack *st, const struct stack_standing *standing,
                                       uint64_t asked)
 {

@@ -56,7 +56,8 @@ static int cancel_job(struct plan *p, struct volume *v, struct errmsg *why)
     return installs;
 }
 
-/* The next refresh follows after the interval. */
+/* Cancels the present refresh of the standby copies. The next one begins after the usual
+ * interval. */
 static void cancel_refresh(struct plan *p, struct volume *v)
 {
     const struct group g = group_by_set(p, v, &v->standby->copy.set);
@@ -71,7 +72,8 @@ static int cancel_change_of_mirror(struct plan *p, struct volume *v, enum activi
 {
     struct volume_mirror *m = v->mirror;
 
-    /* Only the holder knows whether it still has the image. It sees the size in its command. */
+    /* Only the holder knows whether it still has the image, so the holder must undo the
+     * extraction. Restoring the size in its command asks for that. */
     if (a == ACTIVITY_UNMIRRORING && m->phase == MIRROR_EXTRACTING) {
         m->size = m->set.size;
         return 1;
@@ -90,7 +92,8 @@ static int cancel_change_of_mirror(struct plan *p, struct volume *v, enum activi
     } else {
         const enum mirror_phase phase = m->phase;
 
-        /* Images that have grown cannot shrink. The file system then follows at its next mount. */
+        /* Cancelling does not shrink an image that has already grown. Its file system grows to
+         * match at the next mount. */
         m->growth = a == ACTIVITY_GROWTH ? GROWTH_NONE : m->growth;
         mirror_refuse_change(p, m, WAS_CANCELLED);
         m->phase = phase; /* another activity may need the volume unmounted */

@@ -19,7 +19,8 @@
 #include "node/manager/control/plan/nodes.h"
 
 #define KEEPERS 2
-/* After this many, the source is the likely cause, and no further node tries. */
+/* After this many nodes have failed to fetch an image, its source is the likely cause, and no
+ * further node tries. */
 #define FAILED_KEEPERS_MAX 3
 /* The pause that checking one image on one node adds. */
 #define PAUSE_PER_CHECK_NS   (10 * NS_PER_US)
@@ -66,7 +67,8 @@ struct keeper {
     enum claim_to_keep claim;
 };
 
-/* An active node may need the image for a task anyway. */
+/* Returns whether `a` is the better keeper. Among nodes that would have to fetch the image, an
+ * active one is preferred, because it may need the image for a task anyway. */
 static bool ranks_before(const struct keeper *a, const struct keeper *b)
 {
     if (b->node == NULL || a->claim != b->claim)

@@ -78,7 +78,8 @@ static bool is_registry_outside(const struct store *s, const char *image)
     part = host_of(ref.registry);
     (void)snprintf(host, sizeof(host), "%.*s", (int)part.len, (const char *)part.ptr);
     port = strchr((const char *)part.ptr + part.len, ':');
-    /* Only a port tells a node's own registry from docker.io beside a node named "docker". */
+    /* A registry is matched against the nodes' names only if it has a port. Otherwise docker.io
+     * would match a node named "docker". */
     if (port != NULL)
         STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
             if (is_named(n, host))

@@ -110,7 +110,8 @@ static void describe_volume(const struct node *n, const struct volume *v, struct
 
 /* --- Volumes without a name, such as those that an image declares */
 
-/* An update gives such a volume up in any case. A drain leaves it on the node, with the stopped container. */
+/* Returns whether the task's unnamed volumes have the service's current data: the task runs, or
+ * a drain has stopped it and left them on the node. An update gives such volumes up in any case. */
 static bool has_present_data(const struct node *n, const struct service *s, const struct task *t)
 {
     if (s == NULL || s->pending_delete || !service_is_to_survive(&s->spec) ||

@@ -88,7 +88,7 @@ static bool is_gone(const struct rehearsal *r, const struct id *node)
     return n != NULL && (n == r->lost || is_cut_off(&r->reach, r->lost, n));
 }
 
-/* A node that is cut off keeps its data, so its part in a loss is at most an outage. */
+/* Limits the verdict to an outage if `node` is only cut off, because such a node keeps its data. */
 static struct verdict on_node(const struct rehearsal *r, const struct id *node, struct verdict v)
 {
     if (id_equal(node, &r->lost->id) || v.cost < COST_OUTAGE)
@@ -122,7 +122,8 @@ static uint32_t long_delay_s(const struct volume *v)
     return volume_is_mirrored(v) && !v->mirror->cannot_delay_writes ? v->mirror->write_delay_s : 0;
 }
 
-/* `v` is the stored claim. The plan's differs once another volume of its group has failed over. */
+/* Judges the loss of the volume's holder. `v` is the claim in the store; the claim in the plan
+ * differs once another volume of its group has failed over. */
 static struct verdict lose_holder(struct rehearsal *r, const struct volume *v)
 {
     const struct volume *planned = plan_get_volume(&r->p, &v->id);
@@ -144,8 +145,8 @@ static struct verdict lose_holder(struct rehearsal *r, const struct volume *v)
         mirror_rehearse_failover(&r->p, planned, &why) < 0)
         return verdict_costing(COST_OUTAGE, look.text, "volume %s could not fail over: %.400s",
                                v->name, why.text);
-    /* Which tasks get the room that there is depends on their order, and a task of another volume may even block
-     * the failover. */
+    /* If not all tasks fit, their order decides which ones restart, and a task of another volume
+     * may even block the failover. So this counts as an outage. */
     if (v->mirror->is_hindered)
         return verdict_costing(COST_OUTAGE, look.text,
                                "not all tasks of volume %s could restart: %.400s", v->name,
@@ -204,10 +205,12 @@ static void lose_volumes(struct rehearsal *r)
 {
     struct store_iter it;
 
-    /* Of equal costs the first is kept, which must be the one that states the longest loss. */
+    /* Go from the longest write delay to the shortest. Among verdicts of equal cost the first is
+     * kept, and it must state the longest loss of writes. */
     for (int64_t delay_s = INT64_MAX; delay_s >= 0;)
         delay_s = lose_holders(r, delay_s);
-    /* These come second because a failover is the better reason to give for the same cost. */
+    /* Lost mirrors come after lost holders, because at equal cost a failover is the better
+     * reason to show. */
     STORE_EACH (&it, r->p.store, OBJECT_VOLUME, struct volume, v)
         if (volume_is_mirrored(v) && id_equal(&v->mirror->set.mirror.node_id, &r->lost->id))
             record_for_users(r, v, lose_mirror(r, v));

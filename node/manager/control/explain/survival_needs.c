@@ -21,7 +21,8 @@ static void add(struct judgement *j, struct verdict v)
         j->worst = v;
 }
 
-/* The scheduler avoids a node at once only if it lacks an image or the source of a bind. */
+/* Marks an outage as one that the task's next attempt may meet again. The scheduler avoids a
+ * node at once only if it lacks an image or the source of a bind. */
 static struct verdict repeating(struct verdict v)
 {
     v.may_repeat = v.cost == COST_OUTAGE;
@@ -69,7 +70,7 @@ static struct verdict judge_path(const struct judgement *j, const struct source 
     if (there->state == SOURCE_MISSING && !source->is_made)
         return verdict_costing(COST_OUTAGE, remedy, "service %s needs %.300s, which %s lacks",
                                service, source->name, to);
-    /* The task would start there, and miss the files. */
+    /* The task would start on the other node, but without its files. */
     if ((here->state > SOURCE_EMPTY && there->state != here->state) ||
         (source->keeps_data &&
          strcmp(str_or_empty(here->server), str_or_empty(there->server)) != 0))

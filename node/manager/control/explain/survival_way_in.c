@@ -153,7 +153,8 @@ static bool is_of_a_node(const struct store *s, const char *address)
     return false;
 }
 
-/* Nodes report only their IPv4 addresses. The owner's word does not help, since the address may go with a node. */
+/* Adds an entrance on an address that no node reports; nodes report only IPv4 addresses. It
+ * counts as unknown even with LABEL_WAY_IN, because the address may be lost with a node. */
 static void add_unowned_entrance(const struct describer *d, const char *name, const char *address)
 {
     struct errmsg obstacle;
@@ -182,8 +183,9 @@ static bool has_outer_entrance(const struct describer *d)
     return false;
 }
 
-/* Beside another entrance, a port on the loopback address is for the owner's tools on any node. As the only one, it
- * is for a proxy on the host, of which Shoal knows nothing. */
+/* If the stack has another entrance, a port on the loopback address is taken to be for the
+ * owner's tools on any node. Otherwise it is taken to be for a proxy on the host, which Shoal
+ * cannot check. */
 static void describe_port(const struct describer *d, const struct port *port)
 {
     const char *address = host_access_port_address(&d->s->spec.task, port);

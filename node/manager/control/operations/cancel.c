@@ -121,7 +121,7 @@ static int cancel_stack_work(struct admit *a, const struct operation *op)
     uint64_t number = 0;
 
     if (!str_is_empty(op->instance) && !parse_uint(op->instance, 1, UINT64_MAX, &number))
-        number = UINT64_MAX; /* none has it */
+        number = UINT64_MAX; /* matches no backup or trial */
     return admit_stack_work_cancel(
         a, op->target, op->kind == OPERATION_STACK_TRIAL ? STACK_WORK_TRIAL : STACK_WORK_BACKUP,
         number);

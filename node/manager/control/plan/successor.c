@@ -1,4 +1,5 @@
-/* Looks for an active manager that would lead at least as well, and would not hand back. */
+/* Looks for an active manager to take over from a drained leader. It must be fit to lead, so
+ * that it does not hand the leadership back. */
 #include "node/manager/control/plan/successor.h"
 
 #include <string.h>
@@ -19,7 +20,8 @@ const struct node *successor_of(const struct store *s, const struct id *leader)
     const struct maintenance *m = object_maintenance(store_first(s, OBJECT_MAINTENANCE, &it));
     const struct node *self = store_node(s, leader);
 
-    /* An upgrade or a reboot moves the leadership itself. */
+    /* Choose no successor during an upgrade or a reboot, which transfers the leadership by
+     * itself. */
     if (self == NULL || self->spec.availability != AVAILABILITY_DRAIN ||
         (m != NULL && m->state == MAINTENANCE_RUNNING))
         return NULL;

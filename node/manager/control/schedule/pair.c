@@ -192,7 +192,8 @@ static bool has_under_half(const struct pairs *all, const struct site *s, enum m
     return s->measures[what] != 0 && s->measures[what] < all->typical[what] / 2;
 }
 
-/* A small disk counts as such only while the typical one has more room left. */
+/* Returns whether the node has much less disk or memory than is typical. Its disk counts as
+ * small only while the typical node has more free space. */
 static bool is_small(const struct pairs *all, const struct site *s)
 {
     return (s->measures[MEASURE_ROOM] < MIN(all->typical[MEASURE_ROOM], AMPLE_ROOM) &&

@@ -29,7 +29,7 @@
 
 #define SLOW_BYTES_PER_S 5000000 /* a copy or rewind that is slower counts as stuck */
 
-/* --- The phases of one volume. They return as the functions of pins.h. */
+/* --- The phases of one volume. Their return values are those of the functions in pins.h. */
 
 static int await_clone(struct plan *p, const struct stack *st, const struct rewind_target *point,
                        struct errmsg *why)
@@ -240,8 +240,8 @@ static int pin_all(struct admit *a, struct plan *p, struct stack *st,
 
         if (rc == 0)
             rc = pin_request(p, kept, &d->id, a->err);
-        /* A client would take a conflict to mean that another deploy has come between, and would
-         * try again. */
+        /* Return ERR_INVALID instead of a conflict, which a client would take for a concurrent
+         * deploy, and retry. */
         if (rc < 0)
             return rc == -ENOMEM
                        ? rc

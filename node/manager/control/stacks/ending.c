@@ -62,8 +62,8 @@ static bool has_changed_nothing(const struct run *r, const struct stack_content 
     return content_hash(live) == content_hash(stack_content_of(r->a->store, &r->st, r->st.good));
 }
 
-/* `stack import` first deploys the services tied to one node and with their ports closed. No rollback may
- * return to that. */
+/* Returns whether the content is from the first deploy of `stack import`, which keeps the
+ * services on one node with their ports closed. No rollback may return to such a revision. */
 static bool is_step_of_import(const struct stack_content *c)
 {
     for (size_t i = 0; i < c->services.count; i++)
@@ -111,7 +111,8 @@ int deploy_end(struct run *r)
     struct stack_deploy *d = &r->st.deploy;
     int rc;
 
-    /* The rewind comes also after a failure, because the older services may well fail on the newer data. */
+    /* A rollback rewinds the data even if its services have failed, because the older services
+     * may have failed only on the newer data. */
     if (d->data.phase == DATA_PINNED) {
         d->data.phase = DATA_DUE;
         history_last(&r->st)->state = OUTCOME_IN_PROGRESS;

@@ -17,7 +17,8 @@ static bool only_has_to_run(const struct stack_service *s, const char *dependenc
     return false;
 }
 
-/* A job, an update or a service with limited restarts would fail the deploy if it came too early. */
+/* Returns whether the service can fail at first and simply restart. A job, an update or a
+ * service with limited restarts would fail the deploy if it started before its dependency. */
 static bool may_fail_at_first(const struct stack_step *step, const struct service_spec *spec)
 {
     const struct restart_policy *p = spec == NULL ? NULL : spec->task.restart;

@@ -46,7 +46,7 @@ static void add_state(struct states *all, wall_ns at, const struct stack_content
         all->items[all->count++] = (struct state){ at, c };
 }
 
-/* Both accept NULL. */
+/* add_record() and add_revisions() add nothing if the record or the stack is NULL. */
 static void add_record(const struct store *s, const struct stack_content *record,
                        struct states *all)
 {
@@ -219,7 +219,8 @@ int past_read(const struct store *s, const char *stack, wall_ns time, struct sta
     add_state(&r.states, INT64_MAX, &present);
     while (then + 1 < r.states.count && r.states.items[then + 1].at <= time)
         then++;
-    /* The next state has the services that other commands have added in between. */
+    /* Search the next state too, for services that other commands have added between the two
+     * states. */
     for (size_t k = then; k < r.states.count && k <= then + 1; k++)
         for (size_t i = 0; rc == 0 && i < r.states.items[k].content->services.count; i++)
             rc = add_service(&r, &r.states.items[k].content->services.items[i],
@@ -315,7 +316,7 @@ static int store_what_fits(struct admit *a, const struct states *revisions,
     return rc;
 }
 
-/* It may take specs out of `present`. */
+/* Stores the record of a removed stack. May drop specs from `present` to make the record fit. */
 static int store_record(struct admit *a, const struct stack *st, struct stack_content *present)
 {
     const struct stack_content *earlier = find_record(a->store, st->name);

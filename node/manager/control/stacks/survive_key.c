@@ -16,7 +16,8 @@
 #include "node/manager/control/volumes/wanted.h"
 #include "node/shared/object/image_volumes.h"
 
-/* The key gives each service the label, which a service may override with `false`. */
+/* Guesses whether the stack was deployed with `survive`. That key gives every service
+ * LABEL_SURVIVE, although a service may override the value with `false`. */
 static bool seems_to_have_key(const struct store *s, const char *stack)
 {
     bool has_survivor = false;

@@ -57,8 +57,8 @@ static const char table[ACTIVITY_COUNT][2 * ACTIVITY_LASTING_COUNT] = {
 /* clang-format on */
 
 static const struct {
-    const char *doing;           /* completes "it" */
-    const char *kind, *instance; /* of its operation */
+    const char *doing;           /* follows "it" in a message */
+    const char *kind, *instance; /* parts of the ID of the activity's operation */
 } names[ACTIVITY_LASTING_COUNT] = {
     [ACTIVITY_MOVE] = { "is being moved", "move", "" },
     [ACTIVITY_FAILOVER] = { "is failing over", "failover", "" },
@@ -66,7 +66,8 @@ static const struct {
     [ACTIVITY_RESTORE] = { "is being restored", "restore", "" },
     [ACTIVITY_RESTORE_AS] = { "is being restored under another name", "restore", "" },
     [ACTIVITY_BACKUP] = { "is being backed up", "backup", "" },
-    [ACTIVITY_LISTING] = { "is having its backups listed", "backup", NULL }, /* its job's ID */
+    /* The instance of a listing is the ID of its job. */
+    [ACTIVITY_LISTING] = { "is having its backups listed", "backup", NULL },
     [ACTIVITY_TRIAL] = { "is having a backup tried", "trial", "" },
     [ACTIVITY_REFRESH] = { "is being copied to its standby node", "standby", "" },
     [ACTIVITY_MIRRORING] = { "is being converted to a mirrored volume", "mirror", "" },

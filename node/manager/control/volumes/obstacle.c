@@ -18,7 +18,7 @@ static void advise_cancel(const struct volume *v, enum activity a, struct obstac
                activity_id(v, a).text);
 }
 
-/* For work that only this node can finish or undo. */
+/* Sets the advice for an activity that only `node` can finish or undo. */
 static void advise_repair(const char *node, struct obstacle *out)
 {
     errmsg_set(&out->way_out, 0,

@@ -108,7 +108,7 @@ static struct mount *mount_at(const struct task_container *c, const char *path)
     return NULL;
 }
 
-/* 1: the container has files of its project at that path.  -ENOMEM */
+/* Returns 1 if the container has files of its project at that path, or else 0.  -ENOMEM */
 static int has_files_at(const struct task_container *c, const char *path)
 {
     struct project_file_list files;
@@ -192,7 +192,8 @@ static bool has_several_slots(const struct service_spec *spec)
     return (count != NULL && *count > 1) || str_map_get(&spec->labels, LABEL_AUTOSCALE_MAX) != NULL;
 }
 
-/* Replicas must not share a volume that a program takes for its own. */
+/* Adds the slot to a volume name that Shoal has chosen, so that each replica gets its own
+ * volume. A program does not expect to share it. */
 static int divide_among_slots(const struct naming *n, struct mount *m)
 {
     char name[NAME_MAX_LEN + sizeof(IMAGE_VOLUME_OF_SLOT)];

@@ -26,7 +26,7 @@ static uint64_t key_of_reference(const struct reference *ref)
     return key_of_text(full);
 }
 
-/* False: it is an id, or no valid name. */
+/* Returns false if `image` is an ID or an invalid name. */
 static bool parse_name(const char *image, struct reference *out)
 {
     const bool is_id = strncmp(image, "sha256:", 7) == 0 && strchr(image, '@') == NULL;

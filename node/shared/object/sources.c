@@ -45,7 +45,8 @@ static void name_server(const char *words, const char *device, const char *port,
                    port, (int)MIN(strcspn(host, ends), 255), host);
 }
 
-/* A path with a placeholder may differ from task to task. */
+/* Sets the source's name and kind. A path with a placeholder may differ from task to task, so it
+ * gets SOURCE_IS_OTHER. */
 static void name_path(enum source_kind kind, const char *path, struct source *out)
 {
     const bool is_plain =
@@ -80,7 +81,7 @@ bool source_of_mount(const struct mount *m, struct source *out)
         name_server(words, device, CIFS_PORT, out);
     else
         name_path(strncmp(device, "/dev/", 5) == 0 ? SOURCE_IS_DISK : SOURCE_IS_OTHER, device, out);
-    utf8_repair(out->name); /* it may be cut within a character */
+    utf8_repair(out->name); /* the name may have been cut within a character */
     return true;
 }
 

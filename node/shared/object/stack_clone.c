@@ -17,8 +17,8 @@ struct cloning {
     struct stack_content *out;
     struct str_list *warnings;
     const char *service; /* the name of the service that is being cloned */
-    bool shares_volume;  /* it has a volume whose name is the same for all replicas */
-    int err;             /* the first */
+    bool shares_volume;  /* that service has a volume with one name for all replicas */
+    int err;             /* the first error */
 };
 
 static void note(struct cloning *k, int rc)

@@ -1,4 +1,5 @@
-/* A check belongs to its thread and to its caller, and the last of the two frees it. */
+/* Checks a path or a server on a thread. The thread and the caller both own the check, and the
+ * last to release it frees it. */
 #include "node/worker/host/source_check.h"
 
 #include <dirent.h>
@@ -44,7 +45,7 @@ static bool has_entries(const char *path)
            (strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0 ||
             strcmp(e->d_name, "lost+found") == 0))
         ;
-    (void)closedir(dir); /* it was only read */
+    (void)closedir(dir); /* the directory was only read */
     return e != NULL;
 }
 
@@ -110,7 +111,7 @@ static bool accepts_connection(const struct addrinfo *a)
     return accepts;
 }
 
-/* It prefers IPv4, as a mount does. */
+/* Tries to connect to the server. Prefers an IPv4 address, as a mount does. */
 static enum source_state check_server(struct source_check *c)
 {
     const char *host = strchr(c->name, ' ');

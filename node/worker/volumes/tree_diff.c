@@ -87,7 +87,8 @@ static int compare_files(struct walk *w, const struct side *a, const struct side
         return x->st_rdev != y->st_rdev;
     if (x->st_size != y->st_size)
         return 1;
-    /* No program can set the time of an inode's last change, so most files need not be read. */
+    /* A file with the same inode and ctime is unchanged, because no program can set the ctime.
+     * So most files need not be read. */
     if (x->st_ino == y->st_ino && x->st_ctim.tv_sec == y->st_ctim.tv_sec &&
         x->st_ctim.tv_nsec == y->st_ctim.tv_nsec)
         return 0;

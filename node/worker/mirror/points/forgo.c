@@ -26,7 +26,8 @@ int point_log_forgo_after(struct point_log *l, wall_ns time)
     if (target == NULL)
         return l->error;
     job_cancel(l); /* a fetched point might lead to one that is given up */
-    /* Otherwise a crash could bring back a later point that is still confirmed. */
+    /* Sync the removals first, or a crash could bring back a later point that is still
+     * confirmed. */
     log_sync_removals(l);
     l->forgoing.to_learn = l->syncs.confirmed = target->number;
     l->syncs.confirmed_on_disk = MIN(l->syncs.confirmed_on_disk, target->number);
@@ -72,7 +73,8 @@ bool forgo_drop_oldest(struct point_log *l)
     return true;
 }
 
-/* Without the memory, or after damage, all sectors are saved as usual. */
+/* Starts the job that finds the sectors which need no new record. If memory is short or a file
+ * is damaged, all sectors are saved as usual. */
 void forgo_step(struct point_log *l)
 {
     const uint64_t first = l->forgoing.to_learn;

@@ -71,7 +71,8 @@ void job_cancel(struct point_log *l)
     struct job *j = &l->job;
     const struct point *merged = j->kind == JOB_MERGE ? log_find_number(l, j->draft.number) : NULL;
 
-    /* If this fails, only that space is lost: the header of a closed file has its length. */
+    /* Cut off the records that a merge has appended. A failure only wastes their space, because
+     * the header of a closed file has its length. */
     if (merged != NULL && j->stage != STAGE_SYNCING_HEADER)
         (void)s->io->resize(s->ctx, merged->number, merged->len);
     if (j->kind == JOB_FETCH) {

@@ -118,7 +118,8 @@ void point_fetch_add(struct point_log *l, const struct point_record *r)
         point_fetch_end(l, POINT_NONE, NULL);
 }
 
-/* The newest point is tried again and again, because the other copy may not have taken it yet. */
+/* Moves on to the next point that both copies may have. The newest point is retried with a
+ * growing delay, because the other copy may not have taken it yet. */
 static void try_next_shared(struct point_log *l, uint64_t tried)
 {
     struct fetching *f = &l->fetching;
@@ -138,8 +139,8 @@ void point_fetch_end(struct point_log *l, enum point_answer answer, const struct
     const uint64_t shared = j->draft.next;
     struct point *lacking = log_find_number(l, j->subject);
     const struct point *known = answer == POINT_SENT ? point_log_find_name(l, name_of(sent)) : NULL;
-    /* Any other fetch only fills a gap that thinning has left, which is not worth a search or
-     * the last free space. */
+    /* A fetch is needed before the oldest point, and where points were missed. Any other only
+     * fills a gap that thinning has left, which is not worth a search or the last free space. */
     const bool is_needed = lacking->lacks_past || lacking == l->all.items;
 
     /* After a wrong clock, the copies may order some points differently. Fetching continues

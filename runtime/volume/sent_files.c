@@ -349,8 +349,9 @@ static int record_version(int volume, const char *version)
                : 0;
 }
 
-/* The volume gets the owner and mode of the folder that it covers, so that the application can write to it.
- * One that others than root may use already is the copy of an empty folder, and stays as it is. */
+/* Gives the volume the owner and mode of the folder that it covers, so that the application can
+ * write to it. A volume that users other than root can already write to is the copy of an empty
+ * folder, and stays as it is. */
 static int start_empty(struct walk *w, int volume)
 {
     struct stat st;

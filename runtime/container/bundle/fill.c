@@ -24,7 +24,8 @@ struct reports {
     unsigned count;
 };
 
-/* The user looks for the effect of a changed setting in the container's log. conmon has not opened that yet. */
+/* Notes in the container's log that a file was not updated, because the user looks there for the
+ * effect of a changed setting. conmon has not opened the log yet. */
 static void on_kept(void *reports, const char *path, const char *reason)
 {
     struct reports *r = reports;
@@ -103,7 +104,8 @@ static int apply_alone(const struct sent_files *s, const char *volume, const cha
         (rc = make_subpath(fd, subpath)) < 0)
         errmsg_system(f, rc, "cannot make its folder %.300s", subpath);
     fd_close(fd);
-    /* A child that another thread has just forked may have the descriptor too. */
+    /* Unlock explicitly: closing is not enough if a child that another thread has just forked
+     * has the descriptor too. */
     if (lock >= 0)
         (void)flock(lock, LOCK_UN);
     fd_close(lock);

@@ -104,7 +104,10 @@ TEST(test_a_restore_flushes_before_it_gives_up_for_lack_of_space)
     struct background_job job = { 0 };
     struct restic r;
 
-    assert_int_equal(file_write("restic", slice_of_str("#!/bin/sh\nexec sleep 600\n"), 0700), 0);
+    assert_int_equal(
+        file_write("restic",
+                   slice_of_str("#!/bin/sh\ncase $* in *restore*) exec sleep 600 ;; esac\n"), 0700),
+        0);
     assert_int_equal(setenv("PATH", path_of("%.100s:/usr/bin:/bin", top.text).text, 1), 0);
     assert_int_equal(
         restic_open(&r, &job, &settings, "db", top.text, slice_of_str("word"), slice_of_str("")),

@@ -5,9 +5,16 @@
 #include <string.h>
 
 #include "node/manager/control/plan/nodes.h"
+#include "node/shared/object/capability.h"
 #include "node/shared/object/volume_mirror.h"
 
 #define ABSENT "it has been down since before the manager started"
+
+/* A worker can take over since 0.15.0, which this capability marks. */
+static bool could_take_over(const struct node *n)
+{
+    return n->spec.role == ROLE_WORKER && node_has(&n->description, CAPABILITY_STACK_BACKUPS);
+}
 
 const struct node *two_machines_worker(const struct store *s, const struct volume *v)
 {
@@ -17,7 +24,7 @@ const struct node *two_machines_worker(const struct store *s, const struct volum
         !mirror_copy_is_made(&v->mirror->set.mirror))
         return NULL;
     STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
-        if (n->spec.role == ROLE_WORKER &&
+        if (could_take_over(n) &&
             (id_equal(&n->id, &v->node_id) || id_equal(&n->id, &v->mirror->set.mirror.node_id)))
             return n;
     return NULL;

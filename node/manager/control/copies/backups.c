@@ -427,10 +427,22 @@ static bool keeps_points(const struct volume *v)
     return volume_is_mirrored(v) && points_are_kept(&v->mirror->points);
 }
 
-/* The holder has taken a point for the backup by itself. */
-static void mark_backup(struct plan *p, struct volume *v, wall_ns taken_at)
+/* Returns the ID of the snapshot that the job has saved, or "" if it is not known. A snapshot has the time
+ * at which restic started, which is any time after the data was taken. The list is sorted by time. */
+static const char *saved_snapshot(const struct volume_backup *b)
 {
-    const struct backup_snapshot_list *all = &v->backup.snapshots;
+    if (!str_is_empty(b->job->error))
+        return ""; /* the list is still that of an earlier job */
+    for (size_t i = 0; i < b->snapshots.count; i++)
+        if (b->snapshots.items[i].time >= b->job->taken_at)
+            return b->snapshots.items[i].id;
+    return "";
+}
+
+/* The holder has taken a point for the backup by itself. */
+static void mark_backup(struct plan *p, struct volume *v)
+{
+    const wall_ns taken_at = v->backup.job->taken_at;
     char id[9] = ""; /* the short ID, as lists show it */
     const struct point_mark mark = { .time = MIN(taken_at, p->now.wall),
                                      .holder_time = taken_at > p->now.wall ? taken_at : 0,
@@ -438,9 +450,7 @@ static void mark_backup(struct plan *p, struct volume *v, wall_ns taken_at)
                                      .state = MARK_TAKEN,
                                      .name = id };
 
-    for (size_t i = 0; i < all->count; i++)
-        if (all->items[i].time / (wall_ns)NS_PER_S == taken_at / (wall_ns)NS_PER_S)
-            (void)snprintf(id, sizeof(id), "%.8s", all->items[i].id);
+    (void)snprintf(id, sizeof(id), "%.8s", saved_snapshot(&v->backup));
     if (keeps_points(v) && marks_add(&v->mirror->points, &mark) < 0)
         p->err = -ENOMEM;
 }
@@ -460,6 +470,7 @@ static void finish(struct plan *p, struct volume *v)
     /* end() frees the job. After that call the pointers in this copy dangle, and only its numbers
      * may be read. */
     const struct backup_job job = *v->backup.job;
+    const bool is_saved = job.step == BACKUP_SAVING && job.taken_at > 0;
 
     if (job.installation.is_cancelled) {
         end(p, v, WAS_CANCELLED);
@@ -469,10 +480,11 @@ static void finish(struct plan *p, struct volume *v)
         hand_over(p, v);
     if (job.step == BACKUP_COPYING && str_is_empty(job.error))
         note_copy(p, &v->backup);
+    if (is_saved)
+        mark_backup(p, v);
     end(p, v, str_or_empty(job.error));
-    if (job.step != BACKUP_SAVING || job.taken_at <= 0)
+    if (!is_saved)
         return;
-    mark_backup(p, v, job.taken_at);
     /* `taken_at` is set, so the backup was saved, even if the removal of old backups has then
      * failed. After such a failure, end() has scheduled an early retry. The retry is cancelled
      * below, since it would only add more backups. */

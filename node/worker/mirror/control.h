@@ -18,17 +18,17 @@ enum { MIRROR_EXIT_REPAIRED = 2, MIRROR_EXIT_DAMAGED };
 enum { MIRROR_LISTENER_FD = 3, MIRROR_IMAGE_FD, MIRROR_STATE_FD };
 
 #define MIRROR_PACKET_KIND_LIST(E)                                                         \
-    E(MIRROR_COMMAND, 0, "command") /* is answered with the status */                      \
+    E(MIRROR_COMMAND, 0, "command") /* the process replies with its status */              \
     E(MIRROR_STATUS, 1, "status")                                                          \
     E(MIRROR_CHANGED, 2, "changed")       /* the last status is outdated */                \
-    E(MIRROR_CONNECTION, 3, "connection") /* with a socket that a holder has dialled */    \
+    E(MIRROR_CONNECTION, 3, "connection") /* carries a socket that a holder has dialled */ \
     E(MIRROR_ATTACH, 4, "attach")         /* with /dev/fuse */                             \
     E(MIRROR_DETACH, 5, "detach")         /* all I/O of the device fails from now on */    \
     E(MIRROR_EXIT, 6, "exit")                                                              \
     E(MIRROR_DEPART, 7, "depart")       /* the machine shuts down */                       \
     E(MIRROR_MARK, 8, "mark")           /* take a point at the `mark_at` of its command */ \
-    E(MIRROR_CALL_BACK, 9, "call-back") /* with a socket that a mirror has dialled */      \
-    E(MIRROR_RELAY, 10, "relay")        /* with a socket that the daemons join to the other copy */
+    E(MIRROR_CALL_BACK, 9, "call-back") /* carries a socket that a mirror has dialled */   \
+    E(MIRROR_RELAY, 10, "relay") /* carries a socket that the daemons relay to the other copy */
 FIELDS_ENUM(mirror_packet_kind, MIRROR_PACKET_KIND_LIST);
 
 #define MIRROR_PACKET_FIELDS(X, S)                                       \

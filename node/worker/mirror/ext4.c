@@ -29,7 +29,8 @@
 /* The limit on a volume's unwritten data. One round of write-back may have to send twice as
  * much. */
 #define DIRTY_BYTES "16777216"
-/* The journal commits by itself this long after the write delay, which gives ext4's default for a delay of 1 s. */
+/* The journal's commit interval is the write delay plus this margin. A delay of 1 s gives ext4's
+ * default interval. */
 #define COMMIT_MARGIN_S 4
 #define TOOL_MS         (UINT64_C(6) * 3600 * 1000)
 
@@ -221,7 +222,8 @@ bool ext4_limit_dirty_data(const char *target)
            file_write(path_of("%s/strict_limit", bdi.text).text, slice_of_str("1"), 0) == 0;
 }
 
-/* MS_RELATIME removes the mark of a throttle, which the kernel does after it has changed MS_SYNCHRONOUS. */
+/* MS_RELATIME clears the flag nodiratime, which marks a throttle (see ext4_throttle()). The kernel
+ * clears it only after it has changed MS_SYNCHRONOUS. */
 static int remount(const char *target, bool syncs_writes, const char *options)
 {
     return mount(NULL, target, NULL, MS_REMOUNT | MS_RELATIME | (syncs_writes ? MS_SYNCHRONOUS : 0),
@@ -236,15 +238,17 @@ int ext4_set_sync(const char *target, bool syncs_writes, struct errmsg *why)
                : 0;
 }
 
-/* The flag nodiratime of this one mount, which no task uses, marks a throttle. It is set before writes begin to
- * wait and is removed afterwards, so a killed process leaves nothing that looks like the user's choice. */
+/* A throttle is marked by the flag nodiratime on this mount, which no task uses. The flag is set
+ * before writes become synchronous, and cleared after they stop being so. A throttle that a killed
+ * process leaves behind is thus never mistaken for the user's choice of synchronous writes. */
 void ext4_throttle(const char *target)
 {
     const struct ext4_state fs = ext4_examine(target);
 
     if (fs.syncs_writes || fs.has_errors)
         return;
-    /* Otherwise the kernel would log a few remounts each second. Errors have a limit of their own. */
+    /* Rate-limit ext4's messages, or the kernel would log several remounts each second. Errors have
+     * a separate limit. */
     IGNORE(file_write(
         path_of("/sys/fs/ext4/%s/msg_ratelimit_interval_ms", ext4_device_of(target).text).text,
         slice_of_str("3600000"), 0));

@@ -8,7 +8,7 @@
 #define EXT4_DATA_DIR \
     "data" /* not the root, where lost+found would keep a database from starting */
 
-/* The queue of a loop device. */
+/* The limits of a loop device's request queue. */
 #define EXT4_REQUESTS_MAX 128
 #define EXT4_REQUEST_KIB  256
 
@@ -22,7 +22,8 @@ NODISCARD int ext4_mount_fuse_file(const char *target, struct errmsg *why);
 /* Returns a new loop device for the file, which it borrows. The device ends with its last use. */
 NODISCARD int ext4_open_device(int file, struct path *out_name, struct errmsg *why);
 
-/* Only for a device whose file answers each write when it is durable. If the setting fails, flushes cost some time. */
+/* Stops the kernel from sending flushes to the device. Use it only if the backing file completes a
+ * write only once it is durable. If the setting fails, the flushes merely cost time. */
 void ext4_drop_flushes(const char *name);
 
 /* Moves the calling thread into a mount namespace of its own, and mounts the device there. */
@@ -38,16 +39,18 @@ NODISCARD int ext4_grow_mounted(const char *target, uint64_t size, struct errmsg
 /* Returns the name of the device below a mount, such as "loop7000", or "". */
 struct path ext4_device_of(const char *target);
 
-/* Makes programs wait that write faster than the device. False: the kernel cannot. */
+/* Limits the volume's dirty data, so that programs that write faster than the device have to wait.
+ * Returns false if the kernel cannot set the limit. */
 bool ext4_limit_dirty_data(const char *target);
 
-/* For a kernel that cannot limit dirty data: makes each write wait until it is flushed.
- * ext4_examine() can tell this from ext4_set_sync(). The next function ends the throttle, and
- * returns false if it has to be repeated. */
+/* ext4_throttle() makes each write wait until it is flushed, for kernels that cannot limit dirty
+ * data. ext4_examine() reports this separately from ext4_set_sync(). ext4_end_throttle() undoes it,
+ * and returns false if it must be called again. */
 void ext4_throttle(const char *target);
 bool ext4_end_throttle(const char *target);
 
-/* Records the write delay in the mount, and lets the journal wait a little longer than that. */
+/* Sets the journal's commit interval to a little more than the write delay. ext4_examine() reads
+ * the delay back from that mount option. */
 NODISCARD int ext4_set_write_delay(const char *target, uint32_t delay_s, struct errmsg *why);
 
 /* Sets whether each write returns only after a flush. That also holds for files that are open. */

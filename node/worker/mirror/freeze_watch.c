@@ -18,7 +18,8 @@ struct search {
     bool has_found;
 };
 
-/* A freeze waits uninterruptibly. Reading another thread's system call could itself wait, for an exec(). */
+/* A thread that is blocked in a freeze is in uninterruptible sleep. Only such threads are examined,
+ * because reading a thread's file `syscall` can block during an exec(). */
 static bool is_in_disk_sleep(const char *thread)
 {
     char status[4096];
@@ -27,7 +28,8 @@ static bool is_in_disk_sleep(const char *thread)
            strstr(status, "\nState:\tD") != NULL;
 }
 
-/* The file has the call's number, which depends on the processor, and then its arguments: "16 0x3 0xc0045877 ..". */
+/* Returns whether the thread is in the ioctl FIFREEZE or FITHAW. Its file `syscall` has the call's
+ * number, which depends on the architecture, and then the arguments: "16 0x3 0xc0045877 ..". */
 static bool is_freezing(const char *thread, unsigned *out_fd)
 {
     uint64_t arguments[2] = { 0 };
@@ -67,7 +69,7 @@ static int visit_process(void *search, UNUSED int dir_fd, const char *name)
         return 0;
     s->process = path_of("/proc/%s", name);
     IGNORE(dir_each(path_of("%s/task", s->process.text).text, visit_thread,
-                    s)); /* it may have exited */
+                    s)); /* the process may have exited */
     return 0;
 }
 
@@ -79,7 +81,8 @@ void freeze_watch_release(int image, const char *target)
     if (stat(target, &volume) < 0)
         return;
     s.volume = volume.st_dev;
-    /* The thaw fails if that file system is not frozen. This process outlives the daemon, so it has no other log. */
+    /* The thaw fails if the image's file system is not frozen. The message goes to syslog, because
+     * this process outlives the daemon and has no other log. */
     if (dir_each("/proc", visit_process, &s) == 0 && s.has_found && ioctl(image, FITHAW, 0) == 0)
         syslog(LOG_DAEMON | LOG_WARNING,
                "thawed the disk below %s, because a freeze of that volume was waiting for it",

@@ -1,4 +1,4 @@
-/* Reads what the kernel counts of the writes to a mounted volume. */
+/* Reads the kernel's write counters for a mounted volume. */
 #include "node/worker/mirror/gauges.h"
 
 #include <fcntl.h>

@@ -1,5 +1,5 @@
-/* node/worker/mirror/gauges.h - Reads what the kernel counts of the writes to a mounted volume. No call waits
- * for the volume, or keeps it mounted. What cannot be read counts as 0. */
+/* node/worker/mirror/gauges.h - Reads the kernel's write counters for a mounted volume. No call
+ * waits for the volume, or keeps it mounted. A counter that cannot be read is reported as 0. */
 #ifndef NODE_WORKER_MIRROR_GAUGES_H
 #define NODE_WORKER_MIRROR_GAUGES_H
 
@@ -19,7 +19,8 @@ struct gauges {
 /* Directs the gauges to what is now mounted on `target`. */
 void gauges_follow(struct gauges *g, const char *target);
 
-/* Sets `writes`, if the kernel allows that. Call it again after gauges_follow(). */
+/* Opens the fanotify descriptor `writes`, if the kernel allows it. Call this again after
+ * gauges_follow(). */
 void gauges_watch_writes(struct gauges *g, const char *target);
 void gauges_clear_writes(const struct gauges *g);
 

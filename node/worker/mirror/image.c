@@ -226,7 +226,8 @@ void mirror_image_close(struct mirror_image *m)
     sodium_memzero(m->header.secret, sizeof(m->header.secret));
 }
 
-/* Some file systems take the flag, and then refuse requests of this size. */
+/* Tests O_DIRECT with a read, because some file systems accept the flag and then refuse requests of
+ * one sector. */
 void mirror_image_bypass_cache(struct mirror_image *m)
 {
     _Alignas(MIRROR_SECTOR_LEN) uint8_t sector[MIRROR_SECTOR_LEN];

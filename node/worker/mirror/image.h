@@ -51,8 +51,9 @@ void mirror_image_close(struct mirror_image *m);
  * that get the marks. */
 NODISCARD int mirror_image_load(struct mirror_image *m, uint8_t *out_marks);
 
-/* After mirror_image_load(). Creates the file if it is missing, and reads the dirty bits into MIRROR_MARKS_LEN zeros.
- * If the disk has no room for it, `checksums_fd` is -1. */
+/* Opens or creates the file `checksums`, and reads the dirty bits into `out_dirty`, which must be
+ * MIRROR_MARKS_LEN zeroed bytes. Call it after mirror_image_load(). If the disk has no room for the
+ * file, `checksums_fd` is -1. */
 NODISCARD int mirror_image_open_checksums(struct mirror_image *m, const char *dir,
                                           uint8_t *out_dirty);
 

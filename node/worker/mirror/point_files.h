@@ -27,7 +27,8 @@ NODISCARD int point_files_sync(int dir_fd, struct point_sync which);
 /* Lists the points of the copy in `dir`. The caller frees out->items, also after an error. */
 NODISCARD int point_files_list(const char *dir, struct point_list *out);
 
-/* Deletes all points of the copy in `dir`, whose header no longer vouches for them. */
+/* Deletes all points of the copy in `dir`. Use it when the copy's header lacks
+ * `has_recorded_writes`, so that the points cannot be trusted. */
 NODISCARD int point_files_remove(const char *dir);
 
 /* Finds the point that covers the time, and in any case the newest point if there is one.

@@ -26,7 +26,8 @@ struct point_view {
 NODISCARD int point_view_open(struct point_view *v, const char *dir, wall_ns time, uint64_t room,
                               struct errmsg *why);
 
-/* Uncovers `dir`. Descriptors of the view's files stay valid, and have to be closed before the view is. */
+/* Detaches the mount from `dir`. Descriptors of the view's files stay valid, and must be closed
+ * before point_view_close(). */
 void point_view_detach(struct point_view *v);
 
 /* Returns `err`. If that is an error which the server can explain, `why` gets the explanation. */

@@ -25,7 +25,8 @@
 /* An existing file is locked, because a new file could not be created on a full disk. */
 #define LOCK_FILE "image"
 #define STALL_S   1 /* after a stall this long, check for a frozen file system */
-/* The kernel's limit on dirty data is a share of the host's, which changes with the free memory. */
+/* The volume's limit on dirty data is renewed this often. The kernel stores it as a share of the
+ * host's limit, which changes with the free memory. */
 #define LIMIT_LASTS_NS (10 * NS_PER_S)
 /* The pauses between checks of dirty data that the kernel does not limit. The first applies
  * after a write, the second if writes cannot be watched. */
@@ -44,7 +45,7 @@ struct write_back {
     bool is_limited; /* by the kernel */
     bool is_throttled;
     mono_ns limited_at;
-    uint64_t written;          /* the device's count of writes at the end of the last round */
+    uint64_t written; /* the device's count of bytes written, at the end of the last round */
     struct device_counts seen; /* the device's counts at the last check for a stall */
     mono_ns seen_at;
 };
@@ -115,7 +116,8 @@ static void limit_dirty_data(struct write_back *w)
         gauges_watch_writes(&w->gauges, w->target);
 }
 
-/* A process that was killed in a round may have left the writers throttled. The next round ends that. */
+/* Reads the mount's settings. A process that was killed during a round may have left the writers
+ * throttled; the next round lifts that throttle. */
 static void follow_mount(struct write_back *w)
 {
     const struct ext4_state fs = ext4_examine(w->target);
@@ -135,7 +137,8 @@ static bool run_round(struct write_back *w, bool throttles)
 
     if (flock(w->dir, LOCK_SH) < 0 || !dir_is_mount_point(w->target))
         return false;
-    /* This comes first, because a remount would wait for the end of the flush. */
+    /* Throttle before flushing, because the remount would otherwise wait for the flush to
+     * finish. */
     if (throttles) {
         ext4_throttle(w->target);
         w->is_throttled = true;
@@ -161,7 +164,9 @@ static bool run_round(struct write_back *w, bool throttles)
 
 /* --- Between rounds */
 
-/* A freeze that waits for the image's disk is noticed only in a round, so a long delay must not put that off. */
+/* Returns whether the device has requests but makes no progress, in which case a round starts
+ * early. A deadlocked freeze is detected only during a round, and a long write delay must not
+ * postpone that. */
 static bool has_stalled(struct write_back *w, mono_ns now)
 {
     const struct device_counts before = w->seen;
@@ -229,7 +234,7 @@ static void *watch_rounds(void *write_back)
 
 int write_back_run(const char *dir, const char *target, struct errmsg *why)
 {
-    /* It lasts until the process exits, because the second thread is never joined. */
+    /* Static, because the second thread uses it and is never joined. */
     static struct write_back w = { .gauges = GAUGES_NONE };
     const struct itimerspec alarm = { { .tv_sec = STALL_S }, { .tv_sec = STALL_S } };
     pthread_t watcher;

@@ -1,16 +1,16 @@
 /* node/worker/mirror/write_back.h - Writes a mounted volume back within its write delay, so that the mirror
  * also gets what no program syncs, whatever the host's settings for dirty pages are.
  *
- * Each mount has a process for this. It cannot be the copy's process, which would wait for itself, nor the
- * daemon, because writes continue without that. */
+ * Each mount has its own write-back process. The copy's process cannot do this work, because it
+ * would wait for itself. Nor can the daemon, because writes continue while it is down. */
 #ifndef NODE_WORKER_MIRROR_WRITE_BACK_H
 #define NODE_WORKER_MIRROR_WRITE_BACK_H
 
 #include "base/errmsg.h"
 #include "base/sys/clock.h"
 
-/* Runs until nothing is mounted on `target`. Returns at once if the copy in `dir` has such a process already.
- * The process must exit afterwards. */
+/* Runs until nothing is mounted on `target`. Returns at once if the copy in `dir` has a write-back
+ * process already. The calling process must exit afterwards. */
 NODISCARD int write_back_run(const char *dir, const char *target, struct errmsg *why);
 
 /* Returns the time before which all writes are flushed; MONO_NEVER: the copy has no such process. It does not

@@ -3,7 +3,7 @@
 
 #include "base/attr.h"
 
-/* A smaller step is followed like drift. */
+/* A jump of the wall clock up to this size is treated as drift, and followed at once. */
 #define TOLERANCE_NS (2 * (int64_t)NS_PER_S)
 
 static bool is_near(int64_t a, int64_t b)
@@ -28,7 +28,8 @@ void point_clock_advance(struct point_clock *c, wall_ns wall, mono_ns now)
         c->differs = true;
     }
     time = (int64_t)now + c->offset;
-    /* A point begins a nanosecond after the last write, and no two may begin at the same time. */
+    /* If the time has gone backwards, advance by 2 ns instead: a point begins 1 ns after the last
+     * write, and no two points may begin at the same time. */
     c->now = time >= c->now ? time : c->now + 2;
 }
 

@@ -1,7 +1,8 @@
 /* node/worker/mirror/points/clock.h - Keeps the clock by which a holder names its points. Pure.
  *
- * It follows the wall clock, but it does not follow a step at once: most steps that are not corrections are soon taken back.
- * Meanwhile it runs on by the monotonic clock. Between two steps that it follows, it never goes backwards. */
+ * This clock follows the wall clock, but follows a step (a jump) only after a delay, because most
+ * wrong steps are soon reverted. Meanwhile it advances with the monotonic clock. It goes backwards
+ * only when it follows a step. */
 #ifndef NODE_WORKER_MIRROR_POINTS_CLOCK_H
 #define NODE_WORKER_MIRROR_POINTS_CLOCK_H
 
@@ -9,9 +10,9 @@
 
 #include "base/units.h"
 
-/* It starts as zeros. An offset is a wall time less the monotonic time. */
+/* Initialise with zeros. Each offset is a wall time minus the monotonic time. */
 struct point_clock {
-    wall_ns now; /* 0: it has not been read */
+    wall_ns now; /* 0 before the first point_clock_advance() */
     int64_t offset, former_offset, other_offset;
     mono_ns agrees_since, differs_since;
     bool differs, has_former;

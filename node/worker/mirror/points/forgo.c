@@ -1,7 +1,8 @@
 /* Lets a rewind without an undo write without taking space.
  *
- * A sector that has a record in the chain from the target on needs no other for the target, nor for the points that lead to it.
- * So all other points are given up, a job learns which sectors those are, and they then count as saved.
+ * If a sector already has a record in the chain from the target on, neither the target nor the
+ * points that lead to it need another record of it. So all other points are given up, and a job
+ * finds those sectors, which then count as saved.
  *
  * Invariants:
  *   - A point that is given up is unconfirmed. Writes wait for that header like for any other.
@@ -32,7 +33,8 @@ int point_log_forgo_after(struct point_log *l, wall_ns time)
     l->forgoing.to_learn = l->syncs.confirmed = target->number;
     l->syncs.confirmed_on_disk = MIN(l->syncs.confirmed_on_disk, target->number);
     l->first_unconfirmed = 0;
-    /* A header that cannot be written empties the list, or stops the log. */
+    /* A failed header write drops all points or fails the log, so check for both in each
+     * iteration. */
     for (size_t i = l->all.count; i-- > 0 && l->all.count > 0 && l->error == 0;) {
         struct point *p = &l->all.items[i];
         const struct point *next = log_find_number(l, p->next);
@@ -58,8 +60,8 @@ bool forgo_may_return(const struct point_log *l, const struct point *p)
                               (l->syncs.first_file != 0 && l->syncs.first_file <= p->number));
 }
 
-/* If the rewind's target was fetched, the chain of the earlier points skips it, so those points
- * are given up. The other copy still has them. */
+/* Drops the oldest point if it has been given up. That happens if the rewind's target was fetched,
+ * because the chain of the earlier points then skips the target. The other copy still has them. */
 bool forgo_drop_oldest(struct point_log *l)
 {
     const uint64_t number = l->all.items[0].number;

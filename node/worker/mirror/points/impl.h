@@ -11,7 +11,7 @@ struct record_writer {
     uint64_t padded_len; /* the file's length with its padding, if it has any */
     struct saved_group {
         uint64_t group, sectors;
-        uint64_t blanks; /* the saved sectors that were zeros, and have got no data since */
+        uint64_t blanks; /* the saved sectors that were zeros and still are */
     } * saved;           /* may be NULL */
 };
 
@@ -26,7 +26,7 @@ struct files_syncs {
     uint64_t confirmed_on_disk; /* `confirmed` of the last sync that has ended */
 };
 
-/* Work in the background, of which one piece runs at a time. */
+/* A background job. Only one runs at a time. */
 struct job {
     enum job_kind { JOB_NONE, JOB_MERGE, JOB_SURVEY, JOB_CHECK, JOB_FETCH, JOB_FORGO } kind;
     enum job_stage {
@@ -36,14 +36,14 @@ struct job {
         STAGE_SYNCING_HEADER,
     } stage,
         syncing_stage;
-    bool is_syncing;     /* a sync runs, perhaps for a job that was cancelled */
-    uint64_t subject;    /* the point that is merged, read, or lacks its past */
-    struct point draft;  /* the file that gets records */
+    bool is_syncing;  /* a sync runs, perhaps for a job that was cancelled */
+    uint64_t subject; /* the number of the point to merge, to read, or to fetch a predecessor for */
+    struct point draft;  /* the file to which the job appends records */
     uint64_t syncs_from; /* the files from this number up to the draft are synced together */
     struct point_reader reader;
 };
 
-/* The sectors that the job has met, with a bit for each. */
+/* A bitmap of the sectors for which the job has seen a record. */
 struct seen_sectors {
     uint8_t *bits;
     uint64_t count;
@@ -67,7 +67,7 @@ struct growth {
     uint64_t oldest;
     struct growth_sample {
         uint64_t len;
-        int64_t span; /* 0: there is none */
+        int64_t span; /* 0: no sample yet */
     } earlier, later;
 };
 
@@ -84,7 +84,7 @@ struct fetching {
 struct shortage {
     bool is_disk_low;
     mono_ns until;
-    mono_ns fetched_at; /* when a record was last fetched after a shortage; 0: never */
+    mono_ns fetched_at; /* the time of the latest fetch since the last shortage; 0: none */
     unsigned relapses;  /* shortages in a row that have followed a fetch */
 };
 
@@ -111,7 +111,7 @@ struct point_log {
     bool has_unsynced_names, has_unsynced_removals;
     struct files_syncs syncs;
     uint64_t newest_in_image_sync,
-        newest_on_image; /* points whose earlier writes that sync covers */
+        newest_on_image; /* `newest_in_image_sync` of the last image sync that has completed */
 
     mono_ns now;       /* the time of the last step or point */
     mono_ns newest_at; /* when the newest point was taken, or else when the first step ran */
@@ -129,7 +129,7 @@ struct point_log {
     struct fetching fetching;
     struct shortage shortage;
     struct sending sending;
-    uint64_t check_below; /* the files with lower numbers have yet to be checked; 0: none have */
+    uint64_t check_below; /* files with lower numbers have yet to be checked; 0: no check runs */
     uint32_t damage_count;
 };
 

@@ -1,4 +1,5 @@
-/* Runs the log's work in the background: a merge, a survey, a check, the learning of forgo.c, or a fetch.
+/* Runs the log's work in the background: a merge, a survey, a check, the scan for forgo.c, or a
+ * fetch.
  *
  * All but the last read files, a few records in each step. A merge and a fetch append records to a draft, and end like this:
  *
@@ -17,7 +18,8 @@ void seen_free(struct point_log *l)
     l->seen = (struct seen_sectors){ 0 };
 }
 
-/* The bitmap is allocated anew, because only the pages that it touches then take memory. */
+/* Allocates a new bitmap instead of clearing the old one, so that untouched pages take no
+ * memory. */
 bool seen_reset(struct point_log *l)
 {
     const uint64_t count = l->policy.volume_size / l->cfg.store.sector_len;
@@ -93,7 +95,8 @@ void job_give_up(struct point_log *l)
 
 /* --- Reading */
 
-/* The job ends in any case, also while a rewind keeps the damaged file from being dropped. */
+/* Cancels the job explicitly, because during a rewind log_drop_damaged() keeps the damaged file and
+ * would leave the job running. */
 static void note_damage(struct point_log *l, uint64_t number)
 {
     job_cancel(l);

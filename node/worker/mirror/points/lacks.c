@@ -1,7 +1,9 @@
-/* Decides before which point a copy asks the other copy for more. transfer.c does the asking.
+/* Chooses the gap in a copy's points to fill next from the other copy. transfer.c sends the
+ * requests.
  *
- * The files say where points may be missing: wherever a number is free. Memory has only the reasons not to ask there, which are
- * that the other copy has answered, or that room is short. So a restart costs some requests, and never a point.
+ * Points may be missing wherever a file number is unused. The reasons to skip a gap (the other copy
+ * has already answered, or space is short) are kept only in memory. So a restart repeats some
+ * requests, but never misses a point. The gaps are tried in this order:
  *
  *     first     where the copy knows that it has missed points, from the newest on, because recent points are the most wanted
  *     then      before the oldest point
@@ -10,10 +12,11 @@
 
 #define WAITS_PER_INTERVAL 6
 #define RELAPSES_MAX       10u
-/* A disk that runs low within so many intervals of a fetch may have been filled by it. */
+/* A shortage of disk space within this many intervals of a fetch counts as a relapse: the fetch may
+ * have caused it. */
 #define RELAPSE_INTERVALS 10
-/* After this many relapses, the copy counts as having no room, and a drain no longer waits for
- * its fetches. */
+/* After more than this many relapses, the copy counts as having no room, and a drain no longer
+ * waits for its fetches. */
 #define AWAITED_RELAPSES 2
 
 static bool has_free_number_before(const struct point_log *l, const struct point *p)
@@ -29,7 +32,7 @@ static bool is_worth_asking(const struct point_log *l, const struct point *p)
                               p->crowded_at <= l->policy.budget / 4 * 3);
 }
 
-/* Thinning begins when half of the budget is used. */
+/* The limit of 3/8 leaves a margin below half of the budget, where thinning begins. */
 static bool has_ample_room(const struct point_log *l)
 {
     return log_used(l) < l->policy.budget / 8 * 3 && l->all.count < l->all.cap / 8 * 3;

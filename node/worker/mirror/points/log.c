@@ -140,8 +140,9 @@ void log_sync_removals(struct point_log *l)
     l->has_unsynced_removals = false;
 }
 
-/* If a crash brought a file back without any confirmed successor, it would be taken for the newest. So only the last
- * confirmed points wait for the disk when they go. */
+/* Drops the oldest point. If a crash brought its file back without a confirmed successor, recovery
+ * would take it for the newest point. So the removal is synced, unless such a successor is on
+ * disk. */
 void log_drop_oldest(struct point_log *l)
 {
     const bool has_successor =
@@ -177,8 +178,8 @@ void log_drop_all(struct point_log *l)
     l->first_unsynced = 0;
 }
 
-/* All points up to a damaged file need it, so they go, and are then fetched from the other copy. A rewind keeps them, because it
- * may need only the later ones. */
+/* Drops a damaged file and all earlier points, which depend on it. They are then fetched from the
+ * other copy. Nothing is dropped during a rewind, which may need only the later points. */
 void log_drop_damaged(struct point_log *l, uint64_t number)
 {
     l->damage_count++;
@@ -273,7 +274,7 @@ static int create_file(const struct point_store *s, const struct point *p)
     return rc < 0 ? rc : point_header_write(s, p);
 }
 
-/* Gives the space back that was written ahead of the newest file's records. */
+/* Truncates the newest file to the end of its records. */
 static void remove_padding(struct point_log *l)
 {
     const struct point_store *s = &l->cfg.store;
@@ -431,8 +432,9 @@ void writer_pad(struct point_log *l, struct record_writer *w, const struct point
     w->padded_len = p->len + len;
 }
 
-/* Writes the encoded record into the padding, whose beginning moves behind it. The record's head comes last, because
- * another process may be reading the file, and takes the record for complete as soon as it sees that head. */
+/* Writes the encoded record over the start of the padding, followed by a new padding head. The
+ * record's own head is written last, because another process may be reading the file, and treats
+ * the record as complete as soon as it sees that head. */
 static int write_into_padding(struct point_log *l, struct record_writer *w, uint64_t offset,
                               size_t len)
 {
@@ -486,7 +488,8 @@ static bool is_zeros(const uint8_t *bytes, size_t len)
     return bytes[0] == 0 && memcmp(bytes, bytes + 1, len - 1) == 0;
 }
 
-/* Blank space is saved ahead, so its records do not tell how much was written there. */
+/* The amount cannot be derived from the records, because blank space is also saved ahead of writes
+ * that may never come. */
 void point_log_note_write(struct point_log *l, uint64_t sector, struct slice data)
 {
     const size_t len = l->cfg.store.sector_len;

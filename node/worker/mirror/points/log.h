@@ -15,11 +15,12 @@ struct point_log_config {
     /* The time between two points of a volume that changes; the unit of thinning. */
     int64_t interval;
     size_t points_max;     /* at least 4 */
-    size_t step_len;       /* work in the background reads about so many bytes in one step */
+    size_t step_len;       /* a background job reads about this many bytes in one step */
     size_t draft_sync_len; /* work in the background syncs its file after this many bytes */
-    /* So many numbers are left free for the points that a copy has missed; 0: it fetches none. */
+    /* How many file numbers to leave free for points that this copy has missed; 0 disables
+     * fetching. */
     uint64_t gap_len;
-    /* At most so many bytes are written ahead of the records; less than 63 sectors. */
+    /* The maximum padding after a file's last record, in bytes; less than 63 sectors. */
     size_t padding_len;
     size_t cache_len; /* the number of entries of the set of saved sectors; a power of two */
 };
@@ -45,22 +46,23 @@ struct point_summary {
 
 struct point_log;
 
-/* Repairs what a crash has left. Without `is_trusted`, a program that
- * keeps no points may have changed the image, so all points are dropped. */
+/* Opens the log, and recovers it after a crash. If `is_trusted` is false, all points are dropped,
+ * because a program that keeps no points may have changed the image. */
 NODISCARD int point_log_open(const struct point_log_config *cfg, bool is_trusted,
                              struct point_log **out);
 void point_log_free(struct point_log *l); /* accepts NULL */
 
 /* Nothing is dropped before the first policy. */
 void point_log_set_policy(struct point_log *l, const struct point_policy *policy);
-/* Each time that the disk is found low, the next steps free an eighth of the points' space. */
+/* After each call with `is_low` set, the next steps free an eighth of the points' space. */
 void point_log_set_disk_low(struct point_log *l, bool is_low);
 
 /* Merges, drops and checks points. Returns 1 if it has more work, 0, or an error. */
 NODISCARD int point_log_step(struct point_log *l, mono_ns now);
 struct point_summary point_log_summary(const struct point_log *l);
 
-/* The next steps read all files. A damaged one is dropped with the points that need it, and these are then lacking. */
+/* Starts a check of all files, which the next steps carry out. A damaged file is dropped together
+ * with the points that depend on it, to be fetched again from the other copy. */
 void point_log_begin_check(struct point_log *l);
 bool point_log_is_checking(const struct point_log *l);
 /* Returns the number of damaged files found since the last call. */
@@ -77,12 +79,13 @@ bool point_log_take(struct point_log *l, wall_ns since, uint64_t epoch, mono_ns 
 /* Both change the current point, if there is one. */
 NODISCARD int point_log_mark(struct point_log *l, enum point_purpose purpose);
 NODISCARD int point_log_end_current(struct point_log *l, wall_ns until);
-/* The clock that has named the point was wrong: adds `step` to its times. */
+/* Adds `step` to the times of a point that was taken while the clock was wrong. */
 NODISCARD int point_log_redate(struct point_log *l, uint64_t number, int64_t step);
 
-/* For a rewind without an undo: gives up all points except the one at `time` and those whose
- * chain leads to it. Until the next point, sectors that the remaining points have are not saved
- * again. The next steps list those sectors, and writes should wait for that. */
+/* Prepares a rewind without an undo: discards all points except the one at `time` and those whose
+ * chain leads to it. Until the next point, a sector that already has a record in that chain is not
+ * saved again. The next steps find those sectors; writes should wait while point_log_is_learning()
+ * is true. */
 NODISCARD int point_log_forgo_after(struct point_log *l, wall_ns time);
 bool point_log_is_learning(const struct point_log *l);
 
@@ -94,10 +97,12 @@ uint64_t point_log_unsaved(const struct point_log *l, uint64_t sector, size_t co
 NODISCARD int point_log_save(struct point_log *l, uint64_t sector, uint64_t mask,
                              const uint8_t *content);
 
-/* Counts what a write of any length adds to blank space, for the list of points. Its sectors are saved first. */
+/* Counts the bytes that a write puts into blank space, in the newest point's `added`. The write may
+ * have any length. Call this after saving its sectors. */
 void point_log_note_write(struct point_log *l, uint64_t sector, struct slice data);
 
-/* Returns the number of the sync of files for which a write of this moment must wait; 0: none. */
+/* Returns the number of the sync of the points' files that must complete before a write issued now
+ * may go to the image; 0: the write need not wait. */
 uint64_t point_log_hold(struct point_log *l);
 bool point_log_has_synced(const struct point_log *l, uint64_t hold);
 
@@ -107,7 +112,8 @@ bool point_log_has_synced(const struct point_log *l, uint64_t hold);
 bool point_log_next_sync(struct point_log *l, struct point_sync *out);
 NODISCARD int point_log_synced(struct point_log *l, struct point_sync which, int err);
 
-/* A sync of the image, one at a time, makes all writes durable that came before it began. */
+/* A sync of the image makes all writes durable that were issued before it began. Only one runs at a
+ * time. */
 bool point_log_wants_image_sync(const struct point_log *l);
 void point_log_image_sync_begins(struct point_log *l);
 NODISCARD int point_log_image_synced(struct point_log *l);

@@ -8,7 +8,8 @@
 
 #define REWIND_MARKER_LEN 25
 
-/* A rewind without an undo cannot return, so it names its target as the undo point. */
+/* `origin` is the time of the undo point. A rewind without an undo has no such point, and passes
+ * the time of its target instead. */
 void rewind_marker_write(uint8_t out[REWIND_MARKER_LEN], wall_ns origin, bool has_no_undo);
 
 /* Returns the time of the point to return to, or 0 if the sector has no marker. */

@@ -1,4 +1,5 @@
-/* Removes one point, the victim, without harm to the earlier ones: the file that leads to it gets those of its records that it lacks.
+/* Removes one point, the victim, while keeping the earlier points readable. The victim's records
+ * are appended to its predecessor's file, except for the sectors that this file already has.
  *
  * A sector that was written in each of ten minutes then has one record instead of ten. The records are appended behind the
  * length that the file's header names, so no reader sees them until that header changes. A crash before the victim's file is
@@ -23,7 +24,8 @@ void merge_begin(struct point_log *l, const struct point *victim)
     struct job *j = &l->job;
 
     job_begin(l, JOB_MERGE, victim->number);
-    /* Ages are added up along the list, which is about to lose the victim. */
+    /* Ages are sums of the gaps between neighbouring points. If a gap next to the victim is
+     * unmeasured, the merged gap must be unmeasured too. */
     if (victim->is_unmeasured || victim->since < before->since || victim[1].since < victim->since)
         log_set_unmeasured(l, before);
     if (first != before && before->is_unmeasured)

@@ -13,7 +13,8 @@
 #include "node/worker/mirror/points/zero_runs.h"
 
 #define SUM_LEN 8
-/* Another process may rewrite a header, or the head of a record, while it is read. */
+/* A read that finds corruption is retried, because another process may have been rewriting the
+ * header or the record's head at that moment. */
 #define READ_ATTEMPTS 3
 
 enum { VERSION_PLAIN = 1, VERSION_PACKED = 2 };
@@ -30,7 +31,7 @@ enum {
     FLAG_REDATED = 64,
 };
 
-/* The rest of the flags' word has `added`, in these units. */
+/* The upper 24 bits of the flags hold the point's `added`, in units of ADDED_UNIT. */
 #define ADDED_SHIFT 8
 #define ADDED_UNIT  (UINT64_C(64) * 1024)
 
@@ -181,7 +182,8 @@ int points_list(const struct point_store *s, struct point_list *out)
     return rc;
 }
 
-/* A run is a series of points between which no clock was set. The newest run that spans the time answers for it. */
+/* A run is a series of points between which no clock was set. Only the newest run that spans `time`
+ * is searched. */
 const struct point *points_find(const struct point_list *all, wall_ns time)
 {
     wall_ns run_until = INT64_MAX, later_since = INT64_MAX;
@@ -272,7 +274,8 @@ static int read_record(struct point_reader *r, struct point_record *out)
     data_len = form == FORM_PLAIN ? plain_len : form == FORM_ZEROS ? 0 : form;
     if (data_len > plain_len)
         return ERR_CORRUPT;
-    /* Only the data of an open file's last record can be missing, and padding looks like such a record. */
+    /* In an open file the data is read even with `skips_data`: its last record may be incomplete,
+     * and padding looks like an incomplete record. */
     if (!r->skips_data || r->point.next == 0) {
         if (data_len > 0 && (rc = read_whole(r, POINT_RECORD_HEAD_LEN, data_len)) <= 0)
             return rc;
@@ -310,8 +313,9 @@ int point_reader_next_in_file(struct point_reader *r, struct point_record *out)
     return rc == 0 ? ERR_CORRUPT : rc;
 }
 
-/* A number is used again only after every file that led to it has gone. So the next file is the right one if the present
- * one still leads to it after it was opened. */
+/* Opens the next file of the chain, and verifies that its number has not been reused. A number is
+ * reused only when no file leads to it any more, so it is enough to check afterwards that the
+ * previous file still leads to it. */
 static int enter_next_file(struct point_reader *r)
 {
     const struct point left = r->point;

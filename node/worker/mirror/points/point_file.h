@@ -29,7 +29,7 @@
 #define POINT_RECORD_HEAD_LEN 24
 #define POINT_RECORD_SECTORS  64 /* at most; a record stays within an aligned group of so many */
 
-/* Why someone has asked for a point. A later purpose outranks an earlier one. */
+/* Why a point was requested. If there are several purposes, the highest value wins. */
 enum point_purpose { POINT_FOR_JOB, POINT_FOR_DEPLOY, POINT_FOR_REWIND };
 
 struct point {
@@ -43,7 +43,7 @@ struct point {
     uint64_t synced_len; /* so many bytes are known to be on disk */
     uint64_t
         added; /* bytes that were written to blank space after the point, and so cost no record data */
-    bool is_marked;     /* someone has asked for this point, so thinning spares it */
+    bool is_marked;     /* the point was requested explicitly, so thinning spares it */
     bool is_confirmed;  /* all writes before the point are on disk; only such a point is offered */
     bool is_unmeasured; /* a clock may have been set between this point and the next */
     /* Its times were corrected, which implies `is_unmeasured` for the point before it. */
@@ -54,7 +54,7 @@ struct point {
 
     /* The members below are not stored in the file. */
     bool is_precious;     /* thinning never merges this point away */
-    size_t predecessors;  /* files that name this one as their next */
+    size_t predecessors;  /* how many files have this one as their `next` */
     uint64_t predecessor; /* the number of one of those files */
     bool is_given_up;     /* a rewind without an undo has discarded this point */
     bool is_compared;     /* the other copy has no point to add just before this one */
@@ -68,7 +68,7 @@ struct point {
 struct point_sync {
     uint64_t first, last;
     bool with_names;
-    bool is_background; /* no write waits for it */
+    bool is_background; /* no write waits for this sync */
 };
 
 /* Access to the files. Errors are negative errnos. A reader needs only the first two calls. */
@@ -112,8 +112,8 @@ NODISCARD int points_list(const struct point_store *s, struct point_list *out);
  * the later time counts. */
 const struct point *points_find(const struct point_list *all, wall_ns time);
 
-/* Prepares a list for display: withdraws each point that points_find() never returns, and
- * narrows the others to the times for which it does. */
+/* Prepares a list for display. Clears `is_confirmed` of each point that points_find() never
+ * returns, and narrows the time span of each other point to the times for which it is returned. */
 void points_withdraw_hidden(struct point_list *all);
 
 /* --- Records */
@@ -143,7 +143,7 @@ struct point_reader {
     struct point point;
     uint64_t offset;
     size_t data_len; /* the stored length of the last record's data */
-    bool skips_data; /* records are not checked, and their `data` only says whether they have any */
+    bool skips_data; /* skip reading and checking the data; only test a record's `data` for NULL */
 };
 
 NODISCARD int point_reader_start(struct point_reader *r, uint64_t number);

@@ -58,7 +58,8 @@ static int remove_unlisted(void *log, uint64_t number)
     struct point_log *l = log;
 
     l->last_number = MAX(l->last_number, number);
-    /* A damaged header has broken the chain. */
+    /* An unlisted file before the oldest point means that a damaged header has broken the chain.
+     * The earlier points must be fetched again. */
     if (number != 0 && l->all.count > 0 && number < l->all.items[0].number && l->cfg.gap_len != 0)
         l->all.items[0].lacks_past = true;
     return log_find_number(l, number) != NULL ? 0

@@ -16,10 +16,12 @@
 /* The unit of these constants is the interval between points, normally a minute. */
 #define PREDICTION_SPAN_MIN  10
 #define REVIEWS_PER_INTERVAL 60
-/* A reader in another process needs a moment to finish a file that has just been closed. */
+/* A file is not merged until this fraction of an interval after it was closed, so that a reader in
+ * another process can finish it. */
 #define READERS_PER_INTERVAL 16
 
-/* Among points older than `age`, one point in each `spacing` stays. All volumes of a stack so keep the same times. */
+/* Among points older than `age`, one point in each `spacing` stays. It is the point at a multiple
+ * of `spacing`, so all volumes of a stack keep the same times. */
 static const struct tier {
     int64_t age, spacing;
     double worth; /* the weight of such a point when space is short; an ordinary point has 1 */
@@ -37,7 +39,9 @@ static int64_t measured(const struct point *p, wall_ns from, wall_ns to)
     return p->is_unmeasured || to < from ? 0 : MIN(to - from, AGE_MAX);
 }
 
-/* A fetched point lies before the one to which its neighbour leads, whatever clock has named it. */
+/* Returns the time from `p` to the following point in the list. That may be a fetched point with a
+ * time from another clock, so the result is capped at the time to `next`, which follows `p` in the
+ * chain. */
 static int64_t time_to_neighbour(const struct point *p, const struct point *next)
 {
     return measured(p, p->since, next == NULL ? p[1].since : MIN(p[1].since, next->since));
@@ -58,7 +62,8 @@ static bool is_of_last_deploys(struct deploys *d, const struct point *p)
             return false;
     if (d->count == PRECIOUS_DEPLOYS)
         return false;
-    /* A copy that has missed the correction has this point under its former time too. */
+    /* A redated point does not count towards the limit, because a copy that has missed the
+     * correction also has it under its former time. */
     if (!p->is_redated)
         d->times[d->count++] = p->since;
     return true;
@@ -84,7 +89,8 @@ static void assess(struct point_log *l)
     }
 }
 
-/* Where a clock was wrong, a fetched point may have got its place before the one that is really the oldest. */
+/* Protects from merging each point that may really be the oldest. After a wrong clock, a fetched
+ * point may have been placed before it in the list. */
 static void spare_earliest(struct point_log *l)
 {
     for (struct point *p = l->all.items, *earliest = p; p < l->all.items + l->all.count; p++) {
@@ -96,7 +102,8 @@ static void spare_earliest(struct point_log *l)
     }
 }
 
-/* A point stands for all times until the next one, however many were merged between them. */
+/* The oldest point expires only when the next point is older than `keep`, because it stands for all
+ * times until then, however many points were merged between them. */
 static bool has_oldest_expired(const struct point_log *l)
 {
     const struct point *p = l->all.items;
@@ -168,8 +175,9 @@ static double surveyed_rate(const struct point_log *l, uint64_t len, int64_t spa
     return MIN(mean_rate(len, span), mean_rate(len - MIN(len, s->len), span - s->span));
 }
 
-/* Returns the budget with which points that cost `len` for `span` reach back for all of `keep`. A quarter of it is for the
- * points in between. However long the time, a point costs at most the volume's size more than it does now. */
+/* Returns the budget that the points need to reach back for all of `keep`, given that `span` has
+ * cost `len` bytes and that they grow at `rate`. A quarter of the budget is for the intermediate
+ * points. The growth is capped at the volume's size, the most that one point can gain. */
 static double budget_for(const struct point_log *l, uint64_t len, int64_t span, double rate)
 {
     const double at_this_rate = (double)len + rate * (double)(l->policy.keep - span);
@@ -229,15 +237,17 @@ static bool can_be_merged(const struct point *p)
     return !p->is_precious && !p->lacks_past && p->predecessors <= 1;
 }
 
-/* Returns whether the point may be merged away already. If a crash brought its file back, that
- * file must not pass for the newest. */
+/* Returns whether the point may be merged yet. Its successor must be confirmed on disk, so that its
+ * file is not taken for the newest if a crash brings it back. Readers must also have had time to
+ * finish the file. */
 static bool is_ripe(const struct point_log *l, const struct point *p)
 {
     return p->next != 0 && p->next <= l->syncs.confirmed_on_disk && !forgo_may_return(l, p) &&
            p[1].age >= l->cfg.interval / READERS_PER_INTERVAL;
 }
 
-/* Finds the oldest point that the tier does not keep, if the next one that it keeps is old enough too. */
+/* Returns the oldest point that the tier does not keep, or NULL. The next point that the tier keeps
+ * must also be older than the tier's `age`. */
 static const struct point *find_surplus(const struct point_log *l, const struct tier *t)
 {
     const struct point *items = l->all.items, *first = NULL;
@@ -273,7 +283,8 @@ static double merit_of_merging(const struct point_log *l, const struct point *p)
     return freed * (double)(p->age + l->cfg.interval) / (gap * gap * worth);
 }
 
-/* Sets `*out_waits` if there will be another victim soon. */
+/* Returns the best point to merge now, or NULL. Sets `*out_waits` if another point can be merged
+ * soon. */
 static const struct point *find_victim(const struct point_log *l, bool *out_waits)
 {
     const struct point *best = NULL;
@@ -320,7 +331,8 @@ static bool drop_oldest(struct point_log *l)
     return true;
 }
 
-/* A point that is lost to a low disk may be fetched again even if the budget does not grow. */
+/* Records the budget under which `leaving` did not fit, so that it is not fetched again until the
+ * budget grows. If the cause is low disk space, no budget is recorded. */
 static void note_crowding(struct point_log *l, const struct space *s, const struct point *leaving)
 {
     const size_t next = (size_t)(leaving - l->all.items) + 1;
@@ -359,9 +371,9 @@ static const struct point *find_lacking_victim(struct point_log *l)
     return NULL;
 }
 
-/* Frees space by merging or dropping a point. Points that fit only if nearly all are merged
- * would all go at once a little later. So a steady load that needs more than three quarters of
- * the budget loses its oldest points instead. */
+/* Frees space by merging or dropping a point. If a steady load would need over three quarters of
+ * the budget even with everything merged, the oldest point is dropped. Merging would leave one
+ * large point, and the whole history would be lost at once when that is dropped soon after. */
 static bool relieve_pressure(struct point_log *l, const struct space *s)
 {
     const uint64_t least = least_len(l, s);
@@ -419,7 +431,8 @@ static bool review(struct point_log *l)
     if (forgo_drop_oldest(l) || (has_oldest_expired(l) && drop_oldest(l)))
         return true;
     predict(l, &s);
-    /* A pinned point may be read, so no file changes. Only a low disk cannot wait until the pin ends. */
+    /* Nothing is merged while a point is pinned, because it may be being read. During a pin, points
+     * are dropped for space only if the disk runs low. */
     if (l->policy.pin != 0 || l->now < l->merge_at)
         return s.counted > s.limit && (l->policy.pin == 0 || l->shrinks_to != 0) &&
                drop_for_space(l, &s);

@@ -1,8 +1,10 @@
 /* Fetches the points that a copy lacks, and reads those that the other copy asks for.
  *
  * Invariants:
- *   - A fetched file gets its header only when its records and its name are on disk, so a crash leaves it whole or unlisted.
- *   - A point stops lacking its past only when the point before it is on disk, which then lacks its own. */
+ *   - A fetched file gets its header only when its records and its name are on disk, so a crash
+ *     leaves it whole or unlisted.
+ *   - A point's `lacks_past` is cleared only when the fetched point before it is on disk. That
+ *     point inherits the flag. */
 #include "node/worker/mirror/points/transfer.h"
 
 #include "node/worker/mirror/points/impl.h"
@@ -12,8 +14,8 @@
  * another point. */
 #define REFUSALS_MAX 7u
 
-/* Compares two points by their times, where no file numbers order them. Times that are further
- * apart than points are kept may come from different clocks. */
+/* Returns whether `a` may be earlier than `b`, for points that file numbers cannot order. Times
+ * that are more than `keep` apart may come from different clocks, so either may be the earlier. */
 bool log_may_be_earlier(const struct point_log *l, struct point_name a, struct point_name b)
 {
     if (a.epoch != b.epoch)
@@ -108,7 +110,7 @@ void point_fetch_cancel(struct point_log *l)
     l->fetching = (struct fetching){ .lacking = l->fetching.lacking };
 }
 
-/* Stores a fetched record. A copy does without the points for which it has no room. */
+/* Stores a fetched record. The fetch is abandoned if there is no room for the point. */
 void point_fetch_add(struct point_log *l, const struct point_record *r)
 {
     l->shortage.fetched_at = l->now;
@@ -143,8 +145,8 @@ void point_fetch_end(struct point_log *l, enum point_answer answer, const struct
      * fills a gap that thinning has left, which is not worth a search or the last free space. */
     const bool is_needed = lacking->lacks_past || lacking == l->all.items;
 
-    /* After a wrong clock, the copies may order some points differently. Fetching continues
-     * before those points. */
+    /* This copy already has the point that was sent: after a wrong clock, the copies may order some
+     * points differently. Fetching continues before that point. */
     if (known != NULL) {
         answer = lacking == l->all.items ? POINT_FAILED : POINT_NONE;
         l->fetching.passed = name_of(sent);
@@ -234,7 +236,8 @@ static enum point_answer send_up_to(struct point_log *l, const struct point *sha
     return POINT_FAILED;
 }
 
-/* If this copy has taken the shared point twice, a crash may have left the first one incomplete. */
+/* Tries each point that has the shared name. This copy may have taken that point twice, and a crash
+ * may have left the first one incomplete. */
 enum point_answer point_send_begin(struct point_log *l, const struct point_request *request,
                                    struct point *out)
 {

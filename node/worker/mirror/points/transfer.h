@@ -13,7 +13,8 @@ struct point_name {
     uint64_t epoch;
 };
 
-/* A mirror that catches up may take a point twice. This finds the first. */
+/* Returns the first point with this name, or NULL. There may be two, because a mirror that catches
+ * up can take a point twice. */
 const struct point *point_log_find_name(const struct point_log *l, struct point_name name);
 
 /* Asks for the last point before `before` that is later than `after`, with its records up to `shared`. */
@@ -21,7 +22,7 @@ struct point_request {
     struct point_name before, shared, after; /* `after` may be zeros */
 };
 
-/* As on the wire. */
+/* These values are part of the wire format. */
 enum point_answer {
     POINT_SENT = 0,
     POINT_NONE = 1, /* the sender has no such point */
@@ -33,7 +34,8 @@ enum point_answer {
 
 /* --- The receiver */
 
-/* Says whether the other copy may have taken points that this one has not heard of. The next point then lacks its past. */
+/* Records whether the other copy may have taken points that this copy has missed. If so, the next
+ * point gets `lacks_past`. */
 void point_log_set_absent(struct point_log *l, bool was_absent);
 bool point_log_was_absent(const struct point_log *l);
 /* Returns whether points remain to be fetched. It is false while the disk has no room for them,
@@ -51,10 +53,12 @@ void point_fetch_cancel(struct point_log *l);
 
 /* --- The sender, of one point at a time */
 
-/* POINT_PAUSED: the records of `*out` can be read. */
+/* Finds the requested point. POINT_PAUSED means success: `*out` is the point, and point_send_next()
+ * reads its records. */
 enum point_answer point_send_begin(struct point_log *l, const struct point_request *request,
                                    struct point *out);
-/* POINT_PAUSED: `*out` is the next record, and valid until the next call. */
+/* Returns POINT_PAUSED with the next record in `*out`, which is valid until the next call, or
+ * POINT_SENT after the last record. */
 enum point_answer point_send_next(struct point_log *l, struct point_record *out);
 
 #endif /* NODE_WORKER_MIRROR_POINTS_TRANSFER_H */

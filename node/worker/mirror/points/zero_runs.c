@@ -18,7 +18,8 @@ static bool is_zero_word(const uint8_t *at)
     return word == 0;
 }
 
-/* Returns where the next run of at least a word begins, or the end. Looking at whole words is fast, and misses only short runs. */
+/* Returns where the next run of zeros of at least a word begins, or `in.len`. Looking at whole
+ * words is fast, and misses only short runs. */
 static size_t find_run(struct slice in, size_t from)
 {
     size_t at = from;

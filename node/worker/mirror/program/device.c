@@ -151,7 +151,8 @@ static void on_fsync(fuse_req_t req, UNUSED fuse_ino_t ino, UNUSED int only_data
     replica_flush(device.replica);
 }
 
-/* What a helper prints becomes a user's error message, and libfuse would report each ordinary end of a mount there. */
+/* Discards libfuse's log messages. This program's output becomes the user's error message, and
+ * libfuse would log every normal unmount there. */
 static void drop_message(UNUSED enum fuse_log_level level, UNUSED const char *format,
                          UNUSED va_list args)
 {
@@ -236,7 +237,7 @@ bool device_step(void)
     if (!device.is_ending)
         return replica_needs_step(device.replica);
     answer_reads();                       /* a request may just have marked the disk as failed */
-    fuse_session_destroy(device.session); /* closes the only descriptor, so the kernel aborts */
+    fuse_session_destroy(device.session); /* closing /dev/fuse aborts the connection */
     device.session = NULL;
     return false;
 }

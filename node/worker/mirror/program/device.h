@@ -13,7 +13,8 @@
 
 #define DEVICE_IO_LEN_MAX (EXT4_REQUEST_KIB * KIB)
 
-/* The file's time of access if writes are answered only when safe. */
+/* The FUSE file reports this value as its atime, to signal that writes are answered only once they
+ * are durable. */
 #define DEVICE_WRITES_THROUGH 1
 /* The writes of a descriptor with this flag are answered at once, and are safe only after fsync(). */
 #define DEVICE_WRITE_BACK O_NONBLOCK

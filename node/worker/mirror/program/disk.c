@@ -28,7 +28,7 @@ enum { SUBMITTED_NOWAIT = 1, SUBMITTED };
 static struct {
     struct mirror_image *image;
     int event;
-    aio_context_t aio; /* 0: there is none */
+    aio_context_t aio; /* 0: AIO is not available */
     bool uses_aio;
     struct list added;
 
@@ -117,7 +117,7 @@ static void finish(struct disk_request *q, int result)
 
 static int submit_to_kernel(struct list *requests, bool may_block);
 
-/* Called with the lock, which it releases meanwhile. */
+/* Call it with the lock held. It drops the lock while it submits. */
 static void resubmit_refused(void)
 {
     struct list requests;
@@ -210,8 +210,9 @@ static struct iocb control_block(struct disk_request *q, bool may_block)
                           .aio_resfd = (uint32_t)disk.event };
 }
 
-/* Empties the list, or returns the error of the request that is then its first. A request leaves the list before the
- * kernel gets it, because from then on the loop may collect it. */
+/* Submits all requests of the list. On an error, the failed request is left at the head of the
+ * list. Each request is unlinked before it is submitted, because from then on the loop may collect
+ * it. */
 static int submit_to_kernel(struct list *requests, bool may_block)
 {
     while (!list_is_empty(requests)) {
@@ -247,7 +248,8 @@ static void resubmit_on_thread(struct list *requests)
         give_to_thread(&disk.resubmission);
 }
 
-/* A request that was not to block may also have been done only in part. */
+/* Collects completed AIO requests. A request with RWF_NOWAIT that was refused, or only partly done,
+ * is submitted again on a thread. */
 static void collect_from_kernel(struct list *ended)
 {
     struct io_event events[BATCH];

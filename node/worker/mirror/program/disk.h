@@ -11,7 +11,7 @@ NODISCARD int disk_open(struct mirror_image *image);
 void disk_add(struct disk_request *request);
 void disk_submit(void); /* submits all requests that were added */
 
-int disk_fd(void); /* is readable when a request has ended */
+int disk_fd(void); /* becomes readable when a request has completed */
 /* Appends the requests that have ended to the list, each with its `result`. */
 void disk_collect(struct list *ended);
 

@@ -57,7 +57,7 @@ int main(int argc, char **argv)
     uint64_t number, other;
     int rc = -1;
 
-    IGNORE(timer_scale_set(getenv(TIMER_SCALE_VARIABLE))); /* the daemon has checked it */
+    IGNORE(timer_scale_set(getenv(TIMER_SCALE_VARIABLE))); /* the daemon has validated the value */
     if (argc == 3 && strcmp(argv[1], "serve") == 0)
         rc = serve_copy(argv[2], &why);
     else if (argc == 3 && strcmp(argv[1], "serve-test") == 0 && process_end_with_parent() == 0)

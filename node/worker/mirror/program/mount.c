@@ -82,8 +82,9 @@ static int open_whole_file(const char *dir, struct errmsg *why)
     return rc < 0 ? rc : open_image(dir, 0, why);
 }
 
-/* The serving process of an older release needs the device's flushes. A newer one does not,
- * because it answers a write only when it is safe. */
+/* Checks that a flush of the loop device reaches the serving process, which older releases depend
+ * on. A newer process answers a write only when it is durable, so its device's flushes are turned
+ * off instead. */
 static int prove_flush(int file, int device, const char *name, struct errmsg *why)
 {
     struct stat before, after;
@@ -186,8 +187,9 @@ int check_copy(const char *dir, enum ext4_check how, struct errmsg *why)
     return rc;
 }
 
-/* Returns how many bytes the undo point's file can get and keep. If that file takes the disk below its
- * reserve, the older points are dropped first, so their space counts too. */
+/* Returns how many bytes the undo point's file can grow to without being dropped. If that file
+ * takes the disk below its reserve, the older points are dropped first, so their space counts
+ * too. */
 static uint64_t room_for_undo_point(const char *dir, uint64_t room)
 {
     struct point_list all;
@@ -214,8 +216,8 @@ static int count_writes(const char *dir, const struct switch_order *s, struct pa
     return rc;
 }
 
-/* Returns a bit for each sector that the target's file system does not use once its journal is replayed, or no bits if that
- * cannot be learnt. They last as long as the process. */
+/* Returns a bitmap of the sectors that the target's file system does not use once its journal is
+ * replayed, or an empty slice on failure. The bitmap is never freed. */
 static struct slice find_unused(const char *dir, const struct rewind_order *order)
 {
     static uint8_t *bits;
@@ -230,8 +232,9 @@ static struct slice find_unused(const char *dir, const struct rewind_order *orde
     return slice_of(bits, point_view_close(&view, rc, &ignored) < 0 ? 0 : count / 8);
 }
 
-/* Fails unless the undo point's file can keep all that the rewind replaces. Otherwise the present state would be dropped right
- * after the rewind. Space that was blank and unused at the target is left as it is, if that is worth mounting the target. */
+/* Fails unless the undo point's file can keep all that the rewind replaces. Otherwise the present
+ * state would be dropped right after the rewind. Space that was blank and unused at the target is
+ * not rewritten, if the saving justifies mounting the target to find that space. */
 static int plan_switch(const char *dir, const struct rewind_order *order, struct switch_order *s,
                        struct errmsg *why)
 {
@@ -273,7 +276,8 @@ static int write_target(const char *dir, const struct rewind_order *order, struc
     if (rc == 0 && newest.since != order->origin && !order->has_no_undo)
         rc = errmsg_set(why, ERR_NOT_FOUND,
                         "its holder has no point of the state before the rewind");
-    /* A return to the undo point skips the check, because it must be done even if space is short. */
+    /* A return to the undo point skips the space check, because it must happen even if space is
+     * short. */
     if (rc == 0 && (s.target.number != newest.number || order->has_no_undo))
         rc = plan_switch(dir, order, &s, why);
     file = rc < 0 ? rc : open_served_file(dir, why);

@@ -31,7 +31,8 @@
 #define HANDSHAKE_NS (2 * NS_PER_S)
 #define REDIAL_NS    (20 * NS_PER_MS) /* times the number of attempts, up to a second */
 #define NONCE_LEN    16
-/* A mirror lets the holder try first, unless it has made the last connection itself. */
+/* After a disconnect, a mirror waits this long for the holder to dial, if the holder dialled the
+ * last connection. */
 #define MIRROR_WAIT_NS NS_PER_S
 /* A relayed pair retries a direct connection at doubling intervals, up to this one. */
 #define DIRECT_RETRY_NS (60 * NS_PER_S)
@@ -225,7 +226,8 @@ static int read_handshake(struct handshake *h, size_t len, uint8_t *out_payload)
     return rc < 0 ? rc : 1;
 }
 
-/* Takes the handshake out of its place, where the end of the present connection would close it. */
+/* Moves the handshake out of its slot, so that network_disconnect() does not close it along with
+ * the present connection. */
 static struct handshake detach_handshake(struct network *n, enum network_way way)
 {
     const struct handshake h = n->handshakes[way];
@@ -316,7 +318,8 @@ static int read_answer(struct network *n, enum network_way way)
     return 0;
 }
 
-/* Of several handshakes the first wins, because the mirror takes only a connection that the holder has answered. */
+/* Answers the mirror's offer. If several handshakes run at once, both copies settle on the first to
+ * get here, because the mirror uses only a connection that the holder has answered. */
 static int read_offer(struct network *n, enum network_way way)
 {
     uint8_t answer[1 + REPLICA_HELLO_LEN], salt[REPLICA_SALT_LEN];

@@ -9,7 +9,7 @@
 #include "base/noise.h"
 #include "node/worker/mirror/protocol/replica.h"
 
-/* How a connection has come about. */
+/* How a connection was established. */
 enum network_way { WAY_DIALLED, WAY_ACCEPTED, WAY_RELAYED, WAY_COUNT };
 
 #define NETWORK_POLLS      (1 + WAY_COUNT)
@@ -46,7 +46,7 @@ struct network {
 
 /* For the life of the process. Borrows both.  -ENOMEM */
 NODISCARD int network_init(struct network *n, struct replica *r, const uint8_t *secret);
-/* The next three functions take the socket. */
+/* The next three functions take ownership of the socket. */
 void network_accept_holder(struct network *n, int fd);
 void network_accept_mirror(struct network *n, int fd);
 void network_accept_relay(struct network *n, int fd);

@@ -50,7 +50,8 @@ void past_close(struct past *p)
     free(p->reader.buffer);
 }
 
-/* Returns whether the record's sector is to be copied. No later record counts for it in any case. */
+/* Returns whether the record's sector is to be copied. Either way the sector is marked as done, so
+ * later records of it are ignored. */
 static bool claim(struct past *p, const struct point_record *r, uint64_t sector)
 {
     if (past_has(p, sector))

@@ -18,7 +18,7 @@ struct past {
     /* The caller may set these after past_open(). */
     uint64_t written_max;
     uint8_t *first_sector; /* if not NULL, that sector is copied here instead of to the target */
-    struct slice unused;   /* a bit for each sector that is left out if it was zeros */
+    struct slice unused;   /* a bitmap of the sectors to skip if they were zeros at the point */
     bool skips_zeros;      /* the target reads as zeros where nothing was written */
 };
 

@@ -143,7 +143,8 @@ static void detach(UNUSED void *ctx)
     device_detach();
 }
 
-/* Locked pages cannot be given back. If a call fails, the memory only stays in use, or unlocked. */
+/* Returns the pages to the kernel, which requires unlocking them first. Errors are harmless: the
+ * memory just stays allocated or unlocked. */
 static void release(UNUSED void *ctx, struct slice memory)
 {
     const size_t page = (size_t)getpagesize(), skipped = page - (uintptr_t)memory.ptr % page;
@@ -308,8 +309,8 @@ static int isolate(void)
                : 0;
 }
 
-/* The program's code is brought in at once, and its buffers only when they are touched, in small pages. Locking needs
- * CAP_IPC_LOCK. */
+/* Loads and locks the program's code now. Huge pages are disabled, so that buffers take memory only
+ * where they are touched. Locking needs CAP_IPC_LOCK. */
 static void lock_code(void)
 {
     (void)prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);

@@ -98,7 +98,8 @@ static enum readiness prepare_write(struct replica *r, struct entry *e,
     const bool has_bits = replica_prepare_bits(r, offset, len);
     enum readiness is = entry_load_checksums(r, e, offset, len);
 
-    /* The earlier write saves the sectors ahead of it, which include this range. */
+    /* The earlier write will also save this range to the undo log, so do not load it a second
+     * time. */
     if (is == READY && e->load == NULL && earlier != NULL && earlier->offset <= offset &&
         offset + len <= earlier->offset + earlier->len)
         return NOT_YET_KNOWN;
@@ -167,7 +168,8 @@ static void answer_passed_comparisons(struct replica *r)
     }
 }
 
-/* Returns what the first entry waits for, or READY once it has gone. */
+/* Applies the first entry if it can. Returns READY if the entry has left the ring, or else what it
+ * waits for. */
 static enum readiness apply_first(struct replica *r)
 {
     struct entry *first = entry_at(r, 0), e;
@@ -177,8 +179,8 @@ static enum readiness apply_first(struct replica *r)
 
     if (r->disk_error < 0)
         return AWAITS_DISK;
-    /* A new point has changed what this entry needs from the disk, and probably what the others
-     * need. */
+    /* Prepare the later entries again if this entry needs their memory, or if a new point has
+     * changed what it needs from the disk, and so probably what they need. */
     if (is == LACKS_MEMORY || (first->has_asked && !had_load && first->load != NULL))
         ask_again(r, /*releases_loads=*/is == LACKS_MEMORY);
     if (is == AWAITS_DISK && first->message.kind == MESSAGE_COMPARE &&

@@ -1,7 +1,7 @@
 /* Keeps a replica's two bitmaps on disk: the marks and the dirty bits. replica.c defines the terms.
  *
- * The bitmaps of the configuration have what the disk is to have. All changes of one step are saved together, with one
- * request for each bitmap, while the writes that need them wait in the backlog.
+ * `cfg.bitmaps` holds the content that is to be saved. All changes of one step are saved together,
+ * with one request for each bitmap, while the writes that need them wait in the backlog.
  *
  * Invariant: a bit of `durable` is set only if the disk has it, and no save that is under way clears it. */
 #include <string.h>
@@ -24,9 +24,9 @@ static void note_change(struct saved_bitmap *b, size_t from, size_t to)
     b->changed_to = MAX(b->changed_to, to);
 }
 
-/* Sets the bits of the extents that a write touches, in a saved bitmap and in `recent`. Returns whether they are on
- * disk. A write that continues from a recent extent is probably sequential, so the next extents get their bits now, and
- * save a sync each. */
+/* Sets the bits of the extents that a write touches, in a saved bitmap and in `recent`. Returns
+ * whether they are on disk. A write that continues from a recent extent is probably sequential, so
+ * the next extents get their bits now, which avoids a sync for each. */
 bool bits_prepare(struct replica *r, enum replica_bitmap which, uint8_t *recent, uint64_t offset,
                   size_t len)
 {
@@ -56,7 +56,8 @@ void bits_save_soon(struct replica *r, enum replica_bitmap which)
     note_change(&r->bitmaps[which], 0, bitmap_used(r));
 }
 
-/* Waits for the disk, which only a change of the replica's role or connection may do. */
+/* Saves the bitmap synchronously. Blocking is allowed only when the replica's role or connection
+ * changes. */
 int bits_save_now(struct replica *r, enum replica_bitmap which)
 {
     struct saved_bitmap *b = &r->bitmaps[which];

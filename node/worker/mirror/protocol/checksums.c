@@ -24,8 +24,8 @@
 #include "base/check.h"
 #include "node/worker/mirror/protocol/impl.h"
 
-/* The checksum of a lost sector, if its former checksum may belong to older data, which an
- * outdated mirror could match. */
+/* Replaces the checksum of a lost sector if that checksum may belong to older data. Otherwise an
+ * outdated mirror's sector could match it. */
 #define CHECKSUM_UNKNOWN UINT32_MAX
 
 static size_t extent_sectors(const struct replica *r)
@@ -175,7 +175,7 @@ bool checksums_write(struct replica *r, struct entry *e)
 
 /* --- Reading */
 
-/* A substitute takes the place of what the disk has returned. */
+/* Returns the sector's substitute if it has one (substitutes.c), or else its data in the load. */
 static const uint8_t *sector_in(const struct replica *r, const struct buffer *load, uint64_t offset)
 {
     const uint8_t *substitute = substitutes_find(r, offset, r->cfg.sector_len);
@@ -220,8 +220,8 @@ uint64_t checksums_read(struct replica *r, const struct buffer *load, uint64_t o
     return damaged;
 }
 
-/* The quick way for nearly all reads. Returns false if the load is longer than an extent, or if a sector may be
- * damaged or have a substitute. */
+/* Checks a whole load at once, which is the fast path for nearly all reads. Returns false if the
+ * load is longer than an extent, or if a sector may be damaged or have a substitute. */
 bool checksums_is_intact(struct replica *r, const struct buffer *load)
 {
     const size_t sector_len = r->cfg.sector_len, count = load->len / sector_len;
@@ -271,8 +271,9 @@ uint64_t checksums_blank_run(struct replica *r, uint64_t extent, uint64_t most)
 
 /* --- In the background */
 
-/* Returns false while the extent is being read, and once the disk has failed. A sector that cannot be read gets the
- * checksum of its tombstone, which no data matches. */
+/* Computes the checksums of an extent. Returns false while the extent is being read, and once the
+ * disk has failed. A sector that cannot be read gets the checksum of its tombstone, which no data
+ * matches. */
 static bool sum_extent(struct replica *r, uint64_t extent)
 {
     const uint64_t start = extent * extent_len(r);

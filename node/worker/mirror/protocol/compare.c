@@ -356,7 +356,8 @@ void compare_step(struct replica *r)
          * forgets that it has left, so flushes must wait for it again. */
         s->stage = STAGE_CAUGHT_UP;
         r->has_mirror_left = false;
-        /* The mirror can fetch missing points only backwards from a point that both copies have. */
+        /* Take a point now, because the mirror can fetch missing points only backwards from a point
+         * that both copies have. */
         if (past_is_exchanged(r))
             points_take_now(r);
         points_send_current(r);

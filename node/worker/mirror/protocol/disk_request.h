@@ -20,9 +20,9 @@ enum disk_verb {
      * does only the latter. */
     VERB_READ,
     VERB_WRITE,
-    VERB_SYNC, /* makes the writes durable that have ended, and perhaps the checksums */
+    VERB_SYNC, /* makes completed writes durable, and optionally the checksums */
     VERB_SYNC_POINTS,
-    VERB_SAVE_BITS, /* this save and the next are durable when they end */
+    VERB_SAVE_BITS, /* both VERB_SAVE_ requests are durable on completion */
     VERB_SAVE_STATE,
 };
 
@@ -41,7 +41,7 @@ struct disk_request {
         const struct replica_state *state;
     };
 
-    /* For the driver's own use, until it reports the end. */
+    /* The driver may use the members below until it reports the request's completion. */
     struct list link;
     int result;
 };

@@ -112,7 +112,8 @@ void generation_change_set(struct replica *r, struct replica_state *next, bool h
 {
     struct generations *g = &r->generations;
 
-    /* The in-sync list may name another peer, or may be far newer than the one that the inquiry was for. */
+    /* Repeat the inquiry: the new in-sync list may name another peer, or may be far newer than the
+     * list for which the last inquiry was made. */
     g->has_inquired = false;
     g->inquiry_ends_at = 0;
     g->has_refused_holder = false;

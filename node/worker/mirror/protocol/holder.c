@@ -39,7 +39,8 @@
 
 /* --- Flushes */
 
-/* If the list is full, the writes of the last flush are acknowledged only with those of this one. */
+/* Records which writes the newest flush covers. If the list is full, its last entry is replaced, so
+ * that entry's writes are acknowledged only with the new flush. */
 static void note_open_flush(struct replica *r)
 {
     struct open_flushes *open = &r->open_flushes;
@@ -88,7 +89,7 @@ void holder_begin(struct replica *r)
     r->first_flush = holder_request_flush(r);
 }
 
-/* Afterwards, `requested` covers all writes that are applied. */
+/* Requests a flush if one is needed for `requested` to cover all applied writes. */
 void holder_flush_writes(struct replica *r)
 {
     if (r->has_written)
@@ -166,8 +167,8 @@ enum mirror_wish holder_wish(const struct replica *r)
         return r->has_mirror_left || r->now - r->whole_at >= SILENCE_NS ? WISH_DROP : WISH_NONE;
     if (!r->cfg.state.set.is_in_sync)
         return WISH_ADD;
-    /* A mirror that stands still would have been disconnected by now, so this is the holder's own disk. The mirror is
-     * in sync, and can take over. */
+    /* A stalled mirror would have been disconnected by now, so a stall this long is in the holder's
+     * own disk. The mirror is in sync, and can take over. */
     if (r->now - r->session.moved_at >= HOLDER_LAG_NS || queue_hangs(r, HOLDER_LAG_NS))
         return WISH_RESIGN;
     return WISH_NONE;

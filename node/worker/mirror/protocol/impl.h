@@ -15,7 +15,7 @@
 #define BLOCK_HASH_LEN    16
 #define EXTENT_BLOCKS_MAX 64
 #define BLANK_RUN_MAX     256 /* extents */
-#define COMPARE_WINDOW    4   /* so many extents are compared at once */
+#define COMPARE_WINDOW    4   /* the maximum number of extents that are compared at once */
 
 /* As on the wire. The comments say what `at`, `value` and `data` are. */
 enum message_kind {
@@ -39,7 +39,7 @@ enum message_kind {
         14, /* extent, how many extents from there are blank; the answer has fewer or as many */
     /* Only in version 3 */
     MESSAGE_POINT = 15, /* since, until or 0, the point's epoch and flags */
-    /* Only in version 4. Both copies send the first four: past.c */
+    /* Only in version 4. Either copy may send ASK, RECORD, ANSWER and MORE: see past.c. */
     MESSAGE_ASK = 16, /* the request's number, -, a point_request */
     /* The request's number, first sector * 256 + count, the sectors unless they are zeros. */
     MESSAGE_RECORD = 17,
@@ -78,7 +78,7 @@ struct comparison {
     uint64_t next;      /* the first extent after the window */
     uint64_t end;       /* the extent at which to stop; later growth adds only blank space */
     uint64_t remaining; /* extents */
-    uint64_t blank_run; /* the length of the run that BLANK has asked about; 0: no answer is due */
+    uint64_t blank_run; /* the number of extents in the unanswered MESSAGE_BLANK; 0: none */
     struct buffer *checksums_load;
     bool is_peer_written; /* the mirror has said that `next` is not blank */
     bool is_full;
@@ -112,13 +112,13 @@ struct session {
     uint64_t first_whole; /* the first that followed all that it lacked */
     uint64_t sweep_flush; /* covers the writes that are not in `recent` */
     mono_ns sweep_at;
-    uint64_t common;          /* the last flush that both have on disk */
+    uint64_t common;          /* the last flush that both replicas have on disk */
     uint64_t peer_progress;   /* the progress of the mirror's disk, from its last ping */
     uint64_t slower_progress; /* the progress of the disk that is behind, at the last step */
     mono_ns moved_at; /* when `slower_progress` or `common` last changed, or no disk was behind */
     struct comparison comparison;
     enum { FETCH_NONE, FETCH_SENT, FETCH_ANSWERED } fetch;
-    uint64_t fetched_damage; /* the sectors that the mirror has called damaged */
+    uint64_t fetched_damage; /* the sectors that the mirror has reported as damaged */
     /* The mirror was known to have the same data when the block was fetched. */
     bool is_fetched_equal;
     uint64_t overwritten; /* the sectors of the fetched block that were written since the fetch */
@@ -128,13 +128,14 @@ struct session {
 
     /* The mirror's: the newest FLUSH, and the one for which it syncs. */
     struct message requested, syncing;
-    /* After READY. The holder's first message says whether the mirror has gone back. */
+    /* A message has arrived from the holder since READY. The first one tells the mirror whether it
+     * has gone back in time. */
     bool has_heard_holder;
 };
 
 /* checksums.c */
 struct checksums {
-    uint8_t *stale;      /* extents that were dirty at the start, and have not been summed again */
+    uint8_t *stale;      /* extents that were dirty at startup, and still need new checksums */
     uint8_t *written;    /* extents whose data or checksums were written since the last sweep */
     uint8_t *entries;    /* room for the checksums of one extent */
     struct buffer *load; /* the extent whose checksums are being computed */
@@ -152,7 +153,7 @@ struct generations {
     uint64_t reported; /* in the status */
     bool has_changed;  /* the image on disk, since the generation was last raised */
     bool is_trusted;   /* this process knows that its image has not gone back in time */
-    bool has_inquired; /* for the present in-sync list */
+    bool has_inquired; /* the inquiry for the present in-sync list is over */
     bool has_refused_holder;
     uint64_t wished_restart_in; /* a version */
     mono_ns inquiry_ends_at, save_at, report_at;
@@ -176,13 +177,13 @@ struct repair {
 };
 
 /* substitutes.c */
-#define SUBSTITUTE_BLOCKS 8 /* there is room for the sectors of so many blocks */
+#define SUBSTITUTE_BLOCKS 8 /* the capacity for substitute sectors, in blocks */
 
 struct substitutes {
     struct substitute {
         uint64_t offset;
         uint64_t flush;  /* the flush that covers the repair's write */
-        bool is_refused; /* the disk has not stored it */
+        bool is_refused; /* the sector did not read back correctly from the disk */
     } items[SUBSTITUTE_BLOCKS * 64];
     size_t count;
     uint8_t *data;       /* a sector for each item */
@@ -200,7 +201,7 @@ struct points {
     uint64_t first_after_step; /* the number of the first point after the clock's last step */
     int64_t steps_back;
     struct mark_request {
-        wall_ns at;       /* 0: there is none */
+        wall_ns at;       /* the requested time; 0: no request */
         mono_ns deadline; /* 0: not set yet; the next step sets it */
         enum point_purpose purpose;
         bool may_be_served; /* an earlier process may have taken this point already */
@@ -222,7 +223,7 @@ struct streams {
     struct write_stream {
         uint64_t end;
         uint64_t len,
-            unsynced_len; /* written since the last point, and since the last sync began */
+            unsynced_len; /* `len` counts from the last point, this from the last sync's start */
         uint64_t filled_end;
         mono_ns written_at;
     } items[16];
@@ -232,7 +233,7 @@ struct streams {
 /* bits.c */
 struct saved_bitmap {
     uint8_t *durable, *saving;
-    size_t changed_from, changed_to; /* bytes; `changed_to` is 0 if there are none */
+    size_t changed_from, changed_to; /* the range of bytes to save; `changed_to` is 0 if none */
     struct operation save;
     bool is_save_outdated; /* a later save has replaced `save` */
 };
@@ -257,7 +258,8 @@ enum readiness {
 struct backlog {
     struct entry *entries; /* a ring */
     size_t first, count;
-    struct entry passed[COMPARE_WINDOW]; /* comparisons that have let later entries pass */
+    /* Comparisons set aside so that later entries can proceed. */
+    struct entry passed[COMPARE_WINDOW];
     size_t passed_count;
 };
 
@@ -282,7 +284,8 @@ struct replica {
     struct mirror_losses losses; /* these two are saved now and then */
     struct mirror_scrub scrub;
     mono_ns now, wake_at;
-    mono_ns used_at; /* the application's last request; the mirror sees only its flushes */
+    /* The time of the application's last request; on the mirror, of the last flush. */
+    mono_ns used_at;
     int disk_error;
     bool is_serving, is_syncing, is_departing, is_closing;
     uint8_t *block; /* room for one */

@@ -31,7 +31,7 @@ static void keep_undecided(struct replica *r, const struct buffer *load, uint64_
     }
 }
 
-/* Without a load, the extent is blank. */
+/* `load` is NULL if the extent is blank. */
 static void answer_compare(struct replica *r, const struct message *m, const struct buffer *load)
 {
     struct message answer = { .kind = MESSAGE_DIFFER, .at = m->at };

@@ -5,7 +5,7 @@
 #define FAILURES_MAX 2
 /* A lag stays in the report for this long, because each change costs the managers a log entry. */
 #define LAG_COUNTS_NS (30 * NS_PER_S)
-/* A point that was asked for shortens the write delay until this long after its time. */
+/* A requested point shortens the write delay to 1 s, until this long after the point's time. */
 #define AFTER_POINT_NS (5 * (int64_t)NS_PER_S)
 
 static bool is_fsck_due(const struct mounting *m, const struct mirror_command *command)
@@ -126,7 +126,8 @@ void mounting_end(struct mounting *m, enum fsck_outcome outcome)
     m->running = ACTION_NONE;
 }
 
-/* A deploy asks for its point shortly ahead. That point has only what is flushed by then. */
+/* A deploy requests its point a little in advance. The write delay drops to 1 s meanwhile, because
+ * the point contains only what is flushed by its time. */
 void mounting_note_delay(struct mounting *m, uint32_t delay_s, const struct mirror_command *command,
                          wall_ns now)
 {

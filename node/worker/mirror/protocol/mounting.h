@@ -61,8 +61,8 @@ void mounting_end(struct mounting *m, enum fsck_outcome outcome);
 void mounting_note_delay(struct mounting *m, uint32_t delay_s, const struct mirror_command *command,
                          wall_ns now);
 
-/* Records the write delay in effect, and the time before which all writes of the mount are
- * flushed; MONO_NEVER: no process writes the mount back. */
+/* Updates the reported lag. `delay_s` is the write delay in effect. All writes before
+ * `flushed_until` are flushed; MONO_NEVER means that the mount has no write-back process. */
 void mounting_note_write_back(struct mounting *m, uint32_t delay_s, mono_ns flushed_until,
                               mono_ns now);
 

@@ -184,7 +184,8 @@ static void send_portion(struct replica *r)
 
 /* --- Checks */
 
-/* A new point comes first, so that the copies share one even if the newest file is damaged. */
+/* The holder takes a new point first, so that the copies share a point even if the newest file is
+ * damaged. */
 void past_begin_check(struct replica *r)
 {
     if (r->cfg.points == NULL)
@@ -219,7 +220,8 @@ bool past_end_check(struct replica *r)
 
 /* --- Events */
 
-/* The mirror's CHECK waits in its backlog, behind the point before it. */
+/* Returns whether past_receive() handles the message. On the mirror, CHECK goes through the backlog
+ * instead, so that it is applied after the point that was sent before it. */
 bool past_is_message(const struct replica *r, const struct message *m)
 {
     return (m->kind >= MESSAGE_ASK && m->kind <= MESSAGE_MORE) ||

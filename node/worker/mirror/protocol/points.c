@@ -20,9 +20,10 @@
 #include "node/worker/mirror/protocol/impl.h"
 
 #define BACKGROUND_PAUSE_NS (10 * NS_PER_MS)
-/* The managers ask for a point a few seconds ahead. A holder whose clock is behind theirs does not wait longer. */
+/* The longest wait for the time of a requested point. The managers ask only a few seconds ahead,
+ * but the holder's clock may be behind theirs. */
 #define MARK_WAIT_NS (15 * NS_PER_S)
-/* A step of the wall clock is followed when it has lasted for so many intervals. */
+/* A jump of the wall clock is followed once it has lasted for this many intervals. */
 #define CLOCK_PATIENCE 5
 
 /* The data of MESSAGE_POINT is the epoch and these flags. */
@@ -116,7 +117,8 @@ static bool receive_redate(struct replica *r, const struct message *m)
 
 static bool receive_mark(struct replica *r, uint8_t flags)
 {
-    /* The holder has served the managers' request, so this copy need not when it is promoted. */
+    /* The holder has served the managers' request, so this copy must forget it, or it would serve
+     * it again after a promotion. */
     if (r->points.of_managers.at <= r->points.clock.now + (int64_t)NS_PER_S)
         r->points.of_managers.at = 0;
     return replica_check(
@@ -358,7 +360,8 @@ void points_take_now(struct replica *r)
 
 /* --- The clock */
 
-/* A process that has just started assumes that its predecessor has served any old request. */
+/* Sets the deadline of a request for a point, and discards a request that has expired. A process
+ * that has just started assumes that its predecessor has served any old request. */
 static void watch_mark(struct replica *r, struct mark_request *m)
 {
     const int64_t interval = point_log_interval(r->cfg.points);
@@ -390,7 +393,8 @@ static void redate(struct replica *r, int64_t step)
     }
 }
 
-/* The current point ends before the step, so that no span has times of both clocks. */
+/* Follows a jump of the wall clock. The current point is ended first, so that its `since` and
+ * `until` come from the same clock setting. */
 static void follow_step(struct replica *r)
 {
     const struct point_list *all = point_log_points(r->cfg.points);
@@ -407,7 +411,8 @@ static void follow_step(struct replica *r)
     p->due_at = 0;
 }
 
-/* A rewind names its undo point by a time, so the clock makes no step meanwhile. */
+/* Advances the points' clock. A jump of the wall clock is not followed during a rewind, which
+ * identifies its undo point by a time. */
 static void read_clock(struct replica *r)
 {
     struct points *p = &r->points;

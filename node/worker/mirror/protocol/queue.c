@@ -3,12 +3,13 @@
  * The rest of the replica sees an image on which each write takes effect at once. The disk gets a read or a write only
  * when all earlier ones that conflict with it have ended. Two conflict if they overlap and one is a write.
  *
- * A window limits the bytes that wait for the disk. It follows the disk's speed, so that a request ends within a fraction
- * of a second. Anything that the loop has to wait for, such as the host's journal, stands in the same line.
+ * A window limits the bytes that wait for the disk. It follows the disk's speed, so that a request
+ * ends within a fraction of a second. This also bounds the loop's blocking calls, because the I/O
+ * that they wait for, such as the host's journal, queues at the same disk.
  *
  * Invariants:
- *   - So when a read ends, the disk has all earlier writes to its range and none of the later ones. The later ones are
- *     still in the queue, and are copied into the load.
+ *   - When a read ends, the disk has all earlier writes to its range and none of the later ones.
+ *     The later ones are still in the queue, and are copied into the load.
  *   - A write is submitted only after the undo log has synced what the write replaces.
  *   - A sync is submitted only after all earlier writes have ended. A disk's sync covers no others.
  *   - Nothing is submitted once the disk has failed. */
@@ -17,13 +18,16 @@
 #include "base/check.h"
 #include "node/worker/mirror/protocol/impl.h"
 
-/* After so long, a request counts as hung even if others end. Linux gives up on a command after the same time. */
+/* A request counts as hung after this long, even if other requests complete. Linux has the same
+ * timeout for a disk command. */
 #define REQUEST_NS (30 * NS_PER_S)
 
-/* While the application uses the disk, an extent is read in so many parts, so that no request waits behind all of it. */
+/* While the application uses the disk, an extent is read in this many parts, so that no request
+ * waits behind all of it. */
 #define YIELDING_PARTS 8
 
-/* The window is halved after a request that has taken this long, and grows after writes that have taken half of it. */
+/* The window is halved after a request that has taken this long, and grows after writes that have
+ * taken less than half as long. */
 #define SLOW_REQUEST_NS (400 * NS_PER_MS)
 
 #define BUFFER_AT(it) CONTAINER_OF(it, struct buffer, link)
@@ -227,7 +231,8 @@ static void end_read(struct replica *r, struct buffer *b, int err)
 
 /* --- Writes and syncs */
 
-/* The mirror gets a long write in pieces, which become one request again here. */
+/* Merges `b` into the last queued write if it continues that write. The mirror receives a long
+ * write in pieces, and this makes them one request again. */
 static bool join_last_write(struct replica *r, const struct buffer *b)
 {
     struct list *link = list_last(&r->queue.unfinished);
@@ -334,7 +339,9 @@ static bool has_overdue_request(const struct replica *r)
            r->now - CONTAINER_OF(oldest, const struct operation, link)->began_at >= REQUEST_NS;
 }
 
-/* Only reads count here, because holder.c compares writes and syncs with those of the mirror. */
+/* Returns whether the disk hangs. `patience` applies only to reads and bitmap saves; holder.c
+ * detects stalled writes and syncs by comparison with the mirror. Any request counts as hung after
+ * REQUEST_NS. */
 bool queue_hangs(const struct replica *r, mono_ns patience)
 {
     const struct queue *q = &r->queue;
@@ -352,7 +359,8 @@ bool queue_hangs(const struct replica *r, mono_ns patience)
     return false;
 }
 
-/* A disk that still answers the application's reads may hang all the same, as when its file system is frozen. */
+/* Returns whether the operation counts as progress towards a flush. The application's reads do not,
+ * because a disk can serve reads while writes hang, as when its file system is frozen. */
 static bool brings_flush_nearer(struct operation *o)
 {
     if (o->request.verb == VERB_READ)
@@ -360,7 +368,8 @@ static bool brings_flush_nearer(struct operation *o)
     return o->request.verb != VERB_SAVE_STATE;
 }
 
-/* The requests that were under way together halve the window only once. */
+/* Adapts the window to the time that a request took. Slow requests that were in flight together
+ * halve it only once. */
 static void adjust_window(struct replica *r, const struct operation *o)
 {
     struct queue *q = &r->queue;

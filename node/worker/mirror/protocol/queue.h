@@ -14,11 +14,11 @@ enum pool_name {
     POOL_WRITES,     /* the data of the backlog's entries, until it is on the disk */
     POOL_BACKLOG,    /* the loads that the backlog's entries need */
     POOL_READS,      /* of the application */
-    POOL_BACKGROUND, /* comparisons, repairs, and other work that nobody waits for */
+    POOL_BACKGROUND, /* comparisons, repairs, and other background work */
     POOL_COUNT
 };
 
-/* A request to the disk, with what the replica knows of it. */
+/* A disk request, with the replica's bookkeeping for it. */
 struct operation {
     struct disk_request request;
     struct list link; /* in the queue's `running` */
@@ -42,11 +42,11 @@ struct buffer {
     } state;
     uint64_t offset; /* in the image */
     size_t len;
-    size_t blockers;     /* the earlier unfinished buffers that must end first */
+    size_t blockers;     /* how many earlier, conflicting buffers must finish first */
     uint64_t hold;       /* the write also waits for this sync of the points: points/log.h */
     bool is_before_sync; /* the pending sync covers this write */
     bool has_failed;     /* a part of the read has failed */
-    bool is_released;    /* it is freed when the disk has finished with it */
+    bool is_released;    /* free the buffer as soon as the disk has finished with it */
 };
 
 struct pool {
@@ -76,7 +76,7 @@ struct queue {
     size_t window;    /* the backlog waits while `unwritten` is this large */
     mono_ns narrowed_at;
 
-    uint64_t progress; /* counts the ends of operations that a flush may wait for */
+    uint64_t progress; /* counts the completed operations that a flush may depend on */
     bool has_ended_any;
     mono_ns ended_at; /* when an operation was last seen to end */
 };
@@ -89,9 +89,9 @@ void buffers_step(struct replica *r);
 
 bool pool_has_room(const struct replica *r, enum pool_name pool, size_t len);
 struct buffer *buffer_new(struct replica *r, enum pool_name pool, size_t len); /* NULL: no room */
-/* Its members and its data stay readable until the next buffer is made. */
+/* The buffer's members and data stay readable until the next buffer_new(). */
 void buffer_free(struct replica *r, struct buffer *b);
-/* Adds `next` to `b`, if its memory follows that of `b`. */
+/* Merges `next` into `b` if its memory directly follows that of `b`. Returns whether it did. */
 bool buffer_absorb(struct replica *r, struct buffer *b, const struct buffer *next);
 
 /* --- queue.c */
@@ -105,7 +105,8 @@ bool queue_hangs(const struct replica *r, mono_ns patience);
 /* Returns whether `*load` is ready. If it is NULL, begins that load, unless the pool has no room. */
 bool load_range(struct replica *r, enum pool_name pool, struct buffer **load, uint64_t offset,
                 size_t len);
-/* Returns whether the range's checksums can be read without waiting. `*load` is in use until then. */
+/* Returns whether the range's checksums can be read without blocking. If not, starts to load them
+ * into the cache; `*load` tracks that request until a call returns true. */
 bool load_checksums(struct replica *r, enum pool_name pool, struct buffer **load, uint64_t offset,
                     size_t len);
 void load_release(struct replica *r,

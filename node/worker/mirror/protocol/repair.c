@@ -116,7 +116,7 @@ static int continue_read(struct replica *r, struct replica_read *read)
         return -EIO;
     if (p->is_running && sectors_in(r, p->block, read->offset, read->len) != 0)
         return -EAGAIN;
-    /* A repair may have found that the damage in this load was transient. */
+    /* Read the range again after a repair, which may have found that the damage was transient. */
     if (read->repairs != p->count)
         load_release(r, &read->load);
     read->repairs = p->count;
@@ -188,8 +188,9 @@ static bool load_block(struct replica *r)
     return load_range(r, POOL_BACKGROUND, &r->repair.load, r->repair.block, block_len(r));
 }
 
-/* Writes the good sectors of the mirror's answer, once the disk has supplied what those writes need. They pass the
- * backlog, whose writes to the same sectors must come later. */
+/* Writes the good sectors of the mirror's answer, once the disk has supplied what those writes
+ * need. They bypass the backlog, because its writes to the same sectors are newer and must be
+ * applied later. */
 static void use_answer(struct replica *r)
 {
     const uint64_t block = r->repair.block;
@@ -241,8 +242,8 @@ static bool mirror_may_connect(const struct replica *r)
     return r->now - p->connected_at < SILENCE_NS || r->now - p->mirror_seen_at < REBOOT_NS;
 }
 
-/* Asks the mirror for the block, once there is room for its answer. A disk whose refused sectors leave no
- * such room has failed. */
+/* Asks the mirror for the block, once there is room for its sectors among the substitutes. If that
+ * room is taken by sectors that the disk has refused to store, the disk counts as failed. */
 static void fetch(struct replica *r)
 {
     struct session *s = &r->session;

@@ -339,7 +339,7 @@ static void abandon_session(struct replica *r)
 void replica_disconnect(struct replica *r)
 {
     r->cfg.io->disconnect(r->cfg.ctx);
-    /* The mirror's messages end with their connection, like those that are still in the socket. */
+    /* A mirror discards the messages in its backlog, just as those still in the socket are lost. */
     if (!r->is_serving)
         backlog_clear(r);
     abandon_session(r);
@@ -444,7 +444,8 @@ mono_ns replica_step(struct replica *r, mono_ns now)
 
     r->now = now;
     r->wake_at = now + REPLICA_TICK_NS;
-    /* A mirror whose backlog is full does not listen, so it cannot know of any silence. */
+    /* A mirror whose backlog is full does not read from the socket, so that time does not count as
+     * silence. */
     if (s->was_heard || !replica_can_receive(r))
         s->heard_at = now;
     s->was_heard = false;

@@ -55,7 +55,9 @@ struct replica_io {
     void (*disconnect)(void *ctx);
     void (*detach)(void *ctx);       /* the flushes that wait have failed, and the mount is over */
     wall_ns (*wall_time)(void *ctx); /* needed only with points */
-    void (*release)(void *ctx, struct slice memory); /* any part may become zeros; may be NULL */
+    /* Lets the driver reclaim unused memory, any part of which may then read as zeros. May be
+     * NULL. */
+    void (*release)(void *ctx, struct slice memory);
 };
 
 struct replica_config {
@@ -68,13 +70,13 @@ struct replica_config {
     size_t sync_every;    /* bytes; at most twice as many are written and not on disk */
     /* The maximum length of one read or write, and of the data of a message. */
     size_t write_len_max;
-    size_t queue_depth; /* so many writes or messages can wait for the disk */
-    /* Bytes for the waiting writes. The content that they replace gets as many, and so do reads.
-     * At least an extent and four writes. */
+    size_t queue_depth; /* how many writes or messages can wait for the disk */
+    /* The size in bytes of each of three pools: for waiting writes, for the content that they
+     * replace, and for reads. It must be at least an extent, and at least 4 * `write_len_max`. */
     size_t queue_len;
     bool joins_syncs;      /* a sync for a single write is replaced by making that write durable */
-    bool has_no_checksums; /* the disk has no room for them, and `io` drops what is written */
-    /* Borrowed; may be NULL. A block must not straddle POINT_RECORD_SECTORS. */
+    bool has_no_checksums; /* the disk has no room for checksums, so `io` discards them */
+    /* Borrowed; may be NULL. A block must not cross a multiple of POINT_RECORD_SECTORS sectors. */
     struct point_log *points;
     struct replica_state state;
     /* As saved. Borrowed until the end; their length limits the size of the volume. */
@@ -88,14 +90,16 @@ NODISCARD int replica_new(const struct replica_config *cfg, struct replica **out
 /* Accepts NULL. The disk must have finished with all requests. */
 void replica_free(struct replica *r);
 
-/* From the managers. An in-sync list is ignored if it is not newer, or does not have this copy's key. */
+/* Applies a command from the managers. An in-sync list is ignored if it is not newer, or does not
+ * have this copy's key. */
 void replica_command(struct replica *r, const struct mirror_command *command);
 void replica_end_request(struct replica *r, struct disk_request *request, int err);
 mono_ns replica_step(struct replica *r, mono_ns now); /* returns the time of the next step */
 bool replica_needs_step(const struct replica *r);     /* a read since that step has made work */
 struct mirror_status replica_status(const struct replica *r);
 
-/* Asks the holder for a marked point of that time by this machine's wall clock. It replaces an earlier such request. */
+/* Asks the holder to take a marked point at the time `at`, by this machine's wall clock. Replaces
+ * the request of an earlier call. */
 void replica_mark_point(struct replica *r, wall_ns at);
 
 /* For programs that read the image by themselves. A sector's checksum is its hash xor that of zeros. */
@@ -122,7 +126,7 @@ uint64_t replica_accepted(const struct replica *r); /* the last write, unless it
 uint64_t replica_applied(const struct replica *r);  /* the last write that a read sees */
 uint64_t replica_flushed(const struct replica *r);  /* the last write that is safe */
 
-/* The caller sets the range, and zeros the rest. */
+/* A read in progress. The caller sets `offset` and `len`, and zeroes the other members. */
 struct replica_read {
     uint64_t offset;
     size_t len;

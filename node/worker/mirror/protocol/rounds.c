@@ -9,7 +9,8 @@
 
 #define BUSY_PERIOD_NS (400 * NS_PER_MS) /* from the start of one round to that of the next */
 #define IDLE_PERIOD_NS (500 * NS_PER_MS)
-/* Even after a long round there is a pause, or a process that waits for the mount might never get it. */
+/* The minimum pause between rounds. Without it, a process that waits for the lock to mount or
+ * unmount the volume might starve. */
 #define PAUSE_NS (2 * NS_PER_MS)
 /* Half of the limit on dirty data that newer kernels enforce, because writers continue until the
  * next check. */
@@ -18,7 +19,8 @@
 
 mono_ns rounds_due(const struct rounds *r, uint32_t delay_s)
 {
-    /* A longer delay is meant for slow disks, so it leaves a quarter for the round itself. */
+    /* A delay above 1 s is meant for slow disks, so a quarter of it is reserved for the round
+     * itself. */
     const mono_ns period = delay_s > 1   ? delay_s * NS_PER_S / 4 * 3
                            : r->was_idle ? IDLE_PERIOD_NS
                                          : BUSY_PERIOD_NS;
@@ -26,7 +28,8 @@ mono_ns rounds_due(const struct rounds *r, uint32_t delay_s)
     return MAX(r->began + period, r->ended + PAUSE_NS);
 }
 
-/* The kernel counts overwrites only for the whole host, so any growth there may be this volume's. */
+/* Overwrites show up only in the host's total of dirty data, so any growth of that total may come
+ * from this volume. */
 bool rounds_must_throttle(struct rounds *r, struct dirty_data b, mono_ns now)
 {
     r->least_of_host = MIN(r->least_of_host, b.of_host);
@@ -40,7 +43,9 @@ void rounds_end(struct rounds *r, struct round last)
     r->ended = last.ended;
     r->was_idle = last.written == 0;
     r->least_of_host = last.dirty_of_host;
-    /* The growth was another file system's, whose writer must not keep slowing this volume down. */
+    /* A throttled round that wrote little shows that the dirty data belonged to another file
+     * system. Ignore the host's total for a while, so that it does not keep throttling this
+     * volume. */
     if (last.has_throttled && last.written < DIRTY_MAX / 4)
         r->ignores_host_until = last.ended + IGNORES_HOST_NS;
 }

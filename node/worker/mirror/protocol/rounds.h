@@ -16,7 +16,7 @@ struct dirty_data {
     uint64_t of_host;     /* the dirty data of all file systems */
 };
 
-/* It starts as zeros. */
+/* Initialise with zeros. */
 struct rounds {
     mono_ns began, ended; /* the last round */
     bool was_idle;
@@ -27,7 +27,8 @@ struct rounds {
 /* Returns when the next round has to begin. */
 mono_ns rounds_due(const struct rounds *r, uint32_t delay_s);
 
-/* Returns whether a round has to begin now, during which writers wait. */
+/* Returns whether there is so much dirty data that a round must begin now, with writers
+ * throttled. */
 bool rounds_must_throttle(struct rounds *r, struct dirty_data b, mono_ns now);
 
 struct round {

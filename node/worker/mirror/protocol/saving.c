@@ -69,7 +69,8 @@ static uint64_t first_unsaved(const struct replica *r, uint64_t offset, uint64_t
     return end;
 }
 
-/* One sector in 2^32 has the checksum of zeros by chance. So at least a block must be blank, which data never is. */
+/* Returns whether the checksums show that the range is all zeros. One sector in 2^32 has the
+ * checksum of zeros by chance, so at least a block's worth of sectors is tested. */
 static bool is_surely_blank(struct replica *r, uint64_t offset, uint64_t end)
 {
     const uint64_t len = MAX(end - offset, block_len(r));

@@ -72,8 +72,8 @@ void streams_sync_has_begun(struct replica *r)
     }
 }
 
-/* The space is read first, because a checksum does not prove that it has only zeros. Space that was never written
- * costs the disk nothing to read. */
+/* Writes the zeros ahead of a stream. The range has been read first, because checksums do not prove
+ * that it is all zeros. Reading space that was never written costs no disk I/O. */
 void streams_step(struct replica *r)
 {
     struct buffer *fill = r->streams.fill;

@@ -56,7 +56,8 @@ void substitutes_remove(struct replica *r, uint64_t offset, size_t len)
             remove_at(r, i);
 }
 
-/* The next read of such a sector asks the disk again, and repairs the sector once more if that fails. */
+/* Forgets the sectors that the disk has refused to store. The next read of one goes to the disk
+ * again, and repeats the repair if it fails. */
 void substitutes_remove_refused(struct replica *r)
 {
     for (size_t i = r->substitutes.count; i-- > 0;)

@@ -84,7 +84,7 @@ struct setup {
     size_t file_count;
     bool may_find, must_fetch;
     bool may_downgrade; /* the user has named the one file to install */
-    bool only_votes;    /* SETUP_MANAGERS: they join drained */
+    bool only_votes;    /* SETUP_MANAGERS: the new managers join drained */
     bool keeps_firewall;
     bool has_terminal;
     const char *manager; /* the address to join */

@@ -9,7 +9,8 @@
 #include "node/shared/object/image_name.h"
 #include "runtime/build.h"
 
-#define OTHER_IMAGES_MAX (NODE_IMAGES_MAX / 2) /* the rest is for images that are to be kept */
+/* The limit for images that are not on the keep list; the other half is reserved for that list. */
+#define OTHER_IMAGES_MAX (NODE_IMAGES_MAX / 2)
 
 /* --- Bases */
 
@@ -56,7 +57,8 @@ static int append(json_t **array, json_t *item)
     return json_array_append_new(*array, item) < 0 ? -ENOMEM : 0;
 }
 
-/* A Dockerfile names its base by a tag, so an image without one is left out. */
+/* Records a built image or a possible base image, to match them later. An untagged image cannot be
+ * a base, because a Dockerfile names its base by a tag. */
 static int note_for_bases(struct image_report *r, const struct image_info *image)
 {
     const bool is_built = image_has_built_name(image);

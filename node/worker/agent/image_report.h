@@ -25,7 +25,7 @@ void image_report_add(struct image_report *r, const struct image_info *image,
 NODISCARD int image_report_finish(struct image_report *r);
 void image_report_deinit(struct image_report *r);
 
-/* Whether a deploy has named the image. */
+/* Whether the image has a name of the kind that a deploy gives to the images it builds. */
 bool image_has_built_name(const struct image_info *image);
 /* Whether a user has named it, or a build has fetched it from a node; no registry is known to have it. */
 bool image_may_be_base(const struct image_info *image);

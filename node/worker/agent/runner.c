@@ -143,7 +143,8 @@ static bool settle(struct runner *tr, wall_ns wall)
     return true;
 }
 
-/* A start that is slow cannot be told from one that hangs, so each attempt gets twice the time of the last. */
+/* Marks late containers unhealthy once their extra time is up. A slow start cannot be told from a
+ * hang, so that time doubles with each restart. */
 static void limit_late_start(struct runner *tr, mono_ns now)
 {
     for (unsigned i = 0; i < TASK_CONTAINERS_MAX && tr->task != NULL; i++) {
@@ -350,8 +351,9 @@ void runner_result(struct runner *tr, const struct agent_result *r, mono_ns now,
     status_update(tr, wall);
 }
 
-/* Compose lets a container go on that has failed its check, so files rely on that for a slow start. The first attempt
- * still ends, which makes a bad update fail early. */
+/* Returns whether a starting container may keep running after a failed health check. Compose allows
+ * this, and Compose files rely on it for slow starts. A task's first attempt is still stopped, so
+ * that a bad update fails early. */
 static bool may_start_slowly(const struct runner *tr, const struct runner_container *c)
 {
     return c->awaits_health && tr->status.state <= TASK_STARTING && tr->task != NULL &&

@@ -28,8 +28,8 @@ struct runner_container {
     bool started;       /* once; it never is again */
     bool awaits_health; /* started, first health result is due */
     bool unhealthy;
-    bool
-        is_late; /* it has failed its check before it ever passed, and may go on until `late_until` */
+    /* Failed its health check before ever passing it, but may keep running until `late_until`. */
+    bool is_late;
     bool has_volumes; /* the container has anonymous volumes, including those of its image */
     bool exited, oom_killed, is_lost;
     int64_t exit_code;

@@ -132,7 +132,8 @@ static void step_hook(struct floating *f, struct entry *e, bool has_leader, mono
         e->has_hook && has_leader && e->holding.state == HOLDING_HELD ? e->wanted.epoch : 0, now);
 }
 
-/* Only the hook acts on a name: no interface gets it, and no other machine on the LAN can claim it. */
+/* Handles a floating DNS name. Only the hook is run: unlike an address, a name is not assigned to
+ * an interface, and no other machine on the LAN can claim it. */
 static bool step_name(struct floating *f, struct entry *e, bool has_leader, mono_ns now)
 {
     const char *obstacle =
@@ -235,7 +236,8 @@ static void on_step(uv_timer_t *timer)
         f->cfg.on_change(f->cfg.ctx);
 }
 
-/* The managers store each address and name in one spelling. */
+/* Comparing the text is enough, because the managers store addresses and names in canonical
+ * form. */
 static struct entry *find_or_add(struct floating *f, const char *text)
 {
     struct entry *e = f->entries;

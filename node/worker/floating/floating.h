@@ -12,7 +12,8 @@ struct floating_config {
     struct id self;
     const char *hook; /* borrowed for good; NULL: none */
     mono_ns hook_limit;
-    /* Borrowed for good; NULL: use a public address of an interface, if there is one. */
+    /* Borrowed for the lifetime of this module. NULL: use a public address of an interface, if
+     * there is one. */
     const char *public_address;
     void *ctx;
     bool (*has_leader)(void *ctx);

@@ -33,7 +33,8 @@ void source_check_free(struct source_check *c)
 
 /* --- Paths */
 
-/* A new file system has only "lost+found". */
+/* Returns whether the directory has any entry but "lost+found", which even a new file system
+ * has. */
 static bool has_entries(const char *path)
 {
     DIR *dir = opendir(path);
@@ -56,8 +57,8 @@ static bool is_in_folder(const char *path, const char *folder)
     return strncmp(path, folder, len) == 0 && (len == 1 || path[len] == '\0' || path[len] == '/');
 }
 
-/* NFS and CIFS show the address of their server among their options. The last mount that has the path hides the
- * earlier ones. */
+/* Finds the NFS or CIFS server of the path in the mount option "addr". The last mount that contains
+ * the path counts, because it hides the earlier ones. */
 static void find_server(struct source_check *c)
 {
     char *path = realpath(c->name, NULL), line[8192];

@@ -10,7 +10,7 @@ struct source_check;
 
 /* Copies `name`. Returns owned; NULL: there is no memory or no thread for it. */
 struct source_check *source_check_begin(const char *name);
-/* Borrowed from the check; NULL: it has not ended. */
+/* Returns the result, borrowed from the check, or NULL while the check is running. */
 const struct source_report *source_check_result(const struct source_check *c);
 /* May be called while the check runs; accepts NULL. */
 void source_check_free(struct source_check *c);

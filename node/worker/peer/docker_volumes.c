@@ -15,7 +15,7 @@
 #include "base/sys/clock.h"
 #include "base/sys/file.h"
 
-#define LIST_NS   NS_PER_S /* a deploy waits for the answer */
+#define LIST_NS   NS_PER_S /* short, because a deploy waits for the list */
 #define DEPTH_MAX 32
 
 /* Docker's own packages, and the snap that Ubuntu offers. */

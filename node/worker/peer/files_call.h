@@ -25,7 +25,7 @@ struct files_call {
     const char *path; /* STAT, READ, WRITE; borrowed until the call has begun */
     unsigned flags;   /* WRITE: enum files_write_flag */
     wall_ns time;     /* of a point */
-    wall_ns later;    /* COMPARE_POINTS: of the other point; 0: the files that are in use */
+    wall_ns later;    /* COMPARE_POINTS: the time of the second point; 0: the live files */
     int socket;       /* of the archive; -1 for STAT, CHANGES and COPY_POINT */
     void (*on_found)(void *owner,
                      const struct path_info *info); /* STAT, READ, and before bytes of points */

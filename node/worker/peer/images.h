@@ -26,7 +26,8 @@ struct images_config {
     bool (*is_manager)(void *ctx, const struct id *node);
     /* A registry has resolved a tag. `image` is NAME@DIGEST, borrowed for the call. */
     void (*on_registry_answer)(void *ctx, const char *image);
-    /* This node is asked what a name means here, as it is before a service gets that image. */
+    /* Called when this node is asked to resolve an image name locally, which happens before a
+     * service gets that image. */
     void (*on_name_asked)(void *ctx);
     void *ctx;
 };

@@ -213,7 +213,8 @@ static bool is_better(const struct resolution *r, const struct id *node,
     return is_source(a) || (a->origin == IMAGE_FROM_PEER && id_cmp(node, &r->images->cfg.self) < 0);
 }
 
-/* Both answers are about one image, but that of an older node lacks the volumes. */
+/* Moves the list of volumes between two answers about the same image, if `to` lacks it, as an older
+ * node's answer does. */
 static void move_volumes(struct image_answer *from, struct image_answer *to)
 {
     if (to->knows_volumes)
@@ -266,7 +267,8 @@ static void on_own_answer(void *owner, int err, const struct image_answer *answe
     advance(r);
 }
 
-/* For a digest, the runtime may have answered without asking a registry. */
+/* Reports that a registry has resolved a tag. Skips references with a digest, for which the runtime
+ * may have answered without asking a registry. */
 static void note_resolved(const struct resolution *r, const char *digest)
 {
     char pinned[sizeof(r->present)];

@@ -47,7 +47,8 @@ static void on_set_aside(void *reply, int err, const char *message, const struct
     peer_reply(reply, 0, &a);
 }
 
-/* The user may not have meant this node, so the data stays for a day. */
+/* Keeps the data of a volume that is being removed for a day, in case the user did not mean the
+ * volume on this node. */
 static void set_aside(const struct peer_call *call, const char *volume)
 {
     char key[] = LABEL_VOLUME_EXPIRES, expires[24];

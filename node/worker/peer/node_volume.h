@@ -12,14 +12,15 @@ FIELDS_STRUCT(volume_question, VOLUME_QUESTION_FIELDS);
 
 /* `err` and `message` are the runtime's error. Tags 3 to 6 describe the volume, unless it was
  * removed. */
-#define VOLUME_ANSWER_FIELDS(X, S)                                                                 \
-    X(S, 1, I64, RANGE(-100000, 0), err, NULL, OPTIONAL)                                           \
-    X(S, 2, STR, LEN(1024), message, NULL, OPTIONAL)                                               \
-    X(S, 3, STR, LEN(4095), mountpoint, NULL, OPTIONAL)                                            \
-    X(S, 4, MAP_STR, COUNT(1024), labels, NULL, OPTIONAL)                                          \
-    X(S, 5, MAP_STR, COUNT(1024), options, NULL, OPTIONAL)                                         \
-    X(S, 6, TIME, ANY, created, NULL, OPTIONAL)                                                    \
-    X(S, 7, BOOL, ANY, sets_aside, NULL, OPTIONAL)       /* false: its version deletes the data */ \
+#define VOLUME_ANSWER_FIELDS(X, S)                         \
+    X(S, 1, I64, RANGE(-100000, 0), err, NULL, OPTIONAL)   \
+    X(S, 2, STR, LEN(1024), message, NULL, OPTIONAL)       \
+    X(S, 3, STR, LEN(4095), mountpoint, NULL, OPTIONAL)    \
+    X(S, 4, MAP_STR, COUNT(1024), labels, NULL, OPTIONAL)  \
+    X(S, 5, MAP_STR, COUNT(1024), options, NULL, OPTIONAL) \
+    X(S, 6, TIME, ANY, created, NULL, OPTIONAL)            \
+    /* False: an older node, which deletes the data. */    \
+    X(S, 7, BOOL, ANY, sets_aside, NULL, OPTIONAL)         \
     X(S, 8, STR, LEN(255), set_aside_as, NULL, OPTIONAL) /* the plain files */
 FIELDS_STRUCT(volume_answer, VOLUME_ANSWER_FIELDS);
 

@@ -18,7 +18,7 @@ FIELDS_STRUCT(service_images, SERVICE_IMAGES_FIELDS);
 NODISCARD int service_images_add(struct service_images *set, const char *image);
 bool service_images_have(const struct service_images *set, const struct image_info *image);
 
-/* Whether a deploy has named it, below shoal.alt/, and it has no other name. */
+/* Whether the image's only names are those that a deploy gives, below shoal.alt/. */
 bool image_is_built(const struct image_info *image);
 
 /* `set` is borrowed for the call, and unused after an error. */

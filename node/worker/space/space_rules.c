@@ -35,7 +35,7 @@ uint64_t points_share_of_disk(int64_t room, const uint64_t *used, size_t count)
 
     for (size_t i = 0; i < count; i++)
         pool += (int64_t)used[i];
-    /* Each round raises the share by what the volumes below it leave. */
+    /* Each round redistributes the space left over by volumes that use less than the share. */
     do {
         uint64_t rest = (uint64_t)MAX(pool, 0) / 2;
         size_t takers = 1;

@@ -31,9 +31,10 @@ uint64_t disk_limit_bytes(const struct disk_limit *limit, const struct disk_usag
 enum disk_level disk_level_of(const struct disk_limit *limit, const struct disk_usage *usage,
                               enum disk_level before);
 
-/* Returns how many bytes the points of one volume may take, if no label says so. All such points together get half of the
- * space that is free or theirs, and a volume gets what the others do not need of their equal parts. `room` is free above the
- * limit, and `used` has the bytes of each of those volumes, this one's first. */
+/* Returns how many bytes a volume's points may use if no label sets a limit. All such volumes share
+ * half of the sum of the free space and the space their points use. Each gets an equal part, plus
+ * what the others leave unused. `room` is the free space above the disk limit. `used` has the bytes
+ * of each volume's points, starting with this volume. */
 uint64_t points_share_of_disk(int64_t room, const uint64_t *used, size_t count);
 
 struct image_limits {

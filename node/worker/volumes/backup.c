@@ -278,7 +278,8 @@ bool copy_is_fetched(const char *dir)
     return access(path_of("%s/labels", dir).text, F_OK) == 0;
 }
 
-/* The labels of the original would make the copy a part of the original's stack. */
+/* Replaces the labels of a volume restored under another name from a stack's backup. With the
+ * original labels, it would belong to the original stack. */
 static int relabel_copy(const struct copy_command *command, struct str_map *labels)
 {
     if (!backup_is_part(command->backup) ||

@@ -1,5 +1,5 @@
-/* Gives a backup of a mirrored volume a point to read, so that no file is copied. No task is frozen either, except
- * for a moment in the backup of a stack. */
+/* Lets the backup of a mirrored volume read from a point, so that no files need to be copied first.
+ * Tasks are not frozen, except briefly for the backup of a stack. */
 #include <errno.h>
 #include <string.h>
 #include <sys/mount.h>

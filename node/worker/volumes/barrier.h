@@ -7,10 +7,11 @@
 
 #include "node/worker/volumes/copier_impl.h"
 
-/* On the loop, with a new command in `wanted`: passes its barrier on to the running job. */
+/* Passes the barrier of a new command in `wanted` to the running job. Call it on the event loop. */
 void barrier_follow(struct copy *c);
 
-/* On the thread. A job that is not a part of a stack's backup does not wait.  ERR_TIMEOUT, -ECANCELED */
+/* Waits on the job's thread until all nodes have reached the barrier. Returns at once unless the
+ * job is part of a stack's backup.  ERR_TIMEOUT, -ECANCELED */
 NODISCARD int barrier_await(struct copy *c, enum barrier barrier);
 
 #endif /* NODE_WORKER_VOLUMES_BARRIER_H */

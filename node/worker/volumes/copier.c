@@ -215,8 +215,9 @@ static const struct copy *image_of(const struct copy *c)
     return NULL;
 }
 
-/* Whether the image that `c` is to fill is being unmounted or mounted. If mounting fails, the job begins all the same,
- * and reports that. So does an undo, which may have nothing to do. */
+/* Whether the job must wait because the image that `c` is to fill is being unmounted or mounted. If
+ * mounting fails, the job starts anyway and reports the failure. An undo does not wait for a mount,
+ * because it may have nothing to do. */
 static bool awaits_mount(const struct copy *c)
 {
     const struct copy *image = command_replaces_data(&c->wanted) ? image_of(c) : NULL;
@@ -422,7 +423,8 @@ static void remove_left(struct copier *c, const struct deletion *d)
     runtime_volume_remove(c->cfg.runtime, d->volume, on_call_done, c);
 }
 
-/* The description can be seconds old. Data must not be deleted for space that a user has just freed. */
+/* Rechecks the disk if the node's description says that it is full. The description can be seconds
+ * old, and no data must be deleted if a user has just freed space. */
 static bool is_disk_full(const struct copier *c)
 {
     return c->cfg.description != NULL && c->cfg.description->problems.disk_full &&
@@ -471,7 +473,8 @@ static void on_listed(void *owner, UNUSED int err, UNUSED const char *message)
 {
     struct copier *c = owner;
 
-    /* On a full disk, removed volumes expire early. One goes in each round, because that may suffice. */
+    /* On a full disk, removed volumes expire early. Delete only one per round, because that may
+     * free enough space. */
     if (c->gives_way.expires != 0)
         IGNORE(str_list_append(&c->expired,
                                c->gives_way.name.text)); /* the next round finds it again */
@@ -563,7 +566,8 @@ static int note_pending(void *arg, UNUSED int dir_fd, const char *entry)
     return c == NULL ? 0 : str_set(&added->error, c->obstacle);
 }
 
-/* The images come first: the files of one move on to the other directory, and must not be missed in both. */
+/* Scans MIRRORS_DIR before COPIES_DIR. An image's files may move from the first to the second
+ * meanwhile, so the opposite order could miss them in both. */
 int copier_list_pending(struct copier *c, const char *state_dir, struct pending_copy_list *out)
 {
     struct pending_search s = { c, path_of("%s/" VOLUMES_DIR "/" MIRRORS_DIR, state_dir), out };

@@ -18,7 +18,7 @@
 
 struct oldest_removed {
     struct path name;
-    uint64_t expires; /* seconds; 0: there is none */
+    uint64_t expires; /* Unix time in seconds; 0: no removed volume was found */
 };
 
 struct copier {
@@ -73,19 +73,20 @@ struct copy {
     struct baseline baseline;
     struct peer_stream *question;
     wall_ns taken_at;
-    wall_ns point_at; /* of the point that a backup reads, or 0 */
+    wall_ns point_at; /* the time of the point that a backup reads, or 0 */
 
     /* A mirrored copy */
     struct process_child server, mounter, loss_finder, write_back;
-    bool remounts_sync; /* what the last remount was to achieve */
+    bool remounts_sync; /* the last remount asked for synchronous writes */
     mono_ns find_losses_at;
     mono_ns restart_at; /* of its process, after an error of the disk */
     struct mounting mounting;
-    bool is_precopied;    /* its first image has the files of `baseline` */
+    bool is_precopied;    /* the new image already has the files as of `baseline` */
     uint64_t points_used; /* bytes of points, as the copy's process has last reported */
     bool has_reported;
     uint64_t awaited_room; /* bytes that points are to give up, so that the volume can grow */
-    /* When a holder that cannot reach its mirror tries a relay; 0: it can reach it. */
+    /* The time at which a holder that cannot reach its mirror tries a relay; 0 while the mirror is
+     * reachable. */
     mono_ns relay_at;
     bool was_relayed;
     bool may_serve;
@@ -123,8 +124,8 @@ NODISCARD int copy_start(struct copy *c, int (*run)(struct background_job *bg),
                          void (*done)(struct background_job *bg, int err));
 void copy_ended(struct copy *c); /* the last call of `done` */
 void copier_report(struct copier *c);
-/* For the holder's copy of a mirrored volume. A job that fills its image must not lose the mount, and
- * repeats its work once the volume is mounted again or has grown. */
+/* `image` is the holder's copy of a mirrored volume. It must stay mounted while a job is filling
+ * it. copy_resume_filling() retries that job after the volume has been remounted or has grown. */
 bool copy_is_being_filled(const struct copy *image);
 void copy_resume_filling(const struct copy *image);
 void copier_call_ended(struct copier *c); /* one of `calls`; may free the copier */

@@ -32,8 +32,9 @@ NODISCARD int data_dir_recover(struct background_job *bg, const char *data_dir);
 NODISCARD int data_dir_check_exchange(struct background_job *bg, const char *from,
                                       const char *data_dir);
 
-/* For a mirrored volume that is mounted on `data_dir`. The first fails if the files of `from` certainly do not fit in
- * place of the present ones. Both then set the copy's `needed_size`, and name it.  -ENOSPC */
+/* For a mirrored volume mounted on `data_dir`. data_dir_check_image() fails if the files of `from`
+ * certainly do not fit in place of the present ones; data_dir_refuse_as_too_small() always fails.
+ * On failure, both set the copy's `needed_size` and give it in the error message.  -ENOSPC */
 NODISCARD int data_dir_check_image(struct background_job *bg, const char *from,
                                    const char *data_dir);
 NODISCARD int data_dir_refuse_as_too_small(struct background_job *bg, const char *from,

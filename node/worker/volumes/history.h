@@ -10,9 +10,9 @@
 /* The beginnings of tags */
 #define TAG_CLUSTER   "cluster-"
 #define TAG_COMPANION "companion-" /* in its place, so that no --keep option counts the snapshot */
-#define TAG_PART      "part-"      /* the same, for a part of the backup of a stack */
+#define TAG_PART      "part-"      /* like TAG_COMPANION, for a part of a stack's backup */
 #define TAG_STACK     "stack-"
-#define TAG_BACKUP    "backup-" /* the ID of that backup */
+#define TAG_BACKUP    "backup-" /* followed by the ID of a stack's backup */
 #define TAG_SET       "set-"
 #define TAG_MEMBER    "member-"
 #define TAG_JOB       "job-"

@@ -1,6 +1,8 @@
-/* node/worker/volumes/image_size.h - Estimates the size that a mirrored volume needs for a tree of files.
+/* node/worker/volumes/image_size.h - Estimates the size that a mirrored volume needs for a tree of
+ * files.
  *
- * The estimate is generous, and each failure raises it. So a volume that follows it ends up large enough. */
+ * The estimate is generous, and exceeds any size that has proved too small. So growing and retrying
+ * eventually succeeds. */
 #ifndef NODE_WORKER_VOLUMES_IMAGE_SIZE_H
 #define NODE_WORKER_VOLUMES_IMAGE_SIZE_H
 

@@ -36,9 +36,10 @@
 #define MOUNTER_MS    10
 #define ANSWER_MS     8000
 #define RETRY_NS      (2 * NS_PER_S)
-#define DISK_RETRY_NS (10 * NS_PER_S)  /* long enough for a failover to happen first */
-#define ROOM_WAIT_NS  (300 * NS_PER_S) /* a pin may keep points from making room */
-#define FETCH_NS      (15 * NS_PER_S)
+#define DISK_RETRY_NS (10 * NS_PER_S) /* long enough for a failover to happen first */
+/* Limits the wait for points to free space, which a pinned point may prevent. */
+#define ROOM_WAIT_NS (300 * NS_PER_S)
+#define FETCH_NS     (15 * NS_PER_S)
 
 struct watch {
     struct copy *copy;

@@ -46,8 +46,9 @@ NODISCARD int mirror_discard(struct copy *c);
 
 /* Whether a user has removed the volume while this copy was mounted. */
 bool mirror_is_removed(const struct copy *c);
-/* As mirror_extract(), for such a copy. The directory in staging gets the file MIRROR_REMOVED too. If the
- * files cannot be copied, the image stays for the next attempt, until a day has passed or the disk is full. */
+/* As mirror_extract(), for a copy whose volume was removed. Also creates the file MIRROR_REMOVED in
+ * the staging directory. If the files cannot be copied, the image stays for the next attempt, until
+ * a day has passed or the disk is full. */
 NODISCARD int mirror_extract_removed(struct copy *c);
 
 /* mirror_losses.c. Fills in `lost_files`, with a placeholder while a child process looks for the names. */
@@ -67,7 +68,8 @@ int run_mirror(struct background_job *bg);
 
 /* points_space.c; on the copy's thread */
 uint64_t mirror_points_budget(struct copy *c, const struct points_command *points);
-/* Returns whether so many bytes are not free yet, but will be when points have made room. 0 ends the wait. */
+/* Asks for points to be dropped until `bytes` are free. Returns true if the caller should wait: the
+ * space is not free yet, but dropping points can free it. Pass 0 to withdraw the request. */
 bool mirror_await_room(struct copy *c, uint64_t bytes);
 
 /* mirror_connections.c */

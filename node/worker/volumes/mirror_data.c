@@ -130,7 +130,8 @@ static int copy_all_out(struct copy *c, const char *inner)
     return rc < 0 ? rc : rsync_clone(&c->job, inner, to.text, min_free);
 }
 
-/* A program that another thread starts has copies of this thread's descriptors until its exec, and so keeps the mount busy. */
+/* Unmounts `dir`, retrying on EBUSY. A child forked by another thread holds copies of this thread's
+ * descriptors until its exec, and so keeps the mount busy. */
 static int unmount_when_free(const char *dir)
 {
     for (int waited = 0; umount(dir) < 0; waited += BUSY_POLL_MS) {
@@ -158,7 +159,8 @@ static void run_transfer(void *arg)
         t->result = t->run(t->copy, inner.text);
         if (t->result == 0)
             t->result = file_system_sync(dir.text);
-        /* It is a mount point only after rounds, which confine rsync to it. */
+        /* `inner` is a mount point only if a round of copying has bind-mounted it to confine
+         * rsync. */
         (void)unmount_when_free(inner.text);
         rc = unmount_when_free(dir.text);
         if (rc < 0 && t->result == 0)
@@ -433,7 +435,7 @@ static int stage_files(struct copy *c, const char *volume)
     return rc;
 }
 
-/* Whether the managers ask for an image again, and the files are not all out of it yet. */
+/* Whether the managers want the image again before its files have been fully extracted. */
 static bool is_extraction_cancelled(const struct copy *c)
 {
     const struct mirror_command *command = c->report.command.mirror;

@@ -52,7 +52,8 @@ int names_create(struct background_job *bg, const char *volume)
                                &(struct creation){ volume, &(struct str_map){ 0 } });
 }
 
-/* Creates a volume that expires in a day, if it is marked as retired. */
+/* Creates a volume labelled to expire in a day. The label takes effect only if the volume is also
+ * marked as retired. */
 static int create_expiring(struct background_job *bg, const char *volume)
 {
     char key[] = LABEL_VOLUME_EXPIRES, expires[24];
@@ -342,7 +343,8 @@ static void inspect_source(struct background_job *bg, void *source)
     runtime_volume_inspect(c->copier->cfg.runtime, c->report.command.source, on_source, source);
 }
 
-/* An empty source is a mistake, unless it is the copy of a volume that had no files, and replaces none here. */
+/* Returns whether an empty source is acceptable: it must be the copy of an empty volume, and the
+ * volume that it replaces must be empty too. Any other empty source is a mistake. */
 static bool may_be_empty(const struct copy *c)
 {
     const struct copy_command *command = &c->report.command;
@@ -395,7 +397,8 @@ static int stage_source(struct background_job *bg)
                                                        .arg = bg });
 }
 
-/* Files that were put below the mount point would be hidden by the next mount. */
+/* Checks that a mirrored volume is mounted. Files written to the bare mount point would be hidden
+ * by the next mount. */
 static int check_mounted(struct background_job *bg)
 {
     const struct copy *c = copy_of(bg);
@@ -407,7 +410,8 @@ static int check_mounted(struct background_job *bg)
                             "the mirrored volume is not mounted; see `shoal volume status`");
 }
 
-/* A restore is checked after its fetch, and an adoption here, before it has changed anything. */
+/* Checks that the source of an adoption fits in the mirrored volume, before anything is changed. A
+ * restore is checked after its fetch instead. */
 static int check_source_fits(struct background_job *bg)
 {
     const struct copy *c = copy_of(bg);
@@ -479,7 +483,9 @@ static int put_former_back(void *job)
     if (rc < 0)
         return errmsg_system(&bg->errmsg, rc, "cannot put the data of volume %s back into %s",
                              aside.text, data_dir.text);
-    (void)mkdir(former.text, 0755); /* a rename has taken it, or that volume does not exist */
+    /* Recreate the directory, which was renamed away. This fails harmlessly if the volume `aside`
+     * does not exist. */
+    (void)mkdir(former.text, 0755);
     rc = remove_if_empty(bg, aside.text);
     return rc < 0 || c->report.command.keeps_empty ? rc
                                                    : remove_if_empty(bg, c->report.command.volume);
@@ -504,7 +510,7 @@ static int give_source_back(struct background_job *bg)
     int rc = staging_describe(c->dir.text, &meta, &bg->errmsg);
 
     if (rc == ERR_NOT_FOUND)
-        return recover(bg, source); /* it was never taken, or is back already */
+        return recover(bg, source); /* the source's data was never moved, or is back already */
     if (rc >= 0)
         rc = background_job_call(bg, create_volume, &(struct creation){ source, &meta.labels });
     fields_deinit(&volume_sync_type, &meta);
@@ -515,8 +521,8 @@ static int give_source_back(struct background_job *bg)
                                                                 .arg = bg });
 }
 
-/* Reverts an installation. A volume that it has not touched may be in use or unmounted, which
- * may be why it was cancelled. */
+/* Reverts an installation. If the installation has not touched the volume, the volume need not be
+ * mounted or unused: that may be the very reason for the cancellation. */
 static int undo(struct background_job *bg)
 {
     const struct copy *c = copy_of(bg);

@@ -86,7 +86,7 @@ static int describe(const struct point_list *all, struct point_spans *out)
                                          .until = p->until,
                                          .is_marked = p->is_marked };
         }
-        /* A point's file has what the writes after that point have replaced. */
+        /* A point's file holds the old data that was overwritten after that point. */
         if (out->spans.count > 0) {
             span = &out->spans.items[out->spans.count - 1];
             span->changed += len - MIN(len, POINT_HEADER_LEN);
@@ -164,8 +164,8 @@ static int send_path(struct point_call *c, const char *files)
 
 /* --- Comparisons */
 
-/* Opens the top of the files of a point. Its mount then ends, and lives on through the descriptor, because it
- * covers the directory that the other point needs. */
+/* Mounts a point and returns a descriptor of its root directory. The mount is then detached,
+ * because the second point needs the same mount point; the descriptor keeps it alive. */
 static int open_point(struct point_call *c, wall_ns time, struct point_view *view)
 {
     const uint64_t room = reserve_room(c->dir.text, &c->copier->cfg.min_free);
@@ -299,7 +299,8 @@ static void find_image(struct background_job *bg, void *dir)
     background_job_return(bg, copy_serves_points(image) ? 0 : ERR_UNAVAILABLE);
 }
 
-/* A daemon that has just started has yet to hear from the image's process. */
+/* Waits until the image is available. Just after the daemon starts, the image's process has not
+ * reported yet. */
 static int await_image(struct background_job *bg, struct path *out_dir)
 {
     const mono_ns deadline = uv_hrtime() + IMAGE_WAIT_NS;

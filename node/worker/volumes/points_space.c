@@ -6,7 +6,8 @@
 
 struct sharing {
     uint64_t room;
-    uint64_t budget, surplus; /* what the points of all volumes have beyond their least budgets */
+    /* `surplus`: the bytes that the points of all volumes use above their minimum budgets. */
+    uint64_t budget, surplus;
 };
 
 static const struct points_command *command_if_sharing(const struct copy *c)
@@ -16,7 +17,8 @@ static const struct points_command *command_if_sharing(const struct copy *c)
     return m != NULL && m->points.follows_disk ? &m->points : NULL;
 }
 
-/* No points are dropped while the figures are incomplete, as in a daemon's first second. */
+/* Computes this copy's budget for points. It is unlimited until all copies have reported their
+ * usage, as just after the daemon starts, so that no points are dropped on incomplete figures. */
 static void share_out(struct background_job *bg, void *sharing)
 {
     const struct copy *own = copy_of(bg);

@@ -29,7 +29,8 @@ int run_prepare(struct background_job *bg)
     c->lacks_copy = refusal != NULL;
     if (refusal != NULL)
         return errmsg_set(&bg->errmsg, ERR_CONFLICT, "this node's copy is kept: %s", refusal);
-    /* Copying the files out may take longer than the command lasts, so the sweep sets them aside. */
+    /* Only release the image of a removed volume. The sweep sets its files aside later, because
+     * copying them out may outlast this command. */
     if (c->report.command.discards && mirror_is_removed(c))
         return mirror_release(c);
     if (c->report.command.discards)

@@ -7,7 +7,7 @@
 
 #include "node/worker/space/space_rules.h"
 
-/* Whether a file system that has counted as full still does. */
+/* Whether a file system that was found to be full is still full. */
 bool reserve_is_still_full(const char *dir, const struct disk_limit *min_free);
 
 /* The bytes above the reserve on the file system of `dir`, at most INT64_MAX; none if inodes are short. */

@@ -72,7 +72,7 @@ static int s3_file(const char *name, struct slice secret, struct errmsg *why)
     return rc;
 }
 
-/* ssh refuses a key with the line ends of Windows. */
+/* Puts the key in a memory file without carriage returns, because ssh rejects CRLF line endings. */
 static int ssh_key_file(struct slice key)
 {
     struct buf text;
@@ -87,7 +87,8 @@ static int ssh_key_file(struct slice key)
     return rc;
 }
 
-/* With a doubled slash in an S3 address, restic creates a repository that it cannot open. */
+/* Returns the address of a volume's repository. Collapses doubled slashes in an S3 path, with which
+ * restic would create a repository that it cannot open. */
 static struct path repository_of(const char *place, const char *volume)
 {
     struct path joined = path_of("%s/%s", place, volume);
@@ -388,7 +389,7 @@ int restic_reach(const struct restic *r)
     return r->kind == REPOSITORY_DIRECTORY ? 0 : RESTIC_LOOK(r, "cat", "config", "--no-lock");
 }
 
-/* restic before 0.14 knows only version 1, and not the option that chooses it. */
+/* restic before 0.14 supports only repository version 1, and lacks the option to select it. */
 int restic_init(const struct restic *r)
 {
     const int rc = RESTIC_LOOK(r, "init", "--repository-version", "1");
@@ -457,8 +458,8 @@ static int check_entry(const struct restic *r, const char *id, const char *name,
                       id, name, type == S_IFDIR ? "directory" : "file");
 }
 
-/* restic checks the hash of each piece that it restores. Older versions can fail at that and still exit with 0, so their
- * files have to be read again. */
+/* Returns whether this restic's exit status reflects all restore errors. Older versions can exit
+ * with 0 after a failed hash check, so the files that they restore must be read again. */
 static bool reports_all_errors(const struct restic *r)
 {
     static const char start[] = "restic 0.";

@@ -23,7 +23,7 @@ enum restic_cause {
     RESTIC_REFUSED, /* the keys, the name of the bucket, or the server's certificate */
     RESTIC_NO_SPACE,
     RESTIC_LOCKED,
-    RESTIC_TOO_OLD, /* for the format of the repository */
+    RESTIC_TOO_OLD, /* restic is too old for the repository's format */
 };
 
 /* Starts zeroed. The texts are printable ASCII. */

@@ -54,10 +54,11 @@ NODISCARD int staging_install(const char *dir, const char *data_dir, struct back
 /* The reverse. 1: it was installed. */
 NODISCARD int staging_uninstall(const char *dir, const char *data_dir, struct background_job *bg);
 
-/* The complete copy becomes the data of another volume, and the directory is as if it never had one. */
+/* Moves the complete copy into `data_dir`, which belongs to another volume, and resets `dir` to
+ * having no copy. */
 NODISCARD int staging_give_back(const char *dir, const char *data_dir, struct background_job *bg);
 
-/* Whether staging_install() has begun, even in vain. */
+/* Whether staging_install() has begun, even if it then failed. */
 bool staging_has_begun_install(const char *dir);
 
 /* Returns the directory of the complete copy's files. */

@@ -1,7 +1,9 @@
-/* node/client/cli/client/answers.h - Reads the API's answers into the structs of their field tables, so that a
- * misspelt name does not compile. The daemon may be older or newer: base/fields/answer.h.
+/* node/client/cli/client/answers.h - Reads the API's answers into the structs of their field
+ * tables, so that a misspelt name does not compile. The daemon may be older or newer than the
+ * client; see base/fields/answer.h.
  *
- * The caller owns *out, also after an error: fields_deinit(). False: the error has been printed. */
+ * The caller frees *out with fields_deinit(), even after an error. A function that returns false
+ * has printed the error. */
 #ifndef NODE_CLIENT_CLI_CLIENT_ANSWERS_H
 #define NODE_CLIENT_CLI_CLIENT_ANSWERS_H
 
@@ -16,7 +18,7 @@ bool answer_read(const struct fields *type, const json_t *json, void *out);
 bool get_claim(struct invocation *in, const char *volume, struct volume *out);
 bool get_volume_rows(struct invocation *in, struct volume_rows *out);
 
-/* The instance of the operation that a request has begun; "" if there is none. Accepts NULL. */
+/* Returns the ID of the operation instance that a request started, or "". Accepts NULL. */
 struct id begun_id(const json_t *answer);
 
 /* As enum_text(), but "unknown" for a value that only a newer daemon has. */

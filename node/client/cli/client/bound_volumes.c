@@ -139,7 +139,8 @@ struct awaited_volume {
     bool is_missing;
 };
 
-/* An adoption needs a manager that knows of the data, and no longer has the claim of the removed volume. */
+/* Polls until the data that was set aside can be adopted: the manager must list that data, and must
+ * have dropped the claim of the removed volume. */
 static int look_for_aside(struct waiter *w)
 {
     struct awaited_volume *a = w->ctx;

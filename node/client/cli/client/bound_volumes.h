@@ -18,8 +18,8 @@ int leave_with_warning(struct invocation *in, const char *query);
 int remove_volume_with_warning(struct invocation *in, const char *volume);
 int remove_node_with_warning(struct invocation *in, const char *node, const char *query);
 
-/* Says what the removal has ended, and where the data is. `found` is an answer that may have "Protection" and
- * "SetAsideAs". */
+/* Prints which protection ended with the volume's removal, and where its data was set aside.
+ * `found` is an API answer with the optional members "Protection" and "SetAsideAs". */
 void tell_of_removal(struct invocation *in, const char *volume, const json_t *found);
 
 #endif /* NODE_CLIENT_CLI_CLIENT_BOUND_VOLUMES_H */

@@ -62,9 +62,9 @@ static bool is_preferred(const json_t *a, const json_t *b)
                : strcmp(text_at(a, "CreatedAt"), text_at(b, "CreatedAt")) > 0;
 }
 
-/* Returns 1 if the name is a task's ID, a prefix of one, or a name such as "web.2"; otherwise as
- * by_service_applies(). It uses the routes of tasks, because the role `deploy` may not use those
- * of containers. */
+/* Returns 1 if `name` is a task's ID, an ID prefix, or a task name such as "web.2"; otherwise 0 or
+ * an error, like by_service_applies(). Uses the /tasks routes, because the role `deploy` may not
+ * use /containers. */
 static int find_task(struct invocation *in, const char *name, char out[PATH_MAX_LEN])
 {
     const char *dot = strchr(name, '.');
@@ -88,7 +88,8 @@ static int find_task(struct invocation *in, const char *name, char out[PATH_MAX_
     return status < 0 ? status : out[0] != '\0';
 }
 
-/* A task on another node has "Node". Its sidecar has the "Id" TASK.NAME, and is a part of the task's log. */
+/* Finds the log for a container name. If the answer has "Node", the container is on another node,
+ * and its task's log is used. That log includes the sidecars, whose "Id" is TASK.NAME. */
 static int locate_container(struct invocation *in, const char *name, struct log_source *out)
 {
     json_auto_t *container = NULL;

@@ -21,8 +21,9 @@ struct log_source {
     char name[PATH_MAX_LEN];
 };
 
-/* Finds whose log a name means. Below /containers it may be a service or a task of any node, and below /services a task.
- * An unknown name stays as it is. False: no node answers, which has been printed. */
+/* Resolves `name` to the object whose log is to be read. With the prefix /containers, it may also
+ * name a service or a task on any node; with /services, a task. An unknown name is passed through.
+ * Prints an error and returns false if no node answers. */
 bool by_service_locate_log(struct invocation *in, const char *prefix, const char *name,
                            struct log_source *out);
 

@@ -387,7 +387,8 @@ static bool show_partial(const json_t *line, const char *status)
     return true;
 }
 
-/* One JSON object a line; returns false for an error among them. A builder's output goes to `output`, unless that is NULL. */
+/* Prints progress messages, given as one JSON object per line. Returns false if any of them is an
+ * error. Build output goes to `output`, unless that is NULL. */
 static bool print_progress(struct slice lines, FILE *output)
 {
     const char *at = (const char *)lines.ptr, *end = at + lines.len;

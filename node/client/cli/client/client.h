@@ -52,7 +52,7 @@ NODISCARD int client_get(struct client *c, const char *path, long timeout_s, str
 /* Sends a file as the body, and prints "stream" and "error" lines of the answer as they come. */
 NODISCARD int client_upload(struct client *c, const char *path, int fd, const char *type);
 
-/* The same without the "stream" lines. */
+/* As client_upload(), but does not print the "stream" lines (the build output). */
 NODISCARD int client_upload_quietly(struct client *c, const char *path, int fd, const char *type);
 
 /* As client_upload(), with PUT instead of POST. */

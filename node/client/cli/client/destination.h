@@ -18,7 +18,8 @@ struct destination {
 /* Selects the context and opens in->client. Returns an exit status; an error has been printed. */
 int destination_open(struct destination given, struct invocation *in);
 
-/* Borrows the argument that names a machine which the command is to set up as a first manager; NULL: none. */
+/* Returns the argument that names the machine to set up as the first manager (borrowed), or NULL if
+ * there is none. */
 char *destination_new_machine(const struct invocation *in);
 
 /* Whether destination_open() lets the client choose among the managers of a saved context. */

@@ -21,7 +21,7 @@ enum operation_shown {
 int operation_wait(struct invocation *in, enum operation_shown shown, bool detaches,
                    const char *format, ...) PRINTF_LIKE(4, 5);
 
-/* Follows an operation that was cancelled. It succeeds if that ends in the state `end`. */
+/* Waits for a cancelled operation to finish. Succeeds if its final state is `end`. */
 int operation_await_return(struct invocation *in, const char *id, enum outcome_state end,
                            bool detaches);
 

@@ -4,14 +4,15 @@
 
 #include "node/client/cli/client/calls.h"
 
-/* Those of `init` that concern the machine. */
+/* The options of `init` that apply to setting up the machine. */
 extern const struct option_def bare_machine_options[];
-/* False: one of them was given without a machine, which has been printed. */
+/* Call this if no machine was named. Prints an error and returns false if any of
+ * bare_machine_options was given. */
 bool bare_machine_options_are_unused(const struct invocation *in);
 
-/* How the machine gets its cluster. Zeros: it makes a new one. */
+/* How the machine gets its cluster. If the struct is zeroed, a new cluster is created. */
 struct bare_cluster {
-    const char *id; /* the machine may be a manager of no other cluster */
+    const char *id; /* if the machine is already a manager, its cluster must have this ID */
     int (*create)(void *ctx, const char *advertise); /* returns the exit status */
     void *ctx;
 };

@@ -19,7 +19,8 @@
 #include "node/client/cli/prompt.h"
 #include "node/shared/object/deletion.h"
 
-#define REPORT_WAIT_NS (30 * NS_PER_S) /* for this node's first report to its own manager */
+/* How long to wait for this node's first report to the manager that now runs on it. */
+#define REPORT_WAIT_NS (30 * NS_PER_S)
 
 struct takeover {
     struct invocation *in;
@@ -59,7 +60,7 @@ static bool has_finding(const json_t *health, const char *code)
     return false;
 }
 
-/* `code` is the finding by which this node shows that the other machine is lost. */
+/* Checks that the other machine is lost: the health report must have the finding `code`. */
 static int check_lost(struct invocation *in, const char *code)
 {
     json_auto_t *health = get_json(in, "/health/cluster");
@@ -110,7 +111,8 @@ static int remove_other(const struct takeover *t)
     return nodes == NULL ? EXIT_ERROR : EXIT_OK;
 }
 
-/* A survivor that is drained or paused could take no volume. */
+/* Sets this node's availability to active, because a drained or paused node cannot take over
+ * volumes. */
 static int activate(const struct takeover *t)
 {
     const char *id = text_at(t->info, "Swarm.NodeID");
@@ -248,7 +250,8 @@ static int look_at_copies(struct waiter *w)
     return EXIT_OK;
 }
 
-/* A copy never replaces a volume that exists, and only the user can choose among several. */
+/* Adopts `copy` as the data of its volume. Skips it if that volume exists, or if there are several
+ * copies, because only the user can choose among them. */
 static int adopt(struct invocation *in, const json_t *rows, const char *copy)
 {
     const struct kept_name kept = kept_name_of(copy);

@@ -19,7 +19,8 @@ bool spec_seccomp_mode(const char *word, json_t *container);
 /* False: `text` is not a JSON object. */
 bool spec_seccomp_profile(const char *text, json_t *container);
 
-/* Call it before spec_options_apply(), and the two functions that fold afterwards. */
+/* The reverse of folding. Call it before spec_options_apply(), and call both spec_access_fold_*()
+ * functions after the options are applied. */
 void spec_access_unfold(const struct args *a, json_t *spec);
 
 #endif /* NODE_CLIENT_CLI_SPEC_ACCESS_H */

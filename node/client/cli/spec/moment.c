@@ -1,6 +1,6 @@
 /* Reads and prints a past time in the user's time zone.
  *
- * A reading is what a clock on the wall shows, held as the time at which a clock in UTC shows the same. */
+ * A "reading" is a local date and time without a zone, stored as if it were UTC. */
 #include "node/client/cli/spec/moment.h"
 
 #include <stdio.h>
@@ -38,7 +38,8 @@ static bool from_local(wall_ns reading, int is_dst, wall_ns *out)
     return true;
 }
 
-/* The zone's name also tells summer from winter time in the hour that occurs twice. */
+/* Converts a reading if `name` is the name of the user's own zone. The name (CET or CEST, for
+ * example) also disambiguates the hour that repeats when daylight saving time ends. */
 static bool from_own_zone(wall_ns reading, const char *name, wall_ns *out)
 {
     for (int is_dst = 0; is_dst <= 1; is_dst++) {
@@ -260,7 +261,8 @@ static bool read_age(const char *text, int64_t *out)
     return false;
 }
 
-/* A time that was copied from a table has spaces around it. A text that is too long for any time becomes empty. */
+/* Strips the spaces around a time, which it has if it was copied from a table. Returns an empty
+ * text if the input is too long to be a time. */
 static struct moment_text trimmed(const char *text)
 {
     const char *start = text + strspn(text, SPACES);

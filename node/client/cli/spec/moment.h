@@ -22,16 +22,18 @@ struct moment_text {
 };
 struct moment_text moment_show(wall_ns time);
 struct moment_text moment_show_exactly(wall_ns time); /* with decimals, if it has any */
-/* As one exact word for a command line: "2026-12-31T14:06:00.25+01:00" */
+/* Formats the exact time as one command-line argument: "2026-12-31T14:06:00.25+01:00" */
 struct moment_text moment_as_argument(wall_ns time);
 
-/* A node does not know the user's zone. Returns its message with each time in that zone; a longer one is cut. */
+/* moment_localize() converts each time in a node's message to the user's zone, which the node does
+ * not know. A result that does not fit in `text` is truncated. */
 struct moment_message {
     char text[4096];
 };
 struct moment_message moment_localize(const char *message);
 
-/* The text in a form that the API's `since` and `until` take. What moment_read() refuses is left for the API to judge. */
+/* Converts the text to a form that the API accepts for `since` and `until`. Text that moment_read()
+ * rejects is passed on for the API to validate. */
 struct moment_text moment_for_api(const char *text, wall_ns now);
 
 #endif /* NODE_CLIENT_CLI_SPEC_MOMENT_H */

@@ -1,4 +1,5 @@
-/* Prints what an owner needs after the loss of all machines, while the stack's file is still at hand. */
+/* Tells the user what to keep in order to restore a stack after the loss of all machines. This is
+ * printed at deploy time, while the stack's file is still available. */
 #include "node/client/cli/stacks/backup_notice.h"
 
 #include <string.h>

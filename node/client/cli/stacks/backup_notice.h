@@ -5,7 +5,8 @@
 
 #include "node/client/stack/plan/deploy.h"
 
-/* False: a manager is too old for the backups that the files ask for, which has been printed. */
+/* Prints an error and returns false if a manager is too old for the backups that the files ask
+ * for. */
 bool backup_notice_check(const json_t *wanted, const struct stack_status *before);
 
 /* If the repository or a key is new, prints what must be kept outside the cluster. */

@@ -1,4 +1,4 @@
-/* These commands go back in time with mirrored volumes, or look at their past. */
+/* These commands rewind mirrored volumes, or inspect their earlier states (points). */
 #include <limits.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -140,7 +140,8 @@ static int free_points(struct invocation *in)
     fields_deinit(&volume_type, &claim);
     if (!is_read)
         return EXIT_ERROR;
-    /* An older manager sets no points aside, and would misread the request. */
+    /* Send no request if no points are set aside. This is always the case with an older manager,
+     * which would misread the request. */
     if (!has_any) {
         printable_printf(stdout, "volume %s has no points that are set aside\n", volume);
         return EXIT_OK;

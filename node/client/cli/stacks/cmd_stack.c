@@ -317,7 +317,7 @@ static json_t *read_target(struct stack_api *api, const char *name,
 
 struct rollback {
     uint64_t revision; /* 0: the previous */
-    /* The rewind that the managers are to carry out too, or NULL. */
+    /* The rewind that the managers perform along with the rollback, or NULL. */
     const struct rewind_request *rewind;
     bool is_dry;
     bool has_differed; /* a result: a spec was not yet that of the revision */

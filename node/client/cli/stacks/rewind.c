@@ -22,8 +22,8 @@ void rewind_plan_deinit(struct rewind_plan *plan)
     str_list_clear(&plan->unchanged);
 }
 
-/* A time of day that has yet to come means yesterday. One that is nearly there is more likely a slip, or from a
- * clock that is ahead. */
+/* Checks a time of day that was given without a date. If it is later than now, it means yesterday.
+ * If it is at most SLIP_NS ahead, it is rejected, because a typo or a fast clock is more likely. */
 static bool check_day(const char *option, const char *text, wall_ns time, wall_ns now)
 {
     const struct moment_text shown = moment_show(time);
@@ -243,8 +243,9 @@ static bool fetch_times(struct invocation *in, const char *volume, struct claim_
     return is_read;
 }
 
-/* A volume that a deploy has added must not keep the others from returning to before that deploy.
- * The last volume stays in the plan, so that the error says how far back it can go. */
+/* Drops the volumes created after `time` from the plan, so that a volume added by a deploy does not
+ * prevent a rewind to before that deploy. At least one volume stays, so that the error can say how
+ * far back it goes. */
 static bool leave_out_younger(struct invocation *in, struct rewind_plan *plan, wall_ns time)
 {
     const struct rewind_target_list *targets = &plan->request.targets;
@@ -400,8 +401,8 @@ static void warn_of_eviction(struct invocation *in, const struct rewind_target *
     fields_deinit(&volume_type, &v);
 }
 
-/* If the target was fetched from the mirror, the holder loses the earlier points too, and needs
- * the mirror to fetch them again. */
+/* Warns if the mirror cannot supply points now. A rewind to a point that was fetched from the
+ * mirror also discards the holder's earlier points, which must then be fetched again. */
 static void warn_of_missing_mirror(struct invocation *in, const struct rewind_target *t)
 {
     struct volume v = { 0 };

@@ -27,8 +27,8 @@ bool rewind_plan_aim_at_present(struct invocation *in, struct rewind_plan *plan)
 
 /* Prints the plan, and warns if the rewind may cost earlier points. */
 void rewind_plan_print(struct invocation *in, const struct rewind_plan *plan);
-/* `undo` is the command that reverts the rewind, without its option. The next function returns
- * the exit status. */
+/* `undo` is the command that reverts the rewind, without its option. rewind_plan_run() returns the
+ * exit status. */
 void rewind_print_done(const char *undo);
 int rewind_plan_run(struct invocation *in, const struct rewind_plan *plan, const char *undo);
 

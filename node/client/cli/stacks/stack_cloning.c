@@ -23,8 +23,8 @@ static void print_copy(const char *volume, const char *source, wall_ns time)
 
 /* --- With older nodes */
 
-/* Returns the owned specs of the last deploy before that time, or else the oldest that the history has, or the
- * present ones. */
+/* Returns the specs of the last successful deploy up to `time`. Falls back to the oldest one in the
+ * history, then to the current specs. The caller owns the result. */
 static json_t *read_specs(struct stack_api *api, const char *stack,
                           const struct stack_status *status, wall_ns time)
 {
@@ -62,7 +62,8 @@ static bool has_volume(const struct volume_rows *rows, const char *name)
     return false;
 }
 
-/* A volume without points is not copied, so its clone would get what an earlier clone has left. */
+/* Checks that the clone's volumes do not exist yet. A volume without points is not copied, so the
+ * clone would otherwise start with data left by an earlier clone. */
 static bool check_volumes_are_new(struct invocation *in, const struct stack_clone *c)
 {
     const size_t len = strlen(c->from);
@@ -85,7 +86,8 @@ static bool check_volumes_are_new(struct invocation *in, const struct stack_clon
     return is_good;
 }
 
-/* A task that is placed before the managers have heard of its volume would start empty on another node. */
+/* Polls until the managers know of the volume. A task that is placed earlier could start with an
+ * empty volume on another node. */
 static int look_for_volume(struct waiter *w)
 {
     json_auto_t *json = wait_get(w, "/cluster/volumes");

@@ -101,8 +101,8 @@ bool stack_read_logins(struct stack_api *api, const json_t *wanted, const struct
            stack_api_read_logins(api, wanted);
 }
 
-/* Sends the paths of a project that is read as Compose does, and mounts them in its services. `out_writers` is NULL unless
- * the stack is converted. */
+/* For a project read with Compose semantics, sends its bind-mounted paths to the cluster and mounts
+ * them in its services. `out_writers` is NULL unless the stack is being converted. */
 static bool provide_paths(struct stack_api *api, json_t *wanted, const json_t *services,
                           bool is_dry, json_t **out_writers)
 {

@@ -7,14 +7,15 @@
 #include "node/client/stack/compose/project.h"
 #include "node/client/stack/plan/api.h"
 
-/* Reads files of this machine, and prints warnings. Borrows `dir`. */
+/* Returns a compose_host that reads local files and prints warnings. Borrows `dir`. */
 struct compose_host stack_host_in(const char *dir);
 
 /* Reads the credentials for the stack's images once, if an option asks for that. `a` may be NULL. */
 bool stack_read_logins(struct stack_api *api, const json_t *wanted, const struct args *a);
 
-/* Returns owned: the stack of the files, with the images that are built for it. The caller owns *out_writers, also
- * after a failure: the services that --as-compose may have stopped. */
+/* Reads the stack from its files and builds its images. *out_writers lists the services that
+ * --as-compose may have stopped. The caller owns the result, and owns *out_writers even after a
+ * failure. */
 json_t *stack_read_wanted(struct stack_api *api, const struct args *a, struct stack_builds *builds,
                           json_t **out_writers);
 

@@ -37,7 +37,7 @@
 extern char **environ;
 #endif
 
-/* The shortest wait for the final deploy, once the stack serves. */
+/* The minimum timeout of the final deploy, which runs when the stack already serves clients. */
 #define DEPLOY_WAIT_NS  (600 * NS_PER_S)
 #define REMOVAL_WAIT_NS (120 * NS_PER_S)
 
@@ -393,7 +393,8 @@ static bool start_stack(struct import *m)
         json_t *labels = spec_object(s.value, "Labels");
 
         (void)json_object_del(labels, LABEL_SURVIVE);
-        /* A service without ports gets the label too, because it brings the first health check forward. */
+        /* Label services without ports too, because the label also makes the first health check run
+         * sooner. */
         (void)json_object_set_new(labels, LABEL_PORTS_CLOSED, json_string("true"));
         (void)json_array_append_new(spec_array(s.value, "TaskTemplate.Placement.Constraints"),
                                     json_sprintf("node.id==%s", text_at(m->info, "Swarm.NodeID")));

@@ -1,4 +1,5 @@
-/* node/client/cli/system/doctor.h - `shoal doctor` prints the findings of GET /health/cluster with their ways out. */
+/* node/client/cli/system/doctor.h - `shoal doctor` prints the findings of GET /health/cluster and
+ * their remedies. */
 #ifndef NODE_CLIENT_CLI_SYSTEM_DOCTOR_H
 #define NODE_CLIENT_CLI_SYSTEM_DOCTOR_H
 

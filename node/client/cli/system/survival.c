@@ -57,7 +57,7 @@ static void add_losses(struct listing *t, const json_t *stack, const json_t *nod
     }
 }
 
-/* An older manager does not say. */
+/* Adds the row for the loss of all machines, unless the manager is too old to report it. */
 static void add_total_loss(struct listing *t, const json_t *stack)
 {
     const json_t *all = at(stack, "AllMachines");

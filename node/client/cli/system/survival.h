@@ -4,7 +4,7 @@
 
 #include "node/client/cli/client/calls.h"
 
-/* Exit status 1 if a stack that is to survive would not. */
+/* The exit status is 1 if a stack that is configured to survive a machine's loss would not. */
 int survival_run(struct invocation *in);
 
 #endif /* NODE_CLIENT_CLI_SYSTEM_SURVIVAL_H */

@@ -221,7 +221,7 @@ static int put_header(struct walk *w, const char *name, const struct stat *st, c
     note(w, name, strlen(name) + 1);
     note(w, numbers, strlen(numbers) + 1);
     note(w, target, strlen(target) + 1);
-    /* The user's own files have another owner in each checkout. */
+    /* Hash the owner only for other users' files: the user's own UID differs between checkouts. */
     if (w->hollow != NULL && st->st_uid != getuid())
         note(w, numbers,
              (size_t)snprintf(numbers, sizeof(numbers), "%u:%u", (unsigned)st->st_uid,
@@ -405,7 +405,8 @@ static int put_context(struct walk *w)
     return rc < 0 ? rc : put_directory(w, AT_FDCWD, w->c->dir);
 }
 
-/* A link at the top is followed, and a missing path is an empty folder, as with a bind. */
+/* Packs a project's path. As with a bind mount, the path is followed if it is itself a symbolic
+ * link, and becomes an empty folder if it is missing. */
 static int put_path(struct walk *w)
 {
     const struct stat folder = { .st_mode = S_IFDIR | 0755,
@@ -452,7 +453,8 @@ int context_read(const struct context *c, int tar_fd, struct fingerprint *out, s
 
 /* --- A context that only unpacks an archive. Unlike COPY, ADD keeps the owners. */
 
-/* Writes the context's beginning into the room that was left before an archive, and its end behind that. */
+/* Wraps the tar archive in `fd` in a build context, in place. Writes a Dockerfile and a tar header
+ * into the space reserved before the archive, and appends the end-of-archive marker. */
 static int wrap_archive(int fd, struct errmsg *f)
 {
     static const uint8_t end[2 * TAR_BLOCK_LEN];
@@ -463,7 +465,8 @@ static int wrap_archive(int fd, struct errmsg *f)
     size_t used = 0;
     int rc;
 
-    (void)crypto_generichash_init(&w.hash, NULL, 0, crypto_generichash_BYTES); /* it is not read */
+    /* The resulting hash is unused. */
+    (void)crypto_generichash_init(&w.hash, NULL, 0, crypto_generichash_BYTES);
     w.tar = archive_write_new();
     if (w.tar == NULL)
         return unreadable(&w, -ENOMEM);
@@ -474,7 +477,8 @@ static int wrap_archive(int fd, struct errmsg *f)
              : unwritable(&w);
     if (rc == 0)
         rc = put_header(&w, "files.tar", &st, "");
-    (void)archive_write_free(w.tar); /* it has no room for the contents, which exist already */
+    /* Ignore the failure to write the contents of files.tar: they are already in the file. */
+    (void)archive_write_free(w.tar);
     if (rc == 0 && (len < 0 || pwrite(fd, start, used, 0) != WRAPPING_LEN ||
                     pwrite(fd, end, sizeof(end), len) != (ssize_t)sizeof(end)))
         rc = errmsg_set(f, -EIO, "cannot write the context to a temporary file; is its disk full?");

@@ -32,7 +32,8 @@ static bool is_picture_or_font(const char *name)
     return false;
 }
 
-/* Text in UTF-16 has zeros too, but begins with a byte order mark. */
+/* A file counts as binary if its first block has a NUL byte. The exceptions are pictures, fonts and
+ * UTF-16 text, which is recognized by its byte order mark. */
 static bool is_binary(int dir_fd, const char *name)
 {
     const int fd =
@@ -52,8 +53,8 @@ struct path_scan {
     bool is_hidden; /* the folder's name, or that of one above it, begins with a dot */
 };
 
-/* What cannot be read is left out here, and reported when the path is packed. A file that begins with a dot, such
- * as those of Git or of a desktop, says nothing about the use of its folder. */
+/* Adds a directory entry to the scan. Unreadable entries are skipped here, and reported when the
+ * path is packed. Dot files, such as Git's or a desktop's, are not used to classify the folder. */
 static int scan_entry(void *scan, int dir_fd, const char *name)
 {
     struct path_scan *l = scan;
@@ -97,8 +98,8 @@ struct path_facts stack_path_examine(const char *path, const json_t *skipped)
     return l.facts;
 }
 
-/* As realpath(), but parts of the path may be missing, as the data is in a fresh checkout. `steps` bounds the
- * work, because links may form a loop. */
+/* As realpath(), but allows missing components, such as a data folder in a fresh checkout. `steps`
+ * bounds the work, because links may form a loop. */
 static bool resolve(const char *path, char out[PATH_MAX], unsigned *steps)
 {
     const char *slash = strrchr(path, '/');
@@ -137,7 +138,8 @@ json_t *stack_path_follow(const char *path, const char *dir)
 
 /* --- Sending */
 
-/* A path may be larger than the memory, in which many systems keep /tmp. */
+/* Opens a temporary file, by default in /var/tmp. Many systems keep /tmp in RAM, which may be too
+ * small for the packed files. */
 static FILE *open_scratch_file(void)
 {
     struct path name = path_of("%.3000s/shoal-XXXXXX", str_or(getenv("TMPDIR"), "/var/tmp"));

@@ -9,7 +9,7 @@
 /* Examines a path of this computer. */
 struct path_facts stack_path_examine(const char *path, const json_t *skipped);
 
-/* Is the `follow` of a path_planner, for the paths of this computer. */
+/* Implements path_planner's `follow` callback for local paths. */
 json_t *stack_path_follow(const char *path, const char *dir);
 
 /* Sets the "Image" of each root that has "Sends" to the image of its present files, and builds

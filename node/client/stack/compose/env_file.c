@@ -108,7 +108,8 @@ static void report_differing(struct reader *r)
     r->differing[0] = '\0';
 }
 
-/* Reads a value, and notes its name if it is not simply the rest of the line. The value may be a password. */
+/* Reads a value in dotenv syntax, and records the variable for a warning if the value differs from
+ * the raw rest of the line. Only the name is recorded, because the value may be a password. */
 static int read_compared(struct reader *r, struct slice key)
 {
     const char *raw = compose_copy_text(r->c, r->at, strcspn(r->at, "\n"));

@@ -12,7 +12,7 @@
 #include "base/fields/fields.h"
 #include "node/client/stack/compose/tree.h"
 
-/* Where Docker's two programs give a file different meanings. */
+/* Selects the semantics to use where Swarm and Compose interpret a file differently. */
 enum compose_reading {
     COMPOSE_AS_SWARM,   /* as `docker stack deploy` does */
     COMPOSE_AS_COMPOSE, /* as `docker compose up` does */

@@ -80,7 +80,8 @@ static json_t *quote_braces(const char *text)
     return json_sprintf("%s%s", text_at(quoted, ""), text);
 }
 
-/* To Swarm, each value is a template. One that Swarm cannot expand is meant for the application. */
+/* Escapes the braces in variables that are not valid templates. Swarm treats every value as a
+ * template, so braces that it cannot expand must be meant for the application. */
 static void protect_templates(json_t *variables)
 {
     EACH_ITEM (v, variables) {
@@ -92,7 +93,8 @@ static void protect_templates(json_t *variables)
     }
 }
 
-/* Whether Compose takes a plain scalar for a number or a flag, and spells that in another way: 1.10, 0022, True. */
+/* Whether Compose parses this unquoted scalar as a number or boolean and so changes its spelling,
+ * as with 1.10, 0022 or True. */
 static bool is_respelled(const char *text)
 {
     static const char *const flags[] = { "True", "TRUE", "False", "FALSE" };
@@ -140,14 +142,16 @@ static void name_container(const struct stack_reader *r, const struct compose_va
 
     if (name == NULL || name->kind != COMPOSE_TEXT)
         return;
-    name->is_used = true; /* Under Compose, that name does not lead to a sidecar either. */
+    /* A sidecar gets no alias; its container_name does not resolve under Compose either. */
+    name->is_used = true;
     EACH_ITEM (network, name->text[0] == '\0' ? NULL : at(spec_of(r, service), NETWORKS)) {
         if (!text_is(network.value, "Target", "host"))
             stack_add_alias(network.value, name->text);
     }
 }
 
-/* Compose shows the alias of a link only to the service that has the link. Here the whole network sees it. */
+/* Returns whether `alias` already names a service other than `target`. That is a conflict here,
+ * because the whole network sees a link's alias; under Compose, only the linking service does. */
 static bool means_another(const struct stack_reader *r, const char *alias,
                           const struct compose_value *target)
 {

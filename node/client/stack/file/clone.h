@@ -1,5 +1,6 @@
-/* node/client/stack/file/clone.h - Converts a stack between the client's form (stack.h) and that of the
- * managers, and clones it for managers that are too old for that. NULL or false: the error has been printed. */
+/* node/client/stack/file/clone.h - Converts a stack between the client's form (stack.h) and the
+ * managers' form, and clones a stack if the managers are too old to do so. NULL or false: the error
+ * has been printed. */
 #ifndef NODE_CLIENT_STACK_FILE_CLONE_H
 #define NODE_CLIENT_STACK_FILE_CLONE_H
 

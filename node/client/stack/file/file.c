@@ -122,7 +122,8 @@ static void read_volume(struct stack_reader *r, struct compose_value *v, json_t 
                  json_string(reader_path(r, device, device->text)));
 }
 
-/* A secret or config needs data, but a template may expand to nothing. */
+/* Makes a secret or config empty. Empty data is not allowed, so this uses a template that expands
+ * to nothing. */
 static void make_empty(json_t *spec)
 {
     spec_put(spec, "Templating.Name", json_string("golang"));

@@ -63,8 +63,8 @@ static json_t *relative_to(const char *dir, const char *path)
     return json_sprintf("%s%s", str_or(text_at(up, ""), "."), path + (len > 1 ? len : 0));
 }
 
-/* Returns owned: "db-data_" for "./db/data". If another path could give the same words, a hash
- * is added. */
+/* Returns the part of a volume name that stands for `path` (owned): "db-data_" for "./db/data". A
+ * hash is added if another path could give the same result. */
 static json_t *words_of(const char *path)
 {
     const char *below = paths_below(path, ".");
@@ -191,7 +191,8 @@ static void read_binds(struct planner *p)
     }
 }
 
-/* Returns owned: the absolute path that a recorded path means in this checkout. NULL: no bind shows that. */
+/* Returns the absolute form of a recorded path in this checkout (owned). Returns NULL if no bind
+ * has the path and it begins with neither "." nor "/". */
 static json_t *source_of(const struct planner *p, const char *path)
 {
     size_t len = strlen(p->dir);
@@ -213,8 +214,9 @@ static json_t *source_of(const struct planner *p, const char *path)
 
 /* --- Symbolic links */
 
-/* Returns owned: where each bind leads that has a link in its path. A link stays a path of its own if it has a volume
- * or a setting already, and so do the binds around it. */
+/* Returns an owned map from each bind source that goes through a symbolic link to its resolved
+ * path. Omits links that already have a volume or a setting, and binds that overlap them: these
+ * keep their own paths. */
 static json_t *find_links(const struct planner *p)
 {
     json_auto_t *own = json_object();
@@ -266,8 +268,9 @@ static bool is_shared(const struct planner *p, const json_t *links, const char *
     return false;
 }
 
-/* Replaces the bind of a link by one of the path that it leads to, if another bind or a volume has those files too. Any other link
- * keeps its name, so that it may lead elsewhere at the next deploy. Returns the replaced links, owned. */
+/* Replaces a bind's symbolic link with the resolved path if another bind or a volume shares those
+ * files. Other links stay unresolved, so that they may point elsewhere at the next deploy. Returns
+ * the replaced links, owned. */
 static json_t *follow_links(const struct planner *p)
 {
     json_auto_t *links = find_links(p);
@@ -339,7 +342,8 @@ static bool is_named_as_data(const char *path)
     return false;
 }
 
-/* A target such as /docker-entrypoint-initdb.d has settings, whatever the project calls them. */
+/* Guesses from its source and target names whether a bind holds data. A target ending in ".d", such
+ * as /docker-entrypoint-initdb.d, holds settings whatever the source is called. */
 static bool is_meant_for_data(const json_t *bind)
 {
     const char *target = text_at(bind, "Target"), *ending = str_or_empty(strrchr(target, '.'));
@@ -378,7 +382,8 @@ static void name_volume(const struct planner *p, const json_t *bind, bool is_fil
         spec_put(root, "Name", json_string(slash == NULL ? path : slash + 1));
 }
 
-/* The Compose file may have moved, or the path may have another spelling. */
+/* Warns if the service now mounts a different volume at the bind's target. This can happen when the
+ * Compose file has moved or the path is spelled differently. */
 static void warn_of_replaced_volume(const struct planner *p, const json_t *bind, const json_t *root)
 {
     const json_t *service = json_object_get(p->in->services, text_at(bind, "Service"));
@@ -410,7 +415,8 @@ static bool sends_again(const struct planner *p, const char *source, const json_
     const char *path = text_at(root, "Path");
     const bool was_file = at(root, "Name") != NULL;
 
-    /* Git leaves a folder with only a .gitkeep in a checkout that lacks the files. */
+    /* Treat a folder that has become empty like a missing one: a Git checkout without the files may
+     * still have the folder, with only a .gitkeep. */
     if (facts->kind == PATH_MISSING ||
         (facts->file_count == 0 && json_is_true(at(root, "HasFiles"))))
         return stack_report(
@@ -487,7 +493,7 @@ static void add_root(struct planner *p, const char *source, const json_t *bind, 
     const json_t *held = begins_anew ? NULL : json_object_get(p->record, text_at(bind, "Path")),
                  *volume = begins_anew ? NULL : recorded_volume(p, bind);
     const char *setting = setting_of(p, source);
-    /* The client's copy of data is not even looked at again. */
+    /* If the data is already in a volume, do not examine the client's copy. */
     const bool is_filled =
         volume != NULL && strcmp(str_or(setting, text_at(volume, "Use")), "data") == 0;
     const struct path_facts facts =
@@ -590,7 +596,8 @@ static void warn_of_settings_in_data(const struct planner *p, const char *source
                            path, text_at(root, "Path"), path);
 }
 
-/* A volume stays a root as long as a bind shows any of its data, also if that bind is narrower or wider now. */
+/* Keeps each recorded root that has a volume as long as any bind overlaps its path, even if the
+ * bind now names a parent or a subfolder. */
 static void add_recorded_roots(struct planner *p)
 {
     EACH_FIELD (held, p->record) {

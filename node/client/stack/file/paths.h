@@ -16,8 +16,9 @@
 
 #include "node/client/stack/file/stack.h"
 
-#define PATH_BYTES_MAX     (16 * GIB) /* the most that a deploy sends of one root */
-#define PATH_BYTES_TO_COPY GIB /* a larger read-only path is data, for a caller that can copy it */
+#define PATH_BYTES_MAX (16 * GIB) /* the most that a deploy sends of one root */
+/* A read-only path above this size is treated as data, if the caller can copy data itself. */
+#define PATH_BYTES_TO_COPY GIB
 
 struct path_facts {
     enum {
@@ -37,10 +38,10 @@ struct path_planner {
         *services; /* the specs that the cluster has for that stack, by their names; may be NULL */
     /* `skipped` has the absolute paths to leave out as its keys, and may be NULL. */
     struct path_facts (*examine)(const char *path, const json_t *skipped);
-    /* PATH_BYTES_MAX, unless the caller copies data in a way of its own. */
+    /* The size limit of a root: PATH_BYTES_MAX, unless the caller copies the data itself. */
     uint64_t bytes_max;
-    /* Returns owned: the path below `dir` to which symbolic links lead `path`. NULL: it has none, or they lead elsewhere.
-     * The function may be NULL. */
+    /* Resolves the symbolic links in `path`, and returns the result (owned). Returns NULL if there
+     * are no links or the result is outside `dir`. This callback is optional. */
     json_t *(*follow)(const char *path, const char *dir);
 };
 
@@ -60,11 +61,12 @@ json_t *stack_paths_decide(const struct path_planner *p);
 /* Replaces the binds of the roots by their volumes, and lists them with their present "Image" in the label of each container. */
 void stack_paths_apply(json_t *stack, const json_t *roots);
 
-/* Returns owned: those of `services` that write to a root through a bind, by their names. `stack` has not been rewritten
- * yet. NULL: a service has its files elsewhere, which has been printed. */
+/* Returns an owned map, by name, of the `services` that write to a root through a bind. Call it
+ * before `stack` is rewritten. Prints an error and returns NULL if a service binds a different path
+ * than the one from which its volume would be filled. */
 json_t *stack_paths_find_writers(const json_t *stack, const json_t *services, const json_t *roots);
 
-/* Whether files of the project are put into that volume of a stack that has been rewritten. */
+/* Whether a deploy copies project files into `volume`. Call it after stack_paths_apply(). */
 bool stack_paths_fill(const json_t *stack, const char *volume);
 
 /* Returns owned: the line of a plan that says what becomes of a root. */

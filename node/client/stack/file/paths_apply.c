@@ -25,7 +25,7 @@ static void mount_root(const struct rewrite *w, const json_t *root, const char *
     (void)json_array_append_new(w->entries, entry);
     if (at(root, "Volume") == NULL)
         return;
-    /* A bind hides what the image has at its target. */
+    /* As with a bind, the volume must not be filled with the image's files at the target. */
     mount = json_pack("{s:s, s:s, s:s, s:b, s:{s:b, s:s, s:{s:s}}}", "Type", "volume", "Source",
                       text_at(root, "Volume"), "Target", target, "ReadOnly", is_read_only,
                       "VolumeOptions", "NoCopy", true, "Subpath", subpath, "Labels", STACK_LABEL,
@@ -48,7 +48,8 @@ static bool is_mounted_over(const struct rewrite *w, const char *target)
     return false;
 }
 
-/* Through a bind of a folder, a container also sees what other containers write to the roots inside it. */
+/* Also mounts the volumes of the roots inside a bound folder, so that the container still sees what
+ * other containers write there. */
 static void mount_inner_roots(const struct rewrite *w, const json_t *bind)
 {
     const struct slice outer = stack_mount_target(bind);

@@ -10,7 +10,7 @@ static void add_binds(const json_t *container, json_t *binds)
     }
 }
 
-/* Returns owned: the binds of all containers of a service, which may be NULL. */
+/* Returns an owned array of the binds of all containers of a service. `spec` may be NULL. */
 static json_t *list_binds(const json_t *spec)
 {
     json_auto_t *sidecars = stack_get_sidecars(spec);

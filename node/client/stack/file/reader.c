@@ -162,7 +162,7 @@ const char *reader_path(struct stack_reader *r, const struct compose_value *v, c
         }
         path += 1 + strspn(path + 1, "/");
     }
-    /* So that each path has one spelling. */
+    /* Normalize the path, so that equal paths compare equal. */
     if (path[0] != '/' || r->project->reading == COMPOSE_AS_COMPOSE)
         path = compose_path(r->c, dir, path);
     return reader_check(r, path == NULL ? ERR_TOO_LARGE : 0) ? path : "/";
@@ -173,7 +173,8 @@ void reader_normalize(struct stack_reader *r, const struct compose_value *v,
 {
     struct errmsg why = { "out of memory" };
 
-    if (!r->has_failed && stack_normalize(type, spec, &why) < 0) /* else `spec` may be incomplete */
+    /* Skip this after an earlier error, because `spec` may be incomplete. */
+    if (!r->has_failed && stack_normalize(type, spec, &why) < 0)
         READER_REFUSE(r, v, "%s", why.text);
 }
 

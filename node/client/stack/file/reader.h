@@ -17,8 +17,9 @@ struct stack_reader {
     json_t *stack;   /* the result */
     json_t *defined; /* section -> key -> spec; an external object has only a "Name" */
     bool survives;   /* the top-level `x-shoal` asks for it */
-    const struct compose_value *backup_key; /* of that `x-shoal`, or NULL */
-    json_t *backup_labels;                  /* what that key gives each service; owned, or NULL */
+    const struct compose_value *backup_key; /* `backup` in the top-level `x-shoal`, or NULL */
+    /* The labels that `backup_key` adds to each service; owned, or NULL. */
+    json_t *backup_labels;
     bool has_failed;
 };
 
@@ -69,15 +70,18 @@ void stack_file_container(struct stack_reader *r, struct compose_value *service,
 void stack_file_mounts(struct stack_reader *r, struct compose_value *service, json_t *spec);
 void stack_file_service(struct stack_reader *r, struct compose_value *service, json_t *spec);
 void stack_file_own_settings(struct stack_reader *r); /* `x-shoal` at the top level */
-void stack_file_backups(struct stack_reader *r);      /* after that, and after the secrets */
-/* Reports an unused key that seems meant as `x-shoal` or `survive`. False: it does not. */
+/* Call it after stack_file_own_settings(), and after the secrets are read. */
+void stack_file_backups(struct stack_reader *r);
+/* Reports an unused key that looks like a misspelling of `x-shoal` or `survive`. Returns false for
+ * any other key. */
 bool stack_file_report_near_miss(struct stack_reader *r, struct compose_value *v);
 /* Call it after `labels` are read. `places` is a mask of enum label_place. */
 void stack_file_settings(struct stack_reader *r, struct compose_value *service, unsigned places,
                          json_t *spec);
 
-/* as_compose.c, only for a project that is read as Compose does. Call the first for each service but the sidecars before
- * any is read, the second for each container, and the third after all services are read. */
+/* In as_compose.c; only for projects read with Compose semantics. Call stack_file_imply_order() for
+ * each service except sidecars before any service is read, stack_file_container_as_compose() for
+ * each container, and stack_file_relate() after all services are read. */
 void stack_file_imply_order(struct stack_reader *r, struct compose_value *service);
 void stack_file_container_as_compose(struct stack_reader *r, const struct compose_value *service,
                                      json_t *container);

@@ -235,7 +235,9 @@ static bool mentions_survival(const struct compose_value *v)
     return does;
 }
 
-/* Files name their YAML anchors x-shell or x-shoal-defaults, so a key that is merely similar counts only by its value. */
+/* Returns whether the key looks like a misspelling of `x-shoal` or `survive`. Keys such as x-shell
+ * or x-shoal-defaults may just hold YAML anchors, so a loosely similar key counts only if its value
+ * mentions survival. */
 static bool is_near_miss(const struct compose_value *v)
 {
     const size_t own_len = strlen(OWN_KEY);

@@ -1,5 +1,5 @@
-/* A container's settings are those of its image, with those of the files on top. So a setting is dropped if neither
- * of them explains it. Messages show no values, which may be passwords. */
+/* A container's settings come from its image, overridden by the Compose files. A setting that comes
+ * from neither would be lost in the import. Messages omit values, which may be passwords. */
 #include "node/client/stack/import/compare.h"
 
 #include <stdio.h>
@@ -28,7 +28,8 @@ static bool is_set(const json_t *v)
 
 /* --- What must be equal */
 
-/* A spec has a template, in which the reader of the files has quoted braces that are meant for the program. */
+/* Compares a container's variable (`has`) with the spec's (`wanted`). The spec's is a template, in
+ * which literal braces have been escaped. */
 static bool is_same_variable(const char *has, const char *wanted)
 {
     static const char quoted[] = "{{\"{{\"}}";
@@ -128,7 +129,8 @@ static int check_process(const struct import_pair *p, struct errmsg *why)
     return 0;
 }
 
-/* `target` is such as "80/tcp". `published` is a number, or else Docker has chosen the port. */
+/* Returns whether the service publishes `target`, such as "80/tcp", on the port `published`. If
+ * `published` is not a number, Docker chose the port, and any port matches. */
 static bool publishes(const json_t *service, const char *target, const char *published)
 {
     uint64_t number;

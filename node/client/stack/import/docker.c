@@ -70,8 +70,9 @@ static const char *choose_project(const json_t *all, const char *name)
     return NULL;
 }
 
-/* Compose 1 records a path as it was typed, but not the shell's directory. `dir` is usually that of the `first` file.
- * Returns owned. */
+/* Makes the path `typed` absolute, and returns it owned. Compose 1 records paths as they were
+ * typed, without the shell's working directory. That is inferred from `dir`, which is usually the
+ * directory of the first Compose file, `first`. */
 static json_t *find_typed_path(const char *typed, const char *first, const char *dir)
 {
     const char *slash = strrchr(first, '/');
@@ -129,7 +130,8 @@ static json_t *network_keys_of(const json_t *container, const json_t *networks)
     return keys;
 }
 
-/* Only Docker knows how a volume was created, and which settings a container has from its image. */
+/* Asks Docker for the options of the container's volumes and for the settings of its image, and
+ * adds them to `container`. The Compose files do not reliably show either. */
 static bool add_origins(struct client *docker, json_t *container)
 {
     json_auto_t *image = NULL;
@@ -184,7 +186,8 @@ static void add_other(const json_t *listed, json_t *project)
                   "Mounts", at(listed, "Mounts")));
 }
 
-/* Returns owned; NULL: the container has the map of this process, or has exited. */
+/* Returns the container's UID or GID map (owned), or NULL if it equals this process's map or the
+ * container has exited. */
 static json_t *read_id_map(const json_t *container, const char *file)
 {
     struct buf own, theirs;
@@ -201,7 +204,8 @@ static json_t *read_id_map(const json_t *container, const char *file)
     return map;
 }
 
-/* Docker's API says whether it maps owners, but only the kernel knows how. */
+/* Adds the UID and GID maps. Docker's API only says whether IDs are remapped, so the maps are read
+ * from the kernel. */
 static bool add_owners(const json_t *engine, json_t *project)
 {
     EACH_ITEM (c, at(project, "Containers")) {

@@ -76,7 +76,7 @@ static bool run(const char *const *argv, struct errmsg *output)
 
 /* --- Looking */
 
-/* An empty file may be a mount point that Docker has made. */
+/* Ignores empty files, because Docker may have created them as mount points. */
 bool import_files_seem_written(const char *path, const char *since, const char *compose_file)
 {
     struct errmsg output;
@@ -100,7 +100,8 @@ static struct path directory_of(const json_t *copy)
                                     : path_of("%.*s", (int)(strrchr(from, '/') + 1 - from), from);
 }
 
-/* Changes when the directory is unmounted, mounted over or replaced. */
+/* Returns the device and inode of the source directory. They change when it is unmounted, mounted
+ * over or replaced. */
 static struct path identity_of(const json_t *copy)
 {
     struct stat st;
@@ -174,7 +175,8 @@ static bool list_mapped_ids(const char *path, const char *format, const char *co
            stack_report("cannot list the owners of the files in %s, or they are too many", path);
 }
 
-/* A container's root may use the files of any owner, and everybody those that all may read. */
+/* Checks that uncopied files stay accessible without Docker's ID mapping. Files of the container's
+ * root pass, since root may use any file, and so do world-readable files that are only read. */
 static bool check_owners(const json_t *uncopied, const json_t *owners, const char *member,
                          const char *format)
 {
@@ -293,13 +295,14 @@ static bool run_round(const json_t *copy, const char *users, const char *groups,
     const bool is_patched = is_stopped && *since != '\0' && patch_large_files(from, to.text, since);
     struct errmsg output;
 
-    /* No round follows the last one, and a flush of a busy disk would lengthen the pause. */
+    /* Skip the flush in the last round: no round follows it, and flushing a busy disk would
+     * lengthen the downtime. */
     if ((!is_stopped && !run((const char *const[]){ "sync", "-f", from, NULL }, &output)) ||
         !run((const char *const[]){ "sh", "-c", round_script, "sh", from, to.text, users, groups,
                                     since, is_patched ? "! -size " LARGE : "", NULL },
              &output))
         return stack_report("cannot copy %s: %s", text_at(copy, "What"), output.text);
-    /* This comes last, so that it also covers the time of the round. */
+    /* Check the source's identity last, to also detect an unmount during the copy. */
     return text_is(copy, "Identity", identity_of(copy).text) ||
            stack_report("cannot copy %s: %s was unmounted or replaced during the import; "
                         "mount it independently of the project's containers",

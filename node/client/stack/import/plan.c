@@ -208,7 +208,8 @@ static void keep_name(const struct planner *p, const json_t *c, const json_t *se
                                     json_string(name));
 }
 
-/* Programs such as RabbitMQ find their data by the host name. A spec has only one for all replicas. */
+/* Host names are kept because programs such as RabbitMQ find their data by them. That works only
+ * for a single replica, since a spec has one host name for all. */
 static bool can_keep_host_name(const json_t *service)
 {
     return !has_replicas(service) && at(service, "Mode.Global") == NULL;
@@ -233,7 +234,8 @@ void import_add_identity(json_t *stack, const json_t *project)
     }
 }
 
-/* A sidecar has the names of its main service. */
+/* Keeps a container's name, and notes if its host name will change. Skips sidecars, which share the
+ * names of their main service. */
 static void keep_names(const struct planner *p, const json_t *c)
 {
     json_auto_t *own = scoped(p->f->stack, text_at(c, "Service"));
@@ -258,7 +260,7 @@ static const json_t *copy_into(const struct planner *p, const char *volume)
     return NULL;
 }
 
-/* `has` is the container's mount. Takes `what`. */
+/* Plans the copy of the container's mount `has` into `volume`. Takes ownership of `what`. */
 static int copy_volume(const struct planner *p, const json_t *has, json_t *what, const char *volume,
                        bool is_external)
 {
@@ -318,8 +320,9 @@ static const json_t *mount_at(const json_t *owner, const char *member_name, cons
     return NULL;
 }
 
-/* Docker mounts a volume that has a device only while a container uses it, so its files cannot be copied once the
- * project has stopped. And Compose never changes the options of a volume that exists. */
+/* Checks that Docker's volume and the Compose files agree on the `device` option. They may differ,
+ * because Compose never updates an existing volume. A volume with a device cannot be copied once
+ * the project has stopped, because Docker mounts it only while a container uses it. */
 static int check_device(const struct planner *p, const json_t *has, const json_t *options)
 {
     const char *name = text_at(has, "Name"), *device = text_at(has, "Options.device"),
@@ -389,9 +392,9 @@ static const char *writable_since(const struct planner *p, const char *path)
     return oldest;
 }
 
-/* After the import, all files of settings count as sent by a deploy. A later deploy from a
- * checkout would then replace or remove files that the application has written, such as its
- * keys. */
+/* Reclassifies a settings root as data if the application seems to have written to it. Otherwise
+ * all its files would count as sent by a deploy, and a later deploy from a checkout would replace
+ * or remove the application's own files, such as its keys. */
 static void protect_written_settings(const struct planner *p, const char *source, json_t *root)
 {
     const char *since = writable_since(p, source), *path = text_at(root, "Path");
@@ -407,7 +410,8 @@ static void protect_written_settings(const struct planner *p, const char *source
                          path, path));
 }
 
-/* A deploy sends data as an image. The import copies it, because it may be large, and changes until the pause. */
+/* Adds a root to the plan. Unlike a deploy, which sends data as an image, the import copies it,
+ * because it may be large and keeps changing until the project stops. */
 static void plan_root(const struct planner *p, const char *source, json_t *root)
 {
     protect_written_settings(p, source, root);
@@ -454,7 +458,8 @@ static const char *last_part(const char *path)
     return strrchr(path, '/') == NULL ? path : strrchr(path, '/') + 1;
 }
 
-/* Compose delivers secrets and configs as read-only binds. A service lists those of its sidecars too. */
+/* Returns whether `bind` is one of the service's secrets or configs, which Compose mounts as
+ * read-only binds. The service's lists include those of its sidecars. */
 static bool delivers_file(const json_t *service, const json_t *bind)
 {
     static const char *const lists[] = { STACK_CONTAINER ".Secrets", STACK_CONTAINER ".Configs" };
@@ -612,7 +617,8 @@ static int plan_container(const struct planner *p, json_t *c, json_int_t number,
     return rc;
 }
 
-/* A container of the project whose service is in no active profile stays with Docker, like those of others. */
+/* Checks whether containers that stay with Docker share files with the stack. They include the
+ * project's own containers whose service is in no active profile. */
 static int check_other_users(const struct planner *p)
 {
     json_auto_t *others = json_array(), *notes = json_array();

@@ -63,7 +63,8 @@ static bool is_one_ipv6(const char *address)
     return strchr(address, ':') != NULL && strcmp(address, "::") != 0;
 }
 
-/* A program that listens only for IPv4 has answered at an IPv6 address through Docker's proxy. */
+/* Records whether the program listens on IPv6, and warns if it does not but the port is published
+ * on an IPv6 address. That worked only through Docker's proxy. */
 static void note_ipv6(const json_t *sockets, const json_t *bindings, json_t *port)
 {
     const bool has_ipv6 =
@@ -153,7 +154,8 @@ static bool find_ingress_address(const json_t *service, const json_t *task, cons
     return false;
 }
 
-/* One task is enough, because replicas may elect the one that listens. */
+/* Returns whether any task of the service listens on the port. One is enough, because replicas may
+ * elect a single listener. */
 static bool answers_in_task(const struct import_ports *p, const json_t *service, const json_t *port)
 {
     json_auto_t *tasks =

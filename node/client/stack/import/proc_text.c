@@ -13,7 +13,7 @@
 
 static const uint8_t ipv4_prefix[12] = {
     [10] = 0xff, [11] = 0xff
-}; /* of such an address in IPv6 */
+}; /* of an IPv4-mapped IPv6 address */
 
 static struct slice take_word(struct slice *line)
 {

@@ -8,7 +8,9 @@
 struct source {
     const char *path, *what;
     bool is_root;
-    bool is_written; /* by the stack; if not, a container that only reads misses nothing */
+    /* The stack writes to the path. If it does not, a container that only reads misses no
+     * changes. */
+    bool is_written;
 };
 
 /* Checks whether the container `other` shares files with the source. A mount of a folder above

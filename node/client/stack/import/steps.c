@@ -1,4 +1,4 @@
-/* The order of an import's steps, and the way back from each. */
+/* The order of an import's steps, and how a failure of each is rolled back. */
 #include "node/client/stack/import/steps.h"
 
 #include "base/check.h"
@@ -17,7 +17,8 @@ bool import_is_interruptible(const struct import_steps *s)
     return s->step < IMPORT_STOP_PROJECT;
 }
 
-/* A large file that changes all the time is in every round, so the rounds may never become quick. */
+/* Chooses the step after a round of copying. Extra rounds run only while the duration keeps
+ * halving: a large, constantly changing file is copied each time, so rounds may never get quick. */
 static enum import_step after_round(struct import_steps *s, mono_ns took)
 {
     const bool is_worth_another = took >= QUICK_ROUND_NS && took <= s->last_round / 2;
@@ -51,7 +52,7 @@ static enum import_step next_step(struct import_steps *s, struct import_outcome 
         return o.is_good ? IMPORT_PROVE : IMPORT_STOP_STACK;
     case IMPORT_PROVE:
         return o.is_good ? IMPORT_OPEN : IMPORT_STOP_STACK;
-    case IMPORT_OPEN: /* the deploy opens what has stayed closed */
+    case IMPORT_OPEN: /* on failure, the deploy opens the remaining ports */
         return IMPORT_DEPLOY;
     case IMPORT_DEPLOY:
         return o.is_good ? IMPORT_CONFIRM : IMPORT_MOVED_UNFINISHED;

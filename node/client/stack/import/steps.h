@@ -20,7 +20,7 @@
 enum import_step {
     IMPORT_BRING,   /* send the images and the project's paths, and create the volumes */
     IMPORT_COPY,    /* copy the files once */
-    IMPORT_CHECK,   /* ask the managers, which can now see the images and the data */
+    IMPORT_CHECK,   /* have the managers check the stack, now that they see its images and data */
     IMPORT_SAVE,    /* flush the copies, and write the override */
     IMPORT_OBSERVE, /* record which ports of the project answer */
     IMPORT_STOP_PROJECT,
@@ -42,7 +42,7 @@ enum import_step {
     IMPORT_NOT_MOVED_OCCUPIED, /* the stack may still write to the project's files */
 };
 
-/* It starts as zeros, apart from `shares_files`. */
+/* Zero-initialize this, then set `shares_files`. */
 struct import_steps {
     enum import_step step;
     bool shares_files;    /* the project and the stack can write to the same files */
@@ -59,7 +59,8 @@ struct import_outcome {
 
 bool import_has_ended(const struct import_steps *s);
 
-/* False: a signal must not end the step or its programs, because the site may be down. */
+/* Returns false if a signal must not abort the step or its child processes, because the application
+ * may be down. */
 bool import_is_interruptible(const struct import_steps *s);
 
 /* Moves on from s->step, which has just been done. */

@@ -13,7 +13,8 @@ static json_t *list_tasks(struct stack_api *api, const char *service)
     return stack_api_filter(api, "tasks", json_pack("{s:[s]}", "service", service));
 }
 
-/* A task that has not ended may write at any moment, whatever it is meant to do. */
+/* A task that is assigned to a node and has not ended may write at any moment, whatever its desired
+ * state. */
 static bool may_write(const json_t *task)
 {
     static const char *const ended[] = { "complete", "shutdown", "failed",
@@ -64,7 +65,8 @@ static bool check_writer(struct stack_api *api, const char *name, const json_t *
                                    name);
 }
 
-/* A volume is filled only once, so one that an earlier attempt has left would have outdated files. */
+/* Checks that the root's volume does not exist yet. A volume is filled only once, so one left by an
+ * earlier attempt would keep outdated files. */
 static bool check_volume_is_new(struct stack_api *api, const json_t *root)
 {
     const char *name = text_at(root, "Volume");

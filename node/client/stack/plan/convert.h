@@ -1,8 +1,8 @@
-/* node/client/stack/plan/convert.h - Holds the files of a running stack still while `stack deploy --as-compose`
- * sends them into volumes.
+/* node/client/stack/plan/convert.h - Stops the services that write to a stack's bind mounts while
+ * `stack deploy --as-compose` copies those files into volumes.
  *
- * The binds' files are only read, so the stack can go back to them if the deploy fails. `writers` is from
- * stack_paths_find_writers(). False: the error has been printed. */
+ * The original files are only read, so the stack can go back to them if the deploy fails. `writers`
+ * is from stack_paths_find_writers(). False: the error has been printed. */
 #ifndef NODE_CLIENT_STACK_PLAN_CONVERT_H
 #define NODE_CLIENT_STACK_PLAN_CONVERT_H
 

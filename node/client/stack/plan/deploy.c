@@ -320,9 +320,9 @@ struct display {
     const char *name;
     uint64_t revision;
     bool detaches;
-    json_t *seen;         /* service -> how much has been said of it */
+    json_t *seen;         /* service -> SAID_*: what has been printed about it */
     json_t *unplaced;     /* as in struct stack_submission; may be NULL */
-    uint64_t deploy_hash; /* when their nodes were last looked up */
+    uint64_t deploy_hash; /* the deploy's hash when the nodes of `unplaced` were last looked up */
     bool is_undoing, has_awaited_volumes;
     mono_ns started_at, explain_at;
 };
@@ -406,7 +406,7 @@ static bool show(struct display *d, const struct stack_deploy *deploy)
     }
     if (explains)
         d->explain_at = now + (now - d->started_at);
-    /* These come first, because other steps may have waited for them. */
+    /* Show finished steps first, because other steps may have waited for them. */
     for (size_t i = 0; i < steps->count; i++)
         if (steps->items[i].state == STEP_DONE)
             show_step(d, &steps->items[i], explains);
@@ -417,7 +417,8 @@ static bool show(struct display *d, const struct stack_deploy *deploy)
     return is_sent && !d->is_undoing;
 }
 
-/* The caller owns *out. It only adds explanations, so a failed request leaves it empty, and is not printed. */
+/* Reads the deploy's operation into *out, which the caller owns. It is used only for explanations,
+ * so a failed request silently leaves *out empty. */
 static void read_operation(const struct display *d, struct operation *out)
 {
     json_auto_t *json = NULL;

@@ -35,7 +35,7 @@ struct stack_submission {
     struct stack_settings settings;
     bool is_rollback;
     bool is_check, is_quiet;             /* set only by stack_check() and stack_check_quietly() */
-    uint64_t rollback_to;                /* 0: to the record */
+    uint64_t rollback_to;                /* a revision; 0: use the client's rollback record */
     const struct rewind_request *rewind; /* the rewind of a rollback with data, or NULL */
     json_t *created;  /* array of what the attempts have created; the caller frees it */
     json_t *unplaced; /* array of the names of new volumes whose node is not known yet; the same */

@@ -1,4 +1,4 @@
-/* Gives a service what a container keeps under Compose, although no file names it. */
+/* Gives a service the host name and volumes that Compose preserves implicitly for a container. */
 #include "node/client/stack/plan/kept.h"
 
 #include <stdlib.h>
@@ -19,7 +19,8 @@ static json_t *held_spec(const struct stack_plan *plan, const json_t *spec)
     return stack_get(plan->current, "services", text_at(spec, "Name"));
 }
 
-/* Returns owned: the containers by their numbers, each with the name that its service has in the stack. */
+/* Returns an owned map of the spec's containers, the main one first and then the sidecars. Each key
+ * is the container's service name in the stack. */
 static json_t *containers_of(const json_t *spec)
 {
     json_auto_t *sidecars = stack_get_sidecars(spec);
@@ -97,7 +98,8 @@ static json_t *files_of(const json_t *container)
     return entries == NULL ? json_array() : entries;
 }
 
-/* As with Compose, the volumes are those of the first replica. */
+/* Copies a mount for `volumes_from`. As with Compose, a per-replica volume resolves to that of the
+ * first replica. */
 static json_t *shared_mount(const json_t *mount, bool is_read_only)
 {
     const char *source = text_at(mount, "Source"), *slot = strstr(source, IMAGE_VOLUME_OF_SLOT);
@@ -180,7 +182,8 @@ static bool is_unnamed_in_files(const struct stack_plan *plan, const json_t *mou
            stack_get(plan->wanted, "DeclaredVolumes", source) == NULL;
 }
 
-/* While the paths of an image are unknown, the container keeps the volumes that it has. */
+/* Lists the volume paths that the image declares. If they are unknown, lists those of the
+ * container's current implicit volumes, so that it keeps them. */
 static int list_paths(const struct stack_plan *plan, const json_t *declared, const json_t *held,
                       struct str_list *out)
 {

@@ -1,12 +1,12 @@
-/* node/client/stack/plan/kept.h - Gives a service what a container keeps under Compose, although no file names it:
- * its host name, its anonymous volumes, and the volumes of its image. */
+/* node/client/stack/plan/kept.h - Gives a service what Compose preserves implicitly for a
+ * container: its host name, its anonymous volumes, and the volumes of its image. */
 #ifndef NODE_CLIENT_STACK_PLAN_KEPT_H
 #define NODE_CLIENT_STACK_PLAN_KEPT_H
 
 #include "node/client/stack/plan/plan.h"
 
-/* The next functions change `spec`, a service of plan->wanted, only if its stack has Compose's
- * meaning. */
+/* The next functions change `spec`, a service of plan->wanted, only if its stack is read with
+ * Compose semantics. */
 
 void stack_keep_names(const struct stack_plan *plan, json_t *spec);
 

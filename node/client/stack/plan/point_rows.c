@@ -59,7 +59,8 @@ static struct point_row *add_row(struct point_rows *rows, size_t volume, wall_ns
     return &rows->items[rows->count++];
 }
 
-/* A point holds until the next write, so its changes belong to the minute of that write, or to a mark in that minute. */
+/* Adds the rows of one volume. A point stays current until the next write, so the bytes changed
+ * after it are counted in the minute of that write, or at a mark within that minute. */
 static void add_volume(struct point_rows *rows, size_t volume, const struct point_spans *all,
                        const struct volume_points *p)
 {

@@ -9,7 +9,7 @@ struct point_row {
     wall_ns name; /* the time rounded up to a second, unless that would name a later row or point */
     uint64_t changed;              /* bytes written from this time to each volume's next row */
     uint64_t most_changed;         /* of one volume */
-    size_t volume;                 /* the index of that volume */
+    size_t volume;                 /* the index of the volume with `most_changed` */
     const struct point_mark *mark; /* borrowed; NULL: none */
     bool is_marked;                /* the point is marked, for a cause that is not on record */
     bool lacks_point;              /* a volume has the mark, but not its point */
@@ -24,8 +24,8 @@ struct point_rows {
 NODISCARD int point_rows_make(const struct point_spans *spans, const struct volume_points *points,
                               size_t count, struct point_rows *out);
 
-/* The holder may know a marked point by another time, and then only the mark's exact time finds
- * it. If `name` names the row of such a mark, returns that exact time, and otherwise `name`. */
+/* If `name` is the displayed time of a mark that the holder stores under a different time, returns
+ * the mark's exact time, because only that finds the point. Otherwise returns `name`. */
 wall_ns point_rows_exact_time(const struct point_spans *spans, const struct volume_points *points,
                               size_t count, wall_ns name);
 

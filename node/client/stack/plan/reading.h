@@ -1,7 +1,9 @@
-/* node/client/stack/plan/reading.h - Chooses whether a stack's files are read as Swarm or as Compose does.
+/* node/client/stack/plan/reading.h - Chooses whether a stack's files are read with Swarm or Compose
+ * semantics.
  *
- * The key `survive` selects Compose's meaning for a new stack. Each service records that in a label, so a later deploy
- * from any computer reads the files alike, and a running stack never changes its meaning unasked. */
+ * The key `survive` selects Compose semantics for a new stack. Each service records the choice in a
+ * label, so that later deploys from any computer read the files the same way, and a running stack
+ * switches only on request. */
 #ifndef NODE_CLIENT_STACK_PLAN_READING_H
 #define NODE_CLIENT_STACK_PLAN_READING_H
 

@@ -32,8 +32,9 @@ struct rollback_aim {
 struct rollback_aim rollback_aim_find(const struct stack *st, const struct stack_standing *standing,
                                       uint64_t asked);
 
-/* For managers that cannot pin a point, and so follow the older labels before the rewind. Returns the name of a
- * service whose older labels ask for less than its present ones, or NULL. It borrows from the arguments. */
+/* Returns the name (borrowed) of a service whose older labels ask for less retention, space or
+ * mirroring than its present ones, or NULL. This matters with managers that cannot pin a point,
+ * because they apply the older labels before the rewind. */
 const char *rollback_find_lowered(const struct service_list *present,
                                   const struct stack_content *older);
 

@@ -11,7 +11,9 @@
 #define SYNC_RETRY_NS   (1 * NS_PER_S)
 #define QUEUES_POLL_NS  (5 * NS_PER_MS)
 #define MEMORY_RETRY_NS (1 * NS_PER_S)
-#define RELIEF_WAIT_NS  (30 * NS_PER_S) /* a second election must not delay a failover */
+/* A drained leader waits this long to hand over, so that a second election does not delay a
+ * failover. */
+#define RELIEF_WAIT_NS (30 * NS_PER_S)
 
 /* --- Gaining and losing leadership */
 

@@ -108,7 +108,8 @@ int admit_volume_with_points(const struct store *s, const char *name, const stru
                : 0;
 }
 
-/* A mirror of an older version still saves the undo records, which does no harm. */
+/* Makes the rewind run without an undo. A mirror on an older version of Shoal still saves the undo
+ * records, which does no harm. */
 static int forgo_undo(struct admit *a, struct plan *p, const struct volume *seen)
 {
     struct volume *v = plan_edit_volume(p, &seen->id);

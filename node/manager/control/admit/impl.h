@@ -1,5 +1,5 @@
-/* node/manager/control/admit/impl.h - The files that admit users' requests share these checks, also those for
- * stacks, operations and maintenance. */
+/* node/manager/control/admit/impl.h - Declares the checks shared by all files that admit users'
+ * requests, including requests for stacks, operations and maintenance. */
 #ifndef NODE_MANAGER_CONTROL_ADMIT_IMPL_H
 #define NODE_MANAGER_CONTROL_ADMIT_IMPL_H
 
@@ -11,8 +11,9 @@ int refuse(struct admit *a, int code, const char *format, ...) PRINTF_LIKE(3, 4)
 
 struct id admit_fresh_id(struct admit *a);
 
-/* For a request that uses the reconcilers' functions. The second appends the plan to the transaction unless `rc` is an
- * error, and frees it. It returns `rc`, or -ENOMEM. */
+/* Begin and end a plan, for a request that calls the reconcilers' functions. admit_plan_end()
+ * appends the plan to the transaction unless `rc` is an error, and frees the plan. It returns `rc`,
+ * or -ENOMEM. */
 struct plan;
 void admit_plan_begin(struct admit *a, struct plan *p);
 NODISCARD int admit_plan_end(struct admit *a, struct plan *p, int rc);

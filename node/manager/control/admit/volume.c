@@ -50,8 +50,9 @@ int admit_volume_unbind(struct admit *a, const char *name)
 }
 
 /* The label has an effect only on a volume that gets a claim. */
-/* Versions before 0.15 cannot read "20 GB" or "20Gi", and would take such a label for absent. The version that runs
- * this code can, so only a node of another version is in doubt. */
+/* Refuses a size such as "20 GB" or "20Gi" while the nodes run different versions. Versions before
+ * 0.15 cannot parse it, and would treat the label as absent. If all nodes run the same version,
+ * that is this version, which can. */
 static int check_spelling(struct admit *a, const struct str_map *map, const char *key)
 {
     const char *size = str_or_empty(str_map_get(map, key)), *version = NULL;

@@ -375,8 +375,10 @@ static struct ip_prefix subnet_avoiding(struct allocator *a, struct plan *p,
     return found;
 }
 
-/* A host reaches the other subnets of its private network by its default route, so no route shows them. They usually share
- * its /16. If the hosts leave no room, an overlap is better than no network; it becomes a finding. */
+/* Chooses a subnet that avoids the /16 around each host's address. The other subnets of a host's
+ * private network usually lie in that /16, but no route lists them, because the default route
+ * covers them. If that leaves no room, an overlap is better than no network, and `doctor` reports
+ * it. */
 static struct ip_prefix choose_subnet(struct allocator *a, struct plan *p, const struct network *n)
 {
     struct ip_prefix found = subnet_avoiding(a, p, n, 16);

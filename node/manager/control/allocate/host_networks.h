@@ -25,7 +25,8 @@ struct host_overlap {
 /* The worst one. */
 struct host_overlap host_overlap_find(const struct node *node, const struct network *network);
 
-/* Of all nodes. An address counts as the prefix of its first `address_bits`. The caller frees *out.  -ENOMEM */
+/* Lists the host networks of all nodes. An address is widened to a prefix of `address_bits` bits.
+ * The caller frees *out. -ENOMEM */
 NODISCARD int host_networks_list(const struct store *s, uint8_t address_bits,
                                  struct ip_prefix **out, size_t *out_count);
 

@@ -198,7 +198,7 @@ int backup_begin(struct plan *p, const struct id *volume, enum backup_step step,
     struct backup_settings *settings = &job.command.settings;
     struct id hook_services[HOOK_SERVICES_MAX];
 
-    /* In an invalid plan, the job that the caller has cancelled may still be there. */
+    /* Stop if the plan has an error: the job that the caller has cancelled may then still exist. */
     if (v == NULL || p->err < 0)
         return p->err = errmsg_set(why, -ENOMEM, "out of memory");
     if (find_secret(p, settings->password, &job.command.password_id, why) < 0 ||

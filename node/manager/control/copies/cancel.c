@@ -84,7 +84,8 @@ static int cancel_change_of_mirror(struct plan *p, struct volume *v, enum activi
     }
     if (a == ACTIVITY_VERIFICATION) {
         m->is_verifying = false;
-        /* Otherwise an earlier verification's result would pass for this one's. */
+        /* Clear the earlier result, or it would be mistaken for that of the cancelled
+         * verification. */
         m->verified_at = 0;
     } else if (a == ACTIVITY_FSCK) {
         m->fsck = (struct fsck_result){ .number = m->fsck_due, .outcome = FSCK_FAILED };

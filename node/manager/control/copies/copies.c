@@ -261,7 +261,7 @@ void copies_reported(struct plan *p, const struct id *node, const struct copy_re
     if (!str_is_empty(r->error))
         errmsg_set(&why, 0, is_job ? "node %.64s: %.560s" : "node %s: %.500s",
                    n == NULL ? node->text : node_name(n), r->error);
-    /* The holder cannot put the files in place that it has taken out of its image. */
+    /* The holder has extracted the files from its image, but cannot move them into place. */
     if (r->command.mirror != NULL && !str_is_empty(r->obstacle) &&
         (v = plan_edit_volume(p, &seen->id)) != NULL) {
         errmsg_set(&why, 0, "node %.64s: %.500s", v->node_name, r->obstacle);

@@ -27,10 +27,11 @@ struct mirror_request;
 NODISCARD int mirror_request(struct plan *p, const struct volume *v, const struct node *on,
                              const struct mirror_request *r, struct errmsg *why);
 
-/* Cancels an activity that is present. Returns 0 if it has ended, and 1 if a node has yet to undo it. */
+/* Cancels an activity that is in progress. Returns 0 if the activity has ended, and 1 if a node has
+ * yet to undo it. */
 NODISCARD int activity_cancel(struct plan *p, const struct volume *v, enum activity a,
                               struct errmsg *why);
-/* Withdraws the command that a node keeps failing at. Its old data stays where it is. */
+/* Cancels the removal of old data that keeps failing on a node. The data stays where it is. */
 NODISCARD int removal_cancel(struct plan *p, const struct volume *v, struct errmsg *why);
 
 /* For a plan that is never stored, and in which the holder of the mirrored volume is down. Fails the volume's

@@ -74,11 +74,12 @@ static size_t load_of(const struct plan *p, const struct node *n)
 
 /* The reasons against a target, compared in the order of the fields. */
 struct rank {
-    bool has_failed;         /* the last move there failed, and a retry would fail too */
-    bool lacks_room;         /* no space for a new mirror, or writes would wait for one */
-    bool awaits_reboot;      /* its reboot is still to come, and would move the volume again */
-    bool needs_copy;         /* false on the mirror's node, which has the data already */
-    struct pair_rating pair; /* of the target and the present holder, for a mirrored volume */
+    bool has_failed;    /* the last move there failed, and a retry would fail too */
+    bool lacks_room;    /* no space for a new mirror, or writes would wait for one */
+    bool awaits_reboot; /* its reboot is still to come, and would move the volume again */
+    bool needs_copy;    /* false on the mirror's node, which has the data already */
+    /* For a mirrored volume: the rating of the target paired with the current holder. */
+    struct pair_rating pair;
     size_t load;
 };
 

@@ -22,7 +22,7 @@
 /* After this many nodes have failed to fetch an image, its source is the likely cause, and no
  * further node tries. */
 #define FAILED_KEEPERS_MAX 3
-/* The pause that checking one image on one node adds. */
+/* How much each check of one image on one node lengthens the pause before the next pass. */
 #define PAUSE_PER_CHECK_NS   (10 * NS_PER_US)
 #define PAUSE_PER_SERVICE_NS (200 * NS_PER_US)
 
@@ -73,7 +73,7 @@ static bool ranks_before(const struct keeper *a, const struct keeper *b)
 {
     if (b->node == NULL || a->claim != b->claim)
         return b->node == NULL || a->claim < b->claim;
-    /* Free space varies, and must not change a choice that was made. */
+    /* Free space fluctuates, so it must not displace a keeper that is already chosen. */
     if (a->claim != COULD_FETCH_IT)
         return false;
     if (a->node->spec.availability != b->node->spec.availability)

@@ -1,13 +1,14 @@
-/* node/manager/control/copies/image_keepers.h - Keeps each needed image that no registry has on two nodes:
- * docs/reference/images.md. Pure. */
+/* node/manager/control/copies/image_keepers.h - Keeps a copy on two nodes of each needed image that
+ * is in no registry: docs/reference/images.md. Pure. */
 #ifndef NODE_MANAGER_CONTROL_COPIES_IMAGE_KEEPERS_H
 #define NODE_MANAGER_CONTROL_COPIES_IMAGE_KEEPERS_H
 
 #include "node/manager/control/copies/image_needs.h"
 #include "node/manager/control/plan/plan.h"
 
-/* Writes which images each node is to keep. It reads only the store, and so needs another call after any
- * change for which image_keepers_may_change() holds. Returns the pause that its effort calls for. */
+/* Writes into the plan which images each node must keep. It reads only the store, so call it again
+ * after any change for which image_keepers_may_change() is true. Returns the minimum pause before
+ * the next call, which grows with the work done. */
 mono_ns image_keepers_reconcile(struct plan *p);
 
 bool image_keepers_may_change(const struct store_change *c);

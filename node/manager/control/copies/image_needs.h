@@ -22,7 +22,8 @@ NODISCARD int image_needs_read(const struct store *s, struct omap *out);
 /* Appends the images that a task needs to start.  -ENOMEM */
 NODISCARD int image_needs_of_task(const struct task_spec *task, struct str_list *out);
 
-/* Appends those from which the image was built and that were not pulled, perhaps more than once.  -ENOMEM */
+/* Appends the base images from which `image` was built, except bases that were pulled. May append
+ * duplicates. -ENOMEM */
 NODISCARD int image_needs_bases(const struct store *s, const char *image, struct str_list *out);
 
 #endif /* NODE_MANAGER_CONTROL_COPIES_IMAGE_NEEDS_H */

@@ -129,7 +129,7 @@ bool image_suits_node(const struct node *from, const struct node *to, uint64_t k
 
 /* --- The outlook */
 
-/* For each kind of node, one of those that would remain; NULL: there is none. */
+/* One example of each kind of node that would remain after the loss; NULL if there is none. */
 struct findings {
     const struct node *source;   /* it has the image, and the target can fetch it there */
     const struct node *absent;   /* it has the image, but is down */

@@ -60,7 +60,8 @@ NODISCARD int check_set(struct plan *p, const struct volume *v, const struct vol
 struct group group_by_move(struct plan *p, const struct id *move_id);
 /* Returns a volume of the group for editing; NULL after the last, or if memory is short. */
 struct volume *group_edit(struct plan *p, const struct group *g, size_t index);
-/* Fails unless each volume of the group may begin the activity. The error names any but the first. */
+/* Fails unless each volume of the group may begin the activity. The error names the volume, unless
+ * it is the group's first. */
 NODISCARD int group_check_begin(const struct plan *p, const struct group *g, enum activity wanted,
                                 struct errmsg *why);
 int64_t group_max_pause(const struct plan *p, const struct group *g);
@@ -128,13 +129,14 @@ void earlier_backups_configure(struct plan *p, struct volume *v, const struct ba
 void earlier_backups_list(struct plan *p, struct volume *v);
 void earlier_backups_drop_listing(struct volume *v);
 
-/* backup_keys.c, for the same volumes. The first puts the previous keys into `wanted`, which borrows its texts,
- * until the new keys have opened the repository. */
+/* backup_keys.c, for the same volumes. Until the new keys have opened the repository,
+ * backup_keys_follow() puts the previous keys into `wanted`, which borrows the strings. */
 void backup_keys_follow(struct plan *p, struct volume *v, struct backup_settings *wanted);
 void backup_keys_forget(struct volume *v);
 
 /* backups.c */
-bool backup_has_other_data(const struct volume *v); /* than its backups have */
+/* Whether the volume's data is no longer the data from which its backups were made. */
+bool backup_has_other_data(const struct volume *v);
 /* The volumes of its tasks that can be backed up; `v` comes first. */
 struct group group_by_backups(struct plan *p, const struct volume *v);
 /* Copies `like`, and adds the ids of the secrets and what the volume knows. */

@@ -133,7 +133,8 @@ void installation_reconcile(struct plan *p, const struct volume *seen)
     if (!installation_gets_room(v))
         return;
     forget_obstacle(p, v);
-    /* If the nodes refuse an ample size, the needed one is tried. A failure is kept in p->err. */
+    /* Ask for a size with room to spare or, if the nodes have refused that, for just the needed
+     * size. A failure is recorded in p->err. */
     if (v->mirror->size < needed && !mirror_is_in_doubt(v->mirror))
         (void)volume_want_mirror(
             p, v, v->mirror->refused_size > needed ? needed : mirror_size_to_hold(p, v, needed));

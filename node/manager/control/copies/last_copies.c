@@ -70,7 +70,9 @@ static bool has_last_copy_of(const struct search *q, const struct volume *v)
     if (holds ? v->state != VOLUME_BOUND || claim_is_cache(s, v)
               : !id_equal(mirror, &n->id) && !id_equal(standby, &n->id))
         return false;
-    if (node_is_down(n)) /* only its removal ends a restore or an adoption that waits for it */
+    /* A restore or adoption that waits for a down node ends only when the node is removed, so it
+     * must not block the removal. */
+    if (node_is_down(n))
         return !is_other_member(s, n, holder) && !is_other_member(s, n, mirror) &&
                !is_other_member(s, n, standby) && v->backup.good_at == 0 &&
                v->backup.restored_from == 0 && v->backup.job == NULL && v->move == NULL &&
@@ -80,7 +82,7 @@ static bool has_last_copy_of(const struct search *q, const struct volume *v)
     return !stays_up(q, holder) && (id_equal(mirror, &n->id) || !stays_up(q, mirror));
 }
 
-/* NULL: no service uses the volume. */
+/* Returns the name of a service that uses the volume, or NULL. */
 static const char *user_of(const struct store *s, const struct volume *v)
 {
     struct store_iter it;
@@ -132,7 +134,8 @@ static bool is_cache_at(const struct mount_list *mounts, const char *path)
     return false;
 }
 
-/* NULL: the task has no such volume. An older node does not say where it is. */
+/* Returns the path of an unnamed volume of the task that is not a cache, or NULL if it has none.
+ * Returns a general phrase if the path was not reported, as by an older node. */
 static const char *unnamed_path(const struct task *t)
 {
     const struct container_status *status = t->status.container;

@@ -23,7 +23,7 @@ struct last_copy {
 /* `copy` is borrowed for the call. */
 typedef void (*last_copy_found)(void *ctx, const struct last_copy *copy);
 
-/* Volumes come first.  -ENOMEM */
+/* Calls the callback for each last copy on the node, volumes first. -ENOMEM */
 NODISCARD int last_copies_find(const struct store *s, const struct node *n, last_copy_found on_copy,
                                void *ctx);
 

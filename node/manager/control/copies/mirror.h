@@ -20,7 +20,7 @@ void mirror_place_group(struct plan *p, const struct group *g, struct id node);
 void mirror_follow_fitness(struct plan *p, struct volume *v);
 /* Moves volumes to their mirrors for tasks that their holders cannot run. */
 void mirrors_follow_waiting_tasks(struct plan *p);
-/* Moves the volumes that their holders' disks keep from growing. */
+/* Moves the volumes that cannot grow because their holder's disk is too full. */
 void mirrors_leave_full_holders(struct plan *p);
 /* Whether the volume could move to node `to` now, without copying anything. */
 bool mirror_can_swap_with(const struct plan *p, const struct volume *v, const struct id *to);

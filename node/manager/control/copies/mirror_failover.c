@@ -342,7 +342,8 @@ int mirror_force_failover(struct plan *p, const struct volume *v, struct id *out
                 "only a part of the files; bring that node back, or run `shoal node rm %.64s` and "
                 "restore a backup",
                 v->node_name, each->name, v->node_name);
-        /* Another node that installs may have the new data already, and becomes the holder. */
+        /* Refuse the failover while another node installs a restore or an adoption: that node may
+         * already have the new data, and will become the holder. */
         if ((volume_is_adopting(each) ||
              (volume_is_restored(each) && each->backup.job->step == BACKUP_INSTALLING)) &&
             volume_check_begin(p->store, each, ACTIVITY_FAILOVER, why) < 0)

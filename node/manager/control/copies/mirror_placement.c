@@ -33,7 +33,8 @@
 #include "node/manager/control/volumes/mirror_size.h"
 #include "node/shared/store/survey.h"
 
-/* A holder's move restarts the tasks, so it waits longer than the replacement of a mirror. */
+/* A volume leaves a holder that has no room only once it is this full. That move restarts the
+ * tasks, so it waits longer than the replacement of a mirror. */
 #define HOLDER_LEAVES_AT_PERCENT 70
 
 /* --- Choosing */
@@ -50,8 +51,8 @@ static const struct pairs *survey(struct plan *p, const struct group *g, const s
         p, (struct pair_needs){ .group = g, .bytes = spare, .stack = volume_stack(p, v) });
 }
 
-/* Chooses the best mirror for `holder` among the nodes that have no copy of `v`. `spare` is the room that it should
- * have left afterwards. */
+/* Chooses the best mirror for `holder` among the nodes that have no copy of `v`. `spare` is the
+ * free space that the chosen node should have left afterwards. */
 static struct choice choose_for(struct plan *p, const struct group *g, const struct volume *v,
                                 const struct node *holder, uint64_t spare, struct errmsg *why)
 {
@@ -275,8 +276,8 @@ static void replace_unfit(struct plan *p, const struct volume *v, const struct n
         mirror_place_group(p, &g, next.node->id);
 }
 
-/* Chooses a successor for a mirror that works, beside `holder`. There is none unless giving that mirror up is
- * harmless, and the volumes could grow on the successor. */
+/* Chooses a node to replace a working mirror, rated as a pair with `holder`. Chooses none unless
+ * dropping the current mirror is harmless and the volumes could grow on the new node. */
 static struct choice choose_better(struct plan *p, const struct group *g, const struct volume *v,
                                    const struct node *holder)
 {
@@ -315,7 +316,8 @@ void mirror_forget_relays(struct volume_mirror *m)
     m->relayed_nodes = (struct id_list){ 0 };
 }
 
-/* Only a connection shows for certain whether two nodes need a relay, so the nodes that did are remembered. */
+/* Replaces a mirror that the holder reaches only through a relay. Nodes that have needed a relay
+ * are remembered, because only an actual connection shows that for certain. */
 static void replace_relayed(struct plan *p, struct volume *v)
 {
     const struct id present = v->mirror->set.mirror.node_id;
@@ -425,7 +427,8 @@ static void leave_unfit_holder(struct plan *p, const struct volume *v)
         swap(p, &g, v);
 }
 
-/* The swap makes the cramped node the mirror, which is then replaced. So it helps only if a third node has room. */
+/* Swaps holder and mirror if the holder's disk is too full for the volume to grow. The full node
+ * becomes the mirror and is then replaced, so the swap helps only if a third node has room. */
 static void leave_cramped_holder(struct plan *p, const struct volume *v)
 {
     const struct node *holder = plan_get_node(p, &v->node_id),

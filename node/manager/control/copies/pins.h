@@ -5,8 +5,8 @@
 
 #include "node/manager/control/plan/plan.h"
 
-/* `owner` is the ID of a deploy's data. The pin lasts until that deploy no longer needs it.
- *   ERR_CONFLICT, ERR_INVALID, -ENOMEM */
+/* Pins a point for a deploy. `owner` is the ID of a deploy's data. The pin lasts until that deploy
+ * no longer needs it. ERR_CONFLICT, ERR_INVALID, -ENOMEM */
 NODISCARD int pin_request(struct plan *p, const struct rewind_target *point, const struct id *owner,
                           struct errmsg *why);
 
@@ -17,7 +17,8 @@ void pins_release(struct plan *p);
 bool pins_reported(struct plan *p, const struct volume *seen, const struct copy_report *r,
                    const char *error);
 
-/* Whether the volume is only what a failed clone with that name has left, so that the next may replace it. */
+/* Whether the volume is only a leftover of a failed clone named `stack`, so that the next clone may
+ * replace it. */
 bool clone_has_left(const struct store *s, const struct volume *v, const char *stack);
 
 /* --- Each of these asks a node for work unless that has been done, and returns 1 once the work is done,
@@ -25,7 +26,8 @@ bool clone_has_left(const struct store *s, const struct volume *v, const char *s
  *   ERR_UNAVAILABLE   something is in its way that may pass
  *   other errors      it has failed */
 
-/* The holder confirms that it has the point. One of an older version is not asked. */
+/* Waits for the holder to confirm that it has the point. A holder that is too old for pins is not
+ * asked. */
 NODISCARD int pin_await_check(struct plan *p, const char *volume, const struct id *owner,
                               struct errmsg *why);
 
@@ -33,10 +35,12 @@ struct clone_target {
     const char *stack, *volume;
     const struct id *owner;
 };
-/* The point's holder copies its files, and becomes the holder of the new volume. */
+/* Waits for the point's holder to copy the point's files. That node becomes the holder of the new
+ * volume. */
 NODISCARD int clone_await_copy(struct plan *p, const struct rewind_target *point,
                                const struct clone_target *to, struct errmsg *why);
-/* The copy becomes the data of the new volume. What a failed clone has left there gets another name. */
+/* Waits until the copy is installed as the new volume's data. Data that a failed clone has left
+ * there is renamed. */
 NODISCARD int clone_await_install(struct plan *p, const struct clone_target *to,
                                   struct errmsg *why);
 

@@ -1,4 +1,5 @@
-/* Records what the two copies of a volume report about their points, and says when a copy must stay for their sake. */
+/* Records what the two copies of a volume report about their points, and decides when a copy must
+ * be kept so that no points are lost. */
 #include "node/manager/control/copies/mirror.h"
 #include "node/shared/object/points_wish.h"
 
@@ -31,7 +32,8 @@ void points_follow_copy(struct volume_mirror *m, const struct mirror_status *s, 
     }
 }
 
-/* The copies fetch points only while they are connected, so no wait for them outlasts a fault. */
+/* Whether the copies can fetch points from each other. That needs a connection, so a fault ends any
+ * wait for points. */
 static bool are_points_exchanged(const struct volume_mirror *m)
 {
     return points_are_kept(&m->points) && m->of_holder.is_connected;

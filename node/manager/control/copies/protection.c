@@ -327,7 +327,7 @@ static void begin_mirror(struct plan *p, struct volume *v, struct wish *w)
         follow_mirror_label(p, v, &w->mirror, holder);
 }
 
-/* Returns whether the service's label that has begun the mirror is gone. */
+/* Returns whether the service label that enabled the mirror has been removed. */
 static bool has_lost_mirror_label(const struct volume *v, const struct wish *w)
 {
     return w->is_mounted && v->protection.mirror == ORIGIN_LABELS && !w->has_mirror_label;
@@ -349,8 +349,8 @@ static void end_mirror(struct plan *p, struct volume *v, struct wish *w)
         v->protection.mirror = ORIGIN_NONE;
     } else if (volume_is_mirrored(v) && v->mirror->size != 0 &&
                points_are_kept(&v->mirror->points)) {
-        /* The points exist only below an image. The labels ask for plain files, which have no
-         * fixed size, so the image grows with its files meanwhile. */
+        /* Keep the image while points are kept, because plain files cannot have points. The labels
+         * ask for plain files, which have no fixed size, so let the image grow with its files. */
         follow_mirror_label(p, v,
                             &(struct wanted_volume){ .name = v->name, .is_sized_by_shoal = true },
                             plan_get_node(p, &v->node_id));

@@ -14,7 +14,8 @@
 /* --- The labels: protection_labels.c. No error quotes a sensitive value. */
 
 bool protection_is_asked(const struct service_spec *spec);
-bool protection_is_of_stack(const struct service_spec *spec); /* its labels for backups are */
+/* Whether the spec's backup labels configure backups of the whole stack. */
+bool protection_is_of_stack(const struct service_spec *spec);
 bool protection_differs(const struct service_spec *a, const struct service_spec *b);
 bool protection_uses_secret(const struct store *s, const struct service_spec *spec,
                             const char *name);

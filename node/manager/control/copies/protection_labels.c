@@ -106,7 +106,7 @@ int protection_read_backups(struct plan *p, const struct service *s, struct back
     };
     if (str_map_get(&spec->labels, LABEL_BACKUP_TRIAL_TIMEOUT) != NULL)
         out->trial_timeout = label_number(&spec->labels, LABEL_BACKUP_TRIAL_TIMEOUT);
-    /* The trial of a stack reads that label itself. */
+    /* A stack's trial reads the command from the label itself, so the volume needs none. */
     if (protection_is_of_stack(spec))
         out->trial_cmd = NULL;
     if (check_values(p->store, spec, LABEL_BACKUP_PREFIX, why) < 0)

@@ -1,4 +1,4 @@
-/* Gives the load back after a failover, by swapping the roles of holders and mirrors. A swap copies
+/* Evens out the load after a failover, by swapping the roles of holders and mirrors. A swap copies
  * nothing, but it restarts the volume's tasks. So it begins only when a user asks for it, or within
  * the window that a user has set. policy/rebalance.c moves the tasks that have no volumes.
  *
@@ -23,7 +23,8 @@
 #include "node/shared/object/stack.h"
 
 #define MINUTE_NS (60 * (int64_t)NS_PER_S)
-/* A swap that has failed may have stopped the tasks in vain, so one window tries it once. */
+/* The delay before a failed swap is retried. Each attempt may stop the tasks, so a window should
+ * make only one. */
 #define AFTER_FAILURE_NS (12 * 60 * MINUTE_NS)
 
 /* --- Choosing */

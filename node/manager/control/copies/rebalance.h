@@ -5,7 +5,8 @@
 #include "node/manager/control/volumes/task_group.h"
 #include "node/shared/object/answers.h"
 
-/* Only a user's request accepts a node that has just returned, and only a window waits after a failure. */
+/* Why swaps are chosen. Only REBALANCE_ASKED (a user's request) accepts a node that has just
+ * returned. Only REBALANCE_IN_WINDOW skips volumes whose last move failed recently. */
 enum rebalance_cause { REBALANCE_ASKED, REBALANCE_IN_WINDOW, REBALANCE_ADVICE };
 
 struct swap {
@@ -21,7 +22,7 @@ struct swaps {
 /* Lists the swaps that could begin now, and changes nothing. */
 struct swaps rebalance_choose(struct plan *p, enum rebalance_cause cause);
 
-/* Begins them, and appends an entry for each volume to `out`.  -ENOMEM */
+/* Begins the swaps at a user's request, and appends an entry for each volume to `out`.  -ENOMEM */
 NODISCARD int rebalance_request(struct plan *p, struct begun_move_list *out);
 
 /* Checks the window in the labels of a cluster.  ERR_INVALID */

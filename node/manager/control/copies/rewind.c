@@ -225,8 +225,8 @@ void rewind_follow_holder(struct plan *p, struct volume *v, const struct mirror_
     }
 }
 
-/* A first request makes the rewind fail. If a holder then cannot return to the undo point, a second request hands the
- * return to the mirror. */
+/* Cancels a rewind. The first request makes the rewind fail. If a holder then cannot return to the
+ * undo point, a second request makes the mirror do so instead. */
 int rewind_cancel(struct plan *p, struct volume *v, struct errmsg *why)
 {
     const struct group g = group_by_rewind(p, &rewind_of(v)->id);
@@ -262,8 +262,8 @@ bool rewind_allows_failover(const struct volume_mirror *m)
 
 /* --- Steps */
 
-/* Records a rewind that has succeeded. The undo points of its volumes have different times, but
- * their marks have the same. */
+/* Records a successful rewind. Its marks get the same time on all of its volumes, although the
+ * times of their undo points differ. */
 static void note_success(struct plan *p, struct volume_points *points)
 {
     const struct volume_rewind *r = &points->rewind;

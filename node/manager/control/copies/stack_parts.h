@@ -27,7 +27,8 @@ NODISCARD int part_check(const struct plan *p, const struct backup_job *job, con
 /* Whether a restore of that stack may fill a volume of this name.  ERR_CONFLICT */
 NODISCARD int part_check_target(struct plan *p, const char *volume, const char *stack,
                                 struct errmsg *why);
-/* For one of the volumes of st->deploy.data.fetch. `wanted` has the services of that deploy. */
+/* Waits for one volume of st->deploy.data.fetch to be fetched. `wanted` has the deploy's
+ * services. */
 NODISCARD int part_await_fetch(struct plan *p, struct stack *st, const struct stack_content *wanted,
                                struct saved_volume *part, struct errmsg *why);
 

@@ -1,5 +1,5 @@
-/* Reports for each volume or stack with backups how old its last good one is, whether later ones fail, and how its
- * last trial has ended. */
+/* Reports, for each volume or stack with backups, the age of its last good backup, whether later
+ * backups fail, and the result of its last trial. */
 #include <stdio.h>
 #include <string.h>
 

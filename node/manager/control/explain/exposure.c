@@ -25,7 +25,7 @@
 
 /* --- Mounts */
 
-/* `n` may be NULL. */
+/* Whether node `n` reports that the source is on a network share. `n` may be NULL. */
 static bool is_on_share(const struct node *n, const struct source *source)
 {
     const struct source_report *found = source_on(n, source->name);
@@ -110,7 +110,7 @@ static bool keeps_data_in(const struct plan *p, const struct wanted_volume *w)
     return !w->is_read_only && !w->is_cache && volume_may_be_claimed(p, w->name);
 }
 
-/* `path` is NULL for any path. */
+/* Whether the container mounts an anonymous volume at `path`, or anywhere if `path` is NULL. */
 static bool has_anonymous_mount(const struct task_container *c, const char *path)
 {
     for (size_t i = 0; c != NULL && i < c->mounts.count; i++) {
@@ -304,7 +304,8 @@ static void warn_of_one_directory(struct plan *p, const struct service *s,
                 : "Each replica keeps using its present directory until you merge the directories");
 }
 
-/* `was` and `w` are how the service mounts the volume now and with `next`. */
+/* Warns if the spec `next` lowers the volume's protection. `was` is the mount in `now`, and `w` the
+ * mount in `next`. */
 static void warn_of_lowering(struct plan *p, const struct service_spec *now,
                              const struct service_spec *next, const struct wanted_volume *was,
                              const struct wanted_volume *w, struct str_list *out)

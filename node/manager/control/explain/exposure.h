@@ -13,12 +13,13 @@ bool exposure_of_task(struct plan *p, const struct service *s, const struct task
  * serves only one run. */
 bool exposure_of_runs(struct plan *p, const struct service *s, const struct node *n,
                       struct errmsg *reason, struct errmsg *remedy);
-bool exposure_allows_node(const struct service_spec *spec,
-                          const struct node *n); /* by constraints and platform */
+/* Whether the node satisfies the spec's constraints and platform. */
+bool exposure_allows_node(const struct service_spec *spec, const struct node *n);
 
 /* Whether clients outside the cluster reach the service, by a published port or through the HTTPS proxy. */
 bool exposure_is_public(const struct service_spec *spec);
-/* Returns "balancer", "tunnel" or "dns" if the owner has declared such a way in, and otherwise NULL. */
+/* Returns how clients reach the cluster according to its label LABEL_WAY_IN: "balancer", "tunnel"
+ * or "dns". Returns NULL if the label is unset or "none". */
 const char *exposure_own_way_in(const struct store *s);
 
 #define TO_DECLARE_WAY_IN                                                                      \
@@ -33,7 +34,8 @@ const char *exposure_own_way_in(const struct store *s);
  * if the service is to survive, each thing of its own that would not.  -ENOMEM */
 NODISCARD int exposure_warn(const struct store *s, const struct service_spec *spec,
                             struct str_list *out);
-/* Appends only the warnings that the spec ends a mirror or sets points aside.  -ENOMEM */
+/* Appends only two kinds of warning: that the spec removes a mirror, or sets points aside.
+ * -ENOMEM */
 NODISCARD int exposure_warn_of_rollback(const struct store *s, const struct service_spec *previous,
                                         struct str_list *out);
 /* Appends the warnings that are the same for all services of a stack, if this service is to survive.  -ENOMEM */

@@ -15,7 +15,8 @@ static bool is_stuck(const struct store *s, const struct stack *st, wall_ns now)
     return now - st->updated_at > STUCK_NS + delay;
 }
 
-/* Another deploy or a plain rollback would leave services on data that is not theirs. */
+/* Reports a deploy whose work on volumes is stuck. The advice is to fix or cancel it, because
+ * another deploy or a plain rollback would leave services on data that does not match them. */
 static void add_stuck_data(const struct stack *st, struct cluster_health *out)
 {
     const char *reason = stack_last(st)->reason;

@@ -28,10 +28,10 @@ FIELDS_DEFINE(total_loss, TOTAL_LOSS_FIELDS);
 FIELDS_DEFINE(stack_survival, STACK_SURVIVAL_FIELDS);
 FIELDS_DEFINE(survival, SURVIVAL_FIELDS);
 
-#define STEADY_AFTER \
-    (5 * (wall_ns)NS_PER_S) /* a task of a service that keeps failing runs for a moment too */
-#define FULL_PERCENT 95     /* the stored share may be a few percent behind */
-#define UNKNOWN_MAX  32     /* sentences for one stack */
+/* A task counts as steady after running this long. Even a task that keeps failing runs briefly. */
+#define STEADY_AFTER (5 * (wall_ns)NS_PER_S)
+#define FULL_PERCENT 95 /* below 100, because the stored usage may lag by a few percent */
+#define UNKNOWN_MAX  32 /* entries in one stack's `unknown` list */
 
 /* --- Sentences */
 
@@ -198,7 +198,8 @@ static int compare_backups(const void *a, const void *b)
 
 /* --- Stacks that do not work now */
 
-/* Whether the service should run and has no task that does. The loss of a node seems to cost such a service nothing. */
+/* Whether the service should run but has no running task. A rehearsal would misleadingly find that
+ * losing a node costs it nothing. */
 static bool is_idle(const struct plan *p, const struct service *s)
 {
     const struct task *newest = NULL;
@@ -353,7 +354,7 @@ static void draw_verdict(struct plan *p, struct stack_survival *stack)
     stack->verdict = depends                    ? VERDICT_DEPENDS
                      : stack->unknown.count > 0 ? VERDICT_NOT_KNOWN
                                                 : VERDICT_SURVIVES;
-    /* A client of 0.14.0 has no third answer, and shows only the caveat. */
+    /* A 0.14.0 client does not know VERDICT_NOT_KNOWN and shows only the caveat, so set one. */
     if (stack->verdict == VERDICT_NOT_KNOWN && str_is_empty(stack->caveat) &&
         str_set(&stack->caveat, stack->unknown.items[0]) < 0)
         p->err = -ENOMEM;

@@ -16,13 +16,15 @@
 FIELDS_ENUM(loss_cost, LOSS_COST_LIST);
 
 /* The worst that the loss of one node would do to one stack. */
-#define STACK_LOSS_FIELDS(X, S)                                                            \
-    X(S, 1, ID, ANY, node_id, "NodeID", ALWAYS)                                            \
-    X(S, 2, STR, ANY, node, "Node", ALWAYS)                                                \
-    X(S, 3, ENUM, loss_cost, cost, "Cost", ALWAYS)                                         \
-    X(S, 4, STR, ANY, reason, "Reason", ALWAYS)                                            \
-    X(S, 5, STR, ANY, remedy, "Remedy", OPTIONAL) /* of an outage, or of a loss of data */ \
-    X(S, 6, BOOL, ANY, is_uncertain, "Uncertain", OPTIONAL) /* it may cost more than seconds */
+#define STACK_LOSS_FIELDS(X, S)                       \
+    X(S, 1, ID, ANY, node_id, "NodeID", ALWAYS)       \
+    X(S, 2, STR, ANY, node, "Node", ALWAYS)           \
+    X(S, 3, ENUM, loss_cost, cost, "Cost", ALWAYS)    \
+    X(S, 4, STR, ANY, reason, "Reason", ALWAYS)       \
+    /* how to avoid the outage or the loss of data */ \
+    X(S, 5, STR, ANY, remedy, "Remedy", OPTIONAL)     \
+    /* the loss may cost more than seconds */         \
+    X(S, 6, BOOL, ANY, is_uncertain, "Uncertain", OPTIONAL)
 FIELDS_STRUCT(stack_loss, STACK_LOSS_FIELDS);
 
 #define STACK_BACKUP_FIELDS(X, S)                                 \
@@ -31,8 +33,8 @@ FIELDS_STRUCT(stack_loss, STACK_LOSS_FIELDS);
     X(S, 3, TIME, ANY, tried_at, "TriedAt", OPTIONAL)             \
     X(S, 4, BOOL, ANY, has_trial_failed, "TrialFailed", OPTIONAL) \
     X(S, 5, TIME, ANY, oldest_point, "OldestPoint", OPTIONAL)     \
-    X(S, 6, DURATION, RANGE(0, INT64_MAX), reach, "Reach",        \
-      OPTIONAL) /* of the points, as predicted */
+    /* how far back the points are predicted to reach */          \
+    X(S, 6, DURATION, RANGE(0, INT64_MAX), reach, "Reach", OPTIONAL)
 FIELDS_STRUCT(stack_backup, STACK_BACKUP_FIELDS);
 
 /* How clients reach a published port or a host name after a loss. */
@@ -55,7 +57,7 @@ FIELDS_STRUCT(total_loss, TOTAL_LOSS_FIELDS);
 #define SURVIVAL_VERDICT_LIST(E)         \
     E(VERDICT_NOT_KNOWN, 0, "not known") \
     E(VERDICT_SURVIVES, 1, "survives")   \
-    E(VERDICT_DEPENDS, 2, "depends") /* on a single machine */
+    E(VERDICT_DEPENDS, 2, "depends") /* the stack depends on a single machine */
 FIELDS_ENUM(survival_verdict, SURVIVAL_VERDICT_LIST);
 
 /* A service outside any stack counts as a stack of its own. */
@@ -65,8 +67,10 @@ FIELDS_ENUM(survival_verdict, SURVIVAL_VERDICT_LIST);
     X(S, 3, BOOL, ANY, is_asked, "Asked", ALWAYS) /* one of its services has the label */         \
     X(S, 4, LIST, OF(stack_loss, 0), losses, "Losses", ALWAYS)     /* without those of no cost */ \
     X(S, 5, LIST, OF(stack_backup, 0), backups, "Backups", ALWAYS) /* one for each volume */      \
-    X(S, 6, STR, ANY, caveat, "Caveat", OPTIONAL) /* the first of `unknown` about the way in */   \
-    X(S, 7, LIST_STR, COUNT(0), unknown, "Unknown", OPTIONAL) /* and what would settle each */    \
+    /* the first entry of `unknown` that is about how clients reach the stack */                  \
+    X(S, 6, STR, ANY, caveat, "Caveat", OPTIONAL)                                                 \
+    /* what could not be determined, each with how to resolve it */                               \
+    X(S, 7, LIST_STR, COUNT(0), unknown, "Unknown", OPTIONAL)                                     \
     X(S, 8, LIST, OF(stack_entrance, 0), entrances, "Entrances", ALWAYS)                          \
     X(S, 10, STRUCT, total_loss, total_loss, "AllMachines", ALWAYS)                               \
     X(S, 9, ENUM, survival_verdict, verdict, "Verdict", ALWAYS)

@@ -16,8 +16,8 @@
 /* What a loss costs one part of a stack. */
 struct verdict {
     enum loss_cost cost;
-    bool
-        is_uncertain; /* the cost is then COST_SECONDS, and `reason` also says what would settle it */
+    /* If set, `cost` is COST_SECONDS, and `reason` also says how to resolve the uncertainty. */
+    bool is_uncertain;
     bool may_repeat; /* the scheduler may choose the same node for the next attempts */
     struct errmsg reason, remedy;
 };
@@ -43,7 +43,7 @@ struct verdict verdict_costing(enum loss_cost cost, const char *remedy, const ch
     PRINTF_LIKE(3, 4);
 struct verdict verdict_not_known(const char *format, ...) PRINTF_LIKE(1, 2);
 
-/* A loss that is not known ranks between seconds and an outage. */
+/* Orders costs by severity. An uncertain cost ranks between seconds and an outage. */
 static inline int cost_rank(enum loss_cost cost, bool is_uncertain)
 {
     return 2 * (int)cost + is_uncertain;
@@ -61,17 +61,19 @@ NODISCARD int survival_lose(const struct store *s, wall_ns now, const struct nod
 
 /* --- survival_needs.c. COST_NOTHING: the service has what it needs. */
 
-/* For a new task on `to`. `from` runs the service now, and may be NULL. */
+/* Judges whether node `to` has what a new task of the service needs. `from` runs the service now,
+ * and may be NULL. */
 struct verdict needs_on_node(struct rehearsal *r, const struct service *s, const struct node *from,
+                             /* Whether the service needs anything from its node besides images. */
                              const struct node *to);
-bool needs_differ_by_node(struct rehearsal *r, const struct service *s); /* apart from its images */
-/* For all of its tasks, wherever they run. */
+bool needs_differ_by_node(struct rehearsal *r, const struct service *s);
+/* Judges whether the service's tasks, wherever they run, need a share that the lost node serves. */
 struct verdict needs_from_lost_server(struct rehearsal *r, const struct service *s);
 
 /* --- survival_way_in.c */
 
 void way_in_describe(struct plan *p, const struct service *s, struct stack_survival *stack);
-/* What it costs the service that a floating address is lost at the cost `v`. */
+/* Returns the verdict for the service, given the verdict `v` for the floating address `a`. */
 struct verdict way_in_by_address(const struct rehearsal *r, const struct service *s,
                                  const struct floating_address *a, struct verdict v);
 /* The cost of a port that is open only on an address of the lost node. */

@@ -182,7 +182,8 @@ static void record_for_users(struct rehearsal *r, const struct volume *v, struct
         record(r, survival_user_of(&r->p, v, i), verdict);
 }
 
-/* Loses the held volumes that have this write delay. Returns the next shorter delay among them, or -1. */
+/* Rehearses the loss of the holder for the affected volumes whose write delay is `delay_s`. Returns
+ * the next shorter delay of an affected volume, or -1. */
 static int64_t lose_holders(struct rehearsal *r, int64_t delay_s)
 {
     struct store_iter it;
@@ -276,8 +277,8 @@ static bool has_reservations(const struct service *s)
     return s->spec.task.resources != NULL && s->spec.task.resources->reservations != NULL;
 }
 
-/* Stops the task, and gives its slot a task that waits for a node. A covered service gets one only if that would
- * take room from others. */
+/* Stops the task, and creates a pending replacement in its slot. A covered service is skipped
+ * unless it has reservations, which would take room from other services. */
 static void replace(struct rehearsal *r, const struct service *s, const struct task *old)
 {
     struct task *t;
@@ -300,7 +301,8 @@ static void add_next_run(struct rehearsal *r, const struct service *s)
         t->status.state = TASK_PENDING;
 }
 
-/* Tasks that wait for a node already compete with the replacements, so they count among them. */
+/* Whether the task counts as a replacement. That includes tasks that were already pending, because
+ * they compete for the same nodes. */
 static bool is_replacement(const struct plan *p, const struct task *t)
 {
     const struct task *stored = store_task(p->store, &t->id);
@@ -328,7 +330,7 @@ static void schedule_replacements(struct rehearsal *r)
     }
 }
 
-/* Returns a replacement of the service: one that has found a node, if there is such a one. NULL: none. */
+/* Returns a replacement task of the service, preferably one that has been given a node, or NULL. */
 static const struct task *best_replacement(struct plan *p, const struct service *s)
 {
     const struct tasks_view tasks = plan_tasks_of_service(p, &s->id);
@@ -385,7 +387,8 @@ static struct verdict try_nodes(struct rehearsal *r, const struct service *s, co
         "depending on the load, %.400s; keep it off that node with a constraint", risk.reason.text);
 }
 
-/* `from` has the service's present task, and is NULL for the next run of a job. */
+/* Judges starting the service on another node. `from` runs its current task, and is NULL for the
+ * next run of a job. */
 static struct verdict start_elsewhere(struct rehearsal *r, const struct service *s,
                                       const struct node *from)
 {
@@ -461,7 +464,8 @@ static struct verdict lose_schedule(struct rehearsal *r, const struct service *s
                                                : start_elsewhere(r, s, NULL);
 }
 
-/* Scheduling costs a walk over all tasks, which only a service that is not covered makes necessary. */
+/* Whether the rehearsal must run the scheduler, which walks all tasks. Only a service that is not
+ * covered or a scheduled job needs it. */
 static bool needs_scheduler(const struct rehearsal *r, struct objects_view gone)
 {
     const struct service *s;
@@ -528,8 +532,8 @@ static const struct node *find_relayed(const struct rehearsal *r, const struct s
     return NULL;
 }
 
-/* Covers what the loss does to a service wherever its tasks are. The leader relays what no other node can, so
- * traffic between containers is at risk only without a quorum. */
+/* Records the effects of the loss that do not depend on where the service's tasks run. The leader
+ * relays what no other node can, so traffic between containers is at risk only without a quorum. */
 static void lose_surroundings(struct rehearsal *r, const struct service *s)
 {
     const struct node *relayed = has_quorum(r) ? NULL : find_relayed(r, s);

@@ -44,7 +44,8 @@ static const char *shown_name(const struct source *source)
 
 /* --- On another node */
 
-/* Returns the node that has the most of a source, as the model for a job that is not running now. NULL: none has it. */
+/* Returns the node on which the source is most complete, or NULL if no node reports it. For a job
+ * that is not running now, other nodes are compared with this node. */
 static const struct node *find_model(const struct store *s, const struct source *source)
 {
     const struct node *best = NULL;
@@ -193,7 +194,8 @@ bool needs_differ_by_node(struct rehearsal *r, const struct service *s)
 
 /* --- Shares that the lost node serves */
 
-/* Any node may run the service later, so each one's report counts. *out_is_known says whether there is any. */
+/* Whether the source is a share that the lost node serves. Every node's report counts, because any
+ * node may run the service later. *out_is_known says whether any node reports the source. */
 static bool is_served_by_lost(const struct rehearsal *r, const struct source *source,
                               bool *out_is_known)
 {

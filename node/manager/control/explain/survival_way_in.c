@@ -118,7 +118,7 @@ static bool runs_everywhere(const struct describer *d, const struct service *s)
     return tasks >= nodes;
 }
 
-/* A port may also be tied to an interface or a subnet. */
+/* Whether `address` is a literal IP address. It may also name an interface or a subnet. */
 static bool is_literal(const char *address)
 {
     return ip_parse(slice_of_str(address), &(struct ip_addr){ 0 }) == 0;
@@ -264,7 +264,8 @@ void way_in_describe(struct plan *p, const struct service *s, struct stack_survi
         add_narrow_entrance(&d, "the host's network", "uses the network of its host");
 }
 
-/* The table names the first address that works. Nobody has said whether clients use a further one. */
+/* The list of entrances names the first floating address that works. Whether clients use any other
+ * address is unknown, so an outage of another address counts only as "not known". */
 struct verdict way_in_by_address(const struct rehearsal *r, const struct service *s,
                                  const struct floating_address *a, struct verdict v)
 {

@@ -186,7 +186,7 @@ struct tag_check *follower_begin_check(struct follower *f, const struct store *s
     return slot;
 }
 
-/* False: there is no memory for them. */
+/* Stores the volumes that the tag's current image declares. Returns false if out of memory. */
 static bool note_volumes(struct followed_tag *t, const struct str_list *volumes)
 {
     if (strcmp(t->described.text, t->digest.text) == 0)

@@ -10,12 +10,12 @@ struct followed_tag {
 
     /* From its services, in each pass */
     mono_ns interval;      /* the shortest; 0: none follows it */
-    struct id service;     /* one of them, which has the login .. */
-    uint64_t spec_version; /* .. in this spec */
-    /* A service of this tag has Compose's meaning, and needs the image's volumes. */
+    struct id service;     /* the service that supplies the registry login */
+    uint64_t spec_version; /* the version of the spec that has the login */
+    /* A service that follows this tag uses Compose semantics, and so needs the image's volumes. */
     bool needs_volumes;
-    bool is_awaited;    /* an update lacks only a fresh answer */
-    wall_ns refresh_at; /* the latest that is due */
+    bool is_awaited;    /* an update waits only for a fresh answer from the registry */
+    wall_ns refresh_at; /* the time of the latest requested refresh that is due */
 
     /* Of the last check */
     bool is_being_checked;
@@ -26,8 +26,8 @@ struct followed_tag {
     mono_ns ended_at;      /* 0: there was none */
     unsigned percent;      /* of the interval, until the next */
     struct digest digest;
-    struct digest described; /* the image that declares .. */
-    struct str_list volumes; /* .. these paths */
+    struct digest described; /* the image that `volumes` describes */
+    struct str_list volumes; /* the volume paths that the image declares */
     unsigned failures;       /* in a row */
     char error[400];
     mono_ns held_until; /* by its registry */

@@ -36,7 +36,8 @@ enum activity operation_activity(const struct operation *op, const struct volume
     return ACTIVITY_COUNT;
 }
 
-/* The operations on other targets than volumes follow a setting, and end when that is changed back. */
+/* Refuses to cancel an operation whose target is not a volume. Such an operation results from a
+ * setting, and ends when the setting is changed back. */
 static int refuse_other_kind(const struct operation *op, struct errmsg *why)
 {
     static const char *const commands[] = {
@@ -65,7 +66,8 @@ static const struct stack *stack_awaiting_data(const struct store *s, const stru
                                                                                             : NULL;
 }
 
-/* An ID that names another revision must not end the present one. */
+/* Fails if the operation's ID names a revision other than the current one, which it must not
+ * cancel. */
 static int check_revision(const struct stack *st, const struct operation *op, struct errmsg *why)
 {
     const uint64_t present = stack_last(st)->number;

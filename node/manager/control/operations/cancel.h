@@ -11,7 +11,7 @@ enum activity operation_activity(const struct operation *op, const struct volume
 
 /* Returns 0 if the operation ends with the transaction, and 1 if a node then has to undo it. *out_end is the state
  * that it has once it is undone.
- *   ERR_INVALID    it is no ID
+ *   ERR_INVALID    `id` is not an operation ID
  *   ERR_NOT_FOUND  its target does not exist
  *   ERR_CONFLICT   it is not in progress, or has another way to end, which the error names */
 NODISCARD int admit_operation_cancel(struct admit *a, const char *id, enum outcome_state *out_end);

@@ -297,7 +297,8 @@ static int derive_removal(struct walk *w, const struct object *o, struct operati
                : operation_say(op, OUTCOME_IN_PROGRESS, "%s", "");
 }
 
-/* Adds the node's last error to an operation on a volume. A list shows the message, and a wait the details. */
+/* Adds the node's last error to an operation on a volume. It goes into the message, which
+ * `operation ls` shows, and the details, which `operation wait` shows. */
 static int add_node_error(const struct walk *w, const struct volume *v, struct operation *op)
 {
     const enum activity a = operation_activity(op, v);
@@ -314,7 +315,7 @@ static int add_node_error(const struct walk *w, const struct volume *v, struct o
         operation_say(op, op->state, "%s%s%s", str_or_empty(op->message),
                       str_is_empty(op->message) ? "" : "; ", op->error) < 0)
         return -ENOMEM;
-    /* The details have restic's complaint already, and for an admin all of it. */
+    /* Any existing details already contain restic's error, in full for an admin. */
     return op->details.count > 0 ? 0 : add_detail(op, op->error, found.way_out.text);
 }
 

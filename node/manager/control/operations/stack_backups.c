@@ -1,5 +1,5 @@
-/* Describes the backups and trials of a stack as operations. One that a user has requested
- * already has its number while it waits to begin. */
+/* Describes the backups and trials of a stack as operations. A requested backup or trial has its
+ * number even before it begins. */
 #include "node/manager/control/operations/stack_backups.h"
 
 #include <errno.h>

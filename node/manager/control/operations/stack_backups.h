@@ -5,9 +5,9 @@
 #include "node/shared/object/operation.h"
 #include "node/shared/store/store.h"
 
-enum error_detail { ERROR_OUTLINE, ERROR_WHOLE /* it may quote the repository, or a hook */ };
+enum error_detail { ERROR_OUTLINE, ERROR_WHOLE /* may quote the repository or a hook */ };
 
-/* As the functions of operation.h.  -ENOMEM */
+/* These follow the conventions of the functions in operation.h. -ENOMEM */
 NODISCARD int operation_of_stack_backup(struct operation *op, const struct store *s,
                                         const struct stack *st, enum error_detail detail);
 NODISCARD int operation_of_stack_trial(struct operation *op, const struct stack *st,

@@ -39,7 +39,7 @@ static inline bool nodes_have_quorum_without(const struct store *s, const struct
 /* Whether every node that is up is known to have a direct link to this manager. */
 bool reach_is_direct_to_all(const struct store *s, const struct node *manager);
 
-/* Says why the two views differ, and what would settle it. */
+/* Explains why REACH_AT_BEST and REACH_AT_WORST give different results, and how to resolve that. */
 void reach_describe_doubt(const struct store *s, const struct node *lost, struct errmsg *out);
 
 #endif /* NODE_MANAGER_CONTROL_PLAN_REACH_H */

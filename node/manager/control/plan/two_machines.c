@@ -10,7 +10,8 @@
 
 #define ABSENT "it has been down since before the manager started"
 
-/* A worker can take over since 0.15.0, which this capability marks. */
+/* Whether the worker is new enough to take over. The capability stands for version 0.15.0 or
+ * later. */
 static bool could_take_over(const struct node *n)
 {
     return n->spec.role == ROLE_WORKER && node_has(&n->description, CAPABILITY_STACK_BACKUPS);

@@ -15,16 +15,21 @@
 /* Returns the worker of a cluster of two nodes, if it has one of the volume's two copies, and otherwise NULL. */
 const struct node *two_machines_worker(const struct store *s, const struct volume *v);
 
-/* Whether that worker has neither reported since the manager started, nor counts as down yet. */
+/* Whether the volume's two_machines_worker() has not reported since the manager started, but does
+ * not count as down yet. */
 bool two_machines_await_worker(const struct plan *p, const struct volume *v);
 
-/* For a node that goes down without having reported: if it is that worker, its copies are in doubt from now on. */
+/* Call when a node is marked down without having reported. If it is the two_machines_worker(),
+ * marks its copies as in doubt. */
 void two_machines_doubt_copies(struct plan *p, const struct id *node);
 
-/* For a node that was down before the manager started: if it is that worker, its message says so until it returns. */
+/* Call for a node that was down before the manager started. If it is the two_machines_worker(),
+ * marks it as absent in its status message until it returns, and marks the copies of which it is
+ * the holder as in doubt. */
 void two_machines_note_absence(struct plan *p, const struct id *node);
 
-/* For a holder that cannot go on without a change of the set: the mirror of such a worker is in doubt from now on. */
+/* Call when the holder cannot continue without a change of the in-sync list. If the mirror is on a
+ * worker that is marked as absent, marks the mirror as in doubt. */
 void two_machines_doubt_mirror(const struct plan *p, struct volume *v);
 
 /* Returns the worker if it is down and a volume waits for it, and otherwise NULL. It may then serve the clients, so the

@@ -20,7 +20,8 @@ enum outcome_state floating_outcome(const struct store *s, const struct floating
 bool floating_has_spare(const struct store *s, const struct floating_address *a,
                         struct errmsg *why);
 
-/* For a plan that is never stored, and in which the holder is down. Returns the next holder, or NULL and `why`. */
+/* Returns the node that would take over the address, or NULL with the reason in `why`. `p` must be
+ * a plan that is never stored, and in which the address's holder is down. */
 const struct node *floating_rehearse_move(const struct plan *p, const struct floating_address *a,
                                           struct errmsg *why);
 

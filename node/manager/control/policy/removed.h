@@ -19,7 +19,8 @@ const struct object *removed_find_name(const struct store *store, unsigned kind,
 /* Whether an update that is not done, or a deploy in progress, may return to it. */
 bool rollback_needs(const struct store *store, unsigned kind, const struct id *id);
 
-/* Borrows the name of the stack of a secret or config, also of a removed one; "" if it is in none. */
+/* Returns the name of the stack that a secret or config belongs to, even after a removal, or "".
+ * The string is borrowed. */
 const char *data_stack(unsigned kind, const struct object *o);
 
 /* Whether the secret or config is the last of its name in a stack that was removed, and can still be cloned. */

@@ -40,7 +40,7 @@
 
 #define REPORTS_MAX       65536 /* waiting for a pass */
 #define PASS_REPORTED_MAX 256   /* objects that reports change in one pass */
-#define TASKS_PER_STEP    32    /* checking so many costs as much as a step */
+#define TASKS_PER_STEP    32    /* checking this many tasks costs as much as one step */
 
 struct queued_report {
     struct list link;
@@ -185,7 +185,8 @@ void control_doubt_unlinked(struct control *c, const struct store *s)
 {
     liveness_doubt_until(c->liveness, store_applied(s));
     c->nodes_due = 0;
-    /* The first pass marks the nodes, because what a report may do depends on that: two_machines.h. */
+    /* Merge no reports in the first pass. That pass marks the nodes, and the effect of a report
+     * depends on those marks: see two_machines.h. */
     c->reports_went_last = true;
 }
 

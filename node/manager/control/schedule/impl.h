@@ -95,8 +95,9 @@ struct schedule {
     size_t seat_count;
     struct home *homes; /* of that service, by slot */
     size_t home_count;
-    bool is_prepared;            /* misfit, may_lack, spread and blocks are set, for ... */
-    uint64_t spec_version;       /* ... tasks with this version of the service's spec */
+    bool is_prepared; /* misfit, may_lack, spread and blocks are set */
+    /* The version of the service's spec for which `is_prepared` holds. */
+    uint64_t spec_version;
     struct pair_rating *holders; /* for each candidate; NULL: the spec has no mirrored volume */
     struct block *blocks;
     size_t block_count;

@@ -68,7 +68,8 @@ const char *volume_stack(struct plan *p, const struct volume *v)
     }
     if (v->services.count > 0)
         return "";
-    /* A claim lists no service until the first task has a node, and that task waits for the mirror. */
+    /* Search the services' specs: a claim lists no service until the first task has a node, and
+     * that task waits for the mirror. */
     STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s) {
         const struct wanted_volumes wanted =
             stack_of(&s->spec)[0] == '\0' ? (struct wanted_volumes){ 0 } : volumes_of_slot(p, s, 1);
@@ -225,7 +226,8 @@ static bool has_used_relay(const struct pairs *all, const struct site *a, const 
     return false;
 }
 
-/* Nodes report only their links to managers. For two workers, the way of their containers' traffic is a hint. */
+/* Whether the two nodes need a relay to reach each other. Nodes report only their links to
+ * managers, so for two workers the hint is whether their containers' traffic is relayed. */
 static bool needs_relay(const struct pairs *all, const struct site *a, const struct site *b)
 {
     const struct observed *x = &a->node->description.observed, *y = &b->node->description.observed;

@@ -8,7 +8,7 @@
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/volumes/task_group.h"
 
-/* What is to be placed. Zeros rate a swap, which needs no room. */
+/* Describes the volumes to be placed. Leave it zeroed to rate a swap, which needs no space. */
 struct pair_needs {
     const struct group *group; /* NULL: the volumes have no claims yet */
     /* The space needed on a node that gets a new copy, beyond the sizes of `group`. */
@@ -27,11 +27,13 @@ struct pair_rating {
     bool is_hindered;         /* the tasks would not start on the mirror's node after a loss */
     bool is_relayed;          /* neither node can dial the other */
     bool mirror_holds_quorum; /* the mirror's loss would end the quorum, so writes would wait */
-    /* In disk or memory, compared with the cluster's other nodes. */
+    /* Whether the node has much less disk or memory than the cluster's other nodes. */
     bool is_holder_small, is_mirror_small;
     bool shares_zone;
-    unsigned distance; /* a class of round trips; each synced write waits for one */
-    /* The stack's other volumes that another node holds, and that have no copy on the mirror's node. */
+    /* The round-trip time, in coarse classes; each synced write waits for one round trip. */
+    unsigned distance;
+    /* How many of the stack's other volumes have a different holder, and how many have no copy on
+     * the mirror's node. */
     size_t apart_from_holder, apart_from_mirror;
 
     /* The load, with which callers break a tie. */
@@ -39,7 +41,8 @@ struct pair_rating {
     size_t copies; /* the copies on the mirror's node, as holder or mirror */
 };
 
-/* Counts once what all ratings for `needs` share. Borrowed from the plan's arena; NULL: out of memory (p->err). */
+/* pairs_survey() computes the data that all ratings for `needs` share. The result lives in the
+ * plan's arena; NULL: out of memory (p->err). */
 struct pairs;
 struct pairs *pairs_survey(struct plan *p, struct pair_needs needs);
 

@@ -21,7 +21,7 @@
 #define RECENT_FAILURE_NS   (INT64_C(5) * 60 * 1000000000)
 #define RECENT_FAILURES_MAX 5
 #define BLOCK_NODES_MAX     32
-#define MIRRORS_TRIED_MAX   32 /* for each holder; it bounds the work in a large cluster */
+#define MIRRORS_TRIED_MAX   32 /* mirrors rated per holder; bounds the work in a large cluster */
 
 /* --- Counting */
 
@@ -409,7 +409,8 @@ static bool keeps_failing(const struct candidate *c)
     return c->spec_failed >= RECENT_FAILURES_MAX || c->lacks_mirrors || c->is_avoided;
 }
 
-/* Rates the node as a holder, beside the best mirror that it could get. Without any, it is paired with itself. */
+/* Rates the node as a holder, paired with the best mirror that it could get. If no node can be its
+ * mirror, it is paired with itself. */
 static struct pair_rating rate_holder(const struct schedule *s, const struct pairs *all,
                                       size_t index)
 {

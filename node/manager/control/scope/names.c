@@ -336,7 +336,8 @@ static int check_volume(const struct scope_check *sc, const char *source)
     return is_own ? 0 : scope_refuse_unlisted(sc, "volume", source);
 }
 
-/* The volume of an image has a plain name in the first slot, and the slot's number in the others. */
+/* A volume that an image declares has a plain name in the first slot, and the slot's number
+ * appended in the others. Both forms are checked. */
 int scope_check_volume(const struct scope_check *sc, const char *source)
 {
     const size_t len = strcspn(source, "{");
@@ -364,8 +365,8 @@ static int note_stack(struct scope_check *sc, const char *stack)
     return str_map_set(&sc->overlapping, stack, "");
 }
 
-/* Returns whether the service is a clone of one of the grant's. `stack clone` makes the service shop_web into
- * NEW_web, and keeps the former name as an alias. */
+/* Returns whether the service is a clone of one of the grant's services. `stack clone` makes the
+ * service shop_web into NEW_web, and keeps the former name as an alias. */
 static bool is_clone(const struct scope_check *sc, const struct service_spec *spec)
 {
     const size_t stack_len = claim_to_object(stack_of(spec), spec->name);
@@ -421,7 +422,9 @@ static int note_own(struct survey *s, UNUSED const struct service_spec *spec,
     return read_claimed_image(s->sc, c, image) ? str_map_set(&s->own_images, image, "") : 0;
 }
 
-/* A digest alone does not free the name: the image may be the other service's own, which the grant must not read. */
+/* Marks the names of the image and volumes that a service outside the grant uses as taken. Being
+ * pinned by digest is not enough to exempt an image: it may be that service's own image, which the
+ * grant must not read. */
 static int note_other(struct survey *s, const struct service_spec *spec,
                       const struct task_container *c)
 {

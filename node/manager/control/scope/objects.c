@@ -67,7 +67,7 @@ static bool is_listed(const struct scope *s, unsigned kind, const char *name)
 bool scope_sees(const struct store *s, const struct grant *g, unsigned kind, const struct object *o)
 {
     if (kind == OBJECT_SERVICE && service_is_one_off(object_service(o)))
-        return false; /* a listed pattern could match its name */
+        return false; /* hidden even if a pattern in the grant matches its name */
     return kind == OBJECT_NODE || scope_has_stack(g, scope_stack_of(s, kind, o)) ||
            is_listed(&g->scope, kind, name_of(kind, o)) ||
            (kind == OBJECT_NETWORK && strcmp(name_of(kind, o), HTTPS_PROXY) == 0);

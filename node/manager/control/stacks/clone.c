@@ -26,7 +26,7 @@ struct cloning {
     struct clone_answer *answer;
 };
 
-/* A clone that has failed may be replaced, unless a user has mended it since. */
+/* A failed clone may be replaced, unless a user has repaired it since. */
 int check_stack_is_new(struct admit *a, const char *name)
 {
     const struct stack *st = stack_named(a->store, name);
@@ -143,8 +143,9 @@ static bool has_failed_before(const struct store *s, const char *stack)
     return false;
 }
 
-/* A volume that is not copied must not get what an earlier stack has left under its new name. The tasks of a failed
- * clone create such volumes, though, and these must not block the next attempt. */
+/* Warns about a volume that the clone does not copy. Fails if the new name is taken, because the
+ * clone would get an earlier stack's data. Volumes that the tasks of a failed clone have created
+ * are exempt, so that they do not block the next attempt. */
 static int add_uncopied(const struct cloning *k, const struct volume *v, const char *name,
                         const char *reason)
 {
@@ -222,7 +223,8 @@ static int read_services(struct cloning *k)
     return rc;
 }
 
-/* A clone whose services fail stays, because its database may be all that the user wants. */
+/* Begins the clone's deploy. The clone is kept even if its services fail, because its database may
+ * be all that the user wants. */
 static int begin(const struct cloning *k, char *token)
 {
     const struct stack *st = stack_named(k->a->store, k->names.to);

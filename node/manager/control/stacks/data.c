@@ -120,8 +120,8 @@ static int advance_volumes(struct plan *p, struct stack *st, struct errmsg *why)
     return worst;
 }
 
-/* Gives the clone one of the networks that it lacks. Returns 1 if it has all. A failed clone may have left one
- * with other access to the outside, which has to go first. */
+/* Creates one of the networks that the clone lacks. Returns 1 if none is missing. If a failed clone
+ * has left a network with a different `internal` setting, that network is removed first. */
 static int make_network(struct admit *a, const struct stack *st)
 {
     const struct stack_part_list *parts =
@@ -145,7 +145,8 @@ static int make_network(struct admit *a, const struct stack *st)
     return 1;
 }
 
-/* Returns 0 as long as the obstacle may still go away. */
+/* Tracks how long the deploy has been blocked. Returns 0 until its timeout, and then
+ * ERR_TIMEOUT. */
 static int endure(const struct admit *a, struct stack_deploy *d, wall_ns listens_since,
                   struct errmsg *why)
 {

@@ -19,7 +19,8 @@ struct clone_source {
     const char *stack;
     struct rewind_target_list points;
     bool has_egress;
-    const struct stack_fetch *fetch; /* a restore has this and the rest, in place of points */
+    /* A restore sets this field and those below, instead of `points`. */
+    const struct stack_fetch *fetch;
     wall_ns taken_at;
     bool is_trial;
 };
@@ -42,20 +43,23 @@ NODISCARD int data_begin_clone(struct admit *a, struct stack *st,
 
 /* Whether the services have to wait for data_advance(). */
 bool data_has_turn(const struct stack_deploy *d);
-/* Appends the next changes of volumes and networks, and may enter the next phase. `why` says what it waits for.
- * Any error but -ENOMEM means that it has failed, and has appended nothing. */
+/* Appends the next changes of volumes and networks, and may enter the next phase. `why` says what
+ * the deploy waits for. Any error but -ENOMEM means that the phase has failed and nothing was
+ * appended. */
 NODISCARD int data_advance(struct admit *a, struct stack *st, wall_ns listens_since,
                            struct errmsg *why);
-/* Appends the end of the pins and copies that no deploy needs. */
+/* Appends the changes that release the pins and copies that no deploy needs. */
 NODISCARD int data_release(struct admit *a);
 
 /* --- past.c: the services that a stack had at a time, also after its removal */
 
-/* `warnings` gets a sentence for each service whose spec of that time is not known. *out has no service if
- * nothing is known of the stack. The caller owns it, also after an error. */
+/* Reads the services that the stack had at `time` into *out, which is empty if nothing is known of
+ * the stack. `warnings` gets a sentence for each service whose spec at that time is unknown. The
+ * caller owns *out, also after an error. */
 NODISCARD int past_read(const struct store *s, const char *stack, wall_ns time,
                         struct stack_content *out, struct str_list *warnings);
-/* For the removal of a stack. Returns 1 if it has appended a record that keeps the contents of its revisions. */
+/* Call when a stack is removed. Returns 1 if it has appended a record that keeps the contents of
+ * the stack's revisions for later clones. */
 NODISCARD int past_keep(struct admit *a, const struct stack *st);
 /* Appends the removal of one record of past_keep(), if no point needs it any more. */
 NODISCARD int past_sweep(struct admit *a);
@@ -134,7 +138,8 @@ bool handover_is_pending(const struct store *s, const struct service_spec *spec)
 
 /* --- order.c */
 
-/* As steps_may_start(), but a dependency that only has to run is not always awaited until it is healthy. */
+/* Like steps_may_start(), but may stop waiting for the health of a dependency that only has to be
+ * started: see order.c. */
 bool order_may_start(const struct admit *a, const struct stack_content *wanted,
                      const struct stack_step_list *steps, const struct stack_step *s);
 
@@ -160,9 +165,11 @@ NODISCARD int rehearse(struct admit *a, const char *stack, const struct stack_re
  * when all are done. The second also begins the wait, if a label asks for anything. */
 NODISCARD int protect_with_spec(struct admit *a, const struct service_spec *spec);
 NODISCARD int protect_begin(struct admit *a, struct stack *st);
-/* Asks the stack's volumes that keep points for a point. Returns 1 if there are any. */
+/* Requests a new point from each of the stack's volumes that keeps points. Returns 1 if there is
+ * such a volume. */
 NODISCARD int protect_mark_point(struct admit *a, const char *stack, const struct point_mark *mark);
-/* Returns 1 while a holder has yet to confirm the deploy's point. Then notes the volumes that have none. */
+/* Returns 1 while a holder has yet to confirm the deploy's point. Records in the revision which
+ * volumes have missed the point. */
 NODISCARD int protect_await_point(const struct store *s, struct stack *st);
 /* Whether any volume of the stack has a write delay. */
 bool protect_has_write_delay(const struct store *s, const char *stack);

@@ -74,7 +74,7 @@ static int capture_present(const struct store *s, const char *name, const struct
                       : content_capture(s, st, &stack_content_of(s, st, st->good)->services, out);
 }
 
-/* Whether one of the states has the very spec that the service is listed with. */
+/* Whether any state contains the spec for the same revision and start time as `listed`. */
 static bool has_spec_of(const struct states *all, const struct stack_service *listed)
 {
     for (size_t i = 0; i < all->count; i++) {
@@ -103,11 +103,12 @@ struct sighting {
     const struct service_spec *spec; /* NULL: the service's own history has it */
 };
 
-/* The last sighting up to a time, and the first after it. One whose `since` is 0 is absent. */
+/* The last sighting up to `time`, and the first after it. A `since` of 0 means that there is
+ * none. */
 struct sightings {
     wall_ns time;
     struct sighting last, next;
-    wall_ns unkept_since; /* when the last spec began that was too large to be kept */
+    wall_ns unkept_since; /* the start time of the last spec that was too large to keep */
 };
 
 static void consider(struct sightings *all, struct sighting s)
@@ -139,7 +140,7 @@ static struct sightings sight(const struct states *states, const struct service 
     return all;
 }
 
-/* Whether the service may have had a spec at that time of which nothing is kept. */
+/* Whether the spec that the service had at all->time may be missing from the records. */
 static bool has_gap(const struct sightings *all)
 {
     return all->last.since == 0 || all->unkept_since > all->last.since ||
@@ -170,7 +171,8 @@ struct reading {
     struct str_list *warnings;
 };
 
-/* With `must_be_seen`, it leaves out a service that is not known to have existed at that time. */
+/* Adds the service with the spec that it had at r->time. With `must_be_seen`, skips a service that
+ * is not known to have existed at that time. */
 static int add_service(const struct reading *r, const struct stack_service *listed,
                        bool must_be_seen)
 {
@@ -264,7 +266,7 @@ int stack_unkept_services(const struct store *s, const char *name, struct str_li
     return rc;
 }
 
-/* Whether a volume of those services may have a point at or before the time. */
+/* Whether a volume used by a service in these states may have a point at or before `time`. */
 static bool has_points_until(const struct store *s, const struct states *all, wall_ns time)
 {
     struct store_iter it;

@@ -6,7 +6,7 @@
 #include "node/manager/control/stacks/backups/impl.h"
 #include "node/manager/control/stacks/impl.h"
 
-#define WATCH_NS (200 * NS_PER_MS) /* between two checks of the services of a deploy */
+#define WATCH_NS (200 * NS_PER_MS) /* the interval between checks of a deploy's services */
 #define SWEEP_NS (60 * NS_PER_S)
 #define KEEP_NS  (600 * (int64_t)NS_PER_S) /* for the outcome of a deploy that has left nothing */
 

@@ -16,10 +16,11 @@
 /* A holder with a write delay starts to flush when it hears of the request. A slow SD card takes this long for the most
  * that a volume may have dirty. */
 #define FLUSH_LEAD_NS (10 * (int64_t)NS_PER_S)
-/* Each entry of the log holds the whole stack. With one spec in each, a deploy would cost the square
- * of its size. So an entry may send one more spec for every so many steps. */
+/* Each log entry holds the whole stack, so with one spec per entry a deploy's cost would be
+ * quadratic in its size. An entry may therefore send one more spec per STEPS_PER_SPEC steps. */
 #define STEPS_PER_SPEC 32
-#define SPECS_LEN_MAX  (256 * KIB) /* an entry with so many bytes of services takes no further one */
+/* No further spec is added to an entry that has this many bytes of services. */
+#define SPECS_LEN_MAX (256 * KIB)
 
 int deploy_remove_services(struct run *r)
 {
@@ -74,7 +75,8 @@ static bool skips_run(struct run *r, const struct service *live, const struct se
             spec->task.restart->condition != RESTART_ANY && has_completed(r->a->store, live, spec));
 }
 
-/* In a service that is read as Compose does, the mounts depend on the image. */
+/* Copies the image from one spec to the other. With Compose semantics the mounts depend on the
+ * image, so they are copied too. */
 static int take_image(const struct service_spec *from, struct service_spec *to)
 {
     struct task_container *c = to->task.container, copy;

@@ -24,8 +24,8 @@ struct clone_request;
     X(S, 4, STRUCT, stack_settings, settings, "Settings", OPTIONAL)                               \
     X(S, 5, OPT_U64, ANY, rollback_to, "RollbackTo", OPTIONAL) /* 0: to a client's record */      \
     X(S, 6, U64, ANY, sequence, "Sequence", OPTIONAL) /* the stack's, before the client looked */ \
-    X(S, 8, BOOL, ANY, knows_key, "KnowsSurvive",                                                 \
-      OPTIONAL) /* the client has read `x-shoal` at the top */                                    \
+    /* the client has read the top-level `x-shoal` key */                                         \
+    X(S, 8, BOOL, ANY, knows_key, "KnowsSurvive", OPTIONAL)                                       \
     /* with RollbackTo: these volumes are rewound once the services have gone back */             \
     X(S, 60, LIST, OF(rewind_target, REWIND_VOLUMES_MAX), rewind, "Rewind", OPTIONAL)             \
     X(S, 7, STR, LEN(64), token, "Token", OPTIONAL) /* the same when the request is repeated */
@@ -41,8 +41,8 @@ NODISCARD int admit_stack_deploy(struct admit *a, const char *name, const struct
  *   ERR_INVALID */
 NODISCARD int admit_stack_specs(struct admit *a, const char *name, const struct stack_request *r);
 
-/* Deploys the stack as it is, but for the images of some services: service -> image. They are all one
- * image, which declares `volumes`. */
+/* Redeploys the stack, changing only the images of some services. `images` maps service names to
+ * images. All entries name the same image, which declares `volumes`. */
 NODISCARD int admit_stack_images(struct admit *a, const char *name, const struct str_map *images,
                                  const struct str_list *volumes);
 
@@ -55,19 +55,21 @@ NODISCARD int admit_stack_clone(struct admit *a, const char *name, const struct 
 /* Gives up a clone that has no services yet, or a rollback whose rewind has not begun.  ERR_CONFLICT */
 NODISCARD int admit_stack_cancel(struct admit *a, const struct stack *st);
 
-/* Ends its deploy and forgets its history. Its services and other parts stay. While its volumes have points, its
- * specs are kept for a clone. */
+/* Ends the stack's deploy and deletes its history. Its services and other parts stay. While its
+ * volumes have points, its specs are kept for a clone. */
 NODISCARD int admit_stack_remove(struct admit *a, const char *name);
 
 /* --- The key `survive` of a Compose file, which the client turns into a label of each service */
 
-/* Gives a spec from a client that may have ignored the key the label that the key would have given it, and
- * appends a warning. A spec that has the label, with any value, stays as it is.
- * A service that is read as Compose does also stays so.
- *   ERR_INVALID: the spec replaces a volume by a directory of the host, or lacks what that reading has found */
+/* Repairs a spec from a client that may have ignored `survive`: adds the label that the key would
+ * have produced, and appends a warning. An existing label is kept, whatever its value. A service
+ * with Compose semantics keeps those too.
+ * ERR_INVALID: the spec replaces a volume with a host directory, or lacks something that Compose
+ * semantics gave the service */
 NODISCARD int stack_keep_key(const struct store *s, struct service_spec *spec,
                              struct str_list *warnings, struct errmsg *why);
-/* Whether the last successful deploy by the managers has given the service that label, or Compose's meaning. */
+/* Whether the last successful deploy by the managers gave the service the `survive` label, Compose
+ * semantics, or the labels for stack backups. */
 bool stack_has_deployed_key(const struct store *s, const struct service_spec *spec);
 
 /* --- Reading. Results are borrowed; NULL: none. */
@@ -127,8 +129,8 @@ NODISCARD int stack_lacks_protection(const struct store *s, const struct stack *
 struct stacks {
     mono_ns due, sweep_at;
     mono_ns led_since;
-    bool has_backups;       /* some stack has, so other objects matter too */
-    bool may_release;       /* a deploy may have ended its need of pins and copies */
+    bool has_backups;       /* some stack has backups, so changes of other objects matter too */
+    bool may_release;       /* a deploy may no longer need its pins and copies */
     struct id changed_last; /* the stack that changed last; the others come first */
 };
 

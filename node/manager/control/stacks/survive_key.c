@@ -33,7 +33,7 @@ static bool seems_to_have_key(const struct store *s, const char *stack)
     return has_survivor;
 }
 
-/* Returns the mount of a volume in `now` whose place a directory of the host takes in `next`, or NULL. */
+/* Returns a volume mount in `now` that `next` replaces with a host directory, or NULL. */
 static const struct mount *find_replaced_volume(const struct task_container *now,
                                                 const struct task_container *next)
 {
@@ -61,7 +61,8 @@ static const char *find_variable(const struct str_list *list, const char *variab
     return NULL;
 }
 
-/* Whether "NAME=VALUE" may be a line of an `env_file` as it stands. */
+/* Whether "NAME=VALUE" looks like an unparsed line of an `env_file`: the value has quotes,
+ * surrounding spaces, a `$` or a comment. */
 static bool seems_unresolved(const char *variable)
 {
     const char *value = variable + strcspn(variable, "=");
@@ -196,7 +197,8 @@ static int keep_key(const struct store *s, const struct service *live, struct se
                                               "the services the label " LABEL_SURVIVE "=false");
 }
 
-/* A new service gets the labels of another, but not that service's commands. */
+/* Keeps the labels for stack backups if the spec has no backup label. A new service copies them
+ * from another service of the stack, except the labels that hold commands. */
 static int keep_backups(const struct store *s, const struct service *live,
                         struct service_spec *spec, struct str_list *warnings)
 {

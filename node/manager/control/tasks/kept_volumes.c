@@ -1,4 +1,4 @@
-/* Names the volumes of a service's images, beside those of the stored services. */
+/* Names the volumes that a service's images declare, avoiding names that stored services use. */
 #include "node/manager/control/tasks/kept_volumes.h"
 
 #include "node/manager/control/plan/plan.h"

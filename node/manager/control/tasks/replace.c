@@ -300,8 +300,9 @@ static bool has_just_got_node_back(struct plan *p, const struct task *t)
            !plan_is_due(p, n->status.since + NODES_RETURN_WAIT_NS);
 }
 
-/* The nodes that a task's constraints allow are often at one site. If that is cut off, they
- * count as down some seconds apart. */
+/* Whether the task's newly assigned node may be unreachable too. The nodes that a task's
+ * constraints allow are often at one site. If that site is cut off, they are marked down some
+ * seconds apart. */
 static bool may_be_cut_off_too(const struct task *t)
 {
     return t->status.state == TASK_ASSIGNED && t->spec.placement != NULL &&

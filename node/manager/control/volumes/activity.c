@@ -1,4 +1,4 @@
-/* Has the table of which activity of a volume may begin beside which. */
+/* Defines the table of which activities of a volume may begin while another is in progress. */
 #include "node/manager/control/volumes/activity.h"
 
 #include <stdio.h>
@@ -152,8 +152,9 @@ static const struct node *installing_node(const struct store *s, const struct vo
     return has_job(v, BACKUP_INSTALLING) ? store_node(s, &v->backup.job->node_id) : NULL;
 }
 
-/* A node that installs may have replaced the data already. A change of a mirrored volume that has begun to stop the
- * tasks depends on the state of the mount. */
+/* Whether the activity can no longer give way to another. A node that is installing may already
+ * have replaced the data. Once a change of a mirrored volume has begun to stop the tasks, it
+ * depends on the state of the mount. */
 static bool has_gone_too_far(const struct store *s, const struct volume *v, enum activity present)
 {
     if (present <= ACTIVITY_ADOPTION)

@@ -11,7 +11,7 @@
 
 enum activity {
     ACTIVITY_MOVE,
-    ACTIVITY_FAILOVER, /* a failover to a standby copy; one to a mirror takes no time */
+    ACTIVITY_FAILOVER, /* to a standby copy; a failover to a mirror is instant */
     ACTIVITY_ADOPTION,
     ACTIVITY_RESTORE,
     ACTIVITY_RESTORE_AS, /* under another name */
@@ -48,11 +48,11 @@ enum activity {
  * deploy. */
 #define ACTIVITY_OPERATION_COUNT ACTIVITY_PIN
 
-/* What happens to a new activity that meets a present one. */
+/* What happens to a new activity while another is in progress. */
 enum encounter {
     ENCOUNTER_BESIDE,    /* both go on */
     ENCOUNTER_QUEUED,    /* the request is stored, and the work begins afterwards */
-    ENCOUNTER_DISPLACES, /* the present one gives way: it ends, or begins again later */
+    ENCOUNTER_DISPLACES, /* the activity in progress ends, or begins again later */
     ENCOUNTER_WAITS,     /* a request is refused, and a reconciler tries again */
 };
 
@@ -68,7 +68,8 @@ struct activity_id activity_id(const struct volume *v, enum activity a);
 /* Returns the installation of the volume's restore in place or adoption, or NULL. */
 const struct installation *volume_installation(const struct volume *v);
 
-/* An activity that has gone too far to give way makes the new one wait instead. */
+/* Returns what happens to a new activity while another is in progress. If the latter has gone too
+ * far to be displaced, the new activity waits instead. */
 enum encounter activity_meets(const struct store *s, const struct volume *v, enum activity wanted,
                               enum activity present);
 

@@ -38,8 +38,8 @@ static uint64_t size_within(uint64_t bytes)
     return size;
 }
 
-/* On such a node a growth restarts the tasks, which must not happen during a database's first
- * start. */
+/* Whether the node must unmount a volume to grow it. That restarts the tasks, which must not happen
+ * during a database's first start. */
 static bool grows_unmounted(const struct node *n)
 {
     return n != NULL && n->description.problems.grows_unmounted;

@@ -12,13 +12,15 @@
 struct wanted_volume mirror_size_at_first(const struct plan *p, const struct wanted_volume *w,
                                           const struct node *holder);
 
-/* Returns the room that `w` needs on any holder. An empty volume begins larger only where room abounds. */
+/* Returns the minimum space that `w` needs on any holder. An empty volume starts larger only on a
+ * node with plenty of free space. */
 uint64_t mirror_size_at_least(const struct wanted_volume *w);
 
 /* Returns the size that the mirrored volume should have now, which is its present size or a larger one. */
 uint64_t mirror_size_next(const struct plan *p, const struct volume *v);
 
-/* Returns the size for a mirrored volume that is about to get files for which it needs `needed`. */
+/* Returns the new size for a mirrored volume that must grow to at least `needed` bytes for incoming
+ * files. */
 uint64_t mirror_size_to_hold(const struct plan *p, const struct volume *v, uint64_t needed);
 
 /* Whether the mirrored volume is due to grow, and the disk of `n` has no room for the least step. Accepts NULL. */

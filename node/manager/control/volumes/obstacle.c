@@ -1,4 +1,5 @@
-/* Collects the errors that the nodes have reported about a volume's activities, and chooses the way out. */
+/* Collects the errors that the nodes have reported about a volume's activities, and chooses the
+ * advice for the user. */
 #include "node/manager/control/volumes/obstacle.h"
 
 #include <inttypes.h>

@@ -12,14 +12,16 @@ struct stray_copy {
     bool is_pending;         /* it is not a volume yet */
 };
 
-/* Whether that is the name of a copy, and neither it nor its volume has a claim. */
+/* Whether `name` is the name of a copy, and neither the copy nor its original volume has a
+ * claim. */
 bool copy_is_stray(const struct store *s, const char *name);
 
-/* Returns the copy for which a task that mounts `w` waits. It does not if a node has a volume of that very name, unless
- * a copy is pending: that volume may then be the empty mount point of the copy. */
+/* Returns the stray copy that a task mounting `w` must wait for. The task does not wait if a node
+ * has a volume with exactly that name, unless a copy is pending: that volume may then be the copy's
+ * empty mount point. */
 struct stray_copy stray_copy_awaited(const struct store *s, const struct wanted_volume *w);
 
-/* Names the copy and the ways out, as a clause about "it", the volume. */
+/* Names the copy and the user's options, in a clause that refers to the volume as "it". */
 struct errmsg stray_copy_advice(const struct stray_copy *c);
 
 #endif /* NODE_MANAGER_CONTROL_VOLUMES_STRAY_H */

@@ -10,7 +10,7 @@
 struct wanted_volume {
     const char *name;     /* with its placeholders replaced */
     uint64_t mirror_size; /* by its label, or else its service's; 0: none */
-    uint64_t first_bytes; /* of the project's files that fill it */
+    uint64_t first_bytes; /* the size of the project's files that initially fill the volume */
     bool is_mirrored_by_service;
     bool is_sized_by_shoal; /* `mirror_size` is then only the least size: see mirror_size.h */
     bool is_to_survive;     /* its service is, and the managers act on that */

@@ -15,19 +15,20 @@
 
 enum stack_work { STACK_WORK_BACKUP, STACK_WORK_TRIAL };
 
-/* Asks for the next one, which follows any that is in progress. */
+/* Requests a backup or trial of the stack. If one is in progress, the new one runs after it. */
 NODISCARD int admit_stack_work(struct admit *a, const char *stack, enum stack_work work,
                                uint64_t *out_number);
-/* `number` 0: whichever is in progress. */
+/* Cancels the backup or trial with this number, or whichever is in progress if `number` is 0. */
 NODISCARD int admit_stack_work_cancel(struct admit *a, const char *stack, enum stack_work work,
                                       uint64_t number);
 
 /* --- Reading */
 
-/* Why the keys that the stack's labels name are not in use, in words that every role may see; "": they have not failed. */
+/* Returns why the keys in the stack's labels are not in use, or "" if they have not failed. The
+ * text is safe to show to every role. */
 struct errmsg stack_keys_problem(const struct stack *st);
 
-/* Appends a sentence for each mount of the service whose data no backup of its stack has.  -ENOMEM */
+/* Appends a sentence for each mount of the service that the stack's backups leave out. -ENOMEM */
 NODISCARD int stack_backup_omissions(const struct store *s, const struct service_spec *spec,
                                      struct str_list *out);
 
@@ -44,8 +45,9 @@ struct catalog_order catalog_order_of(const struct stack *st, enum catalog_work 
 struct catalog_result {
     enum catalog_work work;
     struct id id;
-    const char *error;    /* "": none */
-    const char *snapshot; /* of a backup that is saved, which may also have an error; else "" */
+    const char *error; /* "": none */
+    /* The snapshot if the backup was saved, even with an error; otherwise "". */
+    const char *snapshot;
 };
 /* Appends nothing if the stack no longer has that job. */
 NODISCARD int admit_catalog_result(struct admit *a, const struct stack *st,
@@ -56,7 +58,8 @@ NODISCARD int catalog_request_take_keys(const struct store *s,
                                         const struct backup_settings *settings,
                                         struct catalog_request *r, struct errmsg *why);
 
-/* Checks the request of a client. One without a repository gets that of its stack. */
+/* Checks a client's request. If it names no repository, fills in the stack's repository and
+ * keys. */
 NODISCARD int catalog_request_complete(const struct store *s, struct catalog_request *r,
                                        struct errmsg *why);
 
@@ -64,7 +67,7 @@ NODISCARD int catalog_request_complete(const struct store *s, struct catalog_req
  * certificates. The caller owns *out, also after an error. */
 NODISCARD int manifest_capture(const struct store *s, const struct stack *st,
                                struct stack_manifest *out, struct errmsg *why);
-/* Appends the host names of its services.  -ENOMEM */
+/* Appends the host names of the manifest's services. -ENOMEM */
 NODISCARD int manifest_hosts(const struct stack_manifest *m, struct str_list *out);
 
 /* Calls `each` for the volumes that nodes have to delete, because a trial has left them. */
@@ -76,17 +79,18 @@ void trial_each_leftover(const struct store *s,
 
 struct restore {
     const struct catalog_request *request;
-    struct stack_manifest
-        *manifest;                 /* admit_restore_begin() turns it into what is to be deployed */
-    struct catalog_answer *answer; /* has a revision once there is a deploy to follow */
+    /* admit_restore_begin() adapts the manifest in place for the deploy. */
+    struct stack_manifest *manifest;
+    struct catalog_answer *answer;         /* its revision is set once the deploy has begun */
     char proxy_key[2 * HTTPS_KEY_LEN + 1]; /* random, for a new proxy */
-    char password[48],
-        credentials[48]; /* the secrets with the request's keys; set by admit_restore_begin() */
+    /* The names of the secrets that hold the request's keys; set by admit_restore_begin(). */
+    char password[48], credentials[48];
 };
 
-/* Refuses what is known to fail, and appends nothing. If this restore has begun already, it sets the revision. */
+/* Refuses a restore that is known to fail. Appends nothing to the transaction. If this restore has
+ * already begun, sets r->answer->revision. */
 NODISCARD int admit_restore_begin(struct admit *a, struct restore *r);
-/* Appends the next transaction. The last one sets the revision. */
+/* Appends the restore's next transaction. The last step sets r->answer->revision. */
 NODISCARD int admit_restore_step(struct admit *a, struct restore *r);
 
 #endif /* NODE_MANAGER_CONTROL_STACKS_BACKUPS_BACKUPS_H */

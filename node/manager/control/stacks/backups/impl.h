@@ -8,7 +8,8 @@
 #include "node/manager/control/stacks/impl.h"
 
 #define BACKUP_RETRY_NS ((int64_t)timer_scaled(300 * NS_PER_S))
-#define BACKUP_WATCH_NS ((int64_t)NS_PER_S) /* between two passes for work in progress */
+/* The interval between passes while work is in progress. */
+#define BACKUP_WATCH_NS ((int64_t)NS_PER_S)
 
 /* One pass over one stack. */
 struct backup_pass {
@@ -21,7 +22,7 @@ struct backup_pass {
 
 bool backups_concern(const struct store *s, const struct stack *st);
 NODISCARD int backups_advance(struct admit *a, const struct stack *st, wall_ns *out_due);
-/* True if that time has come. Otherwise it requests a pass for then. */
+/* Returns true if `when` has been reached. Otherwise schedules a pass for that time. */
 bool backups_are_due(struct backup_pass *b, wall_ns when);
 
 /* --- settings.c */
@@ -54,7 +55,7 @@ struct manifest_part {
     struct str_map *labels;
     const struct bytes *data; /* NULL for a network */
 };
-/* False: it has no more than `index`. */
+/* Sets *out to the manifest's part at `index`. Returns false if `index` is past the end. */
 bool manifest_part_at(const struct stack_manifest *m, size_t index, struct manifest_part *out);
 NODISCARD int manifest_add_part(struct stack_manifest *m, unsigned kind,
                                 const void *spec); /* copies */

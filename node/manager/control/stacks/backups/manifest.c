@@ -229,7 +229,7 @@ int manifest_add_references(const struct store *s, const struct service_spec *sp
     struct data_reference ref;
     int rc = 0;
 
-    /* `host` is not in the store. */
+    /* The network `host` is not in the store. */
     for (size_t i = 0; rc >= 0 && i < spec->task.networks.count; i++)
         rc = add_named(s, OBJECT_NETWORK, spec->task.networks.items[i].target, m);
     for (const struct label_def *d = label_defs; rc >= 0 && d->key != NULL; d++)

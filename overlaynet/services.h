@@ -99,7 +99,8 @@ struct overlay_backend {
     size_t target_count;
     bool ready;    /* may get new connections */
     bool starting; /* not ready, but found by its own names and by its service's other backends */
-    bool fallback; /* starting, but its service's names lead to it while no backend is ready */
+    /* The backend is still starting, but its service's names resolve to it while none is ready. */
+    bool fallback;
     /* Neither, in a service without roles. The virtual IP and published ports never lead to a replica,
      * nor to any backend while another one is a ready primary. Names of backends ignore both. */
     bool primary, replica;
@@ -183,12 +184,12 @@ const struct overlay_refusal *overlay_services_refusals(const struct overlay_ser
 
 struct overlay_hidden_name {
     char name[OVERLAY_DNS_NAME_MAX], network[OVERLAY_NAME_MAX];
-    struct ip_addr address; /* lies in that network */
+    struct ip_addr address; /* lies in the subnet of `network` */
     struct id network_id;
     uint64_t asked_ms; /* by the loop's clock */
 };
 
-/* Lists those that a sandbox has looked up lately, and returns their number. */
+/* Lists the hidden names that sandboxes have looked up recently, and returns their number. */
 size_t overlay_services_hidden_names(const struct overlay_services *s,
                                      struct overlay_hidden_name out[OVERLAY_HIDDEN_NAMES_MAX]);
 

@@ -472,8 +472,9 @@ struct distribution_info {
     const char *digest, *media_type;
     uint64_t size;
     const char *const *platforms;
-    /* The normalized paths that the image declares; NULL: unknown. For an index they cost further requests, which
-     * are made only if the reference has a digest. */
+    /* The normalized volume paths that the image declares; NULL: unknown. For a multi-platform
+     * index, finding them takes extra requests, which are made only if the reference has a
+     * digest. */
     const struct str_list *volumes;
     uint64_t namer; /* as in image_info; set by images_resolve() */
 };
@@ -607,8 +608,9 @@ void runtime_volume_list(struct runtime *rt,
                          runtime_done done, void *owner);
 /*   ERR_IN_USE: a container, running or not, refers to it */
 void runtime_volume_remove(struct runtime *rt, const char *name, runtime_done done, void *owner);
-/* The same, but its files become the new, retired volume `heir`, which gets its labels and `labels`. `done`
- * gets that volume, or NULL if there were no files, or there is no room for another volume. */
+/* As runtime_volume_remove(), but moves the files into a new, retired volume named `heir`, which
+ * gets the old volume's labels plus `labels`. `done` gets the new volume, or NULL if there were
+ * no files or there is no room for another volume. */
 void runtime_volume_set_aside(struct runtime *rt, const char *name, const char *heir,
                               const struct str_map *labels, runtime_volume_done done, void *owner);
 /* The bytes of each named volume without options. It looks at every file. */

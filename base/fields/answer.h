@@ -4,7 +4,7 @@
 
 #include "base/fields/fields.h"
 
-#define FIELDS_ENUM_UNKNOWN INT32_MAX /* no table has it, so enum_text() returns "" */
+#define FIELDS_ENUM_UNKNOWN INT32_MAX /* not a value of any enum, so enum_text() returns "" */
 
 /* As fields_from_json(), but only the kinds of the values have to fit the table. Limits are not checked, a
  * REQUIRED field may be absent, and an enum whose text the table lacks becomes FIELDS_ENUM_UNKNOWN. */

@@ -7,7 +7,8 @@
 #include "base/attr.h"
 #include "base/buf.h"
 
-/* Appends a file such as "net/tcp".  -ENOENT: also without such a process, and on other systems; ERR_TOO_LARGE */
+/* Appends the contents of /proc/PID/NAME; `name` is, for example, "net/tcp".
+ *   -ENOENT: no such file or process, or not Linux; ERR_TOO_LARGE */
 NODISCARD int proc_file_read(int64_t pid, const char *name, struct buf *out);
 
 #endif /* BASE_SYS_PROC_FILE_H */

@@ -127,8 +127,9 @@ static void choose_backends(struct choice *c, const struct name_entry *e)
             choose_starting(c, o->backend);
 }
 
-/* Whether the name is one of the asker's service, and leads nowhere else yet. The asker's health check may need it.
- * A service with a primary is left out, because its name stands for the primary alone. */
+/* Whether the name should resolve to the querying task itself: it names the task's own service
+ * and has no usable backend yet. The task's health check may need the name. A service with a
+ * primary is excluded, because its name must resolve only to the primary. */
 static bool means_asker(const struct choice *c, const struct name_entry *e,
                         const struct backend *asker)
 {

@@ -60,8 +60,8 @@ struct service_group {
     char service_name[OVERLAY_NAME_MAX]; /* as its backends have it; "" = none */
     struct list backends;                /* in the order in which they came */
     size_t ready_count;
-    size_t primary_count;         /* of those that are ready */
-    bool is_stated;               /* the rest is filled */
+    size_t primary_count;         /* ready backends that are primaries */
+    bool is_stated;               /* the service is defined, so the fields below are valid */
     char stack[OVERLAY_NAME_MAX]; /* "" = none */
     enum overlay_service_mode mode;
     struct ip_addr vip;
@@ -119,7 +119,8 @@ struct service_net *services_table_net(const struct services_table *t, const str
 bool services_table_takes(const struct services_table *t, const struct backend *b);
 /* Whether it is not ready, but its peers may connect to it. */
 bool services_table_starts(const struct services_table *t, const struct backend *b);
-/* Whether it is not ready, but new connections go to it because no backend of its service is. */
+/* Whether the backend gets new connections although it is not ready, because its service has no
+ * ready backend. */
 bool services_table_falls_back(const struct services_table *t, const struct backend *b);
 /* Whether its role forbids connections through the virtual IP and published ports, open ones too. */
 bool backend_is_barred(const struct backend *b);

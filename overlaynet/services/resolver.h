@@ -23,7 +23,8 @@ struct resolver;
 struct resolver_seat; /* a sandbox's sockets */
 struct uv_loop_s;
 
-/* Another name server has given this address for a name, to a sandbox on that network. Borrows all. */
+/* Called when an upstream name server has resolved a name for a sandbox on the given network.
+ * The arguments are valid only during the call. */
 typedef void (*resolver_on_outside)(void *ctx, const struct id *network, const char *name,
                                     const struct ip_addr *address);
 

@@ -1,4 +1,5 @@
-/* Remembers the outside names whose addresses lie in a network of the sandbox that has asked. The sandbox cannot reach them. */
+/* Records hidden names: external DNS names that a sandbox cannot reach, because their addresses
+ * lie in the subnet of one of its own networks. */
 #include <stdio.h>
 #include <string.h>
 

@@ -15,7 +15,7 @@
 #include "runtime/copy/tar.h"
 #include "runtime/dockerfile/mode.h"
 
-#define PIECE_BYTES (16 * MIB) /* between two checks whether it is cancelled */
+#define PIECE_BYTES (16 * MIB) /* bytes copied between two checks for cancellation */
 
 struct copying {
     struct step_run *s;

@@ -264,7 +264,8 @@ void runtime_volume_remove(struct runtime *rt, const char *name, runtime_done do
     job_start(&j->job, POOL_SLOW);
 }
 
-/* Creates the heir, and appends its description to the copies. */
+/* Creates the volume `j->heir`, which takes over the files, and appends its description to
+ * `j->copies`. */
 static int create_heir(struct volume_job *j)
 {
     const struct str_map *own = &j->copies[0].labels;
@@ -300,7 +301,9 @@ static int run_set_aside(struct job *job)
     rc = volume_remove_into(&job->rt->volumes, j->name, into, &job->errmsg);
     IGNORE(retired_set(into)); /* on failure, the volume does not expire */
     j->has_heir = dir_check_empty(into) != 0;
-    if (!j->has_heir) /* with the mark, it counts as absent even if this fails */
+    /* Remove an empty heir. If that fails, it still counts as absent, because it is marked as
+     * retired. */
+    if (!j->has_heir)
         IGNORE(volume_remove(&job->rt->volumes, j->heir, &(struct errmsg){ "" }));
     return rc;
 }

@@ -20,7 +20,8 @@ struct channel {
 NODISCARD ssize_t channel_send(struct channel *c, struct slice bytes);
 NODISCARD ssize_t channel_receive(struct channel *c, void *out, size_t cap); /* 0 at the end */
 
-/* Returns `err`, after checking whether it was cancelled. */
+/* Returns `c->err`. If there is no error yet but the copy was cancelled, first sets it to
+ * ERR_CLOSED. */
 NODISCARD int channel_check(struct channel *c);
 
 #endif /* RUNTIME_COPY_CHANNEL_H */

@@ -67,18 +67,21 @@ FIELDS_ENUM(container_fill, CONTAINER_FILL_ENUM);
     X(S, 15, BOOL, ANY, read_only_non_recursive, "ReadOnlyNonRecursive", OPTIONAL) /* bind */     \
     X(S, 16, BOOL, ANY, read_only_forced, "ReadOnlyForceRecursive", OPTIONAL)      /* bind */     \
     X(S, 17, ENUM, container_mount_origin, origin, "Origin", OPTIONAL)                            \
-    X(S, 18, BOOL, ANY, must_exist, NULL, OPTIONAL)      /* volume: it is not created */          \
-    X(S, 19, STR, LEN(255), words, NULL, OPTIONAL)       /* of -v, for inspections: "ro,z" */     \
-    X(S, 20, BOOL, ANY, was_anonymous, NULL, OPTIONAL)   /* inherited volume */                   \
-    X(S, 21, ENUM, container_fill, fill, NULL, OPTIONAL) /* volume, and so are the next three */  \
-    X(S, 22, STR, LEN(CONTAINER_PATH_LEN_MAX), fill_image, NULL,                                  \
-      OPTIONAL) /* "": there are no files */                                                      \
-    X(S, 23, STR, LEN(255), fill_subpath, NULL,                                                   \
-      OPTIONAL) /* the file or folder at the top of that image */                                 \
-    X(S, 24, STR, LEN(255), fill_name, NULL,                                                      \
-      OPTIONAL) /* of that file in the volume; "": it is a folder */                              \
-    X(S, 25, BOOL, ANY, keeps_owner, NULL,                                                        \
-      OPTIONAL) /* volume: an empty one gets an image's owner only once */
+    /* Volumes only: do not create a missing volume. */                                           \
+    X(S, 18, BOOL, ANY, must_exist, NULL, OPTIONAL)                                               \
+    /* The options of -v, such as "ro,z", kept for inspection. */                                 \
+    X(S, 19, STR, LEN(255), words, NULL, OPTIONAL)                                                \
+    X(S, 20, BOOL, ANY, was_anonymous, NULL, OPTIONAL) /* inherited volume */                     \
+    /* This field and the next three apply only to volumes. */                                    \
+    X(S, 21, ENUM, container_fill, fill, NULL, OPTIONAL)                                          \
+    /* The image with the files for the volume; "": there are no files. */                        \
+    X(S, 22, STR, LEN(CONTAINER_PATH_LEN_MAX), fill_image, NULL, OPTIONAL)                        \
+    /* The file or folder to copy, at the top of `fill_image`. */                                 \
+    X(S, 23, STR, LEN(255), fill_subpath, NULL, OPTIONAL)                                         \
+    /* The file's name in the volume; "": `fill_subpath` is a folder. */                          \
+    X(S, 24, STR, LEN(255), fill_name, NULL, OPTIONAL)                                            \
+    /* Volumes only: an empty volume takes its owner from an image only once. */                  \
+    X(S, 25, BOOL, ANY, keeps_owner, NULL, OPTIONAL)
 FIELDS_STRUCT(container_mount, CONTAINER_MOUNT_FIELDS);
 
 /* A secret or a config. Secret bytes live on a tmpfs of their own and are mounted read-only. */

@@ -1,12 +1,13 @@
 /* Fills a volume with sent files, and later updates them.
  *
- * The top of a volume records the version that it has got, or that its first fill has begun. A file that may be
- * updated records the digest with which it was sent. It is pristine while its content still has that digest.
+ * The volume's root directory records which version of the files it has, or that its first fill
+ * has begun. A file that may be updated records the digest with which it was sent. It is
+ * pristine while its content still has that digest.
  *
  * Invariants:
  *   - After the first fill, only a pristine file is replaced.
- *   - A file is removed only while the whole volume is pristine. A folder that the application writes to may be
- *     one of data, and a checkout of the project may simply lack its files.
+ *   - A file is removed only while the whole volume is pristine. A folder that the application
+ *     writes to may be one of data, and a checkout of the project may simply lack its files.
  *   - Other containers may change the volume meanwhile, so no link in it is followed. */
 #include "runtime/volume/sent_files.h"
 
@@ -32,8 +33,8 @@
 struct walk {
     const struct sent_files *s;
     bool is_first;    /* the application has not used the volume yet */
-    bool is_pristine; /* as far as the walk has seen */
-    bool gives_away;  /* the files of `sender` go to the container's user */
+    bool is_pristine; /* no entry visited so far was changed by the application */
+    bool gives_away;  /* files owned by `sender` get the container's user as their owner */
     uid_t sender;
     unsigned depth;
     /* The present entry's path below the top; after an error, that of the failed entry. */
@@ -102,8 +103,9 @@ static int digest_file(int path_fd, struct digest_state *state)
     return rc;
 }
 
-/* Sets *out to the digest of a file's content or of a link's target, and to "" for anything else. The path counts too,
- * because the attribute of a file that the application renames moves with it.  -ENOENT */
+/* Sets *out to the digest of a file's content or of a link's target, and to "" for anything
+ * else. The digest includes the path, because a file keeps its recorded digest when the
+ * application renames it.  -ENOENT */
 static int digest_entry(const struct walk *w, int dir, const char *name, struct stat *out_st,
                         struct digest *out)
 {
@@ -182,7 +184,8 @@ static int write_link(const struct level *l, const char *name, const struct stat
                : 0;
 }
 
-/* The first fill of a folder needs no flush for each file, because a crash repeats it. */
+/* Files are not flushed one by one in the first fill of a folder, because that fill is repeated
+ * after a crash. */
 static int write_file(const struct level *l, const char *name, const struct stat *st)
 {
     const int from = openat(l->from, name, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
@@ -199,7 +202,8 @@ static int write_file(const struct level *l, const char *name, const struct stat
     return rc;
 }
 
-/* Puts a copy of the sent file or link in its place in one step. `digest` is "" if it is never updated. */
+/* Atomically installs a copy of the sent file or link. `digest` is "" for an entry that will
+ * never be updated. */
 static int install(const struct level *l, const char *from_name, const char *to_name,
                    struct stat st, const struct digest *digest)
 {
@@ -237,7 +241,8 @@ static int update_file(const struct level *l, const char *from_name, const char 
                              : rc;
     if (!is_same(&now, &sent) && !is_same(&now, &next))
         return is_same(&sent, &next) ? 0 : report_kept(l->w, "the application has changed it");
-    /* An application may narrow the mode of its settings, so a new mode counts only if it makes the file executable. */
+    /* Ignore a difference in mode alone unless it makes the file executable, because an
+     * application may restrict the permissions of its settings. */
     if (is_same(&now, &next) && (next_st.st_mode & ~now_st.st_mode & S_IXUSR) == 0)
         return is_same(&now, &sent) ? 0 : record_digest(l->to, to_name, &next);
     next_st.st_uid = now_st.st_uid;
@@ -294,7 +299,8 @@ static int descend(const struct level *l, const char *name)
     return rc;
 }
 
-/* An empty file may be a mount point that the runtime has made. */
+/* Clears `is_pristine` if the application has changed or added this entry. An added empty file
+ * does not count, because it may be a mount point that the runtime created. */
 static int check_pristine(const struct level *l, const char *name)
 {
     const struct digest sent = sent_digest(l->to, name);
@@ -404,7 +410,8 @@ static int apply_folder(struct walk *w, int volume)
     rc = is_new ? record_version(volume, FILLING) : 0;
     if (rc == 0)
         rc = s->from_dir < 0 ? start_empty(w, volume) : copy_top(w, volume);
-    /* Half a copy would look like the application's own data to a container that mounts the volume plainly. */
+    /* Do not leave a partial copy: a container that mounts the volume without filling it would
+     * take the files for the application's own data. */
     if (rc < 0 && is_new)
         IGNORE(dir_clear(path_at(volume, ".").text));
     return rc < 0 ? rc : record_version(volume, s->version);

@@ -17,19 +17,20 @@ struct sent_files {
     const char *from_name; /* the name of the file or folder in `from_dir` */
     /* The file's name in the volume; "": the folder's contents go to the top of the volume. */
     const char *to_name;
-    const char *version; /* differs whenever the files do */
+    const char *version; /* changes whenever the sent files change */
     bool updates;        /* false: only an empty volume is filled */
-    uid_t uid; /* the container's user; it gets the files if it could not write them otherwise */
+    /* The container's user. It becomes the files' owner if it could not write to them otherwise. */
+    uid_t uid;
     gid_t gid;
     /* The directory that the volume hides in the image, or -1; an empty volume gets its owner. */
     int hidden_dir;
-    /* Reports a file that stays as it is, although the files that were sent differ. */
+    /* Reports a file that was not updated, although the sent version differs. */
     void (*on_kept)(void *ctx, const char *path, const char *reason);
     void *ctx;
 };
 
-/* The caller must keep other calls for the same volume away. A call that a crash has interrupted is completed by
- * the next. */
+/* The caller must serialize calls for the same volume. If a crash interrupts a call, the next
+ * call completes the work. */
 NODISCARD int sent_files_apply(const struct sent_files *s, int volume_fd, struct errmsg *f);
 
 #endif /* RUNTIME_VOLUME_SENT_FILES_H */

@@ -28,8 +28,8 @@ NODISCARD int entries_choose(const struct catalog_row_list *all, const struct ca
 wall_ns entries_other_cluster(const struct backup_history *catalog,
                               const struct catalog_row *chosen);
 
-/* These two functions mark each snapshot as expired that `cluster` has made and that no
- * remaining backup needs. */
+/* These two functions mark a snapshot as expired if `cluster` made it and no remaining backup
+ * needs it. */
 void entries_expire_images(struct backup_history *catalog, const struct id *cluster);
 void entries_expire_parts(struct backup_history *volume, const struct backup_history *catalog,
                           const struct id *cluster);

@@ -23,7 +23,8 @@ struct catalog_job {
     struct background_job bg;
     int (*run)(struct catalog_job *j);
     struct id id, cluster;
-    struct path memory_dir, disk_dir; /* for files with secrets, and for large files */
+    /* `memory_dir` is for files with secrets, `disk_dir` for large files. */
+    struct path memory_dir, disk_dir;
     struct catalog_request request;
     struct restic restic; /* opened on the catalog's repository */
     struct stack_manifest manifest;

@@ -1,4 +1,5 @@
-/* Lists the backups of a catalog, and restores one as far as its deploy, which the leader then carries out. */
+/* Lists the backups in a catalog, and prepares a restore up to the start of its deploy. The
+ * leader then carries out the deploy. */
 #include <sodium.h>
 #include <string.h>
 

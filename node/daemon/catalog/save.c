@@ -55,7 +55,7 @@ int catalog_test_keys(struct catalog_job *j)
                              strcmp(j->record.settings->repository, j->request.repository) == 0;
     int rc = RESTIC_LOOK(&j->restic, "cat", "config");
 
-    if (rc == -EBUSY) /* a lost leader may have left its lock */
+    if (rc == -EBUSY) /* a previous leader may have left a stale lock */
         rc = 0;
     if (rc == ERR_NOT_FOUND && !has_backups && (rc = restic_init(&j->restic)) == 0)
         return RESTIC_LOOK(&j->restic, "cat", "config"); /* the keys may lack the right to list */

@@ -1,4 +1,5 @@
-/* node/daemon/member/member_images.h - Gives node/worker/space what it asks of the cluster. */
+/* node/daemon/member/member_images.h - Answers the queries of node/worker/space about the
+ * cluster. */
 #ifndef NODE_DAEMON_MEMBER_MEMBER_IMAGES_H
 #define NODE_DAEMON_MEMBER_MEMBER_IMAGES_H
 

@@ -85,23 +85,25 @@ struct own_volumes {
     struct volume_call *listing, *measuring; /* in progress; NULL: none */
     struct str_map put_away; /* names that commands remove, until a listing has followed them */
     mono_ns measure_at;
-    bool may_have_pending; /* copies; their number only falls while the node is a member */
+    /* There may be pending copies. Once false, this stays false: no new ones appear while the
+     * node is a member. */
+    bool may_have_pending;
     bool is_open, is_outdated;
 };
 
 struct own_images {
     struct image_call *listing, *fetching; /* in progress; NULL: none */
-    uint64_t generation;                   /* of the runtime, at the last listing */
+    uint64_t generation;                   /* runtime_image_generation() at the last listing */
     bool is_open, is_outdated;
-    struct u64_list resolved; /* registry keys, the oldest first */
-    struct omap retries;      /* reference -> struct retry, of the kept images that have failed */
+    struct u64_list resolved; /* keys of the images found in a registry, oldest first */
+    struct omap retries;      /* reference -> struct retry, for kept images whose fetch failed */
 };
 
 /* member_observed.c */
 struct observations {
-    struct omap ways;    /* by the id of a manager */
+    struct omap ways;    /* manager's ID -> struct way_to_manager */
     struct omap sources; /* by name */
-    bool is_of_manager;  /* this node was one when it found those ways */
+    bool is_of_manager;  /* this node was a manager when `ways` was recorded */
 };
 
 /* member_last_copies.c: the nodes that this leader has lately allowed to leave */
@@ -314,7 +316,8 @@ void member_wipe(struct member *m); /* deletes the state of a cluster that the n
 /* member_saver.c. Unlike member_save(), a request does not wait for the disk. */
 void saver_request(struct member *m, enum save_scope scope);
 bool saver_is_busy(const struct member *m);
-void saver_then(struct member *m, void (*then)(struct member *m)); /* once it is no longer busy */
+/* Calls `then` once the saver is idle. */
+void saver_then(struct member *m, void (*then)(struct member *m));
 void saver_finish(struct member *m); /* blocks until the running save is on disk */
 
 /* member.c: this node's id in Raft according to a store; 0: none */
@@ -372,8 +375,8 @@ void enroll_on_request(void *ctx, const struct link_enrollment *request);
 NODISCARD int cert_sign(const struct cluster *cluster, struct cert *cert);
 
 /* member_cert.c: this node's certificate */
-void cert_on_saved(struct member *m,
-                   int err);               /* the identity is on disk, unless `err` is negative */
+/* Called when saving the identity has finished; `err` is negative if it failed. */
+void cert_on_saved(struct member *m, int err);
 void cert_check_renewal(struct member *m); /* requests a new one, now or when it is due */
 
 /* member_managers.c: the list of managers for the next start and for renewals */

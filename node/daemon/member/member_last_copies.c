@@ -1,5 +1,6 @@
-/* node/daemon/member/member_last_copies.c - Asks the leader whether this worker has the last copy of a volume
- * or an image, before it leaves. Without an answer it leaves: its cluster may be gone. */
+/* node/daemon/member/member_last_copies.c - Before this worker leaves, asks the leader whether
+ * it has the last copy of a volume or an image. If no answer comes, the worker leaves anyway,
+ * because its cluster may be gone. */
 #include "node/daemon/member/member_last_copies.h"
 
 #include "base/err.h"
@@ -10,8 +11,9 @@
 #define WAIT_MS    5000
 #define LEAVING_NS (90 * NS_PER_S) /* longer than a node takes to stop its tasks */
 
-/* A node counts as up until it has stopped its tasks. Without this record, the holder of a volume and its
- * mirror could both leave at once, each because of the other's copy. */
+/* Records that a node was allowed to leave, because it still counts as up until it has stopped
+ * its tasks. Otherwise a volume's holder and mirror could leave at once, each relying on the
+ * other's copy. */
 static void note_leaving(struct permitted_leaves *p, const struct id *node)
 {
     p->nodes[p->count % ARRAY_LEN(p->nodes)] = *node;

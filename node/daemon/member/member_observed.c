@@ -12,12 +12,13 @@
 #include "node/worker/host/source_check.h"
 
 #define DIAL_EVERY_NS timer_scaled(300 * NS_PER_S)
-#define RELAY_SETTLES_NS \
-    (4 * NS_PER_S) /* a new link may take a relay because its peer was just starting */
+/* How long to wait before a link counts as relayed: a new link may use a relay only because its
+ * peer was still starting. */
+#define RELAY_SETTLES_NS   (4 * NS_PER_S)
 #define DISTANCE_PERIOD_NS (3600 * NS_PER_S)
-#define DISTANCE_SETTLES_NS \
-    (10 * NS_PER_S) /* the first samples are from the busy start of a link */
-#define PRESENT_EVERY_NS timer_scaled(300 * NS_PER_S)
+/* How long to ignore the round trips of a new link, which is busy at first. */
+#define DISTANCE_SETTLES_NS (10 * NS_PER_S)
+#define PRESENT_EVERY_NS    timer_scaled(300 * NS_PER_S)
 /* A missing source is checked often, because the owner may be about to create it. */
 #define ABSENT_EVERY_NS timer_scaled(10 * NS_PER_S)
 #define CHECK_HANGS_NS  (30 * NS_PER_S)
@@ -28,7 +29,8 @@ enum way { WAY_UNKNOWN, WAY_DIRECT, WAY_RELAYED };
 struct way_to_manager {
     enum way way;
     mono_ns due_at;
-    /* The shortest round trips of this period and of the one before, which a busy moment does not raise. 0: none. */
+    /* The minimum round trip in the current and the previous period; 0: no sample. A minimum is
+     * not distorted by brief load. */
     mono_ns shortest[2], period_ends_at;
     uint32_t reported_ms;
 };
@@ -41,8 +43,10 @@ struct watched_source {
 
 /* --- Managers */
 
-/* Managers dial each other, so a link in either direction will do for them. A worker has to dial a new leader
- * itself. The link to the present leader counts in any case, because it outlasts the loss of another node. */
+/* Whether this link shows that the node could reach the manager after losing another node.
+ * Managers dial each other, so either direction counts for them. A worker must dial a new leader
+ * itself, so only outgoing links count, and the link to the current leader, which survives that
+ * loss. */
 static bool proves_direct_way(const struct member *m, const struct link_info *link)
 {
     return link->is_outgoing || m->observations.is_of_manager ||
@@ -88,7 +92,8 @@ static void try_way(struct member *m, const struct id *manager)
     if (link_get_info(m->links, manager, &link) < 0)
         link_wish(m->links, manager);
     else if (!link.is_relayed && link.streams == 0 && link.queued == 0)
-        link_drop(m->links, manager, ERR_CLOSED); /* as an idle link ends; the next tick dials */
+        /* Close the link as if it were idle, so that the next tick dials the manager. */
+        link_drop(m->links, manager, ERR_CLOSED);
 }
 
 static bool is_manager(const struct member *m, const struct id *node)
@@ -188,8 +193,8 @@ static void collect_check(struct watched_source *s, mono_ns now)
 
     if (r == NULL && now - s->began_at < CHECK_HANGS_NS)
         return;
-    source_check_free(
-        s->ended); /* the result of an earlier check says nothing while this one hangs */
+    /* Discard the previous result: the current check has either finished or is hanging. */
+    source_check_free(s->ended);
     s->ended = NULL;
     if (r == NULL)
         return;

@@ -21,7 +21,8 @@
 #define RESOLVED_MAX 256
 #define RETRY_NS     NS_PER_S
 #define RETRY_NS_MAX (300 * NS_PER_S)
-/* Failures in a row; a single one may be a link that is missing for a moment. */
+/* Report only after this many consecutive failures; one failure may be just a brief loss of a
+ * link. */
 #define FAILURES_TO_REPORT 3
 
 struct image_call {
@@ -51,7 +52,8 @@ static bool lists(const struct member *m, uint64_t key)
     return node_image_find(&m->description.images, key) != NULL;
 }
 
-/* A tag that this node has already stays as it is. */
+/* Whether the node lacks the image, or the tag that it must take over. An existing tag is never
+ * moved, even if it names another image. */
 static bool is_lacking(const struct member *m, const struct kept_image *kept)
 {
     return !lists(m, image_key(kept->reference)) ||
@@ -151,7 +153,8 @@ static void note_attempt(struct member *m, const char *reference, int err, const
         return;
     retry->failures++;
     retry->at = uv_hrtime() + backoff_doubling(RETRY_NS, RETRY_NS_MAX, retry->failures);
-    /* Each new error text would cost an entry in the Raft log. */
+    /* Keep the error text that was reported, because each change would cost an entry in the Raft
+     * log. */
     if (retry->failures > FAILURES_TO_REPORT)
         return;
     (void)snprintf(retry->reference, sizeof(retry->reference), "%s", reference);

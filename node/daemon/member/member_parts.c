@@ -468,7 +468,9 @@ int member_activate(struct member *m)
     int rc = member_describe(m, &m->description);
 
     memcpy(m->description.issuer, m->identity.cert.issuer, CLUSTER_KEY_LEN);
-    if (rc == 0) /* A deploy may follow `init` sooner than the first list of volumes. */
+    /* List the pending copies now: after `init`, a deploy may come before the first volume
+     * listing. */
+    if (rc == 0)
         rc = copier_list_pending(NULL, m->cfg.options->state_dir, &m->description.volumes.pending);
     if (rc == 0)
         rc = join_overlay(m);

@@ -125,7 +125,8 @@ static int demote_others(struct member *m, struct transaction *t)
     return rc;
 }
 
-/* This manager may have missed the last changes of an in-sync list. */
+/* Marks all mirrored volumes as in doubt, because this manager may have missed the last changes
+ * of their in-sync lists. */
 static int doubt_mirrors(struct member *m, struct transaction *t)
 {
     struct store_iter it;

@@ -11,7 +11,8 @@
 #include "base/log.h"
 #include "node/daemon/member/member_impl.h"
 
-/* Runs on the thread or on the loop, whichever comes first. */
+/* Writes the files of the current save. Both the worker thread and the loop may call this; only
+ * the first call writes. */
 static void write_once(struct member *m)
 {
     struct saver *s = &m->saver;

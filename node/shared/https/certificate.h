@@ -14,7 +14,7 @@ NODISCARD int https_certificate_check(struct slice pem, struct errmsg *why);
 /* Whether its first certificate has expired. If so, `why` continues the same sentence. */
 bool https_certificate_has_expired(struct slice pem, wall_ns now, struct errmsg *why);
 
-/* Whether its first certificate is for that host name, also by a wildcard. */
+/* Whether the first certificate in `pem` matches `host`, exactly or by a wildcard. */
 bool https_certificate_covers(struct slice pem, const char *host);
 
 #endif /* NODE_SHARED_HTTPS_CERTIFICATE_H */

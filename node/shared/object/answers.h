@@ -1,20 +1,24 @@
-/* node/shared/object/answers.h - Describes the API's requests and answers about stacks and volumes that are no
- * stored objects: docs/formats/stack.md. A list is read as the member "Items" of an object. */
+/* node/shared/object/answers.h - Describes the API's requests and answers about stacks and
+ * volumes that are not stored objects: docs/formats/stack.md. A list is read as the member
+ * "Items" of an object. */
 #ifndef NODE_SHARED_OBJECT_ANSWERS_H
 #define NODE_SHARED_OBJECT_ANSWERS_H
 
 #include "node/shared/object/stack.h"
 
-/* GET /stacks/NAME has these fields. With a history it also has those of stack_standing and of the stack. */
-#define STACK_SUPPORT_FIELDS(X, S)                                                                 \
-    X(S, 20, BOOL, ANY, backs_up, "BacksUp", OPTIONAL) /* all managers back up whole stacks */     \
-    X(S, 1, BOOL, ANY, is_managed, "Managed", ALWAYS)  /* these three: all managers can do that */ \
-    X(S, 2, BOOL, ANY, reads_as_compose, "ReadsAsCompose", ALWAYS)                                 \
-    X(S, 3, BOOL, ANY, pins_points, "PinsPoints", OPTIONAL)                                        \
-    X(S, 4, LIST_STR, COUNT(INT32_MAX), former_services, "FormerServices",                         \
-      OPTIONAL) /* if it has none now */                                                           \
-    X(S, 5, LIST_STR, COUNT(INT32_MAX), unkept_services, "UnkeptServices",                         \
-      OPTIONAL) /* of a removed stack */
+/* GET /stacks/NAME always returns these fields. If the stack has a history, the answer also has
+ * the fields of stack_standing and of the stack object. */
+#define STACK_SUPPORT_FIELDS(X, S)                                                        \
+    /* All managers support backups of whole stacks. */                                   \
+    X(S, 20, BOOL, ANY, backs_up, "BacksUp", OPTIONAL)                                    \
+    /* Each of the next three flags is set if all managers support the feature. */        \
+    X(S, 1, BOOL, ANY, is_managed, "Managed", ALWAYS)                                     \
+    X(S, 2, BOOL, ANY, reads_as_compose, "ReadsAsCompose", ALWAYS)                        \
+    X(S, 3, BOOL, ANY, pins_points, "PinsPoints", OPTIONAL)                               \
+    /* The services that the stack once had; set only if it has none now. */              \
+    X(S, 4, LIST_STR, COUNT(INT32_MAX), former_services, "FormerServices", OPTIONAL)      \
+    /* The services of a removed stack whose specs were too large to keep for a clone. */ \
+    X(S, 5, LIST_STR, COUNT(INT32_MAX), unkept_services, "UnkeptServices", OPTIONAL)
 FIELDS_STRUCT(stack_support, STACK_SUPPORT_FIELDS);
 
 #define STACK_STANDING_FIELDS(X, S)                           \
@@ -30,20 +34,21 @@ FIELDS_STRUCT(stack_standing, STACK_STANDING_FIELDS);
     X(S, 2, TIME, ANY, time, "Time", REQUIRED)                        \
     X(S, 3, BOOL, ANY, keeps_egress, "Egress", OPTIONAL)              \
     X(S, 4, BOOL, ANY, keeps_schedules, "Schedules", OPTIONAL)        \
-    X(S, 5, STR, LEN(64), token, "Token", OPTIONAL) /* the same when the request is repeated */
+    /* Idempotency token: a repeated request has the same value. */   \
+    X(S, 5, STR, LEN(64), token, "Token", OPTIONAL)
 FIELDS_STRUCT(clone_request, CLONE_REQUEST_FIELDS);
 
-/* A repeated request gets only the revision. */
+/* The answer to a clone request. For a repeated request, only `revision` is set. */
 #define CLONE_ANSWER_FIELDS(X, S)                                     \
     X(S, 1, U64, ANY, revision, "Revision", ALWAYS)                   \
-    X(S, 2, MAP_STR, COUNT(INT32_MAX), volumes, "Volumes",            \
-      ALWAYS) /* each new volume, and its source */                   \
+    /* Maps each new volume to the volume that it is copied from. */  \
+    X(S, 2, MAP_STR, COUNT(INT32_MAX), volumes, "Volumes", ALWAYS)    \
     X(S, 3, LIST_STR, COUNT(INT32_MAX), networks, "Networks", ALWAYS) \
     X(S, 4, LIST_STR, COUNT(INT32_MAX), services, "Services", ALWAYS) \
     X(S, 5, LIST_STR, COUNT(INT32_MAX), warnings, "Warnings", ALWAYS)
 FIELDS_STRUCT(clone_answer, CLONE_ANSWER_FIELDS);
 
-/* What the commands read of a row of GET /cluster/volumes. */
+/* The fields that the client reads from a row of GET /cluster/volumes. */
 #define VOLUME_ROW_FIELDS(X, S)                                         \
     X(S, 1, STR, ANY, name, "Name", ALWAYS)                             \
     X(S, 2, STR, ANY, node_id, "NodeID", ALWAYS)                        \
@@ -57,11 +62,11 @@ FIELDS_STRUCT(volume_row, VOLUME_ROW_FIELDS);
 #define VOLUME_ROWS_FIELDS(X, S) X(S, 1, LIST, OF(volume_row, INT32_MAX), list, "Items", ALWAYS)
 FIELDS_STRUCT(volume_rows, VOLUME_ROWS_FIELDS);
 
-/* GET /services, with the filter of a stack. */
+/* The answer to GET /services, filtered by stack. */
 #define SERVICE_ROWS_FIELDS(X, S) X(S, 1, LIST, OF(service, INT32_MAX), list, "Items", ALWAYS)
 FIELDS_STRUCT(service_rows, SERVICE_ROWS_FIELDS);
 
-/* What `stack ls` reads of GET /services?status=true. */
+/* The fields that `stack ls` reads from GET /services?status=true. */
 #define TASK_COUNTS_FIELDS(X, S)                       \
     X(S, 1, U64, ANY, running, "RunningTasks", ALWAYS) \
     X(S, 2, U64, ANY, desired, "DesiredTasks", ALWAYS)
@@ -76,7 +81,7 @@ FIELDS_STRUCT(counted_service, COUNTED_SERVICE_FIELDS);
     X(S, 1, LIST, OF(counted_service, INT32_MAX), list, "Items", ALWAYS)
 FIELDS_STRUCT(counted_services, COUNTED_SERVICES_FIELDS);
 
-/* What the commands read of a node's own volume, and of GET /volumes. */
+/* The fields that the client reads from a node's local volume, alone or in GET /volumes. */
 #define OWN_VOLUME_FIELDS(X, S)                 \
     X(S, 1, STR, ANY, name, "Name", ALWAYS)     \
     X(S, 2, STR, ANY, driver, "Driver", ALWAYS) \
@@ -86,7 +91,7 @@ FIELDS_STRUCT(own_volume, OWN_VOLUME_FIELDS);
 #define OWN_VOLUMES_FIELDS(X, S) X(S, 1, LIST, OF(own_volume, INT32_MAX), list, "Volumes", ALWAYS)
 FIELDS_STRUCT(own_volumes, OWN_VOLUMES_FIELDS);
 
-/* What they read of GET /info. */
+/* The fields that the client reads from GET /info. */
 #define INFO_SWARM_FIELDS(X, S)                  \
     X(S, 1, STR, ANY, node_id, "NodeID", ALWAYS) \
     X(S, 2, U64, ANY, nodes, "Nodes", OPTIONAL)
@@ -97,7 +102,7 @@ FIELDS_STRUCT(info_swarm, INFO_SWARM_FIELDS);
     X(S, 2, STRUCT, info_swarm, swarm, "Swarm", ALWAYS)
 FIELDS_STRUCT(info_answer, INFO_ANSWER_FIELDS);
 
-/* What they read of GET /nodes. */
+/* The fields that the client reads from GET /nodes. */
 #define NAMED_HOST_FIELDS(X, S) X(S, 1, STR, ANY, hostname, "Hostname", ALWAYS)
 FIELDS_STRUCT(named_host, NAMED_HOST_FIELDS);
 
@@ -113,7 +118,8 @@ FIELDS_STRUCT(named_nodes, NAMED_NODES_FIELDS);
 #define BEGUN_ANSWER_FIELDS(X, S) X(S, 1, STR, ANY, id, "ID", OPTIONAL)
 FIELDS_STRUCT(begun_answer, BEGUN_ANSWER_FIELDS);
 
-/* POST /volumes/rebalance. Volumes that move together have the same ID. */
+/* One move in the answer to POST /volumes/rebalance. Volumes that move together have the same
+ * ID. */
 #define BEGUN_MOVE_FIELDS(X, S)                      \
     X(S, 1, STR, LEN(256), volume, "Volume", ALWAYS) \
     X(S, 2, STR, LEN(256), node, "Node", ALWAYS)     \

@@ -6,8 +6,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* No node holds a later version of its assignment than it was sent. So every node has its present
- * assignment when the versions that the nodes hold add up to `versions_sent`. */
+/* A node's assignment version never exceeds the version that the leader sent it. So all nodes
+ * are up to date when the sum of their `version_held` equals `versions_sent`. */
 struct backlog {
     bool agent_is_busy;
     uint64_t version_held;

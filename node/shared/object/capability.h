@@ -71,8 +71,8 @@ enum capability {
 
     /* Since 0.15.0 */
     CAPABILITY_UNDO,          /* see struct installation */
-    CAPABILITY_COMPOSE,       /* stacks that are read as Compose does, and project_files.h */
-    CAPABILITY_WRITE_DELAY,   /* it stores and follows a mirrored volume's `write_delay_s` */
+    CAPABILITY_COMPOSE,       /* stacks with Compose semantics, and project_files.h */
+    CAPABILITY_WRITE_DELAY,   /* stores and applies a mirrored volume's `write_delay_s` */
     CAPABILITY_PINS,          /* pins of points, a deploy's `data`, and the command COPY_POINT */
     CAPABILITY_LEAN_POINTS,   /* packed records, and rewinds without an undo */
     CAPABILITY_STACK_BACKUPS, /* stack_backups.h, and a backup command that has a `part` */

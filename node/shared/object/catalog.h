@@ -7,15 +7,19 @@
 #include "node/shared/object/secret.h"
 #include "node/shared/object/stack.h"
 
-#define CATALOG_NAME               "_stacks" /* beside the repositories of volumes, whose names cannot begin so */
-#define MANIFEST_FORMAT            1
-#define MANIFEST_LEN_MAX           (256 * MIB)
-#define SAVED_CERTIFICATES_LEN_MAX (120 * 1024) /* they reach the proxy in one variable */
+/* The catalog is stored next to the volumes' repositories. No volume name can begin with "_". */
+#define CATALOG_NAME     "_stacks"
+#define MANIFEST_FORMAT  1
+#define MANIFEST_LEN_MAX (256 * MIB)
+/* The proxy receives all saved certificates in a single environment variable. */
+#define SAVED_CERTIFICATES_LEN_MAX (120 * 1024)
 
-#define CATALOG_IMAGE_FIELDS(X, S)                                                             \
-    X(S, 1, STR, LEN(1, 1024), reference, "Reference", REQUIRED) /* as a spec names it */      \
-    X(S, 2, STR, LEN(80), digest, "Digest", OPTIONAL)            /* "": the backup lacks it */ \
-    X(S, 3, BYTES, LEN(4 * MIB), index, NULL, OPTIONAL) /* if that is the digest of an index */
+#define CATALOG_IMAGE_FIELDS(X, S)                                                        \
+    X(S, 1, STR, LEN(1, 1024), reference, "Reference", REQUIRED) /* as a spec names it */ \
+    /* "": the image is not in the backup. */                                             \
+    X(S, 2, STR, LEN(80), digest, "Digest", OPTIONAL)                                     \
+    /* The multi-platform index, if `digest` refers to an index. */                       \
+    X(S, 3, BYTES, LEN(4 * MIB), index, NULL, OPTIONAL)
 FIELDS_STRUCT(catalog_image, CATALOG_IMAGE_FIELDS);
 
 #define STACK_MANIFEST_FIELDS(X, S)                                                                \
@@ -29,50 +33,56 @@ FIELDS_STRUCT(catalog_image, CATALOG_IMAGE_FIELDS);
     X(S, 8, LIST, OF(saved_volume, SAVED_VOLUMES_MAX), volumes, "Volumes", OPTIONAL)               \
     X(S, 9, LIST, OF(catalog_image, STACK_PARTS_MAX), images, "Images", OPTIONAL)                  \
     X(S, 10, STR, LEN(64), images_snapshot, "ImagesSnapshot", OPTIONAL)                            \
-    X(S, 11, OPT, service_spec, proxy, "Proxy", OPTIONAL) /* if the stack has host names */        \
+    /* The spec of the HTTPS proxy; set if the stack has host names. */                            \
+    X(S, 11, OPT, service_spec, proxy, "Proxy", OPTIONAL)                                          \
     X(S, 12, STR, LEN(SAVED_CERTIFICATES_LEN_MAX), certificates, "Certificates", SECRET(OPTIONAL)) \
     X(S, 13, LIST_STR, COUNT(STACK_PARTS_MAX), omissions, "Omissions", OPTIONAL) /* sentences */
 FIELDS_STRUCT(stack_manifest, STACK_MANIFEST_FIELDS);
 
-/* Decodes a manifest, and checks what its table cannot. The caller owns *out, also after an error.
+/* Decodes a manifest, and makes the checks that the field table cannot express. The caller owns
+ * *out, also after an error.
  *   ERR_MALFORMED, ERR_UNSUPPORTED (a later format), -ENOMEM */
 NODISCARD int stack_manifest_read(struct slice bytes, struct stack_manifest *out,
                                   struct errmsg *why);
 
 /* --- POST /stacks/backups and /stacks/restore */
 
-/* Without a repository, the settings and secrets of the stack count. */
-#define CATALOG_REQUEST_FIELDS(X, S)                                                           \
-    X(S, 1, STR, LEN(1024), repository, "Repository", SENSITIVE(OPTIONAL))                     \
-    X(S, 2, BYTES, LEN(SECRET_DATA_LEN_MAX), password, "Password", SECRET(OPTIONAL))           \
-    X(S, 3, BYTES, LEN(SECRET_DATA_LEN_MAX), credentials, "Credentials", SECRET(OPTIONAL))     \
-    X(S, 4, STR, LEN(2048), host_key, "HostKey", OPTIONAL)                                     \
-    X(S, 5, STR, LEN(OBJECT_NAME_LEN_MAX), stack, "Stack",                                     \
-      OPTIONAL)                                /* "": all, or the only one */                  \
-    X(S, 6, TIME, ANY, time, "Time", OPTIONAL) /* the last backup up to then; 0: the newest */ \
-    X(S, 7, STR, LEN(OBJECT_NAME_LEN_MAX), as, "As", OPTIONAL) /* an isolated copy */          \
-    X(S, 8, BOOL, ANY, keeps_egress, "Egress", OPTIONAL)                                       \
-    X(S, 9, BOOL, ANY, keeps_schedules, "Schedules", OPTIONAL)                                 \
-    X(S, 10, DURATION, RANGE(0, INT64_MAX), timeout, "Timeout", OPTIONAL)                      \
-    X(S, 11, STR, LEN(64), trial_of, NULL,                                                     \
-      OPTIONAL) /* the snapshot, if the leader asks for a trial */
+/* If `repository` is empty, the stack's own backup settings and secrets are used. */
+#define CATALOG_REQUEST_FIELDS(X, S)                                                       \
+    X(S, 1, STR, LEN(1024), repository, "Repository", SENSITIVE(OPTIONAL))                 \
+    X(S, 2, BYTES, LEN(SECRET_DATA_LEN_MAX), password, "Password", SECRET(OPTIONAL))       \
+    X(S, 3, BYTES, LEN(SECRET_DATA_LEN_MAX), credentials, "Credentials", SECRET(OPTIONAL)) \
+    X(S, 4, STR, LEN(2048), host_key, "HostKey", OPTIONAL)                                 \
+    /* "": list all stacks, or restore the only stack in the catalog. */                   \
+    X(S, 5, STR, LEN(OBJECT_NAME_LEN_MAX), stack, "Stack", OPTIONAL)                       \
+    /* Selects the last backup at or before this time; 0: the newest backup. */            \
+    X(S, 6, TIME, ANY, time, "Time", OPTIONAL)                                             \
+    X(S, 7, STR, LEN(OBJECT_NAME_LEN_MAX), as, "As", OPTIONAL) /* an isolated copy */      \
+    X(S, 8, BOOL, ANY, keeps_egress, "Egress", OPTIONAL)                                   \
+    X(S, 9, BOOL, ANY, keeps_schedules, "Schedules", OPTIONAL)                             \
+    X(S, 10, DURATION, RANGE(0, INT64_MAX), timeout, "Timeout", OPTIONAL)                  \
+    /* The snapshot to restore; set only when the leader requests a trial restore. */      \
+    X(S, 11, STR, LEN(64), trial_of, NULL, OPTIONAL)
 FIELDS_STRUCT(catalog_request, CATALOG_REQUEST_FIELDS);
 
-/* Whether it has the keys that its kind of repository needs.  ERR_INVALID */
+/* Checks that the request has the secrets that its kind of repository needs.  ERR_INVALID */
 NODISCARD int catalog_request_check(const struct catalog_request *r, struct errmsg *why);
 
-#define CATALOG_ROW_FIELDS(X, S)              \
-    X(S, 1, STR, LEN(64), id, "ID", ALWAYS)   \
-    X(S, 2, STR, ANY, stack, "Stack", ALWAYS) \
-    X(S, 3, TIME, ANY, time, "Time", ALWAYS)  \
-    X(S, 4, U64, ANY, size, "Size", ALWAYS) /* of the files of its volumes */
+#define CATALOG_ROW_FIELDS(X, S)                               \
+    X(S, 1, STR, LEN(64), id, "ID", ALWAYS)                    \
+    X(S, 2, STR, ANY, stack, "Stack", ALWAYS)                  \
+    X(S, 3, TIME, ANY, time, "Time", ALWAYS)                   \
+    /* The total size of the files in the backup's volumes. */ \
+    X(S, 4, U64, ANY, size, "Size", ALWAYS)
 FIELDS_STRUCT(catalog_row, CATALOG_ROW_FIELDS);
 
 #define CATALOG_ANSWER_FIELDS(X, S)                                                          \
     X(S, 1, LIST, OF(catalog_row, INT32_MAX), backups, "Backups", ALWAYS) /* oldest first */ \
-    X(S, 2, STR, ANY, stack, "Stack", OPTIONAL) /* that a restore deploys, */                \
+    /* For a restore: the stack that is being deployed. */                                   \
+    X(S, 2, STR, ANY, stack, "Stack", OPTIONAL)                                              \
     X(S, 3, U64, ANY, revision, "Revision", OPTIONAL)                                        \
-    X(S, 4, TIME, ANY, time, "Time", OPTIONAL) /* and the time of its backup */              \
+    /* For a restore: the time of the chosen backup. */                                      \
+    X(S, 4, TIME, ANY, time, "Time", OPTIONAL)                                               \
     X(S, 5, LIST_STR, COUNT(INT32_MAX), warnings, "Warnings", OPTIONAL)
 FIELDS_STRUCT(catalog_answer, CATALOG_ANSWER_FIELDS);
 

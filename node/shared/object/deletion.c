@@ -107,7 +107,7 @@ static const char *refusal_of_volume(const struct deletion *d)
     if (need.is_superseded && d->cause == DELETION_PRUNED &&
         kept_name_of(d->volume).how == KEPT_DIVERGED)
         return "it is needed to undo a restore";
-    /* The user's removal is the evidence for deleting this data, once it has expired. */
+    /* A user removed this volume, so its data may be deleted on expiry without a newer copy. */
     if (kept_name_of(d->volume).how == KEPT_REMOVED && !need.may_be_last)
         return d->cause == DELETION_EXPIRED ? NULL : "it is needed to undo a removal";
     /* A prune may delete an ordinary unused volume. A set-aside volume is always unused, so it is

@@ -18,7 +18,8 @@
     X(S, 3, BOOL, ANY, has_standby, NULL, OPTIONAL)                                           \
     X(S, 4, BOOL, ANY, has_backups, NULL, OPTIONAL)                                           \
     X(S, 7, BOOL, ANY, has_mirror, NULL, OPTIONAL)                                            \
-    X(S, 8, ID, ANY, image, NULL, OPTIONAL)           /* of this copy, if it is mirrored */   \
+    /* For a mirrored volume: the ID of this node's block image. */                           \
+    X(S, 8, ID, ANY, image, NULL, OPTIONAL)                                                   \
     X(S, 5, BOOL, ANY, may_be_last, NULL, OPTIONAL)   /* it moves, or is claimed elsewhere */ \
     X(S, 6, BOOL, ANY, is_superseded, NULL, OPTIONAL) /* a holder continues this moved data */
 FIELDS_STRUCT(volume_need, VOLUME_NEED_FIELDS);
@@ -58,8 +59,8 @@ const char *deletion_refusal(const struct deletion *d);
 /* What ends with the removal of that volume, such as "its backups"; static. NULL: nothing is known. */
 const char *volume_protection(const struct volume_needs *needs, const char *volume);
 
-/* Data that has lost its name is kept as the volume NAME.moved-ID, NAME.diverged-ID,
- * NAME.copied-ID or NAME.removed-ID. */
+/* Data that is set aside is kept as the volume NAME.moved-ID, NAME.diverged-ID, NAME.copied-ID
+ * or NAME.removed-ID. */
 struct kept_name {
     enum { KEPT_NOT, KEPT_MOVED, KEPT_DIVERGED, KEPT_COPIED, KEPT_REMOVED } how;
     char of[VOLUME_NAME_LEN_MAX + 1]; /* NAME; for any other volume, its own name */
@@ -72,7 +73,8 @@ struct removed_name {
 };
 struct removed_name removed_name_of(const char *volume, const struct id *id);
 
-/* The same for a mirrored volume, whose holder uses the ID of its image; "" for any other volume. */
+/* As removed_name_of(), with the ID of the holder's block image; "" if the volume is not
+ * mirrored. */
 struct removed_name removed_name_of_image(const struct volume_needs *needs, const char *volume);
 
 #endif /* NODE_SHARED_OBJECT_DELETION_H */

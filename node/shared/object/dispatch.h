@@ -55,7 +55,8 @@ FIELDS_STRUCT(port_target, PORT_TARGET_FIELDS);
     X(S, 17, BOOL, ANY, replica, NULL, OPTIONAL) /* it has one that does not */                 \
     /* instead of `ready`, so that an older node leads no connection to a replica */            \
     X(S, 18, BOOL, ANY, replica_ready, NULL, OPTIONAL)                                          \
-    X(S, 19, BOOL, ANY, fallback, NULL, OPTIONAL) /* gets connections while no task is ready */
+    /* This task gets connections while no task of its service is ready. */                     \
+    X(S, 19, BOOL, ANY, fallback, NULL, OPTIONAL)
 FIELDS_STRUCT(endpoint, ENDPOINT_FIELDS);
 
 /* A service as seen from a network. Keyed by service id and network id. */
@@ -99,8 +100,10 @@ FIELDS_STRUCT(peer, PEER_FIELDS);
     X(S, 5, U32, RANGE(0, 65535), data_port, NULL, OPTIONAL)                                     \
     X(S, 6, U64, ANY, raft_id, NULL, OPTIONAL)  /* of that node; 0 = no manager */               \
     X(S, 7, BOOL, ANY, stopped, NULL, OPTIONAL) /* the cluster knows that its daemon stops */    \
-    X(S, 20, LIST, OF(claim, CLAIMS_MAX), claims, NULL, OPTIONAL)   /* of that node, answered */ \
-    X(S, 52, LIST_STR, COUNT(SOURCES_MAX), sources, NULL, OPTIONAL) /* to look for: sources.h */ \
+    /* The receiving node's claims, with the managers' answers. */                               \
+    X(S, 20, LIST, OF(claim, CLAIMS_MAX), claims, NULL, OPTIONAL)                                \
+    /* The paths, devices and servers that the node must check for: sources.h. */                \
+    X(S, 52, LIST_STR, COUNT(SOURCES_MAX), sources, NULL, OPTIONAL)                              \
     X(S, 24, LIST, OF(copy_command, COPY_COMMANDS_MAX), copy_commands, NULL, OPTIONAL)           \
     X(S, 25, LIST, OF(floating_address, FLOATING_MAX), floating, NULL, OPTIONAL)                 \
     X(S, 26, LIST, OF(kept_image, NODE_IMAGES_MAX), kept_images, NULL, OPTIONAL)                 \

@@ -1,13 +1,13 @@
-/* node/shared/object/image_name.h - Reads the name of an image as a spec has it. Pure. */
+/* node/shared/object/image_name.h - Interprets the image names in specs. Pure. */
 #ifndef NODE_SHARED_OBJECT_IMAGE_NAME_H
 #define NODE_SHARED_OBJECT_IMAGE_NAME_H
 
 #include <stdbool.h>
 
-/* Whether a deploy has given the name, to an image that it has built. */
+/* Whether this is a name that a deploy generates for an image that it builds. */
 bool image_name_is_built(const char *image);
 
-/* For messages: without Docker Hub's prefix, and with 12 digits of the digest. */
+/* An image name shortened for messages: no Docker Hub prefix, and only 12 digits of the digest. */
 struct image_short_name {
     char text[160];
 };

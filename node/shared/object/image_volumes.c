@@ -1,4 +1,4 @@
-/* Names the volumes that a container would get anew with each task. */
+/* Gives stable names to the volumes that would otherwise be recreated for each task. */
 #include "node/shared/object/image_volumes.h"
 
 #include <ctype.h>
@@ -57,7 +57,7 @@ static bool is_among(const struct str_list *names, const char *name)
     return false;
 }
 
-/* Returns the length of the name. */
+/* Writes the default name of the volume at `path`, and returns the name's length. */
 static size_t usual_name(const struct naming *n, const char *path, char out[NAME_MAX_LEN + 1])
 {
     char words[PATH_WORDS_MAX];
@@ -143,8 +143,9 @@ static int name_mount(const struct naming *n, struct mount *m)
                           : choose_name(n, m->target, &m->source);
 }
 
-/* A volume without a mirror would keep a service that has opted out of survival from starting on another node, so
- * it is a cache for as long as the service has opted out. */
+/* Mounts a named volume at `path`. While the service has `survive: false`, the volume is marked
+ * as a cache: otherwise, having no mirror, it would keep the service from starting on another
+ * node. */
 static int add_mount(const struct naming *n, const char *path)
 {
     const char *survives = str_or_empty(str_map_get(&n->spec->labels, LABEL_SURVIVE));

@@ -8,7 +8,7 @@
 
 #include "base/fields/fields.h"
 
-#define NODE_IMAGES_MAX       1024 /* that a node lists, and that it is told to keep */
+#define NODE_IMAGES_MAX       1024 /* limits a node's report, and the images that it must keep */
 #define NODE_IMAGE_KEYS_MAX   32
 #define NODE_IMAGE_BASES_MAX  8
 #define IMAGE_FAILURES_MAX    16
@@ -16,24 +16,25 @@
 #define REGISTRY_KEYS_MAX     4096
 #define KEPT_IMAGE_LEN_MAX    1024
 
-/* The key of an image as a spec names it: that of its digest, or else of its full name or id. */
+/* Returns the key of an image reference: the hash of its digest, or else of its full name or ID. */
 uint64_t image_key(const char *image);
-/* The key of its repository and tag, whatever its digest; 0: it has a digest alone. */
+/* Returns the key of the repository and tag, ignoring any digest; 0: there is only a digest. */
 uint64_t image_tag_key(const char *image);
-/* The key of what a registry is asked for: the repository with the digest, or else with the tag. */
+/* Returns the key for a registry lookup: the repository plus the digest, or else plus the tag. */
 uint64_t image_registry_key(const char *image);
 
 bool image_keys_have(const struct u64_list *keys, uint64_t key);
-/* Adds a key that the list lacks.  -ENOMEM */
+/* Appends `key` unless the list already has it.  -ENOMEM */
 NODISCARD int image_keys_add(struct u64_list *keys, uint64_t key);
 
 /* --- What a node reports */
 
-#define NODE_IMAGE_FIELDS(X, S)                                                                    \
-    X(S, 1, LIST_U64, COUNT(NODE_IMAGE_KEYS_MAX), keys, NULL, OPTIONAL)                            \
-    X(S, 2, U64, ANY, size, NULL, OPTIONAL)         /* on the disk */                              \
-    X(S, 3, BOOL, ANY, is_portable, NULL, OPTIONAL) /* every architecture can store it */          \
-    /* of a built image: those that it was built from and that were not pulled, NAME:TAG@DIGEST */ \
+#define NODE_IMAGE_FIELDS(X, S)                                                        \
+    X(S, 1, LIST_U64, COUNT(NODE_IMAGE_KEYS_MAX), keys, NULL, OPTIONAL)                \
+    X(S, 2, U64, ANY, size, NULL, OPTIONAL) /* on the disk */                          \
+    /* The image has no architecture, so any node can store it. */                     \
+    X(S, 3, BOOL, ANY, is_portable, NULL, OPTIONAL)                                    \
+    /* For a built image: its base images that were not pulled, as NAME:TAG@DIGEST. */ \
     X(S, 4, LIST_STR, COUNT_LEN(NODE_IMAGE_BASES_MAX, KEPT_IMAGE_LEN_MAX), bases, NULL, OPTIONAL)
 FIELDS_STRUCT(node_image, NODE_IMAGE_FIELDS);
 
@@ -43,18 +44,20 @@ FIELDS_STRUCT(node_image, NODE_IMAGE_FIELDS);
     X(S, 2, STR, LEN(IMAGE_FAILURE_LEN_MAX), message, NULL, OPTIONAL)
 FIELDS_STRUCT(image_failure, IMAGE_FAILURE_FIELDS);
 
-#define IMAGE_LISTING_LIST(E)                                                              \
-    E(IMAGES_UNLISTED, 0, "unlisted") /* by a version before 0.15 */                       \
-    E(IMAGES_PENDING, 1, "pending")   /* it has just started; the last list still holds */ \
-    E(IMAGES_PARTIAL, 2, "partial")                                                        \
+#define IMAGE_LISTING_LIST(E)                                           \
+    /* The node runs a version before 0.15, which reports no images. */ \
+    E(IMAGES_UNLISTED, 0, "unlisted")                                   \
+    /* The node has just started; its previous list remains valid. */   \
+    E(IMAGES_PENDING, 1, "pending")                                     \
+    E(IMAGES_PARTIAL, 2, "partial")                                     \
     E(IMAGES_COMPLETE, 3, "complete")
 FIELDS_ENUM(image_listing, IMAGE_LISTING_LIST);
 
-#define NODE_IMAGES_FIELDS(X, S)                                                       \
-    X(S, 1, ENUM, image_listing, listing, NULL, OPTIONAL)                              \
-    X(S, 2, LIST, OF(node_image, NODE_IMAGES_MAX), list, NULL, OPTIONAL)               \
-    /* image_registry_key() of what it has pulled, or lately resolved at a registry */ \
-    X(S, 3, LIST_U64, COUNT(REGISTRY_KEYS_MAX), in_registry, NULL, OPTIONAL)           \
+#define NODE_IMAGES_FIELDS(X, S)                                                                   \
+    X(S, 1, ENUM, image_listing, listing, NULL, OPTIONAL)                                          \
+    X(S, 2, LIST, OF(node_image, NODE_IMAGES_MAX), list, NULL, OPTIONAL)                           \
+    /* image_registry_key() of each image that the node pulled or recently found in a registry. */ \
+    X(S, 3, LIST_U64, COUNT(REGISTRY_KEYS_MAX), in_registry, NULL, OPTIONAL)                       \
     X(S, 4, LIST, OF(image_failure, IMAGE_FAILURES_MAX), failures, NULL, OPTIONAL)
 FIELDS_STRUCT(node_images, NODE_IMAGES_FIELDS);
 
@@ -63,16 +66,18 @@ static inline bool node_images_are_listed(const struct node_images *all)
     return all->listing >= IMAGES_PARTIAL;
 }
 
-/* Both borrow; NULL: none. */
+/* Both return a pointer into `all`, or NULL if the key is not found. */
 const struct node_image *node_image_find(const struct node_images *all, uint64_t key);
 const struct image_failure *image_failure_find(const struct node_images *all, uint64_t key);
 
 /* --- What the leader decides */
 
-#define KEPT_IMAGE_FIELDS(X, S)                                                               \
-    X(S, 1, STR, LEN(1, KEPT_IMAGE_LEN_MAX), reference, NULL, REQUIRED)                       \
-    X(S, 2, BOOL, ANY, takes_tag, NULL, OPTIONAL) /* from a drained node, unless it has it */ \
-    X(S, 3, U64, ANY, base_of, NULL, OPTIONAL)    /* the key of the built image that needs it */
+#define KEPT_IMAGE_FIELDS(X, S)                                                                 \
+    X(S, 1, STR, LEN(1, KEPT_IMAGE_LEN_MAX), reference, NULL, REQUIRED)                         \
+    /* The node also takes over the tag from a drained node, unless it already has that tag. */ \
+    X(S, 2, BOOL, ANY, takes_tag, NULL, OPTIONAL)                                               \
+    /* For a base image: the key of the image that was built from it. */                        \
+    X(S, 3, U64, ANY, base_of, NULL, OPTIONAL)
 FIELDS_STRUCT(kept_image, KEPT_IMAGE_FIELDS);
 
 /* Borrows; NULL: none. */

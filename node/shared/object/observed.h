@@ -1,5 +1,6 @@
-/* node/shared/object/observed.h - These types record what a node has found out about its surroundings, so that the
- * managers can tell whether it could take over from a lost node. What a node has not listed is not known. */
+/* node/shared/object/observed.h - These types record what a node has found out about its
+ * surroundings, so that the managers can tell whether it could take over from a lost node.
+ * Anything that a node does not list counts as unknown. */
 #ifndef NODE_SHARED_OBJECT_OBSERVED_H
 #define NODE_SHARED_OBJECT_OBSERVED_H
 
@@ -9,7 +10,7 @@
 #define SOURCES_MAX           1024 /* of all services together */
 #define SOURCE_NAME_LEN_MAX   1024
 
-/* A number on the wire, because an older node refuses a constant that it does not know. */
+/* Sent as a plain integer, because an older node rejects an enum value that it does not know. */
 enum source_state {
     SOURCE_MISSING = 0, /* also a server that does not answer */
     SOURCE_EMPTY = 1,   /* a folder without entries */
@@ -18,11 +19,12 @@ enum source_state {
     SOURCE_SERVER = 4,
 };
 
-/* What the node has of one source: sources.h. */
-#define SOURCE_REPORT_FIELDS(X, S)                                        \
-    X(S, 1, STR, LEN(SOURCE_NAME_LEN_MAX), name, NULL, OPTIONAL)          \
-    X(S, 2, U32, ANY, state, NULL, OPTIONAL)      /* enum source_state */ \
-    X(S, 3, STR, LEN(64), server, NULL, OPTIONAL) /* the address of the network share that has it */
+/* The state of one source on this node; sources.h defines the term. */
+#define SOURCE_REPORT_FIELDS(X, S)                                              \
+    X(S, 1, STR, LEN(SOURCE_NAME_LEN_MAX), name, NULL, OPTIONAL)                \
+    X(S, 2, U32, ANY, state, NULL, OPTIONAL) /* enum source_state */            \
+    /* If the path is on a network share: the address of the share's server. */ \
+    X(S, 3, STR, LEN(64), server, NULL, OPTIONAL)
 FIELDS_STRUCT(source_report, SOURCE_REPORT_FIELDS);
 
 #define DISTANT_FROM_MS 10 /* a shorter round trip is not reported */
@@ -31,12 +33,13 @@ FIELDS_STRUCT(source_report, SOURCE_REPORT_FIELDS);
     X(S, 2, U32, ANY, round_trip_ms, NULL, OPTIONAL)
 FIELDS_STRUCT(distance, DISTANCE_FIELDS);
 
-#define OBSERVED_FIELDS(X, S)                                                                                \
-    /* The managers with which it can make a direct link, and those that it reaches only through another. */ \
-    X(S, 1, LIST_ID, COUNT(OBSERVED_MANAGERS_MAX), direct, NULL, OPTIONAL)                                   \
-    X(S, 2, LIST_ID, COUNT(OBSERVED_MANAGERS_MAX), relayed, NULL, OPTIONAL)                                  \
-    X(S, 3, BOOL, ANY, needs_relay, NULL, OPTIONAL) /* for some traffic of its containers */                 \
-    X(S, 4, LIST, OF(source_report, SOURCES_MAX), sources, NULL, OPTIONAL)                                   \
+#define OBSERVED_FIELDS(X, S)                                                       \
+    /* The managers that the node reaches directly, and those that need a relay. */ \
+    X(S, 1, LIST_ID, COUNT(OBSERVED_MANAGERS_MAX), direct, NULL, OPTIONAL)          \
+    X(S, 2, LIST_ID, COUNT(OBSERVED_MANAGERS_MAX), relayed, NULL, OPTIONAL)         \
+    /* Some of the node's container traffic has to pass through a relay. */         \
+    X(S, 3, BOOL, ANY, needs_relay, NULL, OPTIONAL)                                 \
+    X(S, 4, LIST, OF(source_report, SOURCES_MAX), sources, NULL, OPTIONAL)          \
     X(S, 5, LIST, OF(distance, OBSERVED_MANAGERS_MAX), distant, NULL, OPTIONAL) /* managers */
 FIELDS_STRUCT(observed, OBSERVED_FIELDS);
 

@@ -34,24 +34,25 @@
 #define OPERATION_TEXT_MAX    1536
 #define OPERATION_DETAILS_MAX MAINTENANCE_NODES_MAX
 
-#define OPERATION_KIND_LIST(E)                                                 \
-    E(OPERATION_UPDATE, 1, "update") /* any change of a service */             \
-    E(OPERATION_DEPLOY, 2, "deploy")                                           \
-    E(OPERATION_MOVE, 3, "move")                                               \
-    E(OPERATION_FAILOVER, 4, "failover")                                       \
-    E(OPERATION_STANDBY, 5, "standby")                                         \
-    E(OPERATION_BACKUP, 6, "backup")                                           \
-    E(OPERATION_RESTORE, 7, "restore")                                         \
-    E(OPERATION_DRAIN, 8, "drain")                                             \
-    E(OPERATION_UPGRADE, 9, "upgrade")                                         \
-    E(OPERATION_REBOOT, 10, "reboot")                                          \
-    E(OPERATION_CA_ROTATION, 11, "ca-rotation")                                \
-    E(OPERATION_KEY_ROTATION, 12, "key-rotation") /* the gossip key */         \
-    E(OPERATION_MIRROR, 13, "mirror")                                          \
-    E(OPERATION_ADDRESS, 14, "address")                                        \
-    E(OPERATION_REMOVAL, 16, "removal") /* of a volume's old data on a node */ \
-    E(OPERATION_STACK_BACKUP, 17, "stack-backup")                              \
-    E(OPERATION_STACK_TRIAL, 18, "stack-trial")                                \
+#define OPERATION_KIND_LIST(E)                                         \
+    E(OPERATION_UPDATE, 1, "update") /* any change of a service */     \
+    E(OPERATION_DEPLOY, 2, "deploy")                                   \
+    E(OPERATION_MOVE, 3, "move")                                       \
+    E(OPERATION_FAILOVER, 4, "failover")                               \
+    E(OPERATION_STANDBY, 5, "standby")                                 \
+    E(OPERATION_BACKUP, 6, "backup")                                   \
+    E(OPERATION_RESTORE, 7, "restore")                                 \
+    E(OPERATION_DRAIN, 8, "drain")                                     \
+    E(OPERATION_UPGRADE, 9, "upgrade")                                 \
+    E(OPERATION_REBOOT, 10, "reboot")                                  \
+    E(OPERATION_CA_ROTATION, 11, "ca-rotation")                        \
+    E(OPERATION_KEY_ROTATION, 12, "key-rotation") /* the gossip key */ \
+    E(OPERATION_MIRROR, 13, "mirror")                                  \
+    E(OPERATION_ADDRESS, 14, "address")                                \
+    /* Removes a volume's old data from a node. */                     \
+    E(OPERATION_REMOVAL, 16, "removal")                                \
+    E(OPERATION_STACK_BACKUP, 17, "stack-backup")                      \
+    E(OPERATION_STACK_TRIAL, 18, "stack-trial")                        \
     E(OPERATION_TRIAL, 15, "trial")
 FIELDS_ENUM(operation_kind, OPERATION_KIND_LIST);
 
@@ -59,22 +60,23 @@ FIELDS_ENUM(operation_kind, OPERATION_KIND_LIST);
  * or a deploy is the reason of its state or its obstacle, if any; the others name their target when they
  * have ended. `details` has a line for each part that is worth one, such as a node of an upgrade.
  * Numbers and times that the objects do not tell are 0. */
-#define OPERATION_FIELDS(X, S)                                                                    \
-    X(S, 1, STR, LEN(OPERATION_ID_LEN_MAX), id, "ID", ALWAYS)                                     \
-    X(S, 2, ENUM, operation_kind, kind, "Kind", REQUIRED)                                         \
-    X(S, 3, STR, LEN(256), target, "Target", ALWAYS) /* its name */                               \
-    X(S, 4, ID, ANY, target_id, "TargetID", OPTIONAL)                                             \
-    X(S, 5, STR, LEN(32), instance, "Instance", OPTIONAL)                                         \
-    X(S, 6, ENUM, outcome_state, state, "State", ALWAYS)                                          \
-    X(S, 7, STR, LEN(32), phase, "Phase", OPTIONAL)                                               \
-    X(S, 8, U64, ANY, done, "Done", ALWAYS)                                                       \
-    X(S, 9, U64, ANY, total, "Total", ALWAYS)                                                     \
-    X(S, 10, STR, LEN(16), unit, "Unit", OPTIONAL) /* tasks, services, bytes or nodes */          \
-    X(S, 11, STR, LEN(OPERATION_TEXT_MAX), message, "Message", ALWAYS)                            \
-    X(S, 12, LIST_STR, COUNT(OPERATION_DETAILS_MAX), details, "Details", OPTIONAL)                \
-    X(S, 13, TIME, ANY, started_at, "StartedAt", OPTIONAL)                                        \
-    X(S, 14, TIME, ANY, ended_at, "EndedAt", OPTIONAL)                                            \
-    X(S, 50, STR, LEN(OPERATION_TEXT_MAX), error, "Error", OPTIONAL) /* why a node tries again */ \
+#define OPERATION_FIELDS(X, S)                                                           \
+    X(S, 1, STR, LEN(OPERATION_ID_LEN_MAX), id, "ID", ALWAYS)                            \
+    X(S, 2, ENUM, operation_kind, kind, "Kind", REQUIRED)                                \
+    X(S, 3, STR, LEN(256), target, "Target", ALWAYS) /* its name */                      \
+    X(S, 4, ID, ANY, target_id, "TargetID", OPTIONAL)                                    \
+    X(S, 5, STR, LEN(32), instance, "Instance", OPTIONAL)                                \
+    X(S, 6, ENUM, outcome_state, state, "State", ALWAYS)                                 \
+    X(S, 7, STR, LEN(32), phase, "Phase", OPTIONAL)                                      \
+    X(S, 8, U64, ANY, done, "Done", ALWAYS)                                              \
+    X(S, 9, U64, ANY, total, "Total", ALWAYS)                                            \
+    X(S, 10, STR, LEN(16), unit, "Unit", OPTIONAL) /* tasks, services, bytes or nodes */ \
+    X(S, 11, STR, LEN(OPERATION_TEXT_MAX), message, "Message", ALWAYS)                   \
+    X(S, 12, LIST_STR, COUNT(OPERATION_DETAILS_MAX), details, "Details", OPTIONAL)       \
+    X(S, 13, TIME, ANY, started_at, "StartedAt", OPTIONAL)                               \
+    X(S, 14, TIME, ANY, ended_at, "EndedAt", OPTIONAL)                                   \
+    /* The error after which a node is retrying. */                                      \
+    X(S, 50, STR, LEN(OPERATION_TEXT_MAX), error, "Error", OPTIONAL)                     \
     X(S, 15, TIME, ANY, deadline, "Deadline", OPTIONAL) /* it fails then, without progress */
 FIELDS_STRUCT(operation, OPERATION_FIELDS);
 

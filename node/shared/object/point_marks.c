@@ -82,8 +82,8 @@ wall_ns marks_holder_time(const struct volume_points *p, wall_ns time)
 
 /* --- Confirmations */
 
-/* The holder receives only the latest request for a point. An earlier request that it has just
- * replaced gets the same point, because its deploy or restore still waits. */
+/* The holder receives only the latest request for a point. Marks requested shortly before share
+ * that point, because their deploy or restore is still waiting. */
 bool mark_is_awaited(const struct volume_points *p, const struct point_mark *mark)
 {
     return p->confirms_marks && p->mark_at != 0 && mark->state == MARK_ASKED &&
@@ -98,7 +98,8 @@ bool marks_are_awaited(const struct volume_points *p)
     return false;
 }
 
-/* The request is withdrawn, or a holder that starts later would take its point again. */
+/* Records the result in all awaited marks; a `holder_time` of 0 means missed. Also withdraws the
+ * request, so that a holder that starts later does not take the point again. */
 static void settle(struct volume_points *p, wall_ns holder_time)
 {
     for (size_t i = 0; i < p->marks.count; i++) {
@@ -114,7 +115,8 @@ static void settle(struct volume_points *p, wall_ns holder_time)
 
 void marks_follow_holder(struct volume_points *p, const struct points_status *s, wall_ns now)
 {
-    /* Nothing has waited for the marks of an older holder, so a point that is taken now would come too late. */
+    /* Drop a past request that was made while the holder could not confirm marks. The change did
+     * not wait for that point, so taking it now would be too late. */
     if (s->confirms_marks && !p->confirms_marks && p->mark_at < now)
         p->mark_at = 0;
     p->confirms_marks = s->confirms_marks;

@@ -23,16 +23,19 @@ struct points_wish points_wish_merge(struct points_wish a, struct points_wish b)
 /* Returns for how many nanoseconds points are kept; 0: the volume keeps none. */
 int64_t points_wish_keep(struct points_wish w);
 
-/* Returns how many bytes the points of one copy may take. Without the label, they may take more while the disk has room. */
+/* Returns how many bytes the points of one copy may take. If no label sets this limit, they may
+ * take more while the disk has room. */
 uint64_t points_wish_space(struct points_wish w, uint64_t volume_size);
 
-/* Whether the holder predicts that the space will not last for as long as the labels ask. */
+/* Whether the holder predicts that the space for points covers less time than the labels ask
+ * for. */
 static inline bool points_will_fall_short(const struct volume_points *p)
 {
     return p->reach != 0 && p->reach < p->keep;
 }
 
-/* A prediction is shown in whole hours, or in minutes if it is short. */
+/* Rounds the predicted time span of the points for display: to hours, or to minutes if it is
+ * short. */
 int64_t points_rounded_reach(int64_t reach);
 
 #endif /* NODE_SHARED_OBJECT_POINTS_WISH_H */

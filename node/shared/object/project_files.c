@@ -1,4 +1,4 @@
-/* Reads and checks the label that lists a container's paths of the project. */
+/* Reads and checks the label that lists the project paths that a container mounts. */
 #include "node/shared/object/project_files.h"
 
 #include <errno.h>

@@ -13,28 +13,32 @@
 #define PROJECT_FILES_LEN_MAX (128 * 1024) /* of the label */
 #define PROJECT_FILES_ENTRY   "files"      /* the file or folder, at the top of its image */
 
-/* The last two need the mount of a volume at the same target. */
-#define PROJECT_FILE_USE_LIST(E)                                                                 \
-    E(FILES_READ_ONLY, 0, "read-only") /* the image is mounted */                                \
-    E(FILES_DATA, 1, "data") /* the image fills the volume once; without one, it starts empty */ \
-    E(FILES_SETTINGS, 2,                                                                         \
-      "settings") /* each new image updates what the application has not changed */
+/* How a path reaches the container. FILES_DATA and FILES_SETTINGS need a volume mounted at the
+ * same target. */
+#define PROJECT_FILE_USE_LIST(E)                                                      \
+    E(FILES_READ_ONLY, 0, "read-only") /* the image is mounted */                     \
+    /* The image fills the volume once. Without an image, the volume starts empty. */ \
+    E(FILES_DATA, 1, "data")                                                          \
+    /* Each new image updates the files that the application has not changed. */      \
+    E(FILES_SETTINGS, 2, "settings")
 FIELDS_ENUM(project_file_use, PROJECT_FILE_USE_LIST);
 
-#define PROJECT_FILE_FIELDS(X, S)                                                        \
-    X(S, 1, STR, LEN(1, OBJECT_TEXT_LEN_MAX), target, "Target", REQUIRED)                \
-    X(S, 2, STR, LEN(1, OBJECT_TEXT_LEN_MAX), path, "Path",                              \
-      REQUIRED) /* in the project, such as "./data" */                                   \
-    X(S, 3, ENUM, project_file_use, use, "Use", ALWAYS)                                  \
-    X(S, 4, STR, LEN(OBJECT_TEXT_LEN_MAX), image, "Image", OPTIONAL)                     \
-    X(S, 5, STR, LEN(255), name, "Name",                                                 \
-      OPTIONAL) /* of a single file in the volume; "": the path is the whole volume */   \
-    X(S, 6, U64, ANY, bytes, "Bytes", OPTIONAL) /* that the volume must hold at first */ \
-    X(S, 7, BOOL, ANY, has_files, "HasFiles",                                            \
-      OPTIONAL) /* the image has any whose name has no leading dot */
+#define PROJECT_FILE_FIELDS(X, S)                                                      \
+    X(S, 1, STR, LEN(1, OBJECT_TEXT_LEN_MAX), target, "Target", REQUIRED)              \
+    /* The path within the project, such as "./data". */                               \
+    X(S, 2, STR, LEN(1, OBJECT_TEXT_LEN_MAX), path, "Path", REQUIRED)                  \
+    X(S, 3, ENUM, project_file_use, use, "Use", ALWAYS)                                \
+    X(S, 4, STR, LEN(OBJECT_TEXT_LEN_MAX), image, "Image", OPTIONAL)                   \
+    /* For a single file: its name in the volume. "": the path is the whole volume. */ \
+    X(S, 5, STR, LEN(255), name, "Name", OPTIONAL)                                     \
+    /* The size of the volume's initial contents. */                                   \
+    X(S, 6, U64, ANY, bytes, "Bytes", OPTIONAL)                                        \
+    /* The image has at least one file whose name does not begin with a dot. */        \
+    X(S, 7, BOOL, ANY, has_files, "HasFiles", OPTIONAL)
 FIELDS_STRUCT(project_file, PROJECT_FILE_FIELDS);
 
-/* The caller owns *out: project_files_clear(). It is empty without the label, and after an error. `c` may be NULL.
+/* Parses the container's label into *out, which the caller frees with project_files_clear().
+ * *out is empty if there is no label, and after an error. `c` may be NULL.
  *   ERR_INVALID, -ENOMEM */
 NODISCARD int project_files_read(const struct task_container *c, struct project_file_list *out,
                                  struct errmsg *err);

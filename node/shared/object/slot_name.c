@@ -24,7 +24,8 @@ void slot_name_template(const char *service, bool is_global, char out[SLOT_NAME_
         if (i < room)
             base[i] = isalnum(c) ? (char)tolower(c) : '-';
     }
-    if (strlen(service) > room) /* long names often differ only at their ends */
+    /* End a truncated name with a checksum, because long names often differ only at their ends. */
+    if (strlen(service) > room)
         (void)snprintf(base + room - CHECKSUM_LEN, CHECKSUM_LEN + 1, "%04x", checksum & 0xffff);
     (void)snprintf(out, SLOT_NAME_MAX, "%s-{{.Task.Slot}}", base);
 }

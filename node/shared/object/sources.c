@@ -21,7 +21,8 @@ static const char *driver_option(const struct mount *m, const char *key)
     return d == NULL ? "" : str_or_empty(str_map_get(&d->options, key));
 }
 
-/* Returns what follows `prefix` in one of the words, which commas separate. NULL: no word begins so. */
+/* Finds a word that begins with `prefix` in the comma-separated `words`, and returns the text
+ * after the prefix, or NULL. */
 static const char *find_word(const char *words, const char *prefix)
 {
     for (const char *at = words; (at = strstr(at, prefix)) != NULL; at++)

@@ -1,7 +1,8 @@
-/* node/shared/object/stack_backups.h - These types record the backups of a whole stack, and its restore:
- * docs/formats/stack-backups.md. They need CAPABILITY_STACK_BACKUPS.
+/* node/shared/object/stack_backups.h - These types record the backups of a whole stack, and its
+ * restore: docs/formats/stack-backups.md. They need CAPABILITY_STACK_BACKUPS.
  *
- * The catalog is the repository that has all of a backup but the files of its volumes. The leader reads and writes it. */
+ * The catalog is the repository that stores everything in a backup except the volumes' files.
+ * The leader reads and writes it. */
 #ifndef NODE_SHARED_OBJECT_STACK_BACKUPS_H
 #define NODE_SHARED_OBJECT_STACK_BACKUPS_H
 
@@ -9,24 +10,30 @@
 
 #define SAVED_VOLUMES_MAX 1024
 
-#define SAVED_VOLUME_FIELDS(X, S)                                                                 \
-    X(S, 1, STR, LEN(1, 253), name, "Name", REQUIRED)                                             \
-    X(S, 2, STR, LEN(64), snapshot, "Snapshot", OPTIONAL)                                         \
-    X(S, 3, U64, ANY, files, "Files", OPTIONAL) /* bytes */                                       \
-    X(S, 4, U64, ANY, size, "Size", OPTIONAL)   /* of a mirrored volume */                        \
-    X(S, 5, U32, ANY, group, NULL, OPTIONAL)    /* the same for volumes that must share a node */ \
-    X(S, 6, LIST_STR, COUNT(32), services, NULL, OPTIONAL)                                        \
-    X(S, 7, STR, LEN(253), source, NULL, OPTIONAL) /* in a restore: its name in the repository */ \
-    X(S, 8, ID, ANY, job, NULL, OPTIONAL) /* that saves or fetches it, and that job's node */     \
+#define SAVED_VOLUME_FIELDS(X, S)                                         \
+    X(S, 1, STR, LEN(1, 253), name, "Name", REQUIRED)                     \
+    X(S, 2, STR, LEN(64), snapshot, "Snapshot", OPTIONAL)                 \
+    X(S, 3, U64, ANY, files, "Files", OPTIONAL) /* bytes */               \
+    /* The volume's capacity, if it is mirrored. */                       \
+    X(S, 4, U64, ANY, size, "Size", OPTIONAL)                             \
+    /* Volumes that must share a node have the same group number. */      \
+    X(S, 5, U32, ANY, group, NULL, OPTIONAL)                              \
+    X(S, 6, LIST_STR, COUNT(32), services, NULL, OPTIONAL)                \
+    /* In a restore: the volume's name in the repository. */              \
+    X(S, 7, STR, LEN(253), source, NULL, OPTIONAL)                        \
+    /* The job that saves or fetches the volume; it runs on `node_id`. */ \
+    X(S, 8, ID, ANY, job, NULL, OPTIONAL)                                 \
     X(S, 9, ID, ANY, node_id, NULL, OPTIONAL)
 FIELDS_STRUCT(saved_volume, SAVED_VOLUME_FIELDS);
 
-/* Settings from the labels whose keys have yet to open the repository. */
-#define STACK_KEYS_FIELDS(X, S)                                                      \
-    X(S, 1, OPT, backup_settings, settings, NULL, OPTIONAL)                          \
-    X(S, 2, U64, ANY, hash, NULL, OPTIONAL) /* backup_keys_hash() */                 \
-    X(S, 3, ID, ANY, job, NULL, OPTIONAL)   /* of the leader, while it tests them */ \
-    X(S, 4, TIME, ANY, failed_at, NULL, OPTIONAL)                                    \
+/* New backup settings from the labels. They are pending until a test shows that their password
+ * and credentials open the repository. */
+#define STACK_KEYS_FIELDS(X, S)                                      \
+    X(S, 1, OPT, backup_settings, settings, NULL, OPTIONAL)          \
+    X(S, 2, U64, ANY, hash, NULL, OPTIONAL) /* backup_keys_hash() */ \
+    /* The leader's job that is testing the keys, if any. */         \
+    X(S, 3, ID, ANY, job, NULL, OPTIONAL)                            \
+    X(S, 4, TIME, ANY, failed_at, NULL, OPTIONAL)                    \
     X(S, 5, STR, LEN(BACKUP_ERROR_MAX), error, "Error", SENSITIVE(OPTIONAL))
 FIELDS_STRUCT(stack_keys, STACK_KEYS_FIELDS);
 
@@ -40,44 +47,53 @@ FIELDS_STRUCT(stack_keys, STACK_KEYS_FIELDS);
 FIELDS_ENUM(saving_phase, SAVING_PHASE_LIST);
 
 /* The backup in progress. */
-#define STACK_SAVING_FIELDS(X, S)                                                                \
-    X(S, 1, ID, ANY, id, NULL, OPTIONAL)                                                         \
-    X(S, 2, ENUM, saving_phase, phase, "Phase", OPTIONAL)                                        \
-    X(S, 3, TIME, ANY, since, "Since", OPTIONAL) /* in that phase */                             \
-    X(S, 4, BOOL, ANY, is_asked, NULL, OPTIONAL) /* by a user, who accepts the present data */   \
-    X(S, 5, STR, LEN(BACKUP_ERROR_MAX), obstacle, "Obstacle", OPTIONAL)                          \
-    X(S, 6, LIST, OF(saved_volume, SAVED_VOLUMES_MAX), volumes, NULL, OPTIONAL)                  \
-    X(S, 7, U64, ANY, sequence, NULL, OPTIONAL)  /* the stack's, when the volumes were chosen */ \
-    X(S, 8, TIME, ANY, taken_at, NULL, OPTIONAL) /* of the freeze, */                            \
-    X(S, 9, ID, ANY, content, NULL, OPTIONAL)    /* and the specs of that moment */
+#define STACK_SAVING_FIELDS(X, S)                                                       \
+    X(S, 1, ID, ANY, id, NULL, OPTIONAL)                                                \
+    X(S, 2, ENUM, saving_phase, phase, "Phase", OPTIONAL)                               \
+    X(S, 3, TIME, ANY, since, "Since", OPTIONAL) /* when the phase began */             \
+    /* A user requested this backup, so it proceeds even if backup_has_other_data(). */ \
+    X(S, 4, BOOL, ANY, is_asked, NULL, OPTIONAL)                                        \
+    X(S, 5, STR, LEN(BACKUP_ERROR_MAX), obstacle, "Obstacle", OPTIONAL)                 \
+    X(S, 6, LIST, OF(saved_volume, SAVED_VOLUMES_MAX), volumes, NULL, OPTIONAL)         \
+    /* The stack's `sequence` at the time when the volumes were chosen. */              \
+    X(S, 7, U64, ANY, sequence, NULL, OPTIONAL)                                         \
+    X(S, 8, TIME, ANY, taken_at, NULL, OPTIONAL) /* when the volumes were frozen */     \
+    /* The stack_content with the specs at `taken_at`. */                               \
+    X(S, 9, ID, ANY, content, NULL, OPTIONAL)
 FIELDS_STRUCT(stack_saving, STACK_SAVING_FIELDS);
 
 /* A trial restores the last backup as another stack, which is removed afterwards. */
-#define STACK_TRIAL_FIELDS(X, S)                                                                   \
-    X(S, 1, U64, ANY, number, "Number", OPTIONAL) /* of the present or last trial */               \
-    X(S, 2, BOOL, ANY, is_asked, NULL, OPTIONAL)  /* the next one */                               \
-    X(S, 3, STR, LEN(OBJECT_NAME_LEN_MAX), stack, "Stack", OPTIONAL) /* "": none is in progress */ \
-    X(S, 4, ID, ANY, job, NULL, OPTIONAL) /* of the leader, until that stack exists */             \
-    X(S, 5, STR, LEN(64), snapshot, NULL, OPTIONAL)                                                \
-    X(S, 6, TIME, ANY, ended_at, "EndedAt", OPTIONAL)                                              \
-    X(S, 7, STR, LEN(BACKUP_ERROR_MAX), error, "Error", SENSITIVE(OPTIONAL))                       \
-    X(S, 8, STR, LEN(64), proven, "PassedBackup",                                                  \
-      OPTIONAL)                                     /* the last snapshot that has passed */        \
+#define STACK_TRIAL_FIELDS(X, S)                                                         \
+    X(S, 1, U64, ANY, number, "Number", OPTIONAL) /* of the present or last trial */     \
+    X(S, 2, BOOL, ANY, is_asked, NULL, OPTIONAL)  /* a user has requested another run */ \
+    /* The temporary stack; "": no trial is in progress. */                              \
+    X(S, 3, STR, LEN(OBJECT_NAME_LEN_MAX), stack, "Stack", OPTIONAL)                     \
+    /* The leader's restore job; set until the temporary stack exists. */                \
+    X(S, 4, ID, ANY, job, NULL, OPTIONAL)                                                \
+    X(S, 5, STR, LEN(64), snapshot, NULL, OPTIONAL)                                      \
+    X(S, 6, TIME, ANY, ended_at, "EndedAt", OPTIONAL)                                    \
+    X(S, 7, STR, LEN(BACKUP_ERROR_MAX), error, "Error", SENSITIVE(OPTIONAL))             \
+    /* The last snapshot that passed a trial. */                                         \
+    X(S, 8, STR, LEN(64), proven, "PassedBackup", OPTIONAL)                              \
     X(S, 9, TIME, ANY, next_at, "NextAt", OPTIONAL) /* 0: as soon as there is a backup */
 FIELDS_STRUCT(stack_trial, STACK_TRIAL_FIELDS);
 
-#define STACK_BACKUPS_FIELDS(X, S)                                                             \
-    X(S, 1, OPT, backup_settings, settings, "Settings", OPTIONAL) /* their keys have worked */ \
-    X(S, 2, U64, ANY, keys_hash, NULL, OPTIONAL)                                               \
-    X(S, 3, STRUCT, stack_keys, new_keys, "NewKeys", OPTIONAL)                                 \
-    X(S, 4, U64, ANY, number, "Number", OPTIONAL) /* of the present or last backup */          \
-    X(S, 5, BOOL, ANY, is_asked, NULL, OPTIONAL)  /* the next one */                           \
-    X(S, 6, STRUCT, stack_saving, saving, "Saving", OPTIONAL)                                  \
-    X(S, 7, TIME, ANY, next_at, "NextAt", OPTIONAL)   /* 0: never */                           \
-    X(S, 8, TIME, ANY, ended_at, "EndedAt", OPTIONAL) /* the last backup, and its error */     \
-    X(S, 9, STR, LEN(BACKUP_ERROR_MAX), error, "Error", SENSITIVE(OPTIONAL))                   \
-    X(S, 10, TIME, ANY, good_at, "GoodAt", OPTIONAL) /* the data of the last saved backup, */  \
-    X(S, 11, STR, LEN(64), snapshot, "Snapshot", OPTIONAL) /* and its ID in the catalog */     \
+#define STACK_BACKUPS_FIELDS(X, S)                                                       \
+    /* The settings in use, whose keys have opened the repository. */                    \
+    X(S, 1, OPT, backup_settings, settings, "Settings", OPTIONAL)                        \
+    X(S, 2, U64, ANY, keys_hash, NULL, OPTIONAL)                                         \
+    X(S, 3, STRUCT, stack_keys, new_keys, "NewKeys", OPTIONAL)                           \
+    X(S, 4, U64, ANY, number, "Number", OPTIONAL) /* of the present or last backup */    \
+    X(S, 5, BOOL, ANY, is_asked, NULL, OPTIONAL)  /* a user has requested another run */ \
+    X(S, 6, STRUCT, stack_saving, saving, "Saving", OPTIONAL)                            \
+    X(S, 7, TIME, ANY, next_at, "NextAt", OPTIONAL) /* 0: never */                       \
+    /* When the last backup ended; `error` is set if it failed. */                       \
+    X(S, 8, TIME, ANY, ended_at, "EndedAt", OPTIONAL)                                    \
+    X(S, 9, STR, LEN(BACKUP_ERROR_MAX), error, "Error", SENSITIVE(OPTIONAL))             \
+    /* When the data of the last successful backup was captured. */                      \
+    X(S, 10, TIME, ANY, good_at, "GoodAt", OPTIONAL)                                     \
+    /* The catalog's ID of the last successful backup. */                                \
+    X(S, 11, STR, LEN(64), snapshot, "Snapshot", OPTIONAL)                               \
     X(S, 12, STRUCT, stack_trial, trial, "Trial", OPTIONAL)
 FIELDS_STRUCT(stack_backups, STACK_BACKUPS_FIELDS);
 

@@ -28,7 +28,7 @@ static void note(struct cloning *k, int rc)
 
 static void warn(struct cloning *k, struct errmsg *text)
 {
-    utf8_repair(text->text); /* the limit may have cut a character */
+    utf8_repair(text->text); /* truncation may have split a UTF-8 character */
     note(k, str_list_append(k->warnings, text->text));
 }
 
@@ -56,7 +56,7 @@ static bool is_kept(const struct stack_clone *c, const char *key)
         LABEL_VOLUME_CACHE,     LABEL_FILES,       LABEL_STACK_READING
     };
 
-    /* By these labels, a proxy would send requests for the first stack's host names to the clone. */
+    /* With these labels, a proxy would route the original stack's host names to the clone. */
     if (begins_with(key, "traefik.") || begins_with(key, "caddy"))
         return false;
     for (size_t i = 0; i < ARRAY_LEN(harmless); i++)
@@ -85,7 +85,8 @@ static bool is_at_or_below(const char *path, const char *dir)
     return begins_with(path, dir) && (path[strlen(dir)] == '\0' || path[strlen(dir)] == '/');
 }
 
-/* A read-only mount does not keep a program from using the sockets and devices in it. */
+/* Whether the bind mount may expose the host's sockets or devices, which a program can use even
+ * through a read-only mount. */
 static bool may_bind_sockets(const struct mount *m)
 {
     static const char *const dirs[] = { "/run", "/var/run", "/dev", "/tmp" };
@@ -112,7 +113,8 @@ static bool is_capability_over_host(const char *name)
     return false;
 }
 
-/* Removes what lets a container act on its host, and so on the first stack. The labels go in relabel(). */
+/* Removes the settings that let a container affect its host, and thereby the original stack.
+ * relabel() removes the labels. */
 static void confine(struct cloning *k, struct task_container *c)
 {
     bool is_privileged = str_map_get(&c->labels, LABEL_PRIVILEGED) != NULL ||
@@ -237,7 +239,8 @@ static void add_network(struct cloning *k, const char *name)
         part->kind = STACK_NETWORK;
 }
 
-/* The service also answers to its former name, which the other services may have in their settings. */
+/* The cloned service gets its original name as an alias, because the other services may have
+ * that name in their settings. */
 static void clone_networks(struct cloning *k, struct service_spec *spec)
 {
     struct network_target_list *networks = &spec->task.networks;
@@ -270,7 +273,8 @@ static void clone_spec(struct cloning *k, struct service_spec *spec, struct errm
     clone_networks(k, spec);
 }
 
-/* A job may be the very migration whose damage the clone is meant to avoid. */
+/* Whether the clone omits this service. A job can be omitted because it may be the migration
+ * that damaged the original's data. */
 static bool is_left_out(const struct stack_clone *c, const struct service_spec *spec)
 {
     return str_is_empty(str_map_get(&spec->labels, LABEL_SCHEDULE)) ? service_is_job(spec)

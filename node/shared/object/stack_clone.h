@@ -10,14 +10,16 @@ struct stack_clone {
     bool keeps_egress, keeps_schedules;
 };
 
-/* The clone's name for a service, network or volume. One that is cut is too long for any of them. */
+/* The clone's name for a service, network or volume. The buffer exceeds their length limits, so
+ * a truncated name is never valid. */
 struct clone_name {
     char text[OBJECT_TEXT_LEN_MAX + 2];
 };
 struct clone_name stack_clone_name(const struct stack_clone *c, const char *name);
 
-/* The parts of *out are the networks that the clone needs. It shares the secrets and configs. `warnings` gets
- * a sentence for each thing that is left out. The caller owns *out, also after an error.
+/* Builds the clone's content. `out->parts` lists only the networks that the clone needs, because
+ * it shares the original's secrets and configs. `warnings` gets a sentence for each omission.
+ * The caller owns *out, also after an error.
  *   ERR_INVALID: a service has invalid sidecars; -ENOMEM */
 NODISCARD int stack_clone_content(const struct stack_clone *c, const struct stack_content *original,
                                   struct stack_content *out, struct str_list *warnings,

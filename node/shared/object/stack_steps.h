@@ -26,7 +26,7 @@ NODISCARD int steps_order(const struct stack_step_list *steps, struct stack_step
 /* The step takes part, and so does all that it depends on. */
 void steps_include(const struct stack_step_list *steps, struct stack_step *s);
 
-/* Whether those that depend on it have to wait. */
+/* Whether the steps that depend on `s` still have to wait for it. */
 bool step_is_awaited(const struct stack_step *s);
 bool steps_may_start(const struct stack_step_list *steps, const struct stack_step *s);
 size_t steps_count(const struct stack_step_list *steps, enum step_state state);

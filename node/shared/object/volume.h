@@ -28,10 +28,11 @@ FIELDS_ENUM(volume_state, VOLUME_STATE_LIST);
 FIELDS_ENUM(protection_origin, PROTECTION_ORIGIN_LIST);
 
 /* The test of a changed password or changed credentials. Keys are named by backup_keys_hash(). */
-#define KEYS_TEST_FIELDS(X, S)                                                           \
-    X(S, 1, U64, ANY, accepted, NULL, OPTIONAL)                                          \
-    X(S, 2, U64, ANY, wanted, NULL, OPTIONAL) /* 0: the labels name the accepted keys */ \
-    X(S, 3, TIME, ANY, failed_at, NULL, OPTIONAL)                                        \
+#define KEYS_TEST_FIELDS(X, S)                                              \
+    X(S, 1, U64, ANY, accepted, NULL, OPTIONAL)                             \
+    /* The keys to test; 0: the labels still refer to the accepted keys. */ \
+    X(S, 2, U64, ANY, wanted, NULL, OPTIONAL)                               \
+    X(S, 3, TIME, ANY, failed_at, NULL, OPTIONAL)                           \
     X(S, 4, STR, LEN(BACKUP_ERROR_MAX), error, NULL, OPTIONAL)
 FIELDS_STRUCT(keys_test, KEYS_TEST_FIELDS);
 
@@ -90,7 +91,8 @@ FIELDS_STRUCT(volume, VOLUME_FIELDS);
       OPTIONAL) /* or Compose project, by its label */
 FIELDS_STRUCT(node_volume, NODE_VOLUME_FIELDS);
 
-/* A copy that no manager has asked for since the node joined or started, and that it has yet to turn into a volume. */
+/* A copy of a volume that no manager has asked for since the node joined or started. The node
+ * has yet to turn the copy into a volume of its own. */
 #define PENDING_COPY_FIELDS(X, S)                                                        \
     X(S, 1, STR, LEN(1, VOLUME_NAME_LEN_MAX), name, NULL, REQUIRED) /* NAME.copied-ID */ \
     X(S, 2, STR, LEN(COPY_ERROR_MAX), error, NULL, OPTIONAL)        /* of the last attempt */
@@ -100,7 +102,8 @@ FIELDS_STRUCT(pending_copy, PENDING_COPY_FIELDS);
     X(S, 1, LIST, OF(node_volume, NODE_VOLUMES_MAX), list, NULL, OPTIONAL) /* by name */   \
     X(S, 2, BOOL, ANY, is_complete, NULL, OPTIONAL) /* what the list lacks is not there */ \
     X(S, 4, LIST, OF(pending_copy, COPY_COMMANDS_MAX), pending, NULL, OPTIONAL)            \
-    X(S, 3, BOOL, ANY, is_stale, NULL, OPTIONAL) /* managers: from before an outage or restore */
+    /* Set by the managers: the list dates from before an outage or a restore. */          \
+    X(S, 3, BOOL, ANY, is_stale, NULL, OPTIONAL)
 FIELDS_STRUCT(node_volumes, NODE_VOLUMES_FIELDS);
 
 /* A claim as it was when the task got its node, or was found running there. */

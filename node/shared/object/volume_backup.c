@@ -83,7 +83,8 @@ char *backup_error_outline(const char *error, char out[BACKUP_ERROR_MAX + 1])
     return out;
 }
 
-/* Nodes report only the text. restic asks whether there is a repository after any error, so a known cause comes first. */
+/* Matches on the text, which is all that nodes report. restic prints "Is there a repository"
+ * after any error, so the other known causes are ruled out first. */
 bool backup_error_is_no_repository(const char *error)
 {
     for (size_t i = 0; i < ARRAY_LEN(causes); i++)

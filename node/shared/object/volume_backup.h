@@ -53,7 +53,8 @@ FIELDS_STRUCT(backup_snapshot, BACKUP_SNAPSHOT_FIELDS);
     X(S, 5, U64, ANY, slot, NULL, OPTIONAL)
 FIELDS_STRUCT(trial_task, TRIAL_TASK_FIELDS);
 
-/* The nodes that save a stack's volumes wait for each other twice, so that all are frozen at one instant. */
+/* The nodes that back up a stack's volumes synchronize at two barriers, so that all volumes are
+ * frozen at the same instant. */
 #define BARRIER_LIST(E)                                                                  \
     E(BARRIER_NONE, 0, "none")                                                           \
     E(BARRIER_READY, 1, "ready") /* the hook has run, and only a short freeze is left */ \
@@ -61,14 +62,17 @@ FIELDS_STRUCT(trial_task, TRIAL_TASK_FIELDS);
 FIELDS_ENUM(barrier, BARRIER_LIST);
 
 /* Makes a job a part of the backup or restore of a stack. It needs CAPABILITY_STACK_BACKUPS. */
-#define BACKUP_PART_FIELDS(X, S)                                                                   \
-    X(S, 1, ID, ANY, of, NULL, OPTIONAL) /* that backup or restore; none: the job is not a part */ \
-    X(S, 2, ENUM, barrier, passed, NULL,                                                           \
-      OPTIONAL) /* a change of this alone does not restart the job */                              \
-    X(S, 3, STR, LEN(253), source, NULL,                                                           \
-      OPTIONAL) /* to fetch: the volume's name in the repository, */                               \
-    X(S, 4, TIME, ANY, taken_at, NULL, OPTIONAL)                  /* the time of the backup, */    \
-    X(S, 5, STR, LEN(OBJECT_NAME_LEN_MAX), stack, NULL, OPTIONAL) /* and the stack that gets it */
+#define BACKUP_PART_FIELDS(X, S)                                                      \
+    /* The ID of the stack's backup or restore; none: the job is independent. */      \
+    X(S, 1, ID, ANY, of, NULL, OPTIONAL)                                              \
+    /* The last barrier passed. Changing only this field does not restart the job. */ \
+    X(S, 2, ENUM, barrier, passed, NULL, OPTIONAL)                                    \
+    /* For a fetch: the volume's name in the repository. */                           \
+    X(S, 3, STR, LEN(253), source, NULL, OPTIONAL)                                    \
+    /* For a fetch: the time of the backup. */                                        \
+    X(S, 4, TIME, ANY, taken_at, NULL, OPTIONAL)                                      \
+    /* For a fetch: the stack that receives the volume. */                            \
+    X(S, 5, STR, LEN(OBJECT_NAME_LEN_MAX), stack, NULL, OPTIONAL)
 FIELDS_STRUCT(backup_part, BACKUP_PART_FIELDS);
 
 /* Tags from 8, and the settings of trials, go only to a node with CAPABILITY_PROTECTION. A node before 0.14
@@ -107,10 +111,11 @@ static inline bool backup_is_part(const struct backup_command *c)
 FIELDS_ENUM(backup_step, BACKUP_STEP_LIST);
 
 /* How a restore in place or an adoption puts its files into the volume. It needs CAPABILITY_UNDO. */
-#define INSTALLATION_FIELDS(X, S)                                                      \
-    X(S, 1, BOOL, ANY, may_grow, NULL, OPTIONAL) /* Shoal chooses the volume's size */ \
-    X(S, 2, U64, ANY, needed_size, NULL,                                               \
-      OPTIONAL) /* of the mirrored volume, as the node has reported it */              \
+#define INSTALLATION_FIELDS(X, S)                                               \
+    /* The volume may be enlarged, because its size is chosen automatically. */ \
+    X(S, 1, BOOL, ANY, may_grow, NULL, OPTIONAL)                                \
+    /* The size that the mirrored volume needs, as reported by the node. */     \
+    X(S, 2, U64, ANY, needed_size, NULL, OPTIONAL)                              \
     X(S, 3, BOOL, ANY, is_cancelled, NULL, OPTIONAL) /* the node puts the former data back */
 FIELDS_STRUCT(installation, INSTALLATION_FIELDS);
 

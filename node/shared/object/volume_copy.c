@@ -100,8 +100,8 @@ static void visit_mirror(const struct visit *at, const struct volume_mirror *m)
     wanted.unmounts = m->phase == MIRROR_UNMOUNTING ||
                       (volume_swaps(at->v) && at->v->move->copy.phase >= PHASE_FINAL_SYNC);
     wanted.syncs_writes = m->syncs_writes && !m->cannot_sync_writes;
-    /* A restore takes a point without advance notice, and that point must have the latest
-     * writes. */
+    /* Writes are not delayed during a restore: it takes a point without advance notice, and that
+     * point must have the latest writes. */
     if (!m->cannot_delay_writes && !volume_is_restored(at->v))
         wanted.write_delay_s = m->write_delay_s;
     wanted.precopies = m->is_precopying;

@@ -22,20 +22,23 @@
     E(PHASE_INSTALLING, 6, "installing") /* the copy gets the volume's name */
 FIELDS_ENUM(copy_phase, COPY_PHASE_LIST);
 
-#define COPY_ACTION_LIST(E)                                                             \
-    E(COPY_KEEP, 0, "keep")               /* nothing is done, and nothing forgotten */  \
-    E(COPY_RECEIVE, 1, "receive")         /* admit the peer */                          \
-    E(COPY_SEND_LIVE, 2, "send live")     /* rounds until they get no shorter */        \
-    E(COPY_SEND_LAST, 3, "send last")     /* nothing uses the volume */                 \
-    E(COPY_SEND_FROZEN, 4, "send frozen") /* rounds, the last one with frozen tasks */  \
-    E(COPY_INSTALL, 5, "install")                                                       \
-    E(COPY_UNINSTALL, 6, "uninstall")                                                   \
-    E(COPY_RETIRE, 7, "retire")   /* the data gets another name, for a day */           \
-    E(COPY_DIVERGE, 8, "diverge") /* the same, for good */                              \
-    E(COPY_SAVE, 16, "save")      /* these three use a repository */                    \
-    E(COPY_LIST, 17, "list")                                                            \
-    E(COPY_FETCH, 18, "fetch")                                                          \
-    E(COPY_MIRROR, 24, "mirror") /* keep a copy of a mirrored volume, in either role */ \
+#define COPY_ACTION_LIST(E)                                                                  \
+    E(COPY_KEEP, 0, "keep")       /* keep the copy and its state unchanged */                \
+    E(COPY_RECEIVE, 1, "receive") /* admit the peer */                                       \
+    /* Send changes in rounds while the tasks run, until the rounds stop getting shorter. */ \
+    E(COPY_SEND_LIVE, 2, "send live")                                                        \
+    /* Send the final round, while nothing uses the volume. */                               \
+    E(COPY_SEND_LAST, 3, "send last")                                                        \
+    /* Send changes in rounds, and freeze the tasks for the last round. */                   \
+    E(COPY_SEND_FROZEN, 4, "send frozen")                                                    \
+    E(COPY_INSTALL, 5, "install")                                                            \
+    E(COPY_UNINSTALL, 6, "uninstall")                                                        \
+    E(COPY_RETIRE, 7, "retire")   /* rename the data, and keep it for a day */               \
+    E(COPY_DIVERGE, 8, "diverge") /* rename the data, and keep it indefinitely */            \
+    E(COPY_SAVE, 16, "save")      /* save, list and fetch use a backup repository */         \
+    E(COPY_LIST, 17, "list")                                                                 \
+    E(COPY_FETCH, 18, "fetch")                                                               \
+    E(COPY_MIRROR, 24, "mirror") /* keep a copy of a mirrored volume, in either role */      \
     E(COPY_POINT, 60, "point") /* make a complete copy of a point's files; needs CAPABILITY_PINS */
 FIELDS_ENUM(copy_action, COPY_ACTION_LIST);
 
@@ -112,7 +115,7 @@ FIELDS_STRUCT(volume_standby, VOLUME_STANDBY_FIELDS);
     X(S, 4, BOOL, ANY, discards, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_leftover, VOLUME_LEFTOVER_FIELDS);
 
-/* Why a node keeps failing to put a leftover away. */
+/* The error with which a node repeatedly fails to set aside or delete a leftover. */
 #define LEFTOVER_OBSTACLE_FIELDS(X, S)        \
     X(S, 1, ID, ANY, copy_id, NULL, OPTIONAL) \
     X(S, 2, STR, LEN(COPY_ERROR_MAX), error, NULL, OPTIONAL)
@@ -124,38 +127,41 @@ FIELDS_STRUCT(leftover_obstacle, LEFTOVER_OBSTACLE_FIELDS);
     X(S, 3, BOOL, ANY, is_check, NULL, OPTIONAL) /* the node only says whether it has the point */
 FIELDS_STRUCT(point_source, POINT_SOURCE_FIELDS);
 
-/* A volume that a clone of a stack fills from a point, or a restore of a stack from a backup. It has this record until
- * such a clone or restore has succeeded. */
-#define VOLUME_CLONE_FIELDS(X, S)                                                         \
-    X(S, 1, ID, ANY, id, NULL, OPTIONAL)    /* of the copy; none: there is no record */   \
-    X(S, 2, ID, ANY, owner, NULL, OPTIONAL) /* as that of a pin */                        \
-    X(S, 3, STRUCT, point_source, point, "Point", OPTIONAL)                               \
-    X(S, 4, ENUM, copy_action, action, NULL, OPTIONAL) /* to copy, to install, or none */ \
-    X(S, 5, BOOL, ANY, is_done, NULL, OPTIONAL)        /* with that action */             \
-    X(S, 7, U64, ANY, files, NULL, OPTIONAL)           /* as in struct saved_volume */    \
-    X(S, 8, U64, ANY, size, NULL, OPTIONAL)                                               \
+/* Tracks a volume that is being filled from a point (stack clone) or from a backup (stack
+ * restore). The volume keeps this record until a clone or restore has succeeded. */
+#define VOLUME_CLONE_FIELDS(X, S)                                               \
+    /* The ID of the copy; none: this record is unused. */                      \
+    X(S, 1, ID, ANY, id, NULL, OPTIONAL)                                        \
+    X(S, 2, ID, ANY, owner, NULL, OPTIONAL) /* the ID of the deploy's `data` */ \
+    X(S, 3, STRUCT, point_source, point, "Point", OPTIONAL)                     \
+    /* The current step: copying, installing, or none. */                       \
+    X(S, 4, ENUM, copy_action, action, NULL, OPTIONAL)                          \
+    X(S, 5, BOOL, ANY, is_done, NULL, OPTIONAL) /* with that action */          \
+    X(S, 7, U64, ANY, files, NULL, OPTIONAL)    /* as in struct saved_volume */ \
+    X(S, 8, U64, ANY, size, NULL, OPTIONAL)                                     \
     X(S, 6, STR, LEN(COPY_ERROR_MAX), error, "Error", OPTIONAL)
 FIELDS_STRUCT(volume_clone, VOLUME_CLONE_FIELDS);
 
 /* A node has at most one command for each copy. It deletes a complete copy only after one that `discards`.
  * Versions before 0.6 skip that tag, so it comes with an action that harms nothing and is reported: to
  * receive from no peer. */
-#define COPY_COMMAND_FIELDS(X, S)                                                                  \
-    X(S, 1, ID, ANY, copy_id, NULL, REQUIRED)                                                      \
-    X(S, 2, STR, LEN(1, 253), volume, NULL, REQUIRED)                                              \
-    X(S, 3, ENUM, copy_action, action, NULL, OPTIONAL)                                             \
-    X(S, 4, U64, ANY, step, NULL, OPTIONAL)                                                        \
-    X(S, 5, ID, ANY, peer, NULL, OPTIONAL)                                                         \
-    X(S, 6, DURATION, RANGE(0, INT64_MAX), max_pause, NULL, OPTIONAL) /* of frozen tasks */        \
-    X(S, 7, BOOL, ANY, discards, NULL, OPTIONAL)                                                   \
-    X(S, 8, STRUCT, volume_set, set, NULL, OPTIONAL)                                               \
-    X(S, 12, STR, LEN(253), source, NULL, OPTIONAL) /* a volume to install as the copy */          \
-    X(S, 13, U64, ANY, epoch, NULL, OPTIONAL)     /* of the claim; to keep: a copy is on record */ \
-    X(S, 50, BOOL, ANY, may_grow, NULL, OPTIONAL) /* as in struct installation */                  \
-    X(S, 51, BOOL, ANY, keeps_empty, NULL,                                                         \
-      OPTIONAL) /* an undo leaves the volume, even without files */                                \
-    X(S, 24, OPT, mirror_command, mirror, NULL, OPTIONAL)                                          \
-    X(S, 60, STRUCT, point_source, point, NULL, OPTIONAL)                                          \
+#define COPY_COMMAND_FIELDS(X, S)                                                           \
+    X(S, 1, ID, ANY, copy_id, NULL, REQUIRED)                                               \
+    X(S, 2, STR, LEN(1, 253), volume, NULL, REQUIRED)                                       \
+    X(S, 3, ENUM, copy_action, action, NULL, OPTIONAL)                                      \
+    X(S, 4, U64, ANY, step, NULL, OPTIONAL)                                                 \
+    X(S, 5, ID, ANY, peer, NULL, OPTIONAL)                                                  \
+    X(S, 6, DURATION, RANGE(0, INT64_MAX), max_pause, NULL, OPTIONAL) /* of frozen tasks */ \
+    X(S, 7, BOOL, ANY, discards, NULL, OPTIONAL)                                            \
+    X(S, 8, STRUCT, volume_set, set, NULL, OPTIONAL)                                        \
+    X(S, 12, STR, LEN(253), source, NULL, OPTIONAL) /* a volume to install as the copy */   \
+    /* The claim's epoch. With COPY_KEEP, nonzero means that a copy is on record. */        \
+    X(S, 13, U64, ANY, epoch, NULL, OPTIONAL)                                               \
+    X(S, 50, BOOL, ANY, may_grow, NULL, OPTIONAL) /* as in struct installation */           \
+    /* COPY_UNINSTALL does not remove the volume, even if it is empty. */                   \
+    X(S, 51, BOOL, ANY, keeps_empty, NULL, OPTIONAL)                                        \
+    X(S, 24, OPT, mirror_command, mirror, NULL, OPTIONAL)                                   \
+    X(S, 60, STRUCT, point_source, point, NULL, OPTIONAL)                                   \
     X(S, 40, OPT, backup_command, backup, NULL, OPTIONAL)
 FIELDS_STRUCT(copy_command, COPY_COMMAND_FIELDS);
 
@@ -168,7 +174,8 @@ FIELDS_STRUCT(copy_command, COPY_COMMAND_FIELDS);
     X(S, 12, BOOL, ANY, lacks_copy, NULL, OPTIONAL) /* it is gone, or not that on record */    \
     X(S, 15, STR, LEN(COPY_ERROR_MAX), obstacle, NULL, OPTIONAL)  /* it tries again */         \
     X(S, 16, STR, LEN(COPY_ERROR_MAX), complaint, NULL, OPTIONAL) /* why restic tries again */ \
-    X(S, 50, U64, ANY, needed_size, NULL, OPTIONAL) /* the mirrored volume is too small */     \
+    /* If the mirrored volume is too small: the size that it needs. */                         \
+    X(S, 50, U64, ANY, needed_size, NULL, OPTIONAL)                                            \
     X(S, 41, ENUM, barrier, reached, NULL, OPTIONAL)                                           \
     X(S, 24, OPT, mirror_status, mirror, NULL, OPTIONAL)                                       \
     X(S, 40, LIST, OF(backup_snapshot, BACKUP_SNAPSHOTS_MAX), snapshots, NULL, OPTIONAL)

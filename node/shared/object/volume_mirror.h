@@ -72,32 +72,40 @@ FIELDS_STRUCT(fsck_result, FSCK_RESULT_FIELDS);
 
 /* A node without CAPABILITY_ONLINE_MIRRORS must get none of the tags from 9 on: its report would lack them, and
  * so not match the command. */
-#define MIRROR_COMMAND_FIELDS(X, S)                                                                \
-    X(S, 1, STRUCT, mirror_set, set, NULL, OPTIONAL)                                               \
-    X(S, 2, LIST_STR, COUNT_LEN(8, 64), addresses, NULL, OPTIONAL) /* of the mirror */             \
-    X(S, 3, U64, RANGE(0, MIRROR_SIZE_MAX), room, NULL, OPTIONAL)  /* bytes to allocate */         \
-    X(S, 4, U64, ANY, comparison, NULL, OPTIONAL) /* the number of one that is due, or 0 */        \
-    X(S, 5, BOOL, ANY, unmounts, NULL, OPTIONAL)                                                   \
-    X(S, 8, BOOL, ANY, knows_of_lost_flush, NULL, OPTIONAL)  /* of this copy */                    \
-    X(S, 7, BOOL, ANY, is_comparison_urgent, NULL, OPTIONAL) /* a user waits for it */             \
-    X(S, 9, BOOL, ANY, precopies, NULL, OPTIONAL) /* fills the first image while the tasks run */  \
-    X(S, 10, BOOL, ANY, grows, NULL, OPTIONAL)    /* the file system, to the set's size */         \
-    X(S, 11, U64, ANY, fsck, NULL, OPTIONAL)      /* the number of a check that is due, or 0 */    \
-    X(S, 12, BOOL, ANY, is_fsck_forced, NULL, OPTIONAL) /* its repairs may drop files */           \
-    X(S, 13, BOOL, ANY, syncs_writes, NULL, OPTIONAL)   /* each waits for both disks */            \
-    X(S, 15, U32, ANY, write_delay_s, NULL, OPTIONAL)   /* needs CAPABILITY_WRITE_DELAY; 0: 1 s */ \
-    X(S, 14, STRUCT, points_command, points, NULL, OPTIONAL)                                       \
+#define MIRROR_COMMAND_FIELDS(X, S)                                                               \
+    X(S, 1, STRUCT, mirror_set, set, NULL, OPTIONAL)                                              \
+    X(S, 2, LIST_STR, COUNT_LEN(8, 64), addresses, NULL, OPTIONAL) /* of the mirror */            \
+    X(S, 3, U64, RANGE(0, MIRROR_SIZE_MAX), room, NULL, OPTIONAL)  /* bytes to allocate */        \
+    /* The number of the full comparison to run; 0: none. */                                      \
+    X(S, 4, U64, ANY, comparison, NULL, OPTIONAL)                                                 \
+    X(S, 5, BOOL, ANY, unmounts, NULL, OPTIONAL)                                                  \
+    X(S, 8, BOOL, ANY, knows_of_lost_flush, NULL, OPTIONAL) /* of this copy */                    \
+    /* A user is waiting for the comparison. */                                                   \
+    X(S, 7, BOOL, ANY, is_comparison_urgent, NULL, OPTIONAL)                                      \
+    X(S, 9, BOOL, ANY, precopies, NULL, OPTIONAL) /* fills the first image while the tasks run */ \
+    /* Grow the file system to `set.size`. */                                                     \
+    X(S, 10, BOOL, ANY, grows, NULL, OPTIONAL)                                                    \
+    /* The number of the file system check to run; 0: none. */                                    \
+    X(S, 11, U64, ANY, fsck, NULL, OPTIONAL)                                                      \
+    /* Allow repairs that may drop files. */                                                      \
+    X(S, 12, BOOL, ANY, is_fsck_forced, NULL, OPTIONAL)                                           \
+    X(S, 13, BOOL, ANY, syncs_writes, NULL, OPTIONAL) /* each write waits for both disks */       \
+    /* 0 means the default of 1 s. Needs CAPABILITY_WRITE_DELAY. */                               \
+    X(S, 15, U32, ANY, write_delay_s, NULL, OPTIONAL)                                             \
+    X(S, 14, STRUCT, points_command, points, NULL, OPTIONAL)                                      \
     X(S, 6, LIST_STR, COUNT(MIRROR_IMAGES_MAX), images, NULL, OPTIONAL) /* to fetch in advance */
 FIELDS_STRUCT(mirror_command, MIRROR_COMMAND_FIELDS);
 
 /* The progress of a full comparison. */
-#define MIRROR_SCRUB_FIELDS(X, S)                                                      \
-    X(S, 1, U64, ANY, number, NULL, OPTIONAL)                                          \
-    X(S, 2, U64, ANY, next_extent, NULL, OPTIONAL)                                     \
-    X(S, 3, U64, ANY, mended, NULL, OPTIONAL) /* bytes that were sent to the mirror */ \
-    X(S, 5, U64, ANY, unmended, NULL,                                                  \
-      OPTIONAL) /* other such bytes, which its disk has not stored */                  \
-    X(S, 4, U64, ANY, undecided, NULL, OPTIONAL) /* sent bytes that no checksum spoke against */
+#define MIRROR_SCRUB_FIELDS(X, S)                                                  \
+    X(S, 1, U64, ANY, number, NULL, OPTIONAL)                                      \
+    X(S, 2, U64, ANY, next_extent, NULL, OPTIONAL)                                 \
+    /* Bytes that differed, and were repaired by sending them to the mirror. */    \
+    X(S, 3, U64, ANY, mended, NULL, OPTIONAL)                                      \
+    /* Bytes that still differed after they were sent; not counted in `mended`. */ \
+    X(S, 5, U64, ANY, unmended, NULL, OPTIONAL)                                    \
+    /* Bytes that were sent although no checksum showed which copy was right. */   \
+    X(S, 4, U64, ANY, undecided, NULL, OPTIONAL)
 FIELDS_STRUCT(mirror_scrub, MIRROR_SCRUB_FIELDS);
 
 /* The first few sectors that are known to be damaged in both copies. Each slot has the sector's number
@@ -149,10 +157,11 @@ bool mirror_losses_are_none(const struct mirror_losses *l);
     X(S, 30, STRUCT, fsck_result, fsck, NULL, OPTIONAL)                                            \
     X(S, 31, U32, RANGE(0, 100), used_percent, NULL, OPTIONAL) /* of its blocks or inodes */       \
     X(S, 32, BOOL, ANY, syncs_writes, NULL, OPTIONAL)                                              \
-    X(S, 50, U64, ANY, unrepaired, NULL, OPTIONAL) /* bytes that the holder's disk has refused */  \
-    X(S, 51, U64, ANY, unmended, NULL, OPTIONAL)   /* as in mirror_scrub */                        \
-    X(S, 52, BOOL, ANY, is_relayed, NULL,                                                          \
-      OPTIONAL) /* its connection passes through the daemons */                                    \
+    /* Bytes of repairs that the holder's disk failed to store. */                                 \
+    X(S, 50, U64, ANY, unrepaired, NULL, OPTIONAL)                                                 \
+    X(S, 51, U64, ANY, unmended, NULL, OPTIONAL) /* as in mirror_scrub */                          \
+    /* The connection between the two copies passes through the daemons. */                        \
+    X(S, 52, BOOL, ANY, is_relayed, NULL, OPTIONAL)                                                \
     X(S, 34, STRUCT, points_status, points, NULL, OPTIONAL)                                        \
     X(S, 33, U32, ANY, lag_s, NULL, OPTIONAL) /* of writes that nobody syncs; 0: it has no limit */
 FIELDS_STRUCT(mirror_status, MIRROR_STATUS_FIELDS);
@@ -188,7 +197,8 @@ FIELDS_ENUM(mirror_growth, MIRROR_GROWTH_LIST);
     X(S, 11, BOOL, ANY, cannot_mount, NULL, OPTIONAL)                                            \
     X(S, 12, BOOL, ANY, syncs_writes, "SyncWrites", OPTIONAL) /* these two: when last mounted */ \
     X(S, 13, U32, ANY, lag_s, "LagSeconds", OPTIONAL)                                            \
-    X(S, 14, TIME, ANY, lacks_points_before, NULL, OPTIONAL) /* only while some are set aside */ \
+    /* `points.aside.since` if this copy has none of the set-aside points left; otherwise 0. */  \
+    X(S, 14, TIME, ANY, lacks_points_before, NULL, OPTIONAL)                                     \
     X(S, 8, BOOL, ANY, has_checksums, "Checksums", OPTIONAL)
 FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
 
@@ -236,16 +246,18 @@ FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
     X(S, 39, BOOL, ANY, cannot_sync_writes, "CannotSyncWrites", OPTIONAL) /* a node is too old */  \
     X(S, 40, STR, LEN(COPY_ERROR_MAX), missing, "Missing", OPTIONAL) /* since the last failover */ \
     X(S, 41, STRUCT, volume_points, points, "Points", OPTIONAL)                                    \
-    X(S, 42, U32, ANY, write_delay_s, "WriteDelaySeconds", OPTIONAL) /* wanted; 0: 1 s */          \
-    X(S, 43, BOOL, ANY, cannot_delay_writes, NULL, OPTIONAL)         /* a node is too old */       \
+    /* The requested write delay; 0 means the default of 1 s. */                                   \
+    X(S, 42, U32, ANY, write_delay_s, "WriteDelaySeconds", OPTIONAL)                               \
+    /* A node's version is too old to support `write_delay_s`. */                                  \
+    X(S, 43, BOOL, ANY, cannot_delay_writes, NULL, OPTIONAL)                                       \
     X(S, 44, BOOL, ANY, is_relayed, "Relayed", OPTIONAL)                                           \
     X(S, 45, LIST_STR, COUNT_LEN(8, 64), holder_addresses, NULL, OPTIONAL)                         \
-    X(S, 50, ID, ANY, unrepaired_on, "UnrepairedOn",                                               \
-      OPTIONAL) /* a holder whose disk refuses repairs */                                          \
-    X(S, 51, ID, ANY, unmended_on, "UnmendedOn",                                                   \
-      OPTIONAL) /* a mirror whose disk did so in the last comparison */                            \
+    /* The holder's node, if its disk fails to store repairs. */                                   \
+    X(S, 50, ID, ANY, unrepaired_on, "UnrepairedOn", OPTIONAL)                                     \
+    /* The mirror's node, if its disk failed to store repairs in the last comparison. */           \
+    X(S, 51, ID, ANY, unmended_on, "UnmendedOn", OPTIONAL)                                         \
     X(S, 46, TIME, ANY, relayed_since, NULL, OPTIONAL)                                             \
-    /* nodes whose mirror was replaced because this holder needed a relay for it */                \
+    /* Former mirror nodes that were replaced because this holder reached them only by a relay. */ \
     X(S, 47, LIST_ID, COUNT(MIRROR_RELAYED_MAX), relayed_nodes, NULL, OPTIONAL)                    \
     X(S, 19, LIST_STR, COUNT(MIRROR_IMAGES_MAX), images, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_mirror, VOLUME_MIRROR_FIELDS);
@@ -274,13 +286,13 @@ FIELDS_STRUCT(mirror_request, MIRROR_REQUEST_FIELDS);
     "the copies of volume %s differed in %.0f kB, and no checksum showed which was right; " \
     "both now have the holder's data"
 
-/* A format for the volume's name, and "holder" or "mirror". */
+/* A printf format. Its arguments are the volume's name, and "holder" or "mirror". */
 #define MIRROR_UNREPAIRED                                                                     \
     "volume %s has blocks that the disk of its %s does not store even when they are written " \
     "again, "                                                                                 \
     "so only the other copy has them"
 
-/* Returns "holder" or "mirror" if that copy's disk refuses repairs, and otherwise NULL. */
+/* Returns "holder" or "mirror" if that copy's disk fails to store repairs, and otherwise NULL. */
 static inline const char *mirror_unrepaired_copy(const struct volume_mirror *m)
 {
     if (!id_is_none(&m->unrepaired_on) && id_equal(&m->unrepaired_on, &m->set.holder.node_id))

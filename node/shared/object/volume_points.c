@@ -44,7 +44,8 @@ wall_ns points_common_time(const struct point_spans *volumes, size_t count, wall
     return time;
 }
 
-/* The undo replaces the sectors that were saved since then. Those that were saved twice make the estimate too high. */
+/* Estimates the undo data as the sum of the sectors saved since `time`. A sector that was saved
+ * for several points counts each time, so the estimate may be too high. */
 bool points_undo_may_evict(const struct point_spans *volume, wall_ns time, uint64_t volume_size)
 {
     uint64_t len = 0;
@@ -106,7 +107,8 @@ struct points_command points_command_of(const struct volume_points *p, uint64_t 
     for (size_t i = 0; i < p->pins.count; i++)
         if (command.target == 0 || p->pins.items[i].time < command.target)
             command.target = p->pins.items[i].time;
-    /* A rewind must not wait for a clone, so an earlier pin is not honoured meanwhile. */
+    /* During a rewind, its target overrides any pinned point, even an earlier one, because a
+     * rewind must not wait for a clone. */
     if (r->step != REWIND_NONE)
         command.target = r->is_returning ? r->origin : r->target;
     if (r->step == REWIND_WRITING) {

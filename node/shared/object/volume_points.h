@@ -37,17 +37,19 @@
 FIELDS_ENUM(rewind_step, REWIND_STEP_LIST);
 
 /* What both copies are told. It owns no memory. A node without CAPABILITY_POINTS skips it. */
-#define POINTS_COMMAND_FIELDS(X, S)                                                     \
-    X(S, 1, DURATION, RANGE(0, INT64_MAX), keep, NULL, OPTIONAL) /* 0: no points */     \
-    X(S, 2, U64, ANY, budget, NULL, OPTIONAL)                    /* bytes */            \
-    X(S, 3, TIME, ANY, mark_at, NULL, OPTIONAL) /* a point that thinning is to spare */ \
-    X(S, 4, ENUM, rewind_step, step, NULL, OPTIONAL)                                    \
-    X(S, 5, TIME, ANY, target, NULL, OPTIONAL) /* the copies keep it, in any step */    \
-    X(S, 6, TIME, ANY, origin, NULL, OPTIONAL)                                          \
-    X(S, 7, BOOL, ANY, is_mark_minor, NULL, OPTIONAL) /* it is for a job */             \
-    X(S, 8, BOOL, ANY, follows_disk, NULL, OPTIONAL)  /* no label sets the budget */    \
-    X(S, 9, BOOL, ANY, has_no_undo, NULL, OPTIONAL)                                     \
-    X(S, 10, BOOL, ANY, packs, NULL, OPTIONAL) /* the records of new points */
+#define POINTS_COMMAND_FIELDS(X, S)                                                           \
+    X(S, 1, DURATION, RANGE(0, INT64_MAX), keep, NULL, OPTIONAL) /* 0: no points */           \
+    X(S, 2, U64, ANY, budget, NULL, OPTIONAL)                    /* bytes */                  \
+    X(S, 3, TIME, ANY, mark_at, NULL, OPTIONAL) /* a point that thinning is to spare */       \
+    X(S, 4, ENUM, rewind_step, step, NULL, OPTIONAL)                                          \
+    /* The rewind's target, or else the earliest pinned point; kept in every step. */         \
+    X(S, 5, TIME, ANY, target, NULL, OPTIONAL)                                                \
+    X(S, 6, TIME, ANY, origin, NULL, OPTIONAL)                                                \
+    X(S, 7, BOOL, ANY, is_mark_minor, NULL, OPTIONAL) /* `mark_at` was requested for a job */ \
+    /* No label sets the budget, so the points may exceed it while the disk has room. */      \
+    X(S, 8, BOOL, ANY, follows_disk, NULL, OPTIONAL)                                          \
+    X(S, 9, BOOL, ANY, has_no_undo, NULL, OPTIONAL)                                           \
+    X(S, 10, BOOL, ANY, packs, NULL, OPTIONAL) /* write new points as packed records */
 FIELDS_STRUCT(points_command, POINTS_COMMAND_FIELDS);
 
 #define REWIND_OUTCOME_LIST(E)      \
@@ -56,53 +58,65 @@ FIELDS_STRUCT(points_command, POINTS_COMMAND_FIELDS);
     E(REWIND_UNREADABLE, 2, "unreadable") /* the target's files are missing or damaged */
 FIELDS_ENUM(rewind_outcome, REWIND_OUTCOME_LIST);
 
-/* What a node says of its copy's points. Fields 2 to 7 are set only during a rewind. */
-#define POINTS_STATUS_FIELDS(X, S)                                                               \
-    X(S, 1, TIME, ANY, oldest, NULL, OPTIONAL)                                                   \
-    X(S, 2, TIME, ANY, current, NULL, OPTIONAL) /* a point that equals the image */              \
-    X(S, 3, BOOL, ANY, has_target, NULL, OPTIONAL)                                               \
-    X(S, 4, BOOL, ANY, has_origin, NULL, OPTIONAL)                                               \
-    X(S, 5, U64, ANY, rewind_len, NULL, OPTIONAL)  /* the most bytes that it writes */           \
-    X(S, 6, BOOL, ANY, lacks_room, NULL, OPTIONAL) /* to record what those replace */            \
-    X(S, 7, ENUM, rewind_outcome, outcome, NULL, OPTIONAL)                                       \
-    /* The last `mark_at` whose point is on the holder's disk. */                                \
-    X(S, 8, TIME, ANY, mark_served, NULL, OPTIONAL)                                              \
-    /* A time that this point covers by the holder's clock; 0: the holder had no room for it. */ \
-    X(S, 9, TIME, ANY, mark_time, NULL, OPTIONAL)                                                \
-    X(S, 10, BOOL, ANY, lacks_past, NULL, OPTIONAL) /* it has yet to fetch earlier points */     \
-    X(S, 11, U32, ANY, damaged, NULL, OPTIONAL)     /* files, on both copies */                  \
-    X(S, 12, U64, ANY, used, NULL, OPTIONAL)        /* bytes */                                  \
-    X(S, 13, DURATION, RANGE(0, INT64_MAX), reach, NULL, OPTIONAL) /* predicted */               \
-    X(S, 14, U64, ANY, needed, NULL, OPTIONAL) /* predicted bytes for all of `keep` */           \
-    /* The process fills in `mark_served`. It may be older than its daemon. */                   \
+/* A node's report on its copy's points. Fields 2 to 7 are set only during a rewind. */
+#define POINTS_STATUS_FIELDS(X, S)                                                    \
+    X(S, 1, TIME, ANY, oldest, NULL, OPTIONAL)                                        \
+    /* A point that matches the current contents of the block image. */               \
+    X(S, 2, TIME, ANY, current, NULL, OPTIONAL)                                       \
+    X(S, 3, BOOL, ANY, has_target, NULL, OPTIONAL)                                    \
+    X(S, 4, BOOL, ANY, has_origin, NULL, OPTIONAL)                                    \
+    /* An upper bound on the bytes that the rewind writes. */                         \
+    X(S, 5, U64, ANY, rewind_len, NULL, OPTIONAL)                                     \
+    /* There is no room to save the data that the rewind overwrites. */               \
+    X(S, 6, BOOL, ANY, lacks_room, NULL, OPTIONAL)                                    \
+    X(S, 7, ENUM, rewind_outcome, outcome, NULL, OPTIONAL)                            \
+    /* The last `mark_at` whose point is on the holder's disk. */                     \
+    X(S, 8, TIME, ANY, mark_served, NULL, OPTIONAL)                                   \
+    /* The `mark_served` point by the holder's clock; 0: there was no room for it. */ \
+    X(S, 9, TIME, ANY, mark_time, NULL, OPTIONAL)                                     \
+    /* This copy has yet to fetch earlier points from the other copy. */              \
+    X(S, 10, BOOL, ANY, lacks_past, NULL, OPTIONAL)                                   \
+    /* The number of damaged point files, summed over both copies. */                 \
+    X(S, 11, U32, ANY, damaged, NULL, OPTIONAL)                                       \
+    X(S, 12, U64, ANY, used, NULL, OPTIONAL) /* bytes */                              \
+    /* The predicted time span of the points that fit into the space. */              \
+    X(S, 13, DURATION, RANGE(0, INT64_MAX), reach, NULL, OPTIONAL)                    \
+    /* The predicted bytes needed to keep points for the whole `keep` period. */      \
+    X(S, 14, U64, ANY, needed, NULL, OPTIONAL)                                        \
+    /* The copy's process, which may be an older version than its daemon, supports \
+     * `mark_served`. */  \
     X(S, 15, BOOL, ANY, confirms_marks, NULL, OPTIONAL)
 FIELDS_STRUCT(points_status, POINTS_STATUS_FIELDS);
 
 /* The present or last rewind of a volume. All volumes that go back together have the same ID. */
-#define VOLUME_REWIND_FIELDS(X, S)                                               \
-    X(S, 1, ID, ANY, id, "ID", OPTIONAL)                                         \
-    X(S, 2, U32, ANY, size, NULL, OPTIONAL) /* how many volumes have that ID */  \
-    X(S, 3, ENUM, rewind_step, step, "Step", OPTIONAL)                           \
-    X(S, 4, TIME, ANY, since, "Since", OPTIONAL) /* when the step began */       \
-    X(S, 5, TIME, ANY, target, "Target", OPTIONAL)                               \
-    X(S, 6, TIME, ANY, origin, NULL, OPTIONAL)                                   \
-    X(S, 7, BOOL, ANY, is_done, NULL, OPTIONAL)             /* with the step */  \
-    X(S, 8, BOOL, ANY, is_returning, "Returning", OPTIONAL) /* to the origin */  \
-    X(S, 9, STR, LEN(REWIND_ERROR_MAX), error, "Error", OPTIONAL)                \
-    X(S, 50, BOOL, ANY, leaves_holder, NULL, OPTIONAL) /* which cannot return */ \
-    X(S, 11, BOOL, ANY, has_no_undo, "NoUndo", OPTIONAL)                         \
-    X(S, 10, BOOL, ANY, mirror_has_origin, NULL, OPTIONAL) /* without an undo: the target */
+#define VOLUME_REWIND_FIELDS(X, S)                                                           \
+    X(S, 1, ID, ANY, id, "ID", OPTIONAL)                                                     \
+    X(S, 2, U32, ANY, size, NULL, OPTIONAL) /* the number of volumes in this rewind */       \
+    X(S, 3, ENUM, rewind_step, step, "Step", OPTIONAL)                                       \
+    X(S, 4, TIME, ANY, since, "Since", OPTIONAL) /* when the step began */                   \
+    X(S, 5, TIME, ANY, target, "Target", OPTIONAL)                                           \
+    X(S, 6, TIME, ANY, origin, NULL, OPTIONAL)                                               \
+    X(S, 7, BOOL, ANY, is_done, NULL, OPTIONAL)             /* with the step */              \
+    X(S, 8, BOOL, ANY, is_returning, "Returning", OPTIONAL) /* to the origin */              \
+    X(S, 9, STR, LEN(REWIND_ERROR_MAX), error, "Error", OPTIONAL)                            \
+    X(S, 50, BOOL, ANY, leaves_holder, NULL, OPTIONAL) /* which cannot return */             \
+    X(S, 11, BOOL, ANY, has_no_undo, "NoUndo", OPTIONAL)                                     \
+    /* The mirror has the origin point or, in a rewind without an undo, the target point. */ \
+    X(S, 10, BOOL, ANY, mirror_has_origin, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_rewind, VOLUME_REWIND_FIELDS);
 
-/* The limits that the labels have lowered or removed. The points from before `since` need them. */
-#define POINTS_ASIDE_FIELDS(X, S)                                                              \
-    X(S, 1, TIME, ANY, since, "Since", OPTIONAL)                                               \
-    X(S, 2, TIME, ANY, until, "Until", OPTIONAL)                                               \
-    X(S, 3, DURATION, RANGE(0, INT64_MAX), keep, "Keep", OPTIONAL) /* 0: none are set aside */ \
-    X(S, 4, U64, ANY, budget, "Budget", OPTIONAL)                  /* 0: the volume's size */
+/* The previous limits, after the labels have lowered or removed them. They still apply to the
+ * points from before `since`. */
+#define POINTS_ASIDE_FIELDS(X, S)                                  \
+    X(S, 1, TIME, ANY, since, "Since", OPTIONAL)                   \
+    X(S, 2, TIME, ANY, until, "Until", OPTIONAL)                   \
+    /* 0: no points are set aside. */                              \
+    X(S, 3, DURATION, RANGE(0, INT64_MAX), keep, "Keep", OPTIONAL) \
+    X(S, 4, U64, ANY, budget, "Budget", OPTIONAL) /* 0: the volume's size */
 FIELDS_STRUCT(points_aside, POINTS_ASIDE_FIELDS);
 
-/* `check` is the ID of a command that asks the node whether it has the point. It ends with a good answer. */
+/* A pin on the point at `time`. `check` is the ID of a command that asks the holder whether it
+ * has the point; it is cleared when that command has ended. */
 #define POINT_PIN_FIELDS(X, S)                                                     \
     X(S, 1, ID, ANY, owner, NULL, OPTIONAL) /* the ID of a deploy's `data` */      \
     X(S, 2, TIME, ANY, time, "Time", ALWAYS)                                       \
@@ -119,9 +133,10 @@ FIELDS_STRUCT(point_pin, POINT_PIN_FIELDS);
     E(MARK_REWIND, 4, "rewind")
 FIELDS_ENUM(mark_cause, MARK_CAUSE_LIST);
 
-#define MARK_STATE_LIST(E)                                                                     \
-    E(MARK_ASKED, 0, "asked") /* it stays so if the holder's version does not confirm marks */ \
-    E(MARK_TAKEN, 1, "taken")                                                                  \
+#define MARK_STATE_LIST(E)                                                     \
+    /* Also the final state if the holder's version does not confirm marks. */ \
+    E(MARK_ASKED, 0, "asked")                                                  \
+    E(MARK_TAKEN, 1, "taken")                                                  \
     E(MARK_MISSED, 2, "missed") /* the holder had no room, or did not answer in time */
 FIELDS_ENUM(mark_state, MARK_STATE_LIST);
 
@@ -137,13 +152,17 @@ FIELDS_STRUCT(point_mark, POINT_MARK_FIELDS);
 
 #define VOLUME_POINTS_FIELDS(X, S)                                                               \
     X(S, 1, DURATION, RANGE(0, INT64_MAX), keep, "Keep", OPTIONAL)                               \
-    X(S, 2, U64, ANY, budget, "Budget", OPTIONAL)   /* 0: the volume's size */                   \
-    X(S, 3, TIME, ANY, kept_since, NULL, OPTIONAL)  /* no earlier point was asked for */         \
-    X(S, 4, TIME, ANY, oldest, "Oldest", OPTIONAL)  /* on the holder; not up to the minute */    \
-    X(S, 5, BOOL, ANY, is_short, "Short", OPTIONAL) /* of what `keep` asks for */                \
+    X(S, 2, U64, ANY, budget, "Budget", OPTIONAL) /* 0: the volume's size */                     \
+    /* The labels did not ask to keep any point from before this time. */                        \
+    X(S, 3, TIME, ANY, kept_since, NULL, OPTIONAL)                                               \
+    /* The holder's oldest point; this value may lag behind. */                                  \
+    X(S, 4, TIME, ANY, oldest, "Oldest", OPTIONAL)                                               \
+    /* The points do not reach back as far as `keep` asks. */                                    \
+    X(S, 5, BOOL, ANY, is_short, "Short", OPTIONAL)                                              \
     X(S, 6, TIME, ANY, mark_at, NULL, OPTIONAL)                                                  \
     X(S, 7, STRUCT, volume_rewind, rewind, "Rewind", OPTIONAL)                                   \
-    X(S, 8, TIME, ANY, undo_to, "UndoTo", OPTIONAL) /* the origin of the last good rewind */     \
+    /* The origin of the last successful rewind. */                                              \
+    X(S, 8, TIME, ANY, undo_to, "UndoTo", OPTIONAL)                                              \
     X(S, 10, STRUCT, points_aside, aside, "SetAside", OPTIONAL)                                  \
     X(S, 60, LIST, OF(point_pin, POINT_PINS_MAX), pins, "Pins", OPTIONAL)                        \
     X(S, 20, BOOL, ANY, holder_lacks_past, NULL, OPTIONAL)                                       \
@@ -153,11 +172,14 @@ FIELDS_STRUCT(point_mark, POINT_MARK_FIELDS);
     X(S, 24, U64, ANY, needed, "Needed", OPTIONAL)                                               \
     X(S, 30, LIST, OF(point_mark, POINT_MARKS_MAX), marks, "Marks", OPTIONAL) /* oldest first */ \
     X(S, 31, BOOL, ANY, confirms_marks, NULL, OPTIONAL)                       /* the holder */   \
-    X(S, 32, TIME, ANY, present, "Present", OPTIONAL) /* 0: no rewind has left it */             \
-    X(S, 33, TIME, ANY, rewound_at, NULL, OPTIONAL)   /* the end of the last good rewind */      \
-    X(S, 25, BOOL, ANY, packs, NULL, OPTIONAL)        /* all nodes can read packed records */    \
-    X(S, 26, TIME, ANY, upgraded_at, NULL,                                                       \
-      OPTIONAL) /* when they could, if there were points then */                                 \
+    /* The point from before the current series of rewinds; 0: there is none to return to. */    \
+    X(S, 32, TIME, ANY, present, "Present", OPTIONAL)                                            \
+    /* When the last successful rewind ended. */                                                 \
+    X(S, 33, TIME, ANY, rewound_at, NULL, OPTIONAL)                                              \
+    /* New points use packed records. Set only once all nodes can read them. */                  \
+    X(S, 25, BOOL, ANY, packs, NULL, OPTIONAL)                                                   \
+    /* When all nodes could first read packed records; set only if there were points then. */    \
+    X(S, 26, TIME, ANY, upgraded_at, NULL, OPTIONAL)                                             \
     /* The mirror has not been in sync since a rewind began to write. */                         \
     X(S, 9, BOOL, ANY, is_mirror_mixed, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_points, VOLUME_POINTS_FIELDS);
@@ -174,21 +196,22 @@ FIELDS_STRUCT(rewind_target, REWIND_TARGET_FIELDS);
 FIELDS_STRUCT(rewind_request, REWIND_REQUEST_FIELDS);
 
 /* The volume had one state from `since` to `until`. Without `until`, it still has that state. */
-#define POINT_SPAN_FIELDS(X, S)                                         \
-    X(S, 1, TIME, ANY, since, "Since", ALWAYS)                          \
-    X(S, 2, TIME, ANY, until, "Until", OPTIONAL)                        \
-    X(S, 3, BOOL, ANY, is_marked, "Marked", OPTIONAL)                   \
-    /* The bytes that were saved until the next point, or until now. */ \
-    X(S, 4, U64, ANY, changed, "Changed", OPTIONAL)                     \
-    /* About so many more were written to unused space. */              \
+#define POINT_SPAN_FIELDS(X, S)                                                                  \
+    X(S, 1, TIME, ANY, since, "Since", ALWAYS)                                                   \
+    X(S, 2, TIME, ANY, until, "Until", OPTIONAL)                                                 \
+    X(S, 3, BOOL, ANY, is_marked, "Marked", OPTIONAL)                                            \
+    /* The bytes of overwritten data that were saved between this point and the next, or now. */ \
+    X(S, 4, U64, ANY, changed, "Changed", OPTIONAL)                                              \
+    /* The approximate bytes written to unused space, in addition to `changed`. */               \
     X(S, 5, U64, ANY, added, "Added", OPTIONAL)
 FIELDS_STRUCT(point_span, POINT_SPAN_FIELDS);
 
 /* The answer to GET /volumes/NAME/points. */
 #define POINT_SPANS_FIELDS(X, S)                                                                \
     X(S, 1, LIST, OF(point_span, 65536), spans, "Points", ALWAYS)                               \
-    X(S, 2, TIME, ANY, now, "Now", ALWAYS)  /* by the holder's clock */                         \
-    X(S, 3, U64, ANY, size, "Size", ALWAYS) /* bytes, without the newest point's */             \
+    X(S, 2, TIME, ANY, now, "Now", ALWAYS) /* by the holder's clock */                          \
+    /* The bytes that all points except the newest take. */                                     \
+    X(S, 3, U64, ANY, size, "Size", ALWAYS)                                                     \
     /* The bytes that the holder's disk has above its reserve, but at least 1; 0: not known. */ \
     X(S, 4, U64, ANY, room, "Room", OPTIONAL)
 FIELDS_STRUCT(point_spans, POINT_SPANS_FIELDS);
@@ -196,7 +219,8 @@ FIELDS_STRUCT(point_spans, POINT_SPANS_FIELDS);
 /* Returns the latest time up to `time` that a point of each volume covers, or 0 if there is none. */
 wall_ns points_common_time(const struct point_spans *volumes, size_t count, wall_ns time);
 
-/* Estimates whether the undo of a rewind to `time` takes the holder's disk below its reserve, and so costs earlier points. */
+/* Estimates whether saving the undo data for a rewind to `time` would take the holder's disk
+ * below its reserve, and so evict earlier points. */
 bool points_undo_may_evict(const struct point_spans *volume, wall_ns time, uint64_t volume_size);
 
 /* Whether the copies keep points, because the labels ask for them or because they are set aside. */
@@ -205,8 +229,9 @@ static inline bool points_are_kept(const struct volume_points *p)
     return p->keep != 0 || p->aside.keep != 0;
 }
 
-/* Gives the volume the limits that its labels ask for. If one of them is lower than before, the points are set
- * aside. If none is lower than those of the points that are set aside, these points return. */
+/* Applies the limits that the volume's labels ask for. If a limit is lowered, the existing
+ * points are set aside. They become regular points again once both limits are at least their
+ * previous values. */
 void points_set_limits(struct volume_points *p, int64_t keep, uint64_t budget, uint64_t volume_size,
                        wall_ns now);
 

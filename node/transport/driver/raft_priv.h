@@ -117,10 +117,10 @@ struct raft_driver {
     raft_node_id transfer_to;
     raft_index machine_durable;
     uint64_t snapshot_cost;
-    bool has_flushed;    /* a log job is done: PERSISTED */
-    mono_ns flush_began; /* of the job that is in the log queue */
-    uint64_t pass;       /* runs of the pump */
-    uint64_t written_in; /* pass of the oldest write that no flush has taken; 0 = none */
+    bool has_flushed;    /* a log flush has finished; the core is to get PERSISTED */
+    mono_ns flush_began; /* the start time of the flush in the log queue */
+    uint64_t pass;       /* counts the runs of the pump */
+    uint64_t written_in; /* `pass` of the oldest write not yet in a flush; 0 = none */
 
     /* Requests that the core has accepted. */
     struct list open;

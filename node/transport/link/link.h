@@ -210,8 +210,8 @@ struct link_info {
     mono_ns rtt;   /* base/time/round_trip.h; 0 = not measured yet */
     mono_ns delay; /* what timeouts should take for the round trip: more than `rtt` under strain */
     mono_ns since; /* up since, on uv_hrtime()'s clock */
-    bool is_relayed;  /* it passes through a manager */
-    bool is_outgoing; /* this node has dialled it */
+    bool is_relayed;  /* the link passes through a manager */
+    bool is_outgoing; /* this node dialled the peer */
     uint64_t bytes_in, bytes_out;
     size_t queued;  /* bytes waiting to be sent */
     size_t streams; /* open */

@@ -7,7 +7,7 @@
 
 /* "SM", in the place of the first length: the connection is for the copy of a mirrored volume. */
 #define RECORD_MIRROR_MARK 0x534d
-/* "SH": the same, but the mirror has dialled its holder. */
+/* "SH": as RECORD_MIRROR_MARK, for a connection from the mirror to its holder. */
 #define RECORD_HOLDER_MARK 0x5348
 
 /* The tag follows the `len` bytes. */

@@ -154,8 +154,9 @@ static int fill_volume(const struct container *c, const struct container_mount *
     return rc;
 }
 
-/* Compose creates all containers before it starts any, so an image's empty folder never takes a volume back from the
- * owner that another container has given it. */
+/* Gives the volume the owner of the image's empty folder, but only while the volume is empty and
+ * owned by root. This matches Compose, which creates all containers before it starts any, and so
+ * never resets an owner that another container has set. */
 static int take_first_owner(int image_fd, const char *volume, struct errmsg *f)
 {
     const int fd = open(volume, O_RDONLY | O_DIRECTORY | O_CLOEXEC);

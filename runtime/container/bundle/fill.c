@@ -1,4 +1,5 @@
-/* Collects what runtime/volume/sent_files.h needs for one mount, and tells the container's log of the files that stay. */
+/* Prepares the arguments of sent_files_apply() for one mount, and notes in the container's log
+ * which files were not updated. */
 #include "runtime/container/bundle/fill.h"
 
 #include <errno.h>
@@ -90,7 +91,8 @@ static int make_subpath(int volume_fd, const char *subpath)
     return rc;
 }
 
-/* The lock is on the directory above the data, which no container can open. */
+/* Fills the volume under an exclusive lock. The lock is on the parent of the data directory,
+ * which no container can open. */
 static int apply_alone(const struct sent_files *s, const char *volume, const char *subpath,
                        struct errmsg *f)
 {

@@ -1,11 +1,12 @@
-/* runtime/container/bundle/fill.h - Gives a volume the files that its mount names by `fill_image`. */
+/* runtime/container/bundle/fill.h - Fills a volume from its mount's `fill_image`. */
 #ifndef RUNTIME_CONTAINER_BUNDLE_FILL_H
 #define RUNTIME_CONTAINER_BUNDLE_FILL_H
 
 #include "runtime/container/runtime_impl.h"
 
-/* `volume` is the directory of the volume of spec.mounts[index], and `root_fd` is the container's root file system.
- * It also makes the mount's subpath, as Docker makes the source of a bind. On a thread. */
+/* Fills the volume of spec.mounts[index], whose directory is `volume`. `root_fd` is the
+ * container's root file system. Also creates the mount's subpath, as Docker creates the source
+ * of a bind mount. Runs on a worker thread. */
 NODISCARD int bundle_fill_volume(const struct container *c, size_t index, int root_fd,
                                  const char *volume, struct errmsg *f);
 

@@ -226,8 +226,9 @@ void handle_service_inspect(struct request *r)
     reply_json(r, MHD_HTTP_OK, request_shown(r, &service_type, json));
 }
 
-/* `docker stack deploy` ignores `x-shoal`, so its specs lack the label of the key `survive`. Unlike
- * `docker service update`, it does not send the parameter registryAuthFrom. */
+/* Keeps `docker stack deploy` from dropping the labels that come from `x-shoal`, such as
+ * `survive`: it ignores that section. It is told apart from `docker service update` by the
+ * missing parameter registryAuthFrom. */
 static int keep_key_from_docker(struct request *r, const struct service *s,
                                 struct service_spec *spec)
 {

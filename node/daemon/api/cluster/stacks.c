@@ -202,8 +202,10 @@ static bool reset_warnings(struct request *r)
     return true;
 }
 
-/* Shoal's client before 0.14.0 ignores the key `survive`, and sends the same request as 0.14.0 does for a file
- * without the key. A rollback has the specs of a revision, and other programs write their specs themselves. */
+/* Preserves the `survive` setting when an old Shoal client deploys. Clients before 0.14.0 ignore
+ * that key, and their request looks like that of 0.14.0 for a file without it. Rollbacks are
+ * exempt because their specs come from a revision, and other programs because they write their
+ * own specs. */
 static int keep_key(struct request *r, struct stack_request *request)
 {
     struct str_list texts = { 0 };
@@ -224,8 +226,8 @@ static int admit_request(struct request *r, struct stack_request *request, uint6
     struct admit a = { 0 };
     int rc = keep_key(r, request);
 
-    /* This needs the same role as POST /volumes/rewind. It is checked first, so that no error
-     * reveals a volume. */
+    /* A deploy that rewinds volumes needs the same role as POST /volumes/rewind. It is checked
+     * first, so that no error reveals a volume. */
     if (request->rewind.count > 0 && !role_includes(r->role, ACCESS_ADMIN))
         return errmsg_set(&r->err, ERR_FORBIDDEN,
                           "Rewind: a rollback with data needs the role admin");

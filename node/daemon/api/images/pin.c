@@ -33,7 +33,9 @@ struct pin {
     char names[PLATFORMS_MAX][2][33]; /* architecture and os, for `platforms` */
     char image[256];                  /* the name being resolved, for a warning */
     unsigned next_described; /* the next container whose image is asked for its declared volumes */
-    char volumes[TASK_CONTAINERS_MAX][VOLUMES_LEN_MAX]; /* paths, each with a NUL; then "" */
+    /* The volume paths that each container's image declares: NUL-terminated strings, ended by
+     * "". */
+    char volumes[TASK_CONTAINERS_MAX][VOLUMES_LEN_MAX];
 };
 
 /* False: there are too many. */
@@ -340,14 +342,16 @@ static bool has_image(const struct service *s, const char *image)
     return is_found;
 }
 
-/* Copies the next image that the service does not have so far. False: none is left. */
+/* Writes to `out` the next image in `task` that the service does not use yet. Returns false if
+ * there is none. */
 static bool next_new_image(struct pin *p, const struct service *now, const struct task_spec *task,
                            char out[OBJECT_TEXT_LEN_MAX + 1])
 {
     struct sidecar_list sidecars;
 
     out[0] = '\0';
-    IGNORE(sidecars_read(task, &sidecars, &(struct errmsg){ "" })); /* advance() has read them */
+    /* advance() has already validated the sidecars. */
+    IGNORE(sidecars_read(task, &sidecars, &(struct errmsg){ "" }));
     for (; p->next_described <= sidecars.count; p->next_described++) {
         const char *image = image_of(task, &sidecars, p->next_described), *at = strchr(image, '@');
 
@@ -380,7 +384,8 @@ static int name_volumes(struct request *r, const struct pin *p, const struct ser
     return rc;
 }
 
-/* As advance(), for a spec whose images are pinned. */
+/* Looks up the volumes that the spec's pinned images declare, and names them. The result means
+ * the same as that of advance(). */
 static bool keep_volumes(struct request *r, struct pin *p, const struct service *now,
                          struct service_spec *spec)
 {

@@ -420,7 +420,8 @@ static int print_operations(struct metrics *m, const struct store *s)
 /* --- For tests: is_settled in tests/e2e/lib_cluster.sh reads these */
 
 #ifdef SHOAL_DCHECK
-/* A task whose node is down stays as it is until the node returns. */
+/* Whether the task is still starting or stopping. A task on a node that is down does not count,
+ * because it cannot progress until the node returns. */
 static bool is_under_way(const struct store *s, const struct task *t)
 {
     const struct node *n = store_node(s, &t->node_id);

@@ -59,32 +59,31 @@ FIELDS_STRUCT(points_command, POINTS_COMMAND_FIELDS);
 FIELDS_ENUM(rewind_outcome, REWIND_OUTCOME_LIST);
 
 /* A node's report on its copy's points. Fields 2 to 7 are set only during a rewind. */
-#define POINTS_STATUS_FIELDS(X, S)                                                    \
-    X(S, 1, TIME, ANY, oldest, NULL, OPTIONAL)                                        \
-    /* A point that matches the current contents of the block image. */               \
-    X(S, 2, TIME, ANY, current, NULL, OPTIONAL)                                       \
-    X(S, 3, BOOL, ANY, has_target, NULL, OPTIONAL)                                    \
-    X(S, 4, BOOL, ANY, has_origin, NULL, OPTIONAL)                                    \
-    /* An upper bound on the bytes that the rewind writes. */                         \
-    X(S, 5, U64, ANY, rewind_len, NULL, OPTIONAL)                                     \
-    /* There is no room to save the data that the rewind overwrites. */               \
-    X(S, 6, BOOL, ANY, lacks_room, NULL, OPTIONAL)                                    \
-    X(S, 7, ENUM, rewind_outcome, outcome, NULL, OPTIONAL)                            \
-    /* The last `mark_at` whose point is on the holder's disk. */                     \
-    X(S, 8, TIME, ANY, mark_served, NULL, OPTIONAL)                                   \
-    /* The `mark_served` point by the holder's clock; 0: there was no room for it. */ \
-    X(S, 9, TIME, ANY, mark_time, NULL, OPTIONAL)                                     \
-    /* This copy has yet to fetch earlier points from the other copy. */              \
-    X(S, 10, BOOL, ANY, lacks_past, NULL, OPTIONAL)                                   \
-    /* The number of damaged point files, summed over both copies. */                 \
-    X(S, 11, U32, ANY, damaged, NULL, OPTIONAL)                                       \
-    X(S, 12, U64, ANY, used, NULL, OPTIONAL) /* bytes */                              \
-    /* The predicted time span of the points that fit into the space. */              \
-    X(S, 13, DURATION, RANGE(0, INT64_MAX), reach, NULL, OPTIONAL)                    \
-    /* The predicted bytes needed to keep points for the whole `keep` period. */      \
-    X(S, 14, U64, ANY, needed, NULL, OPTIONAL)                                        \
-    /* The copy's process, which may be an older version than its daemon, supports \
-     * `mark_served`. */  \
+#define POINTS_STATUS_FIELDS(X, S)                                                        \
+    X(S, 1, TIME, ANY, oldest, NULL, OPTIONAL)                                            \
+    /* A point that matches the current contents of the block image. */                   \
+    X(S, 2, TIME, ANY, current, NULL, OPTIONAL)                                           \
+    X(S, 3, BOOL, ANY, has_target, NULL, OPTIONAL)                                        \
+    X(S, 4, BOOL, ANY, has_origin, NULL, OPTIONAL)                                        \
+    /* An upper bound on the bytes that the rewind writes. */                             \
+    X(S, 5, U64, ANY, rewind_len, NULL, OPTIONAL)                                         \
+    /* There is no room to save the data that the rewind overwrites. */                   \
+    X(S, 6, BOOL, ANY, lacks_room, NULL, OPTIONAL)                                        \
+    X(S, 7, ENUM, rewind_outcome, outcome, NULL, OPTIONAL)                                \
+    /* The last `mark_at` whose point is on the holder's disk. */                         \
+    X(S, 8, TIME, ANY, mark_served, NULL, OPTIONAL)                                       \
+    /* The `mark_served` point by the holder's clock; 0: there was no room for it. */     \
+    X(S, 9, TIME, ANY, mark_time, NULL, OPTIONAL)                                         \
+    /* This copy has yet to fetch earlier points from the other copy. */                  \
+    X(S, 10, BOOL, ANY, lacks_past, NULL, OPTIONAL)                                       \
+    /* The number of damaged point files, summed over both copies. */                     \
+    X(S, 11, U32, ANY, damaged, NULL, OPTIONAL)                                           \
+    X(S, 12, U64, ANY, used, NULL, OPTIONAL) /* bytes */                                  \
+    /* The predicted time span of the points that fit into the space. */                  \
+    X(S, 13, DURATION, RANGE(0, INT64_MAX), reach, NULL, OPTIONAL)                        \
+    /* The predicted bytes needed to keep points for the whole `keep` period. */          \
+    X(S, 14, U64, ANY, needed, NULL, OPTIONAL)                                            \
+    /* The copy's process, which may be older than its daemon, supports `mark_served`. */ \
     X(S, 15, BOOL, ANY, confirms_marks, NULL, OPTIONAL)
 FIELDS_STRUCT(points_status, POINTS_STATUS_FIELDS);
 

@@ -26,7 +26,8 @@
 #include "node/shared/object/volume_mirror.h"
 
 #define RECURS_NS MINUTES(15) /* a recurring problem ends only after it has been gone this long */
-/* A problem that a node reports must last this long, so that several reports confirm it. */
+/* A problem that a node reports is recorded only after lasting this long, so that several reports
+ * confirm it. */
 #define REPORTED_NS ((int64_t)timer_scaled(20 * NS_PER_S))
 #define RESTART_NS  SECONDS(45) /* a service that was stopped on purpose may be away this long */
 #define ISSUING_NS  MINUTES(3)  /* a new HTTPS certificate may take this long */

@@ -11,8 +11,8 @@
 #define SYNC_RETRY_NS   (1 * NS_PER_S)
 #define QUEUES_POLL_NS  (5 * NS_PER_MS)
 #define MEMORY_RETRY_NS (1 * NS_PER_S)
-/* A drained leader waits this long to hand over, so that a second election does not delay a
- * failover. */
+/* A drained leader waits this long before it transfers the leadership. It may just have been
+ * elected after a node's loss, and a second election would delay the failover. */
 #define RELIEF_WAIT_NS (30 * NS_PER_S)
 
 /* --- Gaining and losing leadership */

@@ -40,7 +40,7 @@ struct manager {
     bool is_demoted;   /* says its assignment */
     struct id served_by;
     mono_ns change_retry_at;
-    mono_ns relief_at; /* when this drained leader hands over; 0: it has no successor */
+    mono_ns relief_at; /* when this drained leader transfers the leadership; 0: no successor */
 
     struct map routes; /* raft id -> struct id *, learned from messages */
     struct raft_lateness lateness;

@@ -36,7 +36,8 @@ static bool uses_secret(const struct store *s, const struct volume *v, const str
                               id_equal(&b->job->command.credentials_id, id));
 }
 
-/* A stack keeps its previous keys until those of its labels have opened the repository. */
+/* Whether the backups of the spec's stack still use the secret `name`. After the labels name new
+ * secrets, a stack keeps the previous ones until the new ones have opened the repository. */
 static bool stack_keeps_secret(const struct store *s, const struct service_spec *spec,
                                const char *name)
 {

@@ -10,7 +10,7 @@
 #include "node/shared/https/hosts.h"
 #include "overlaynet/address/ip.h"
 
-#define ADDRESS_LEN_MAX 64 /* as in struct floating_address */
+#define ADDRESS_LEN_MAX 64 /* the limit of the address field in struct floating_address */
 
 static bool read_name(const char *text, char out[ADDRESS_LEN_MAX + 1])
 {

@@ -84,7 +84,7 @@ NODISCARD int check_may_promote(struct admit *a, const struct node *n);
 
 /* host_access.c */
 NODISCARD int check_mirror_labels(struct admit *a, const struct service_spec *spec);
-/* Refuses a size that some node may be unable to read. */
+/* Refuses a size that is spelled in a way that older nodes cannot parse, such as "20 GB". */
 NODISCARD int check_size_spellings(struct admit *a, const struct service_spec *spec);
 /* Refuses a spec that begins to ask for a mirror which its nodes cannot mount. `self` is the service's ID. */
 NODISCARD int check_mirror_nodes(struct admit *a, const struct service_spec *spec,

@@ -50,9 +50,9 @@ int admit_volume_unbind(struct admit *a, const char *name)
 }
 
 /* The label has an effect only on a volume that gets a claim. */
-/* Refuses a size such as "20 GB" or "20Gi" while the nodes run different versions. Versions before
- * 0.15 cannot parse it, and would treat the label as absent. If all nodes run the same version,
- * that is this version, which can. */
+/* Refuses a size spelled like "20 GB" or "20Gi" while the nodes run different versions. Versions
+ * before 0.15 cannot parse that spelling, and would ignore the label. If all versions are equal,
+ * every node runs this code and can parse it. */
 static int check_spelling(struct admit *a, const struct str_map *map, const char *key)
 {
     const char *size = str_or_empty(str_map_get(map, key)), *version = NULL;

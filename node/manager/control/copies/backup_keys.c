@@ -47,8 +47,8 @@ static bool is_testing(const struct plan *p, const struct volume *v)
            backup_keys_hash(p->store, &job->command.settings) == v->protection.keys.wanted;
 }
 
-/* Returns whether the new keys work. Before the first backup, a missing repository is not a
- * failure. */
+/* Records the result of the job that has tested the new keys, drops the job, and returns whether
+ * the keys work. Before the first backup, a missing repository is not a failure. */
 static bool take_result(struct plan *p, struct volume *v)
 {
     const char *error = str_or_empty(v->backup.job->error);
@@ -91,7 +91,8 @@ void backup_keys_follow(struct plan *p, struct volume *v, struct backup_settings
     const struct backup_settings *present = v->backup.settings;
     struct keys_test *t = &v->protection.keys;
     const uint64_t keys = backup_keys_hash(p->store, wanted);
-    uint64_t accepted = keys; /* earlier_backups.c tests the keys of a new repository */
+    /* For a new repository the keys are accepted here, because earlier_backups.c tests them. */
+    uint64_t accepted = keys;
 
     if (present != NULL && strcmp(present->repository, wanted->repository) == 0)
         accepted = t->accepted != 0 ? t->accepted : backup_keys_hash(p->store, present);

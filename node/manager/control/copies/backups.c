@@ -427,8 +427,9 @@ static bool keeps_points(const struct volume *v)
     return volume_is_mirrored(v) && points_are_kept(&v->mirror->points);
 }
 
-/* Returns the ID of the snapshot that the job has saved, or "" if it is not known. A snapshot has the time
- * at which restic started, which is any time after the data was taken. The list is sorted by time. */
+/* Returns the ID of the snapshot that the job has saved, or "" if it is not known. A snapshot is
+ * dated when restic starts, which is after the job has captured the data. The list is sorted by
+ * time, so take the first snapshot at or after `taken_at`. */
 static const char *saved_snapshot(const struct volume_backup *b)
 {
     if (!str_is_empty(b->job->error))
@@ -439,7 +440,8 @@ static const char *saved_snapshot(const struct volume_backup *b)
     return "";
 }
 
-/* The holder has taken a point for the backup by itself. */
+/* Adds a mark (a named entry in the volume's history of points) for the backup. No point is
+ * requested, because the holder has already taken one for the backup. */
 static void mark_backup(struct plan *p, struct volume *v)
 {
     const wall_ns taken_at = v->backup.job->taken_at;
@@ -498,7 +500,8 @@ static void finish(struct plan *p, struct volume *v)
 
 /* --- Reconcile passes */
 
-/* The tasks stop only once the nodes have allocated the size that the files need. */
+/* Returns the next step of a restore whose files have been fetched, or an error. The tasks are
+ * stopped only once the volume is large enough for the files. */
 static int decide_fetched(const struct volume *v, struct errmsg *why)
 {
     const int rc = installation_check_room(v, why);
@@ -681,7 +684,8 @@ bool backup_follow_schedule(struct plan *p, const struct volume *v)
 {
     if (v->backup.drop_at != 0)
         return drop_claim_of_job(p, v);
-    /* A backup that is due waits up to GIVE_WAY_NS for a move or a rewind, and only then counts as failed. */
+    /* Begin the scheduled backup when it is due. If a move or a rewind blocks it, delay the attempt
+     * by up to GIVE_WAY_NS, so that it does not fail at once. */
     if (v->backup.job == NULL && v->backup.next_at != 0 &&
         plan_is_due(p, v->backup.next_at +
                            (volume_may_begin(p->store, v, ACTIVITY_BACKUP) ? 0 : GIVE_WAY_NS)) &&

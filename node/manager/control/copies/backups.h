@@ -13,7 +13,8 @@ void backup_configure(struct plan *p, struct volume *v, const struct backup_sett
 
 wall_ns backup_next_time(const char *schedule, wall_ns now); /* 0: never */
 
-/* Changes with the repository, the host key, and the versions of the two secrets. Never 0. */
+/* Returns a hash of the repository, the host key, and the versions of the password and credentials
+ * secrets. Never returns 0. */
 uint64_t backup_keys_hash(const struct store *s, const struct backup_settings *settings);
 
 /* --- Requests. An error is explained in `why`; the plan is then to be dropped. `on` NULL: the holder if

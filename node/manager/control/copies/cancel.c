@@ -72,8 +72,8 @@ static int cancel_change_of_mirror(struct plan *p, struct volume *v, enum activi
 {
     struct volume_mirror *m = v->mirror;
 
-    /* Only the holder knows whether it still has the image, so the holder must undo the
-     * extraction. Restoring the size in its command asks for that. */
+    /* The holder is already extracting the image into plain files. Only the holder knows whether
+     * the image still exists, so ask it to undo the work, by requesting the image's size again. */
     if (a == ACTIVITY_UNMIRRORING && m->phase == MIRROR_EXTRACTING) {
         m->size = m->set.size;
         return 1;

@@ -134,8 +134,8 @@ static void match_command(void *ctx, const struct id *node, const struct copy_co
     /* Nodes before 0.15 drop this field. */
     as_read.may_grow = command->may_grow && m->command->may_grow;
     as_read.epoch = m->command->epoch == 0 ? 0 : command->epoch; /* nodes before 0.7 drop it */
-    /* Installing ends only with a report, so the report on an install must match even if the node was
-     * downgraded meanwhile. The fields that an older node might drop are therefore not compared. */
+    /* An installation ends only when its report matches the command, and the node may have been
+     * downgraded meanwhile. So do not compare the fields that an older node might drop. */
     if (command->action == COPY_INSTALL)
         as_read.set = m->command->set;
     if (command->action == COPY_INSTALL && command->backup != NULL && m->command->backup != NULL)
@@ -213,8 +213,8 @@ static void note_obstacle(struct plan *p, const struct volume *seen, const struc
     }
 }
 
-/* Records why a node cannot set its old data aside. Only one leftover's obstacle is kept at a
- * time. */
+/* Records why a node cannot set aside a leftover, which is outdated data of the volume. The volume
+ * stores this error for only one leftover at a time. */
 static void note_leftover_obstacle(struct plan *p, const struct volume *seen, const struct node *n,
                                    const struct copy_report *r)
 {

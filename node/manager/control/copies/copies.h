@@ -37,12 +37,14 @@ NODISCARD int removal_cancel(struct plan *p, const struct volume *v, struct errm
 /* For a plan that is never stored, and in which the holder of the mirrored volume is down. Fails the volume's
  * group over if a report of its mirror would, and counts the volumes as mounted on their new holder. */
 NODISCARD int mirror_rehearse_failover(struct plan *p, const struct volume *v, struct errmsg *why);
-/* Whether flushes would go on once the holder has asked the managers to drop its mirror. */
+/* Predicts whether the holder could continue to complete flushes after losing its mirror, by
+ * simulating its request to drop the mirror. Changes nothing. */
 bool mirror_rehearse_going_alone(const struct volume *v);
 
 /* --- Drains */
 
-/* Whether mirrors, standby copies and last copies are to leave the node. Accepts NULL. */
+/* Whether a drain should move the stored copies off node `n`: mirrors, standby copies, and data
+ * that no other node has. `n` may be NULL. */
 bool drain_moves_copies(const struct store *s, const struct node *n);
 
 /* Tells whether the drain of `n` still has to replace a mirror or standby copy of `v`. Unless the answer is

@@ -41,8 +41,8 @@ static const struct node_step *reboot_step_of(const struct store *s, const struc
 
 /* --- Volumes that the node holds */
 
-/* A claim does not record whether its volume is a cache, so the newest task that has mounted the
- * volume on the holder decides. */
+/* Whether the volume is used as a cache. Its claim (its record in the store) does not say, so this
+ * looks at the newest task that has mounted the volume on the holder. */
 bool claim_is_cache(const struct store *s, const struct volume *v)
 {
     const struct task *last = NULL;
@@ -76,7 +76,7 @@ static size_t load_of(const struct plan *p, const struct node *n)
 struct rank {
     bool has_failed;    /* the last move there failed, and a retry would fail too */
     bool lacks_room;    /* no space for a new mirror, or writes would wait for one */
-    bool awaits_reboot; /* its reboot is still to come, and would move the volume again */
+    bool awaits_reboot; /* the node is yet to be rebooted, which would move the volume again */
     bool needs_copy;    /* false on the mirror's node, which has the data already */
     /* For a mirrored volume: the rating of the target paired with the current holder. */
     struct pair_rating pair;

@@ -82,7 +82,8 @@ static void take_result(struct plan *p, struct volume *v)
     backup_drop_job(v);
 }
 
-/* A listing is due when backups are first set, before each scheduled backup, and some time after a failed listing. */
+/* Whether to list the repository now, to look for earlier backups. That is due when backups are
+ * first configured, before each scheduled backup, and some time after a failed listing. */
 static bool is_look_due(struct plan *p, const struct volume *v)
 {
     const struct volume_protection *own = &v->protection;

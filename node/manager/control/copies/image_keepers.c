@@ -19,10 +19,11 @@
 #include "node/manager/control/plan/nodes.h"
 
 #define KEEPERS 2
-/* After this many nodes have failed to fetch an image, its source is the likely cause, and no
- * further node tries. */
+/* After this many nodes have failed to fetch an image, no further node tries, because the sending
+ * node is probably at fault. */
 #define FAILED_KEEPERS_MAX 3
-/* How much each check of one image on one node lengthens the pause before the next pass. */
+/* The pause between two passes grows with the work done: by this much for each check of an image on
+ * a node, and for each service. */
 #define PAUSE_PER_CHECK_NS   (10 * NS_PER_US)
 #define PAUSE_PER_SERVICE_NS (200 * NS_PER_US)
 
@@ -54,7 +55,8 @@ static enum claim_to_keep claim_of(const struct node *n, const struct needed_ima
     if (is_keeper)
         return image_failure_find(&n->description.images, need->key) != NULL ? HAS_FAILED
                                                                              : FETCHES_IT;
-    /* A layer needs twice its size while it arrives. */
+    /* Rule out a node whose disk is failing or too full. A fetch temporarily needs twice the
+     * image's size. */
     if (n->description.problems.disk_full || node_disk_fails(n) ||
         (original != NULL &&
          node_room_for(n, 2 * MIN(original->size, UINT64_MAX / 2)) == ROOM_LACKING))
@@ -182,7 +184,8 @@ static void add_keeper(struct pass *w, const struct node *n, struct needed_image
                                       .base_of = need->base_of };
 }
 
-/* Chooses keepers among the nodes that can store the copy of `source`. */
+/* Chooses the nodes that must keep the image, among those that can store the copy that node
+ * `source` has, and adds them to the pass. */
 static void add_keepers(struct pass *w, struct needed_image *need, const struct node *source,
                         bool takes_tag)
 {
@@ -230,7 +233,9 @@ static void keep_image(struct pass *w, struct needed_image *need)
             w->plan->err = -ENOMEM;
         return;
     }
-    if (store_count(s, OBJECT_NODE) == 1) /* a node never removes the last copy by itself */
+    /* A single node needs no keepers, because a node never removes an image's last copy by
+     * itself. */
+    if (store_count(s, OBJECT_NODE) == 1)
         return;
     STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
         takes_tag = takes_tag || image_tag_is_leaving(s, need, n);
@@ -262,8 +267,9 @@ static void write_node(struct plan *p, const struct id *id, const struct kept_im
     *n = copy;
 }
 
-/* Nodes forget what registries have answered, and nodes get replaced. So the store keeps those
- * answers in the record of the first manager, which cannot be removed. */
+/* Writes into each node's record which images it must keep. The first manager's record also gets
+ * the list of images known to be in a registry: nodes forget what registries have answered and get
+ * replaced, whereas a manager cannot be removed. */
 static void write_nodes(const struct pass *w)
 {
     bool has_manager = false;

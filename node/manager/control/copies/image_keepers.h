@@ -13,18 +13,20 @@ mono_ns image_keepers_reconcile(struct plan *p);
 
 bool image_keepers_may_change(const struct store_change *c);
 
-/* Whether a node has changed in nothing but its images. Accepts NULL. */
+/* Whether the two versions of a node's record differ only in their images. Accepts NULL. */
 bool node_changed_only_images(const struct node *before, const struct node *after);
 
 /* Whether the node can keep one of an image's two copies: it is up, is not drained, and lists
  * its images. */
 bool node_may_keep_images(const struct node *n);
 
-/* Whether only drained nodes have the image's tag, and the tag names that image on `n`. */
+/* Whether a drain would take the image's tag out of the cluster: the tag names this image on `n`,
+ * and only drained nodes have the tag. */
 bool image_tag_is_leaving(const struct store *s, const struct needed_image *need,
                           const struct node *n);
 
-/* Returns a node other than `source` that keeps the image or is about to. NULL: `why` has the obstacle. */
+/* Returns a node other than `source` that keeps a copy of the image or is about to. If there is
+ * none, returns NULL with the reason in `why`. */
 const struct node *image_next_keeper(const struct store *s, const struct needed_image *need,
                                      const struct node *source, struct errmsg *why);
 

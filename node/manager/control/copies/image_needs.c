@@ -82,8 +82,9 @@ static int add_service(struct omap *all, const struct service *s)
     return rc;
 }
 
-/* Only a node that has both images knows the base of a built one. The keepers of the base remember that
- * after the node has gone. */
+/* Takes the bases from two places. A node lists them only if it has both the built image and its
+ * base. Since that node may be gone, the records of the nodes that keep the base store the relation
+ * too. */
 int image_needs_bases(const struct store *s, const char *image, struct str_list *out)
 {
     const uint64_t key = image_key(image);

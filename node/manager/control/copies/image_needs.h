@@ -9,14 +9,15 @@
 #include "node/shared/store/store.h"
 
 struct needed_image {
-    uint64_t key;                          /* image_key() */
-    uint64_t base_of;                      /* the key of an image that was built from it; or 0 */
+    uint64_t key; /* image_key() of `reference` */
+    /* the key of an image that was built from this image, or 0 */
+    uint64_t base_of;
     char service[OBJECT_NAME_LEN_MAX + 1]; /* a service that needs the image */
     char reference[];
 };
 
-/* Fills a zeroed map from references to records, which the caller frees with omap_free_records(), also
- * after an error.  -ENOMEM */
+/* Fills the zeroed map `out` with all needed images: reference -> struct needed_image. The caller
+ * frees it with omap_free_records(), also after an error. -ENOMEM */
 NODISCARD int image_needs_read(const struct store *s, struct omap *out);
 
 /* Appends the images that a task needs to start.  -ENOMEM */

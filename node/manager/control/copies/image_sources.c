@@ -13,7 +13,7 @@
 
 /* --- Facts */
 
-/* A host name matches with and without its domain. */
+/* Whether `host` is the node's host name, with or without a domain appended. */
 static bool is_named(const struct node *n, const char *host)
 {
     const char *name = str_or_empty(n->description.hostname);
@@ -42,8 +42,9 @@ static bool is_address_of_cluster(const struct store *s, const char *host)
     return false;
 }
 
-/* Returns whether the registry may be a service of this cluster. Any name may lead to a
- * published port, and a wrong guess only costs a second copy of an image. */
+/* Returns whether the registry at `host` and `port` may be a service of this cluster. A published
+ * port matches whatever the host is, since any name may resolve to a node. A false match only costs
+ * a second copy of an image. */
 static bool may_be_service(const struct store *s, const char *host, uint64_t port)
 {
     struct https_host served;
@@ -129,11 +130,12 @@ bool image_suits_node(const struct node *from, const struct node *to, uint64_t k
 
 /* --- The outlook */
 
-/* One example of each kind of node that would remain after the loss; NULL if there is none. */
+/* The result of searching the surviving nodes for an image. Each field is one node of its kind, or
+ * NULL. The target is the node that needs the image. */
 struct findings {
     const struct node *source;   /* it has the image, and the target can fetch it there */
     const struct node *absent;   /* it has the image, but is down */
-    const struct node *unlisted; /* it may have the image */
+    const struct node *unlisted; /* its images are not all listed, so it may have the image */
     const struct node *cut_off;  /* it has the image, but no link to the target */
     const struct node *unsuited; /* it has the image for another architecture */
     const struct node *fetching; /* it was told to keep the image */

@@ -19,12 +19,12 @@ bool node_has_image(const struct store *s, const struct node *n, uint64_t key);
 /* Whether other nodes can fetch images from this node's daemon. */
 bool node_serves_images(const struct node *n);
 
-/* Whether `to` can store `from`'s copy of the image with this key. */
+/* Whether node `from` has the image `key` in a form that suits the architecture of node `to`. */
 bool image_suits_node(const struct node *from, const struct node *to, uint64_t key);
 
 struct image_question {
-    const char *image;         /* as a spec names it */
-    const struct node *lost;   /* NULL: none */
+    const char *image;         /* the image reference, as written in a service's spec */
+    const struct node *lost;   /* the node that is assumed to be lost, or NULL */
     const struct node *target; /* the node that would run the task */
     /* Whether two nodes still have a link, direct or relayed, after the loss. If NULL, all nodes
      * count as linked. */

@@ -98,16 +98,20 @@ int adoption_decide(const struct plan *p, const struct volume *v, struct errmsg 
 void adoption_failed(struct plan *p, struct volume *v);
 
 /* installation.c */
-/* Fails unless the node and all managers have CAPABILITY_UNDO. */
+/* Fails unless the node and all managers are new enough to undo a cancelled activity
+ * (CAPABILITY_UNDO). */
 NODISCARD int check_undoes(const struct plan *p, const struct id *node, struct errmsg *why);
 struct installation installation_begin(struct plan *p, const struct volume *v,
                                        const struct id *node);
 void installation_note_need(struct plan *p, const struct volume *v, const struct copy_report *r);
-/* Whether the volume was too small, and has or is about to get the needed size. */
+/* Whether a mirrored volume that was too small for the files of a restore or adoption has grown to
+ * the needed size, or is about to. */
 bool installation_gets_room(const struct volume *v);
-/* Returns 1 if the images have the needed size, 0 if they are about to, or an error. */
+/* Checks that the volume is large enough for the files of its restore or adoption. Returns 1 if it
+ * is, 0 if it is about to grow, or ERR_CONFLICT if it cannot grow. */
 NODISCARD int installation_check_room(const struct volume *v, struct errmsg *why);
-/* Whether the volume may be unmounted to grow. Its holder does not install meanwhile. */
+/* Whether the volume may be unmounted to grow during its restore or adoption. The holder installs
+ * no files meanwhile. */
 bool installation_may_remount(const struct plan *p, const struct volume *v);
 void installation_reconcile(struct plan *p, const struct volume *v);
 
@@ -129,15 +133,16 @@ void earlier_backups_configure(struct plan *p, struct volume *v, const struct ba
 void earlier_backups_list(struct plan *p, struct volume *v);
 void earlier_backups_drop_listing(struct volume *v);
 
-/* backup_keys.c, for the same volumes. Until the new keys have opened the repository,
- * backup_keys_follow() puts the previous keys into `wanted`, which borrows the strings. */
+/* backup_keys.c: tests a changed password, credentials or host key before backups use them. Until
+ * the new keys have opened the repository, backup_keys_follow() puts the previous keys into
+ * `wanted`, which borrows the strings. `v` must be as for earlier_backups.c above. */
 void backup_keys_follow(struct plan *p, struct volume *v, struct backup_settings *wanted);
 void backup_keys_forget(struct volume *v);
 
 /* backups.c */
 /* Whether the volume's data is no longer the data from which its backups were made. */
 bool backup_has_other_data(const struct volume *v);
-/* The volumes of its tasks that can be backed up; `v` comes first. */
+/* Returns `v`, followed by the other volumes of its tasks that can be backed up. */
 struct group group_by_backups(struct plan *p, const struct volume *v);
 /* Copies `like`, and adds the ids of the secrets and what the volume knows. */
 NODISCARD int backup_begin(struct plan *p, const struct id *volume, enum backup_step step,

@@ -58,7 +58,8 @@ void installation_note_need(struct plan *p, const struct volume *seen, const str
         (v = plan_edit_volume(p, &seen->id)) == NULL)
         return;
     ((struct installation *)unconst(volume_installation(v)))->needed_size = needed;
-    v->mirror->refused_size = 0; /* the disks may have room by now */
+    /* Forget an earlier refusal to grow, because the disks may have room by now. */
+    v->mirror->refused_size = 0;
 }
 
 int installation_check_room(const struct volume *v, struct errmsg *why)
@@ -82,7 +83,7 @@ bool installation_may_remount(const struct plan *p, const struct volume *v)
            check_undoes(p, &v->node_id, &(struct errmsg){ "" }) == 0;
 }
 
-/* Clears the error that the volume was too small, also in the other volumes of its set. */
+/* Clears the error that the volume was too small, also in the volumes that are restored with it. */
 static void forget_obstacle(struct plan *p, struct volume *v)
 {
     struct volume *each;
@@ -102,7 +103,8 @@ static void forget_obstacle(struct plan *p, struct volume *v)
     str_clear(&v->backup.job->obstacle);
 }
 
-/* A node that was downgraded cannot undo, so it finishes the installation instead. */
+/* Withdraws the cancellation of a restore or adoption if its node was downgraded to a version that
+ * cannot undo it. That node finishes the installation instead. */
 static void follow_version(const struct plan *p, struct volume *v)
 {
     const bool adopts = volume_is_adopting(v);

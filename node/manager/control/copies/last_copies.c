@@ -38,7 +38,8 @@ static bool stays_up(const struct search *q, const struct id *node)
 
 /* --- Volumes */
 
-/* Returns whether the machine has joined again, as a new node. */
+/* Returns whether the holder's machine has rejoined under a new node ID: another node lists a
+ * volume with the same name and creation time. */
 static bool has_returned(const struct store *s, const struct volume *v)
 {
     struct store_iter it;
@@ -70,8 +71,9 @@ static bool has_last_copy_of(const struct search *q, const struct volume *v)
     if (holds ? v->state != VOLUME_BOUND || claim_is_cache(s, v)
               : !id_equal(mirror, &n->id) && !id_equal(standby, &n->id))
         return false;
-    /* A restore or adoption that waits for a down node ends only when the node is removed, so it
-     * must not block the removal. */
+    /* A down node has the last copy only if there is no other copy and no backup. A volume with a
+     * job or move in progress is exempt: a restore or adoption that waits for a down node ends only
+     * when the node is removed, so it must not block the removal. */
     if (node_is_down(n))
         return !is_other_member(s, n, holder) && !is_other_member(s, n, mirror) &&
                !is_other_member(s, n, standby) && v->backup.good_at == 0 &&
@@ -220,7 +222,8 @@ static void examine_image(const struct search *q, const struct needed_image *nee
     if (copy.kind == LAST_COPY_OF_TAG && !image_tag_is_leaving(s, need, n))
         return;
     describe_image(s, n, need, &copy);
-    /* No task needs the tag, so a tag that no other node can take does not block anything. */
+    /* Report the last copy of a tag only while it is being copied. No task needs the tag, so it
+     * must not block anything if no other node can take it. */
     if (copy.kind == LAST_COPY_OF_IMAGE || copy.is_being_copied)
         q->on_copy(q->ctx, &copy);
 }

@@ -20,15 +20,16 @@ struct last_copy {
     struct errmsg text; /* names the copy, and says what happens next or what a user can do */
 };
 
-/* `copy` is borrowed for the call. */
+/* The callback of last_copies_find(). `copy` is valid only during the call. */
 typedef void (*last_copy_found)(void *ctx, const struct last_copy *copy);
 
 /* Calls the callback for each last copy on the node, volumes first. -ENOMEM */
 NODISCARD int last_copies_find(const struct store *s, const struct node *n, last_copy_found on_copy,
                                void *ctx);
 
-/* Refuses to let a node go that has a last copy. The copies on the nodes in `leaving` do not count; it may
- * be NULL. `action` is a verb, such as "leave".  ERR_IN_USE, -ENOMEM */
+/* Fails if node `n` has the last copy of a needed volume or image. Copies on the nodes in
+ * `leaving`, which may be NULL, do not count. `action` is the verb for the error message, such as
+ * "leave". ERR_IN_USE, -ENOMEM */
 NODISCARD int last_copies_check(const struct store *s, const struct node *n,
                                 const struct id_list *leaving, const char *action,
                                 struct errmsg *why);

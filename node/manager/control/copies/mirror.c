@@ -213,7 +213,8 @@ static int request_verification(struct volume *v, const struct mirror_request *r
     return 0;
 }
 
-/* Handles a request to delete the points that are set aside. */
+/* Handles a request to delete the points that are set aside, that is, kept for a while after the
+ * volume's limits for points were lowered. */
 static int request_free_points(const struct plan *p, struct volume *v,
                                const struct mirror_request *r, struct errmsg *why)
 {
@@ -229,7 +230,8 @@ static int request_free_points(const struct plan *p, struct volume *v,
             why, ERR_CONFLICT,
             "none of its points are set aside; to keep fewer, lower the label " LABEL_VOLUME_REWIND
             " first");
-    /* Points that have expired go once nothing needs them: see protection.c. */
+    /* If a deploy still needs the points, only let them expire now. protection.c deletes them once
+     * nothing needs them. */
     if (activity_meets(p->store, v, ACTIVITY_POINTS_FREEING, ACTIVITY_PIN) == ENCOUNTER_QUEUED)
         v->mirror->points.aside.until = p->now.wall;
     else
@@ -531,8 +533,9 @@ void mirror_reconcile(struct plan *p, const struct id *volume)
         return;
     }
     rewind_reconcile(p, v);
-    /* While the in-sync list is in doubt, the holder's image may be outdated, and must not be resized or
-     * converted. A volume that has no image yet is exempt. */
+    /* Advance a resize or conversion, unless the nodes have yet to confirm which copies are in
+     * sync: the holder's image might then be outdated. A volume that has no image yet need not
+     * wait. */
     if (!mirror_is_in_doubt(m) || !mirror_copy_is_made(&m->set.holder))
         step_phase(p, v);
     /* The former mirror is deleted only once the new mirror is in sync and has the points. If the holder is lost

@@ -27,7 +27,7 @@ bool mirror_can_swap_with(const struct plan *p, const struct volume *v, const st
 bool mirror_may_be_replaced(const struct plan *p, const struct volume *v);
 void mirror_replace(struct plan *p, struct volume *v, struct id node);
 void mirror_abandon(struct plan *p, struct volume *v, struct id node);
-/* Forgets which relays the former holder needed. */
+/* Forgets which nodes the holder could reach only through a relay. */
 void mirror_forget_relays(struct volume_mirror *m);
 
 /* gather.c */
@@ -69,7 +69,8 @@ NODISCARD int mirror_force_failover(struct plan *p, const struct volume *v, stru
 
 /* points.c */
 void points_follow_copy(struct volume_mirror *m, const struct mirror_status *s, bool holds);
-/* Whether the holder is fetching points that only the mirror has. */
+/* Whether one copy is fetching earlier points from the other. mirror_has_more_past(): the holder
+ * fetches from the mirror. mirror_fetches_past(): the mirror fetches from the holder. */
 bool mirror_has_more_past(const struct volume_mirror *m);
 bool mirror_fetches_past(const struct volume_mirror *m);
 

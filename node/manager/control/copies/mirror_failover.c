@@ -72,10 +72,10 @@ static void forget_views(struct volume_mirror *m, bool is_exchange)
     str_clear(&m->missing);
 }
 
-/* Moves the claim to the node that the in-sync list now names as the holder. `is_whole` means that the new
- * holder has every acknowledged write. In that case the standby copy continues to be refreshed. If
- * writes were lost, older copies may be the only copies that have those writes, so pending
- * deletions are withdrawn. */
+/* Binds the volume to the node that the in-sync list now names as the holder. `is_whole` means that
+ * the new holder has every acknowledged write; the standby copy then continues to be refreshed.
+ * Otherwise the lost writes may exist only in older copies, so pending deletions of copies are
+ * withdrawn. */
 static void hand_over(struct plan *p, struct volume *v, bool is_whole)
 {
     const struct id former = v->node_id;
@@ -601,8 +601,9 @@ static void follow_holder(struct plan *p, struct volume *v, const struct mirror_
     follow_file_system(m, s);
     if (s->wish != WISH_NONE)
         two_machines_doubt_mirror(p, v);
-    /* An in-sync list in doubt may be outdated, so the holder's requests are not granted. If neither node has
-     * an image any more, the doubt could never end, and the mirror is given up. */
+    /* Grant no request of the holder until the nodes have confirmed the in-sync list, which may be
+     * outdated. If neither node has an image any more, they can never confirm it, so give up the
+     * mirror. */
     if (mirror_is_in_doubt(m)) {
         if (s->is_lost && !m->of_mirror.is_in_doubt && m->of_mirror.room == 0)
             mirror_give_up(p, v,
@@ -689,8 +690,9 @@ static void refuse_unmount(struct plan *p, struct volume_mirror *m, const char *
     copy_set_error(p, &m->failure, error);
 }
 
-/* Handles the result of converting the holder's image back to plain files. If a user has cancelled that, but the holder
- * had deleted its image already or is older than 0.15.0, the files are mirrored again. */
+/* Handles the result of converting the holder's image back to plain files. The conversion may
+ * finish although a user has cancelled it, if the holder had already deleted its image or is older
+ * than 0.15.0. The files are then mirrored again. */
 static void end_extracting(struct plan *p, struct volume *v, const char *error)
 {
     const uint64_t size = v->mirror->size;
@@ -734,7 +736,8 @@ static void take_status(struct plan *p, struct volume *v, const struct copy_repo
         view->is_in_doubt = false;
     view->is_connected = s->is_connected;
     view->is_whole = s->set.version != 0 && !s->is_partial;
-    view->room = MIN(s->room, MAX(m->size, m->set.size)); /* any excess is about to be released */
+    /* Cap the reported allocation at the volume's size: the node is about to release any excess. */
+    view->room = MIN(s->room, MAX(m->size, m->set.size));
     view->size = s->set.size;
     view->cannot_mount = s->cannot_mount;
     view->has_checksums = s->protocol >= 2;

@@ -33,14 +33,16 @@
 #include "node/manager/control/volumes/mirror_size.h"
 #include "node/shared/store/survey.h"
 
-/* A volume leaves a holder that has no room only once it is this full. That move restarts the
- * tasks, so it waits longer than the replacement of a mirror. */
+/* How full a volume must be before it moves off a holder whose disk has no room to grow it. The
+ * move restarts the tasks, so for volumes up to 16 GiB it comes later than the replacement of a
+ * mirror without room, which is due above 50 %. For larger volumes both are due above 70 % (see
+ * mirror_size.c). */
 #define HOLDER_LEAVES_AT_PERCENT 70
 
 /* --- Choosing */
 
 struct choice {
-    const struct node *node; /* NULL: none suits */
+    const struct node *node; /* NULL if no node is suitable */
     struct pair_rating rating;
 };
 
@@ -316,8 +318,9 @@ void mirror_forget_relays(struct volume_mirror *m)
     m->relayed_nodes = (struct id_list){ 0 };
 }
 
-/* Replaces a mirror that the holder reaches only through a relay. Nodes that have needed a relay
- * are remembered, because only an actual connection shows that for certain. */
+/* Replaces a mirror that the holder reaches only through a relay. The volume remembers the replaced
+ * node to avoid it later, because only an actual connection shows for certain that a relay is
+ * needed. */
 static void replace_relayed(struct plan *p, struct volume *v)
 {
     const struct id present = v->mirror->set.mirror.node_id;

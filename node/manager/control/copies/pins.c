@@ -29,7 +29,8 @@ static const struct point_pin *find_pin(const struct volume *v, const struct id 
     return NULL;
 }
 
-/* Returns NULL if memory is short. */
+/* Returns a writable version of `pin` in the plan's copy of the volume, or NULL if out of
+ * memory. */
 static struct point_pin *edit_pin(struct plan *p, const struct volume *seen,
                                   const struct point_pin *pin)
 {
@@ -70,7 +71,8 @@ int pin_request(struct plan *p, const struct rewind_target *point, const struct 
     return 0;
 }
 
-/* Fails unless the volume still has the pin, and its holder can read the points. */
+/* Fails unless the volume still keeps a point pinned for the deploy `owner`, and its holder can
+ * read the points. */
 static int check_pinned(const struct plan *p, const struct volume *v, const struct id *owner,
                         struct errmsg *why)
 {
@@ -165,7 +167,8 @@ int clone_await_copy(struct plan *p, const struct rewind_target *point,
 
     if (rc < 0)
         return rc;
-    /* After a failover or a move of the source, its new holder begins again. */
+    /* If the source volume's holder has already been asked for the copy, wait for it. After a
+     * failover or move of the source, the copy begins again on the new holder. */
     if (seen != NULL && id_equal(&seen->clone.owner, to->owner) &&
         id_equal(&seen->node_id, &source->node_id))
         return await_action(seen, why);

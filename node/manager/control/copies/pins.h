@@ -5,20 +5,21 @@
 
 #include "node/manager/control/plan/plan.h"
 
-/* Pins a point for a deploy. `owner` is the ID of a deploy's data. The pin lasts until that deploy
- * no longer needs it. ERR_CONFLICT, ERR_INVALID, -ENOMEM */
+/* Pins a point, so that the volume keeps it until a deploy (a clone or a rollback) no longer needs
+ * it. `owner` is the ID in that deploy's `data`. ERR_CONFLICT, ERR_INVALID, -ENOMEM */
 NODISCARD int pin_request(struct plan *p, const struct rewind_target *point, const struct id *owner,
                           struct errmsg *why);
 
-/* Ends the pins and copies whose deploy has ended. */
+/* Releases the pinned points, and stops the copying for clones, of all deploys that have ended. */
 void pins_release(struct plan *p);
 
-/* Returns whether the report is about a pin or a clone. `error` names the node, and is "" after a success. */
+/* Handles a node's report if it is about a pinned point or a clone, and returns whether it was.
+ * `error` is the failure message including the node's name, or "" after a success. */
 bool pins_reported(struct plan *p, const struct volume *seen, const struct copy_report *r,
                    const char *error);
 
-/* Whether the volume is only a leftover of a failed clone named `stack`, so that the next clone may
- * replace it. */
+/* Whether the volume was left behind by a failed attempt to clone into `stack`. The next attempt
+ * may replace such a volume. */
 bool clone_has_left(const struct store *s, const struct volume *v, const char *stack);
 
 /* --- Each of these asks a node for work unless that has been done, and returns 1 once the work is done,

@@ -8,7 +8,8 @@ static bool differs_much(uint64_t a, uint64_t b)
     return MAX(a, b) - MIN(a, b) > MAX(a, b) / 8;
 }
 
-/* Each stored value costs a log entry, so a prediction is stored only when it has changed much. */
+/* Stores the reported prediction of how far back the volume's points will reach. Small changes are
+ * skipped, because each update costs an entry in the Raft log. */
 static void follow_prediction(struct volume_points *points, const struct points_status *s)
 {
     const int64_t reach = MIN(s->reach, points->keep);
@@ -32,8 +33,8 @@ void points_follow_copy(struct volume_mirror *m, const struct mirror_status *s, 
     }
 }
 
-/* Whether the copies can fetch points from each other. That needs a connection, so a fault ends any
- * wait for points. */
+/* Whether the holder and the mirror can fetch points from each other. False while they are
+ * disconnected, so that nothing waits for points that cannot arrive. */
 static bool are_points_exchanged(const struct volume_mirror *m)
 {
     return points_are_kept(&m->points) && m->of_holder.is_connected;

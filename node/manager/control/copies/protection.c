@@ -125,8 +125,9 @@ static void add_requester(struct wish *w, struct requester *a, const struct serv
     a->service = s;
 }
 
-/* The volume gets the stack's repository, but no schedule: the stack begins its backups. Until the leader has
- * tested the stack's first keys, the volume's settings stay as they are. */
+/* Adds the stack's backup settings to `w`, the settings that the labels ask for. The volume gets
+ * the repository but no schedule, because the stack starts its backups. Until the leader has tested
+ * the stack's first keys, the volume's settings stay as they are. */
 static void add_stack_backups(struct wish *w, const struct service *s,
                               const struct backup_settings *of_stack)
 {
@@ -230,7 +231,8 @@ static void follow_backups(struct plan *p, struct volume *v, struct wish *w)
     const struct volume_backup *b = &v->backup;
     bool changes;
 
-    /* The leader has already tested a change of a stack's keys, on each of its volumes. */
+    /* Test changed backup keys before using them. That is not needed for a volume that is backed up
+     * with its stack: the leader has already tested the stack's keys on each volume. */
     if (own->backups == ORIGIN_LABELS && w->backups.service != NULL && !w->backups.is_unclear &&
         !(own->is_saved_with_stack && w->is_saved_with_stack))
         backup_keys_follow(p, v, &w->settings);
@@ -317,7 +319,8 @@ static void begin_mirror(struct plan *p, struct volume *v, struct wish *w)
 {
     const struct node *holder = plan_get_node(p, &v->node_id);
 
-    /* An installation places no task either, and may wait for a size that a user has raised. */
+    /* Apply the size label during a restore or adoption too, which may be waiting for a user to
+     * raise the size. No task is placed meanwhile, so placement would not apply the label. */
     if (is_filled(v) && holder != NULL && !w->mirror.is_sized_by_shoal)
         volume_follow_label(p, &w->mirror, holder);
     if (w->mirror.is_mirrored_by_service && is_at_rest(p, v) &&
@@ -345,7 +348,8 @@ static void end_mirror(struct plan *p, struct volume *v, struct wish *w)
     if (!has_lost_mirror_label(v, w) || !is_at_rest(p, v))
         return;
     if (w->mirror.mirror_size != 0) {
-        /* The volume's own label asks for the mirror. */
+        /* The service's label is gone, but the volume's own label still asks for a mirror. Keep the
+         * mirror, and only forget that the service enabled it. */
         v->protection.mirror = ORIGIN_NONE;
     } else if (volume_is_mirrored(v) && v->mirror->size != 0 &&
                points_are_kept(&v->mirror->points)) {
@@ -362,7 +366,8 @@ static void end_mirror(struct plan *p, struct volume *v, struct wish *w)
     }
 }
 
-/* Returns whether both copies have dropped the points that were set aside, as they do on a full disk. */
+/* Returns whether holder and mirror have both deleted the points that were set aside when a limit
+ * was lowered. They do so when their disks are full. */
 static bool has_dropped_points_aside(const struct volume_mirror *m)
 {
     const wall_ns since = m->points.aside.since;
@@ -382,9 +387,9 @@ static void follow_points(struct plan *p, struct volume *v, struct wish *w)
         errmsg_set(&w->problem, 0,
                    "only a mirrored volume can go back in time; add the label " LABEL_VOLUME_MIRROR
                    ", or remove " LABEL_VOLUME_REWIND);
-    /* The setting does not change while a rewind or a pin needs the points. Nor does it change while
-     * a manager is too old for points: as the leader, that manager would drop the setting, and the
-     * points would be lost. */
+    /* Leave the limits for points unchanged while a rewind or a deploy needs the points, or while a
+     * manager is too old to support points. As the leader, that manager would drop the limits, and
+     * the points would be lost. */
     if (points == NULL || !volume_may_begin(p->store, v, ACTIVITY_POINTS_CHANGE) ||
         manager_lacking(p->store, CAPABILITY_POINTS) != NULL)
         return;
@@ -396,7 +401,8 @@ static void follow_points(struct plan *p, struct volume *v, struct wish *w)
         points->aside = (struct points_aside){ 0 };
 }
 
-/* The mirror's node counts too, because it may become the holder at any time. */
+/* Returns the holder, the mirror's node or a manager if it is too old to support a write delay, or
+ * NULL. The mirror's node counts because it may become the holder at any time. */
 static const struct node *node_without_write_delay(const struct plan *p, const struct volume *v)
 {
     const struct node *nodes[] = { plan_get_node(p, &v->node_id),

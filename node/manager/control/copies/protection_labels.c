@@ -106,7 +106,8 @@ int protection_read_backups(struct plan *p, const struct service *s, struct back
     };
     if (str_map_get(&spec->labels, LABEL_BACKUP_TRIAL_TIMEOUT) != NULL)
         out->trial_timeout = label_number(&spec->labels, LABEL_BACKUP_TRIAL_TIMEOUT);
-    /* A stack's trial reads the command from the label itself, so the volume needs none. */
+    /* The trial restore of a whole stack reads its command directly from the label, so the volume's
+     * settings need no command. */
     if (protection_is_of_stack(spec))
         out->trial_cmd = NULL;
     if (check_values(p->store, spec, LABEL_BACKUP_PREFIX, why) < 0)
@@ -150,7 +151,8 @@ static int check_volumes(struct plan *p, const struct service *s, struct errmsg 
                             "options; mount such a volume, or remove the labels");
 }
 
-/* Each service of a stack has the labels for the stack's backups, whatever it mounts. */
+/* Whether the spec's protection labels make sense only if the service mounts a volume. The labels
+ * for a whole stack's backups do not, because every service of the stack carries them. */
 static bool needs_volumes(const struct service_spec *spec)
 {
     for (const struct label_def *d = label_defs; d->key != NULL; d++)

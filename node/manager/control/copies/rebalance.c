@@ -23,8 +23,8 @@
 #include "node/shared/object/stack.h"
 
 #define MINUTE_NS (60 * (int64_t)NS_PER_S)
-/* The delay before a failed swap is retried. Each attempt may stop the tasks, so a window should
- * make only one. */
+/* The delay before a failed swap is retried. Each attempt may stop the tasks, so there should be
+ * only one attempt per rebalancing window. */
 #define AFTER_FAILURE_NS (12 * 60 * MINUTE_NS)
 
 /* --- Choosing */
@@ -186,7 +186,8 @@ int rebalance_request(struct plan *p, struct begun_move_list *out)
     return p->err;
 }
 
-/* Returns 1 if the cluster has a window, 0 if it has none, or an error. */
+/* Parses the label that says when mirrors may be rebalanced automatically. Returns 1 if it is set,
+ * 0 if it is not, or ERR_INVALID. */
 static int read_window(const struct str_map *labels, struct cron *out, struct errmsg *why)
 {
     const char *text = str_map_get(labels, LABEL_MIRROR_REBALANCE_WINDOW);
@@ -222,7 +223,8 @@ void rebalance_in_window(struct plan *p)
     next = cron_next(&window, &(struct time_zone){ 0 }, minute - 1);
     if (next == 0 || !plan_is_due(p, next - next % MINUTE_NS))
         return;
-    plan_wake_at(p, minute + MINUTE_NS); /* to find the next window, once this one is over */
+    /* Run again in a minute, to find the next window once this one is over. */
+    plan_wake_at(p, minute + MINUTE_NS);
     swaps = rebalance_choose(p, REBALANCE_IN_WINDOW);
     for (size_t i = 0; i < swaps.count; i++)
         (void)begin(p, &swaps.items[i]);

@@ -19,15 +19,16 @@ struct swaps {
     size_t count;
 };
 
-/* Lists the swaps that could begin now, and changes nothing. */
+/* Lists the swaps of holder and mirror that could begin now. Changes nothing. */
 struct swaps rebalance_choose(struct plan *p, enum rebalance_cause cause);
 
 /* Begins the swaps at a user's request, and appends an entry for each volume to `out`.  -ENOMEM */
 NODISCARD int rebalance_request(struct plan *p, struct begun_move_list *out);
 
-/* Checks the window in the labels of a cluster.  ERR_INVALID */
+/* Validates the cluster label that sets the time window for automatic rebalancing. ERR_INVALID */
 NODISCARD int rebalance_check_window(const struct str_map *labels, struct errmsg *why);
-/* Begins the swaps if the window is open, and requests a pass for when it opens. */
+/* Begins the swaps if the time window for rebalancing is open. Otherwise schedules a pass for when
+ * it opens. */
 void rebalance_in_window(struct plan *p);
 
 #endif /* NODE_MANAGER_CONTROL_COPIES_REBALANCE_H */

@@ -27,8 +27,8 @@
 /* The time of the oldest point advances each minute. It is stored only in steps of this size, since
  * each stored value costs a log entry. */
 #define OLDEST_STEP_NS (10 * POINTS_INTERVAL_NS)
-/* If a rewind's target is this long after the previous rewind, the user has evidently kept that
- * rewind's result. */
+/* If a rewind goes to a time more than this long after the previous rewind, the user is assumed to
+ * have accepted the previous rewind's result and worked on from there. */
 #define KEPT_AFTER_NS (60 * POINTS_INTERVAL_NS)
 
 static struct volume_rewind *rewind_of(const struct volume *v)
@@ -109,8 +109,8 @@ int rewind_request(struct plan *p, const struct volume *seen, wall_ns target, co
         volume_check_begin(p->store, seen, ACTIVITY_REWIND, why) < 0 ||
         check_at_rest(p, seen, why) < 0)
         return ERR_CONFLICT;
-    /* Refuse a time in the future, which would otherwise match the current point. An undo point has its time from the
-     * holder, whose clock may be ahead. */
+    /* Refuse a time in the future, which would otherwise match the current point. The points that
+     * undo a rewind are exempt: they are dated by the holder's clock, which may be ahead. */
     if (target <= 0 ||
         (target > p->now.wall + POINTS_INTERVAL_NS && target != seen->mirror->points.undo_to &&
          target != seen->mirror->points.present))
@@ -215,7 +215,8 @@ void rewind_follow_holder(struct plan *p, struct volume *v, const struct mirror_
         r->is_done = !s->is_attached && (r->has_no_undo ? s->points.outcome != REWIND_PENDING
                                                         : s->points.outcome == REWIND_WRITTEN);
         if (r->has_no_undo && s->points.outcome == REWIND_WRITTEN)
-            copy_set_error(p, &r->error, ""); /* the error was a former holder's */
+            /* The rewind has been written, so clear any error that a former holder has left. */
+            copy_set_error(p, &r->error, "");
         if (s->points.outcome == REWIND_UNREADABLE)
             note_error(p, v,
                        str_or(error, "its holder cannot read the point; choose a later time"));
@@ -225,8 +226,8 @@ void rewind_follow_holder(struct plan *p, struct volume *v, const struct mirror_
     }
 }
 
-/* Cancels a rewind. The first request makes the rewind fail. If a holder then cannot return to the
- * undo point, a second request makes the mirror do so instead. */
+/* Cancels a rewind. The first request makes it fail, so that the volumes return to their state
+ * before it. If a holder cannot do that, a second request makes the mirror do it instead. */
 int rewind_cancel(struct plan *p, struct volume *v, struct errmsg *why)
 {
     const struct group g = group_by_rewind(p, &rewind_of(v)->id);
@@ -262,8 +263,8 @@ bool rewind_allows_failover(const struct volume_mirror *m)
 
 /* --- Steps */
 
-/* Records a successful rewind. Its marks get the same time on all of its volumes, although the
- * times of their undo points differ. */
+/* Records a successful rewind. All volumes that were rewound together get the same time in their
+ * history marks, although the times of their undo points differ. */
 static void note_success(struct plan *p, struct volume_points *points)
 {
     const struct volume_rewind *r = &points->rewind;
@@ -330,7 +331,8 @@ static bool has_finished(struct plan *p, const struct volume *v, struct errmsg *
                : r->is_done;
 }
 
-/* Ends the wait for a point if the holder is down or takes too long. */
+/* Stops waiting for the holder to confirm a requested point if the holder is down or takes too
+ * long. */
 static void limit_wait_for_marks(struct plan *p, struct volume *v)
 {
     struct volume_points *points = &v->mirror->points;
@@ -348,8 +350,9 @@ static void forget_expired_present(const struct plan *p, struct volume_points *p
         points->present = 0;
 }
 
-/* A node that returned to 0.14.0 would lose the packed points, and the earlier ones with them. So a volume that has points from
- * before the upgrade waits until those have expired. */
+/* Enables the packed format for points once all live nodes support it. A node that is downgraded to
+ * 0.14.0 would lose the packed points and all earlier ones. So a volume that has points from before
+ * the upgrade waits until those have expired. */
 static void allow_packing(const struct plan *p, struct volume_points *points)
 {
     if (points->packs || points->keep == 0 ||

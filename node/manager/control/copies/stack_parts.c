@@ -20,8 +20,8 @@ static int check_version(const struct node *n, struct errmsg *why)
                             "node %s is too old for backups of stacks; upgrade it", node_name(n));
 }
 
-/* Returns false for a volume that is unbound, that no task has used yet, or that `volume backup
- * --off` has excluded. */
+/* Whether the stack's backup includes the volume. It omits a volume that is unbound, that no task
+ * has used yet, or that `volume backup --off` has excluded. */
 static bool is_worth_saving(const struct volume *v)
 {
     return v->state != VOLUME_UNBOUND && (v->state != VOLUME_NEW || v->epoch > 1) &&
@@ -219,8 +219,9 @@ void parts_pass_barrier(struct plan *p, const struct stack_saving *saving, enum 
     }
 }
 
-/* A job that is gone without a result counts as finished here. If it has saved nothing, the
- * backup fails later, when the leader looks for the snapshot in the repository. */
+/* Returns 1 once the backup jobs of all volumes have ended, 0 before, or ERR_CONFLICT if one has
+ * failed. A job that is gone without a result counts as ended. If it has saved nothing, the backup
+ * fails later, when the leader looks for its snapshot. */
 int parts_await_end(const struct plan *p, const struct stack_saving *saving, struct errmsg *why)
 {
     if (check_results(p, saving, why) < 0)

@@ -9,7 +9,8 @@
 
 /* --- Saving: stack_parts.c */
 
-/* Lists the stack's volumes in `saving`, and begins their jobs. After an error the plan is to be dropped. */
+/* Lists the stack's volumes in `saving`, and begins their backup jobs. After an error the caller
+ * must discard the plan. */
 NODISCARD int parts_begin(struct plan *p, const struct stack *st, struct stack_saving *saving,
                           struct errmsg *why);
 NODISCARD int parts_await_barrier(const struct plan *p, const struct stack_saving *saving,
@@ -24,7 +25,8 @@ NODISCARD int part_check(const struct plan *p, const struct backup_job *job, con
 
 /* --- Fetching: stack_fetch.c */
 
-/* Whether a restore of that stack may fill a volume of this name.  ERR_CONFLICT */
+/* Fails with ERR_CONFLICT unless a restore of `stack` may use the name `volume`. The name must be
+ * free, or left over from a restore or clone into the same stack. */
 NODISCARD int part_check_target(struct plan *p, const char *volume, const char *stack,
                                 struct errmsg *why);
 /* Waits for one volume of st->deploy.data.fetch to be fetched. `wanted` has the deploy's

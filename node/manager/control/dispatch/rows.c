@@ -155,8 +155,10 @@ static bool is_starting(const struct derivation *d, const struct task *t)
     return t->desired_state >= TASK_RUNNING && !is_ready(d, t) && is_reachable(d, t);
 }
 
-/* Compose lets a container be reached whatever its health is, and the checks of two services may need each other.
- * Published ports still wait, and so does a task whose owner has asked for that with a check of Shoal's. */
+/* Whether a task that is not healthy yet may be reached on the network as a fallback. Compose makes
+ * containers reachable whatever their health, and the health checks of two services may depend on
+ * each other. This does not apply to published ports, or to a task with one of Shoal's readiness or
+ * primary checks. */
 static bool is_fallback(const struct derivation *d, const struct task *t, const struct id *network)
 {
     const struct network *n;

@@ -205,7 +205,7 @@ void shared_changed(struct shared_rows *s, const struct store_change *c)
         if (c->after == NULL)
             note_removed_network(s, id);
         break;
-    case OBJECT_STACK: /* the end of a restore opens the ports */
+    case OBJECT_STACK: /* A stack's published ports open only when its restore ends. */
         if (stack_is_being_restored(object_stack(c->before)) !=
             stack_is_being_restored(object_stack(c->after)))
             s->are_services_due = true;

@@ -8,7 +8,8 @@
 #include "node/manager/control/stacks/backups/backups.h"
 #include "node/manager/control/volumes/recovery.h"
 
-#define LATE_NS       (600 * (int64_t)NS_PER_S) /* after the time of the next one */
+/* A backup counts as late this long after its scheduled time. */
+#define LATE_NS       (600 * (int64_t)NS_PER_S)
 #define TRIAL_LATE_NS (86400 * (int64_t)NS_PER_S)
 
 static void check_backup(const struct store *s, const struct volume *v, wall_ns now,
@@ -57,7 +58,8 @@ static void check_trial(const struct volume *v, wall_ns now, struct cluster_heal
                          "a backup of volume %s was restored and started, %s ago", v->name, age);
 }
 
-/* A backup may upload for hours, so it is late only after a day. */
+/* Reports problems with the backups of a stack. A backup may upload for hours, so it counts as late
+ * only after a day. */
 static void check_stack(const struct stack *st, wall_ns now, struct cluster_health *out)
 {
     const struct stack_backups *b = &st->backups;

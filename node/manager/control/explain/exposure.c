@@ -25,7 +25,7 @@
 
 /* --- Mounts */
 
-/* Whether node `n` reports that the source is on a network share. `n` may be NULL. */
+/* Whether node `n` reports that the mount source is on a network share. `n` may be NULL. */
 static bool is_on_share(const struct node *n, const struct source *source)
 {
     const struct source_report *found = source_on(n, source->name);
@@ -33,8 +33,9 @@ static bool is_on_share(const struct node *n, const struct source *source)
     return found != NULL && !str_is_empty(found->server);
 }
 
-/* Returns whether the mount keeps data on the task's node that no mirror can cover, and then describes it. `n` is that
- * node, or NULL before a change. */
+/* Returns whether the mount keeps data on the task's node that cannot be mirrored. If so, fills in
+ * `reason` and `remedy`. `n` is the task's node, or NULL when a spec is checked before it is
+ * applied. */
 static bool describe_mount(struct plan *p, const struct service *s, const struct node *n,
                            const struct mount *m, struct errmsg *reason, struct errmsg *remedy)
 {
@@ -123,8 +124,8 @@ static bool has_anonymous_mount(const struct task_container *c, const char *path
     return false;
 }
 
-/* Returns whether the node has given the task a volume that only an image declares, and then describes it. An older
- * node does not say where that volume is. */
+/* Returns whether the task has a volume that its image declares and its spec does not mount. If so,
+ * fills in `reason` and `remedy`. An older node does not report the volume's path. */
 static bool describe_declared_volume(const struct service *s, const struct task *t,
                                      struct errmsg *reason, struct errmsg *remedy)
 {
@@ -304,8 +305,8 @@ static void warn_of_one_directory(struct plan *p, const struct service *s,
                 : "Each replica keeps using its present directory until you merge the directories");
 }
 
-/* Warns if the spec `next` lowers the volume's protection. `was` is the mount in `now`, and `w` the
- * mount in `next`. */
+/* Warns if changing the spec from `now` to `next` lowers a volume's protection. `was` is the
+ * volume's mount in `now`, and `w` its mount in `next`. */
 static void warn_of_lowering(struct plan *p, const struct service_spec *now,
                              const struct service_spec *next, const struct wanted_volume *was,
                              const struct wanted_volume *w, struct str_list *out)

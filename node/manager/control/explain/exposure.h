@@ -9,8 +9,8 @@
 bool exposure_of_task(struct plan *p, const struct service *s, const struct task *t,
                       struct errmsg *reason, struct errmsg *remedy);
 
-/* Finds the exposure of the data that the runs of a job leave on node `n`. An anonymous volume
- * serves only one run. */
+/* Returns whether the runs of job `s` leave unprotected data on node `n`. If so, fills in `reason`
+ * and `remedy`. Anonymous volumes are ignored, because each serves only one run. */
 bool exposure_of_runs(struct plan *p, const struct service *s, const struct node *n,
                       struct errmsg *reason, struct errmsg *remedy);
 /* Whether the node satisfies the spec's constraints and platform. */
@@ -34,8 +34,8 @@ const char *exposure_own_way_in(const struct store *s);
  * if the service is to survive, each thing of its own that would not.  -ENOMEM */
 NODISCARD int exposure_warn(const struct store *s, const struct service_spec *spec,
                             struct str_list *out);
-/* Appends only two kinds of warning: that the spec removes a mirror, or sets points aside.
- * -ENOMEM */
+/* Appends the warnings for a rollback to the spec `previous`. There are only two kinds: it removes
+ * a mirror, or it lowers a limit so that existing points are set aside. -ENOMEM */
 NODISCARD int exposure_warn_of_rollback(const struct store *s, const struct service_spec *previous,
                                         struct str_list *out);
 /* Appends the warnings that are the same for all services of a stack, if this service is to survive.  -ENOMEM */

@@ -80,7 +80,8 @@ static void check_damage(const struct store *s, const struct volume *v, struct c
                          name_of(s, &m->not_flushed_on), v->name);
 }
 
-/* Returns the node whose disk keeps Shoal from growing the volume, unless a move is about to change that. */
+/* Returns the node whose disk is too full for the volume to grow automatically. Returns NULL if
+ * there is none, or if the volume is already being moved. */
 static const struct node *cramped_node(const struct store *s, const struct volume *v,
                                        struct cluster_health *out)
 {

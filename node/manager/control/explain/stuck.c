@@ -8,7 +8,8 @@
 
 #define SECONDS(n) ((int64_t)(n) * (int64_t)NS_PER_S)
 
-/* A former holder's tasks may still use its old data for a moment, so a removal gets this long. */
+/* How long the removal of old data may fail before it is reported. The former holder's tasks may
+ * still use that data for a moment. */
 #define REMOVAL_NS SECONDS(60)
 
 static int64_t silence_max(const struct volume *v)

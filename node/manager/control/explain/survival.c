@@ -1,4 +1,5 @@
-/* Lists the stacks, notes what is wrong with each before any loss, and draws the verdicts. */
+/* Judges whether each stack would survive the loss of a node. Lists the stacks, notes the problems
+ * that each has already, and computes the final verdicts. */
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -30,8 +31,10 @@ FIELDS_DEFINE(survival, SURVIVAL_FIELDS);
 
 /* A task counts as steady after running this long. Even a task that keeps failing runs briefly. */
 #define STEADY_AFTER (5 * (wall_ns)NS_PER_S)
-#define FULL_PERCENT 95 /* below 100, because the stored usage may lag by a few percent */
-#define UNKNOWN_MAX  32 /* entries in one stack's `unknown` list */
+/* A volume counts as full from this usage. It is below 100 because the stored usage may lag by a
+ * few percent. */
+#define FULL_PERCENT 95
+#define UNKNOWN_MAX  32 /* the most entries in one stack's `unknown` list */
 
 /* --- Sentences */
 
@@ -198,8 +201,8 @@ static int compare_backups(const void *a, const void *b)
 
 /* --- Stacks that do not work now */
 
-/* Whether the service should run but has no running task. A rehearsal would misleadingly find that
- * losing a node costs it nothing. */
+/* Whether the service should run but has no running task. Simulating the loss of a node would
+ * misleadingly show no harm to such a service. */
 static bool is_idle(const struct plan *p, const struct service *s)
 {
     const struct task *newest = NULL;
@@ -260,7 +263,8 @@ static void check_service(struct plan *p, const struct service *s, struct stack_
             s->spec.name, s->spec.name);
 }
 
-/* Writes that fail for lack of space would fail on the mirror too. */
+/* Notes a mirrored volume that is full or cannot grow. A failover would not help it, because writes
+ * would fail for lack of space on the mirror too. */
 static void check_room(struct plan *p, const struct service *s, const struct volume *v,
                        struct stack_survival *stack)
 {
@@ -310,7 +314,7 @@ static void describe_total_loss(struct plan *p, const struct service *s, struct 
         p->err = -ENOMEM;
 }
 
-/* Adds what does not depend on the lost node. */
+/* Fills in the parts of each stack's report that are the same whichever node is lost. */
 static void describe_stacks(struct plan *p, struct survival *all)
 {
     struct stack_survival *stack;

@@ -37,7 +37,7 @@ FIELDS_STRUCT(stack_loss, STACK_LOSS_FIELDS);
     X(S, 6, DURATION, RANGE(0, INT64_MAX), reach, "Reach", OPTIONAL)
 FIELDS_STRUCT(stack_backup, STACK_BACKUP_FIELDS);
 
-/* How clients reach a published port or a host name after a loss. */
+/* A published port or host name of a stack, and how clients reach it after a node is lost. */
 #define STACK_ENTRANCE_FIELDS(X, S)                                                   \
     X(S, 1, STR, ANY, service, "Service", ALWAYS)                                     \
     X(S, 2, STR, ANY, name, "Name", ALWAYS) /* such as "8080/tcp" or "example.org" */ \

@@ -13,28 +13,31 @@
 
 #define TO_HAVE_QUORUM "have three managers, and bring back those that are down"
 
-/* What a loss costs one part of a stack. */
+/* The effect of a node's loss on one part of a stack, such as a service or a volume. */
 struct verdict {
     enum loss_cost cost;
-    /* If set, `cost` is COST_SECONDS, and `reason` also says how to resolve the uncertainty. */
+    /* The real cost could not be determined. `cost` is then COST_SECONDS, and `reason` also says
+     * how to resolve the uncertainty. */
     bool is_uncertain;
-    bool may_repeat; /* the scheduler may choose the same node for the next attempts */
+    bool may_repeat; /* retries of the task may be placed on the same node, and fail again */
     struct errmsg reason, remedy;
 };
 
 struct rehearsal {
     struct plan p;
     struct survival *all;
-    const struct node *lost; /* as the store has it */
+    /* The node whose loss is simulated. This is the store's record, not the plan's changed copy. */
+    const struct node *lost;
     struct reach reach;
     struct schedule *schedule; /* NULL until a task is placed */
 };
 
 /* --- survival.c */
 
-/* Returns the row of the service's stack, or NULL if the answer leaves it out. `s` may be NULL. */
+/* Returns the entry in `all` for the service's stack, or NULL if it has none. `s` may be NULL. */
 struct stack_survival *survival_row_of(const struct survival *all, const struct service *s);
-/* Returns the service that the claim lists at that index, if it still keeps data in the volume, or NULL. */
+/* Returns the service at `index` in v->services, or NULL if it no longer keeps data in the
+ * volume. */
 const struct service *survival_user_of(struct plan *p, const struct volume *v, size_t index);
 void survival_note_unknown(struct plan *p, struct stack_survival *stack, const char *format, ...)
     PRINTF_LIKE(3, 4);
@@ -64,19 +67,21 @@ NODISCARD int survival_lose(const struct store *s, wall_ns now, const struct nod
 /* Judges whether node `to` has what a new task of the service needs. `from` runs the service now,
  * and may be NULL. */
 struct verdict needs_on_node(struct rehearsal *r, const struct service *s, const struct node *from,
-                             /* Whether the service needs anything from its node besides images. */
                              const struct node *to);
+/* Whether the service needs anything from its node besides images. */
 bool needs_differ_by_node(struct rehearsal *r, const struct service *s);
-/* Judges whether the service's tasks, wherever they run, need a share that the lost node serves. */
+/* Judges whether the service's tasks, wherever they run, need a network share that the lost node
+ * exports. */
 struct verdict needs_from_lost_server(struct rehearsal *r, const struct service *s);
 
 /* --- survival_way_in.c */
 
 void way_in_describe(struct plan *p, const struct service *s, struct stack_survival *stack);
-/* Returns the verdict for the service, given the verdict `v` for the floating address `a`. */
+/* Returns how the node's loss affects the service's clients, given its effect `v` on the floating
+ * address `a`. */
 struct verdict way_in_by_address(const struct rehearsal *r, const struct service *s,
                                  const struct floating_address *a, struct verdict v);
-/* The cost of a port that is open only on an address of the lost node. */
+/* Judges whether the service has a port that is open only on an address of the lost node. */
 struct verdict way_in_on_lost_node(const struct rehearsal *r, const struct service *s);
 
 #endif /* NODE_MANAGER_CONTROL_EXPLAIN_SURVIVAL_IMPL_H */

@@ -63,7 +63,8 @@ static bool has_quorum(const struct rehearsal *r)
     return r->reach.quorum == QUORUM_HOLDS;
 }
 
-/* The last three arguments form a clause, such as "volume db could not fail over". */
+/* Returns the verdict for an outage that is due to the managers losing their quorum. The last three
+ * arguments form a clause, such as "volume db could not fail over". */
 static struct verdict without_quorum(const struct rehearsal *r, const char *subject,
                                      const char *name, const char *effect)
 {
@@ -80,7 +81,7 @@ static bool is_cut_off(const struct reach *reach, const struct node *lost, const
     return reach->quorum == QUORUM_HOLDS && n != lost && !node_is_down(n) && !reach_has(reach, n);
 }
 
-/* Whether the node is the lost one, or is cut off with it. */
+/* Whether the node is the lost node, or reaches the leader only through the lost node. */
 static bool is_gone(const struct rehearsal *r, const struct id *node)
 {
     const struct node *n = store_node(r->p.store, node);
@@ -88,7 +89,8 @@ static bool is_gone(const struct rehearsal *r, const struct id *node)
     return n != NULL && (n == r->lost || is_cut_off(&r->reach, r->lost, n));
 }
 
-/* Limits the verdict to an outage if `node` is only cut off, because such a node keeps its data. */
+/* Adjusts verdict `v`, which assumes that `node` is lost. A node that is only cut off from the
+ * managers keeps its data, so the cost is then at most an outage. */
 static struct verdict on_node(const struct rehearsal *r, const struct id *node, struct verdict v)
 {
     if (id_equal(node, &r->lost->id) || v.cost < COST_OUTAGE)
@@ -116,14 +118,15 @@ static struct verdict waits_for_new_mirror(const struct volume *v)
                            "writes to volume %s would wait for a new mirror", v->name);
 }
 
-/* Returns the write delay that a label has lengthened, or 0. */
+/* Returns how many seconds unsynced writes may take to reach both copies, if a label has raised
+ * that delay above the default. Otherwise returns 0. */
 static uint32_t long_delay_s(const struct volume *v)
 {
     return volume_is_mirrored(v) && !v->mirror->cannot_delay_writes ? v->mirror->write_delay_s : 0;
 }
 
-/* Judges the loss of the volume's holder. `v` is the claim in the store; the claim in the plan
- * differs once another volume of its group has failed over. */
+/* Judges the loss of the volume's holder. `v` is the volume's record in the store. Its record in
+ * the plan differs if it has already failed over with another volume of its group. */
 static struct verdict lose_holder(struct rehearsal *r, const struct volume *v)
 {
     const struct volume *planned = plan_get_volume(&r->p, &v->id);
@@ -145,8 +148,8 @@ static struct verdict lose_holder(struct rehearsal *r, const struct volume *v)
         mirror_rehearse_failover(&r->p, planned, &why) < 0)
         return verdict_costing(COST_OUTAGE, look.text, "volume %s could not fail over: %.400s",
                                v->name, why.text);
-    /* If not all tasks fit, their order decides which ones restart, and a task of another volume
-     * may even block the failover. So this counts as an outage. */
+    /* If not all tasks fit on the mirror's node, their order decides which ones restart, and a task
+     * of another volume may even block the failover. So this counts as an outage. */
     if (v->mirror->is_hindered)
         return verdict_costing(COST_OUTAGE, look.text,
                                "not all tasks of volume %s could restart: %.400s", v->name,
@@ -162,7 +165,8 @@ static struct verdict lose_holder(struct rehearsal *r, const struct volume *v)
                            mirror_name(r, v));
 }
 
-/* The holder acknowledges no flush until the managers have taken the mirror out of the in-sync set. */
+/* Judges the loss of the volume's mirror. The holder acknowledges no flush until the managers have
+ * taken the mirror out of the in-sync set. */
 static struct verdict lose_mirror(const struct rehearsal *r, const struct volume *v)
 {
     if (!mirror_set_waits_for_mirror(&v->mirror->set))
@@ -182,8 +186,8 @@ static void record_for_users(struct rehearsal *r, const struct volume *v, struct
         record(r, survival_user_of(&r->p, v, i), verdict);
 }
 
-/* Rehearses the loss of the holder for the affected volumes whose write delay is `delay_s`. Returns
- * the next shorter delay of an affected volume, or -1. */
+/* Judges the volumes whose holder is gone and whose write delay is exactly `delay_s`. Returns the
+ * next shorter delay among the volumes whose holder is gone, or -1. */
 static int64_t lose_holders(struct rehearsal *r, int64_t delay_s)
 {
     struct store_iter it;
@@ -277,8 +281,8 @@ static bool has_reservations(const struct service *s)
     return s->spec.task.resources != NULL && s->spec.task.resources->reservations != NULL;
 }
 
-/* Stops the task, and creates a pending replacement in its slot. A covered service is skipped
- * unless it has reservations, which would take room from other services. */
+/* Stops the task, and creates a pending replacement in its slot. A service that still has a ready
+ * task elsewhere is skipped, unless it reserves resources that other services might need. */
 static void replace(struct rehearsal *r, const struct service *s, const struct task *old)
 {
     struct task *t;
@@ -351,15 +355,16 @@ static bool is_tried_again(const struct service *s)
            restart_attempts_max(s) == 0;
 }
 
-/* Judges the needs of task `t` on *node, which the scheduler has chosen, and on the other nodes that suit the task.
- * With a slightly different load, the choice would be one of those. Sets *node to where the task would end up. */
+/* Judges whether task `t` would find the images, paths and devices that it needs on *node, the
+ * scheduler's choice. The other suitable nodes are judged too, because a slightly different load
+ * could send the task there. Sets *node to where the task would end up. */
 static struct verdict try_nodes(struct rehearsal *r, const struct service *s, const struct task *t,
                                 const struct node *from, const struct node **node)
 {
     const enum loss_cost lasting =
-        is_tried_again(s) ? COST_DATA : COST_OUTAGE; /* no attempt follows */
+        is_tried_again(s) ? COST_DATA : COST_OUTAGE; /* the least cost that no retry can avert */
     struct verdict best = needs_on_node(r, s, from, *node), risk = { .cost = COST_NOTHING };
-    struct task next = *t; /* borrows */
+    struct task next = *t; /* a shallow copy, not to be freed */
     struct filter_results others;
 
     if (best.cost >= lasting || volumes_of_task(&r->p, t).count > 0 || !needs_differ_by_node(r, s))
@@ -426,7 +431,8 @@ static bool is_schedule(const struct rehearsal *r, const struct service *s)
     return periodic_is_wanted(&s->spec) && survival_row_of(r->all, s) != NULL;
 }
 
-/* Before the first run, any node that suits the job may be the one that gets its data. */
+/* Whether job `s` has run on the lost node. If it has never run, returns whether it could run
+ * there, since any suitable node may get its data. */
 static bool may_have_run_on_lost(const struct rehearsal *r, const struct service *s)
 {
     bool has_run = false;
@@ -464,8 +470,8 @@ static struct verdict lose_schedule(struct rehearsal *r, const struct service *s
                                                : start_elsewhere(r, s, NULL);
 }
 
-/* Whether the rehearsal must run the scheduler, which walks all tasks. Only a service that is not
- * covered or a scheduled job needs it. */
+/* Whether the simulation must run the scheduler, which is costly because it walks all tasks. It is
+ * needed only for a scheduled job, or for a service that has no ready task left. */
 static bool needs_scheduler(const struct rehearsal *r, struct objects_view gone)
 {
     const struct service *s;
@@ -517,7 +523,8 @@ static void lose_tasks_of(struct rehearsal *r, const struct node *n)
     }
 }
 
-/* Returns a node other than the lost one that runs the service, and needs a third node for its containers' traffic. */
+/* Returns a surviving node that runs the service and whose container traffic is relayed by another
+ * node, or NULL. */
 static const struct node *find_relayed(const struct rehearsal *r, const struct service *s)
 {
     struct store_iter it;
@@ -552,7 +559,8 @@ static void lose_surroundings(struct rehearsal *r, const struct service *s)
 
 /* --- The loss */
 
-/* Marks the lost node, and those that are cut off with it, as down. Returns them as the store has them. */
+/* Marks as down, in the plan, the lost node and the nodes that reach the leader only through it.
+ * Returns their unchanged records from the store. */
 static struct objects_view take_down(struct rehearsal *r)
 {
     struct objects_view nodes = plan_all(&r->p, OBJECT_NODE);
@@ -579,7 +587,7 @@ static int rehearse(struct rehearsal *r, const struct store *s, wall_ns now)
     struct prng rng;
     int rc;
 
-    prng_init(&rng, 1); /* for the IDs of the replacements, which nobody sees */
+    prng_init(&rng, 1); /* A fixed seed will do: it only generates IDs for simulated tasks. */
     plan_init(&r->p, s, (struct control_time){ .wall = now }, &rng);
     gone = take_down(r);
     if (r->p.err == 0) {

@@ -1,4 +1,5 @@
-/* Judges whether another node has what a service needs from its machine, by what the nodes have reported. */
+/* Judges from the nodes' reports whether another node has the images, paths, devices and network
+ * shares that a service needs. */
 #include <errno.h>
 #include <string.h>
 
@@ -21,8 +22,8 @@ static void add(struct judgement *j, struct verdict v)
         j->worst = v;
 }
 
-/* Marks an outage as one that the task's next attempt may meet again. The scheduler avoids a
- * node at once only if it lacks an image or the source of a bind. */
+/* Returns `v`, marked to say that a retry of the task may meet the same outage. The scheduler
+ * avoids a node after one failure only if the node lacks an image or the source of a bind mount. */
 static struct verdict repeating(struct verdict v)
 {
     v.may_repeat = v.cost == COST_OUTAGE;
@@ -44,8 +45,9 @@ static const char *shown_name(const struct source *source)
 
 /* --- On another node */
 
-/* Returns the node on which the source is most complete, or NULL if no node reports it. For a job
- * that is not running now, other nodes are compared with this node. */
+/* Returns the node that reports the most complete state of `source` (such as a host path), or NULL
+ * if none reports it. A job that is not running has no current node, so other nodes are compared
+ * with this one instead. */
 static const struct node *find_model(const struct store *s, const struct source *source)
 {
     const struct node *best = NULL;
@@ -111,7 +113,8 @@ static void judge_on_node(void *judgement, const struct source *source)
                                    j->s->spec.name, shown_name(source), node_name(j->to))));
 }
 
-/* The options of a volume that `volume create` has made are on its node, and not in the spec. */
+/* Judges the service's volumes that `volume create` has made with driver options. Those options are
+ * stored on the node and not in the spec, so another node may lack them. */
 static void judge_volumes_with_options(struct judgement *j)
 {
     const struct task_container *c = j->s->spec.task.container;

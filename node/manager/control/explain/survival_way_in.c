@@ -17,7 +17,8 @@
 #include "node/shared/object/stack.h"
 #include "overlaynet/address/ip.h"
 
-#define ENTRANCES_MAX 256 /* of one stack; a range of ports may have thousands */
+/* The most ports and host names listed for one stack. A port range may have thousands. */
+#define ENTRANCES_MAX 256
 
 struct describer {
     struct plan *p;
@@ -45,7 +46,8 @@ static void add_unknown(const struct describer *d, const char *name, const char 
         d->p->err = -ENOMEM;
 }
 
-/* `obstacle` says why no floating address leads to the entrance. */
+/* Adds an entrance (a port or host name) that no floating address serves; `obstacle` says why. It
+ * counts as unknown, unless the user has declared a load balancer, tunnel or DNS. */
 static void add_without_address(const struct describer *d, const char *name, const char *obstacle)
 {
     const char *own = exposure_own_way_in(d->p->store);
@@ -59,7 +61,8 @@ static void add_without_address(const struct describer *d, const char *name, con
     add_row(d, name, way);
 }
 
-/* Adds an entrance that is open on every node. `address` is the only one on which it is open, or "". */
+/* Adds an entrance (a port or host name) that is open on every node. `address` is the address to
+ * which it is restricted, or "". */
 static void add_common_entrance(const struct describer *d, const char *name, const char *address)
 {
     struct errmsg obstacle = { EXPOSURE_NO_ADDRESS }, state;
@@ -80,7 +83,8 @@ static void add_common_entrance(const struct describer *d, const char *name, con
     add_without_address(d, name, obstacle.text);
 }
 
-/* Adds an entrance that is open only on some nodes or addresses. */
+/* Adds an entrance (a port or host name) that is open only on some nodes or addresses. `how`
+ * describes that restriction for the message. */
 static void add_narrow_entrance(const struct describer *d, const char *name, const char *how)
 {
     struct errmsg obstacle;
@@ -102,7 +106,8 @@ static bool may_get_address(const struct cluster *c, const struct node *n)
     return is_allowed;
 }
 
-/* Whether every node that may get a floating address has a ready task of the service. A paused node has none. */
+/* Whether the service is global and has a ready task on every node that may get a floating address.
+ * The tasks are counted because a paused node gets no task. */
 static bool runs_everywhere(const struct describer *d, const struct service *s)
 {
     size_t nodes = 0, tasks = 0;
@@ -118,7 +123,7 @@ static bool runs_everywhere(const struct describer *d, const struct service *s)
     return tasks >= nodes;
 }
 
-/* Whether `address` is a literal IP address. It may also name an interface or a subnet. */
+/* Whether `address` is a literal IP address, rather than an interface name or a subnet. */
 static bool is_literal(const char *address)
 {
     return ip_parse(slice_of_str(address), &(struct ip_addr){ 0 }) == 0;
@@ -153,8 +158,9 @@ static bool is_of_a_node(const struct store *s, const char *address)
     return false;
 }
 
-/* Adds an entrance on an address that no node reports; nodes report only IPv4 addresses. It
- * counts as unknown even with LABEL_WAY_IN, because the address may be lost with a node. */
+/* Adds a port that is bound to an address that no node reports as its own; nodes report only IPv4
+ * addresses. It counts as unknown even with LABEL_WAY_IN, because the address may be lost with a
+ * node. */
 static void add_unowned_entrance(const struct describer *d, const char *name, const char *address)
 {
     struct errmsg obstacle;
@@ -166,7 +172,7 @@ static void add_unowned_entrance(const struct describer *d, const char *name, co
     add_unknown(d, name, obstacle.text);
 }
 
-/* Whether a service of the stack has an entrance for clients on other machines. */
+/* Whether a service of the stack has a host name or a port that other machines can reach. */
 static bool has_outer_entrance(const struct describer *d)
 {
     struct store_iter it;
@@ -183,9 +189,9 @@ static bool has_outer_entrance(const struct describer *d)
     return false;
 }
 
-/* If the stack has another entrance, a port on the loopback address is taken to be for the
- * owner's tools on any node. Otherwise it is taken to be for a proxy on the host, which Shoal
- * cannot check. */
+/* Adds to the report how clients reach a published port. A loopback port is assumed to serve local
+ * tools if the stack is also reachable from outside. Otherwise it is assumed to be behind a proxy
+ * on the host, which Shoal cannot check. */
 static void describe_port(const struct describer *d, const struct port *port)
 {
     const char *address = host_access_port_address(&d->s->spec.task, port);
@@ -264,8 +270,9 @@ void way_in_describe(struct plan *p, const struct service *s, struct stack_survi
         add_narrow_entrance(&d, "the host's network", "uses the network of its host");
 }
 
-/* The list of entrances names the first floating address that works. Whether clients use any other
- * address is unknown, so an outage of another address counts only as "not known". */
+/* Applies verdict `v` for the floating address `a` to the service. Clients are assumed to use the
+ * first floating address that works, or the one to which a port is bound. They may not use any
+ * other, so an outage of another address counts only as "not known". */
 struct verdict way_in_by_address(const struct rehearsal *r, const struct service *s,
                                  const struct floating_address *a, struct verdict v)
 {

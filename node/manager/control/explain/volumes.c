@@ -73,8 +73,9 @@ bool claim_is_in_use(const struct store *s, const struct volume *v)
 
 struct data_facts claim_facts(const struct store *s, const struct volume *v, wall_ns now)
 {
-    /* A move gives the data a new directory, but the data is at least as old as its claim. A
-     * `made_at` of 1 only says that the volume exists. */
+    /* Take the earlier of the creation times of the directory and of the volume's record, because a
+     * move gives the data a new directory. A `made_at` of 1 is no time: it only says that the
+     * volume exists. */
     const wall_ns made_at = v->made_at <= 1 ? v->created_at : MIN(v->made_at, v->created_at);
     struct data_facts facts = data_facts_of(v->size, "created", made_at, now);
     const size_t len = strlen(facts.text);

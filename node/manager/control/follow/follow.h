@@ -19,9 +19,10 @@
 struct tag_check {
     struct followed_tag *tag; /* NULL: this slot is free */
     const char *name;
-    struct slice login; /* encoded; borrowed from the store */
-    /* The digest whose declared volumes are known already, or "". If the tag now has another
-     * digest, the answer must list that image's volumes. NULL: no service needs them. */
+    struct slice login; /* the encoded registry credentials; borrowed from the store */
+    /* Tells the check whether to fetch the volume paths that the image declares. This is the digest
+     * for which the paths are cached, or "" if none are. If the tag resolves to another digest, the
+     * check must fill tag_answer.volumes. NULL if no service needs the paths. */
     const char *described;
 };
 
@@ -42,7 +43,7 @@ NODISCARD int follower_pass(struct follower *f, struct admit *a, mono_ns now);
 struct tag_check *follower_begin_check(struct follower *f, const struct store *s, mono_ns now);
 
 struct tag_answer {
-    const char *digest, *error; /* one is NULL */
+    const char *digest, *error; /* exactly one of the two is NULL */
     uint64_t retry_after_s;
     const struct str_list *volumes; /* the volumes that the image declares; may be NULL */
 };

@@ -8,8 +8,8 @@
 struct followed_tag {
     char name[REFERENCE_TEXT_MAX];
 
-    /* From its services, in each pass */
-    mono_ns interval;      /* the shortest; 0: none follows it */
+    /* Recomputed in each pass from the services that follow the tag */
+    mono_ns interval;      /* their shortest check interval; 0 if there is no such service */
     struct id service;     /* the service that supplies the registry login */
     uint64_t spec_version; /* the version of the spec that has the login */
     /* A service that follows this tag uses Compose semantics, and so needs the image's volumes. */
@@ -17,20 +17,21 @@ struct followed_tag {
     bool is_awaited;    /* an update waits only for a fresh answer from the registry */
     wall_ns refresh_at; /* the time of the latest requested refresh that is due */
 
-    /* Of the last check */
+    /* The state of the last check at the registry */
     bool is_being_checked;
-    bool is_news;          /* no pass has seen its answer */
-    bool is_refused;       /* by admission, so it is tried again only at the interval */
-    uint64_t index;        /* of the store, when it began */
-    wall_ns refreshed_for; /* `refresh_at` then */
-    mono_ns ended_at;      /* 0: there was none */
-    unsigned percent;      /* of the interval, until the next */
+    bool is_news; /* no pass has seen the check's result yet */
+    /* Admission has refused the update, so it is retried only at the regular interval. */
+    bool is_refused;
+    uint64_t index;        /* the store's index when the check began */
+    wall_ns refreshed_for; /* `refresh_at` when the check began */
+    mono_ns ended_at;      /* 0 if no check has ended yet */
+    unsigned percent;      /* jitter: scales the wait for the next check, 100 to 110 */
     struct digest digest;
     struct digest described; /* the image that `volumes` describes */
     struct str_list volumes; /* the volume paths that the image declares */
-    unsigned failures;       /* in a row */
+    unsigned failures;       /* consecutive failed checks */
     char error[400];
-    mono_ns held_until; /* by its registry */
+    mono_ns held_until; /* the registry has asked for no requests before this time */
 };
 
 /* update.c: appends the update that the last answer calls for, or a change of the service's status, or

@@ -43,7 +43,7 @@ void gossip_keys_start(struct gossip_keys *k); /* leadership begins: timeouts st
 
 enum gossip_key_step gossip_keys_step(const struct cluster *c);
 
-/* Writes at most one step into the plan, and the time of the next check. */
+/* Advances the rotation of the gossip key by at most one step, and schedules the next check. */
 void gossip_keys_reconcile(struct gossip_keys *k, struct plan *p);
 
 #endif /* NODE_MANAGER_CONTROL_KEYS_GOSSIP_KEY_H */

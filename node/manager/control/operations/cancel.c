@@ -11,8 +11,9 @@
 #include "node/manager/control/stacks/backups/backups.h"
 #include "node/manager/control/stacks/stacks.h"
 
-/* Whether the record names the activity: by the ID that activity_id() gives, by the ID of its move or job, or as
- * whatever changes the mirror. */
+/* Whether operation `op` refers to activity `a` of the volume. It may have the ID from
+ * activity_id(), or the ID of the move or backup job as its instance. A mirror operation without an
+ * instance matches any activity that changes the mirror. */
 static bool names_activity(const struct operation *op, const struct volume *v, enum activity a)
 {
     const char *instance = str_or_empty(op->instance);
@@ -57,7 +58,8 @@ static int refuse_other_kind(const struct operation *op, struct errmsg *why)
                       is_of_cluster ? "" : op->target);
 }
 
-/* Returns the stack if the operation is its rollback with data, or a clone that has no services yet. */
+/* Returns the stack if `op` is a deploy that works on volume data: a rollback with data, or a clone
+ * that has no services yet. Otherwise returns NULL. */
 static const struct stack *stack_awaiting_data(const struct store *s, const struct operation *op)
 {
     const struct stack *st = stack_named(s, op->target);
@@ -66,8 +68,8 @@ static const struct stack *stack_awaiting_data(const struct store *s, const stru
                                                                                             : NULL;
 }
 
-/* Fails if the operation's ID names a revision other than the current one, which it must not
- * cancel. */
+/* Fails if the operation's ID names a revision other than the stack's current one, so that an
+ * outdated ID cannot cancel the current deploy. */
 static int check_revision(const struct stack *st, const struct operation *op, struct errmsg *why)
 {
     const uint64_t present = stack_last(st)->number;
@@ -80,7 +82,8 @@ static int check_revision(const struct stack *st, const struct operation *op, st
                       op->id, st->name, present);
 }
 
-/* The volumes of a rollback are rewound together, so the first stands for all. */
+/* Cancels the rewind that is part of a stack's rollback. The volumes are rewound together, so
+ * cancelling it for the first volume cancels it for all. */
 static int cancel_rewind_of_stack(struct plan *p, const struct stack *st, struct errmsg *why)
 {
     const struct volume *v = object_volume(
@@ -136,7 +139,8 @@ int admit_operation_cancel(struct admit *a, const char *id, enum outcome_state *
     const struct stack *st = rc < 0 ? NULL : stack_awaiting_data(a->store, &op);
     struct plan p;
 
-    /* A rollback that has failed has reverted only some of its services. */
+    /* A cancelled stack rollback ends as "rolled back", because "failed" would mean that it has
+     * reverted only some of its services. */
     *out_end = st != NULL && stack_last(st)->cause == STACK_ROLLBACK ? OUTCOME_ROLLED_BACK
                                                                      : OUTCOME_FAILED;
     if (rc == 0 && (op.kind == OPERATION_STACK_BACKUP || op.kind == OPERATION_STACK_TRIAL)) {
@@ -155,7 +159,8 @@ int admit_operation_cancel(struct admit *a, const char *id, enum outcome_state *
     if (rc == 0 && (result = cancel(&p, &op, a->err)) < 0)
         rc = errmsg_prefix(a->err, result, "operation %.200s", op.id);
     rc = admit_plan_end(a, &p, rc);
-    /* A transaction has at least one change. */
+    /* An empty transaction is invalid, so if nothing has changed, write the volume back as it
+     * is. */
     if (rc == 0 && a->out->changes.count == 0)
         rc = transaction_update(
             a->out, OBJECT_VOLUME,

@@ -6,7 +6,8 @@
 #include "node/manager/control/volumes/activity.h"
 #include "node/shared/object/operation.h"
 
-/* Returns the present activity of `v` that the record's kind and instance name, or ACTIVITY_COUNT. */
+/* Returns the activity in progress on `v` to which `op` refers, or ACTIVITY_COUNT if there is
+ * none. */
 enum activity operation_activity(const struct operation *op, const struct volume *v);
 
 /* Returns 0 if the operation ends with the transaction, and 1 if a node then has to undo it. *out_end is the state

@@ -284,7 +284,8 @@ static int derive_mirror(UNUSED struct walk *w, const struct object *o, struct o
     return operation_of_mirror(op, object_volume(o));
 }
 
-/* A removal is listed only while a node fails at it, because it usually takes an instant. */
+/* Fills in the operation for the removal of a volume's old data from nodes. It usually takes an
+ * instant, so lists show it only while a node fails at it. */
 static int derive_removal(struct walk *w, const struct object *o, struct operation *op)
 {
     const struct volume *v = object_volume(o);
@@ -443,7 +444,8 @@ static int examine_drains(struct walk *w)
 /* A node that could take a copy may still be deleting an earlier one. */
 #define OBSTACLE_COUNTS_AFTER_NS (3 * (int64_t)NS_PER_S)
 
-/* The first failure, or else the first wait, becomes the message. */
+/* Adds one unfinished item to the operation. The first failed item sets the state and message, or
+ * the first waiting item if none has failed. Further failures go into the details. */
 static int add_remainder(struct operation *op, enum outcome_state state, const char *text)
 {
     if (op->state == OUTCOME_DONE || (state == OUTCOME_FAILED && op->state != state))
@@ -475,7 +477,8 @@ static int add_last_copies(const struct walk *w, const struct node *n, struct op
     return rc < 0 ? rc : r.err;
 }
 
-/* Adds what the drain still waits for in copies of volumes, once the node is otherwise empty. */
+/* Adds to the drain operation `op` the mirrors and standby copies that have yet to leave node `n`.
+ * Called once the node is otherwise empty. */
 static int add_copies(const struct walk *w, const struct node *n, struct operation *op)
 {
     struct store_iter it;

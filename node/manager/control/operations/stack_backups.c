@@ -9,7 +9,7 @@
 #include "base/time/time_text.h"
 #include "node/manager/control/stacks/backups/backups.h"
 
-/* What backups and trials have in common. */
+/* The state of a stack's numbered backups, or of its numbered trial restores. */
 struct series {
     uint64_t number;
     bool is_running, is_asked;

@@ -7,7 +7,8 @@
 
 enum error_detail { ERROR_OUTLINE, ERROR_WHOLE /* may quote the repository or a hook */ };
 
-/* These follow the conventions of the functions in operation.h. -ENOMEM */
+/* Fill in `op` for a stack's backup or trial restore, by the same conventions as the functions in
+ * operation.h. -ENOMEM */
 NODISCARD int operation_of_stack_backup(struct operation *op, const struct store *s,
                                         const struct stack *st, enum error_detail detail);
 NODISCARD int operation_of_stack_trial(struct operation *op, const struct stack *st,

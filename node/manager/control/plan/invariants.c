@@ -44,7 +44,8 @@ static void check_mirror_set(struct plan *p, const struct volume *before,
 {
     const struct mirror_set *old = &before->mirror->set, *set = &after->mirror->set;
 
-    /* After a restore of the cluster the stored in-sync list may be outdated, so a node's report wins. */
+    /* Skip the checks if the in-sync list is unchanged or in doubt. After a restore of the cluster
+     * the stored list may be outdated, and a node's report may replace it. */
     if (mirror_is_in_doubt(before->mirror) || fields_equal(&mirror_set_type, old, set))
         return;
     /* A changed list needs a new version. Otherwise the nodes would ignore the change, and the

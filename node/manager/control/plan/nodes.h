@@ -36,7 +36,7 @@ enum disk_room { ROOM_CERTAIN, ROOM_DOUBTFUL, ROOM_LACKING };
 /* Whether the node's disk can take so many bytes, by its description. */
 enum disk_room node_room_for(const struct node *n, uint64_t bytes);
 
-/* Whether the address, which has no port, is one of the machine's own, as far as the node has listed them. */
+/* Whether the node has reported `address`, given without a port, as one of its own addresses. */
 bool node_has_address(const struct node *n, const char *address);
 
 /* Its host name, or else its id. Borrowed. */

@@ -13,8 +13,8 @@ static bool lists(const struct id_list *ids, const struct node *n)
     return false;
 }
 
-/* Nodes report only their links to managers, so for a link with a worker only the worker's
- * report counts. */
+/* Whether the two nodes have a link without a relay. Nodes report only their links to managers, so
+ * for a link with a worker only the worker's report counts. */
 static bool is_direct(const struct node *a, const struct node *b, enum reach_view view)
 {
     const struct observed *x = &a->description.observed, *y = &b->description.observed;
@@ -45,7 +45,8 @@ bool reach_is_direct_to_all(const struct store *s, const struct node *manager)
 
 /* --- The quorum */
 
-/* A demoted manager votes until Raft has removed it. */
+/* Whether the node counts as a member of Raft. A demoted manager votes until Raft has removed
+ * it. */
 static bool is_member(const struct node *n)
 {
     return n->spec.role == ROLE_MANAGER || n->manager != NULL;

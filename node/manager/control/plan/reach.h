@@ -7,8 +7,8 @@
 
 #include "node/shared/store/store.h"
 
-/* How to count a link that no node has reported, and a manager that may be away only for a
- * moment. */
+/* Whether to assume the best or the worst about what is uncertain: a link that no node has
+ * reported, and a manager that may be away only for a moment. */
 enum reach_view { REACH_AT_BEST, REACH_AT_WORST };
 
 enum quorum {
@@ -17,7 +17,8 @@ enum quorum {
     QUORUM_UNLINKED, /* enough managers are up, but they lack links to each other */
 };
 
-struct reach { /* borrows from the store */
+/* The managers that would be left after the loss of a node. The pointers borrow from the store. */
+struct reach {
     enum reach_view view;
     enum quorum quorum;
     const struct node *voters[OBSERVED_MANAGERS_MAX]; /* the managers that would be up */

@@ -1,4 +1,5 @@
-/* Decides when the manager of two machines must assume that its worker has taken over. */
+/* In a cluster of one manager and one worker, decides when the manager must assume that the worker
+ * has continued alone as a new cluster. */
 #include "node/manager/control/plan/two_machines.h"
 
 #include <errno.h>

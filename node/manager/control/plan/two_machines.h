@@ -19,13 +19,13 @@ const struct node *two_machines_worker(const struct store *s, const struct volum
  * not count as down yet. */
 bool two_machines_await_worker(const struct plan *p, const struct volume *v);
 
-/* Call when a node is marked down without having reported. If it is the two_machines_worker(),
- * marks its copies as in doubt. */
+/* Call when a node is marked down without having reported. If it is the two_machines_worker(), it
+ * may have continued alone, so its copies of volumes are marked as in doubt. */
 void two_machines_doubt_copies(struct plan *p, const struct id *node);
 
-/* Call for a node that was down before the manager started. If it is the two_machines_worker(),
- * marks it as absent in its status message until it returns, and marks the copies of which it is
- * the holder as in doubt. */
+/* Call for a node that was down before the manager started. Does nothing unless it is the
+ * two_machines_worker(). Its status message then says that it is absent, until it returns. Where it
+ * is a volume's holder, its copy is marked as in doubt. */
 void two_machines_note_absence(struct plan *p, const struct id *node);
 
 /* Call when the holder cannot continue without a change of the in-sync list. If the mirror is on a

@@ -75,7 +75,9 @@ static bool deploy_needs(const struct store *store, unsigned kind, const struct 
     return false;
 }
 
-/* Docker's client removes a stack without telling the managers, who make its record later. */
+/* Whether the stack has been removed and can be cloned from its volumes' points, but has no record
+ * of its removal yet. Docker's client removes a stack without telling the managers, so they create
+ * that record later. */
 static bool awaits_record(const struct store *store, const char *stack)
 {
     struct store_iter it;

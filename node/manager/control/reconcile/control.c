@@ -40,7 +40,9 @@
 
 #define REPORTS_MAX       65536 /* waiting for a pass */
 #define PASS_REPORTED_MAX 256   /* objects that reports change in one pass */
-#define TASKS_PER_STEP    32    /* checking this many tasks costs as much as one step */
+/* A pass over a large service may take one planning step per this many tasks, because checking them
+ * costs about as much as a step. */
+#define TASKS_PER_STEP 32
 
 struct queued_report {
     struct list link;
@@ -80,7 +82,7 @@ struct control {
         reports_went_last; /* reports have filled the plan, so the services wait for the next plan */
     bool all_dirty, nodes_dirty, networks_dirty, volumes_dirty;
     bool images_dirty;
-    mono_ns images_due; /* the earliest time at which the keepers of images are chosen again */
+    mono_ns images_due; /* the earliest time to choose again which nodes keep which images */
     bool started, planning;
     mono_ns started_at;
     mono_ns nodes_due; /* the first pass from then on decides the states and conditions of nodes */
@@ -185,8 +187,8 @@ void control_doubt_unlinked(struct control *c, const struct store *s)
 {
     liveness_doubt_until(c->liveness, store_applied(s));
     c->nodes_due = 0;
-    /* Merge no reports in the first pass. That pass marks the nodes, and the effect of a report
-     * depends on those marks: see two_machines.h. */
+    /* Merge no node reports in the first pass. That pass notes which nodes are absent, and the
+     * effect of a report depends on that: see two_machines.h. */
     c->reports_went_last = true;
 }
 

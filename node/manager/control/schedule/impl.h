@@ -98,7 +98,9 @@ struct schedule {
     bool is_prepared; /* misfit, may_lack, spread and blocks are set */
     /* The version of the service's spec for which `is_prepared` holds. */
     uint64_t spec_version;
-    struct pair_rating *holders; /* for each candidate; NULL: the spec has no mirrored volume */
+    /* Each candidate's rating as the holder of the spec's mirrored volumes; NULL if there are
+     * none. */
+    struct pair_rating *holders;
     struct block *blocks;
     size_t block_count;
     size_t preferences;
@@ -167,8 +169,9 @@ struct tying_volumes {
     struct wanted_volumes wanted; /* to be claimed on the node that the task gets */
 };
 
-/* tie.c: returns the volumes that tie the task. If a volume has no claim but a node has a copy, this may first
- * create a claim on that node. `h` may be NULL. */
+/* tie.c: returns the volumes that restrict the task to certain nodes. If a node has a copy of a
+ * volume that has no claim (record in the store), this may first create a claim on that node. `h`
+ * may be NULL. */
 struct tying_volumes tying_volumes_of(const struct schedule *s, struct plan *p,
                                       const struct task *t, const struct home *h);
 

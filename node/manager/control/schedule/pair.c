@@ -25,9 +25,12 @@ enum measure { MEASURE_ROOM, MEASURE_CAPACITY, MEASURE_MEMORY, MEASURE_COUNT };
 
 struct site {
     const struct node *node;
-    uint64_t measures[MEASURE_COUNT]; /* 0: unknown */
-    uint64_t unmade;                  /* bytes of images that its free space does not reflect yet */
-    uint64_t of_group;                /* bytes of the group's volumes of which it has a copy */
+    uint64_t measures[MEASURE_COUNT]; /* indexed by enum measure; 0 if unknown */
+    /* Bytes of volume images that are assigned to the node, but not yet reflected in its free
+     * space. */
+    uint64_t unmade;
+    /* bytes of the group's volumes that already have a copy on this node */
+    uint64_t of_group;
     size_t held, copies, held_of_stack, copies_of_stack;
     bool holds_quorum, has_relayed_copy;
 };
@@ -36,11 +39,11 @@ struct pairs {
     struct plan *plan;
     struct pair_needs needs;
     struct objects_view volumes;
-    struct site *sites; /* in the order of their ids */
+    struct site *sites; /* one for each node, sorted by node ID */
     size_t site_count;
     uint64_t typical[MEASURE_COUNT];
     uint64_t group_bytes;
-    size_t of_stack; /* the stack's volumes outside the group */
+    size_t of_stack; /* how many of the stack's volumes are outside the group */
 };
 
 /* --- The survey */
@@ -68,8 +71,8 @@ const char *volume_stack(struct plan *p, const struct volume *v)
     }
     if (v->services.count > 0)
         return "";
-    /* Search the services' specs: a claim lists no service until the first task has a node, and
-     * that task waits for the mirror. */
+    /* Search the services' specs. The volume's record lists no service until the first task has a
+     * node, and that task waits for the mirror to be placed. */
     STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s) {
         const struct wanted_volumes wanted =
             stack_of(&s->spec)[0] == '\0' ? (struct wanted_volumes){ 0 } : volumes_of_slot(p, s, 1);
@@ -117,7 +120,9 @@ static int compare_descending(const void *a, const void *b)
     return (x < y) - (x > y);
 }
 
-/* `values` is scratch space for one number of each node. */
+/* Returns the median of a measure over the nodes that take tasks, but at most the second largest
+ * value. Returns 0 if fewer than two values are known. `values` is scratch space for one number per
+ * node. */
 static uint64_t typical_of(const struct pairs *all, enum measure what, uint64_t *values)
 {
     size_t count = 0;
@@ -212,7 +217,7 @@ static bool lists(const struct id_list *ids, const struct node *n)
     return false;
 }
 
-/* Whether a volume with a copy on `a` has needed a relay to reach `b`. */
+/* Whether a volume whose holder is `a` has needed a relay to reach `b`. */
 static bool has_used_relay(const struct pairs *all, const struct site *a, const struct node *b)
 {
     for (size_t i = 0; i < all->volumes.count && a->has_relayed_copy; i++) {
@@ -250,8 +255,8 @@ static uint32_t round_trip_ms(const struct node *from, const struct id *manager)
     return 0;
 }
 
-/* Returns a lower bound of the distance between two nodes: the difference of their round trips
- * to a manager, which may be one of the two. */
+/* Returns a lower bound of the round-trip time between two nodes: the most by which `a` is farther
+ * from a manager than `b` is. That manager may be one of the two. */
 static uint32_t farther_by_ms(const struct node *a, const struct node *b)
 {
     const struct distance_list *distant = &a->description.observed.distant;

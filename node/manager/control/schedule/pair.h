@@ -10,7 +10,7 @@
 
 /* Describes the volumes to be placed. Leave it zeroed to rate a swap, which needs no space. */
 struct pair_needs {
-    const struct group *group; /* NULL: the volumes have no claims yet */
+    const struct group *group; /* the volumes; NULL if they have no records in the store yet */
     /* The space needed on a node that gets a new copy, beyond the sizes of `group`. */
     uint64_t bytes;
     /* Prefer the nodes of this stack's other volumes; NULL or "": no preference. */
@@ -18,13 +18,15 @@ struct pair_needs {
     bool is_spread; /* the volumes are spread on purpose, so zones and distances do not count */
 };
 
-/* The reasons against a pair. pair_compare() weighs them in the order of the fields. */
+/* The drawbacks of two nodes as holder and mirror. pair_compare() weighs them in the order of the
+ * fields. */
 struct pair_rating {
     bool holder_lacks_room;
     /* The holder's loss would end the quorum, so nothing could fail over. */
     bool holder_holds_quorum;
-    enum disk_room holder_room, mirror_room; /* they count together */
-    bool is_hindered;         /* the tasks would not start on the mirror's node after a loss */
+    /* Whether each node's disk has room. The two are compared as one criterion. */
+    enum disk_room holder_room, mirror_room;
+    bool is_hindered;         /* the tasks could not start on the mirror's node after a failover */
     bool is_relayed;          /* neither node can dial the other */
     bool mirror_holds_quorum; /* the mirror's loss would end the quorum, so writes would wait */
     /* Whether the node has much less disk or memory than the cluster's other nodes. */
@@ -36,7 +38,7 @@ struct pair_rating {
      * the mirror's node. */
     size_t apart_from_holder, apart_from_mirror;
 
-    /* The load, with which callers break a tie. */
+    /* The load of the two nodes. Callers use it to choose among equally rated pairs. */
     size_t held;   /* mirrored volumes that the holder holds, or that are moving to it */
     size_t copies; /* the copies on the mirror's node, as holder or mirror */
 };
@@ -46,18 +48,20 @@ struct pair_rating {
 struct pairs;
 struct pairs *pairs_survey(struct plan *p, struct pair_needs needs);
 
-/* Both nodes must be in the plan. */
+/* Rates two nodes as holder and mirror. Both must exist in the plan. */
 struct pair_rating pair_rate(const struct pairs *all, const struct node *holder,
                              const struct node *mirror);
-/* Negative: `a` is the better pair. */
+/* Returns a negative number if `a` is the better pair, a positive number if `b` is, and otherwise
+ * 0. */
 int pair_compare(const struct pair_rating *a, const struct pair_rating *b);
 
-/* Counts `count` volumes as held by `to` instead of `from`. */
+/* Updates the load in `all` for a planned swap: `count` volumes are now held by `to` instead of
+ * `from`. */
 void pairs_count_swap(struct pairs *all, const struct node *from, const struct node *to,
                       size_t count);
 size_t pairs_held_by(const struct pairs *all, const struct node *n);
 
-/* The stack of a service that mounts the volume. Borrowed; "": it has none. */
+/* Returns the name of the stack whose service mounts the volume, or "". The string is borrowed. */
 const char *volume_stack(struct plan *p, const struct volume *v);
 
 #endif /* NODE_MANAGER_CONTROL_SCHEDULE_PAIR_H */

@@ -80,8 +80,8 @@ struct question {
 
 enum bond { PREFERS, NEEDS };
 
-/* Ties the task to the node of a copy that has no claim. The result needs a struct volume, so the
- * copy gets a temporary struct without an ID. */
+/* Restricts the task to `node`, which has a copy of a volume that has no record in the store. `tie`
+ * needs a struct volume, so this makes a temporary one without an ID. */
 static void add_copy(const struct question *q, struct tying_volumes *tie, const struct id *node,
                      enum bond how)
 {

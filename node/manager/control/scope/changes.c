@@ -130,7 +130,8 @@ static int check_change(struct scope_check *sc, const struct change *c, enum spe
     return rc;
 }
 
-/* Returns whether the change removes a one-off command together with its service, whose owner is checked. */
+/* Returns whether `c` removes the job of a one-off command, and the same transaction removes the
+ * command's service. The permission check on that service then covers both. */
 static bool ends_with_service(const struct store *s, const struct transaction *t,
                               const struct change *c)
 {

@@ -336,8 +336,9 @@ static int check_volume(const struct scope_check *sc, const char *source)
     return is_own ? 0 : scope_refuse_unlisted(sc, "volume", source);
 }
 
-/* A volume that an image declares has a plain name in the first slot, and the slot's number
- * appended in the others. Both forms are checked. */
+/* Checks that the grant allows the volume name `source`. For a volume that an image declares,
+ * `source` is a template: it yields a plain name in the first slot, and appends the slot's number
+ * in the others. Both forms are checked. */
 int scope_check_volume(const struct scope_check *sc, const char *source)
 {
     const size_t len = strcspn(source, "{");
@@ -422,9 +423,10 @@ static int note_own(struct survey *s, UNUSED const struct service_spec *spec,
     return read_claimed_image(s->sc, c, image) ? str_map_set(&s->own_images, image, "") : 0;
 }
 
-/* Marks the names of the image and volumes that a service outside the grant uses as taken. Being
- * pinned by digest is not enough to exempt an image: it may be that service's own image, which the
- * grant must not read. */
+/* Records the image and volume names of a service outside the grant as taken, so that the grant
+ * cannot use them. An image that is pinned by digest is exempt only if the grant's services run it
+ * too, or this service is a clone of one. Otherwise it may be a private image that the grant must
+ * not read. */
 static int note_other(struct survey *s, const struct service_spec *spec,
                       const struct task_container *c)
 {

@@ -136,8 +136,10 @@ static bool has_label(const struct service_spec *s, const char *key, const char 
     return strcmp(str_or_empty(str_map_get(&s->labels, key)), value) == 0;
 }
 
-/* The backup of a stack also has secrets that the grant may not use, such as the keys of certificates. So a client
- * can only keep the repository and the keys that an admin has deployed. It need not have access to those keys. */
+/* Fails unless the spec keeps the backup repository and keys that an admin has deployed for the
+ * stack. A stack's backup contains secrets that the grant may not use, such as the keys of
+ * certificates, so the client must not redirect it. The client needs no access to the backup
+ * keys. */
 static int check_stack_backups(const struct scope_check *sc, const struct service_spec *s)
 {
     const struct stack *st = object_stack(store_find_name(sc->store, OBJECT_STACK, stack_of(s)));
@@ -207,8 +209,9 @@ static int check_dns_name(const struct scope_check *sc, const char *name)
     return scope_refuse_unlisted(sc, "host-name", name);
 }
 
-/* Returns the host name that needs a check, or NULL. The usual name of a slot follows from the
- * service's name and has no dot, and a service of that name would come first in the resolver. */
+/* Returns the container's host name if it must be checked against the grant, or NULL. The default
+ * host name is harmless: it derives from the service's name and has no dot, and the resolver would
+ * prefer a service of the same name. */
 static const char *hostname_of(const struct service_spec *s)
 {
     const char *name = s->task.container == NULL ? NULL : s->task.container->hostname;
@@ -325,7 +328,8 @@ static bool is_own_sysctl(const char *key)
            key[strspn(key, SCOPE_LETTERS "_.")] == '\0';
 }
 
-/* The images of a project's files are in a label, and a container can read them like its own image. */
+/* Checks that the grant allows every image that the container uses. That includes the images with a
+ * project's files, which a label names, because the container can read them too. */
 static int check_images(struct scope_check *sc, const struct task_container *c)
 {
     struct str_list images = { 0 };

@@ -1,5 +1,5 @@
-/* Makes the job of a one-off command from a service, chooses its node, and removes it when its lease ends or
- * it is in the way. */
+/* Creates the job that runs a one-off command for a service, and chooses its node. Removes the job
+ * when its lease ends, or when it would delay a drain or work on a volume. */
 #include "node/manager/control/tasks/one_off.h"
 
 #include <errno.h>
@@ -311,8 +311,9 @@ int one_off_make(const struct store *store, const struct service *s,
 
 /* --- The end */
 
-/* Returns whether the command would delay a drain, or work on a volume that it mounts. Other jobs may finish first,
- * but an open shell never does. While a volume has to stay on a drained node, the command stays like any task. */
+/* Returns whether the one-off command would hold up a drain, or an activity of a volume that it
+ * mounts. Other jobs may finish first, but an open shell never does. While a volume has to stay on
+ * a drained node, the command stays like any task. */
 static bool is_in_the_way(struct plan *p, const struct service *job)
 {
     const struct tasks_view tasks = plan_tasks_of_service(p, &job->id);

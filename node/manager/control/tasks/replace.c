@@ -290,7 +290,8 @@ static bool is_on_down_node(struct plan *p, const struct task *t)
     return n != NULL && node_is_down(n);
 }
 
-/* Returns whether `t` has had to wait for its node, which has only just returned. */
+/* Returns whether `t` replaces a lost task and has had to wait for its node, which returned less
+ * than NODES_RETURN_WAIT_NS ago. */
 static bool has_just_got_node_back(struct plan *p, const struct task *t)
 {
     const struct node *n = plan_get_node(p, &t->node_id);

@@ -179,7 +179,8 @@ static struct update_start first_start(const struct service *s)
     return o;
 }
 
-/* Returns whether `t` is a task of an earlier revision that occupied a node at the start `o`. */
+/* Returns whether `t` is a task of an earlier revision that occupied a node when the update
+ * started. `o` describes that start. */
 static bool was_there_at(struct plan *p, struct update_start o, const struct task *t)
 {
     const struct task *stored;
@@ -201,7 +202,8 @@ bool update_began_with(struct plan *p, const struct service *s, const struct tas
            (was_there_at(p, last_start(s), t) || was_there_at(p, first_start(s), t));
 }
 
-/* Of the dirty tasks that ran at the update's start, returns the task that started first, or NULL. */
+/* Returns the longest-running task among those that have an outdated spec and ran when the update
+ * started, or NULL. */
 static const struct task *longest_running(struct plan *p, const struct service *s,
                                           struct update_start start, struct tasks_view tasks)
 {

@@ -57,7 +57,7 @@ static const char table[ACTIVITY_COUNT][2 * ACTIVITY_LASTING_COUNT] = {
 /* clang-format on */
 
 static const struct {
-    const char *doing;           /* follows "it" in a message */
+    const char *doing;           /* completes "it ..." in a message about the volume */
     const char *kind, *instance; /* parts of the ID of the activity's operation */
 } names[ACTIVITY_LASTING_COUNT] = {
     [ACTIVITY_MOVE] = { "is being moved", "move", "" },
@@ -152,9 +152,10 @@ static const struct node *installing_node(const struct store *s, const struct vo
     return has_job(v, BACKUP_INSTALLING) ? store_node(s, &v->backup.job->node_id) : NULL;
 }
 
-/* Whether the activity can no longer give way to another. A node that is installing may already
- * have replaced the data. Once a change of a mirrored volume has begun to stop the tasks, it
- * depends on the state of the mount. */
+/* Whether the activity in progress is too far along for a new activity to displace it. A move or
+ * restore is too far once a node installs the data, because the old data may already be replaced. A
+ * change of a mirrored volume is too far once it has begun to stop the tasks, because its remaining
+ * steps rely on the state of the mount. */
 static bool has_gone_too_far(const struct store *s, const struct volume *v, enum activity present)
 {
     if (present <= ACTIVITY_ADOPTION)
@@ -169,7 +170,8 @@ enum encounter activity_meets(const struct store *s, const struct volume *v, enu
 {
     if (!volume_is_doing(v, present))
         return ENCOUNTER_BESIDE;
-    /* A conversion that is queued behind a pin must not hold up the rewind that the pin is for. */
+    /* A deploy pins a point in order to rewind to it, and a conversion to plain files waits for
+     * that pin. So the rewind must not wait for the conversion in turn. */
     if (wanted == ACTIVITY_REWIND && present == ACTIVITY_UNMIRRORING &&
         volume_is_doing(v, ACTIVITY_PIN))
         return ENCOUNTER_BESIDE;
@@ -185,7 +187,8 @@ enum encounter activity_meets(const struct store *s, const struct volume *v, enu
     }
 }
 
-/* Returns the first activity but `except` that `wanted` has to wait for, or ACTIVITY_COUNT. */
+/* Returns the first activity in progress that blocks `wanted`, ignoring `except`. Returns
+ * ACTIVITY_COUNT if there is none. */
 static enum activity find_blocker(const struct store *s, const struct volume *v,
                                   enum activity wanted, enum activity except)
 {
@@ -202,7 +205,8 @@ static int explain(const struct store *s, const struct volume *v, enum activity 
 
     if (blocker == ACTIVITY_COUNT)
         return 0;
-    if (blocker >= ACTIVITY_OPERATION_COUNT) /* a blocker is a column, so it has a name */
+    /* `blocker` is below ACTIVITY_LASTING_COUNT here, so it is a valid index into names[]. */
+    if (blocker >= ACTIVITY_OPERATION_COUNT)
         return errmsg_set(why, ERR_CONFLICT, "it %s; see `shoal operation ls`",
                           names[blocker].doing); /* cppcheck-suppress arrayIndexOutOfBoundsCond */
     if (n != NULL && node_is_down(n))

@@ -14,19 +14,20 @@ enum activity {
     ACTIVITY_FAILOVER, /* to a standby copy; a failover to a mirror is instant */
     ACTIVITY_ADOPTION,
     ACTIVITY_RESTORE,
-    ACTIVITY_RESTORE_AS, /* under another name */
+    ACTIVITY_RESTORE_AS, /* a restore under another volume name */
     ACTIVITY_BACKUP,
-    ACTIVITY_LISTING, /* of its backups */
+    ACTIVITY_LISTING, /* listing the volume's backups */
     ACTIVITY_TRIAL,
     ACTIVITY_REFRESH, /* a refresh of the standby copy */
-    /* The conversion to a mirrored volume; as a request, also a change of its settings. */
+    /* The conversion to a mirrored volume. A request to change a mirror's settings also counts as
+     * this activity. */
     ACTIVITY_MIRRORING,
     ACTIVITY_UNMIRRORING, /* the conversion to plain files */
     ACTIVITY_GROWTH,
     ACTIVITY_FSCK,
     ACTIVITY_REWIND,
     ACTIVITY_VERIFICATION,
-    ACTIVITY_PIN,   /* a clone or a rollback needs its points */
+    ACTIVITY_PIN,   /* the volume's points are kept for a stack's clone or rollback */
     ACTIVITY_CLONE, /* the volume is being filled from a point of another volume */
     ACTIVITY_LASTING_COUNT,
 
@@ -36,10 +37,11 @@ enum activity {
     ACTIVITY_UNASKED_MOVE = ACTIVITY_LASTING_COUNT,
     /* Any work that needs the data to stay in place, such as deleting another copy. */
     ACTIVITY_AT_REST,
-    ACTIVITY_LABELLED_SIZE, /* a conversion or growth for the labels of a task that is placed */
+    /* A conversion or growth that a task's labels ask for when the task is placed. */
+    ACTIVITY_LABELLED_SIZE,
     ACTIVITY_STANDBY_CHANGE,
     ACTIVITY_POINTS_CHANGE,  /* a change of how long points are kept */
-    ACTIVITY_POINTS_FREEING, /* deleting the points that are set aside */
+    ACTIVITY_POINTS_FREEING, /* deleting the points that were set aside when a limit was lowered */
     ACTIVITY_UNBINDING,
     ACTIVITY_COUNT
 };
@@ -50,7 +52,7 @@ enum activity {
 
 /* What happens to a new activity while another is in progress. */
 enum encounter {
-    ENCOUNTER_BESIDE,    /* both go on */
+    ENCOUNTER_BESIDE,    /* both run at the same time */
     ENCOUNTER_QUEUED,    /* the request is stored, and the work begins afterwards */
     ENCOUNTER_DISPLACES, /* the activity in progress ends, or begins again later */
     ENCOUNTER_WAITS,     /* a request is refused, and a reconciler tries again */
@@ -62,10 +64,11 @@ struct activity_id {
     char text[VOLUME_NAME_LEN_MAX + 48];
 };
 
-/* Returns the ID of the operation by which users know a present activity. */
+/* Returns the operation ID that users see for an activity in progress. */
 struct activity_id activity_id(const struct volume *v, enum activity a);
 
-/* Returns the installation of the volume's restore in place or adoption, or NULL. */
+/* Returns the state of installing new files into the volume, if it is being restored in place or is
+ * adopting another volume's data. Otherwise returns NULL. */
 const struct installation *volume_installation(const struct volume *v);
 
 /* Returns what happens to a new activity while another is in progress. If the latter has gone too
@@ -75,12 +78,12 @@ enum encounter activity_meets(const struct store *s, const struct volume *v, enu
 
 bool volume_may_begin(const struct store *s, const struct volume *v, enum activity wanted);
 
-/* Refuses a request for an activity that may not begin now. `why` says what the volume is doing,
- * and calls it "it".  ERR_CONFLICT */
+/* Fails with ERR_CONFLICT if activity `wanted` may not begin now. `why` then says what the volume
+ * is busy with, such as "it is being moved". */
 NODISCARD int volume_check_begin(const struct store *s, const struct volume *v,
                                  enum activity wanted, struct errmsg *why);
 
-/* For an activity that has begun: fails if it has to give way to another that has begun since. */
+/* Fails if the running activity `own` has to give way to an activity that began after it. */
 NODISCARD int volume_check_continue(const struct store *s, const struct volume *v,
                                     enum activity own, struct errmsg *why);
 

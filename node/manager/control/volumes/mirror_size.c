@@ -8,27 +8,33 @@
 #define GRAIN          (64 * (uint64_t)MIB) /* every size and step is a multiple of this */
 #define EMPTY_SIZE_MIN (128 * (uint64_t)MIB)
 #define EMPTY_SIZE_MAX (2 * (uint64_t)GIB)
-/* A volume in use gets 1/USED_SHARE of the free space, and an empty one 1/EMPTY_SHARE. The
- * smaller share stops at IMPORT_ROOM, so that a bulk import does not fill the volume in the
- * seconds that a growth takes. */
-#define USED_SHARE      16
-#define EMPTY_SHARE     64
-#define IMPORT_ROOM     (512 * (uint64_t)MIB)
-#define USED_AT_PERCENT 15 /* leaves most of the volume for the writes during a growth */
-#define DOUBLES_UP_TO   (16 * (uint64_t)GIB) /* a larger volume grows by a quarter */
+/* A volume in use is sized at 1/USED_SHARE of the node's free space, and an empty one at
+ * 1/EMPTY_SHARE. An empty volume gets at least IMPORT_ROOM if that is within the larger share, so
+ * that a bulk import does not fill it in the seconds that growing takes. */
+#define USED_SHARE  16
+#define EMPTY_SHARE 64
+#define IMPORT_ROOM (512 * (uint64_t)MIB)
+/* A volume counts as in use when it is fuller than this. The low value leaves room for the writes
+ * that arrive while it grows. */
+#define USED_AT_PERCENT 15
+/* A volume doubles up to this size. A larger one grows by this much or by a quarter, whichever is
+ * more. */
+#define DOUBLES_UP_TO (16 * (uint64_t)GIB)
 
 /* How full a volume is when it grows. Both are below the 75 % at which `shoal doctor` warns. */
 #define SMALL_GROWS_AT_PERCENT 50
 #define LARGE_GROWS_AT_PERCENT 70
 
-/* A node that is gone, or has not reported its free space, sets no limit. */
+/* Returns the node's free disk space, or UINT64_MAX (no limit) if the node is gone or has not
+ * reported it. */
 static uint64_t room_of(const struct node *n)
 {
     return n == NULL || n->description.disk_room == 0 ? UINT64_MAX : n->description.disk_room;
 }
 
-/* Returns a power of two, so small changes of the free space rarely change the size. That matters
- * because a failed conversion is tried again whenever the size gets larger. */
+/* Rounds `bytes` down to a power of two between EMPTY_SIZE_MIN and EMPTY_SIZE_MAX. Small changes of
+ * the free space then rarely change the size. That matters because a failed conversion is tried
+ * again whenever the size gets larger. */
 static uint64_t size_within(uint64_t bytes)
 {
     uint64_t size = EMPTY_SIZE_MAX;
@@ -79,7 +85,8 @@ struct wanted_volume mirror_size_at_first(const struct plan *p, const struct wan
         const uint64_t files = MIN(MAX(copy == NULL ? 0 : copy->size, expected), MIRROR_SIZE_MAX);
 
         sized.mirror_size = MAX(size_when_empty(holder), size_for_files(files, room_of(holder)));
-        /* The size in a backup is known to suffice, also for many small files. */
+        /* A restored volume gets at least the size recorded in its backup, if the disk has room.
+         * That size is known to suffice, even for many small files. */
         if (v != NULL && v->clone.size <= MIN(room_of(holder) / 2, MIRROR_SIZE_MAX))
             sized.mirror_size = MAX(sized.mirror_size, v->clone.size);
     }
@@ -93,7 +100,8 @@ uint64_t mirror_size_at_least(const struct wanted_volume *w)
                : w->mirror_size;
 }
 
-/* Until a change is complete, the percentage is still that of the former size. */
+/* Whether the volume is mounted and more than `percent` full. False during a resize, when the
+ * reported usage still refers to the former size. */
 static bool is_fuller_than(const struct volume_mirror *m, uint32_t percent)
 {
     return m->size == m->set.size && m->growth == GROWTH_NONE && m->is_mounted &&
@@ -112,8 +120,8 @@ static uint64_t room_of_both(const struct plan *p, const struct volume *v)
                room_of(plan_get_node(p, &v->mirror->set.mirror.node_id)));
 }
 
-/* If the disks allow it, the size leaves enough room that the volume need not grow again at
- * once. */
+/* Returns a size of at least `needed` bytes. If the disks allow it, the size has room to spare, so
+ * that the volume need not grow again at once. */
 uint64_t mirror_size_to_hold(const struct plan *p, const struct volume *v, uint64_t needed)
 {
     const uint64_t ample = needed <= DOUBLES_UP_TO / 2 ? needed * 2 : needed + needed / 4;

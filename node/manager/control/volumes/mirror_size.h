@@ -23,12 +23,14 @@ uint64_t mirror_size_next(const struct plan *p, const struct volume *v);
  * files. */
 uint64_t mirror_size_to_hold(const struct plan *p, const struct volume *v, uint64_t needed);
 
-/* Whether the mirrored volume is due to grow, and the disk of `n` has no room for the least step. Accepts NULL. */
+/* Whether the mirrored volume needs to grow, but node `n` lacks the disk space for even the
+ * smallest step. `n` may be NULL. */
 bool mirror_size_is_blocked_by(const struct volume *v, const struct node *n);
 /* A node with this much free space never keeps a volume from growing. */
 #define MIRROR_SIZE_SPARE (256 * (uint64_t)MIB)
 
-/* Returns the node whose disk keeps the mirrored volume from growing although it is due to, or NULL. */
+/* If the mirrored volume needs to grow but cannot, returns whichever of its two nodes has less free
+ * space. Otherwise returns NULL. */
 const struct node *mirror_size_blocker(const struct plan *p, const struct volume *v);
 
 #endif /* NODE_MANAGER_CONTROL_VOLUMES_MIRROR_SIZE_H */

@@ -56,7 +56,8 @@ static void examine_installation(const struct store *s, const struct volume *v, 
                i->is_cancelled ? "" : activity_id(v, a).text, i->is_cancelled ? "" : "`");
 }
 
-/* A rewind waits for each of its volumes. */
+/* Fills in what holds up the rewind of `v`. Volumes that are rewound together wait for each other,
+ * so the error may be another volume's. */
 static void examine_rewind(const struct store *s, const struct volume *v, struct obstacle *out)
 {
     const struct volume_rewind *r = &v->mirror->points.rewind;

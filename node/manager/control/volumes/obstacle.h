@@ -6,18 +6,19 @@
 #include "node/manager/control/volumes/activity.h"
 
 struct obstacle {
-    struct errmsg error; /* the last error that a node has reported, or ""; every role may see it */
+    struct errmsg error; /* the last error from a node, or ""; safe to show to users of any role */
     struct errmsg way_out;
 };
 
-/* Returns what holds up an activity that is in progress. The way out is set even if there is no
- * error. */
+/* Returns what holds up an activity that is in progress. `way_out`, the advice for the user, is set
+ * even if there is no error. */
 struct obstacle activity_obstacle(const struct store *s, const struct volume *v, enum activity a);
 
 /* Returns what keeps a node from setting the volume's old data aside. */
 struct obstacle removal_obstacle(const struct volume *v);
 
-/* Returns the leftover that `leftover_obstacle` is about, or NULL. */
+/* Returns the leftover (old data on a node) whose error is stored in v->leftover_obstacle, or
+ * NULL. */
 const struct volume_leftover *volume_stuck_leftover(const struct volume *v);
 
 /* Whether the mirror could finish a rewind in place of the holder. */

@@ -1,4 +1,5 @@
-/* Finds stray copies in the nodes' lists of volumes. */
+/* Searches the nodes' lists of volumes for stray copies: copies of a volume that the cluster has no
+ * record of. */
 #include "node/manager/control/volumes/stray.h"
 
 #include <string.h>
@@ -7,7 +8,8 @@
 #include "node/manager/control/volumes/claim.h"
 #include "node/shared/object/deletion.h"
 
-/* A failed adoption or restore leaves a temporary claim behind, which has no data. */
+/* Whether the store has a record of the volume `name`. The temporary record that a failed adoption
+ * or restore leaves behind does not count, because it has no data. */
 static bool is_known(const struct store *s, const char *name)
 {
     const struct volume *v = object_volume(store_find_name(s, OBJECT_VOLUME, name));

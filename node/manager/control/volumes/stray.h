@@ -7,13 +7,13 @@
 #include "node/manager/control/volumes/wanted.h"
 
 struct stray_copy {
-    const struct node *node; /* NULL: there is none */
-    const char *name;        /* NAME.copied-ID; borrowed */
-    bool is_pending;         /* it is not a volume yet */
+    const struct node *node; /* the node that has the copy; NULL if no copy was found */
+    const char *name;        /* the copy's volume name, of the form NAME.copied-ID; borrowed */
+    bool is_pending;         /* the node has not turned the copy into a volume yet */
 };
 
-/* Whether `name` is the name of a copy, and neither the copy nor its original volume has a
- * claim. */
+/* Whether `name` has the form NAME.copied-ID, and the store has a record of neither that copy nor
+ * the volume NAME. */
 bool copy_is_stray(const struct store *s, const char *name);
 
 /* Returns the stray copy that a task mounting `w` must wait for. The task does not wait if a node

@@ -124,7 +124,8 @@ static void add_mount(struct plan *p, const struct service *s, const struct task
     };
 }
 
-/* Notes how much the project's files put into each volume of the container. */
+/* Sets `first_bytes` of each of the container's volumes: the size of the project files that
+ * initially fill it. */
 static void add_first_bytes(struct plan *p, const struct task_container *c,
                             struct wanted_volumes *all)
 {

@@ -9,11 +9,12 @@
 
 struct wanted_volume {
     const char *name;     /* with its placeholders replaced */
-    uint64_t mirror_size; /* by its label, or else its service's; 0: none */
+    uint64_t mirror_size; /* from the volume's label, or else the service's; 0: no mirror */
     uint64_t first_bytes; /* the size of the project's files that initially fill the volume */
     bool is_mirrored_by_service;
-    bool is_sized_by_shoal; /* `mirror_size` is then only the least size: see mirror_size.h */
-    bool is_to_survive;     /* its service is, and the managers act on that */
+    /* Shoal chooses the size, and `mirror_size` is only the minimum: see mirror_size.h. */
+    bool is_sized_by_shoal;
+    bool is_to_survive; /* the service has `survive: true`, and that applies to this volume */
     bool is_cache;
     bool is_read_only;   /* in all its mounts */
     bool is_of_replicas; /* other slots of the service have that name too */

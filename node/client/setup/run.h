@@ -11,13 +11,13 @@ struct setup_request {
     enum setup_goal goal;
     char *const *urls;
     size_t count;
-    bool only_votes; /* SETUP_MANAGERS: the new managers join drained */
+    bool only_votes; /* SETUP_MANAGERS: the new managers join drained, so they run no tasks */
     bool keeps_firewall;
     const char *package;   /* a file, folder or URL; NULL: see packages_open_default() */
     const char *advertise; /* "": chosen for each machine */
     const char *manager;   /* the address of the client's node, which the machines join */
     const json_t *info;    /* that node's GET /info; NULL for the first manager */
-    json_t *init;          /* SETUP_FIRST_MANAGER: the body of POST /swarm/init; it is changed */
+    json_t *init; /* SETUP_FIRST_MANAGER: the body of POST /swarm/init, modified in place */
     /* If not NULL, called instead of POST /swarm/init. Prints its own errors and returns the exit
      * status. */
     int (*create)(void *ctx, const char *advertise);

@@ -492,7 +492,8 @@ static void note_problems(struct setup_machine *m, const json_t *node)
 
 static void see_awaited(struct setup_machine *m, const json_t *node, mono_ns now)
 {
-    if (!says(node, "Spec", "Availability", "drain")) /* a drained node gets no tasks or copies */
+    /* Ignore the problems of a drained node, because it gets no tasks or volume copies. */
+    if (!says(node, "Spec", "Availability", "drain"))
         note_problems(m, node);
     m->is_manager = says(node, "Spec", "Role", "manager");
     (void)snprintf(m->manager_address, sizeof(m->manager_address), "%s",

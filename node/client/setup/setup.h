@@ -59,11 +59,14 @@ struct setup_machine {
     struct facts facts;
     struct errmsg problem; /* PHASE_FAILED */
     size_t file;           /* PHASE_TO_INSTALL: index of `files` */
-    bool is_manager;       /* PHASE_READY */
+    bool is_manager;       /* valid in PHASE_READY */
     bool is_changed;
-    struct errmsg mirror_failure; /* PHASE_READY: why it cannot mount mirrored volumes; or "" */
-    bool reserves_nothing; /* PHASE_READY: the machine's file system reserves no space for files */
-    struct errmsg missing_modules;  /* PHASE_READY: " tun loop", of its kernel; or "" */
+    /* In PHASE_READY: why the machine cannot mount mirrored volumes, or "". */
+    struct errmsg mirror_failure;
+    /* In PHASE_READY: the machine's file system cannot reserve space for files. */
+    bool reserves_nothing;
+    /* In PHASE_READY: the kernel modules that the machine lacks, such as " tun loop", or "". */
+    struct errmsg missing_modules;
     char new_name[FACT_CAP];        /* for a node whose host name is taken, or "" */
     char manager_address[FACT_CAP]; /* PHASE_TO_DIAL */
 
@@ -83,8 +86,8 @@ struct setup {
     const char *const *files; /* release files of that version */
     size_t file_count;
     bool may_find, must_fetch;
-    bool may_downgrade; /* the user has named the one file to install */
-    bool only_votes;    /* SETUP_MANAGERS: the new managers join drained */
+    bool may_downgrade; /* set if the user named a specific package file to install */
+    bool only_votes;    /* SETUP_MANAGERS: the new managers join drained, so they run no tasks */
     bool keeps_firewall;
     bool has_terminal;
     const char *manager; /* the address to join */

@@ -1,4 +1,4 @@
-/* Reads the API's answers into the structs of their field tables. */
+/* Decodes the API's JSON answers into structs, as described by their field tables. */
 #include "node/client/cli/client/answers.h"
 
 #include <string.h>

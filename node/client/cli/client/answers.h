@@ -12,7 +12,8 @@
 #include "node/shared/object/volume.h"
 #include "node/shared/object/volume_mirror.h"
 
-/* `json` is NULL after a request that has failed. An array is read as the member "Items" of an object. */
+/* Decodes `json` into *out, a struct described by `type`. An array is decoded as the member "Items"
+ * of an object. If `json` is NULL (the request failed), zeroes *out and returns false. */
 bool answer_read(const struct fields *type, const json_t *json, void *out);
 
 bool get_claim(struct invocation *in, const char *volume, struct volume *out);
@@ -24,7 +25,7 @@ struct id begun_id(const json_t *answer);
 /* As enum_text(), but "unknown" for a value that only a newer daemon has. */
 const char *answer_text(const struct enum_names *names, int value);
 
-/* The RFC 3339 form, as the API has it; "" for 0. */
+/* A time in the API's RFC 3339 format. The text is empty if the time is 0. */
 struct exact_time {
     char text[64];
 };

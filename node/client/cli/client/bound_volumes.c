@@ -139,8 +139,9 @@ struct awaited_volume {
     bool is_missing;
 };
 
-/* Polls until the data that was set aside can be adopted: the manager must list that data, and must
- * have dropped the claim of the removed volume. */
+/* Polls until `volume adopt` can restore a removed volume's data, which is kept under the name
+ * a->aside. The manager must list that name, and must have dropped its record (claim) of the
+ * removed volume. */
 static int look_for_aside(struct waiter *w)
 {
     struct awaited_volume *a = w->ctx;

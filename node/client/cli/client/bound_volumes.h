@@ -18,8 +18,9 @@ int leave_with_warning(struct invocation *in, const char *query);
 int remove_volume_with_warning(struct invocation *in, const char *volume);
 int remove_node_with_warning(struct invocation *in, const char *node, const char *query);
 
-/* Prints which protection ended with the volume's removal, and where its data was set aside.
- * `found` is an API answer with the optional members "Protection" and "SetAsideAs". */
+/* After a volume's removal, prints which protection it has lost and the name under which its data
+ * is kept for a while. `found` is an API answer with the optional members "Protection" and
+ * "SetAsideAs". */
 void tell_of_removal(struct invocation *in, const char *volume, const json_t *found);
 
 #endif /* NODE_CLIENT_CLI_CLIENT_BOUND_VOLUMES_H */

@@ -88,8 +88,9 @@ static int find_task(struct invocation *in, const char *name, char out[PATH_MAX_
     return status < 0 ? status : out[0] != '\0';
 }
 
-/* Finds the log for a container name. If the answer has "Node", the container is on another node,
- * and its task's log is used. That log includes the sidecars, whose "Id" is TASK.NAME. */
+/* Sets *out to the log of the container `name`. For a container on another node (its inspection has
+ * "Node"), that is the log of its task. A task's log includes its sidecars, whose "Id" is
+ * TASK.NAME. */
 static int locate_container(struct invocation *in, const char *name, struct log_source *out)
 {
     json_auto_t *container = NULL;

@@ -1,4 +1,5 @@
-/* Reads values from JSON by their paths, and encodes bytes for it. This is the pure part of calls.h. */
+/* Looks up JSON values by path, and encodes bytes for use in JSON. This is the pure part of
+ * calls.h. */
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>

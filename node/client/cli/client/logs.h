@@ -11,7 +11,8 @@ extern const struct option_def logs_options[];
  * one. False: out of memory. */
 bool logs_print(struct buf *rest, const uint8_t *bytes, size_t len);
 
-/* GET <prefix>/<argument>/logs with the options above. by_service.h says what else the argument may name. */
+/* Prints the log from GET <prefix>/<argument>/logs, using the options above. The command's argument
+ * is resolved by by_service_locate_log(). */
 int logs_run(struct invocation *in, const char *prefix);
 
 #endif /* NODE_CLIENT_CLI_CLIENT_LOGS_H */

@@ -1,4 +1,5 @@
-/* Sets up the machine that a restore names. The client usually still has the context of the lost cluster. */
+/* Sets up the target machine of a restore as a manager. The client usually still has a context
+ * (saved connection settings) for the lost cluster. */
 #include "node/client/cli/cluster/bare_machine.h"
 
 #include <stdio.h>
@@ -29,8 +30,8 @@ bool bare_machine_options_are_unused(const struct invocation *in)
     return true;
 }
 
-/* Selects and loads the saved context of the cluster. Returns false if no context has that
- * cluster. */
+/* Finds the saved client context for the cluster with this ID, selects it and loads it into *out.
+ * Returns false if there is none. */
 static bool select_known(const char *cluster, struct cli_context *out)
 {
     struct str_map saved = { 0 };
@@ -58,8 +59,9 @@ static void select_free(const char *wanted)
     }
 }
 
-/* Saves the context and makes it the current one. The managers of the cluster's earlier context
- * are kept, except after the restore of a whole cluster, whose previous managers are gone. */
+/* Saves the client context `made` and makes it current. If the cluster already had a context, its
+ * managers are added to `made`, except after the restore of a whole cluster: those managers are
+ * gone. */
 static int remember(struct cli_context *made, const struct bare_cluster *cluster)
 {
     struct cli_context known = { 0 };

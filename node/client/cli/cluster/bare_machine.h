@@ -6,8 +6,8 @@
 
 /* The options of `init` that apply to setting up the machine. */
 extern const struct option_def bare_machine_options[];
-/* Call this if no machine was named. Prints an error and returns false if any of
- * bare_machine_options was given. */
+/* Checks that none of bare_machine_options was given; otherwise prints an error and returns false.
+ * Call it if the command names no machine to set up. */
 bool bare_machine_options_are_unused(const struct invocation *in);
 
 /* How the machine gets its cluster. If the struct is zeroed, a new cluster is created. */
@@ -17,8 +17,9 @@ struct bare_cluster {
     void *ctx;
 };
 
-/* Installs Shoal and makes the machine a manager, unless it is one. Afterwards in->client and later commands go to its
- * cluster. No context of another cluster is overwritten. Returns the exit status. */
+/* Installs Shoal on the machine at `url` and makes it a manager, if it is not one yet. Afterwards
+ * in->client and later commands connect to its cluster. The saved contexts of other clusters are
+ * kept. Returns the exit status. */
 int bare_machine_prepare(struct invocation *in, char *url, const struct bare_cluster *cluster);
 
 #endif /* NODE_CLIENT_CLI_CLUSTER_BARE_MACHINE_H */

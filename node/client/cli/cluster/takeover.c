@@ -1,4 +1,4 @@
-/* Guides the last of two machines through the requests by which it continues alone.
+/* Makes the requests that let the survivor of a two-machine cluster continue alone. If it is
  *
  *     a manager:  recover, if there were two -> remove the other node -> fail over that node's volumes
  *     a worker:   leave -> create a cluster -> wait until the copies are volumes -> adopt them
@@ -129,7 +129,8 @@ static int activate(const struct takeover *t)
     return EXIT_OK;
 }
 
-/* A node can be removed only when its demotion is complete. */
+/* Polls until the other node is no longer a manager, or until the deadline. A node can be removed
+ * only when its demotion is complete. */
 static int look_at_managers(struct waiter *w)
 {
     struct takeover *t = w->ctx;
@@ -250,8 +251,8 @@ static int look_at_copies(struct waiter *w)
     return EXIT_OK;
 }
 
-/* Adopts `copy` as the data of its volume. Skips it if that volume exists, or if there are several
- * copies, because only the user can choose among them. */
+/* Restores a volume from `copy`, this node's leftover copy of its data. Does nothing if the volume
+ * exists, or if it has several copies, because only the user can choose among them. */
 static int adopt(struct invocation *in, const json_t *rows, const char *copy)
 {
     const struct kept_name kept = kept_name_of(copy);
@@ -297,7 +298,7 @@ static int take_volume(struct takeover *t, const json_t *rows, const json_t *row
     return at(row, "Mirror") == NULL ? EXIT_OK : check_writable(t->in, name);
 }
 
-/* A volume that fails does not hold up the others. */
+/* Puts each volume into service on this node. If one fails, the others are still tried. */
 static int take_volumes(struct takeover *t)
 {
     json_auto_t *rows = NULL;
@@ -324,7 +325,8 @@ int takeover_run(struct invocation *in)
         return EXIT_ERROR;
     if (text_is(info, "Swarm.LocalNodeState", "inactive"))
         return refuse("this node is in no cluster; run `shoal init`, then repeat this command");
-    /* A locked manager looks like a worker, and would lose the cluster's state by leaving. */
+    /* Refuse unless the node is active. A locked manager would be mistaken for a worker and made to
+     * leave the cluster, which would delete the cluster's state. */
     if (!text_is(info, "Swarm.LocalNodeState", "active"))
         return refuse("this node is locked, has failed or is still starting; see `shoal doctor`");
     status = is_manager ? keep_cluster(&t) : replace_cluster(&t);

@@ -1,4 +1,5 @@
-/* node/client/cli/services/service_forward.h - `shoal service forward` connects a port of this machine to one of a service. */
+/* node/client/cli/services/service_forward.h - `shoal service forward` forwards a local port to a
+ * service's port. */
 #ifndef NODE_CLIENT_CLI_SERVICES_SERVICE_FORWARD_H
 #define NODE_CLIENT_CLI_SERVICES_SERVICE_FORWARD_H
 

@@ -22,7 +22,8 @@
 
 /* --- Zones */
 
-/* `is_dst` is as in struct tm. */
+/* Converts `reading`, a date and time in the local zone, to an absolute time. `is_dst` is as in
+ * struct tm. */
 static bool from_local(wall_ns reading, int is_dst, wall_ns *out)
 {
     time_t seconds = (time_t)(reading / SECOND_NS);
@@ -38,8 +39,9 @@ static bool from_local(wall_ns reading, int is_dst, wall_ns *out)
     return true;
 }
 
-/* Converts a reading if `name` is the name of the user's own zone. The name (CET or CEST, for
- * example) also disambiguates the hour that repeats when daylight saving time ends. */
+/* Converts the local date and time `reading` to an absolute time. Returns false unless `name` is
+ * the user's own zone. The name (CET or CEST, for example) also disambiguates the hour that repeats
+ * when daylight saving time ends. */
 static bool from_own_zone(wall_ns reading, const char *name, wall_ns *out)
 {
     for (int is_dst = 0; is_dst <= 1; is_dst++) {
@@ -54,7 +56,7 @@ static bool from_own_zone(wall_ns reading, const char *name, wall_ns *out)
     return false;
 }
 
-/* Takes one or two digits. */
+/* Parses a number of `len_min` to 2 digits, at most `max`, and advances *at past it. */
 static bool take_number(const char **at, uint64_t max, size_t len_min, wall_ns *out)
 {
     const size_t len = MIN(strspn(*at, DIGITS), (size_t)2);
@@ -65,8 +67,9 @@ static bool take_number(const char **at, uint64_t max, size_t len_min, wall_ns *
     return len >= len_min && *out <= (wall_ns)max;
 }
 
-/* Reads "+01", "+0530", "-03:30", Go's "+0100 CET", or a name. A server's log may be in another zone than the user.
- * CST and IST are missing, because each is the name of three zones. */
+/* Parses a time zone into its UTC offset: "+01", "+0530", "-03:30", Go's "+0100 CET", or a name.
+ * Users may paste times from the log of a server in another zone. CST and IST are not accepted,
+ * because each names three zones. */
 static bool read_offset(const char *text, wall_ns *out)
 {
     static const struct {
@@ -131,7 +134,7 @@ static bool from_zone(wall_ns reading, const char *zone, wall_ns *out)
 
 /* --- Dates and times of day */
 
-/* Takes "9:05", "09:05:30.25" or "9:05 pm", and the spaces after it. */
+/* Parses "9:05", "09:05:30.25" or "9:05 pm", and advances *at past it and any spaces. */
 static bool take_clock(const char **at, wall_ns *out)
 {
     wall_ns hours, minutes, seconds = 0, fraction = 0;
@@ -162,7 +165,7 @@ static bool take_clock(const char **at, wall_ns *out)
     return true;
 }
 
-/* Reads the date at the start of the text, as the reading of its midnight. */
+/* Parses the YYYY-MM-DD at the start of `text`. *out is 00:00 on that date, as if in UTC. */
 static bool read_date(const char *text, wall_ns *out)
 {
     char midnight[TIME_TEXT_MAX];
@@ -186,13 +189,15 @@ static bool read_time_of_day(const char *text, wall_ns now, wall_ns *out)
 
     if (!read_date(moment_show(now).text, &today) || !take_clock(&text, &clock))
         return false;
-    for (int days = 1; days >= -2; days--) /* another zone may have another date */
+    /* Find the latest such time that is not in the future. Start with tomorrow, because the given
+     * zone may be a day ahead of ours. */
+    for (int days = 1; days >= -2; days--)
         if (from_zone(today + days * DAY_NS + clock, text, out) && *out <= now)
             return true;
     return false;
 }
 
-/* "20261231T140600Z", as in the names of backups. */
+/* Parses the form "20261231T140600Z", which is used in the names of backups. */
 static bool read_compact(const char *t, wall_ns *out)
 {
     char text[TIME_TEXT_MAX];
@@ -203,8 +208,8 @@ static bool read_compact(const char *t, wall_ns *out)
     return time_parse(slice_of_str(text), out) == 0 && *out > 0;
 }
 
-/* "Thu Dec 31 14:06:00 CET 2026" as `date` prints it, also with the day before the month or the year before
- * the zone, as PostgreSQL and mail headers have them. */
+/* Parses "Thu Dec 31 14:06:00 CET 2026", as `date` prints it. The day may also precede the month,
+ * and the year the zone, as in PostgreSQL's output and mail headers. */
 static bool read_with_names(const char *text, wall_ns *out)
 {
     static const char months[] = "Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec ";
@@ -312,7 +317,8 @@ struct moment_text moment_for_api(const char *text, wall_ns now)
     wall_ns time;
     int64_t age;
 
-    /* An age is passed on as an age, because the node's clock may differ. */
+    /* Keep a relative time such as "2h ago" relative, because the node's clock may differ from
+     * ours. */
     if (parse_real(text, 0, 9e9, &seconds) || !moment_read(text, now, &time))
         (void)snprintf(result.text, sizeof(result.text), "%s", text);
     else if (read_age(trimmed(text).text, &age))

@@ -9,8 +9,8 @@
 #define MOMENT_FORMS \
     "a time such as 14:06, \"2026-12-31 14:06\" or 2026-12-31T14:06:00Z, or an age such as 10m"
 
-/* Reads MOMENT_FORMS, also with decimals, am or pm, and an offset or the name of a zone, as logs have them. A time of
- * day means the last such time up to `now`. */
+/* Parses a time in one of MOMENT_FORMS. Also accepts what logs add: fractional seconds, am or pm,
+ * and a UTC offset or zone name. A time without a date means its latest occurrence up to `now`. */
 bool moment_read(const char *given, wall_ns now, wall_ns *out);
 
 /* Whether the text, which moment_read() accepts, is a time without a date. */

@@ -7,8 +7,8 @@
 #include "base/text/encoding.h"
 #include "node/client/cli/output/printable.h"
 
-/* Returns any spec with the labels for the stack's backups, which are equal in all services.
- * Returns NULL if the files ask for no such backups. */
+/* Returns the spec of any service that has the stack's backup labels; they are the same in all
+ * services. Returns NULL if the Compose files configure no stack backup. */
 static const json_t *find_spec(const json_t *wanted)
 {
     EACH_FIELD (service, at(wanted, "services")) {
@@ -30,8 +30,9 @@ static bool differs(const json_t *spec, const char *label, const char *value)
     return strcmp(stack_label(spec, label), str_or_empty(value)) != 0;
 }
 
-/* Returns whether the spec changes the repository or its keys. `old` shows the repository only
- * to an admin; other users cannot change it, so an empty one counts as unchanged. */
+/* Returns whether `spec` has a different backup repository or keys than `old`. The API hides the
+ * repository from non-admins, who cannot change it either, so an empty old->repository counts as
+ * unchanged. */
 static bool has_new_keys(const json_t *spec, const struct backup_settings *old)
 {
     return old == NULL || differs(spec, LABEL_BACKUP_PASSWORD_SECRET, old->password) ||

@@ -1,5 +1,6 @@
-/* node/client/cli/stacks/backup_notice.h - Tells the user of a deploy what the stack's backups need.
- * `wanted` is the stack of the files, and `before` its status before the deploy. */
+/* node/client/cli/stacks/backup_notice.h - Tells the user during a deploy what the stack's backups
+ * need. `wanted` is the stack read from the Compose files, and `before` is its status before the
+ * deploy. */
 #ifndef NODE_CLIENT_CLI_STACKS_BACKUP_NOTICE_H
 #define NODE_CLIENT_CLI_STACKS_BACKUP_NOTICE_H
 

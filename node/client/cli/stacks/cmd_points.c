@@ -140,8 +140,9 @@ static int free_points(struct invocation *in)
     fields_deinit(&volume_type, &claim);
     if (!is_read)
         return EXIT_ERROR;
-    /* Send no request if no points are set aside. This is always the case with an older manager,
-     * which would misread the request. */
+    /* Skip the request if the volume has no set-aside points (those kept after a limit was
+     * lowered). An older manager never has any, so it never gets this request, which it would
+     * misread. */
     if (!has_any) {
         printable_printf(stdout, "volume %s has no points that are set aside\n", volume);
         return EXIT_OK;
@@ -210,7 +211,8 @@ struct change_line {
     size_t len;
 };
 
-/* Each change ends with a NUL, because a file's name may have any other byte. */
+/* Prints a stream of file changes, one per line. In the stream each change ends with a NUL, because
+ * a file name may contain any other byte. */
 static bool print_changes(void *ctx, const uint8_t *bytes, size_t len)
 {
     struct change_line *line = ctx;

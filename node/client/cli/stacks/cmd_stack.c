@@ -1,4 +1,5 @@
-/* Implements the commands of stacks: a wanted stack is planned, shown and handed to the managers. */
+/* Implements the `shoal stack` commands. A deploy plans the changes, prints them and submits them
+ * to the managers. */
 #include <string.h>
 
 #include "base/sys/file.h"
@@ -316,11 +317,11 @@ static json_t *read_target(struct stack_api *api, const char *name,
 }
 
 struct rollback {
-    uint64_t revision; /* 0: the previous */
+    uint64_t revision; /* the revision to return to; 0: the previous one */
     /* The rewind that the managers perform along with the rollback, or NULL. */
     const struct rewind_request *rewind;
     bool is_dry;
-    bool has_differed; /* a result: a spec was not yet that of the revision */
+    bool has_differed; /* output: the stack differed from that revision */
 };
 
 static enum attempt try_rollback(struct stack_api *api, struct stack_plan *plan,
@@ -370,7 +371,7 @@ static int roll_back_specs(struct invocation *in, struct rollback *r)
     return exit_after(last, &api, &s);
 }
 
-/* Returns whether a rollback has begun since the revision `earlier`, and has failed. */
+/* Returns whether the stack's last revision is a failed rollback newer than revision `earlier`. */
 static bool has_rollback_failed(struct stack_api *api, const char *name, uint64_t earlier)
 {
     struct stack_status status;
@@ -383,7 +384,8 @@ static bool has_rollback_failed(struct stack_api *api, const char *name, uint64_
     return has_failed;
 }
 
-/* Managers before 0.15.0 delete the points as soon as the labels no longer ask for them. */
+/* Checks that a rollback to `revision` would not delete the points needed to rewind the data.
+ * Managers before 0.15.0 delete points as soon as the restored labels ask for fewer. */
 static bool check_points_stay(struct invocation *in, const struct stack_status *status,
                               uint64_t revision)
 {
@@ -406,7 +408,8 @@ static bool check_points_stay(struct invocation *in, const struct stack_status *
     return is_good;
 }
 
-/* Takes the steps that newer managers take themselves: node/manager/control/stacks/data.c. */
+/* Rolls back the specs and then rewinds the volumes, for managers too old to do both themselves.
+ * Newer managers do this in node/manager/control/stacks/data.c. */
 static int roll_back_by_client(struct invocation *in, const struct stack_status *status,
                                struct rollback *specs, const struct rewind_plan *plan,
                                const char *undo)

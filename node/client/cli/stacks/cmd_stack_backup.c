@@ -83,8 +83,8 @@ static int run_trial(struct invocation *in)
 
 /* --- Building the request. A function that returns false has printed the error. */
 
-/* Reads the password without trimming it, so that it equals the secret. restic itself ignores
- * white space around a password. */
+/* Reads the repository's password from --password-file or a prompt. It is not trimmed, so that it
+ * matches the stack's secret byte for byte. restic itself ignores surrounding white space. */
 static bool read_password(const struct args *a, struct bytes *out)
 {
     const char *path = args_text(a, "password-file", NULL);
@@ -167,7 +167,8 @@ static bool read_restore(const struct args *a, struct catalog_request *r)
     return !args_given(a, "at") || moment_of_option(a, "at", &r->time);
 }
 
-/* Returns the exit status. The caller owns *out, also after an error. */
+/* Posts `r` to `path` and decodes the answer. If the command names a new machine, sets that up
+ * first. Returns the exit status. The caller owns *out, also after an error. */
 static int ask(struct invocation *in, const char *path, const struct catalog_request *r,
                struct catalog_answer *out)
 {

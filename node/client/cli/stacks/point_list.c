@@ -1,4 +1,5 @@
-/* Prints the times to which volumes can go back, with how much changed after each, and why. */
+/* Lists the times to which volumes can be rewound, with the cause of each point and the amount of
+ * data changed after it. */
 #include "node/client/cli/stacks/point_list.h"
 
 #include <stdlib.h>
@@ -89,8 +90,9 @@ static int print_rows(struct invocation *in, const struct rewind_target_list *vo
 
 /* --- A row for each run of points, as programs have read it since 0.14.0 */
 
-/* Returns the last point of the row that begins with `first`. Points that follow each other by the
- * minute share a row, but a marked point begins a new one. */
+/* Returns the last point that shares a table row with `first`. Points at most POINTS_INTERVAL_NS
+ * apart share a row, but a marked point (one taken on request, as for a deploy) starts a new
+ * row. */
 static const struct point_span *end_of_run(const struct point_span *first,
                                            const struct point_span *end)
 {

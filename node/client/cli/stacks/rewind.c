@@ -1,4 +1,4 @@
-/* Chooses the time to which volumes go back, shows that, and begins the rewind. */
+/* Chooses the target time of a volume rewind, prints the plan, and starts the rewind. */
 #include "node/client/cli/stacks/rewind.h"
 
 #include <stdlib.h>
@@ -22,8 +22,9 @@ void rewind_plan_deinit(struct rewind_plan *plan)
     str_list_clear(&plan->unchanged);
 }
 
-/* Checks a time of day that was given without a date. If it is later than now, it means yesterday.
- * If it is at most SLIP_NS ahead, it is rejected, because a typo or a fast clock is more likely. */
+/* Checks a time given without a date. A time later than now is taken as yesterday's, with a
+ * warning. But one at most SLIP_NS ahead is rejected, because a typo or a fast clock is more
+ * likely. */
 static bool check_day(const char *option, const char *text, wall_ns time, wall_ns now)
 {
     const struct moment_text shown = moment_show(time);
@@ -61,7 +62,8 @@ static bool fetch_past(struct invocation *in, const char *volume, struct point_s
     if (is_good && v.mirror != NULL) {
         *points = v.mirror->points;
         v.mirror->points = (struct volume_points){ 0 };
-        /* A holder fetches points only while it is connected to its mirror. */
+        /* Report missing points as being fetched only if the node that holds the volume is
+         * connected to its mirror, which supplies them. */
         points->holder_lacks_past = points->holder_lacks_past && v.mirror->of_holder.is_connected;
     }
     fields_deinit(&volume_type, &v);
@@ -258,8 +260,9 @@ static bool leave_out_younger(struct invocation *in, struct rewind_plan *plan, w
     return true;
 }
 
-/* Checks that each volume has a point at exactly the mark's time. An earlier time will not do,
- * because the managers convert only that exact time to the holder's clock. */
+/* Checks that each volume has the point that was requested (marked) at exactly `time`. An earlier
+ * point cannot be used instead, because the managers translate only a mark's exact time to the
+ * clock of the volume's node. */
 static bool check_mark(const struct rewind_target_list *targets, const struct pasts *all,
                        wall_ns time)
 {
@@ -276,7 +279,9 @@ static bool check_mark(const struct rewind_target_list *targets, const struct pa
     return true;
 }
 
-/* Returns the time to ask for, or 0. */
+/* Returns the rewind's target: the exact time of the marked point that `asked` names, or else the
+ * latest time up to `asked` at which all volumes have a point. Returns 0 after printing an
+ * error. */
 static wall_ns choose_time(const struct rewind_target_list *targets, const struct pasts *all,
                            wall_ns asked)
 {
@@ -401,8 +406,9 @@ static void warn_of_eviction(struct invocation *in, const struct rewind_target *
     fields_deinit(&volume_type, &v);
 }
 
-/* Warns if the mirror cannot supply points now. A rewind to a point that was fetched from the
- * mirror also discards the holder's earlier points, which must then be fetched again. */
+/* Warns that the rewind may lose earlier points if the mirror cannot supply them now. When the
+ * volume's node rewinds to a point that it fetched from the mirror, it discards its earlier points
+ * and must fetch them again. */
 static void warn_of_missing_mirror(struct invocation *in, const struct rewind_target *t)
 {
     struct volume v = { 0 };

@@ -1,5 +1,5 @@
-/* node/client/cli/stacks/rewind.h - Chooses the time to which volumes go back, shows that, and begins the rewind.
- * False: the error has been printed. */
+/* node/client/cli/stacks/rewind.h - Chooses the target time of a volume rewind, prints the plan,
+ * and starts the rewind. A function that returns false has printed the error. */
 #ifndef NODE_CLIENT_CLI_STACKS_REWIND_H
 #define NODE_CLIENT_CLI_STACKS_REWIND_H
 
@@ -21,18 +21,20 @@ bool rewind_plan_add_stack(struct invocation *in, struct rewind_plan *plan, cons
 bool rewind_plan_aim(struct invocation *in, struct rewind_plan *plan, wall_ns time);
 /* Aims each volume at its state before its last rewind, and leaves out those that have had none. */
 bool rewind_plan_aim_at_undo(struct invocation *in, struct rewind_plan *plan);
-/* Sets each volume's target to its state before the first of its rewinds, and leaves out the
- * volumes that are in that state. */
+/* Plans to undo all rewinds: sets each volume's target to its state before its first rewind.
+ * Volumes already in that state are dropped from the plan. */
 bool rewind_plan_aim_at_present(struct invocation *in, struct rewind_plan *plan);
 
 /* Prints the plan, and warns if the rewind may cost earlier points. */
 void rewind_plan_print(struct invocation *in, const struct rewind_plan *plan);
-/* `undo` is the command that reverts the rewind, without its option. rewind_plan_run() returns the
- * exit status. */
+/* rewind_plan_run() performs the rewind and returns the exit status; rewind_print_done() prints the
+ * closing message. `undo` is the command to suggest for reverting the rewind, without its
+ * option. */
 void rewind_print_done(const char *undo);
 int rewind_plan_run(struct invocation *in, const struct rewind_plan *plan, const char *undo);
 
-/* For each volume of a plan, what its holder and what the managers know of its points. */
+/* The points of a plan's volumes, with one array item per volume. `spans` comes from the node that
+ * holds the volume, and `points` from the managers. */
 struct pasts {
     struct point_spans *spans;
     struct volume_points *points;

@@ -1,5 +1,5 @@
-/* Asks the managers for a clone, and follows its deploy. While a manager or a holder is older than 0.15.0, the
- * client copies the volumes and deploys the clone itself. */
+/* Asks the managers to clone a stack, and follows the clone's deploy. If a manager or a volume's
+ * node is older than 0.15.0, the client copies the volumes and deploys the clone itself. */
 #include "node/client/cli/stacks/stack_cloning.h"
 
 #include <string.h>

@@ -1,4 +1,5 @@
-/* Reads the compose files that a command names, builds their images and sends their paths. */
+/* Reads the Compose files that a command names, builds their images, and sends their bind-mounted
+ * paths to the cluster. */
 #include "node/client/cli/stacks/stack_files.h"
 
 #include <fcntl.h>
@@ -59,7 +60,8 @@ static const char *find_override(void)
     return NULL;
 }
 
-/* The caller owns the result and *out_services, as with stack_reading_read(). */
+/* Reads the stack from its Compose files. *out_services gets the specs that are now deployed. The
+ * caller owns both. */
 static json_t *read_files(struct stack_api *api, const struct args *a, json_t **out_services)
 {
     static const char *const usual[] = { "compose.yaml", "compose.yml", "docker-compose.yaml",
@@ -82,8 +84,8 @@ static json_t *read_files(struct stack_api *api, const struct args *a, json_t **
         return NULL;
     }
     stack = stack_reading_read(api, &host, &request, args_flag(a, "as-compose"), out_services);
-    /* After an error, report if one default Compose file hides another. A user may have created
-     * it by appending lines to the wrong file name. */
+    /* If reading failed and several files have a default Compose name, say which one was used. The
+     * user may have created it by accident, by appending lines to the wrong file name. */
     for (size_t i = 0; stack == NULL && request.files.count == 0 &&
                        getenv("COMPOSE_FILE") == NULL && i < ARRAY_LEN(usual);
          i++)

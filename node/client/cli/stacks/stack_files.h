@@ -1,5 +1,6 @@
-/* node/client/cli/stacks/stack_files.h - Turns the files of this machine into the stack that a command deploys or compares.
- * `a` has the options of `stack deploy`. False or NULL: the error has been printed. */
+/* node/client/cli/stacks/stack_files.h - Reads local Compose files into the stack that a command
+ * deploys or compares. `a` has the options of `stack deploy`. A function that returns false or NULL
+ * has printed the error. */
 #ifndef NODE_CLIENT_CLI_STACKS_STACK_FILES_H
 #define NODE_CLIENT_CLI_STACKS_STACK_FILES_H
 

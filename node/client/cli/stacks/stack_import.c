@@ -66,15 +66,17 @@ struct import {
     struct stack_api api;
     struct client *docker;
     struct stack_settings settings;
-    json_t *info;    /* of this node */
-    json_t *project; /* docker.h */
-    json_t *plan;    /* plan.h */
-    json_t *stack;   /* read from the files and the override; the project's paths are still binds */
+    json_t *info;    /* this node's answer to GET /info */
+    json_t *project; /* the Compose project as Docker runs it; see docker.h */
+    json_t *plan;    /* the import plan; see plan.h */
+    /* The stack read from the Compose files and the override file. Its bind mounts have not been
+     * replaced by volumes yet. */
+    json_t *stack;
     const char *name;
     struct path override_path;
-    struct buf override; /* its text; empty: none is needed */
-    json_t *ports;       /* the ports that have answered under Docker: ports.h */
-    time_t round;        /* files.h */
+    struct buf override; /* the text of the override file; empty if none is needed */
+    json_t *ports;       /* the ports on which the project listened under Docker; see ports.h */
+    time_t round;        /* when the last round of copying began, or 0 */
     mono_ns stopped_at;
 };
 
@@ -108,8 +110,8 @@ static bool list_paths(const json_t *paths, struct str_list *out)
     return true;
 }
 
-/* Returns the stack of the Compose files, owned. They are read twice, and only the second
- * reading prints warnings. */
+/* Reads the stack from the project's Compose files; the caller owns it. This runs before and after
+ * planning, and prints warnings only the second time. */
 static json_t *read_files(struct import *m)
 {
     struct compose_host host = stack_host_in(text_at(m->project, "Dir"));
@@ -323,7 +325,8 @@ static bool bring(struct import *m)
         !stack_build(&m->api, m->stack, &(struct stack_builds){ 0 }) || !send_paths(m) ||
         !create_volumes(m))
         return false;
-    /* Only the settings are sent again, because the application may change them until it stops. */
+    /* From now on, resend only the paths that hold settings: the application may change them until
+     * it stops. */
     EACH_FIELD (root, at(m->plan, "Roots"))
         spec_put(root.value, "Sends", json_boolean(text_is(root.value, "Use", "settings")));
     stack_say(m->name, "copying its files while it runs");
@@ -362,7 +365,8 @@ static bool observe(struct import *m)
 
 /* --- Switch */
 
-/* Returns owned: the stack as a deploy of its files would ask for it. */
+/* Returns a copy of the stack with its bind mounts replaced as `stack deploy` would replace them.
+ * The caller owns it. */
 static json_t *wanted_stack(const struct import *m)
 {
     json_t *stack = json_deep_copy(m->stack);
@@ -384,7 +388,8 @@ static bool copy_last(struct import *m)
            send_paths(m);
 }
 
-/* All tasks start on this node, which has the images and the data, and get their mirrors later, while they run. */
+/* Deploys the stack with its ports closed and all tasks on this node, which has the images and the
+ * data. The volumes get their mirrors later, while the tasks run. */
 static bool start_stack(struct import *m)
 {
     json_auto_t *stack = wanted_stack(m);
@@ -507,7 +512,9 @@ static bool deploy(struct import *m)
     json_auto_t *stack = wanted_stack(m);
     struct stack_settings patient = m->settings;
 
-    spec_put(stack, "ImageVolumes", NULL); /* the cluster is asked for these, as in later deploys */
+    /* Drop the list of the images' volumes, so that this deploy asks the cluster for them, as later
+     * deploys will. */
+    spec_put(stack, "ImageVolumes", NULL);
     patient.timeout = MAX(patient.timeout, (int64_t)DEPLOY_WAIT_NS);
     return stack_deploy(&m->api, stack, &patient, NULL);
 }

@@ -1,5 +1,5 @@
-/* node/client/cli/stacks/stack_steps.h - Offers the steps of the commands in cmd_stack.c to `stack import` and `stack clone`.
- * False: the error has been printed. */
+/* node/client/cli/stacks/stack_steps.h - The parts of cmd_stack.c that `stack import` and `stack
+ * clone` reuse. A function that returns false has printed the error. */
 #ifndef NODE_CLIENT_CLI_STACKS_STACK_STEPS_H
 #define NODE_CLIENT_CLI_STACKS_STACK_STEPS_H
 

@@ -5,7 +5,7 @@
 
 #include "node/client/cli/client/calls.h"
 
-/* Exit status 1 if there is an error, not only warnings. */
+/* Runs `shoal doctor`. Returns exit status 1 if it finds an error; warnings do not count. */
 int doctor_run(struct invocation *in);
 
 #endif /* NODE_CLIENT_CLI_SYSTEM_DOCTOR_H */

@@ -128,7 +128,8 @@ static void add_entrances(struct listing *t, const json_t *stack)
     }
 }
 
-/* Prints a table with the items of one list of all stacks, unless there are none. */
+/* Prints one table for all stacks; `add` adds the rows of each. Prints nothing if the array named
+ * `list` is empty in every stack. */
 static void print_table(const json_t *stacks, const char *list, const char *const *titles,
                         void (*add)(struct listing *t, const json_t *stack))
 {

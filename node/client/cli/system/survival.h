@@ -4,7 +4,8 @@
 
 #include "node/client/cli/client/calls.h"
 
-/* The exit status is 1 if a stack that is configured to survive a machine's loss would not. */
+/* Runs `shoal survival`. The exit status is 1 if a stack that is configured to survive a machine's
+ * loss would not. */
 int survival_run(struct invocation *in);
 
 #endif /* NODE_CLIENT_CLI_SYSTEM_SURVIVAL_H */

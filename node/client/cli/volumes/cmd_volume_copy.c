@@ -70,7 +70,8 @@ static const struct option_def adopt_options[] = {
     OPTIONS_END,
 };
 
-/* The members of an answer that show whether the leader has understood a request about a mirror. */
+/* Flags from the status of a mirrored volume. They show whether the leader, which may be an older
+ * version, understood a request about the mirror. */
 struct mirror_flags {
     bool syncs_writes, is_verifying, has_checksums, knows_fsck;
 };
@@ -118,7 +119,8 @@ static int run_move(struct invocation *in)
     return EXIT_OK;
 }
 
-/* All moves run at once, so a failed one does not end the wait for the others. */
+/* Runs `volume rebalance`. The moves run concurrently, so if one fails, this still waits for the
+ * others. */
 static int run_rebalance(struct invocation *in)
 {
     json_auto_t *answer = NULL;
@@ -463,7 +465,8 @@ static void print_mirror(struct invocation *in, const struct volume_mirror *m)
         (void)puts(MIRROR_IN_DOUBT);
 }
 
-/* An older manager lacks the route or the errors, and nothing is printed then. */
+/* Prints the errors that block operations on the volume. Prints nothing if the manager is too old
+ * to report them. */
 static void print_node_errors(struct invocation *in, const char *volume)
 {
     json_auto_t *all = NULL;

@@ -27,13 +27,16 @@ const struct option_def volume_inspect_options[] = {
     OPTIONS_END,
 };
 
-/* What is known before the first volume is looked at. */
+/* Cluster state that is loaded once and used for all volumes that the command names. */
 struct cluster_view {
     struct info_answer info; /* the answering node's information */
-    struct volume_rows rows; /* empty if that node is no manager, refuses or fails */
+    /* The cluster's volumes; empty if that node cannot or will not list them. */
+    struct volume_rows rows;
     bool is_loaded;
-    bool has_list_failed; /* for example without a leader, or while the daemon stops */
-    char why[256];        /* the node's reason for that failure */
+    /* The request for `rows` failed, for example because there is no leader or the daemon is
+     * stopping. */
+    bool has_list_failed;
+    char why[256]; /* the node's reason for that failure */
 };
 
 struct place {

@@ -170,11 +170,12 @@ struct walk {
     const struct context *c;
     struct archive *tar; /* NULL: only the fingerprint is wanted */
     struct errmsg *f;
-    /* NULL for a build's context; for a project's path, the folders to pack empty. */
+    /* When packing a bind-mounted path: the folders to pack without their contents. NULL when
+     * packing a build context. */
     const json_t *hollow;
     bool is_in_git;
     char path[IGNORE_PATH_MAX];
-    char piece[64 * KIB]; /* of a file; the target of a link */
+    char piece[64 * KIB]; /* buffer for file contents or a link's target */
 };
 
 static int unreadable(struct walk *w, int err)
@@ -434,7 +435,8 @@ static int read_all(struct walk *w, int (*put)(struct walk *w), int tar_fd, stru
     uint8_t hash[crypto_generichash_BYTES];
     int rc = tar_fd < 0 ? 0 : open_tar(w, tar_fd);
 
-    (void)crypto_generichash_init(&w->hash, NULL, 0, sizeof(hash)); /* the lengths are valid */
+    /* Cannot fail: lengths are valid. */
+    (void)crypto_generichash_init(&w->hash, NULL, 0, sizeof(hash));
     if (rc == 0)
         rc = put(w);
     if (rc == 0 && w->tar != NULL && archive_write_close(w->tar) != ARCHIVE_OK)
@@ -465,7 +467,7 @@ static int wrap_archive(int fd, struct errmsg *f)
     size_t used = 0;
     int rc;
 
-    /* The resulting hash is unused. */
+    /* Writing a header updates the hash, so initialize it although the result is unused. */
     (void)crypto_generichash_init(&w.hash, NULL, 0, crypto_generichash_BYTES);
     w.tar = archive_write_new();
     if (w.tar == NULL)

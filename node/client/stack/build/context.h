@@ -42,8 +42,8 @@ NODISCARD int context_rename_bases(struct context *c, const json_t *query,
 NODISCARD int context_read(const struct context *c, int tar_fd, struct fingerprint *out,
                            struct errmsg *f);
 
-/* Packs a file or folder that a service mounts as a build context, into the empty file `tar_fd`.
- * The resulting image has the path as its entry PROJECT_FILES_ENTRY. Nothing is ignored, and
+/* Packs a bind-mounted file or folder into the empty file `tar_fd`, in the form of a build context.
+ * The image built from it contains the path as PROJECT_FILES_ENTRY. No ignore rules apply, and
  * owners are kept. The folders in the array `hollow`, which may be NULL, are packed empty. */
 NODISCARD int context_read_path(const char *path, const json_t *hollow, int tar_fd,
                                 struct fingerprint *out, struct errmsg *f);

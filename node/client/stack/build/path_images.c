@@ -1,4 +1,4 @@
-/* Examines the paths of a project, and builds an image of each that has changed. */
+/* Examines a project's bind-mounted paths, and builds an image from each path that has changed. */
 #include "node/client/stack/build/path_images.h"
 
 #include <errno.h>
@@ -187,7 +187,8 @@ static bool send_path(struct stack_api *api, const char *repository, const char 
     if (context_read_path(source, at(root, "Hollow"), -1, &fingerprint, &why) < 0)
         return stack_report("%s; deploy as a user who may read it", why.text);
     name = json_sprintf("%s:%s", repository, fingerprint.text);
-    /* A node that has fetched an image knows it only by its digest. */
+    /* If the files are unchanged, look up the recorded image, whose name includes its digest. A
+     * lookup by tag would fail on a node that fetched the image instead of building it. */
     if (stack_is_same_tag(text_at(root, "Image"), text_at(name, "")))
         digest = stack_api_own_digest(api, text_at(root, "Image"));
     if (digest != NULL)

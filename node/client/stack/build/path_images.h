@@ -6,14 +6,17 @@
 #include "node/client/stack/build/build.h"
 #include "node/client/stack/file/paths.h"
 
-/* Examines a path of this computer. */
+/* Returns the type, size and kind of contents of a local path. The keys of `skipped`, which may be
+ * NULL, are absolute paths to leave out. */
 struct path_facts stack_path_examine(const char *path, const json_t *skipped);
 
-/* Implements path_planner's `follow` callback for local paths. */
+/* Resolves the symbolic links in the local `path`; the caller owns the result. Returns NULL if the
+ * path is unchanged, cannot be resolved, or leads outside the project directory `dir`. */
 json_t *stack_path_follow(const char *path, const char *dir);
 
-/* Sets the "Image" of each root that has "Sends" to the image of its present files, and builds
- * the images that the cluster lacks. A dry run builds none. False: the reason has been printed. */
+/* Sends the bind-mounted paths in `roots` (see paths.h) that have "Sends" set. Sets "Image" of each
+ * to the image of its current files, and builds that image unless the cluster has it or `is_dry` is
+ * set. Returns false after printing an error. */
 bool stack_send_paths(struct stack_api *api, const char *stack, json_t *roots, bool is_dry);
 
 #endif /* NODE_CLIENT_STACK_BUILD_PATH_IMAGES_H */

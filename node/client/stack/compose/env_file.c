@@ -15,9 +15,9 @@ struct reader {
     const struct compose_scope *scope;
     enum compose_env_format format;
     char *at;
-    size_t line;                /* of `at` */
-    struct compose_value value; /* the current one */
-    char differing[400];        /* the names that are to be reported */
+    size_t line;                /* the line number of `at` */
+    struct compose_value value; /* the value being parsed */
+    char differing[400]; /* for a warning: the variables whose dotenv and raw values differ */
     struct compose_origin first_differing;
 };
 

@@ -305,7 +305,8 @@ static bool is_active(const struct loader *l, const struct compose_value *servic
 
 /* --- Values from files and from the environment */
 
-/* `plain` is the format of an entry that is only a path. */
+/* Reads the file named by one entry of a list such as `env_file`. `plain` is the file format to
+ * assume if the entry is just a path. */
 static int read_env_entry(struct compose *c, const struct compose_value *entry,
                           enum compose_env_format plain, const struct compose_scope *scope)
 {
@@ -336,7 +337,8 @@ static int inline_files(struct loader *l, struct compose_value *service,
     const enum compose_env_format plain = is_of_labels ? COMPOSE_ENV_DOTENV
                                           : is_compose ? COMPOSE_ENV_COMPOSE
                                                        : COMPOSE_ENV_STACK;
-    /* Compose also lets a file refer to the service's own variables. */
+    /* With Compose semantics, an env_file may also refer to variables in the service's
+     * `environment`. */
     const struct compose_scope own = { .outer = &l->scope,
                                        .variables = is_compose && !is_of_labels
                                                         ? compose_get(service, key)

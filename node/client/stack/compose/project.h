@@ -16,7 +16,8 @@
 enum compose_reading {
     COMPOSE_AS_SWARM,   /* as `docker stack deploy` does */
     COMPOSE_AS_COMPOSE, /* as `docker compose up` does */
-    /* Only the name and the keys, to choose one of the above; no `env_file` is read. */
+    /* A first pass that reads only the name and the keys, enough to choose one of the modes above.
+     * No `env_file` is read. */
     COMPOSE_OUTLINE,
 };
 

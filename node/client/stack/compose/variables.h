@@ -9,8 +9,9 @@
 struct compose_scope {
     const struct compose_scope *outer; /* wins over `variables`; may be NULL */
     struct compose_value *variables;   /* a mapping */
-    bool
-        hides_texts; /* a stray dollar sign may be part of a password, so messages do not quote what follows it */
+    /* Keep the text after a stray dollar sign out of messages, because it may be part of a
+     * password. */
+    bool hides_texts;
 };
 
 /* NULL: it is not set. */

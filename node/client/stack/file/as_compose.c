@@ -1,5 +1,5 @@
-/* Gives the keys of a service the meaning that they have to Compose, where Swarm ignores them or means something else.
- * plan/kept.h adds what depends on the cluster. */
+/* Applies Compose semantics to the service keys that Swarm ignores or interprets differently. The
+ * parts that depend on the cluster's state are in plan/kept.h. */
 #include <string.h>
 
 #include "base/err.h"
@@ -18,7 +18,7 @@ static struct compose_value *service_named(const struct stack_reader *r, struct 
     return NULL;
 }
 
-/* The service that "SERVICE" or "SERVICE:MORE" names. NULL: there is none. */
+/* Returns the service named by `v`, whose text is "SERVICE" or "SERVICE:SUFFIX", or NULL. */
 static struct compose_value *service_in(const struct stack_reader *r, const struct compose_value *v)
 {
     return service_named(r, slice_of(v->text, strcspn(v->text, ":")));
@@ -67,7 +67,8 @@ void stack_file_imply_order(struct stack_reader *r, struct compose_value *servic
 
 /* --- Containers */
 
-/* Returns owned: a template that expands to `text`. */
+/* Escapes each "{{" in `text`, so that template expansion yields `text` again. The caller owns the
+ * result. */
 static json_t *quote_braces(const char *text)
 {
     json_auto_t *quoted = json_string("");
@@ -125,7 +126,8 @@ void stack_file_container_as_compose(struct stack_reader *r, const struct compos
                 "and True into true; put the value that you mean in quotes");
     }
     protect_templates(spec_at(container, "Env"));
-    /* An empty entrypoint removes the image's, so the command is the program. */
+    /* An empty `entrypoint` clears the image's entrypoint, so `command` (Args) becomes the program
+     * to run (Command). */
     if (entrypoint != NULL && entrypoint->kind != COMPOSE_NULL &&
         *text_at(json_array_get(at(container, "Command"), 0), "") == '\0' &&
         json_array_size(at(container, "Command")) <= 1) {
@@ -142,7 +144,8 @@ static void name_container(const struct stack_reader *r, const struct compose_va
 
     if (name == NULL || name->kind != COMPOSE_TEXT)
         return;
-    /* A sidecar gets no alias; its container_name does not resolve under Compose either. */
+    /* Add container_name as a network alias. A sidecar gets none; its container_name does not
+     * resolve under Compose either. */
     name->is_used = true;
     EACH_ITEM (network, name->text[0] == '\0' ? NULL : at(spec_of(r, service), NETWORKS)) {
         if (!text_is(network.value, "Target", "host"))
@@ -167,7 +170,8 @@ static bool means_another(const struct stack_reader *r, const char *alias,
     return false;
 }
 
-/* Returns whether the two services have a network in common. */
+/* Gives the service `to` the alias on each network that it shares with `from`. Returns false if
+ * they share none. */
 static bool add_link(const json_t *from, const json_t *to, const char *alias)
 {
     bool is_linked = false;

@@ -7,11 +7,13 @@
 #include "node/client/stack/file/stack.h"
 #include "node/shared/object/stack_clone.h"
 
-/* `content` is the JSON of a struct stack_content. Its specs are not decoded, so they keep the fields that only a
- * newer manager knows. Returns owned. */
+/* Converts `content`, the JSON of a struct stack_content, to the client's form of a stack, which
+ * the caller owns. The specs are not decoded, so they keep fields that only a newer manager
+ * knows. */
 json_t *stack_from_content(const char *name, const json_t *content);
 
-/* *out gets the services. The caller owns it, also after an error. */
+/* Converts the stack's services to the managers' form. The caller owns *out, even after an
+ * error. */
 bool stack_to_content(const json_t *stack, struct stack_content *out);
 
 /* Returns the owned clone of `stack`, and prints what is left out. */

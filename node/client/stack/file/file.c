@@ -89,7 +89,8 @@ static void read_network(struct stack_reader *r, struct compose_value *v, json_t
     check_name(r, v, spec);
 }
 
-/* Shoal's own labels do not count, because the managers read them from the services' specs. */
+/* Returns whether the volume has a label other than Shoal's own. A mirrored volume does not get
+ * such labels. Shoal's own still work, because the managers read them from the services' specs. */
 static bool has_foreign_label(const struct compose_value *volume)
 {
     COMPOSE_EACH (label, compose_get(volume, "labels")) {
@@ -451,7 +452,7 @@ static void read_service(struct stack_reader *r, struct compose_value *service, 
     (void)json_object_set_new(spec_at(r->stack, "services"), text_at(spec, "Name"), spec);
 }
 
-/* Adds what paths.h needs to know of the project. */
+/* Records the project's directory and declared volumes in the stack, for stack_paths_decide(). */
 static void describe_project(const struct stack_reader *r)
 {
     spec_put(r->stack, "Dir", json_string(r->project->root->origin.dir));

@@ -12,8 +12,9 @@
 /* Returns owned. NULL: the errors have been printed. */
 json_t *stack_file_read(const struct compose_host *host, const struct compose_request *request);
 
-/* Returns owned: the stack's "Name", and whether it "Survives" by the key at the top level. It prints nothing.
- * NULL: stack_file_read() will report what is wrong. */
+/* Reads just enough of the files to return { "Name", "Survives" }: the stack's name, and whether
+ * the top-level `x-shoal` sets `survive`. The caller owns the result. On an error, silently returns
+ * NULL; stack_file_read() will report the error. */
 json_t *stack_file_outline(const struct compose_host *host, const struct compose_request *request);
 
 #endif /* NODE_CLIENT_STACK_FILE_FILE_H */

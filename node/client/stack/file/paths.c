@@ -1,8 +1,10 @@
-/* Finds the roots among the binds of a project, and chooses the use of each. paths_apply.c rewrites the specs.
+/* Groups a project's bind mounts into roots (paths stored as one unit), and classifies each root
+ * as read-only, data or settings. paths_apply.c rewrites the specs.
  *
  * Invariants:
  *   - A root that has a volume keeps it, and keeps its use, until a setting asks for another.
- *   - The name of a volume follows from its path alone, because the record ends with `stack rm` and the volumes stay.
+ *   - The name of a volume follows from its path alone, because `stack rm` deletes the record of
+ *   the roots but keeps the volumes.
  *   - Data is sent only for a new root. Settings that the client lacks stay as the cluster has them.
  *   - Where it is not clear whether a folder has data or settings, it counts as data. Updating single files of a
  *     database from a developer's copy would damage it. */
@@ -23,7 +25,7 @@
 struct planner {
     const struct path_planner *in;
     const char *dir;
-    json_t *record; /* path -> its root in the cluster */
+    json_t *record; /* path -> its root, as recorded in the labels of the deployed services */
     json_t *binds;  /* absolute path -> { "Path", "IsWritten", "Service", "Target" } */
     json_t *roots;
     bool has_failed;
@@ -47,7 +49,8 @@ bool paths_overlap(const char *a, const char *b)
     return paths_below(a, b) != NULL || paths_below(b, a) != NULL;
 }
 
-/* Returns owned: "./data" or "../data", which are the same in each checkout of the project. */
+/* Returns `path` relative to `dir`, such as "./data" or "../data". That form is the same in every
+ * checkout of the project. The caller owns the result. */
 static json_t *relative_to(const char *dir, const char *path)
 {
     json_auto_t *up = json_string("");
@@ -191,8 +194,8 @@ static void read_binds(struct planner *p)
     }
 }
 
-/* Returns the absolute form of a recorded path in this checkout (owned). Returns NULL if no bind
- * has the path and it begins with neither "." nor "/". */
+/* Converts a path recorded by an earlier deploy to an absolute path in this checkout; the caller
+ * owns it. Returns NULL if the path matches no bind and begins with neither "." nor "/". */
 static json_t *source_of(const struct planner *p, const char *path)
 {
     size_t len = strlen(p->dir);
@@ -214,9 +217,9 @@ static json_t *source_of(const struct planner *p, const char *path)
 
 /* --- Symbolic links */
 
-/* Returns an owned map from each bind source that goes through a symbolic link to its resolved
- * path. Omits links that already have a volume or a setting, and binds that overlap them: these
- * keep their own paths. */
+/* Finds the bind sources that go through a symbolic link, and returns an owned map from source to
+ * resolved path. A source keeps its own path, and is omitted, if it already has a volume or an
+ * x-shoal `paths` setting, or overlaps a link that does. */
 static json_t *find_links(const struct planner *p)
 {
     json_auto_t *own = json_object();
@@ -317,7 +320,7 @@ const char *paths_followed(const json_t *roots, const char *source)
 
 /* --- The use of a root */
 
-/* Returns whether a word of the path's last part says that an application keeps its data there. */
+/* Returns whether the path's last component has a word that suggests application data. */
 static bool is_named_as_data(const char *path)
 {
     static const char *const words[] = { "data",  "db",  "database", "storage", "store",  "upload",
@@ -364,7 +367,8 @@ static const char *guess_use(const json_t *bind, const struct path_facts *facts)
     return "settings";
 }
 
-/* A folder gets a volume of its own. The single files of one folder share one, because each mirror has a cost. */
+/* Chooses the name of the volume for `root`. A folder gets its own volume. Bind-mounted files from
+ * the same folder share a volume, because each volume's mirror has a cost. */
 static void name_volume(const struct planner *p, const json_t *bind, bool is_file, json_t *root)
 {
     const char *path = text_at(bind, "Path"), *slash = strrchr(path, '/');
@@ -408,7 +412,8 @@ static void keep_volume(const json_t *held, json_t *root)
         spec_put(root, members[i], json_deep_copy(at(held, members[i])));
 }
 
-/* Returns whether the client's files take the place of those that the cluster has for the root. */
+/* Returns whether this deploy should send the local files of `root`, a path that was deployed
+ * before, to replace the cluster's copy. */
 static bool sends_again(const struct planner *p, const char *source, const json_t *root,
                         const struct path_facts *facts)
 {
@@ -451,7 +456,8 @@ static void check_size(struct planner *p, const json_t *root, const struct path_
 
 static bool begins_volume(const struct planner *p, const char *source, const json_t *bind);
 
-/* Examines a path without the volumes inside it, whose files say nothing about the rest. */
+/* Examines the path `source`. Skips subpaths that have their own volumes, because their files say
+ * nothing about how the rest is used. */
 static struct path_facts examine_root(const struct planner *p, const char *source, bool is_new)
 {
     json_auto_t *inner = json_object();
@@ -465,8 +471,8 @@ static struct path_facts examine_root(const struct planner *p, const char *sourc
     return p->in->examine(source, inner);
 }
 
-/* A path that was missing at the first deploy became an empty folder of data. Returns whether it
- * has since appeared as a file. */
+/* Returns whether a path that was missing at the first deploy now exists as a file. That deploy
+ * treated it as an empty data folder. */
 static bool has_appeared_as_file(const struct planner *p, const char *source, const json_t *bind)
 {
     const json_t *volume = recorded_volume(p, bind);
@@ -486,7 +492,8 @@ static bool has_appeared_as_file(const struct planner *p, const char *source, co
     return facts.kind == PATH_FILE;
 }
 
-/* `use` is "read-only", or NULL for a root that gets a volume. */
+/* Adds the bind source to p->roots, and decides its use, its volume and whether to send its files.
+ * `use` is "read-only", or NULL if the path needs a volume. */
 static void add_root(struct planner *p, const char *source, const json_t *bind, const char *use)
 {
     const bool begins_anew = has_appeared_as_file(p, source, bind);
@@ -555,9 +562,9 @@ static bool is_folder_of_data(const struct planner *p, const char *source, const
     return facts.kind != PATH_FILE && strcmp(guess_use(bind, &facts), "data") == 0;
 }
 
-/* Returns whether the path gets a volume of its own. A path inside another volume is a part of
- * that volume, unless x-shoal names it, or it is a folder of data inside one that may be
- * settings, such as ./data beside `.:/app`. But data stays in a volume that has it already. */
+/* Returns whether the path gets its own volume. A path inside another volume normally belongs to
+ * that volume. The exceptions are a path named in x-shoal, and a data folder inside a folder that
+ * may hold settings (./data with `.:/app`). Data that is already in a volume always stays there. */
 static bool begins_volume(const struct planner *p, const char *source, const json_t *bind)
 {
     const char *outer = paths_root_of(p->roots, source);
@@ -596,8 +603,8 @@ static void warn_of_settings_in_data(const struct planner *p, const char *source
                            path, text_at(root, "Path"), path);
 }
 
-/* Keeps each recorded root that has a volume as long as any bind overlaps its path, even if the
- * bind now names a parent or a subfolder. */
+/* Adds the paths that got a volume in an earlier deploy to p->roots. Such a path keeps its volume
+ * as long as any bind overlaps it, even a bind of its parent or a subfolder. */
 static void add_recorded_roots(struct planner *p)
 {
     EACH_FIELD (held, p->record) {

@@ -16,7 +16,7 @@
 
 #include "node/client/stack/file/stack.h"
 
-#define PATH_BYTES_MAX (16 * GIB) /* the most that a deploy sends of one root */
+#define PATH_BYTES_MAX (16 * GIB) /* the size limit of one path sent by a deploy */
 /* A read-only path above this size is treated as data, if the caller can copy data itself. */
 #define PATH_BYTES_TO_COPY GIB
 
@@ -28,15 +28,16 @@ struct path_facts {
         PATH_SPECIAL
     } kind;              /* special: a socket, a device */
     uint64_t bytes;      /* the space on disk; counting may stop above PATH_BYTES_MAX */
-    uint64_t file_count; /* without those whose names begin with a dot, such as .gitkeep */
-    bool has_binary;     /* a file that is neither text nor a picture or font */
+    uint64_t file_count; /* the number of files, not counting dot files such as .gitkeep */
+    bool has_binary;     /* some file is neither text nor a picture or font */
 };
 
 struct path_planner {
-    const json_t *stack; /* from the files, read as Compose does */
-    const json_t
-        *services; /* the specs that the cluster has for that stack, by their names; may be NULL */
-    /* `skipped` has the absolute paths to leave out as its keys, and may be NULL. */
+    const json_t *stack; /* the stack read from the files, with Compose semantics */
+    /* The stack's deployed services: name -> spec. May be NULL. */
+    const json_t *services;
+    /* Returns the facts about a local path. The keys of `skipped`, which may be NULL, are absolute
+     * paths to leave out. */
     struct path_facts (*examine)(const char *path, const json_t *skipped);
     /* The size limit of a root: PATH_BYTES_MAX, unless the caller copies the data itself. */
     uint64_t bytes_max;
@@ -50,26 +51,28 @@ const char *paths_below(const char *path, const char *dir);
 /* Returns whether two paths are equal, or one is below the other. */
 bool paths_overlap(const char *a, const char *b);
 
-/* Returns the path under which `roots` lists a bind's source, borrowed. It differs from `source`
- * only for a symbolic link. */
+/* Returns the resolved path that `roots` records for the bind source, if it goes through a symbolic
+ * link; otherwise `source`. The result is borrowed. */
 const char *paths_followed(const json_t *roots, const char *source);
 
-/* Returns the roots, owned. It prints a warning for each path that stays a bind although its data would not
- * survive. NULL: the errors have been printed. */
+/* Decides how each bind-mounted path is stored, and returns the map of roots described above
+ * (owned). Warns of each path that stays a bind mount although its data would be lost with the
+ * machine. Returns NULL after printing errors. */
 json_t *stack_paths_decide(const struct path_planner *p);
 
-/* Replaces the binds of the roots by their volumes, and lists them with their present "Image" in the label of each container. */
+/* Replaces the stack's bind mounts of `roots` with volume mounts. Also records the roots that a
+ * container mounts, each with its current "Image", in a label of that container. */
 void stack_paths_apply(json_t *stack, const json_t *roots);
 
-/* Returns an owned map, by name, of the `services` that write to a root through a bind. Call it
- * before `stack` is rewritten. Prints an error and returns NULL if a service binds a different path
- * than the one from which its volume would be filled. */
+/* Finds the deployed `services` that write to one of `roots` through a bind mount, and returns them
+ * as an owned map by name. Call it before stack_paths_apply(). Prints an error and returns NULL if
+ * a service's volume would be filled from a path other than the one it now binds. */
 json_t *stack_paths_find_writers(const json_t *stack, const json_t *services, const json_t *roots);
 
 /* Whether a deploy copies project files into `volume`. Call it after stack_paths_apply(). */
 bool stack_paths_fill(const json_t *stack, const char *volume);
 
-/* Returns owned: the line of a plan that says what becomes of a root. */
+/* Returns a line for the printed plan that says how `root` is stored. The caller owns it. */
 json_t *stack_paths_describe(const json_t *root);
 
 #endif /* NODE_CLIENT_STACK_FILE_PATHS_H */

@@ -1,4 +1,4 @@
-/* Rewrites the mounts of a stack's containers for the roots that paths.c has chosen. */
+/* Replaces the bind mounts of a stack's containers as paths.c has decided. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -8,11 +8,12 @@
 
 struct rewrite {
     const json_t *stack, *roots;
-    const json_t *given;      /* the container's mounts as they were */
-    json_t *mounts, *entries; /* its new mounts, and its label */
+    const json_t *given;      /* the container's original mounts */
+    json_t *mounts, *entries; /* its new mounts, and the entries of its LABEL_FILES */
 };
 
-/* `below` is the part of the root that the container sees at `target`. */
+/* Records the project path `root` in the container's label, and mounts its volume, if it has one,
+ * at `target`. `below` is the subpath of `root` to mount. */
 static void mount_root(const struct rewrite *w, const json_t *root, const char *below,
                        const char *target, bool is_read_only)
 {
@@ -25,12 +26,12 @@ static void mount_root(const struct rewrite *w, const json_t *root, const char *
     (void)json_array_append_new(w->entries, entry);
     if (at(root, "Volume") == NULL)
         return;
-    /* As with a bind, the volume must not be filled with the image's files at the target. */
+    /* Set NoCopy: like a bind mount, the volume must not be filled with the image's files. */
     mount = json_pack("{s:s, s:s, s:s, s:b, s:{s:b, s:s, s:{s:s}}}", "Type", "volume", "Source",
                       text_at(root, "Volume"), "Target", target, "ReadOnly", is_read_only,
                       "VolumeOptions", "NoCopy", true, "Subpath", subpath, "Labels", STACK_LABEL,
                       text_at(w->stack, "Name"));
-    /* On failure, the managers name what is wrong. */
+    /* If the mount is invalid, the managers will report that. */
     IGNORE(stack_normalize(&mount_type, mount, &(struct errmsg){ "" }));
     (void)json_array_append_new(w->mounts, mount);
 }
@@ -48,8 +49,8 @@ static bool is_mounted_over(const struct rewrite *w, const char *target)
     return false;
 }
 
-/* Also mounts the volumes of the roots inside a bound folder, so that the container still sees what
- * other containers write there. */
+/* Mounts the subpaths of a bind-mounted folder that have their own volumes, so that the container
+ * still sees what other containers write there. */
 static void mount_inner_roots(const struct rewrite *w, const json_t *bind)
 {
     const struct slice outer = stack_mount_target(bind);

@@ -4,7 +4,8 @@
 
 #include <jansson.h>
 
-/* Returns the absolute path of the root that has the files of `source`, borrowed. NULL: it stays a bind. */
+/* Returns the key (an absolute path, borrowed) of the entry in `roots` that contains `source`.
+ * Returns NULL if there is none, so that `source` stays a bind mount. */
 const char *paths_root_of(const json_t *roots, const char *source);
 
 #endif /* NODE_CLIENT_STACK_FILE_PATHS_IMPL_H */

@@ -1,4 +1,4 @@
-/* Finds the running services that write to the paths which a stack is about to keep in volumes. */
+/* Finds the running services that write to bind mounts which are about to become volumes. */
 #include "node/client/stack/file/paths.h"
 #include "node/client/stack/file/paths_impl.h"
 
@@ -29,7 +29,8 @@ static bool gets_volume(const json_t *roots, const json_t *bind)
     return root != NULL && at(json_object_get(roots, root), "Volume") != NULL;
 }
 
-/* Returns the path from which a volume would be filled for the target of `bind`, or NULL. */
+/* Finds the item of `wanted_binds` that has the same target as `bind` and becomes a volume. Returns
+ * its source path, or NULL. */
 static const char *source_for(const json_t *roots, const json_t *wanted_binds, const json_t *bind)
 {
     EACH_ITEM (wanted, wanted_binds) {

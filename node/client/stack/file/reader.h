@@ -16,7 +16,7 @@ struct stack_reader {
     const struct compose_project *project;
     json_t *stack;   /* the result */
     json_t *defined; /* section -> key -> spec; an external object has only a "Name" */
-    bool survives;   /* the top-level `x-shoal` asks for it */
+    bool survives;   /* the top-level `x-shoal` sets `survive` */
     const struct compose_value *backup_key; /* `backup` in the top-level `x-shoal`, or NULL */
     /* The labels that `backup_key` adds to each service; owned, or NULL. */
     json_t *backup_labels;
@@ -70,12 +70,14 @@ void stack_file_container(struct stack_reader *r, struct compose_value *service,
 void stack_file_mounts(struct stack_reader *r, struct compose_value *service, json_t *spec);
 void stack_file_service(struct stack_reader *r, struct compose_value *service, json_t *spec);
 void stack_file_own_settings(struct stack_reader *r); /* `x-shoal` at the top level */
-/* Call it after stack_file_own_settings(), and after the secrets are read. */
+/* Converts r->backup_key into r->backup_labels. Call it after stack_file_own_settings(), and after
+ * the secrets are read. */
 void stack_file_backups(struct stack_reader *r);
 /* Reports an unused key that looks like a misspelling of `x-shoal` or `survive`. Returns false for
  * any other key. */
 bool stack_file_report_near_miss(struct stack_reader *r, struct compose_value *v);
-/* Call it after `labels` are read. `places` is a mask of enum label_place. */
+/* Converts the service's `x-shoal` section into labels of `spec`. Call it after `labels` is read.
+ * `places` is a mask of enum label_place. */
 void stack_file_settings(struct stack_reader *r, struct compose_value *service, unsigned places,
                          json_t *spec);
 

@@ -256,7 +256,7 @@ bool stack_file_report_near_miss(struct stack_reader *r, struct compose_value *v
 {
     if (!is_near_miss(v))
         return false;
-    if (strncmp(v->key, "x-", 2) == 0) /* Compose allows any such key */
+    if (strncmp(v->key, "x-", 2) == 0) /* only warn, because Compose allows any x- key */
         reader_ignore(r, v,
                       "did you mean " OWN_KEY "? Its settings are nested below it: " RIGHT_FORM);
     else

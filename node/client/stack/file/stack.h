@@ -51,7 +51,7 @@ bool stack_is_job(const json_t *spec);
 /* Returns the target of a mount without trailing slashes, borrowed: "/d/" is "/d". */
 struct slice stack_mount_target(const json_t *mount);
 
-/* Adds an alias to an item of a service's networks, unless it has it. */
+/* Adds `alias` to one of a service's network attachments, unless it is already there. */
 void stack_add_alias(json_t *network, const char *alias);
 
 /* Removes the number of replicas from the spec of an autoscaled service: the managers choose it. */

@@ -17,7 +17,8 @@ static bool has_text(const json_t *array, const json_t *text)
     return false;
 }
 
-/* Docker leaves out a setting that is not given, or sends null, false, 0, "", {}, [] or [""]. */
+/* Returns whether a container setting has a value. Docker omits an unset one, or sends null, false,
+ * 0, "", {}, [] or [""]. */
 static bool is_set(const json_t *v)
 {
     if (json_array_size(v) == 1)
@@ -113,7 +114,8 @@ static int check_process(const struct import_pair *p, struct errmsg *why)
         { "working_dir", "WorkingDir", "Dir" },
     };
     const json_t *image = at(p->container, "ImageConfig"), *config = at(p->container, "Config");
-    /* With an empty entrypoint, the command is the spec's program. */
+    /* If the entrypoint is empty, Docker's Cmd corresponds to the spec's Command instead of its
+     * Args. */
     const bool runs_command = !is_set(at(config, "Entrypoint")) && !is_set(at(p->spec, "Args")) &&
                               json_equal(at(config, "Cmd"), at(p->spec, "Command"));
 
@@ -151,7 +153,8 @@ static bool publishes(const json_t *service, const char *target, const char *pub
 
 static int check_ports(const struct import_pair *p, struct errmsg *why)
 {
-    if (text_is(p->container, "HostConfig.NetworkMode", "host")) /* Docker ignores its ports */
+    /* Docker ignores the port bindings of a container on the host's network. */
+    if (text_is(p->container, "HostConfig.NetworkMode", "host"))
         return 0;
     EACH_FIELD (target, at(p->container, "HostConfig.PortBindings")) {
         EACH_ITEM (binding, target.value) {

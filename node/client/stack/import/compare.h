@@ -13,12 +13,12 @@
 
 struct import_pair {
     const json_t *container; /* a container of the Compose project: docker.h */
-    const json_t *service;   /* the spec of the service in whose tasks it is to run */
+    const json_t *service;   /* the spec of the service that will run this container */
     const json_t *spec;      /* the spec of this container within `service` */
 };
 
-/* Checks what the program needs to go on as before: its variables, command, user, directory, host name
- * and ports.  ERR_CONFLICT */
+/* Checks that the container and the spec agree on what the program depends on: environment,
+ * command, user, working directory, host name and ports. Returns ERR_CONFLICT if they differ. */
 NODISCARD int import_compare_essentials(const struct import_pair *pair, struct errmsg *why);
 
 /* Names the other settings that the container has and the service lacks. Returns an owned array of texts. */

@@ -18,10 +18,11 @@
 
 #include "node/client/stack/file/stack.h"
 
-/* `engine` is the answer to GET /info. `name` NULL: the only project that runs. Returns owned. */
+/* Reads the Compose project `name` from Docker, or the only running project if `name` is NULL.
+ * `engine` is Docker's answer to GET /info. The caller owns the result. */
 json_t *docker_read_project(struct client *docker, const json_t *engine, const char *name);
 
-/* Returns owned: a container's inspection as it is now. */
+/* Inspects the container again, and returns Docker's answer. The caller owns it. */
 json_t *docker_inspect(struct client *docker, const json_t *container);
 
 static inline bool docker_is_running(const json_t *container)

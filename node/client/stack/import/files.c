@@ -28,13 +28,14 @@
 #define SPARE_BYTES (256 * MIB)
 #define OWNERS_MAX \
     (64 * KIB) /* the limit for the list of owners; a program's argument may have 128 KiB */
-#define LARGE       "+4194304c" /* for find's -size */
+#define LARGE       "+4194304c" /* over 4 MiB, as an argument of `find -size` */
 #define LIST_MAX    (64 * MIB)
 #define BLOCK_BYTES (64 * KIB)
 
-/* $1 is the source, $2 its copy, $3 and $4 are rsync's maps of users and groups or "", $5 is the time of the previous
- * round or "", and $6 a further condition for the changed files or "". Status 24 of rsync says that a file has
- * vanished meanwhile. A single file may be a link, which the bind has followed. */
+/* Runs one round of copying from $1 to $2. $3 and $4 are rsync's user and group maps, $5 is the
+ * time of the previous round, and $6 is an extra `find` condition for changed files; each may be
+ * "". rsync's status 24 (a file vanished) is not an error. If $1 is a link to a file, it is
+ * followed, as the bind mount did. */
 static const char round_script[] =
     "from=$1 to=$2 users=$3 groups=$4\n"
     "copy() {\n"
@@ -76,7 +77,9 @@ static bool run(const char *const *argv, struct errmsg *output)
 
 /* --- Looking */
 
-/* Ignores empty files, because Docker may have created them as mount points. */
+/* Looks for a file in `path` that was modified after `since` or has a different owner than
+ * `compose_file`. Returns true if there is one, or if the search fails. Empty files do not count,
+ * because Docker may have created them as mount points. */
 bool import_files_seem_written(const char *path, const char *since, const char *compose_file)
 {
     struct errmsg output;
@@ -91,7 +94,7 @@ bool import_files_seem_written(const char *path, const char *since, const char *
            output.text[0] != '\0';
 }
 
-/* The directory that has the files of a copy: its source, or the parent of a single file. */
+/* Returns the source directory of `copy`. If the source is a single file, returns its parent. */
 static struct path directory_of(const json_t *copy)
 {
     const char *from = text_at(copy, "From");
@@ -145,8 +148,9 @@ bool import_files_measure(json_t *copies, const char *dir)
 
 /* --- Owners */
 
-/* Appends "OUTSIDE:INSIDE", with commas between them, for each ID in `path` that `map` changes, and then a NUL.
- * `format` is find's for the user or the group, and `condition` selects files. */
+/* Builds an rsync ID map in `out`: a NUL-terminated, comma-separated list of "OUTSIDE:INSIDE". It
+ * covers the owners of files in `path` whose IDs `map` changes. `format` is the `find -printf`
+ * format for the UID or GID, and `condition` selects the files. */
 static bool list_mapped_ids(const char *path, const char *format, const char *condition,
                             const char *map, struct buf *out)
 {
@@ -175,8 +179,9 @@ static bool list_mapped_ids(const char *path, const char *format, const char *co
            stack_report("cannot list the owners of the files in %s, or they are too many", path);
 }
 
-/* Checks that uncopied files stay accessible without Docker's ID mapping. Files of the container's
- * root pass, since root may use any file, and so do world-readable files that are only read. */
+/* Checks that files which the import does not copy stay accessible without Docker's ID mapping.
+ * Accepts files owned by the container's root user, who may use any file, and world-readable files
+ * in a read-only mount. */
 static bool check_owners(const json_t *uncopied, const json_t *owners, const char *member,
                          const char *format)
 {
@@ -242,9 +247,10 @@ static bool patch(const char *from, const char *to)
     return is_equal && run((const char *const[]){ "touch", "-r", from, to, NULL }, &output);
 }
 
-/* Patches the copy, or removes it, so that rsync copies the file as a whole. A path with a symbolic
- * link could lead out of the volume, and rsync replaces that link anyway. A write to a file with several names
- * would change them all, although they may be separate files in the source by now. */
+/* Updates the copy of the file `below` in place, or else removes it so that rsync copies it in
+ * full. A path through a symbolic link is skipped: it could lead out of the volume, and rsync
+ * replaces the link anyway. A file with several hard links is removed, because they may be separate
+ * files in the source by now. */
 static bool patch_or_remove(const char *source, const char *real_copy, const char *below)
 {
     const struct path from = path_of("%s%s", source, below), to = path_of("%s%s", real_copy, below);
@@ -257,7 +263,8 @@ static bool patch_or_remove(const char *source, const char *real_copy, const cha
            (st.st_nlink == 1 && patch(from.text, to.text)) || unlink(to.text) == 0;
 }
 
-/* `from` and `to` are folders, or single files. False: rsync has to copy these files. */
+/* Updates the copies of large files changed after `since`, writing only the differences. `from` and
+ * `to` are folders or single files. Returns false if rsync has to copy these files instead. */
 static bool patch_large_files(const char *from, const char *to, const char *since)
 {
     char *real = realpath(to, NULL);

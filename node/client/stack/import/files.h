@@ -10,13 +10,16 @@
 
 #include "node/client/stack/file/stack.h"
 
-/* Implements `seems_written` of plan.h. */
+/* Returns whether a program may have written to `path` after `since`; see `seems_written` in
+ * plan.h. */
 bool import_files_seem_written(const char *path, const char *since, const char *compose_file);
 
-/* Adds "Bytes" and "Identity" to each copy, and checks that rsync is there and that the disk of `dir` has room for all. */
+/* Records each source's size ("Bytes") and its device and inode ("Identity") in `copies`. Checks
+ * that rsync is installed and that all copies fit on the disk of `dir`. */
 bool import_files_measure(json_t *copies, const char *dir);
 
-/* Checks that the stack can use the plan's "Uncopied" files, although it will not see them through the map `owners`. */
+/* Checks that the stack can still access the plan's "Uncopied" files without `owners`, the UID and
+ * GID mapping that Docker applied. */
 bool import_files_check_owners(const json_t *uncopied, const json_t *owners);
 
 /* Makes each volume equal to its source, apart from what changes meanwhile. *began is the time at which the

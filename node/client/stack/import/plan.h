@@ -19,9 +19,9 @@
 #include "node/client/stack/file/stack.h"
 
 struct import_facts {
-    const json_t *project; /* docker.h */
-    const json_t *stack;   /* what the project's files ask for: stack.h */
-    const json_t *roots;   /* the roots of the stack: paths.h */
+    const json_t *project; /* the Compose project as Docker runs it; see docker.h */
+    const json_t *stack;   /* the stack read from the project's files; see stack.h */
+    const json_t *roots;   /* how each bind-mounted path is stored; see paths.h */
     const char *node;      /* the host name of this machine in the cluster */
     bool survives;
     /* Returns whether a program may have written to `path`: it has a file that has changed after the time `since`,
@@ -32,8 +32,9 @@ struct import_facts {
 /* Returns owned. NULL: the project cannot move as it is, and `why` says what to do. */
 json_t *import_plan_make(const struct import_facts *facts, struct errmsg *why);
 
-/* Adds what the files do not say: the containers' host names, and "ImageVolumes". Later deploys keep the names and
- * volumes that a service has. */
+/* Adds to `stack` what only Docker knows: the containers' host names, and the volumes that their
+ * images declare ("ImageVolumes"). Later deploys keep a service's existing host name and
+ * volumes. */
 void import_add_identity(json_t *stack, const json_t *project);
 
 /* Appends the plan's "Override" as YAML.  ERR_TOO_LARGE, -ENOMEM */
@@ -43,7 +44,8 @@ NODISCARD int import_plan_write_override(const json_t *plan, struct buf *out);
  * configurations. */
 bool import_is_same_image(const json_t *a, const json_t *b);
 
-/* The service in whose tasks the container of `key` runs, borrowed. NULL: the files have no such key. */
+/* Returns the spec (borrowed) of the service that runs the Compose service `key`; for a sidecar,
+ * that is its main service. Returns NULL if the files have no such key. */
 const json_t *import_service_of(const json_t *stack, const char *key);
 
 /* The spec of the container that a service's key stands for, which may be a sidecar's. Returns owned, or NULL. */

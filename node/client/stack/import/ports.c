@@ -1,5 +1,6 @@
-/* Looks at the sockets inside the containers. A connection from outside would tell nothing: Docker's proxy accepts it
- * for a port that no program serves, and the stack's ports must stay closed while it can still go back. */
+/* Finds listening ports by reading the containers' socket tables. Connecting from outside would not
+ * work: Docker's proxy accepts connections even if no program listens, and the stack's ports must
+ * stay closed while the import can still be rolled back. */
 #include "node/client/stack/import/ports.h"
 
 #include <arpa/inet.h>
@@ -23,8 +24,9 @@
 #define TABLE_MAX  (256 * MIB)
 #define CONNECT_MS 1000
 
-/* Returns owned: the sockets of a container's network, as a text for each protocol, and one such as "tcp6" with only those of IPv6. It is empty if the process
- * has exited. */
+/* Returns a container's socket tables from /proc, as an owned map from protocol to text. "tcp" and
+ * "udp" cover both IP versions; "tcp6" and "udp6" only IPv6. The map is empty if the process has
+ * exited. */
 static json_t *read_sockets(const json_t *container)
 {
     static const char *const protocols[] = { "tcp", "udp" };
@@ -107,7 +109,8 @@ json_t *import_ports_observe(struct client *docker, const json_t *project, const
     json_auto_t *list = json_array();
 
     EACH_ITEM (c, at(project, "Containers")) {
-        /* The container may have been restarted while the files were copied. */
+        /* Inspect the container again, because a restart during the copy would have changed its
+         * PID. */
         json_auto_t *now = docker_is_running(c.value) ? docker_inspect(docker, c.value) : NULL;
 
         if (docker_is_running(c.value) && now == NULL)

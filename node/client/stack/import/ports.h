@@ -10,15 +10,16 @@
 #include "base/units.h"
 #include "node/client/stack/plan/api.h"
 
-/* Returns the list, owned. `project`: docker.h. */
+/* Returns the list of ports on which the project's containers listen; the caller owns it. See
+ * docker.h for `project`. */
 json_t *import_ports_observe(struct client *docker, const json_t *project, const json_t *stack);
 
 struct import_ports {
     struct stack_api *api;
     const json_t *list;
-    const char *address; /* of this node */
+    const char *address; /* this node's address */
     mono_ns timeout;
-    bool are_tasks_here; /* the tasks run on this node, so it has their ports of host mode too */
+    bool are_tasks_here; /* the tasks run on this node, so their host-mode ports are here too */
 };
 
 /* Waits until the stack's tasks listen on all ports at once. The tasks must run on this node;

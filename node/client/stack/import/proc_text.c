@@ -1,4 +1,4 @@
-/* Parses the tables of sockets and the maps of IDs. */
+/* Parses the socket tables and the UID and GID maps of /proc/PID. */
 #include "node/client/stack/import/proc_text.h"
 
 #include <string.h>
@@ -13,7 +13,7 @@
 
 static const uint8_t ipv4_prefix[12] = {
     [10] = 0xff, [11] = 0xff
-}; /* of an IPv4-mapped IPv6 address */
+}; /* the prefix of an IPv4-mapped IPv6 address */
 
 static struct slice take_word(struct slice *line)
 {
@@ -33,7 +33,8 @@ static bool read_hex(const uint8_t *digits, size_t count, uint32_t *out)
     return true;
 }
 
-/* The kernel prints each four bytes of an address as a number, in the byte order of the machine. */
+/* Parses an address from a socket table into IPv6 form. The kernel prints each group of four bytes
+ * as a hexadecimal number in host byte order. */
 static bool read_address(struct slice text, uint8_t out[16])
 {
     const size_t start = text.len == 8 ? sizeof(ipv4_prefix) : 0;

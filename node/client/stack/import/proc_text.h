@@ -9,12 +9,13 @@
 
 #include "base/slice.h"
 
-/* Returns whether a table such as net/tcp or net/udp6 has a socket that waits for clients of other containers
- * on `port`. `ipv4` has the four bytes of the address that they call; NULL: any but a loopback address. */
+/* Returns whether `table`, the text of a file such as net/tcp or net/udp6, has a socket listening
+ * on `port` that other containers can reach. `ipv4` is the four-byte address to which they connect,
+ * or NULL for any address but loopback. */
 bool proc_has_listener(struct slice table, bool is_udp, uint16_t port, const uint8_t *ipv4);
 
-/* Returns the ID that a container with this uid_map or gid_map sees for an ID of the host. An ID that the map
- * lacks stays as it is. */
+/* Translates a host UID or GID to the ID inside a container. `map` is the text of the container's
+ * uid_map or gid_map. An unmapped ID is returned unchanged. */
 uint32_t proc_id_inside(const char *map, uint32_t outside);
 
 #endif /* NODE_CLIENT_STACK_IMPORT_PROC_TEXT_H */

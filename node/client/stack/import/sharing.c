@@ -1,4 +1,5 @@
-/* Compares the mounts of other containers with the sources of the copies, and with the paths that are sent. */
+/* Checks whether containers that stay with Docker mount any path that the import copies or
+ * sends. */
 #include "node/client/stack/import/sharing.h"
 
 #include "base/err.h"
@@ -8,13 +9,13 @@
 struct source {
     const char *path, *what;
     bool is_root;
-    /* The stack writes to the path. If it does not, a container that only reads misses no
-     * changes. */
+    /* Whether the stack writes to the path. If not, another container can keep reading the original
+     * without missing changes. */
     bool is_written;
 };
 
-/* Checks whether the container `other` shares files with the source. A mount of a folder above
- * the source only gets a note, because monitoring tools mount the whole machine. */
+/* Checks whether the container `other` mounts files of `s`, a path that the import copies. Mounting
+ * a parent folder only adds a note, because monitoring tools mount the whole machine. */
 static int check_source(const struct source *s, const json_t *other, json_t *notes,
                         struct errmsg *why)
 {

@@ -5,9 +5,9 @@
 
 #include "node/client/stack/file/stack.h"
 
-/* Refuses a running container outside the project that mounts files which the import copies. If
- * it is stopped, or mounts a folder above them, `notes` gets a text instead. `plan`: plan.h;
- * `others`: docker.h.  ERR_CONFLICT */
+/* Returns ERR_CONFLICT if a running container in `others` mounts files that the import copies. If
+ * the container is stopped, or mounts a parent folder, adds a line to `notes` instead. See plan.h
+ * for `plan`, and docker.h for `others`. */
 NODISCARD int import_check_sharing(const json_t *plan, const json_t *others, json_t *notes,
                                    struct errmsg *why);
 

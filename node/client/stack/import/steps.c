@@ -52,7 +52,7 @@ static enum import_step next_step(struct import_steps *s, struct import_outcome 
         return o.is_good ? IMPORT_PROVE : IMPORT_STOP_STACK;
     case IMPORT_PROVE:
         return o.is_good ? IMPORT_OPEN : IMPORT_STOP_STACK;
-    case IMPORT_OPEN: /* on failure, the deploy opens the remaining ports */
+    case IMPORT_OPEN: /* continue even after a failure: DEPLOY opens the remaining ports */
         return IMPORT_DEPLOY;
     case IMPORT_DEPLOY:
         return o.is_good ? IMPORT_CONFIRM : IMPORT_MOVED_UNFINISHED;

@@ -19,9 +19,9 @@
 
 enum import_step {
     IMPORT_BRING,   /* send the images and the project's paths, and create the volumes */
-    IMPORT_COPY,    /* copy the files once */
+    IMPORT_COPY,    /* run one round of copying while the project runs */
     IMPORT_CHECK,   /* have the managers check the stack, now that they see its images and data */
-    IMPORT_SAVE,    /* flush the copies, and write the override */
+    IMPORT_SAVE,    /* flush the copies, and write the Compose override file */
     IMPORT_OBSERVE, /* record which ports of the project answer */
     IMPORT_STOP_PROJECT,
     IMPORT_COPY_LAST,
@@ -32,12 +32,12 @@ enum import_step {
     IMPORT_CONFIRM, /* wait until the published ports answer */
     IMPORT_STOP_STACK,
     IMPORT_START_PROJECT,
-    IMPORT_CLEAN, /* remove the override and the volumes */
+    IMPORT_CLEAN, /* remove the override file and the new volumes */
 
-    /* The ends */
+    /* Final states */
     IMPORT_MOVED,
     IMPORT_MOVED_UNFINISHED,   /* the stack has the data, but DEPLOY or CONFIRM has failed */
-    IMPORT_NOT_MOVED,          /* the project runs */
+    IMPORT_NOT_MOVED,          /* the project runs under Docker, as before */
     IMPORT_NOT_MOVED_STOPPED,  /* Docker has not started the project again */
     IMPORT_NOT_MOVED_OCCUPIED, /* the stack may still write to the project's files */
 };
@@ -53,17 +53,17 @@ struct import_steps {
 
 struct import_outcome {
     bool is_good;
-    bool is_interrupted; /* a signal has arrived at some time */
+    bool is_interrupted; /* a signal has arrived during this step or an earlier one */
     mono_ns took;
 };
 
 bool import_has_ended(const struct import_steps *s);
 
-/* Returns false if a signal must not abort the step or its child processes, because the application
- * may be down. */
+/* Returns whether a signal may abort the current step and its child processes. It may not once the
+ * application may be down. */
 bool import_is_interruptible(const struct import_steps *s);
 
-/* Moves on from s->step, which has just been done. */
+/* Sets s->step to the next step, given the outcome of the current one. */
 void import_advance(struct import_steps *s, struct import_outcome outcome);
 
 #endif /* NODE_CLIENT_STACK_IMPORT_STEPS_H */

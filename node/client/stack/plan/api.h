@@ -55,11 +55,13 @@ bool stack_api_remove(struct stack_api *api, const char *collection, const char 
 /* Fills `logins` for the images of a stack, from those of `docker login`. */
 bool stack_api_read_logins(struct stack_api *api, const json_t *stack);
 const char *stack_api_login(const struct stack_api *api, const char *image); /* a header, or NULL */
-/* The answer to GET /distribution/IMAGE/json. NULL: see `why`; nothing has been printed. */
+/* Returns the answer to GET /distribution/IMAGE/json. On failure, returns NULL and leaves the error
+ * in api->why without printing it. */
 json_t *stack_api_describe(struct stack_api *api, const char *image);
-/* The digest that a tag means now, as a string. NULL: see `why`; nothing has been printed. */
+/* Returns the current digest of the image's tag, as a string. Fails like stack_api_describe(). */
 json_t *stack_api_digest(struct stack_api *api, const char *image);
-/* The same, but also NULL for an image that another grant may have built. */
+/* As stack_api_digest(), but also returns NULL if a client with other credentials (another grant)
+ * may have built the image. */
 json_t *stack_api_own_digest(struct stack_api *api, const char *image);
 
 enum stack_image_state {

@@ -13,8 +13,8 @@ static json_t *list_tasks(struct stack_api *api, const char *service)
     return stack_api_filter(api, "tasks", json_pack("{s:[s]}", "service", service));
 }
 
-/* A task that is assigned to a node and has not ended may write at any moment, whatever its desired
- * state. */
+/* Returns whether the task may still write to its mounts: it is assigned to a node and has not
+ * ended. Its desired state does not matter. */
 static bool may_write(const json_t *task)
 {
     static const char *const ended[] = { "complete", "shutdown", "failed",
@@ -94,7 +94,8 @@ bool stack_convert_check(struct stack_api *api, const json_t *writers, const jso
     return true;
 }
 
-/* Changes only the number of replicas, and skips a service that has been converted. */
+/* Sets the service's number of replicas. Skips a service that the deploy has already converted to
+ * Compose semantics. */
 static bool scale(struct stack_api *api, const char *name, json_int_t replicas)
 {
     int status = HTTP_OUT_OF_SEQUENCE;

@@ -8,17 +8,19 @@
 
 #include "node/client/stack/plan/api.h"
 
-/* Refuses unless this machine has the files of all writers, and the volumes of the new roots do not exist yet. */
+/* Checks that the writers' bind-mounted files are all on this machine, and that the volumes to be
+ * created for `roots` do not exist yet. */
 bool stack_convert_check(struct stack_api *api, const json_t *writers, const json_t *roots);
 
 /* Scales the writers to 0, and waits until their tasks have ended. */
 bool stack_convert_stop(struct stack_api *api, const json_t *writers);
 
-/* Gives each writer that is still stopped, and still has its binds, its replicas back. */
+/* Restores the replica count of each writer that is still stopped and has not been converted to
+ * volumes. */
 void stack_convert_resume(struct stack_api *api, const json_t *writers);
 
-/* After a successful deploy, resumes the writers that `wanted` lacks, and warns that they keep
- * their binds. */
+/* After a successful deploy, restarts the writers that are not part of the stack `wanted`, and
+ * warns that they keep their bind mounts. */
 void stack_convert_resume_others(struct stack_api *api, const json_t *writers,
                                  const json_t *wanted);
 

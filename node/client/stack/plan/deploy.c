@@ -32,7 +32,7 @@ bool stack_status_read(struct stack_api *api, const char *name, struct stack_sta
     int code;
 
     *out = (struct stack_status){ 0 };
-    /* Such a name cannot be in a URL, so it has no history. */
+    /* A name that is empty or has a slash cannot be put in the URL, so report an empty status. */
     if (*name == '\0' || strchr(name, '/') != NULL)
         return true;
     code = stack_api_try(api, "GET", "stacks", name, "", NULL, &json);
@@ -230,7 +230,7 @@ static void print_answer(const struct stack_plan *plan, const json_t *answer, js
         const bool is_per_node = json_is_true(at(v.value, "PerNode"));
 
         if (stack_paths_fill(plan->wanted, name))
-            continue; /* the line about its path has named the volume already */
+            continue; /* already printed, in the plan's line for its bind-mounted path */
         printable_printf(stdout, "+ volume %s (new, empty, on %s)\n", name,
                          str_or(node, is_per_node ? "each node that gets a task"
                                                   : "the node that gets its task"));
@@ -321,7 +321,7 @@ struct display {
     uint64_t revision;
     bool detaches;
     json_t *seen;         /* service -> SAID_*: what has been printed about it */
-    json_t *unplaced;     /* as in struct stack_submission; may be NULL */
+    json_t *unplaced;     /* names of new volumes whose node is not known yet; may be NULL */
     uint64_t deploy_hash; /* the deploy's hash when the nodes of `unplaced` were last looked up */
     bool is_undoing, has_awaited_volumes;
     mono_ns started_at, explain_at;

@@ -7,7 +7,8 @@
 #include "node/client/cli/client/answers.h"
 #include "node/client/stack/plan/plan.h"
 
-/* The answer to GET /stacks/NAME: docs/formats/stack.md. Unless `support.is_managed`, apply.h does the work. */
+/* The answer to GET /stacks/NAME; see docs/formats/stack.md. If `support.is_managed` is false, the
+ * managers cannot run deploys, and the client does so through apply.h. */
 struct stack_status {
     struct stack_support support;
     struct stack_standing standing;
@@ -15,16 +16,17 @@ struct stack_status {
 };
 void stack_status_deinit(struct stack_status *status);
 
-/* The caller owns *out, also after an error. All of it is empty if the daemon is too old. */
+/* Fetches the stack's status. *out is empty if the daemon is too old to report it. The caller owns
+ * *out, even after an error. */
 bool stack_status_read(struct stack_api *api, const char *name, struct stack_status *out);
-/* The same once no deploy is busy. */
+/* As stack_status_read(), but first waits until no deploy is in progress. */
 bool stack_status_await_idle(struct stack_api *api, const char *name, struct stack_status *out);
 
 /* Returns the number of the last revision, or 0. */
 uint64_t stack_status_last(const struct stack_status *status);
 bool stack_status_is_running(const struct stack_status *status);
 
-/* The services with the stack's label. The caller owns *out, also after an error. */
+/* Fetches the services that have the stack's label. The caller owns *out, even after an error. */
 bool stack_services_read(struct stack_api *api, const char *name, struct service_rows *out);
 
 /* A revision, in the form of a record (record.h). */
@@ -34,15 +36,16 @@ json_t *stack_revision_read(struct stack_api *api, const char *name, uint64_t re
 struct stack_submission {
     struct stack_settings settings;
     bool is_rollback;
-    bool is_check, is_quiet;             /* set only by stack_check() and stack_check_quietly() */
-    uint64_t rollback_to;                /* a revision; 0: use the client's rollback record */
-    const struct rewind_request *rewind; /* the rewind of a rollback with data, or NULL */
-    json_t *created;  /* array of what the attempts have created; the caller frees it */
-    json_t *unplaced; /* array of the names of new volumes whose node is not known yet; the same */
+    bool is_check, is_quiet; /* set only by stack_check() and stack_check_quietly() */
+    uint64_t rollback_to;    /* the target revision; 0: use the client's rollback record */
+    const struct rewind_request *rewind; /* for a rollback that also rewinds volumes, or NULL */
+    json_t *created; /* array of what the attempts have created; the caller frees it */
+    /* Array of the names of new volumes whose node is not known yet. The caller frees it. */
+    json_t *unplaced;
     char token[33];
 };
 
-/* Gives the submission its token, by which the managers recognize a request that is repeated. */
+/* Sets s->token, which lets the managers recognize a retry of the same request. */
 void stack_submission_name(struct stack_submission *s);
 
 /* Creates the plan's networks, secrets and configs, and sends the rest. `status` is from before the plan

@@ -86,7 +86,8 @@ static void drop_empty(json_t *value)
     }
 }
 
-/* Replaces the label with the project's paths by a line for each, so that a change shows only its own path. */
+/* Expands the container's LABEL_FILES into one "Files" entry per project path, so that the diff
+ * shows only the paths that changed. */
 static void spell_out_files(json_t *container)
 {
     json_auto_t *entries = json_loads(stack_label(container, LABEL_FILES), 0, NULL);
@@ -234,7 +235,9 @@ static const char *kind_of_data(const json_t *mount)
     return text_is(mount, "Type", "volume") && *text_at(mount, "Source") != '\0' ? "volume" : NULL;
 }
 
-/* `stack` has the service as `after`. A deploy copies the files of a project's path into its volume. */
+/* Warns of each mount whose kind of storage differs between `before` and `after`, because new tasks
+ * will not see the old files. Skips volumes that the deploy of `stack` fills from a project
+ * path. */
 static void compare_mounts(const json_t *stack, const char *service, const json_t *before,
                            const json_t *after, json_t *warnings)
 {

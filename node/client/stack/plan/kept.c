@@ -39,9 +39,9 @@ static json_t *containers_of(const json_t *spec)
 
 /* --- Names */
 
-/* Adds the alias STACK-SERVICE-1, Compose's name for the container, which other services may
- * have in their settings. A service with the default host name has that name already, for the
- * right replica. */
+/* Adds the network alias STACK-SERVICE-1. That is Compose's name for the container, so other
+ * services may be configured to use it. A service with the default host name needs no alias: the
+ * name already resolves to its first replica. */
 static void add_numbered_alias(const struct stack_plan *plan, json_t *spec)
 {
     const char *stack = stack_label(spec, STACK_LABEL), *name = text_at(spec, "Name");
@@ -90,7 +90,7 @@ static const json_t *mount_at(const json_t *container, const json_t *like)
     return find_target(at(container, "Mounts"), like);
 }
 
-/* Returns owned: the paths of the project that the container mounts. */
+/* Returns the project paths that the container mounts, as an owned array parsed from its label. */
 static json_t *files_of(const json_t *container)
 {
     json_t *entries = json_loads(stack_label(container, LABEL_FILES), 0, NULL);
@@ -137,8 +137,8 @@ void stack_share_volumes(const json_t *source, bool is_read_only, json_t *spec)
 
 /* --- The volumes of images */
 
-/* Returns owned: the volumes that the image declares. A multi-platform image shows them only
- * when asked for by digest, which takes a second request. */
+/* Returns the volumes that the image declares; the caller owns the result. For a multi-platform
+ * image this takes a second request, because the API lists them only when asked by digest. */
 static json_t *look_up(const struct stack_cluster *cluster, const char *image)
 {
     json_auto_t *answer = cluster->describe(cluster->api, image), *pinned = NULL;
@@ -149,8 +149,8 @@ static json_t *look_up(const struct stack_cluster *cluster, const char *image)
     return pinned == NULL ? NULL : look_up(cluster, text_at(pinned, ""));
 }
 
-/* Returns owned: for each container, the volumes that its image declares, from the stack's
- * "ImageVolumes" or else from the cluster. */
+/* Returns an owned array with one item per container: the volumes that its image declares, or null
+ * if unknown. They come from the stack's "ImageVolumes", or else from the cluster. */
 static json_t *look_up_volumes(const struct stack_cluster *cluster, const struct stack_plan *plan,
                                const json_t *spec)
 {
@@ -182,8 +182,8 @@ static bool is_unnamed_in_files(const struct stack_plan *plan, const json_t *mou
            stack_get(plan->wanted, "DeclaredVolumes", source) == NULL;
 }
 
-/* Lists the volume paths that the image declares. If they are unknown, lists those of the
- * container's current implicit volumes, so that it keeps them. */
+/* Appends the image's `declared` volume paths to `out`. If those are unknown, appends the paths of
+ * the anonymous volumes in `held`, the deployed container, so that it keeps them. */
 static int list_paths(const struct stack_plan *plan, const json_t *declared, const json_t *held,
                       struct str_list *out)
 {
@@ -198,7 +198,8 @@ static int list_paths(const struct stack_plan *plan, const json_t *declared, con
     return rc;
 }
 
-/* Appends the volumes of a stack's services, and those that its files declare. */
+/* Appends the volume names that are in use to `out`: those that the stack's services mount, and
+ * those that its files declare. */
 static int list_taken(const json_t *stack, struct str_list *out)
 {
     int rc = 0;
@@ -216,7 +217,8 @@ static int list_taken(const json_t *stack, struct str_list *out)
     return rc;
 }
 
-/* Changes only the container in the spec. */
+/* Applies image_volumes_name() to the JSON `spec`, changing only its container. `held` is the
+ * deployed spec, or NULL. */
 static int rewrite(struct image_volumes in, json_t *held, json_t *spec, struct errmsg *why)
 {
     struct service_spec now = { 0 }, next = { 0 };
@@ -266,7 +268,9 @@ static void note_left(struct stack_plan *plan, const char *owner, const json_t *
             owner, text_at(mount, "Target"), len, source, len, source));
 }
 
-/* `given`, `held` and `wanted` are a container in the files, in the cluster, and after the deploy. */
+/* Adds a note to the plan for each anonymous volume that a container gains or loses. `given` is the
+ * container in the Compose files, `held` is the one now deployed, and `wanted` is the one after
+ * this deploy. */
 static void note_changes(struct stack_plan *plan, const char *owner, const json_t *given,
                          const json_t *held, const json_t *wanted)
 {

@@ -10,11 +10,13 @@
 
 void stack_keep_names(const struct stack_plan *plan, json_t *spec);
 
-/* Adds the mounts of `source` for `volumes_from`, except where `spec` has its own. */
+/* Implements `volumes_from`: adds the mounts of the service `source` to `spec`, except at targets
+ * that `spec` already mounts. */
 void stack_share_volumes(const json_t *source, bool is_read_only, json_t *spec);
 
-/* `declared` has an item for each container, by its number: the array of its image's paths, or null if they are
- * unknown. Adds to plan->notes. False: the error has been printed. */
+/* Gives names to the service's anonymous and image-declared volumes, so that their data is kept,
+ * and adds to plan->notes. `declared` has one item per container: the array of its image's volume
+ * paths, or null if unknown. Returns false after printing an error. */
 bool stack_keep_volumes(struct stack_plan *plan, json_t *spec, const json_t *declared);
 
 /* The callbacks that make requests to the cluster. */
@@ -24,13 +26,15 @@ struct stack_cluster {
     void (*carry_over)(struct stack_api *api, json_t *held, json_t *spec);
 };
 
-/* Does all of the above for a service, and first for those whose volumes it uses. `done` has the names of the
- * services that are complete. `cluster` may be NULL. False: the reason has been printed. */
+/* Sets the names, shared mounts and volumes of the service `name`, using the functions above. The
+ * services in its `volumes_from` are completed first; `done` tracks the completed names. `cluster`
+ * may be NULL. Returns false after printing an error. */
 bool stack_complete(const struct stack_cluster *cluster, struct stack_plan *plan, const char *name,
                     json_t *done);
 
-/* Gives a new stack the names and volumes that stack_plan_make() would, as far as its "ImageVolumes" tell. It makes
- * no request. False: the reason has been printed. */
+/* Gives a new stack its host names and volumes as stack_plan_make() would, but without any request:
+ * the images' volumes come only from the stack's "ImageVolumes". Returns false after printing an
+ * error. */
 bool stack_plan_complete_new(json_t *wanted);
 
 #endif /* NODE_CLIENT_STACK_PLAN_KEPT_H */

@@ -1,4 +1,5 @@
-/* Turns the points and marks of volumes into one list of times. */
+/* Merges the points (earlier states) of several volumes, and the marks that say why they were
+ * taken, into one list of times. */
 #include "node/client/stack/plan/point_rows.h"
 
 #include <errno.h>
@@ -44,7 +45,7 @@ static bool covers(const struct point_span *s, wall_ns time)
     return s->since <= time && (s->until == 0 || time <= s->until);
 }
 
-/* Returns the newest point that covers the time, as the holder would choose, or NULL. */
+/* Returns the newest point that covers `time`, or NULL. The volume's node chooses the same way. */
 static const struct point_span *find_span(const struct point_spans *all, wall_ns time)
 {
     for (size_t i = all->spans.count; i-- > 0;)
@@ -59,8 +60,9 @@ static struct point_row *add_row(struct point_rows *rows, size_t volume, wall_ns
     return &rows->items[rows->count++];
 }
 
-/* Adds the rows of one volume. A point stays current until the next write, so the bytes changed
- * after it are counted in the minute of that write, or at a mark within that minute. */
+/* Adds the rows of one volume. A point describes the volume until the next write, so the bytes
+ * changed after the point go in the row for the minute of that write. If that minute has a mark (a
+ * requested point), they go in the mark's row. */
 static void add_volume(struct point_rows *rows, size_t volume, const struct point_spans *all,
                        const struct volume_points *p)
 {
@@ -100,7 +102,7 @@ static void add_volume(struct point_rows *rows, size_t volume, const struct poin
         }
         row->changed = row->most_changed = s->changed + s->added;
         if (i == 0 && row->time - s->since >= POINTS_INTERVAL_NS)
-            (void)add_row(rows, volume, s->since); /* how far back the volume goes */
+            (void)add_row(rows, volume, s->since); /* a row for the volume's earliest time */
     }
 }
 

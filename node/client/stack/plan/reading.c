@@ -1,4 +1,6 @@
-/* Reads a stack's files twice: first only as far as is needed to ask the cluster, and then with the chosen meaning. */
+/* Reads a stack's files in two passes. The first reads just enough to look up the stack in the
+ * cluster and choose Swarm or Compose semantics. The second reads everything with those
+ * semantics. */
 #include "node/client/stack/plan/reading.h"
 
 #include <errno.h>
@@ -60,7 +62,8 @@ static void warn(void *memory, const char *text)
 
 /* --- Reading */
 
-/* Returns owned: the specs of the stack's services by their names. NULL: the error has been printed. */
+/* Returns an owned map from name to spec of the stack's deployed services, or NULL after printing
+ * an error. */
 static json_t *fetch_services(struct stack_api *api, const char *name)
 {
     json_auto_t *list = stack_api_list(api, "services", name);
@@ -92,8 +95,8 @@ static json_t *choose(struct stack_api *api, const json_t *outline, bool convert
     return is_read ? json_incref(services) : NULL;
 }
 
-/* The override file may add `survive`, or change the stack's name. It is ignored for a stack
- * that runs with Swarm's meaning. */
+/* As choose(), but also considers the override file, which may add `survive` or change the stack's
+ * name. That file is ignored for a stack that runs with Swarm semantics. */
 static json_t *choose_with_override(struct stack_api *api, const struct compose_host *host,
                                     struct compose_request *request, bool converts)
 {

@@ -12,8 +12,9 @@
 
 struct stack_support;
 
-/* `outline` is from stack_file_outline(), `services` has the specs that the cluster has for that stack by their
- * names. Pure. */
+/* Returns whether to read the stack with Swarm or Compose semantics. `outline` is from
+ * stack_file_outline(), and `services` maps the names of the deployed services to their specs.
+ * Pure. */
 enum compose_reading stack_reading_choose(const json_t *outline, const json_t *services,
                                           const struct stack_support *support);
 

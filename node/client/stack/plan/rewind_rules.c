@@ -1,4 +1,5 @@
-/* Decides which volumes an undo changes, and to which time a rollback takes the data. */
+/* Decides which volumes take part in undoing a rewind, and to which time a rollback rewinds the
+ * data. */
 #include "node/client/stack/plan/rewind_rules.h"
 
 #include <string.h>
@@ -17,20 +18,21 @@ bool undo_choose_volumes(struct last_rewind *volumes, size_t count)
         else if (volumes[i].can_be_undone)
             last_failed = MAX(last_failed, volumes[i].ended_at);
     }
-    /* Undoing an earlier rewind of another volume would discard all that was written to that volume since. */
+    /* Flag the volumes whose last rewind is older than the latest successful one. Undoing that
+     * older rewind too would discard everything written to them since. */
     for (size_t i = 0; i < count; i++)
         volumes[i].is_earlier = volumes[i].ended_at < last_good;
-    /* A failed rewind overwrites the record of the previous one, so it is then unknown which
-     * volumes that one changed. With a single volume there is no doubt. */
+    /* A failed rewind overwrites a volume's record of the previous rewind. So if the latest rewind
+     * failed, it is unknown which volumes to undo, unless there is only one. */
     return count <= 1 || last_failed <= last_good;
 }
 
 /* --- Rollbacks with data */
 
-/* The data goes back to the point taken for the deploy that replaced the wanted revision. A
- * deploy that was rolled back automatically is skipped: it replaced nothing, and its point would
- * discard all writes up to the next deploy. A rollback that was undone is skipped too, because
- * it has not changed the data. */
+/* The target time is that of the point taken for the deploy that replaced the target revision.
+ * Deploys that were rolled back automatically are skipped: they replaced nothing, and rewinding to
+ * their point would also discard the writes up to the next deploy. Undone rollbacks are skipped
+ * too, because they did not change the data. */
 struct rollback_aim rollback_aim_find(const struct stack *st, const struct stack_standing *standing,
                                       uint64_t asked)
 {
@@ -61,8 +63,8 @@ static bool is_lowered(const struct str_map *present, const struct str_map *olde
 {
     const struct points_wish now = points_wish_of(present), then = points_wish_of(older);
 
-    /* Without a label, the points' space is the volume's size, which may be more or less than
-     * what the other spec asks for. */
+    /* A `space` of 0 means no label, so the limit is the volume's size. That size is unknown here,
+     * so a change to or from 0 counts as lowering the limit. */
     return points_wish_keep(then) < points_wish_keep(now) || then.space < now.space ||
            (now.space == 0 && then.space != 0) ||
            (asks_for_mirror(present) && !asks_for_mirror(older));

@@ -1,5 +1,5 @@
-/* node/client/stack/plan/rewind_rules.h - Decides which volumes an undo changes, and to which time a rollback
- * takes the data. Pure. */
+/* node/client/stack/plan/rewind_rules.h - Decides which volumes take part in undoing a rewind, and
+ * to which time a rollback rewinds the data. Pure. */
 #ifndef NODE_CLIENT_STACK_PLAN_REWIND_RULES_H
 #define NODE_CLIENT_STACK_PLAN_REWIND_RULES_H
 
@@ -7,7 +7,7 @@
 
 /* --- Undoing a rewind */
 
-/* What a volume's claim records of its last rewind. */
+/* The managers' record of a volume's last rewind. */
 struct last_rewind {
     wall_ns ended_at; /* equal for all volumes of one rewind; 0: there has been none */
     bool has_failed;
@@ -23,18 +23,20 @@ bool undo_choose_volumes(struct last_rewind *volumes, size_t count);
 
 struct rollback_aim {
     uint64_t revision;
-    /* The last deploy has reverted its services by itself, so only the data has to go back. */
+    /* The services already have the specs of `revision`, because the last deploy was rolled back
+     * automatically. Only the data must be rewound. */
     bool has_specs;
-    wall_ns time; /* 0: the deploy to revert has taken no point */
+    wall_ns time; /* the time to rewind to; 0 if the deploy being reverted took no point */
 };
 
-/* `asked` is the revision of --to, or 0. */
+/* Returns the revision and the time to which a rollback with data goes back. `asked` is the
+ * revision given with --to, or 0. */
 struct rollback_aim rollback_aim_find(const struct stack *st, const struct stack_standing *standing,
                                       uint64_t asked);
 
-/* Returns the name (borrowed) of a service whose older labels ask for less retention, space or
- * mirroring than its present ones, or NULL. This matters with managers that cannot pin a point,
- * because they apply the older labels before the rewind. */
+/* Returns the name (borrowed) of a service whose labels in `older` ask for less retention, space or
+ * mirroring than in `present`, or NULL. Older managers cannot protect a point from deletion, and
+ * apply those labels before the rewind, so the target point could be lost. */
 const char *rollback_find_lowered(const struct service_list *present,
                                   const struct stack_content *older);
 

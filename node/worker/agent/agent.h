@@ -130,8 +130,9 @@ NODISCARD int agent_assign(struct agent *a, const struct assign *rows);
  * the last run left. */
 bool agent_awaits_answer(const struct agent *a);
 
-/* True if the managers' assignment is carried out, and they have acknowledged every report. A task that
- * waits for its health check does not count as work. */
+/* Returns whether the agent has applied the managers' list of tasks, and the managers have
+ * acknowledged all its status reports. The agent can be idle while a task waits for its health
+ * check. */
 bool agent_is_idle(const struct agent *a);
 
 /* The version to send in HELLO, and all rows, for the driver to save. */

@@ -78,8 +78,8 @@ void agent_driver_shut_down(struct agent_driver *d);
 void agent_driver_described(struct agent_driver *d);
 void agent_driver_reachable(struct agent_driver *d, const struct id *node, bool reachable);
 
-void agent_driver_backlog(const struct agent_driver *d,
-                          struct backlog *out); /* sets the agent's part */
+/* Fills in those fields of `out` that describe the agent's pending work. */
+void agent_driver_backlog(const struct agent_driver *d, struct backlog *out);
 
 /* The task's row; NULL if this node does not have it. */
 const struct task *agent_driver_task(const struct agent_driver *d, const char *task_id);

@@ -75,11 +75,13 @@ struct driver_operation {
     struct id task_id;
     struct task task;             /* a copy: rows may change while it runs */
     struct sidecar_list sidecars; /* of `task`; read only for an image or a new container */
-    unsigned container;           /* its number in the task */
+    unsigned container;           /* the container's index in the task */
     struct id container_id;
-    struct str_list images;      /* the images that the container needs */
-    size_t image_index;          /* the image that is being looked up or fetched */
-    mono_ns signal_by, check_at; /* of a stop that has not sent its signal; else signal_by is 0 */
+    struct str_list images; /* the images that the container needs */
+    size_t image_index;     /* the image that is being looked up or fetched */
+    /* A stop may delay its signal until the task has accepted its pending connections. These are
+     * the deadline for the signal (0: no signal is pending) and the time of the next check. */
+    mono_ns signal_by, check_at;
 
     struct layer_progress *layers;
     size_t layer_count;

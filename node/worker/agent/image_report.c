@@ -1,4 +1,5 @@
-/* node/worker/agent/image_report.c - Lists the keys of each image, and finds the bases of built images. */
+/* node/worker/agent/image_report.c - Lists each image by the hashes of its digests and names, and
+ * finds the base images of those that a deploy has built. */
 #include "node/worker/agent/image_report.h"
 
 #include <errno.h>
@@ -9,7 +10,8 @@
 #include "node/shared/object/image_name.h"
 #include "runtime/build.h"
 
-/* The limit for images that are not on the keep list; the other half is reserved for that list. */
+/* The most images to report besides those that the leader has told this node to keep. The other
+ * half of the report is reserved for the kept images. */
 #define OTHER_IMAGES_MAX (NODE_IMAGES_MAX / 2)
 
 /* --- Bases */

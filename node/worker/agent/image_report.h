@@ -8,17 +8,18 @@
 #include "node/shared/object/node_images.h"
 #include "runtime/runtime.h"
 
-/* Zeroed before the first image. */
+/* A report under construction. Zero it before the first image_report_add(). */
 struct image_report {
     struct node_images images;
-    json_t *built; /* the index in `images.list` and the config of each built image */
-    json_t *named; /* the reference, id and config of each image that may be a base */
+    /* For each image built by a deploy: its index in `images.list`, and its config. */
+    json_t *built;
+    json_t *named; /* for each possible base image: its reference, ID and config */
     bool has_left_out;
     int err;
 };
 
-/* Adds a copy of the image's facts. An image among `kept` is listed even if there are too many
- * others. */
+/* Adds an image to the report, copying what it needs. `kept` lists the images that this node must
+ * keep; they are reported even if the limit for other images is reached. */
 void image_report_add(struct image_report *r, const struct image_info *image,
                       const struct kept_image_list *kept);
 /* Completes `r->images`, which the caller may then take.  -ENOMEM */
@@ -27,9 +28,11 @@ void image_report_deinit(struct image_report *r);
 
 /* Whether the image has a name of the kind that a deploy gives to the images it builds. */
 bool image_has_built_name(const struct image_info *image);
-/* Whether a user has named it, or a build has fetched it from a node; no registry is known to have it. */
+/* Whether the image could be a local base image of a build: it has a tag or digest, but neither
+ * came from a registry nor was built by a deploy. A user has tagged it, or a build has fetched it
+ * from a node. */
 bool image_may_be_base(const struct image_info *image);
-/* Whether a stage of the built image, whose config is `built`, began with the other image. */
+/* Whether any build stage of the image with the config `built` started FROM the image `base_id`. */
 bool image_is_built_from(const json_t *built, const char *base_id, const json_t *base_config);
 
 #endif /* NODE_WORKER_AGENT_IMAGE_REPORT_H */

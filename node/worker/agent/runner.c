@@ -143,8 +143,9 @@ static bool settle(struct runner *tr, wall_ns wall)
     return true;
 }
 
-/* Marks late containers unhealthy once their extra time is up. A slow start cannot be told from a
- * hang, so that time doubles with each restart. */
+/* Gives containers that fail their health check while starting (`is_late`) a grace period, and
+ * marks them unhealthy when it ends. A slow start looks like a hang, so the period doubles with
+ * each restart. */
 static void limit_late_start(struct runner *tr, mono_ns now)
 {
     for (unsigned i = 0; i < TASK_CONTAINERS_MAX && tr->task != NULL; i++) {

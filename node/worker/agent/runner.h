@@ -86,11 +86,14 @@ struct runner {
     struct runner_outcome outcome;
     uint64_t leaves_with; /* the version that has to be routed before it stops */
     bool stopping;        /* stopped by this node: an exit is no failure */
-    const char *cut_off;  /* why this node stops it without the managers; NULL = it does not */
+    /* Why this node stops the task without an order from the managers, or NULL. */
+    const char *cut_off;
 
-    unsigned attempts;  /* failed attempts of the present operation */
-    mono_ns retry_at;   /* not before */
-    mono_ns late_until; /* 0: no container has been late */
+    unsigned attempts; /* failed attempts of the present operation */
+    mono_ns retry_at;  /* the earliest time of the next attempt */
+    /* The end of the grace period for containers that fail their health check while starting. They
+     * count as unhealthy from then on. 0 until the first such failure. */
+    mono_ns late_until;
 
     struct runner_prepull prepull;
 };

@@ -47,7 +47,7 @@ struct floating {
     struct netlink *netlink;
     struct ifaddrs *interfaces;
     mono_ns interfaces_until;
-    char public_address[IP_TEXT_MAX]; /* "": none is known */
+    char public_address[IP_TEXT_MAX]; /* this node's public IP address; "" if unknown */
     struct entry *entries;
 };
 
@@ -236,8 +236,8 @@ static void on_step(uv_timer_t *timer)
         f->cfg.on_change(f->cfg.ctx);
 }
 
-/* Comparing the text is enough, because the managers store addresses and names in canonical
- * form. */
+/* Returns the entry for a floating address or DNS name, and creates it if needed. Comparing the
+ * text is enough, because the managers store addresses and names in canonical form. */
 static struct entry *find_or_add(struct floating *f, const char *text)
 {
     struct entry *e = f->entries;

@@ -10,14 +10,14 @@
 struct floating_config {
     uv_loop_t *loop;
     struct id self;
-    const char *hook; /* borrowed for good; NULL: none */
+    const char *hook; /* the --address-hook program, or NULL; must outlive this module */
     mono_ns hook_limit;
-    /* Borrowed for the lifetime of this module. NULL: use a public address of an interface, if
-     * there is one. */
+    /* This node's public IP address; the string must outlive this module. If NULL, a public address
+     * of an interface is used, if there is one. */
     const char *public_address;
     void *ctx;
     bool (*has_leader)(void *ctx);
-    void (*on_change)(void *ctx); /* of what floating_describe() gives */
+    void (*on_change)(void *ctx); /* called when the result of floating_describe() changes */
 };
 
 struct floating;

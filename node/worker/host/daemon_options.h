@@ -37,7 +37,7 @@ struct daemon_options {
     const char *address_pool;  /* of a new cluster; NULL = 10.0.0.0/8 */
     const char *address_hook;  /* NULL = none */
     mono_ns address_hook_limit;
-    const char *public_address; /* NULL = none is set */
+    const char *public_address; /* this node's address on the internet; NULL = not configured */
     const char *oci_runtime;
     const char *cgroup_parent; /* of every container; NULL = the runtime's choice */
     const char *registries;    /* path of the file that docs/guides/registries.md describes */

@@ -1,5 +1,5 @@
-/* Checks a path or a server on a thread. The thread and the caller both own the check, and the
- * last to release it frees it. */
+/* Checks on a separate thread whether a host path exists or a file server answers. The thread and
+ * the caller each hold a reference to the check, and the last to release it frees it. */
 #include "node/worker/host/source_check.h"
 
 #include <dirent.h>
@@ -57,8 +57,8 @@ static bool is_in_folder(const char *path, const char *folder)
     return strncmp(path, folder, len) == 0 && (len == 1 || path[len] == '\0' || path[len] == '/');
 }
 
-/* Finds the NFS or CIFS server of the path in the mount option "addr". The last mount that contains
- * the path counts, because it hides the earlier ones. */
+/* If the path is on an NFS or CIFS mount, stores the server's address, from the mount option
+ * "addr". Uses the last mount that contains the path, because it hides the earlier ones. */
 static void find_server(struct source_check *c)
 {
     char *path = realpath(c->name, NULL), line[8192];

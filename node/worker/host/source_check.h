@@ -1,4 +1,5 @@
-/* node/worker/host/source_check.h - Finds out what this machine has of one source (node/shared/object/sources.h).
+/* node/worker/host/source_check.h - Checks whether this machine has a source: something that a task
+ * needs from its host, such as a bind mount's path or a file server (node/shared/object/sources.h).
  *
  * A path may lie on a disk or a share that hangs, so each check has a thread of its own, which is never joined. */
 #ifndef NODE_WORKER_HOST_SOURCE_CHECK_H
@@ -8,11 +9,12 @@
 
 struct source_check;
 
-/* Copies `name`. Returns owned; NULL: there is no memory or no thread for it. */
+/* Starts checking the source `name`, which is copied. The caller must free the check. Returns NULL
+ * if memory or a thread cannot be allocated. */
 struct source_check *source_check_begin(const char *name);
 /* Returns the result, borrowed from the check, or NULL while the check is running. */
 const struct source_report *source_check_result(const struct source_check *c);
-/* May be called while the check runs; accepts NULL. */
+/* Releases the check. May be called while the check runs; accepts NULL. */
 void source_check_free(struct source_check *c);
 
 #endif /* NODE_WORKER_HOST_SOURCE_CHECK_H */

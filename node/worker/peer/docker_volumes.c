@@ -15,7 +15,8 @@
 #include "base/sys/clock.h"
 #include "base/sys/file.h"
 
-#define LIST_NS   NS_PER_S /* short, because a deploy waits for the list */
+/* The time limit for listing Docker's volumes. It is short, because a deploy waits for the list. */
+#define LIST_NS   NS_PER_S
 #define DEPTH_MAX 32
 
 /* Docker's own packages, and the snap that Ubuntu offers. */

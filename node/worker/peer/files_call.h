@@ -24,7 +24,7 @@ struct files_call {
     enum files_kind kind;
     const char *path; /* STAT, READ, WRITE; borrowed until the call has begun */
     unsigned flags;   /* WRITE: enum files_write_flag */
-    wall_ns time;     /* of a point */
+    wall_ns time;     /* the time of the volume's point to read */
     wall_ns later;    /* COMPARE_POINTS: the time of the second point; 0: the live files */
     int socket;       /* of the archive; -1 for STAT, CHANGES and COPY_POINT */
     void (*on_found)(void *owner,

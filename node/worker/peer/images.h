@@ -24,7 +24,7 @@ struct images_config {
     struct id self;
     const char *(*host_name)(void *ctx, const struct id *node); /* for messages; never NULL */
     bool (*is_manager)(void *ctx, const struct id *node);
-    /* A registry has resolved a tag. `image` is NAME@DIGEST, borrowed for the call. */
+    /* Called when a registry has resolved a tag. `image` is NAME@DIGEST, valid during the call. */
     void (*on_registry_answer)(void *ctx, const char *image);
     /* Called when this node is asked to resolve an image name locally, which happens before a
      * service gets that image. */

@@ -20,10 +20,11 @@
 #include "node/worker/peer/image_search.h"
 #include "node/worker/peer/images_impl.h"
 
-#define FAR_NS        (50 * NS_PER_MS)
-#define FAR_FACTOR    4
-#define SENDERS_MAX   4               /* nodes that send blobs of one image at once */
-#define BLOB_STALL_NS (15 * NS_PER_S) /* without a byte of a blob */
+#define FAR_NS      (50 * NS_PER_MS)
+#define FAR_FACTOR  4
+#define SENDERS_MAX 4 /* nodes that send blobs of one image at once */
+/* The longest time that the transfer of a blob may go without receiving a byte. */
+#define BLOB_STALL_NS (15 * NS_PER_S)
 
 struct waiting {
     struct list link;

@@ -213,8 +213,8 @@ static bool is_better(const struct resolution *r, const struct id *node,
     return is_source(a) || (a->origin == IMAGE_FROM_PEER && id_cmp(node, &r->images->cfg.self) < 0);
 }
 
-/* Moves the list of volumes between two answers about the same image, if `to` lacks it, as an older
- * node's answer does. */
+/* Moves the list of the image's declared volumes from `from` to `to`, unless `to` has one. Both
+ * describe the same image, but a node that runs an older version does not send the list. */
 static void move_volumes(struct image_answer *from, struct image_answer *to)
 {
     if (to->knows_volumes)

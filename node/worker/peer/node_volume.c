@@ -47,8 +47,8 @@ static void on_set_aside(void *reply, int err, const char *message, const struct
     peer_reply(reply, 0, &a);
 }
 
-/* Keeps the data of a volume that is being removed for a day, in case the user did not mean the
- * volume on this node. */
+/* Removes a volume, but keeps its data under another name for a day, in case the user meant a
+ * volume of the same name on another node. */
 static void set_aside(const struct peer_call *call, const char *volume)
 {
     char key[] = LABEL_VOLUME_EXPIRES, expires[24];

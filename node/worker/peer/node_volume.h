@@ -4,24 +4,26 @@
 
 #include "base/fields/fields.h"
 
-#define VOLUME_QUESTION_FIELDS(X, S)                \
-    X(S, 1, STR, LEN(1, 255), name, NULL, REQUIRED) \
-    X(S, 2, BOOL, ANY, removes, NULL, OPTIONAL)     \
-    X(S, 3, BOOL, ANY, is_of_trial, NULL, OPTIONAL) /* its data is not worth setting aside */
+#define VOLUME_QUESTION_FIELDS(X, S)                                                           \
+    X(S, 1, STR, LEN(1, 255), name, NULL, REQUIRED)                                            \
+    X(S, 2, BOOL, ANY, removes, NULL, OPTIONAL)                                                \
+    /* The volume is from a trial restore, so its removal need not keep the data for a day. */ \
+    X(S, 3, BOOL, ANY, is_of_trial, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_question, VOLUME_QUESTION_FIELDS);
 
 /* `err` and `message` are the runtime's error. Tags 3 to 6 describe the volume, unless it was
  * removed. */
-#define VOLUME_ANSWER_FIELDS(X, S)                         \
-    X(S, 1, I64, RANGE(-100000, 0), err, NULL, OPTIONAL)   \
-    X(S, 2, STR, LEN(1024), message, NULL, OPTIONAL)       \
-    X(S, 3, STR, LEN(4095), mountpoint, NULL, OPTIONAL)    \
-    X(S, 4, MAP_STR, COUNT(1024), labels, NULL, OPTIONAL)  \
-    X(S, 5, MAP_STR, COUNT(1024), options, NULL, OPTIONAL) \
-    X(S, 6, TIME, ANY, created, NULL, OPTIONAL)            \
-    /* False: an older node, which deletes the data. */    \
-    X(S, 7, BOOL, ANY, sets_aside, NULL, OPTIONAL)         \
-    X(S, 8, STR, LEN(255), set_aside_as, NULL, OPTIONAL) /* the plain files */
+#define VOLUME_ANSWER_FIELDS(X, S)                                                             \
+    X(S, 1, I64, RANGE(-100000, 0), err, NULL, OPTIONAL)                                       \
+    X(S, 2, STR, LEN(1024), message, NULL, OPTIONAL)                                           \
+    X(S, 3, STR, LEN(4095), mountpoint, NULL, OPTIONAL)                                        \
+    X(S, 4, MAP_STR, COUNT(1024), labels, NULL, OPTIONAL)                                      \
+    X(S, 5, MAP_STR, COUNT(1024), options, NULL, OPTIONAL)                                     \
+    X(S, 6, TIME, ANY, created, NULL, OPTIONAL)                                                \
+    /* Whether a removal keeps the data for a day. Older versions delete it at once. */        \
+    X(S, 7, BOOL, ANY, sets_aside, NULL, OPTIONAL)                                             \
+    /* The name of the volume that now has the removed volume's plain (not mirrored) files. */ \
+    X(S, 8, STR, LEN(255), set_aside_as, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_answer, VOLUME_ANSWER_FIELDS);
 
 struct peer_call;

@@ -74,12 +74,13 @@ struct question {
     struct collection *collection;
     struct node_probe *probe;
     struct peer_stream *stream;  /* NULL: not open */
-    struct own_listing *listing; /* NULL: none is under way */
+    struct own_listing *listing; /* the running listing of Docker's volumes here, or NULL */
 };
 
-/* This node's listing of Docker's volumes. Its thread cannot be stopped, so it may outlive the collection. */
+/* A running listing of Docker's volumes on this node. Its thread cannot be stopped, so it may
+ * outlive the request that collects the nodes' reports. */
 struct own_listing {
-    struct question *question; /* NULL: nobody waits for it */
+    struct question *question; /* the request that waits for the result; NULL once it is gone */
 };
 
 struct collection {

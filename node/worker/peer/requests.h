@@ -57,7 +57,8 @@ FIELDS_STRUCT(peer_text, PEER_TEXT_FIELDS);
     X(S, 2, U64, ANY, namer, NULL, OPTIONAL) /* who vouches for the image: runtime.h */
 FIELDS_STRUCT(keep_request, KEEP_REQUEST_FIELDS);
 
-/* The stream carries rsync's protocol, or for PEER_MIRROR the connection between two copies. */
+/* Opens a stream to a copy of a volume on another node. The stream carries rsync's protocol or, for
+ * PEER_MIRROR, the replication traffic of a mirrored volume. */
 #define VOLUME_FILES_FIELDS(X, S)             \
     X(S, 1, ID, ANY, copy_id, NULL, REQUIRED) \
     X(S, 2, U64, ANY, room, NULL, OPTIONAL) /* bytes that have to be free */

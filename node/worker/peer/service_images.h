@@ -7,9 +7,10 @@
 #include "base/fields/fields.h"
 #include "runtime/runtime.h"
 
-#define SERVICE_IMAGES_MAX 7000 /* they fit into one answer */
+#define SERVICE_IMAGES_MAX 7000 /* as many hashes as fit into one message */
 
-/* The keys of node/shared/object/node_images.h, 8 bytes each, low byte first. */
+/* The images that services use, as hashes of their digests or names (see
+ * node/shared/object/node_images.h). Each hash has 8 bytes, little-endian. */
 #define SERVICE_IMAGES_FIELDS(X, S) \
     X(S, 1, BYTES, LEN(8 * SERVICE_IMAGES_MAX), hashes, NULL, OPTIONAL)
 FIELDS_STRUCT(service_images, SERVICE_IMAGES_FIELDS);
@@ -18,7 +19,8 @@ FIELDS_STRUCT(service_images, SERVICE_IMAGES_FIELDS);
 NODISCARD int service_images_add(struct service_images *set, const char *image);
 bool service_images_have(const struct service_images *set, const struct image_info *image);
 
-/* Whether the image's only names are those that a deploy gives, below shoal.alt/. */
+/* Whether all of the image's names are under shoal.alt/, where a deploy puts the images it
+ * builds. */
 bool image_is_built(const struct image_info *image);
 
 /* `set` is borrowed for the call, and unused after an error. */

@@ -106,8 +106,8 @@ static int await_secret(struct background_job *bg, const struct id *id, struct s
     return rc;
 }
 
-/* Reports the newest snapshots; after a backup, those that the retention leaves. The leader applies the retention of a
- * stack's backups. */
+/* Lists the repository's newest snapshots in the job's report. After a backup of a single volume,
+ * it first removes the expired snapshots. For backups of a whole stack, the leader does that. */
 static int list(struct copy *c, const struct restic *r)
 {
     struct volume_backup newest = { 0 };
@@ -356,7 +356,8 @@ static int fetch(struct copy *c, const struct restic *r, int opened)
     return rc < 0 ? rc : set_meet(c);
 }
 
-/* The catalog has named the snapshot, so nothing has to be listed. */
+/* Downloads this volume's snapshot from a backup of a whole stack. The command already has the
+ * snapshot's ID, so the repository need not be listed. */
 static int fetch_part(struct copy *c, const struct restic *r)
 {
     const struct backup_command *command = c->report.command.backup;

@@ -92,7 +92,8 @@ struct frozen_point {
     const char *dir;
 };
 
-/* The point also gets the writes that were not synced: a database on another volume may refer to them. */
+/* Takes a point while the tasks are frozen. Syncs the file system first, so that the point includes
+ * cached writes: a database on another volume may refer to them. */
 static int take_frozen_point(void *arg)
 {
     const struct frozen_point *f = arg;
@@ -106,7 +107,8 @@ int mirror_mount_for_backup(struct copy *c, struct point_view *view)
     const struct path data = path_of("%s/data", c->dir.text);
     struct set_members all = { 0 };
     struct search search = { .volumes = &all.volumes };
-    /* Under a freeze, the other volumes of the set need not have points. */
+    /* A stack's backup keeps its volumes consistent by freezing the tasks. So this volume can be
+     * read from a point even if the volumes that are backed up with it have no points. */
     const bool freezes = backup_is_part(c->report.command.backup);
     int rc = copy_is_in_set(c) && !freezes ? set_find_all(c, &all) : 0;
 
@@ -115,7 +117,8 @@ int mirror_mount_for_backup(struct copy *c, struct point_view *view)
     fields_deinit(&set_members_type, &all);
     if (rc <= 0)
         return rc;
-    /* The point has only what has reached the image, and a hook's dump may still be in the page cache. */
+    /* Sync first: a point only captures data that has reached the disk image, and a dump that a
+     * backup hook has written may still be in the page cache. */
     rc = file_system_sync(copy_data_dir(c, c->report.command.volume).text);
     if (rc == 0)
         rc = set_meet(c);

@@ -7,8 +7,9 @@
 
 #define READY_POLL_MS  20
 #define FROZEN_POLL_MS 5
-#define FROZEN_WAIT_NS \
-    (10 * NS_PER_S) /* a lost node must not keep the tasks of the others frozen */
+/* The longest wait at a barrier while tasks are frozen, so that a lost node cannot keep the tasks
+ * of the other nodes frozen. */
+#define FROZEN_WAIT_NS (10 * NS_PER_S)
 
 void barrier_follow(struct copy *c)
 {

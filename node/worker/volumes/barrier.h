@@ -7,7 +7,8 @@
 
 #include "node/worker/volumes/copier_impl.h"
 
-/* Passes the barrier of a new command in `wanted` to the running job. Call it on the event loop. */
+/* Tells the running job which barrier all nodes have reached, according to the leader's latest
+ * command, `c->wanted`. Call it on the event loop. */
 void barrier_follow(struct copy *c);
 
 /* Waits on the job's thread until all nodes have reached the barrier. Returns at once unless the

@@ -25,8 +25,10 @@ struct changes {
     bool is_everything; /* there is no list */
     bool has_holes;     /* one of the files has a hole */
     uint64_t count, bytes;
-    uint64_t block_bytes; /* the same in whole blocks of 4 KiB, with one for each directory */
-    double inodes;        /* of all entries, changed or not; each hard link counts for its share */
+    /* `bytes` with each file rounded up to 4 KiB, plus 4 KiB per directory. */
+    uint64_t block_bytes;
+    /* Inodes used by all entries, changed or not; each of n hard links counts 1/n. */
+    double inodes;
 };
 
 enum changes_use {

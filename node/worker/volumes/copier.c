@@ -39,12 +39,15 @@
 #include "runtime/volume/mirrored.h"
 #include "runtime/volume/retired.h"
 
-#define COPIES_DIR     VOLUMES_DIR "/.copies"
-#define TICK_MS        1000
-#define RETRY_NS       timer_scaled(30 * NS_PER_S)
-#define ORPHAN_NS      (30 * NS_PER_S) /* restored managers may yet learn of a mirrored copy */
+#define COPIES_DIR VOLUMES_DIR "/.copies"
+#define TICK_MS    1000
+#define RETRY_NS   timer_scaled(30 * NS_PER_S)
+/* The delay before cleaning up a mirrored copy for which the managers send no command. Managers
+ * that were restored from a backup need time to find out about the copy. */
+#define ORPHAN_NS      (30 * NS_PER_S)
 #define EXPIRE_TICK_NS timer_scaled(600 * NS_PER_S)
-#define IDLE_TICK_NS   (5 * NS_PER_S) /* so that a full disk is noticed soon */
+/* The timer's period while the copier is idle; short enough to notice a full disk soon. */
+#define IDLE_TICK_NS (5 * NS_PER_S)
 
 struct path copy_data_dir(const struct copy *c, const char *volume)
 {
@@ -200,7 +203,8 @@ static void on_command_done(struct background_job *bg, int err)
     copy_ended(c);
 }
 
-/* Returns the mirrored copy that this node holds of the volume of `c`, or NULL. */
+/* Returns the holder's (primary) copy of the mirrored volume on which `c` works, or NULL if that
+ * copy is not on this node. */
 static const struct copy *image_of(const struct copy *c)
 {
     EACH_COPY(c->copier, copy)
@@ -215,9 +219,9 @@ static const struct copy *image_of(const struct copy *c)
     return NULL;
 }
 
-/* Whether the job must wait because the image that `c` is to fill is being unmounted or mounted. If
- * mounting fails, the job starts anyway and reports the failure. An undo does not wait for a mount,
- * because it may have nothing to do. */
+/* Returns whether a job that replaces a mirrored volume's data must wait for the volume to be
+ * unmounted or mounted. If mounting fails, the job starts anyway and reports the failure.
+ * COPY_UNINSTALL does not wait for a mount, because it may have nothing to revert. */
 static bool awaits_mount(const struct copy *c)
 {
     const struct copy *image = command_replaces_data(&c->wanted) ? image_of(c) : NULL;
@@ -302,7 +306,7 @@ static void on_swept(struct background_job *bg, int err)
     if (err < 0)
         log_warn("volumes", "the copy in %s cannot be turned into a volume, and stays there: %s",
                  c->dir.text, str_or(bg->errmsg.text, err_text(err)));
-    /* The error is logged too. */
+    /* Keep the error for the node's report. If that fails, the log still has it. */
     if (err < 0 && !c->is_wanted)
         IGNORE(copy_error_set(&c->obstacle, str_or(bg->errmsg.text, err_text(err))));
     c->is_swept = err == 0;
@@ -423,8 +427,8 @@ static void remove_left(struct copier *c, const struct deletion *d)
     runtime_volume_remove(c->cfg.runtime, d->volume, on_call_done, c);
 }
 
-/* Rechecks the disk if the node's description says that it is full. The description can be seconds
- * old, and no data must be deleted if a user has just freed space. */
+/* Returns whether the disk is full. The flag in the node's description can be seconds old, so it is
+ * verified against the disk: no data must be deleted if a user has just freed space. */
 static bool is_disk_full(const struct copier *c)
 {
     return c->cfg.description != NULL && c->cfg.description->problems.disk_full &&
@@ -473,11 +477,11 @@ static void on_listed(void *owner, UNUSED int err, UNUSED const char *message)
 {
     struct copier *c = owner;
 
-    /* On a full disk, removed volumes expire early. Delete only one per round, because that may
-     * free enough space. */
+    /* The data of removed volumes is kept for a while, but on a full disk the oldest is deleted
+     * early. Delete only one volume per round, because that may free enough space. */
     if (c->gives_way.expires != 0)
         IGNORE(str_list_append(&c->expired,
-                               c->gives_way.name.text)); /* the next round finds it again */
+                               c->gives_way.name.text)); /* on failure, the next round retries */
     c->gives_way.expires = 0;
     if (c->expired.count > 0 && c->on_closed == NULL)
         c->cfg.find_needs(c->cfg.ctx, on_needs, c);
@@ -539,7 +543,8 @@ void copier_describe_left(const char *state_dir, struct errmsg *out)
 }
 
 struct pending_search {
-    struct copier *copier; /* NULL: it is not open yet */
+    /* NULL if the copier has not been opened yet. */
+    struct copier *copier;
     struct path dir;
     struct pending_copy_list *out;
 };

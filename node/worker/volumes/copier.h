@@ -56,11 +56,13 @@ NODISCARD int mirrors_shut_down(const char *state_dir, const char *run_dir, mono
 /* For a node that has left its cluster: a warning that names its complete copies, or "". Blocks briefly. */
 void copier_describe_left(const char *state_dir, struct errmsg *out);
 
-/* Appends the copies on the disk for which `c`, which may be NULL, has never had a command. Blocks briefly.  -ENOMEM */
+/* Appends to `out` the copies of volumes that are on disk, but for which the managers have sent
+ * this copier no command. `c` may be NULL. Blocks briefly. Returns 0 or -ENOMEM. */
 NODISCARD int copier_list_pending(struct copier *c, const char *state_dir,
                                   struct pending_copy_list *out);
 
-/* PEER_VOLUME_FILES, PEER_VOLUME_SYNC and PEER_MIRROR.  ERR_FORBIDDEN: no command to receive this from that node */
+/* Serves another node's PEER_VOLUME_FILES, PEER_VOLUME_SYNC or PEER_MIRROR request. Returns
+ * ERR_FORBIDDEN unless the managers have told this node to receive that copy from the caller. */
 int copier_serve(const struct peer_call *call);
 
 #endif /* NODE_WORKER_VOLUMES_COPIER_H */

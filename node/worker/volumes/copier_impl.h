@@ -29,12 +29,14 @@ struct copier {
     uv_timer_t timer;
     mono_ns expired_at;              /* when the last search for expired volumes began */
     struct oldest_removed gives_way; /* the removed volume that expires early if the disk is full */
-    struct str_list expired;         /* expired volumes, while the leader is asked about them */
-    size_t calls;                 /* of the runtime, the readings, and the closing of the timer */
-    void (*on_closed)(void *ctx); /* set while it closes */
+    /* Expired volumes that wait for the leader to say whether they are still needed. */
+    struct str_list expired;
+    /* Pending callbacks: runtime calls, `readings`, and the closing of the timer. */
+    size_t calls;
+    void (*on_closed)(void *ctx); /* non-NULL while the copier is closing */
     void *closed_ctx;
     bool has_swept;
-    bool may_lack_commands; /* their list was full, and so perhaps cut */
+    bool may_lack_commands; /* the managers' list of commands was full, and may be truncated */
 };
 
 /* A request about the past of a mirrored volume: points.c. */
@@ -50,12 +52,13 @@ struct copy {
     struct copier *copier;
     struct id id;
     struct path dir;
-    struct copy_command wanted; /* the last command */
-    struct copy_report report;  /* of the one that was begun last */
-    char *obstacle;             /* why `wanted` has to be repeated */
+    struct copy_command wanted; /* the latest command from the managers */
+    struct copy_report report;  /* the status of the most recently started command */
+    char *obstacle;             /* the error because of which `wanted` must be retried */
     /* The size to grow to, if the job has found the mirrored volume too small. */
     uint64_t needed_size;
-    /* The mirrored copy that a restore or adoption fills; none: a plain directory. */
+    /* If the command replaces the data of a mirrored volume: the ID of that volume's copy on this
+     * node. Unset if the volume is a plain directory. */
     struct id image;
     bool is_wanted, is_busy, is_swept;
     mono_ns retry_at, sweep_at;
@@ -79,18 +82,20 @@ struct copy {
     struct process_child server, mounter, loss_finder, write_back;
     bool remounts_sync; /* the last remount asked for synchronous writes */
     mono_ns find_losses_at;
-    mono_ns restart_at; /* of its process, after an error of the disk */
+    mono_ns restart_at; /* the earliest restart of the copy's process after a disk error */
     struct mounting mounting;
     bool is_precopied;    /* the new image already has the files as of `baseline` */
     uint64_t points_used; /* bytes of points, as the copy's process has last reported */
     bool has_reported;
-    uint64_t awaited_room; /* bytes that points are to give up, so that the volume can grow */
-    /* The time at which a holder that cannot reach its mirror tries a relay; 0 while the mirror is
-     * reachable. */
+    /* The free space in bytes that the volume needs in order to grow. Points are dropped to provide
+     * it. */
+    uint64_t awaited_room;
+    /* When to try relaying the replication traffic through the two daemons, because this node
+     * cannot connect to the mirror directly; 0 while the mirror is reachable. */
     mono_ns relay_at;
     bool was_relayed;
     bool may_serve;
-    unsigned protocol; /* of its process, when it last answered */
+    unsigned protocol; /* the protocol version that the copy's process has last reported */
     int wake;          /* an eventfd on which its job waits, if above 0 */
 
     /* The receiver */
@@ -108,7 +113,8 @@ static inline struct copy *copy_of(struct background_job *bg)
     return CONTAINER_OF(bg, struct copy, job);
 }
 
-/* Whether the command installs a restore or an adoption, or undoes that. */
+/* Whether the command replaces a volume's data with a backup or with another volume's data, or
+ * reverts such a replacement. */
 static inline bool command_replaces_data(const struct copy_command *c)
 {
     return (c->action == COPY_INSTALL || c->action == COPY_UNINSTALL) &&
@@ -122,13 +128,14 @@ NODISCARD int copy_labels(const struct str_map *of_volume,
 struct copy *copier_find(struct copier *c, const struct id *id);
 NODISCARD int copy_start(struct copy *c, int (*run)(struct background_job *bg),
                          void (*done)(struct background_job *bg, int err));
-void copy_ended(struct copy *c); /* the last call of `done` */
+void copy_ended(struct copy *c); /* a job's `done` callback must call this last */
 void copier_report(struct copier *c);
-/* `image` is the holder's copy of a mirrored volume. It must stay mounted while a job is filling
- * it. copy_resume_filling() retries that job after the volume has been remounted or has grown. */
+/* `image` is the mounted copy of a mirrored volume. copy_is_being_filled() returns whether a job is
+ * replacing its files, in which case it must stay mounted. copy_resume_filling() retries that job
+ * after the volume has been remounted or has grown. */
 bool copy_is_being_filled(const struct copy *image);
 void copy_resume_filling(const struct copy *image);
-void copier_call_ended(struct copier *c); /* one of `calls`; may free the copier */
+void copier_call_ended(struct copier *c); /* decrements `calls`; may free the copier */
 
 /* names.c, for the volume of the command */
 NODISCARD int names_create(struct background_job *bg, const char *volume);
@@ -164,7 +171,9 @@ int run_backup(struct background_job *bg); /* backup.c */
 int run_hook(struct background_job *bg);   /* hook.c */
 int run_point(struct background_job *bg);  /* points.c */
 
-int keep_without_command(struct background_job *bg); /* names.c: a complete copy becomes a volume */
-bool copy_is_fetched(const char *dir);               /* backup.c: from a repository or a point */
+/* In names.c. Turns a complete copy for which the managers send no command into a volume. */
+int keep_without_command(struct background_job *bg);
+/* In backup.c. Whether the copy in `dir` came from a backup repository or from a point. */
+bool copy_is_fetched(const char *dir);
 
 #endif /* NODE_WORKER_VOLUMES_COPIER_IMPL_H */

@@ -8,15 +8,17 @@
 #include "base/fields/fields.h"
 
 /* The beginnings of tags */
-#define TAG_CLUSTER   "cluster-"
-#define TAG_COMPANION "companion-" /* in its place, so that no --keep option counts the snapshot */
-#define TAG_PART      "part-"      /* like TAG_COMPANION, for a part of a stack's backup */
-#define TAG_STACK     "stack-"
-#define TAG_BACKUP    "backup-" /* followed by the ID of a stack's backup */
-#define TAG_SET       "set-"
-#define TAG_MEMBER    "member-"
-#define TAG_JOB       "job-"
-#define TAG_SIZE      "size-"
+#define TAG_CLUSTER "cluster-"
+/* Used instead of TAG_CLUSTER on a snapshot that the --keep options must not count. */
+#define TAG_COMPANION "companion-"
+/* Used instead of TAG_CLUSTER on a snapshot that belongs to a backup of a whole stack. */
+#define TAG_PART   "part-"
+#define TAG_STACK  "stack-"
+#define TAG_BACKUP "backup-" /* followed by the ID of a stack's backup */
+#define TAG_SET    "set-"
+#define TAG_MEMBER "member-"
+#define TAG_JOB    "job-"
+#define TAG_SIZE   "size-"
 
 #define HISTORY_MAX 200000
 

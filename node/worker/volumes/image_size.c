@@ -8,7 +8,9 @@
 #include "base/byte_order.h"
 #include "base/sys/file.h"
 
-#define GRAIN               (32 * (uint64_t)MIB) /* also holds the journal of a small file system */
+/* Sizes are rounded up to this unit. One unit is added, enough for a small file system's
+ * journal. */
+#define GRAIN               (32 * (uint64_t)MIB)
 #define GROUP_LEN           (128 * (uint64_t)MIB)
 #define BYTES_PER_INODE     8192
 #define INODES_PER_GROUP_AT (1024 + 0x28)

@@ -8,12 +8,13 @@
 
 #include "node/worker/volumes/changes.h"
 
-/* `too_small`: the bytes of a file system in which the files do not fit. `inodes_per_group`: of the file system that
- * is to grow; 0: a new one is made. */
+/* Returns the size in bytes of an ext4 image that can hold `files`. `too_small` is a size that is
+ * known not to suffice. `inodes_per_group` is that of the file system to be grown, or 0 for a new
+ * file system. */
 uint64_t image_size_for(struct tree_size files, uint64_t too_small, uint32_t inodes_per_group);
 
-/* As image_size_for(), for the file system that is mounted on `dir`. `image` is its file, or
- * NULL if it is made again. Blocks. */
+/* As image_size_for(), for the file system that is mounted on `dir`. `image` is the path of its
+ * image file, or NULL if the file system will be recreated instead of grown. Blocks. */
 uint64_t image_size_needed(struct tree_size files, const char *dir, const char *image);
 
 #endif /* NODE_WORKER_VOLUMES_IMAGE_SIZE_H */

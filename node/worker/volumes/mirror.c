@@ -31,13 +31,16 @@
 #include "node/worker/volumes/reserve.h"
 #include "runtime/volume/mirrored.h"
 
-#define ROUND_MS      1000
-#define URGENT_MS     200 /* a failover begins with a report of the mirror */
-#define MOUNTER_MS    10
-#define ANSWER_MS     8000
-#define RETRY_NS      (2 * NS_PER_S)
-#define DISK_RETRY_NS (10 * NS_PER_S) /* long enough for a failover to happen first */
-/* Limits the wait for points to free space, which a pinned point may prevent. */
+#define ROUND_MS   1000
+#define URGENT_MS  200 /* a failover begins with a report of the mirror */
+#define MOUNTER_MS 10
+#define ANSWER_MS  8000
+#define RETRY_NS   (2 * NS_PER_S)
+/* The delay before a copy's process is restarted after a disk error. It is long enough for a
+ * failover to happen first. */
+#define DISK_RETRY_NS (10 * NS_PER_S)
+/* How long a volume that must grow waits for points to be dropped to free space. The space may
+ * never come, because a point that is in use cannot be dropped. */
 #define ROOM_WAIT_NS (300 * NS_PER_S)
 #define FETCH_NS     (15 * NS_PER_S)
 
@@ -323,7 +326,8 @@ static int start_rewind(struct watch *w)
 {
     const struct points_command *points = &w->command->points;
     const uint64_t room = reserve_room(w->dir.text, &w->copy->copier->cfg.min_free);
-    /* Only a process of 0.14.0 counts the records of a rewind against the budget. */
+    /* Before protocol 4 (Shoal 0.14.0), the copy's process counts the old data that a rewind saves
+     * against the points' budget. With later versions, the budget does not limit a rewind. */
     const uint64_t budget =
         w->status.protocol < 4 ? mirror_points_budget(w->copy, points) : UINT64_MAX;
 
@@ -465,8 +469,9 @@ static void refresh(struct watch *w)
 
     w->has_mount = has_mount(w);
     if (w->has_mount) {
-        /* The delay is read first, because the process announces a shorter delay only after it
-         * has flushed accordingly. */
+        /* Read the write-back delay before the time of the last flush. The write-back process
+         * publishes a shorter delay only after it has flushed the writes that are older than that
+         * delay. */
         const uint32_t delay_s = write_back_delay(w->dir.text);
         const mono_ns flushed_until = mirror_keep_writing_back(w->copy, w->data_dir.text);
 
@@ -475,7 +480,7 @@ static void refresh(struct watch *w)
         mounting_note_delay(&w->copy->mounting, fs.write_delay_s, w->command, clock_wall_exact());
     } else {
         IGNORE(process_child_poll(&w->copy->write_back,
-                                  &(struct errmsg){ "" })); /* it ends by itself */
+                                  &(struct errmsg){ "" })); /* it exits by itself */
     }
     rc = ask(w);
     /* A device that dies causes errors too. They count only if the device is still attached after them. */
@@ -521,7 +526,8 @@ static int pause_ms(const struct watch *w)
     return misses_holder(w) ? URGENT_MS : ROUND_MS;
 }
 
-/* A remount that has succeeded without an effect counts as failed. Otherwise it would be repeated at once. */
+/* Returns -EIO if a remount has reported success, but has not changed the write delay or the sync
+ * mode as requested. Without an error, the remount would be repeated at once. */
 static int check_remount(struct watch *w, enum mount_action action)
 {
     const struct mounting *m = &w->copy->mounting;

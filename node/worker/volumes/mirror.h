@@ -66,7 +66,8 @@ NODISCARD int mirror_unmount_after_backup(struct copy *c, struct point_view *vie
 /* mirror.c */
 int run_mirror(struct background_job *bg);
 
-/* points_space.c; on the copy's thread */
+/* Returns how many bytes the volume's points may use. In points_space.c; call it on the copy's
+ * thread. */
 uint64_t mirror_points_budget(struct copy *c, const struct points_command *points);
 /* Asks for points to be dropped until `bytes` are free. Returns true if the caller should wait: the
  * space is not free yet, but dropping points can free it. Pass 0 to withdraw the request. */
@@ -74,7 +75,8 @@ bool mirror_await_room(struct copy *c, uint64_t bytes);
 
 /* mirror_connections.c */
 NODISCARD int mirror_accept_relay(const struct peer_call *call);
-void mirror_relay_if_cut_off(struct copy *c, const struct mirror_status *s,
-                             mono_ns now); /* on the copy's thread */
+/* Opens a relay through the daemons if the copies cannot connect directly. Call it on the copy's
+ * thread. */
+void mirror_relay_if_cut_off(struct copy *c, const struct mirror_status *s, mono_ns now);
 
 #endif /* NODE_WORKER_VOLUMES_MIRROR_H */

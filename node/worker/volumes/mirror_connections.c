@@ -21,11 +21,12 @@ void copier_pass_connection(struct copier *c, const struct id *copy, bool is_fro
                                    fd)); /* it dials again */
 }
 
-/* The relay lasts until either process closes its socket. */
+/* Hands the local socket of a relayed connection to the copy's process. The relay lasts until the
+ * process on either node closes its socket. */
 static void pass_relay(const struct copy *c, struct relay *relay, int socket)
 {
-    IGNORE(mirror_control_tell(mirror_dir(c).text, MIRROR_RELAY,
-                               socket)); /* the holder's daemon tries again */
+    /* If this fails, the daemon that has opened the relay tries again. */
+    IGNORE(mirror_control_tell(mirror_dir(c).text, MIRROR_RELAY, socket));
     close(socket);
     relay_release(relay);
 }
@@ -61,7 +62,8 @@ static void open_relay(struct background_job *bg, UNUSED void *arg)
     background_job_return(bg, 0);
 }
 
-/* After this time, each copy has tried nearly all addresses of the other. */
+/* How long the two copies try to connect directly before the daemons relay their traffic. It is
+ * enough for each to try nearly all addresses of the other. */
 #define DIRECT_TRIAL_NS (4 * NS_PER_S)
 #define RELAY_RETRY_NS  (3 * NS_PER_S)
 

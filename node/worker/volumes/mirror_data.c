@@ -435,7 +435,8 @@ static int stage_files(struct copy *c, const char *volume)
     return rc;
 }
 
-/* Whether the managers want the image again before its files have been fully extracted. */
+/* Returns whether the conversion of a mirrored volume back to plain files is cancelled: the
+ * managers ask for the image again, and its files have not all been copied out yet. */
 static bool is_extraction_cancelled(const struct copy *c)
 {
     const struct mirror_command *command = c->report.command.mirror;

@@ -83,7 +83,8 @@ void mirror_support_begin(struct mirror_support *s, const char *run_dir, const c
 {
     *s = (struct mirror_support){ .run_dir = run_dir,
                                   .reserves_nothing = reserve_is_ignored(state_dir) };
-    /* This call needs CAP_SYS_RESOURCE, like growing a mounted volume. */
+    /* Test for CAP_SYS_RESOURCE, which is needed to grow a mounted volume. This prctl() fails
+     * without it. */
     s->grows_unmounted = prctl(PR_GET_IO_FLUSHER, 0, 0, 0, 0) < 0;
     start_test(s);
     look_for_rsync(s);

@@ -11,10 +11,12 @@
 struct mirror_support {
     const char *run_dir; /* borrowed */
     struct process_child test;
-    struct errmsg failure; /* "": the test has passed */
-    bool lacks_rsync;      /* only the conversion of a volume needs it */
-    bool reserves_nothing; /* the file system of the state directory reserves no space for files */
-    bool grows_unmounted;  /* a volume must be unmounted to grow, for lack of CAP_SYS_RESOURCE */
+    /* Why this node cannot run mirrored volumes; "" if its self-test passed. */
+    struct errmsg failure;
+    bool lacks_rsync; /* rsync is missing; it is only needed to convert a volume */
+    /* Preallocating a file in the state directory reserves no space, as on ZFS. */
+    bool reserves_nothing;
+    bool grows_unmounted; /* a volume must be unmounted to grow, for lack of CAP_SYS_RESOURCE */
     mono_ns retry_at;
 };
 

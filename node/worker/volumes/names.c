@@ -1,5 +1,5 @@
-/* Decides which data has a volume's name on this node, by installing copies and setting old data aside.
- * Data that loses the name becomes a volume of its own, so it can be listed, mounted and removed like any
+/* Replaces the data behind a volume's name on this node with a prepared copy. The old data is "set
+ * aside": it becomes a volume with another name, which can be listed, mounted and removed like any
  * other. Each command can be repeated after a crash. */
 #include <errno.h>
 #include <inttypes.h>
@@ -52,8 +52,8 @@ int names_create(struct background_job *bg, const char *volume)
                                &(struct creation){ volume, &(struct str_map){ 0 } });
 }
 
-/* Creates a volume labelled to expire in a day. The label takes effect only if the volume is also
- * marked as retired. */
+/* Creates a volume labelled to expire in a day. The label takes effect only once retired_set() has
+ * been called for the volume's directory. */
 static int create_expiring(struct background_job *bg, const char *volume)
 {
     char key[] = LABEL_VOLUME_EXPIRES, expires[24];
@@ -167,13 +167,15 @@ static int retire(void *job)
     struct path data_dir = copy_data_dir(copy_of(bg), command->volume);
     int rc;
 
-    /* The image is about to be unmounted, which would cut a copy short. Its files are set aside afterwards. */
+    /* Refuse while the volume's former mirror image is mounted. It is about to be unmounted, which
+     * would interrupt the copying of its files. They are saved under another name after the
+     * unmount. */
     if (mirrored_is_set(data_dir.text) && dir_is_mount_point(data_dir.text))
         return errmsg_set(&bg->errmsg, ERR_IN_USE, "its former image is still mounted");
     rc = names_set_aside(bg, data_dir.text, command->action);
     if (rc == 0)
         rc = remove_if_empty(bg, command->volume);
-    /* A repeated command finds new data under the name, which stays. */
+    /* If the command is repeated, the volume may already have new data. Keep it, and succeed. */
     return rc == -ENOTEMPTY ? 0 : rc;
 }
 
@@ -206,7 +208,8 @@ static int keep_staged(struct background_job *bg, const char *volume)
     return 1;
 }
 
-/* Makes a volume of the files that were copied out of a removed volume's image. */
+/* Keeps the files of a removed mirrored volume, already copied out of its image, as a new volume
+ * that expires in a day. */
 static int keep_removed(struct background_job *bg, const char *volume)
 {
     const struct copy *c = copy_of(bg);
@@ -343,8 +346,9 @@ static void inspect_source(struct background_job *bg, void *source)
     runtime_volume_inspect(c->copier->cfg.runtime, c->report.command.source, on_source, source);
 }
 
-/* Returns whether an empty source is acceptable: it must be the copy of an empty volume, and the
- * volume that it replaces must be empty too. Any other empty source is a mistake. */
+/* Returns whether a volume may take its data from `command->source` although that volume is empty.
+ * This is allowed only if the source is a leftover copy of an empty volume, and the destination is
+ * empty too. Any other empty source is a mistake. */
 static bool may_be_empty(const struct copy *c)
 {
     const struct copy_command *command = &c->report.command;
@@ -410,8 +414,9 @@ static int check_mounted(struct background_job *bg)
                             "the mirrored volume is not mounted; see `shoal volume status`");
 }
 
-/* Checks that the source of an adoption fits in the mirrored volume, before anything is changed. A
- * restore is checked after its fetch instead. */
+/* When a mirrored volume is to take over another volume's data, checks that the data fits before
+ * anything is changed. Returns -EINPROGRESS if the volume must grow first, or -ENOSPC if it may
+ * not. Data from a backup is checked after its download instead. */
 static int check_source_fits(struct background_job *bg)
 {
     const struct copy *c = copy_of(bg);
@@ -521,8 +526,9 @@ static int give_source_back(struct background_job *bg)
                                                                 .arg = bg });
 }
 
-/* Reverts an installation. If the installation has not touched the volume, the volume need not be
- * mounted or unused: that may be the very reason for the cancellation. */
+/* Reverts COPY_INSTALL, by putting the volume's former data back. The volume must be mounted and
+ * unused only if the installation has changed it. Otherwise the installation may have been
+ * cancelled precisely because the volume is unmounted or in use. */
 static int undo(struct background_job *bg)
 {
     const struct copy *c = copy_of(bg);

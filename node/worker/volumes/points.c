@@ -86,7 +86,8 @@ static int describe(const struct point_list *all, struct point_spans *out)
                                          .until = p->until,
                                          .is_marked = p->is_marked };
         }
-        /* A point's file holds the old data that was overwritten after that point. */
+        /* A point's file holds the data that was overwritten after the point, so its length
+         * estimates how much has changed. */
         if (out->spans.count > 0) {
             span = &out->spans.items[out->spans.count - 1];
             span->changed += len - MIN(len, POINT_HEADER_LEN);
@@ -299,8 +300,9 @@ static void find_image(struct background_job *bg, void *dir)
     background_job_return(bg, copy_serves_points(image) ? 0 : ERR_UNAVAILABLE);
 }
 
-/* Waits until the image is available. Just after the daemon starts, the image's process has not
- * reported yet. */
+/* Waits until the mirrored volume's points can be read, and stores their directory in `out_dir`.
+ * Just after the daemon starts, the process that serves the volume has not reported its status
+ * yet. */
 static int await_image(struct background_job *bg, struct path *out_dir)
 {
     const mono_ns deadline = uv_hrtime() + IMAGE_WAIT_NS;
@@ -343,7 +345,8 @@ static int stage_point(struct copy *c, const char *image_dir, wall_ns time)
     if (rc == 0)
         rc = copy_files(&c->job, c->copier, view.files.text, c->dir.text);
     rc = point_view_close(&view, rc, why);
-    /* With this file the copy counts as fetched, and so is deleted if the clone is given up. */
+    /* The file "labels" makes copy_is_fetched() true. So if the clone is cancelled, this copy is
+     * deleted instead of being kept as a volume. */
     if (rc == 0)
         rc = file_write(path_of("%s/labels", c->dir.text).text, slice_of_str(""), 0600);
     return rc < 0 ? rc
@@ -359,7 +362,7 @@ int run_point(struct background_job *bg)
     int rc;
 
     if (staging_describe(c->dir.text, NULL, &(struct errmsg){ "" }) >= 0)
-        return 0; /* the previous daemon has finished the copy */
+        return 0; /* the copy was completed before the daemon restarted */
     rc = await_image(bg, &dir);
     if (rc == 0)
         rc = check_point(dir.text, point->time, &bg->errmsg);

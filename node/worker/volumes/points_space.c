@@ -1,4 +1,5 @@
-/* Gives the points of each volume their share of this node's disk, and takes it back for a volume that is to grow. */
+/* Divides this node's disk space among the points of its volumes, and reduces their shares when a
+ * volume needs the space to grow. */
 #include <stdlib.h>
 
 #include "node/worker/volumes/mirror.h"
@@ -58,7 +59,8 @@ static struct sharing share(struct copy *c)
     return s;
 }
 
-/* The result is at least the managers' budget, which is the volume's size. */
+/* Returns the budget that the managers have set. With `follows_disk`, that budget is the volume's
+ * size, and is raised to the volume's share of the disk if the share is larger. */
 uint64_t mirror_points_budget(struct copy *c, const struct points_command *points)
 {
     const uint64_t budget = points->follows_disk ? share(c).budget : 0;

@@ -29,8 +29,9 @@ int run_prepare(struct background_job *bg)
     c->lacks_copy = refusal != NULL;
     if (refusal != NULL)
         return errmsg_set(&bg->errmsg, ERR_CONFLICT, "this node's copy is kept: %s", refusal);
-    /* Only release the image of a removed volume. The sweep sets its files aside later, because
-     * copying them out may outlast this command. */
+    /* If a user has removed the volume, release its image but do not delete it. The copier's
+     * cleanup later saves the files as another volume, because copying them out may outlast this
+     * command. */
     if (c->report.command.discards && mirror_is_removed(c))
         return mirror_release(c);
     if (c->report.command.discards)

@@ -16,7 +16,8 @@ uint64_t reserve_room(const char *dir, const struct disk_limit *min_free);
 /* Whether `bytes` more on the file system of `dir` leave `min_free`, which may be NULL. */
 bool reserve_has_room(const char *dir, uint64_t bytes, const struct disk_limit *min_free);
 
-/* The milliseconds for which a program may write until the next check; 0: it has reached the reserve. */
+/* Returns how many milliseconds a program may keep writing to `dir` before the free space must be
+ * checked again, or 0 if the free space is down to the reserved minimum. */
 int reserve_wait_ms(const char *dir, const struct disk_limit *min_free);
 
 /* Whether the file system of `dir` accepts a request to allocate space, but allocates none, as ZFS does. */

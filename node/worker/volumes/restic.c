@@ -389,7 +389,8 @@ int restic_reach(const struct restic *r)
     return r->kind == REPOSITORY_DIRECTORY ? 0 : RESTIC_LOOK(r, "cat", "config", "--no-lock");
 }
 
-/* restic before 0.14 supports only repository version 1, and lacks the option to select it. */
+/* Asks for repository version 1. restic before 0.14 lacks that option, but always creates version
+ * 1, so retry without the option if it is rejected. */
 int restic_init(const struct restic *r)
 {
     const int rc = RESTIC_LOOK(r, "init", "--repository-version", "1");

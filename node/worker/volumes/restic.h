@@ -41,12 +41,13 @@ NODISCARD int restic_run(const struct restic *r, const char *const *args);
  * if none answers: restic itself would try for 15 minutes. */
 NODISCARD int restic_look(const struct restic *r, const char *const *args);
 #define RESTIC_LOOK(r, ...) restic_look(r, (const char *const[]){ __VA_ARGS__, NULL })
-NODISCARD int restic_reach(const struct restic *r); /* such a look that changes nothing */
+/* Checks that a remote repository is reachable, by a read-only command through restic_look(). */
+NODISCARD int restic_reach(const struct restic *r);
 
 /* Creates the repository, in the format that every version of restic reads. */
 NODISCARD int restic_init(const struct restic *r);
 
-/* As restic_run(), and appends what it prints. */
+/* As restic_run(), and appends restic's output to `out`. */
 NODISCARD int restic_capture(const struct restic *r, const char *const *args, struct buf *out);
 
 /* As restic_run(); *out is what it prints, owned, or NULL. */

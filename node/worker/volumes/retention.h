@@ -4,7 +4,8 @@
 
 #include "node/worker/volumes/restic.h"
 
-/* Sets `is_expired` of the snapshots that have all of `tags`, and that no --keep option wants. */
+/* Sets `is_expired` on each snapshot in `h` that has all of `tags` and is not retained by any
+ * --keep option. */
 NODISCARD int retention_mark(const struct restic *r, const struct backup_settings *s,
                              const struct id *cluster, const char *tags, struct backup_history *h);
 

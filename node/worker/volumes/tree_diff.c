@@ -19,11 +19,12 @@
 
 struct walk {
     const struct tree_diff *diff;
-    char path[PATH_MAX]; /* the path of the present file; "" for the top */
+    char path[PATH_MAX]; /* the path of the file being compared; "" for the root */
     uint8_t pieces[2][PIECE_LEN];
 };
 
-/* One state of a file. If it is absent, `fd` is -ENOENT and `st` is zeros. */
+/* A file as it is in one of the two trees. If it is absent there, `fd` is -ENOENT and `st` is
+ * zeros. */
 struct side {
     int fd;
     struct stat st;
@@ -111,7 +112,8 @@ static int names_read(const struct side *s, struct names *out)
 {
     if (S_ISDIR(s->st.st_mode))
         out->count = scandirat(s->fd, ".", &out->items, is_entry, by_name);
-    /* A directory that is in use may have been removed since it was opened. */
+    /* ENOENT is no error: in a live volume, the directory may have been removed since it was
+     * opened. */
     return out->count < 0 && errno != ENOENT ? err_errno() : 0;
 }
 
@@ -132,7 +134,8 @@ static const char *earlier_of(const char *a, const char *b)
     return b == NULL || (a != NULL && strcmp(a, b) < 0) ? a : b;
 }
 
-/* Opens the directory's next entry, if it has that name. */
+/* If the next entry in `n` is `name`, consumes it and returns an O_PATH descriptor of it. Otherwise
+ * returns -ENOENT. */
 static int take_entry(const struct side *dir, struct names *n, const char *name)
 {
     int fd;
@@ -158,7 +161,8 @@ static int compare_entries(struct walk *w, const struct side *a, const struct si
         rc = names_read(b, &second);
     while (rc == 0 && (name = earlier_of(next_of(&first), next_of(&second))) != NULL) {
         const int before = take_entry(a, &first, name), after = take_entry(b, &second, name);
-        const size_t room = sizeof(w->path) - len - 1; /* a directory gets a slash */
+        /* Reserve one byte for a directory's trailing slash. */
+        const size_t room = sizeof(w->path) - len - 1;
 
         rc = (size_t)snprintf(w->path + len, room, "/%s", name) >= room
                  ? -ENAMETOOLONG

@@ -11,15 +11,17 @@
 enum tree_change { TREE_ADDED = 'A', TREE_CHANGED = 'C', TREE_DELETED = 'D' };
 
 struct tree_diff {
-    /* The path of a directory ends with a slash. An error ends the comparison. */
+    /* Called for each file that differs. A directory's path ends with a slash. Returning an error
+     * stops the comparison. */
     int (*on_change)(void *ctx, enum tree_change change, const char *path);
     void *ctx;
     const atomic_bool *is_cancelled;
 };
 
-/* Compares content, type, owner and mode, but not times, in the order of the names. It follows no link, and opens no
- * device, so either tree may be in use. `before` and `after` are borrowed descriptors with O_PATH of what `path`
- * names, or -ENOENT.  -ECANCELED, -ENAMETOOLONG */
+/* Compares two trees in name order, by content, type, owner and mode, but not by times. It follows
+ * no symlinks and opens no devices, so either tree may be in use. `before` and `after` are borrowed
+ * O_PATH descriptors of `path` in each tree, or -ENOENT where it is absent. Errors include
+ * -ECANCELED and -ENAMETOOLONG. */
 NODISCARD int tree_diff(const struct tree_diff *d, int before, int after, const char *path);
 
 #endif /* NODE_WORKER_VOLUMES_TREE_DIFF_H */

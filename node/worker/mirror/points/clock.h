@@ -1,4 +1,5 @@
-/* node/worker/mirror/points/clock.h - Keeps the clock by which a holder names its points. Pure.
+/* node/worker/mirror/points/clock.h - Keeps the clock that timestamps a volume's points on its
+ * holder, the node that mounts the volume. Pure.
  *
  * This clock follows the wall clock, but follows a step (a jump) only after a delay, because most
  * wrong steps are soon reverted. Meanwhile it advances with the monotonic clock. It goes backwards
@@ -12,7 +13,7 @@
 
 /* Initialise with zeros. Each offset is a wall time minus the monotonic time. */
 struct point_clock {
-    wall_ns now; /* 0 before the first point_clock_advance() */
+    wall_ns now; /* this clock's time; 0 before the first point_clock_advance() */
     int64_t offset, former_offset, other_offset;
     mono_ns agrees_since, differs_since;
     bool differs, has_former;
@@ -20,8 +21,9 @@ struct point_clock {
 
 void point_clock_advance(struct point_clock *c, wall_ns wall, mono_ns now);
 
-/* Returns whether to follow a step of the wall clock now. That is so if the step has lasted for
- * `patience`, has lasted as long as the setting before it, or reverts the last step. */
+/* Returns whether a jump of the wall clock should be adopted now. A jump is adopted once the new
+ * setting has lasted for `patience`, or as long as the previous setting did. A jump that reverts
+ * the previous jump is adopted at once. */
 bool point_clock_has_lasting_step(const struct point_clock *c, mono_ns now, mono_ns patience);
 
 /* Adopts the wall clock's time after a step. Returns whether this reverts the previous step. */

@@ -1,4 +1,5 @@
-/* Lets a rewind without an undo write without taking space.
+/* Saves space during a rewind that cannot be undone, by not recording overwritten sectors that no
+ * remaining point needs. The target is the point to which the volume is rewound.
  *
  * If a sector already has a record in the chain from the target on, neither the target nor the
  * points that lead to it need another record of it. So all other points are given up, and a job
@@ -26,7 +27,8 @@ int point_log_forgo_after(struct point_log *l, wall_ns time)
     forgo_end(l);
     if (target == NULL)
         return l->error;
-    job_cancel(l); /* a fetched point might lead to one that is given up */
+    /* A point that is being fetched might depend on a point that is discarded below. */
+    job_cancel(l);
     /* Sync the removals first, or a crash could bring back a later point that is still
      * confirmed. */
     log_sync_removals(l);
@@ -53,15 +55,17 @@ bool point_log_is_learning(const struct point_log *l)
     return l->forgoing.to_learn != 0 || l->job.kind == JOB_FORGO;
 }
 
-/* Returns whether a crash could bring the point back confirmed, although it is given up. */
+/* Returns whether a discarded point could reappear as valid after a crash, because its rewritten
+ * header may not be on disk yet. */
 bool forgo_may_return(const struct point_log *l, const struct point *p)
 {
     return p->is_given_up && ((l->first_unsynced != 0 && l->first_unsynced <= p->number) ||
                               (l->syncs.first_file != 0 && l->syncs.first_file <= p->number));
 }
 
-/* Drops the oldest point if it has been given up. That happens if the rewind's target was fetched,
- * because the chain of the earlier points then skips the target. The other copy still has them. */
+/* Drops the oldest point if a rewind has discarded it, and returns whether it was dropped. Points
+ * older than the rewind's target are discarded if the target was fetched from the other copy,
+ * because their chain of files then skips the target. The other copy still has those points. */
 bool forgo_drop_oldest(struct point_log *l)
 {
     const uint64_t number = l->all.items[0].number;

@@ -4,40 +4,42 @@
 
 #include "node/worker/mirror/points/transfer.h"
 
-/* A file that gets records, with the sectors that it has. The set may forget a sector. The file then
- * gets a second record of it, which readers ignore. */
+/* Appends records to a point's file, and caches which sectors the file already has. A sector that
+ * is evicted from the cache may be recorded twice; readers ignore the second record. */
 struct record_writer {
     uint64_t file;
     uint64_t padded_len; /* the file's length with its padding, if it has any */
     struct saved_group {
         uint64_t group, sectors;
-        uint64_t blanks; /* the saved sectors that were zeros and still are */
-    } * saved;           /* may be NULL */
+        uint64_t blanks; /* mask of the sectors that were saved as zeros and still are zeros */
+    } * saved;           /* the cache; may be NULL */
 };
 
 /* The syncs of the points' files are numbered, and one runs at a time. */
 struct files_syncs {
     uint64_t begun, ended, awaited;
-    uint64_t first_file; /* the first file of the running sync; 0: none runs */
+    uint64_t first_file; /* the lowest file number in the running sync; 0: no sync is running */
     /* The number and length of the newest point when the last sync began. */
     uint64_t newest, newest_len;
-    uint64_t newest_synced;     /* `newest` of the last sync that has ended */
+    uint64_t newest_synced;     /* the value of `newest` for the last completed sync */
     uint64_t confirmed;         /* the newest confirmed point when the last sync began */
-    uint64_t confirmed_on_disk; /* `confirmed` of the last sync that has ended */
+    uint64_t confirmed_on_disk; /* the value of `confirmed` for the last completed sync */
 };
 
 /* A background job. Only one runs at a time. */
 struct job {
     enum job_kind { JOB_NONE, JOB_MERGE, JOB_SURVEY, JOB_CHECK, JOB_FETCH, JOB_FORGO } kind;
     enum job_stage {
-        STAGE_LEARNING, /* finding out which sectors the draft has already */
+        STAGE_LEARNING, /* finding out which sectors the output file, `draft`, already has */
         STAGE_COPYING,
         STAGE_SYNCING_RECORDS,
         STAGE_SYNCING_HEADER,
     } stage,
         syncing_stage;
-    bool is_syncing;  /* a sync runs, perhaps for a job that was cancelled */
-    uint64_t subject; /* the number of the point to merge, to read, or to fetch a predecessor for */
+    bool is_syncing; /* a sync runs, perhaps for a job that was cancelled */
+    /* The number of the point that is being merged or read. For a fetch, the number of the point
+     * just after the missing one. */
+    uint64_t subject;
     struct point draft;  /* the file to which the job appends records */
     uint64_t syncs_from; /* the files from this number up to the draft are synced together */
     struct point_reader reader;
@@ -47,11 +49,13 @@ struct job {
 struct seen_sectors {
     uint8_t *bits;
     uint64_t count;
-    uint64_t of_file; /* the file that has exactly these sectors; 0: none */
+    uint64_t of_file; /* the number of the file whose sectors match the bitmap exactly; 0: none */
 };
 
 struct forgoing {
-    uint64_t to_learn; /* the rewind's target, until JOB_FORGO has begun; else 0 */
+    /* The number of the point at which a pending JOB_FORGO starts to scan, which is the rewind's
+     * target; 0 if no such job is pending. */
+    uint64_t to_learn;
     struct seen_sectors covered;
 };
 
@@ -62,35 +66,41 @@ struct survey {
     uint64_t len;      /* the length that the files read so far would have if merged */
 };
 
-/* Two results of earlier surveys of the same oldest point. The later has at least twice the span of the earlier. */
+/* Two measurements by survey.c, from which the growth rate of the points is estimated. Both were
+ * taken while point number `oldest` was the oldest. `later` spans at least twice as much time as
+ * `earlier`. */
 struct growth {
     uint64_t oldest;
     struct growth_sample {
         uint64_t len;
-        int64_t span; /* 0: no sample yet */
+        int64_t span; /* the age of the oldest point when it was measured; 0: no sample yet */
     } earlier, later;
 };
 
 struct fetching {
-    uint64_t lacking;      /* the number of the point before which to fetch; 0: none */
-    uint64_t least_shared; /* the other copy has no chain of records to a point before this one */
-    struct point_name passed; /* the next request asks for the point before this one; zeros: none */
+    uint64_t lacking; /* the number of the point just after the gap being filled; 0: no gap */
+    /* The lowest point number to offer as `shared` in a request. The other copy has no chain of
+     * records that leads to an earlier point. */
+    uint64_t least_shared;
+    /* A point that the other copy sent although this copy has it. The next request asks for its
+     * predecessor. Zeros if there is no such point. */
+    struct point_name passed;
     unsigned refusals; /* how often the other copy had no chain to any of this copy's points */
     bool shares_none;
     mono_ns retry_at;
 };
 
-/* A copy fetches nothing while its disk lacks room, and for a while afterwards. */
+/* Pauses the fetching of points while disk space is short, and for a while afterwards. */
 struct shortage {
     bool is_disk_low;
     mono_ns until;
     mono_ns fetched_at; /* the time of the latest fetch since the last shortage; 0: none */
-    unsigned relapses;  /* shortages in a row that have followed a fetch */
+    unsigned relapses;  /* how many times in a row space has run short soon after a fetch */
 };
 
 struct sending {
     struct point_reader reader;
-    uint64_t last;    /* the last point that the reader needs */
+    uint64_t last;    /* the number of the last file that `reader` needs */
     bool is_outdated; /* a file up to `last` has been removed */
 };
 
@@ -98,28 +108,31 @@ struct point_log {
     struct point_log_config cfg;
     struct point_policy policy;
     bool has_policy;
-    uint64_t shrinks_to; /* bytes, while the disk runs low; else 0 */
+    uint64_t shrinks_to; /* the size in bytes to shrink the log to while the disk is low; else 0 */
     int error;
 
     struct point_list all;
     uint64_t last_number;
-    uint64_t first_unconfirmed; /* of the points that this process has taken; 0: none */
+    /* The number of the oldest point that this process has taken and not yet confirmed; 0: none. */
+    uint64_t first_unconfirmed;
     struct record_writer writer;
-    uint8_t *record; /* room for one */
+    uint8_t *record; /* a buffer for one encoded record */
 
     uint64_t first_unsynced; /* the oldest file that has changed since a sync began; 0: none */
     bool has_unsynced_names, has_unsynced_removals;
     struct files_syncs syncs;
-    uint64_t newest_in_image_sync,
-        newest_on_image; /* `newest_in_image_sync` of the last image sync that has completed */
+    /* The number of the newest point at the start of the latest sync of the image, and at the start
+     * of the latest completed one. */
+    uint64_t newest_in_image_sync, newest_on_image;
 
-    mono_ns now;       /* the time of the last step or point */
+    mono_ns now;       /* the time passed to the last point_log_step() or point_log_take() */
     mono_ns newest_at; /* when the newest point was taken, or else when the first step ran */
     bool has_now, has_taken, was_absent;
-    uint64_t recorded; /* bytes that this process has added */
+    uint64_t recorded; /* bytes of records that this process has written */
 
     bool needs_review;
-    mono_ns review_at, merge_at; /* the earliest times of the next review and merge */
+    /* The earliest times at which retention.c next reviews the points, and next begins a merge. */
+    mono_ns review_at, merge_at;
     struct point_summary summary;
     struct job job;
     struct seen_sectors seen;

@@ -10,7 +10,7 @@
 
 #define RECORDS_PER_STEP_MAX 64
 
-/* --- The sectors that a job has met */
+/* --- The sectors that a job has seen */
 
 void seen_free(struct point_log *l)
 {
@@ -18,8 +18,8 @@ void seen_free(struct point_log *l)
     l->seen = (struct seen_sectors){ 0 };
 }
 
-/* Allocates a new bitmap instead of clearing the old one, so that untouched pages take no
- * memory. */
+/* Empties the bitmap of seen sectors; returns false if out of memory. It allocates a new bitmap
+ * instead of clearing the old one, so that untouched pages take no memory. */
 bool seen_reset(struct point_log *l)
 {
     const uint64_t count = l->policy.volume_size / l->cfg.store.sector_len;
@@ -95,8 +95,8 @@ void job_give_up(struct point_log *l)
 
 /* --- Reading */
 
-/* Cancels the job explicitly, because during a rewind log_drop_damaged() keeps the damaged file and
- * would leave the job running. */
+/* Handles a damaged file that the job has found. The job is cancelled here because, during a
+ * rewind, log_drop_damaged() keeps the file and would leave the job running. */
 static void note_damage(struct point_log *l, uint64_t number)
 {
     job_cancel(l);
@@ -160,7 +160,7 @@ void job_step(struct point_log *l)
 
 /* --- Writing */
 
-/* Appends those sectors of the record that the draft does not have yet. */
+/* Appends the record to the job's output file, omitting the sectors that the file already has. */
 int job_append(struct point_log *l, const struct point_record *r)
 {
     struct record_writer writer = { .file = l->job.draft.number };
@@ -180,7 +180,8 @@ int job_append(struct point_log *l, const struct point_record *r)
     return rc;
 }
 
-/* The draft is synced in small portions, because the writes of a flush compete with that sync for the disk. */
+/* Returns whether the job's output file is due for a sync. The file is synced in small portions,
+ * because a large sync would compete for the disk with the volume's own flushes. */
 bool job_wants_sync(const struct point_log *l)
 {
     const struct job *j = &l->job;

@@ -15,8 +15,8 @@
 /* A shortage of disk space within this many intervals of a fetch counts as a relapse: the fetch may
  * have caused it. */
 #define RELAPSE_INTERVALS 10
-/* After more than this many relapses, the copy counts as having no room, and a drain no longer
- * waits for its fetches. */
+/* If fetching points has led to a shortage of space more often than this in a row, the copy counts
+ * as having no room. A node drain then no longer waits for it to fetch the missing points. */
 #define AWAITED_RELAPSES 2
 
 static bool has_free_number_before(const struct point_log *l, const struct point *p)
@@ -32,7 +32,8 @@ static bool is_worth_asking(const struct point_log *l, const struct point *p)
                               p->crowded_at <= l->policy.budget / 4 * 3);
 }
 
-/* The limit of 3/8 leaves a margin below half of the budget, where thinning begins. */
+/* Returns whether there is room to fetch points again that were merged away. The limit of 3/8
+ * leaves a margin below half of the budget, where merging begins. */
 static bool has_ample_room(const struct point_log *l)
 {
     return log_used(l) < l->policy.budget / 8 * 3 && l->all.count < l->all.cap / 8 * 3;
@@ -82,8 +83,9 @@ bool point_log_lacks_past(const struct point_log *l)
            (s->relapses <= AWAITED_RELAPSES || l->now >= s->until);
 }
 
-/* The header is not synced. If a crash brings the old header back, the gap in the files' numbers
- * still shows that points are missing. */
+/* Sets the flag that says that points are missing just before `p`, and writes it to the header. The
+ * header is not synced. If a crash brings the old header back, the gap in the files' numbers still
+ * shows that points are missing. */
 void log_set_lacks_past(struct point_log *l, struct point *p, bool lacks_past)
 {
     if (p->lacks_past != lacks_past) {

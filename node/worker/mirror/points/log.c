@@ -82,14 +82,16 @@ void log_set_time(struct point_log *l, mono_ns now)
     l->now = now;
 }
 
-/* Call it after each change of the list of points. */
+/* Chooses the next gap to fetch, and schedules a review of which points to keep. Call it after each
+ * change to the list of points. */
 void log_note_change(struct point_log *l)
 {
     lacks_review(l);
     l->needs_review = true;
 }
 
-/* Only the expiry of points depends on this flag, so no write waits for its sync. */
+/* Records that the time from `p` to the next point is unreliable, as a clock may have been set.
+ * Only the expiry of points depends on this flag, so no write waits for its sync. */
 void log_set_unmeasured(struct point_log *l, struct point *p)
 {
     p->is_unmeasured = true;
@@ -285,8 +287,8 @@ static void remove_padding(struct point_log *l)
         l->writer.padded_len = 0;
 }
 
-/* Returns whether the time between two points, by the holder's clock, agrees with this copy's
- * monotonic clock. */
+/* Returns whether the wall-clock time from `previous` to a new point at `since` is plausible: it
+ * may exceed the time elapsed on the local monotonic clock by at most two intervals. */
 static bool is_measured(const struct point_log *l, const struct point *previous, wall_ns since)
 {
     return l->has_taken &&
@@ -363,7 +365,7 @@ int point_log_redate(struct point_log *l, uint64_t number, int64_t step)
 
     if (p == NULL)
         return l->error;
-    /* The point that is being fetched still has a time from the wrong clock. */
+    /* Cancel a running fetch, because the fetched point would keep its uncorrected time. */
     if (l->job.kind == JOB_FETCH)
         job_cancel(l);
     p->since = redated(p->since, step);
@@ -417,8 +419,9 @@ uint64_t writer_unsaved(const struct point_log *l, const struct record_writer *w
     return ~(saved >> (sector % POINT_RECORD_SECTORS)) & mask_of(count);
 }
 
-/* Extends the file ahead of its records, because the sync of a file that has grown also waits for the journal of the
- * host's file system. The file works without the padding, so errors do not matter. */
+/* Pads the file, so that the next records do not change its size: syncing a file that has grown
+ * also waits for the journal of the host's file system. Padding is optional, so errors are
+ * ignored. */
 void writer_pad(struct point_log *l, struct record_writer *w, const struct point *p)
 {
     const struct point_store *s = &l->cfg.store;
@@ -488,8 +491,9 @@ static bool is_zeros(const uint8_t *bytes, size_t len)
     return bytes[0] == 0 && memcmp(bytes, bytes + 1, len - 1) == 0;
 }
 
-/* The amount cannot be derived from the records, because blank space is also saved ahead of writes
- * that may never come. */
+/* Adds the bytes that a write puts into all-zero sectors to the newest point's `added`. The records
+ * cannot give this figure, because all-zero sectors are also recorded in advance, and may never be
+ * written. */
 void point_log_note_write(struct point_log *l, uint64_t sector, struct slice data)
 {
     const size_t len = l->cfg.store.sector_len;

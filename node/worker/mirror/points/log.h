@@ -12,7 +12,8 @@
 
 struct point_log_config {
     struct point_store store;
-    /* The time between two points of a volume that changes; the unit of thinning. */
+    /* The time between two points while the volume is being written. The retention rules measure
+     * ages in multiples of it. */
     int64_t interval;
     size_t points_max;     /* at least 4 */
     size_t step_len;       /* a background job reads about this many bytes in one step */
@@ -26,17 +27,18 @@ struct point_log_config {
 };
 
 struct point_policy {
-    int64_t keep;    /* how far back the points are to reach; 0: there are none */
-    uint64_t budget; /* bytes */
-    wall_ns pin;     /* the points from this time on are neither dropped nor thinned; 0: none */
-    /* The image is between two states, and only the points lead to either. So the copy stops rather
-     * than dropping them. */
+    int64_t keep;    /* how long points are kept, in nanoseconds; 0 disables points */
+    uint64_t budget; /* the bytes that the points may use */
+    /* Points from this time on are neither dropped nor merged away; 0: no such time. */
+    wall_ns pin;
+    /* A rewind has partly rewritten the image, and needs the points to finish or to roll back. So
+     * if the points cannot be kept, the copy fails instead of dropping them. */
     bool is_rewinding;
-    bool packs; /* new files get packed records: zero_runs.h */
+    bool packs; /* records in new files omit their runs of zeros; see zero_runs.h */
     uint64_t volume_size;
 };
 
-/* Figures about all points. They are at most a sixtieth of an interval old. */
+/* Statistics of all points. They lag by at most 1/60 of `interval`, normally one second. */
 struct point_summary {
     uint64_t used; /* bytes */
     int64_t
@@ -52,9 +54,10 @@ NODISCARD int point_log_open(const struct point_log_config *cfg, bool is_trusted
                              struct point_log **out);
 void point_log_free(struct point_log *l); /* accepts NULL */
 
-/* Nothing is dropped before the first policy. */
+/* Sets the retention limits. No point is dropped before the first call. */
 void point_log_set_policy(struct point_log *l, const struct point_policy *policy);
-/* After each call with `is_low` set, the next steps free an eighth of the points' space. */
+/* Tells the log whether disk space is low. After each call with `is_low` set, the following calls
+ * of point_log_step() free an eighth of the points' space. */
 void point_log_set_disk_low(struct point_log *l, bool is_low);
 
 /* Merges, drops and checks points. Returns 1 if it has more work, 0, or an error. */
@@ -71,12 +74,14 @@ uint32_t point_log_take_damage_count(struct point_log *l);
 /* --- Points. The pointers are valid until the next call that changes the log. */
 
 const struct point_list *point_log_points(const struct point_log *l);
-const struct point *point_log_current(const struct point_log *l); /* NULL: none is current */
+/* Returns the newest point if nothing has been written since it was taken, or else NULL. */
+const struct point *point_log_current(const struct point_log *l);
 int64_t point_log_interval(const struct point_log *l);
 
-/* The present state becomes the current point. False: there is no room for it. */
+/* Takes a point of the image's present state. Returns false if there is no room for the point. */
 bool point_log_take(struct point_log *l, wall_ns since, uint64_t epoch, mono_ns now);
-/* Both change the current point, if there is one. */
+/* point_log_mark() flags the current point as explicitly requested. point_log_end_current() records
+ * that the image had that point's state up to `until`. Both do nothing if no point is current. */
 NODISCARD int point_log_mark(struct point_log *l, enum point_purpose purpose);
 NODISCARD int point_log_end_current(struct point_log *l, wall_ns until);
 /* Adds `step` to the times of a point that was taken while the clock was wrong. */
@@ -93,16 +98,17 @@ bool point_log_is_learning(const struct point_log *l);
  * sectors stays within an aligned group of POINT_RECORD_SECTORS, and a mask has a bit for each. */
 
 uint64_t point_log_unsaved(const struct point_log *l, uint64_t sector, size_t count);
-/* A `content` of NULL stands for zeros. */
+/* Records the old content of the sectors in `mask`. A `content` of NULL stands for zeros. */
 NODISCARD int point_log_save(struct point_log *l, uint64_t sector, uint64_t mask,
                              const uint8_t *content);
 
-/* Counts the bytes that a write puts into blank space, in the newest point's `added`. The write may
- * have any length. Call this after saving its sectors. */
+/* Adds the bytes that a write puts into all-zero sectors to the newest point's `added`. The write
+ * may have any length. Call this after point_log_save() for its sectors. */
 void point_log_note_write(struct point_log *l, uint64_t sector, struct slice data);
 
-/* Returns the number of the sync of the points' files that must complete before a write issued now
- * may go to the image; 0: the write need not wait. */
+/* A write may go to the image only once the old data is durable. Returns the sequence number of the
+ * sync that a write issued now must wait for, to pass to point_log_has_synced(); 0: it need not
+ * wait. */
 uint64_t point_log_hold(struct point_log *l);
 bool point_log_has_synced(const struct point_log *l, uint64_t hold);
 

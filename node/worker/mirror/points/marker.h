@@ -8,8 +8,9 @@
 
 #define REWIND_MARKER_LEN 25
 
-/* `origin` is the time of the undo point. A rewind without an undo has no such point, and passes
- * the time of its target instead. */
+/* Encodes the marker. `origin` is the time of the point that was taken just before the rewind, to
+ * undo it. If `has_no_undo` is set, there is no such point, and `origin` is the time to rewind
+ * to. */
 void rewind_marker_write(uint8_t out[REWIND_MARKER_LEN], wall_ns origin, bool has_no_undo);
 
 /* Returns the time of the point to return to, or 0 if the sector has no marker. */

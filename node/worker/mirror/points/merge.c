@@ -15,7 +15,9 @@ static const struct point *first_that_skips(const struct point_log *l, const str
     return p;
 }
 
-/* The victim has one predecessor or none. Points of a branch may lie between the two. */
+/* Starts the job that merges `victim` into its predecessor, the file whose `next` names it. There
+ * must be at most one predecessor. It need not be adjacent in the list: fetched points may lie in
+ * between. */
 void merge_begin(struct point_log *l, const struct point *victim)
 {
     struct point *before = log_find_number(l, victim[-1].number);
@@ -24,8 +26,8 @@ void merge_begin(struct point_log *l, const struct point *victim)
     struct job *j = &l->job;
 
     job_begin(l, JOB_MERGE, victim->number);
-    /* Ages are sums of the gaps between neighbouring points. If a gap next to the victim is
-     * unmeasured, the merged gap must be unmeasured too. */
+    /* A point's age is the sum of the time gaps between the later points. If a clock may have been
+     * set in either gap next to the victim, flag the combined gap as unreliable too. */
     if (victim->is_unmeasured || victim->since < before->since || victim[1].since < victim->since)
         log_set_unmeasured(l, before);
     if (first != before && before->is_unmeasured)
@@ -34,7 +36,8 @@ void merge_begin(struct point_log *l, const struct point *victim)
     j->draft.synced_len = j->draft.len;
     j->draft.is_packed = first->is_packed || victim->is_packed;
     if (victim->predecessors == 0) {
-        /* A process that was killed may have left the header that skips the victim unsynced. */
+        /* No file leads to the victim, so there is nothing to copy. Still sync the header that
+         * skips the victim: a process may have been killed between writing and syncing it. */
         j->syncs_from = first_that_skips(l, victim)->number;
         j->stage = STAGE_SYNCING_HEADER;
     } else if (l->seen.of_file == first->number) {

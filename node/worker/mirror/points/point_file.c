@@ -18,7 +18,7 @@
 #define READ_ATTEMPTS 3
 
 enum { VERSION_PLAIN = 1, VERSION_PACKED = 2 };
-/* Any other value of a record's form is the length of its packed sectors. */
+/* How a record's data is stored. A higher value means packed data, and is its length in bytes. */
 enum { FORM_PLAIN = 0, FORM_ZEROS = 1 };
 
 enum {
@@ -182,8 +182,8 @@ int points_list(const struct point_store *s, struct point_list *out)
     return rc;
 }
 
-/* A run is a series of points between which no clock was set. Only the newest run that spans `time`
- * is searched. */
+/* A change of the clock can make a time occur twice. So the list is treated as runs of points with
+ * no clock change between them, and only the newest run that spans `time` is searched. */
 const struct point *points_find(const struct point_list *all, wall_ns time)
 {
     wall_ns run_until = INT64_MAX, later_since = INT64_MAX;

@@ -27,7 +27,8 @@
 
 #define POINT_HEADER_LEN      64
 #define POINT_RECORD_HEAD_LEN 24
-#define POINT_RECORD_SECTORS  64 /* at most; a record stays within an aligned group of so many */
+/* The most sectors in one record. A record never crosses a multiple of this many sectors. */
+#define POINT_RECORD_SECTORS 64
 
 /* Why a point was requested. If there are several purposes, the highest value wins. */
 enum point_purpose { POINT_FOR_JOB, POINT_FOR_DEPLOY, POINT_FOR_REWIND };
@@ -37,29 +38,37 @@ struct point {
     /* The volume had this state at each time from `since` to `until`. While `until` is 0, nothing has
      * been written since, and the point is called current. */
     wall_ns since, until;
-    uint64_t epoch; /* of the holder that took the point; with `since`, it identifies the point */
-    uint64_t next;  /* 0: the file is open */
-    uint64_t len;   /* of the file; the header has it only once the file is closed */
-    uint64_t synced_len; /* so many bytes are known to be on disk */
-    uint64_t
-        added; /* bytes that were written to blank space after the point, and so cost no record data */
-    bool is_marked;     /* the point was requested explicitly, so thinning spares it */
-    bool is_confirmed;  /* all writes before the point are on disk; only such a point is offered */
+    /* The epoch (term number) of the volume's primary node, which took the point. With `since`,
+     * it identifies the point in both copies. */
+    uint64_t epoch;
+    uint64_t next;       /* the number of the next file in the chain; 0: this file is still open */
+    uint64_t len;        /* the file's length; stored in the header only once the file is closed */
+    uint64_t synced_len; /* how many bytes of the file are known to be on disk */
+    /* The bytes written to all-zero sectors between this point and the next. `len` does not reflect
+     * these writes, because a record of zeros stores no data. */
+    uint64_t added;
+    bool is_marked;     /* the point was requested explicitly, so routine merging keeps it */
+    bool is_confirmed;  /* all writes before the point are on disk, so users may read it */
     bool is_unmeasured; /* a clock may have been set between this point and the next */
-    /* Its times were corrected, which implies `is_unmeasured` for the point before it. */
+    /* `since` and `until` were corrected after a jump of the clock. This implies `is_unmeasured`
+     * for the previous point. */
     bool is_redated;
-    bool is_packed;  /* the file may have packed records, so 0.14.0 must not read it */
+    bool is_packed;  /* records may be packed (zero_runs.h), which Shoal 0.14.0 cannot read */
     bool lacks_past; /* the other copy may have points just before this one that are missing here */
     enum point_purpose purpose; /* only valid with `is_marked` */
 
     /* The members below are not stored in the file. */
-    bool is_precious;     /* thinning never merges this point away */
+    bool is_precious;     /* taken before a rewind or a recent deploy, and so never merged away */
     size_t predecessors;  /* how many files have this one as their `next` */
     uint64_t predecessor; /* the number of one of those files */
     bool is_given_up;     /* a rewind without an undo has discarded this point */
-    bool is_compared;     /* the other copy has no point to add just before this one */
-    uint64_t crowded_at;  /* the budget that was too small for the point before this one; 0: none */
-    int64_t age;          /* measured, of `since` */
+    /* The other copy need not be asked again for points just before this one. */
+    bool is_compared;
+    /* If the previous point was removed for lack of space: the budget at that time, in bytes. That
+     * point is fetched again only under a larger budget. Otherwise 0. */
+    uint64_t crowded_at;
+    /* The time elapsed from `since`, without periods in which a clock may have been set. */
+    int64_t age;
     /* The length of all files from this one on if they were merged, as last surveyed. */
     uint64_t least_len;
 };
@@ -94,7 +103,8 @@ uint32_t point_flags(const struct point *p);
 void point_set_flags(struct point *p, uint32_t flags);
 
 NODISCARD int point_header_write(const struct point_store *s, const struct point *p);
-/* -ENOENT: the file or its header is missing, as after a crash.  ERR_CORRUPT */
+/* Reads a file's header. Returns -ENOENT if the file or its header is missing, as after a crash, or
+ * ERR_CORRUPT. */
 NODISCARD int point_header_read(const struct point_store *s, uint64_t number, struct point *out);
 
 bool point_covers(const struct point *p, wall_ns time);
@@ -112,8 +122,9 @@ NODISCARD int points_list(const struct point_store *s, struct point_list *out);
  * the later time counts. */
 const struct point *points_find(const struct point_list *all, wall_ns time);
 
-/* Prepares a list for display. Clears `is_confirmed` of each point that points_find() never
- * returns, and narrows the time span of each other point to the times for which it is returned. */
+/* Prepares a list for display, where a change of the clock has made points overlap in time. Narrows
+ * each point to the times for which points_find() returns it. If there is no such time, clears the
+ * point's `is_confirmed`. */
 void points_withdraw_hidden(struct point_list *all);
 
 /* --- Records */
@@ -133,8 +144,9 @@ static inline size_t point_record_len_max(size_t sector_len)
 size_t point_record_encode(const struct point_record *r, size_t sector_len, const struct point *p,
                            uint8_t *out);
 
-/* Encodes POINT_RECORD_HEAD_LEN bytes that begin the padding after an open file's records: the head of a record of the
- * largest size. The padding is shorter than such a record, so every release takes it for one that is unfinished. */
+/* Writes the first POINT_RECORD_HEAD_LEN bytes of the padding that follows an open file's records.
+ * They look like the head of a record of the maximum size. The padding is shorter than that, so
+ * readers of every Shoal version ignore it as an incomplete record. */
 void point_padding_begin(uint8_t *out);
 
 struct point_reader {
@@ -143,7 +155,9 @@ struct point_reader {
     struct point point;
     uint64_t offset;
     size_t data_len; /* the stored length of the last record's data */
-    bool skips_data; /* skip reading and checking the data; only test a record's `data` for NULL */
+    /* Read only the heads of records. A record's `data` then only tells whether the sectors were
+     * zeros (NULL), and must not be dereferenced. */
+    bool skips_data;
 };
 
 NODISCARD int point_reader_start(struct point_reader *r, uint64_t number);

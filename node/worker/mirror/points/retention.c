@@ -16,8 +16,8 @@
 /* The unit of these constants is the interval between points, normally a minute. */
 #define PREDICTION_SPAN_MIN  10
 #define REVIEWS_PER_INTERVAL 60
-/* A file is not merged until this fraction of an interval after it was closed, so that a reader in
- * another process can finish it. */
+/* After a file is closed, merging it waits for the interval divided by this number, so that a
+ * reader in another process can finish the file. */
 #define READERS_PER_INTERVAL 16
 
 /* Among points older than `age`, one point in each `spacing` stays. It is the point at a multiple
@@ -27,12 +27,12 @@ static const struct tier {
     double worth; /* the weight of such a point when space is short; an ordinary point has 1 */
 } tiers[] = { { 360, 60, 8 }, { 60, 10, 3 } };
 #define WORTH_OF_MARK 16.0
-/* All points of the last hour stay if they fit into half of the budget. Their weight exceeds any
- * other factor in merit_of_merging(). */
+/* The points of the last hour (LAST_HOUR intervals) all stay if they fit into half of the budget.
+ * To that end, WORTH_OF_LAST_HOUR outweighs every other factor in merit_of_merging(). */
 #define LAST_HOUR          61
 #define WORTH_OF_LAST_HOUR 1e6
 
-/* --- The standing of each point */
+/* --- The age and importance of each point */
 
 static int64_t measured(const struct point *p, wall_ns from, wall_ns to)
 {
@@ -52,9 +52,9 @@ struct deploys {
     size_t count;
 };
 
-/* Returns whether the point precedes one of the last deploys. Call it for the points from the
- * newest on. If a failover or catch-up has taken a deploy's point twice, only the newer counts,
- * as in points_find(). */
+/* Returns whether `p`, a point taken for a deploy, belongs to one of the last PRECIOUS_DEPLOYS
+ * deploys, and counts it in `d`. Call it from the newest point to the oldest. If a failover or
+ * catch-up has taken a point twice, only the newer counts, as in points_find(). */
 static bool is_of_last_deploys(struct deploys *d, const struct point *p)
 {
     for (size_t i = 0; i < d->count; i++)
@@ -62,8 +62,8 @@ static bool is_of_last_deploys(struct deploys *d, const struct point *p)
             return false;
     if (d->count == PRECIOUS_DEPLOYS)
         return false;
-    /* A redated point does not count towards the limit, because a copy that has missed the
-     * correction also has it under its former time. */
+    /* Do not count a point whose time was corrected after a clock jump. A copy that missed the
+     * correction also has the point under its old time, and would count the deploy twice. */
     if (!p->is_redated)
         d->times[d->count++] = p->since;
     return true;
@@ -89,8 +89,9 @@ static void assess(struct point_log *l)
     }
 }
 
-/* Protects from merging each point that may really be the oldest. After a wrong clock, a fetched
- * point may have been placed before it in the list. */
+/* Protects from merging every point that could be the oldest. The first in the list need not be the
+ * oldest: if a clock was wrong, a newer point fetched from the other copy may have been put
+ * first. */
 static void spare_earliest(struct point_log *l)
 {
     for (struct point *p = l->all.items, *earliest = p; p < l->all.items + l->all.count; p++) {
@@ -102,8 +103,9 @@ static void spare_earliest(struct point_log *l)
     }
 }
 
-/* The oldest point expires only when the next point is older than `keep`, because it stands for all
- * times until then, however many points were merged between them. */
+/* Returns whether the oldest point has expired. It represents all times up to the next point, even
+ * if points in between were merged away. So it expires only when the next point is older than
+ * `keep`. */
 static bool has_oldest_expired(const struct point_log *l)
 {
     const struct point *p = l->all.items;
@@ -115,7 +117,9 @@ static bool has_oldest_expired(const struct point_log *l)
 /* --- Space */
 
 struct space {
-    uint64_t used, counted, limit; /* `counted` and `limit` leave out the files of undo points */
+    /* In bytes. `used` covers all files. `counted`, which must stay within `limit`, excludes the
+     * points that are kept to undo a rewind. */
+    uint64_t used, counted, limit;
     /* An upper bound of `counted` after merging all points, known without a survey. */
     uint64_t least_at_most;
 };
@@ -164,8 +168,9 @@ static double mean_rate(uint64_t len, int64_t span)
     return (double)len / (double)MAX(span, 1);
 }
 
-/* Estimates from the surveys how fast the points grow. A load that writes the same sectors again
- * and again costs much at first, and little later. */
+/* Estimates how fast the fully merged points grow, in bytes per nanosecond. Uses the growth since
+ * an earlier survey if that is below the mean, because a workload that keeps rewriting the same
+ * sectors needs much space at first and little later. */
 static double surveyed_rate(const struct point_log *l, uint64_t len, int64_t span)
 {
     const struct growth_sample *s = &l->growth.earlier;
@@ -200,7 +205,8 @@ static bool wants_survey(const struct point_log *l, const struct space *s)
                (double)s->limit;
 }
 
-/* Predicts how far back the points will reach. The last prediction stands while a survey is due. */
+/* Updates the summary's estimates of how far back the points will reach, and of the budget they
+ * need. The previous estimates stay while a new measurement by survey.c is due. */
 static void predict(struct point_log *l, const struct space *s)
 {
     const int64_t span = l->all.items[0].age;
@@ -231,7 +237,8 @@ static bool is_of_round_time(const struct point_log *l, const struct point *p, c
     return p->is_confirmed && p->until / spacing * spacing >= p->since;
 }
 
-/* `p` must not be the oldest point. */
+/* Returns whether `p` is eligible to be merged into its predecessor. `p` must not be the oldest
+ * point. */
 static bool can_be_merged(const struct point *p)
 {
     return !p->is_precious && !p->lacks_past && p->predecessors <= 1;
@@ -246,8 +253,8 @@ static bool is_ripe(const struct point_log *l, const struct point *p)
            p[1].age >= l->cfg.interval / READERS_PER_INTERVAL;
 }
 
-/* Returns the oldest point that the tier does not keep, or NULL. The next point that the tier keeps
- * must also be older than the tier's `age`. */
+/* Returns the oldest point that is not needed for the spacing of tier `t`, or NULL. A point is only
+ * returned once the next point to be kept is also older than `t->age`. */
 static const struct point *find_surplus(const struct point_log *l, const struct tier *t)
 {
     const struct point *items = l->all.items, *first = NULL;
@@ -263,9 +270,9 @@ static const struct point *find_surplus(const struct point_log *l, const struct 
     return NULL;
 }
 
-/* Rates a point as a victim. A merge frees at most the smaller of its two files. So the last
- * point before a burst of writes stays, and those within the burst go. Where all files are
- * alike, the gaps come to grow with their age. */
+/* Returns a score for merging `p` away; the point with the highest score goes first. A merge frees
+ * at most the smaller of its two files, so the last point before a burst of writes stays, and those
+ * within the burst go. If all files are of similar size, older points end up further apart. */
 static double merit_of_merging(const struct point_log *l, const struct point *p)
 {
     const double freed =
@@ -353,9 +360,10 @@ static void merge_for_space(struct point_log *l, const struct space *s, const st
     merge_begin(l, victim);
 }
 
-/* Finds a victim among the points with `lacks_past`, of which a copy that was often disconnected
- * has many. The next point inherits the flag. The point that was fetched last is chosen only on
- * a low disk, or it would be fetched again and again. */
+/* Returns a point to merge away among those that follow missed points (`lacks_past`), or NULL. A
+ * copy that was often disconnected has many of them. The next point inherits the flag. The most
+ * recently fetched point is chosen only if disk space is low, or it would be fetched over and
+ * over. */
 static const struct point *find_lacking_victim(struct point_log *l)
 {
     for (struct point *p = l->all.items + 1; p + 1 < l->all.items + l->all.count; p++) {
@@ -410,7 +418,8 @@ static bool thin(struct point_log *l, const struct space *s)
     return l->job.kind != JOB_NONE || victim != NULL;
 }
 
-/* Drops one point at most, because the removal of a large file takes time. Returns whether it has done or begun anything. */
+/* Applies the retention rules once, and returns whether it has dropped a point or begun a job.
+ * Drops at most one point, because removing a large file takes time. */
 static bool review(struct point_log *l)
 {
     struct space s;
@@ -431,8 +440,9 @@ static bool review(struct point_log *l)
     if (forgo_drop_oldest(l) || (has_oldest_expired(l) && drop_oldest(l)))
         return true;
     predict(l, &s);
-    /* Nothing is merged while a point is pinned, because it may be being read. During a pin, points
-     * are dropped for space only if the disk runs low. */
+    /* Do not merge before `merge_at`, or while a point is pinned, because a reader may be using its
+     * files. Drop the oldest point instead if the log is over its limit; with a pinned point, do so
+     * only if disk space is low. */
     if (l->policy.pin != 0 || l->now < l->merge_at)
         return s.counted > s.limit && (l->policy.pin == 0 || l->shrinks_to != 0) &&
                drop_for_space(l, &s);

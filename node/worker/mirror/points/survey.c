@@ -1,7 +1,7 @@
-/* Reads all files from the newest to the oldest, for two purposes.
- *
- * A survey finds out how little space each point could cost, if all points after it were merged but the precious ones. It
- * reads only the heads of the records. A check reads all bytes, to find damage. */
+/* Implements two jobs that read all point files, from the newest to the oldest. A survey computes
+ * the least space that each point needs: its size if all later points, except those with
+ * `is_precious`, were merged into it. It reads only the heads of the records. A check reads all
+ * bytes, to find damage. */
 #include "node/worker/mirror/points/impl.h"
 
 void survey_begin(struct point_log *l)

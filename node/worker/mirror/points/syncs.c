@@ -56,7 +56,8 @@ static struct point_sync begin_records_sync(struct point_log *l)
     const struct point *newest = newest_point(l);
     struct files_syncs *s = &l->syncs;
 
-    /* Padding pays only if several more syncs like this one fit into it. */
+    /* Pad the newest file only if it has grown a little since the last sync. Padding speeds up
+     * later syncs only if the records of several of them fit into it. */
     if (newest != NULL && newest->number == s->newest && newest->len > s->newest_len &&
         newest->len - s->newest_len <= l->cfg.padding_len / 4)
         writer_pad(l, &l->writer, newest);
@@ -82,7 +83,8 @@ bool point_log_next_sync(struct point_log *l, struct point_sync *out)
         *out = begin_records_sync(l);
         return true;
     }
-    /* If writes still wait, then all points were dropped, and with them the records that were to be synced. */
+    /* If no sync is running, release any writes that still wait for one. Their records need no sync
+     * any more, because all points were dropped. */
     if (s->first_file == 0)
         s->ended = s->begun = MAX(s->begun, s->awaited);
     if (l->job.is_syncing || !job_wants_sync(l))

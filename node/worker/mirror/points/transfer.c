@@ -10,8 +10,9 @@
 #include "node/worker/mirror/points/impl.h"
 
 #define RETRIES_PER_INTERVAL 60
-/* Each refusal doubles the wait. This many take two intervals, by when the holder has announced
- * another point. */
+/* The retry delay doubles each time the other copy refuses a request for lack of a common point, up
+ * to this many times. The delays add up to two intervals, enough for a new point to be
+ * announced. */
 #define REFUSALS_MAX 7u
 
 /* Returns whether `a` may be earlier than `b`, for points that file numbers cannot order. Times
@@ -120,7 +121,8 @@ void point_fetch_add(struct point_log *l, const struct point_record *r)
         point_fetch_end(l, POINT_NONE, NULL);
 }
 
-/* Moves on to the next point that both copies may have. The newest point is retried with a
+/* Called when the other copy cannot send records up to point number `tried`. The next request
+ * offers a later point as the common one. If there is none, `tried` is offered again after a
  * growing delay, because the other copy may not have taken it yet. */
 static void try_next_shared(struct point_log *l, uint64_t tried)
 {
@@ -141,8 +143,9 @@ void point_fetch_end(struct point_log *l, enum point_answer answer, const struct
     const uint64_t shared = j->draft.next;
     struct point *lacking = log_find_number(l, j->subject);
     const struct point *known = answer == POINT_SENT ? point_log_find_name(l, name_of(sent)) : NULL;
-    /* A fetch is needed before the oldest point, and where points were missed. Any other only
-     * fills a gap that thinning has left, which is not worth a search or the last free space. */
+    /* Points before the oldest one, and points that this copy has missed, are needed. Any other
+     * fetch only restores a point that was merged away, and is not worth more requests or the last
+     * free space. */
     const bool is_needed = lacking->lacks_past || lacking == l->all.items;
 
     /* This copy already has the point that was sent: after a wrong clock, the copies may order some
@@ -203,15 +206,17 @@ static bool leads_to(const struct point_log *l, const struct point *p, const str
     return p == goal;
 }
 
-/* The order of the files decides which point is earlier. Times decide only for a point that this
- * copy does not have. */
+/* Finds the requested point, and prepares to send its records up to `shared`. Points are compared
+ * by their position in the list, or by time if this copy does not have a point that the request
+ * names. */
 static enum point_answer send_up_to(struct point_log *l, const struct point *shared,
                                     const struct point_request *request, struct point *out)
 {
     const struct point *before = point_log_find_name(l, request->before),
                        *after = point_log_find_name(l, request->after), *p = NULL;
 
-    /* A point that a crash has left unconfirmed may lack writes. */
+    /* Refuse `shared` if it is earlier than `before`, or if a crash has left it unconfirmed: it may
+     * then lack some writes. */
     if ((before != NULL && before > shared) ||
         (!shared->is_confirmed &&
          (l->first_unconfirmed == 0 || shared->number < l->first_unconfirmed)))
@@ -236,8 +241,8 @@ static enum point_answer send_up_to(struct point_log *l, const struct point *sha
     return POINT_FAILED;
 }
 
-/* Tries each point that has the shared name. This copy may have taken that point twice, and a crash
- * may have left the first one incomplete. */
+/* Tries each point that matches `request->shared`. This copy may have taken that point twice, and a
+ * crash may have left the first one incomplete. */
 enum point_answer point_send_begin(struct point_log *l, const struct point_request *request,
                                    struct point *out)
 {

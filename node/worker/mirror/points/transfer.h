@@ -17,16 +17,17 @@ struct point_name {
  * up can take a point twice. */
 const struct point *point_log_find_name(const struct point_log *l, struct point_name name);
 
-/* Asks for the last point before `before` that is later than `after`, with its records up to `shared`. */
+/* Asks for the newest point between `after` and `before`, both exclusive. The answer has the
+ * records from that point up to `shared`, a point that both copies are expected to have. */
 struct point_request {
-    struct point_name before, shared, after; /* `after` may be zeros */
+    struct point_name before, shared, after; /* an `after` of zeros sets no lower bound */
 };
 
 /* These values are part of the wire format. */
 enum point_answer {
     POINT_SENT = 0,
     POINT_NONE = 1, /* the sender has no such point */
-    /* The sender has no chain to `shared`; it may have one to a later point. */
+    /* The sender's records do not lead to the request's `shared`. Retry with a later point. */
     POINT_NOT_SHARED = 2,
     POINT_FAILED = 3, /* the sender's files have changed meanwhile, or cannot be read */
     POINT_PAUSED = 4, /* more records follow on request */
@@ -42,9 +43,11 @@ bool point_log_was_absent(const struct point_log *l);
  * or if the copies have long had no point in common. */
 bool point_log_lacks_past(const struct point_log *l);
 
-/* Returns whether a request is to be sent now. */
+/* Begins to fetch a missing point, if one is due. Returns true if the caller must send the request
+ * in `*out` to the other copy. */
 bool point_fetch_begin(struct point_log *l, struct point_request *out);
-/* False once the log has given the request up. Its remaining records and its answer must then be ignored. */
+/* Returns whether the fetch still accepts records. If the log has abandoned the fetch, the caller
+ * must ignore the remaining records and the final answer. */
 bool point_fetch_is_open(const struct point_log *l);
 bool point_fetch_wants_more(const struct point_log *l);
 void point_fetch_add(struct point_log *l, const struct point_record *r);

@@ -8,8 +8,8 @@
 
 #include "base/slice.h"
 
-/* `out` has room for `in.len` bytes. Returns the packed length, which is at least 4, or 0 if
- * packing saves no space. */
+/* Packs `in` into `out`, which must have room for `in.len` bytes. Returns the packed length, which
+ * is at least 4, or 0 if packing saves no space. */
 size_t zero_runs_pack(struct slice in, uint8_t *out);
 
 /* Unpacks in place. False: the first `packed_len` bytes are not the packed form of `len` bytes. */

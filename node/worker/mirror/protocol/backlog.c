@@ -89,7 +89,9 @@ enum readiness entry_load_checksums(struct replica *r, struct entry *e, uint64_t
     return e->load == NULL ? LACKS_MEMORY : NOT_YET_KNOWN;
 }
 
-/* `earlier` is the load of the nearest earlier write that has one, or NULL. */
+/* Requests what a write needs from the disk: saved bitmap bits, checksums, and the old content for
+ * the undo log. `earlier` is the old content that is read for the nearest earlier write, or
+ * NULL. */
 static enum readiness prepare_write(struct replica *r, struct entry *e,
                                     const struct buffer *earlier)
 {
@@ -179,8 +181,8 @@ static enum readiness apply_first(struct replica *r)
 
     if (r->disk_error < 0)
         return AWAITS_DISK;
-    /* Prepare the later entries again if this entry needs their memory, or if a new point has
-     * changed what it needs from the disk, and so probably what they need. */
+    /* Prepare the later entries again in two cases. Either this entry needs their memory. Or it now
+     * needs old content because a new point was taken, which probably affects them too. */
     if (is == LACKS_MEMORY || (first->has_asked && !had_load && first->load != NULL))
         ask_again(r, /*releases_loads=*/is == LACKS_MEMORY);
     if (is == AWAITS_DISK && first->message.kind == MESSAGE_COMPARE &&

@@ -10,7 +10,8 @@
 
 #define SEQUENTIAL_EXTENTS 8
 
-/* Writes only the bytes that have a bit, so that the pages of a mostly empty bitmap need no memory. */
+/* Copies a bitmap into zeroed memory. Zero bytes are skipped, so that the untouched pages of a
+ * sparse bitmap take no memory. */
 void bits_copy(uint8_t *zeros, const uint8_t *bits, size_t len)
 {
     for (size_t i = 0; i < len; i++)

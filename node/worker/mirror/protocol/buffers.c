@@ -11,8 +11,8 @@
 
 static size_t pool_sectors(const struct replica_config *cfg, enum pool_name pool)
 {
-    /* Room for the extents that are being compared, for one whose checksums are computed, and
-     * for all small loads. */
+    /* The background pool has room for the extents being compared, one extent whose checksums are
+     * being computed, and all small reads. */
     const size_t background = (COMPARE_WINDOW + 4) * cfg->extent_blocks * cfg->block_sectors;
 
     return pool == POOL_BACKGROUND ? background : cfg->queue_len / cfg->sector_len;

@@ -85,8 +85,9 @@ void checksums_init(struct replica *r)
 
 /* --- Tombstones and the list of lost sectors */
 
-/* A tombstone depends on its position. So an image that a user stores as a file inside a volume does
- * not bring tombstones with it. */
+/* Returns word `i` of a tombstone, the pattern that stands for a lost sector. It depends on the
+ * sector number, so tombstones in an image that a user stores as a file in a volume are just
+ * data. */
 static uint32_t tombstone_word(uint64_t sector, size_t i)
 {
     return UINT32_C(0x6c6f7374) ^ ((uint32_t)sector * (uint32_t)(2 * i + 1));
@@ -111,10 +112,9 @@ static bool is_tombstone(const struct replica *r, uint64_t offset, const uint8_t
     return replica_is_tombstone(offset, slice_of(sector, r->cfg.sector_len));
 }
 
-/* Adds the sector to the list of lost sectors. The checksum of a listed sector is trusted even
- * after a crash, so it must be on disk before the list is. In a stale extent the checksum may be
- * that of older data, which an outdated mirror could match, so it is replaced by
- * CHECKSUM_UNKNOWN. This overwrites the entries in memory. */
+/* Adds the sector to the list of lost sectors. A listed sector's checksum is trusted even after a
+ * crash, so it is saved before the list. If the extent's checksums are stale, an outdated mirror's
+ * data could match, so CHECKSUM_UNKNOWN is stored instead. Clobbers `r->checksums.entries`. */
 void losses_add(struct replica *r, uint64_t offset)
 {
     const uint64_t sector = offset / r->cfg.sector_len;
@@ -148,13 +148,14 @@ static bool write_in_extent(struct replica *r, uint64_t offset, struct slice dat
             has_ended_loss = true;
         }
     }
-    /* Save the shorter list now. If the sector were still listed after a crash, its new data
-     * would be compared with its old checksum, and count as damaged. */
+    /* If the write has replaced a lost sector, save the list of lost sectors now. If the sector
+     * were still listed after a crash, its new data would fail its old checksum. */
     return r->disk_error == 0 && (!has_ended_loss || generation_save(r, r->cfg.state));
 }
 
-/* Applies a write that is ready (backlog.c), and takes its data, which stays readable for the rest of the step.
- * Returns false once the disk has failed. */
+/* Queues a prepared write (backlog.c) for the disk, and updates the undo log and the checksums.
+ * Takes ownership of `e->data`, which stays readable for the rest of the step. Returns false once
+ * the disk has failed. */
 bool checksums_write(struct replica *r, struct entry *e)
 {
     const uint64_t offset = e->message.at;
@@ -175,7 +176,8 @@ bool checksums_write(struct replica *r, struct entry *e)
 
 /* --- Reading */
 
-/* Returns the sector's substitute if it has one (substitutes.c), or else its data in the load. */
+/* Returns the content of the sector at `offset`: the repaired copy in memory if there is one
+ * (substitutes.c), or else the data in `load`. */
 static const uint8_t *sector_in(const struct replica *r, const struct buffer *load, uint64_t offset)
 {
     const uint8_t *substitute = substitutes_find(r, offset, r->cfg.sector_len);
@@ -196,7 +198,8 @@ static bool is_intact(const struct replica *r, uint64_t offset, const uint8_t *s
            (!has_checksum || checksum_of(r, sector) == entry_at(r, i));
 }
 
-/* Puts a tombstone in place of each damaged sector in `out`, and returns a bit for each. */
+/* Copies a range of `load` to `out`, and verifies its checksums. Returns a bit for each damaged
+ * sector, and fills those sectors of `out` with the tombstone pattern. */
 uint64_t checksums_read(struct replica *r, const struct buffer *load, uint64_t offset, uint8_t *out,
                         size_t len)
 {
@@ -204,8 +207,8 @@ uint64_t checksums_read(struct replica *r, const struct buffer *load, uint64_t o
     uint64_t damaged = 0;
 
     DCHECK(offset % block_len(r) + len <= block_len(r));
-    /* Checksums that cannot be read say nothing against the data, and must not get it replaced. A
-     * disk that loses them cannot be relied on, so it counts as failed. */
+    /* If the checksums cannot be read, treat the disk as failed. Treating the sectors as damaged
+     * instead could get good data replaced. */
     if (!read_entries(r, offset, count))
         (void)replica_check(r, -EIO);
     for (size_t i = 0; i < count; i++) {
@@ -220,8 +223,9 @@ uint64_t checksums_read(struct replica *r, const struct buffer *load, uint64_t o
     return damaged;
 }
 
-/* Checks a whole load at once, which is the fast path for nearly all reads. Returns false if the
- * load is longer than an extent, or if a sector may be damaged or have a substitute. */
+/* Returns true if all of `load` is undamaged and can be used as it is: the fast path for nearly all
+ * reads. Returns false if it is longer than an extent, or if a sector may be damaged or has a
+ * repaired copy in memory. */
 bool checksums_is_intact(struct replica *r, const struct buffer *load)
 {
     const size_t sector_len = r->cfg.sector_len, count = load->len / sector_len;
@@ -247,7 +251,7 @@ bool checksums_are_cached(const struct replica *r, uint64_t offset, size_t len)
     return r->cfg.io->has_cached_checksums(r->cfg.ctx, offset, len);
 }
 
-/* Returns whether the range is blank. It does not read the image. */
+/* Returns whether the checksums show that the range is all zeros. It does not read the image. */
 bool checksums_are_blank(struct replica *r, uint64_t offset, size_t len)
 {
     for (uint64_t at = offset, part; at < offset + len; at += part) {
@@ -317,14 +321,16 @@ static bool sum_next(struct replica *r)
     if (r->cfg.has_no_checksums || c->summed_extents >= extent_count(r) ||
         !sum_extent(r, c->summed_extents))
         return false;
-    /* Space that is added later is zeros, with checksums of zero. */
+    /* The whole image now has checksums. That stays true if it grows, because added space is zeros,
+     * whose checksum is 0. */
     if (++c->summed_extents == extent_count(r))
         c->summed_extents = REPLICA_ALL_SUMMED;
     return true;
 }
 
-/* Records what the sync after the previous sweep has made durable: the checksums of each extent that was
- * summed before that sweep, and has not been written since. */
+/* Clears the dirty bits of the extents whose checksums are now durable, and saves how many extents
+ * have checksums. A sync followed the previous sweep, so this applies to all checksums that were
+ * computed before that sweep and have not changed since. */
 static void record_clean_extents(struct replica *r)
 {
     const struct checksums *c = &r->checksums;
@@ -332,9 +338,8 @@ static void record_clean_extents(struct replica *r)
     struct replica_state state = r->cfg.state;
     bool has_cleared = false;
 
-    /* A mirror that has not caught up with its holder turns its dirty bits into marks before
-     * they are cleared. The holder may come back on an older disk, which lacks the marks of the
-     * last writes. */
+    /* A mirror that has not caught up first marks its dirty extents for comparison. The holder may
+     * return with a rolled-back disk, which has no record that those extents were written. */
     if (!replica_is_holder(r) && r->session.stage != STAGE_CAUGHT_UP && !replica_mark_dirty(r))
         return;
     for (size_t i = 0; i < bitmap_used(r); i++) {
@@ -355,7 +360,7 @@ static void sweep(struct replica *r)
 
     if (c->sweep == SWEEP_SYNCED)
         record_clean_extents(r);
-    /* An idle volume causes no I/O. */
+    /* Sync only if something has changed, so that an idle volume causes no I/O. */
     needs_sync = c->summed_extents != r->cfg.state.summed_extents;
     for (size_t i = 0; i < bitmap_used(r) && !needs_sync; i++)
         needs_sync = c->written[i] != 0;
@@ -381,13 +386,14 @@ void checksums_step(struct replica *r)
 {
     struct checksums *c = &r->checksums;
 
-    /* Without an in-sync list, the size of the image is not known. */
+    /* The image's size is unknown (0) until the managers have sent their first command. */
     if (r->disk_error < 0 || extent_count(r) == 0)
         return;
     if (r->now < c->sum_at) {
         replica_wake_at(r, c->sum_at);
     } else if (!r->is_closing && sum_next(r)) {
-        /* After a crash few extents are stale, and they are in use, so they get a shorter pause. */
+        /* Pause less between extents whose checksums a crash has invalidated: they are few, and the
+         * application is using them. */
         c->sum_at = r->now + (c->stale_count > 0 ? EXTENT_PAUSE_NS / 8 : EXTENT_PAUSE_NS);
         replica_wake_at(r, c->sum_at);
     }

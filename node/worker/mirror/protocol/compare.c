@@ -59,7 +59,7 @@ void compare_begin(struct replica *r, uint64_t extent)
         c->remaining += has_bit(r->to_compare, i);
 }
 
-/* The connection ends. */
+/* Releases the comparison's buffers when the connection closes. */
 void compare_abandon(struct replica *r)
 {
     struct comparison *c = &r->session.comparison;
@@ -177,7 +177,8 @@ static void send_differing_block(struct replica *r, struct compared_extent *x)
     }
 }
 
-/* Takes the answer to the second comparison of an extent. The blocks that still differ are not sent again. */
+/* An extent is compared again after its differing blocks were sent. This counts the sent blocks
+ * that still differ as unmended; they are not sent again. */
 static void count_unmended(struct replica *r, const struct compared_extent *x, uint64_t differing)
 {
     const uint64_t len = (uint64_t)__builtin_popcountll(differing & x->sent) * block_len(r);
@@ -230,8 +231,8 @@ bool compare_receive(struct replica *r, const struct message *m)
     return true;
 }
 
-/* Asks the mirror about space that was never written, so that neither replica has to read it. Returns
- * false if the next extent needs hashes. */
+/* If the next extents are all zeros here, asks the mirror whether they are there too, so that
+ * neither copy has to read them. Returns false if the next extent must be compared by hashes. */
 static bool ask_about_blanks(struct replica *r)
 {
     struct comparison *c = &r->session.comparison;
@@ -280,7 +281,8 @@ static void fill_window(struct replica *r)
     }
 }
 
-/* Hashes at most one extent in a step, because the application's requests wait meanwhile. */
+/* Advances each extent that is being compared. At most one is hashed per call, because hashing
+ * delays the application's requests. */
 static void advance_window(struct replica *r)
 {
     struct comparison *c = &r->session.comparison;
@@ -311,8 +313,9 @@ static void advance_window(struct replica *r)
 
 /* --- Full comparisons */
 
-/* A mirror of an older release cannot supply a sector that is damaged here, and a tombstone would
- * replace its good copy of that sector. So the comparison waits for the upgrade of that node. */
+/* Returns whether to start a requested comparison of the whole image. It is postponed while the
+ * mirror has protocol version 1: such a mirror cannot supply a sector that is damaged here, so its
+ * good copy would be overwritten as lost. */
 static bool is_full_comparison_due(const struct replica *r)
 {
     return holder_has_whole_mirror(r) && r->session.protocol >= 2 && r->comparison_due != 0 &&
@@ -352,8 +355,9 @@ void compare_step(struct replica *r)
         if (!r->repair.is_running)
             fill_window(r);
     } else if (s->stage == STAGE_CATCHING_UP && r->synced >= r->first_flush) {
-        /* All differences have been sent. The mirror is whole once it confirms this flush, and then
-         * forgets that it has left, so flushes must wait for it again. */
+        /* All differences have been sent. Once the mirror confirms the flush below, it can be
+         * promoted again even if it had announced a shutdown. So flushes must wait for it from now
+         * on. */
         s->stage = STAGE_CAUGHT_UP;
         r->has_mirror_left = false;
         /* Take a point now, because the mirror can fetch missing points only backwards from a point

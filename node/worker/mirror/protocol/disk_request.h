@@ -10,14 +10,14 @@
 
 /* Each bitmap has one bit for each extent. */
 enum replica_bitmap {
-    BITMAP_MARKS, /* the two images may differ there */
-    BITMAP_DIRTY, /* a crash may leave the checksums there older or newer than the data */
+    BITMAP_MARKS, /* the holder's and the mirror's image may differ in the extent */
+    BITMAP_DIRTY, /* after a crash, the extent's checksums may not match its data */
     BITMAP_COUNT
 };
 
 enum disk_verb {
-    /* Reads the range from the disk and not from a cache, and brings its checksums into memory. Without `data` it
-     * does only the latter. */
+    /* Reads the range from the disk, bypassing the page cache, and caches its checksums. If `data`
+     * is NULL, it only caches the checksums. */
     VERB_READ,
     VERB_WRITE,
     VERB_SYNC, /* makes completed writes durable, and optionally the checksums */
@@ -32,7 +32,7 @@ struct disk_request {
     enum disk_verb verb;
     uint64_t offset; /* in the image, or in the bitmap */
     size_t len;
-    uint8_t *data; /* for the image, its address is a multiple of the sector's length */
+    uint8_t *data; /* must be sector-aligned for reads and writes of the image */
     union {
         bool is_durable; /* the write is durable when it ends */
         bool with_checksums;

@@ -21,8 +21,9 @@
 #include "base/check.h"
 #include "node/worker/mirror/protocol/impl.h"
 
-#define SAVE_EVERY_NS   NS_PER_S
-#define REPORT_EVERY_NS (30 * NS_PER_S) /* each change costs the managers a log entry */
+#define SAVE_EVERY_NS NS_PER_S
+/* How often the generation in the status is updated. Each update costs a Raft log entry. */
+#define REPORT_EVERY_NS (30 * NS_PER_S)
 #define INQUIRY_NS      (3 * NS_PER_S)
 
 void generation_init(struct replica *r)
@@ -76,8 +77,8 @@ static void begin_save(struct replica *r)
     queue_submit(r, &g->save);
 }
 
-/* Call it before another state replaces the one that is being saved. That save's generation is
- * then never announced. */
+/* Marks a running background save of the state as superseded, so that its generation is never
+ * announced. Call it before saving another state. */
 void generation_outdate_save(struct replica *r)
 {
     struct generations *g = &r->generations;
@@ -112,15 +113,15 @@ void generation_change_set(struct replica *r, struct replica_state *next, bool h
 {
     struct generations *g = &r->generations;
 
-    /* Repeat the inquiry: the new in-sync list may name another peer, or may be far newer than the
-     * list for which the last inquiry was made. */
+    /* Ask the peer again whether this copy was rolled back. The new in-sync list may name another
+     * peer, or be far newer than the list under which the peer was last asked. */
     g->has_inquired = false;
     g->inquiry_ends_at = 0;
     g->has_refused_holder = false;
     if (!has_new_peer)
         return;
-    /* The managers replace the peer of a copy that is not current only when a user says so. The user
-     * has then chosen this copy's data. */
+    /* With a new peer, forget that this copy was outdated. The managers give an outdated copy a new
+     * peer only on a user's order, so the user has chosen this copy's data. */
     next->peer_generation = g->heard = 0;
     next->is_behind = next->went_back = false;
 }
@@ -130,8 +131,9 @@ void generation_change_set(struct replica *r, struct replica_state *next, bool h
 bool generation_may_serve(const struct replica *r, const struct mirror_set *s)
 {
     const struct generations *g = &r->generations;
-    /* A process that has just started may be on an old disk, and then every epoch is new to it. It
-     * serves only the epoch that the managers grant in answer to its wish, after the inquiry. */
+    /* A process that has just started may be on a rolled-back disk, where an old epoch would look
+     * new. So it serves only the epoch that it has itself requested from the managers, after
+     * checking with its peer. */
     const bool is_granted = g->wished_restart_in != 0 && s->version == g->wished_restart_in + 1;
     const bool is_first_epoch = r->cfg.state.set.epoch == 0 && s->epoch == 1;
 
@@ -152,7 +154,8 @@ bool generation_must_inquire(const struct replica *r)
 
 /* --- When the replicas meet */
 
-/* The holder learns what its peer has heard. Returns false if the holder has gone back. */
+/* Checks on the holder whether its own disk was rolled back, and returns false if so.
+ * `heard_by_peer` is the highest generation that the peer has received from this copy. */
 bool generation_check_own(struct replica *r, uint64_t heard_by_peer)
 {
     struct replica_state next = r->cfg.state;
@@ -171,14 +174,17 @@ bool generation_check_own(struct replica *r, uint64_t heard_by_peer)
     return false;
 }
 
-/* The holder learns the mirror's shared generation. Returns false once the disk has failed. */
+/* Checks on the holder whether the mirror's disk was rolled back: the generation `shared` that it
+ * announces is then lower than before. If so, all extents will be compared. Returns false once the
+ * holder's disk has failed. */
 bool generation_check_mirror(struct replica *r, uint64_t shared)
 {
     struct generations *g = &r->generations;
 
     if (shared >= g->heard)
         return true;
-    /* The marks say how the image differs from the mirror's newest state, not from an older one. */
+    /* The mirror was rolled back. The marked extents cover only the differences from its newest
+     * state, so mark all extents for comparison. */
     if (!replica_mark_all(r))
         return false;
     /* A mirror of a release without generations will never announce one. Forget the last
@@ -190,9 +196,9 @@ bool generation_check_mirror(struct replica *r, uint64_t shared)
     return true;
 }
 
-/* A holder that once announced a generation, and now speaks a protocol without generations, is on
- * an older disk or was downgraded. The mirror cannot tell which, so it refuses that holder to
- * protect its own data. */
+/* Returns whether the mirror accepts a holder with this protocol version. A holder that once
+ * announced a generation, and now speaks a protocol without generations, is on an older disk or was
+ * downgraded. The mirror cannot tell which, so it refuses that holder to protect its own data. */
 bool generation_accepts_holder(struct replica *r, unsigned protocol)
 {
     r->generations.has_refused_holder = protocol == 1 && r->generations.heard != 0;
@@ -207,8 +213,8 @@ static void inquire(struct replica *r)
 
     if (g->inquiry_ends_at == 0)
         g->inquiry_ends_at = r->now + INQUIRY_NS;
-    /* The inquiry has a time limit, because a peer that is lost for good must not keep the volume
-     * down. */
+    /* Stop waiting for the peer's answer after a time limit, because a peer that is lost for good
+     * must not keep the volume down. */
     if (r->now >= g->inquiry_ends_at)
         g->has_inquired = true;
 }

@@ -32,8 +32,9 @@
 #include "base/check.h"
 #include "node/worker/mirror/protocol/impl.h"
 
-/* How long one disk may make no progress with a flush that the other disk has finished. The mirror's limit must be
- * the shorter: holder_wish() blames the holder's disk for any standstill that lasts longer. */
+/* A disk counts as hung if it makes no progress for this long with a flush that the other copy's
+ * disk has finished. MIRROR_LAG_NS must be less than HOLDER_LAG_NS: a hung mirror is then
+ * disconnected first, so holder_wish() can attribute a remaining stall to the holder's disk. */
 #define MIRROR_LAG_NS (5 * NS_PER_S)
 #define HOLDER_LAG_NS (8 * NS_PER_S)
 
@@ -77,9 +78,9 @@ uint64_t holder_request_flush(struct replica *r)
     return r->requested;
 }
 
-/* Starts to serve a new epoch, with a flush. Writes that this replica received as the mirror are
- * not marked here, and may not be on disk yet. compare_step() waits for this flush before it lets the
- * peer clear its marks, which are the only record of those writes. */
+/* Starts to serve as the holder, with a flush. If this copy was the mirror, the writes that it
+ * received may not be on its disk yet, and only the peer's bitmap of marks records them. So
+ * compare_step() waits for this flush before it lets the peer clear that bitmap. */
 void holder_begin(struct replica *r)
 {
     r->is_serving = r->generations.is_trusted = true;
@@ -121,8 +122,9 @@ bool holder_has_whole_mirror(const struct replica *r)
     return r->session.stage == STAGE_CAUGHT_UP && r->session.answered >= r->session.first_whole;
 }
 
-/* Returns whether the managers may count the mirror as in sync. A wish to add the mirror may be
- * granted at any time until the version changes, without the holder knowing yet. */
+/* Returns whether the managers may count the mirror as in sync. That includes a pending request to
+ * add it to the in-sync list: until the holder sees a newer list, the request may have been granted
+ * without its knowledge. */
 bool holder_may_count_mirror(const struct replica *r)
 {
     return r->cfg.state.set.is_in_sync || r->offered_in == r->cfg.state.set.version;
@@ -131,11 +133,12 @@ bool holder_may_count_mirror(const struct replica *r)
 /* Returns whether a flush may succeed on the holder's disk alone. */
 static bool may_go_alone(const struct replica *r)
 {
-    /* The mirror is about to become whole, and will then be offered to the managers as in sync.
-     * It must not miss a flush in between. */
+    /* The mirror has been sent all its missing data, and will be reported as in sync once it
+     * confirms that. It must not miss a flush in between. */
     if (r->session.stage == STAGE_CAUGHT_UP)
         return false;
-    /* A user who has demanded two copies still wants the machine to be able to shut down. */
+    /* The user requires two copies of each write. That is waived during a shutdown, which would
+     * otherwise hang. */
     if (r->cfg.state.set.needs_both && !r->is_departing)
         return false;
     /* A mirror that lacks this flush must never be promoted. That is certain if the mirror has left,
@@ -146,7 +149,7 @@ static bool may_go_alone(const struct replica *r)
 /* Decides which flushes have succeeded. If neither branch applies, flushes wait. */
 static void acknowledge(struct replica *r)
 {
-    /* A whole mirror may be offered to the managers, so a flush now needs both disks. */
+    /* A mirror that has caught up may be reported as in sync, so a flush now needs both disks. */
     if (holder_has_whole_mirror(r)) {
         r->offered_in = r->cfg.state.set.version;
         r->whole_at = r->session.heard_at;
@@ -189,7 +192,8 @@ static void watch_disks(struct replica *r)
     s->common = common;
     s->slower_progress = progress;
     if (s->answered < r->synced && r->now - s->moved_at >= MIRROR_LAG_NS) {
-        /* Count the standstill as silence, so that the wish to drop the mirror follows at once. */
+        /* Backdate the last contact to the start of the stall, so that holder_wish() asks the
+         * managers at once to drop the mirror. */
         r->whole_at = MIN(r->whole_at, s->moved_at);
         replica_disconnect(r);
     }
@@ -212,7 +216,7 @@ static void pace(struct replica *r)
         return;
     r->paced_len = 0;
     r->pace_flush = holder_request_flush(r);
-    replica_wake_at(r, r->now); /* for the writes that were held back */
+    replica_wake_at(r, r->now); /* step again at once, to apply the writes that were held back */
 }
 
 void holder_send_write(struct replica *r, uint64_t offset, struct slice data)
@@ -240,8 +244,9 @@ uint64_t replica_write(struct replica *r, uint64_t offset, struct slice data)
     return ++r->accepted;
 }
 
-/* The write's marks must be on disk, or a crash could leave a difference that is never compared. `now` is from
- * points_take_due(). Returns false once the disk has failed. */
+/* Applies a write to the image, and sends it to the mirror. Its extents must already be marked on
+ * disk as possibly differing, or a crash could leave a difference that is never compared. `now` is
+ * from points_take_due(). Returns false once the disk has failed. */
 bool holder_apply_write(struct replica *r, struct entry *e, wall_ns now)
 {
     if (!points_note_write(r, now) || !checksums_write(r, e))
@@ -302,7 +307,8 @@ static bool receive_greeting(struct replica *r, const struct message *m)
         (void)generation_check_own(r, m->value);
         return false;
     }
-    /* This connection is an inquiry (generation.c), to which a refusal is the only valid answer. */
+    /* A holder that is not serving connects only to check whether its disk was rolled back
+     * (generation.c). The only valid answer to that is MESSAGE_REFUSED. */
     if (!r->is_serving)
         return false;
     if (m->kind == MESSAGE_MARKS && m->at < bitmap_used(r) &&

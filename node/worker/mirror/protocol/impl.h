@@ -8,45 +8,74 @@
 #include "node/worker/mirror/points/clock.h"
 #include "node/worker/mirror/protocol/queue.h"
 
-#define SILENCE_NS        (2 * NS_PER_S)   /* ends a connection */
-#define SWEEP_NS          (30 * NS_PER_S)  /* an idle extent keeps its bits for one or two sweeps */
-#define EXTENT_PAUSE_NS   (40 * NS_PER_MS) /* between the extents of work in the background */
+#define SILENCE_NS (2 * NS_PER_S) /* a peer that is silent for this long is disconnected */
+/* The interval between sweeps, which clear the bitmap bits of idle extents. An idle extent keeps
+ * its bits for one or two sweeps. */
+#define SWEEP_NS (30 * NS_PER_S)
+/* Background work pauses for this long after each extent. */
+#define EXTENT_PAUSE_NS   (40 * NS_PER_MS)
 #define IN_USE_NS         (100 * NS_PER_MS)
 #define BLOCK_HASH_LEN    16
 #define EXTENT_BLOCKS_MAX 64
-#define BLANK_RUN_MAX     256 /* extents */
+#define BLANK_RUN_MAX     256 /* the maximum number of extents in one MESSAGE_BLANK */
 #define COMPARE_WINDOW    4   /* the maximum number of extents that are compared at once */
 
-/* As on the wire. The comments say what `at`, `value` and `data` are. */
+/* The messages between the holder and the mirror; the numbers are part of the wire format. `at`,
+ * `value` and `data` are the members of struct message. A generation is a counter on a copy's disk
+ * that reveals a rollback of that disk (generation.c). */
 enum message_kind {
-    MESSAGE_PING = 1, /* the sender's shared generation, and the progress of its disk */
-    MESSAGE_REFUSED =
-        2,             /* the sender's epoch, the generation that it has heard from the receiver */
-    MESSAGE_MARKS = 3, /* offset, -, the mirror's marks */
-    MESSAGE_READY = 4, /* all marks are sent: the mirror's shared generation, and the one heard */
-    MESSAGE_WRITE = 5, /* offset, -, bytes */
-    MESSAGE_FLUSH = 6, /* number, 1 if the mirror has been sent all that it lacked */
-    MESSAGE_FLUSHED = 7, /* number */
-    MESSAGE_COMPARE = 8, /* extent, -, the hashes of its blocks */
-    MESSAGE_DIFFER =
-        9, /* extent, a bit for each block that differs, 8 bytes with one for each undecided */
-    /* Only in version 2 */
-    MESSAGE_BEHIND = 10, /* the mirror has gone back in time: the generation heard from it before */
-    MESSAGE_LEAVE = 11,  /* the mirror has recorded that it must not be promoted */
-    MESSAGE_FETCH = 12,  /* offset of a block */
-    MESSAGE_BLOCK = 13,  /* offset, a bit for each damaged sector, bytes */
-    MESSAGE_BLANK =
-        14, /* extent, how many extents from there are blank; the answer has fewer or as many */
-    /* Only in version 3 */
-    MESSAGE_POINT = 15, /* since, until or 0, the point's epoch and flags */
-    /* Only in version 4. Either copy may send ASK, RECORD, ANSWER and MORE: see past.c. */
-    MESSAGE_ASK = 16, /* the request's number, -, a point_request */
-    /* The request's number, first sector * 256 + count, the sectors unless they are zeros. */
+    /* A heartbeat. `at`: the sender's shared generation. `value`: its count of completed disk
+     * requests, which shows that its disk is not hung. */
+    MESSAGE_PING = 1,
+    /* Refuses a connection. `at`: the sender's epoch. `value`: the newest generation that it has
+     * received from the other copy. */
+    MESSAGE_REFUSED = 2,
+    /* `data` is part of the mirror's bitmap of extents to compare, from byte `at` on. */
+    MESSAGE_MARKS = 3,
+    /* The mirror has sent all of that bitmap. `at`: its shared generation. `value`: the newest
+     * generation that it has received from the holder. */
+    MESSAGE_READY = 4,
+    MESSAGE_WRITE = 5, /* write `data` to the image at offset `at` */
+    /* Requests flush number `at`. `value` is 1 if the mirror has been sent all its missing data. */
+    MESSAGE_FLUSH = 6,
+    MESSAGE_FLUSHED = 7, /* flush number `at` is on the mirror's disk */
+    MESSAGE_COMPARE = 8, /* compare extent `at` with the block hashes in `data` */
+    /* Answers COMPARE for extent `at`. `value`: a bit for each block that differs. `data`: an
+     * 8-byte mask of the differing blocks that are undamaged on the mirror. */
+    MESSAGE_DIFFER = 9,
+    /* Since protocol version 2: */
+    /* Tells the mirror that its disk was rolled back. `at`: the newest generation that the mirror
+     * had announced before. */
+    MESSAGE_BEHIND = 10,
+    /* The mirror is shutting down, and has recorded that it must not be promoted. */
+    MESSAGE_LEAVE = 11,
+    MESSAGE_FETCH = 12, /* asks the mirror for the block at offset `at` */
+    /* Answers FETCH. `at`: the offset. `value`: a bit for each damaged sector. `data`: the
+     * block. */
+    MESSAGE_BLOCK = 13,
+    /* `value` extents from extent `at` on are all zeros on the holder. The mirror answers with the
+     * length of its own run of such extents, at most `value`. */
+    MESSAGE_BLANK = 14,
+    /* Since protocol version 3: */
+    /* Announces a point. `at`: its `since`. `value`: its `until`, or 0. `data`: its epoch and
+     * flags. */
+    MESSAGE_POINT = 15,
+    /* Since protocol version 4. Either copy may send ASK, RECORD, ANSWER and MORE, which transfer a
+     * missing point (past.c). In these four, `at` is the request's number. */
+    MESSAGE_ASK = 16, /* requests a point; `data` is a point_request */
+    /* Carries sectors of the requested point. `value`: first sector * 256 + sector count. `data`:
+     * their content, or empty if they are zeros. */
     MESSAGE_RECORD = 17,
-    MESSAGE_ANSWER = 18, /* the request's number, a point_answer, the point that was sent */
-    MESSAGE_MORE = 19,   /* that number */
-    MESSAGE_CHECK = 20,  /* -, in the mirror's answer the number of damaged files */
-    MESSAGE_REDATE = 21, /* a point's `since`, the clock's correction, the point's epoch */
+    /* Ends or pauses the transfer. `value`: a point_answer. `data`: describes the point that was
+     * sent. */
+    MESSAGE_ANSWER = 18,
+    MESSAGE_MORE = 19, /* asks the peer to continue a paused transfer */
+    /* Asks the mirror to verify its point files. In its answer, `value` counts the damaged
+     * files. */
+    MESSAGE_CHECK = 20,
+    /* Corrects a point's time after a clock jump. `at`: the point's `since`. `value`: the
+     * correction. `data`: the point's epoch. */
+    MESSAGE_REDATE = 21,
     MESSAGE_KINDS
 };
 
@@ -56,7 +85,8 @@ struct message {
     struct slice data;
 };
 
-/* A mirror that has left waits for the holder to close the connection. */
+/* The state of the connection to the other copy. In STAGE_LEFT, the mirror has sent MESSAGE_LEAVE
+ * and waits for the holder to close the connection. */
 enum stage { STAGE_ALONE, STAGE_GREETED, STAGE_CATCHING_UP, STAGE_CAUGHT_UP, STAGE_LEFT };
 
 /* An extent whose comparison has begun. The masks have a bit for each block. */
@@ -77,18 +107,18 @@ struct comparison {
     size_t count;
     uint64_t next;      /* the first extent after the window */
     uint64_t end;       /* the extent at which to stop; later growth adds only blank space */
-    uint64_t remaining; /* extents */
+    uint64_t remaining; /* the number of extents still to compare */
     uint64_t blank_run; /* the number of extents in the unanswered MESSAGE_BLANK; 0: none */
     struct buffer *checksums_load;
-    bool is_peer_written; /* the mirror has said that `next` is not blank */
+    bool is_peer_written; /* the mirror has reported that extent `next` has data in its image */
     bool is_full;
     mono_ns continue_at;
 };
 
-/* past.c */
+/* The state of the transfer of missing points between the two copies (past.c). */
 struct past_exchange {
     uint64_t asked; /* the number of this copy's last request */
-    bool is_paused; /* its answer */
+    bool is_paused; /* the peer has paused its answer to `asked`, and waits for MESSAGE_MORE */
 
     uint64_t answered; /* the number of the peer's last request */
     size_t credit;     /* bytes that may yet be sent for the peer's request */
@@ -99,22 +129,24 @@ struct past_exchange {
     uint32_t damaged_at_mirror;
 };
 
-/* What ends with the connection. */
+/* The state of one connection to the other copy. It is reset on disconnect. */
 struct session {
     enum stage stage;
     unsigned protocol;
     uint8_t salt[REPLICA_SALT_LEN];
-    bool was_heard; /* since the last step */
+    bool was_heard; /* a message has arrived since the last replica_step() */
     mono_ns heard_at, ping_at;
 
-    /* The holder's. Flushes are numbered. */
+    /* Used only by the holder. Flushes are identified by increasing numbers. */
     uint64_t answered;    /* the last flush that the mirror has on disk */
-    uint64_t first_whole; /* the first that followed all that it lacked */
-    uint64_t sweep_flush; /* covers the writes that are not in `recent` */
+    uint64_t first_whole; /* the first flush after the mirror was sent all its missing data */
+    /* The flush that covers all writes before the last sweep of the marks (holder.c). */
+    uint64_t sweep_flush;
     mono_ns sweep_at;
-    uint64_t common;          /* the last flush that both replicas have on disk */
-    uint64_t peer_progress;   /* the progress of the mirror's disk, from its last ping */
-    uint64_t slower_progress; /* the progress of the disk that is behind, at the last step */
+    uint64_t common;        /* the last flush that both replicas have on disk */
+    uint64_t peer_progress; /* the mirror's count of completed disk requests, from its last ping */
+    /* The count of completed requests of whichever disk was behind at the last step. */
+    uint64_t slower_progress;
     mono_ns moved_at; /* when `slower_progress` or `common` last changed, or no disk was behind */
     struct comparison comparison;
     enum { FETCH_NONE, FETCH_SENT, FETCH_ANSWERED } fetch;
@@ -123,13 +155,15 @@ struct session {
     bool is_fetched_equal;
     uint64_t overwritten; /* the sectors of the fetched block that were written since the fetch */
     size_t retried_losses;
-    uint64_t point_of_mirror; /* the number here of the point that is current there */
+    /* The local number of the point that the mirror has named as its current one. */
+    uint64_t point_of_mirror;
     struct past_exchange past;
 
-    /* The mirror's: the newest FLUSH, and the one for which it syncs. */
+    /* Used only by the mirror: the newest FLUSH that waits for a sync, and the FLUSH whose sync is
+     * running. */
     struct message requested, syncing;
-    /* A message has arrived from the holder since READY. The first one tells the mirror whether it
-     * has gone back in time. */
+    /* A message has arrived from the holder since the mirror sent READY. The mirror then knows
+     * whether its disk was rolled back, because MESSAGE_BEHIND would come first. */
     bool has_heard_holder;
 };
 
@@ -146,37 +180,44 @@ struct checksums {
     mono_ns sweep_at, sum_at;
 };
 
-/* generation.c */
+/* The counters that detect a disk that was rolled back to an older state (generation.c). */
 struct generations {
     uint64_t heard;    /* the newest shared generation of the peer */
-    uint64_t least;    /* the next own generation must be higher */
-    uint64_t reported; /* in the status */
-    bool has_changed;  /* the image on disk, since the generation was last raised */
+    uint64_t least;    /* this copy's next generation must be higher than this value */
+    uint64_t reported; /* the generation that the status reports while the copy is in use */
+    bool has_changed;  /* the image has changed on disk since the generation was last raised */
     bool is_trusted;   /* this process knows that its image has not gone back in time */
-    bool has_inquired; /* the inquiry for the present in-sync list is over */
+    /* Under the present in-sync list, the peer was asked which generation it knows for this copy,
+     * and has answered or timed out. */
+    bool has_inquired;
     bool has_refused_holder;
-    uint64_t wished_restart_in; /* a version */
+    /* The version of the in-sync list under which this holder asked for a new epoch. */
+    uint64_t wished_restart_in;
     mono_ns inquiry_ends_at, save_at, report_at;
-    struct operation save; /* in the background */
+    struct operation save; /* the asynchronous request that writes `saving` to disk */
     struct replica_state saving;
     bool is_save_outdated; /* a later save has replaced `save` */
 };
 
-/* repair.c. Blocks are named by their offset. */
+/* The repair of a damaged block with data from the mirror (repair.c). Blocks are identified by
+ * their offset in the image. */
 struct repair {
     bool is_running;
-    bool has_reader; /* a read has begun it, and not a comparison */
+    bool has_reader; /* an application's read needs this repair, not just a comparison */
     uint64_t block, failed_block;
-    uint64_t failed_sectors; /* a bit for each of `failed_block` */
+    uint64_t failed_sectors; /* a bit for each sector of `failed_block` that is still damaged */
     mono_ns connected_at;    /* 0: no step has seen this repair */
-    mono_ns mirror_seen_at;  /* or when this epoch began; 0: no step has run in it */
+    /* When the mirror was last connected, or else when this epoch began; 0 until the epoch's first
+     * step. */
+    mono_ns mirror_seen_at;
     mono_ns failed_until;
     uint64_t repaired;   /* bytes */
     uint64_t count;      /* how many repairs have ended */
-    struct buffer *load; /* of `block` */
+    struct buffer *load; /* the local content of `block` */
 };
 
-/* substitutes.c */
+/* Substitutes are in-memory copies of repaired sectors. Reads use them until the sector has been
+ * read back correctly from the disk (substitutes.c). */
 #define SUBSTITUTE_BLOCKS 8 /* the capacity for substitute sectors, in blocks */
 
 struct substitutes {
@@ -195,14 +236,15 @@ struct points {
     struct points_command command;
     uint64_t volume_size;
     struct point_clock clock;
-    /* The holder's */
+    /* Used only by the holder. */
     wall_ns due_at, written_at;
     bool is_beginning, follows_wall_clock;
-    uint64_t first_after_step; /* the number of the first point after the clock's last step */
+    uint64_t first_after_step; /* the number of the first point since the wall clock last jumped */
     int64_t steps_back;
     struct mark_request {
-        wall_ns at;       /* the requested time; 0: no request */
-        mono_ns deadline; /* 0: not set yet; the next step sets it */
+        wall_ns at; /* the requested time; 0: no request */
+        /* When to stop waiting for the wall clock to reach `at`; 0 until the next step sets it. */
+        mono_ns deadline;
         enum point_purpose purpose;
         bool may_be_served; /* an earlier process may have taken this point already */
     } of_managers, of_node;
@@ -213,17 +255,19 @@ struct points {
     uint32_t damaged; /* damaged files of points that the last comparison has found */
     bool has_taken_undo_point, has_command, has_policy;
     struct buffer *marker_load;
-    wall_ns marker_origin; /* points/marker.h; 0: the image is whole */
+    /* The time in the marker that an unfinished rewind keeps in the image (points/marker.h); 0 if
+     * there is no marker. */
+    wall_ns marker_origin;
     enum { MARKER_STAYS, MARKER_OVERWRITTEN, MARKER_SYNCING } marker;
-    uint8_t *block; /* room for one */
+    uint8_t *block; /* a scratch buffer of one block */
 };
 
-/* streams.c */
+/* Recent runs of sequential writes (streams.c). A run's `len` counts its bytes since the last
+ * point. */
 struct streams {
     struct write_stream {
         uint64_t end;
-        uint64_t len,
-            unsynced_len; /* `len` counts from the last point, this from the last sync's start */
+        uint64_t len, unsynced_len; /* bytes since the last sync began */
         uint64_t filled_end;
         mono_ns written_at;
     } items[16];
@@ -238,7 +282,7 @@ struct saved_bitmap {
     bool is_save_outdated; /* a later save has replaced `save` */
 };
 
-/* backlog.c */
+/* A write or a received message that waits in the backlog until it can be applied (backlog.c). */
 struct entry {
     struct message message;
     struct buffer *data; /* the message's data; may be NULL */
@@ -251,14 +295,15 @@ struct entry {
 enum readiness {
     READY,
     AWAITS_DISK,   /* all that is missing has been requested */
-    NOT_YET_KNOWN, /* more may be needed than has been asked for */
+    NOT_YET_KNOWN, /* the entry may need further disk requests, which cannot be made yet */
     LACKS_MEMORY,
 };
 
 struct backlog {
     struct entry *entries; /* a ring */
     size_t first, count;
-    /* Comparisons set aside so that later entries can proceed. */
+    /* COMPARE messages that wait outside the ring while their extent is read, so that they do not
+     * block later entries. */
     struct entry passed[COMPARE_WINDOW];
     size_t passed_count;
 };
@@ -281,27 +326,34 @@ struct replica {
     struct checksums checksums;
     struct generations generations;
     struct points points;
-    struct mirror_losses losses; /* these two are saved now and then */
+    /* `losses` and `scrub` may be newer than their saved versions in `cfg.state`. */
+    struct mirror_losses losses;
     struct mirror_scrub scrub;
     mono_ns now, wake_at;
     /* The time of the application's last request; on the mirror, of the last flush. */
     mono_ns used_at;
     int disk_error;
     bool is_serving, is_syncing, is_departing, is_closing;
-    uint8_t *block; /* room for one */
+    uint8_t *block; /* a scratch buffer of one block */
 
-    /* The holder's */
-    uint8_t *recent, *to_compare;                                /* bitmaps */
-    uint64_t requested, syncing, synced, flushed;                /* flushes */
-    uint64_t accepted, applied, to_flush, covered, acknowledged; /* writes */
+    /* The holder's state. */
+    /* Bitmaps of extents: those written since the last sweep, and those to compare with the
+     * peer. */
+    uint8_t *recent, *to_compare;
+    /* The newest flush number in each stage (holder.c). */
+    uint64_t requested, syncing, synced, flushed;
+    /* The newest write number in each stage (holder.c). */
+    uint64_t accepted, applied, to_flush, covered, acknowledged;
     struct open_flushes open_flushes;
-    uint64_t first_flush; /* of this epoch */
-    uint64_t pace_flush;  /* the last that was asked for because of `sync_every` */
-    size_t paced_len;     /* written since then */
-    bool has_written;     /* since the last flush */
-    bool has_mirror_left; /* and has not been called whole since */
-    uint64_t offered_in;  /* the version in which it has wished to add the mirror */
-    mono_ns whole_at;     /* when a mirror that had everything was last heard */
+    uint64_t first_flush; /* the number of this epoch's first flush */
+    uint64_t pace_flush;  /* the last flush that was forced by writing `cfg.sync_every` bytes */
+    size_t paced_len;     /* bytes written since `pace_flush` */
+    bool has_written;     /* a write was applied since the last flush was requested */
+    bool has_mirror_left; /* the mirror has sent MESSAGE_LEAVE, and has not caught up since */
+    /* The version of the in-sync list under which the holder last offered the mirror to the
+     * managers as in sync. */
+    uint64_t offered_in;
+    mono_ns whole_at; /* when the last message arrived from a mirror that had caught up */
     mono_ns dial_at;
     struct repair repair;
     uint8_t *fetched; /* the mirror's block for the running repair */
@@ -345,7 +397,7 @@ static inline bool is_all_zeros(const uint8_t *bytes, size_t len)
     return bytes[0] == 0 && memcmp(bytes, bytes + 1, len - 1) == 0;
 }
 
-/* While this is true, work in the background yields to the application. */
+/* Returns whether the application has just used the volume. Background work then yields to it. */
 static inline bool is_in_use(const struct replica *r)
 {
     return r->now - r->used_at < IN_USE_NS;
@@ -393,7 +445,8 @@ void streams_forget_lengths(struct replica *r);
 void streams_sync_has_begun(struct replica *r);
 void streams_step(struct replica *r);
 
-/* checksums.c. Reads come from a load, stay within one block, and return a bit for each damaged sector. */
+/* checksums.c. checksums_read() copies a range within one block out of a loaded buffer, and returns
+ * a bit for each damaged sector. */
 void checksums_init(struct replica *r);
 void checksums_step(struct replica *r);
 bool checksums_write(struct replica *r, struct entry *e);
@@ -451,7 +504,8 @@ void past_begin_check(struct replica *r);
 bool past_end_check(struct replica *r);
 bool past_is_lacking(const struct replica *r);
 
-/* holder.c, mirror.c, compare.c, repair.c. Receiving returns false if no honest peer sends that. */
+/* holder.c, mirror.c, compare.c, repair.c. The *_receive() functions return false if the connection
+ * must be closed, as after a protocol violation. */
 bool holder_receive(struct replica *r, const struct message *m);
 void holder_begin(struct replica *r);
 void holder_step(struct replica *r);

@@ -18,9 +18,8 @@
 
 /* --- The holder's questions */
 
-/* In a full comparison, both replicas should be equal. If a block differs although it matches its
- * checksums on both, the mirror's block may be the right one. So the mirror saves its block before
- * the holder's block replaces it. */
+/* Backs up the mirror's version of `blocks` before the holder's overwrites it. These blocks differ
+ * between the copies although both pass their checksums, so the mirror's may be the right one. */
 static void keep_undecided(struct replica *r, const struct buffer *load, uint64_t blocks)
 {
     for (; blocks != 0; blocks &= blocks - 1) {
@@ -31,7 +30,8 @@ static void keep_undecided(struct replica *r, const struct buffer *load, uint64_
     }
 }
 
-/* `load` is NULL if the extent is blank. */
+/* Compares an extent with the holder's hashes in `m`, and replies which blocks differ. `load` has
+ * the extent's content, or is NULL if that is all zeros. */
 static void answer_compare(struct replica *r, const struct message *m, const struct buffer *load)
 {
     struct message answer = { .kind = MESSAGE_DIFFER, .at = m->at };
@@ -111,7 +111,7 @@ static bool is_valid(const struct replica *r, const struct message *m)
 
 bool mirror_receive(struct replica *r, const struct message *m)
 {
-    /* The holder must wait for READY. */
+    /* The holder must not send anything before the mirror has sent MESSAGE_READY. */
     if (r->session.stage == STAGE_GREETED)
         return false;
     if (r->session.stage == STAGE_LEFT)
@@ -122,7 +122,8 @@ bool mirror_receive(struct replica *r, const struct message *m)
     return record_being_behind(r);
 }
 
-/* While the mirror catches up, an extent that was never written is not read. A full comparison reads all. */
+/* Reads the extent that a COMPARE message names. While the mirror catches up, the read is skipped
+ * if the checksums show only zeros. A full comparison always reads the extent. */
 static enum readiness prepare_compare(struct replica *r, struct entry *e)
 {
     const uint64_t offset = e->message.at * extent_len(r);
@@ -134,7 +135,8 @@ static enum readiness prepare_compare(struct replica *r, struct entry *e)
     return entry_load(r, e, offset, extent_len(r));
 }
 
-/* Prepares a message that is not a write. */
+/* Starts the disk reads that a message other than a write needs, and returns whether they are
+ * done. */
 enum readiness mirror_prepare(struct replica *r, struct entry *e)
 {
     const struct message *m = &e->message;
@@ -146,7 +148,7 @@ enum readiness mirror_prepare(struct replica *r, struct entry *e)
     return m->kind == MESSAGE_FETCH ? entry_load(r, e, m->at, block_len(r)) : READY;
 }
 
-/* Returns false once the disk has failed. */
+/* Carries out a message from the holder. Returns false once the disk has failed. */
 bool mirror_apply(struct replica *r, struct entry *e)
 {
     const struct message *m = &e->message;
@@ -178,9 +180,9 @@ bool mirror_apply(struct replica *r, struct entry *e)
 
 /* --- Steps */
 
-/* Tells the holder which extents to compare: the marked extents, and the dirty extents, which
- * have the writes of about the last minute. The holder has normally marked those too. But its
- * disk may have gone back by so little that its generation does not show it. */
+/* Tells the holder which extents to compare: those marked as possibly differing, and those written
+ * in about the last minute (dirty). The holder normally has its own record of the latter, but may
+ * have lost it in a disk rollback too short to be detected. */
 static void send_marks(struct replica *r)
 {
     const uint8_t *marks = r->cfg.bitmaps[BITMAP_MARKS], *dirty = r->cfg.bitmaps[BITMAP_DIRTY];
@@ -200,7 +202,7 @@ static void send_marks(struct replica *r)
     r->session.stage = STAGE_CATCHING_UP;
 }
 
-/* Records that the image has all that it lacked. Returns false once the disk has failed. */
+/* Records that the mirror has caught up with the holder. Returns false once the disk has failed. */
 static bool become_whole(struct replica *r)
 {
     struct replica_state next = r->cfg.state;
@@ -226,7 +228,8 @@ static void answer_flush(struct replica *r)
     s->syncing.kind = 0;
 }
 
-/* Lets the holder continue alone, without the managers, who may be shutting down too. */
+/* At shutdown, records that this mirror must not be promoted, and tells the holder to continue
+ * alone. This does not involve the managers, which may be shutting down too. */
 static void leave(struct replica *r)
 {
     if (!record_being_behind(r))
@@ -243,8 +246,8 @@ void mirror_step(struct replica *r)
     if (s->stage == STAGE_GREETED)
         send_marks(r);
     backlog_step(r);
-    /* A holder of an older release does not know the message that the mirror leaves. With such a
-     * holder, the mirror keeps working until its process is ended. */
+    /* Protocol version 1 has no MESSAGE_LEAVE. With such a holder, a mirror that is shutting down
+     * keeps working until its process is stopped. */
     if (r->is_departing && s->protocol >= 2 && s->stage != STAGE_LEFT)
         leave(r);
     if (r->is_syncing || s->stage == STAGE_LEFT)

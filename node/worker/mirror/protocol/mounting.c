@@ -1,9 +1,11 @@
 /* Decides what the daemon does next with the file system of a mirrored copy. */
 #include "node/worker/mirror/protocol/mounting.h"
 
-/* A single failure is not reported, because the copy's process may just have died. */
+/* Failures to mount are reported from this count on. A single one may only mean that the copy's
+ * process has just died. */
 #define FAILURES_MAX 2
-/* A lag stays in the report for this long, because each change costs the managers a log entry. */
+/* A peak in the write-back lag stays in the status for this long, because each change of the status
+ * costs a Raft log entry. */
 #define LAG_COUNTS_NS (30 * NS_PER_S)
 /* A requested point shortens the write delay to 1 s, until this long after the point's time. */
 #define AFTER_POINT_NS (5 * (int64_t)NS_PER_S)
@@ -32,7 +34,8 @@ static enum mount_action decide_unmounted(const struct mounting *m,
         return ACTION_NONE;
     if (is_fsck_due(m, command))
         return command->is_fsck_forced ? ACTION_FSCK_FORCED : ACTION_FSCK;
-    /* Another check would find the same errors, and a mount would spread the damage. */
+    /* Leave the file system alone if fsck could not repair it: another check would find the same
+     * errors, and a mount would spread the damage. */
     if (command->unmounts || m->fsck.outcome == FSCK_DAMAGED)
         return ACTION_NONE;
     if (m->has_errors)
@@ -99,8 +102,8 @@ static void end_mount(struct mounting *m, bool has_succeeded)
 
 static void end_fsck(struct mounting *m, enum fsck_outcome outcome)
 {
-    /* An error that the kernel has found has restarted the tasks. So report the check as a
-     * repair, even if e2fsck only had to clear the record of that error. */
+    /* If the kernel had found an error, the tasks were restarted because of it. So report a repair,
+     * even if e2fsck only had to clear the error flag. */
     m->fsck =
         (struct fsck_result){ m->running_for,
                               m->has_errors && outcome == FSCK_CLEAN ? FSCK_REPAIRED : outcome };

@@ -17,12 +17,12 @@
 enum mount_action {
     ACTION_NONE,
     ACTION_KILL_AND_UNMOUNT, /* the mount has died, or refuses writes */
-    ACTION_UNMOUNT,          /* unless a container uses it */
+    ACTION_UNMOUNT,          /* unmounts, unless a container uses the volume */
     ACTION_DETACH,
     ACTION_LEAVE_NAME,
     ACTION_MOUNT,
     ACTION_REMOUNT,   /* switches between synchronous and delayed writes */
-    ACTION_SET_DELAY, /* to `wanted_delay_s` */
+    ACTION_SET_DELAY, /* sets the mount's write delay to `wanted_delay_s` */
     ACTION_REWIND,
     ACTION_GROW,
     ACTION_FSCK_IF_FLAGGED, /* checks only if the superblock asks for it */
@@ -30,11 +30,12 @@ enum mount_action {
     ACTION_FSCK_FORCED,
 };
 
-/* What a copy remembers from one command to the next. It starts as zeros. */
+/* The state of a copy's mount that is kept between the managers' commands. Initialise with
+ * zeros. */
 struct mounting {
     enum mount_action running;
     uint64_t running_for; /* the running action's size, delay or request number */
-    unsigned failures;    /* since the last mount */
+    unsigned failures;    /* failed mounts and checks since the last successful mount */
     bool has_errors, must_look_for_flag, cannot_grow;
     uint64_t grown_to;
     struct fsck_result fsck;
@@ -45,16 +46,19 @@ struct mounting {
     mono_ns lag_counts_until;
 };
 
-/* `has_mount`: the volume's directory has a mount of this copy, which may have died. */
+/* Returns the next action. `holds`: this copy is the holder. `has_mount`: the copy is mounted on
+ * the volume's directory, although that mount may no longer work. */
 enum mount_action mounting_decide(const struct mounting *m, const struct mirror_command *command,
                                   const struct mirror_status *status, bool holds, bool has_mount);
 
-/* `now` numbers a check that no user has asked for. */
+/* Records that `action` has started. A file system check that no user has requested gets `now` as
+ * its request number. */
 void mounting_begin(struct mounting *m, enum mount_action action,
                     const struct mirror_command *command, wall_ns now);
 
-/* Ends the running action, if there is one. Any action but a check has FSCK_CLEAN or FSCK_FAILED; a
- * rewind has FSCK_DAMAGED if it cannot read its target. */
+/* Records the outcome of the running action, if there is one. For actions other than fsck, pass
+ * FSCK_CLEAN for success and FSCK_FAILED for failure, or FSCK_DAMAGED for a rewind that cannot read
+ * its target point. */
 void mounting_end(struct mounting *m, enum fsck_outcome outcome);
 
 /* Records the write delay that the mount has. */
@@ -66,7 +70,7 @@ void mounting_note_delay(struct mounting *m, uint32_t delay_s, const struct mirr
 void mounting_note_write_back(struct mounting *m, uint32_t delay_s, mono_ns flushed_until,
                               mono_ns now);
 
-/* Completes a status that has `is_attached`. */
+/* Adds the state of the mount to `status`, whose `is_attached` must be filled in already. */
 void mounting_describe(const struct mounting *m, const struct mirror_command *command,
                        bool has_mount, struct mirror_status *status);
 

@@ -13,8 +13,8 @@
 #define REQUEST_LEN (3 * NAME_LEN)
 #define ANSWER_LEN  28
 #define COUNT_BITS  8
-/* A portion has the size of this many of the largest writes, or of one while the application
- * uses the volume. */
+/* A point is sent to the peer in portions of this many times `write_len_max` bytes. While the
+ * application uses the volume, the factor is 1. */
 #define PORTION_WRITES 4
 
 bool past_is_exchanged(const struct replica *r)
@@ -27,7 +27,8 @@ static bool are_both_whole(const struct replica *r)
     return replica_is_holder(r) ? holder_has_whole_mirror(r) : r->session.stage == STAGE_CAUGHT_UP;
 }
 
-/* A mirror that is still catching up does not know yet which points it has missed. */
+/* Returns whether this copy may be missing points that it could fetch from its peer. A mirror that
+ * is still catching up does not know yet which points it has missed. */
 bool past_is_lacking(const struct replica *r)
 {
     if (r->points.command.keep == 0 || (is_connected(r) && !past_is_exchanged(r)))
@@ -184,8 +185,8 @@ static void send_portion(struct replica *r)
 
 /* --- Checks */
 
-/* The holder takes a new point first, so that the copies share a point even if the newest file is
- * damaged. */
+/* Starts to verify this copy's point files; the holder asks the mirror to do the same. The holder
+ * takes a new point first, so that the copies share a point even if the newest file is damaged. */
 void past_begin_check(struct replica *r)
 {
     if (r->cfg.points == NULL)
@@ -203,7 +204,8 @@ static bool has_checked_and_repaired(const struct replica *r)
     return !point_log_is_checking(r->cfg.points) && !past_is_lacking(r);
 }
 
-/* Returns whether both copies are done. */
+/* Finishes the verification of the point files if both copies are done, and returns whether they
+ * are. */
 bool past_end_check(struct replica *r)
 {
     struct past_exchange *x = &r->session.past;

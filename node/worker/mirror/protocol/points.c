@@ -23,7 +23,8 @@
 /* The longest wait for the time of a requested point. The managers ask only a few seconds ahead,
  * but the holder's clock may be behind theirs. */
 #define MARK_WAIT_NS (15 * NS_PER_S)
-/* A jump of the wall clock is followed once it has lasted for this many intervals. */
+/* The points' clock adopts a jump of the wall clock once the jump has persisted for this many
+ * intervals between points. */
 #define CLOCK_PATIENCE 5
 
 /* The data of MESSAGE_POINT is the epoch and these flags. */
@@ -75,9 +76,9 @@ static bool is_named_by(const struct point *p, const struct message *m)
     return p != NULL && (uint64_t)p->since == m->at && p->epoch == be_get(m->data.ptr, 8);
 }
 
-/* A mirror that connects names its current point. The holder may have ended that point while the
- * mirror was away. Without the answer, the mirror could vouch only for the point's first instant, and
- * would lose days in which the volume was idle. */
+/* Records which point a connecting mirror regards as current, so that the holder can reply until
+ * when that point stayed valid. Without the reply, the mirror's point would cover only its first
+ * instant, even if the volume was then idle for days. Returns false for a malformed message. */
 bool points_answer_mirror(struct replica *r, const struct message *m)
 {
     const struct point_list *all = r->cfg.points == NULL ? NULL : point_log_points(r->cfg.points);
@@ -117,8 +118,8 @@ static bool receive_redate(struct replica *r, const struct message *m)
 
 static bool receive_mark(struct replica *r, uint8_t flags)
 {
-    /* The holder has served the managers' request, so this copy must forget it, or it would serve
-     * it again after a promotion. */
+    /* The holder has taken the point that the managers requested. Forget the request here, or this
+     * copy would take the point again after a promotion. */
     if (r->points.of_managers.at <= r->points.clock.now + (int64_t)NS_PER_S)
         r->points.of_managers.at = 0;
     return replica_check(
@@ -127,7 +128,8 @@ static bool receive_mark(struct replica *r, uint8_t flags)
                                                                             : POINT_FOR_DEPLOY));
 }
 
-/* Returns false once the disk has failed. */
+/* Applies the holder's MESSAGE_POINT or MESSAGE_REDATE to the mirror's points. Returns false once
+ * the disk has failed. */
 bool points_receive(struct replica *r, const struct message *m)
 {
     struct point_log *log = r->cfg.points;
@@ -171,8 +173,9 @@ static void set_policy(struct replica *r)
     point_log_set_policy(r->cfg.points, &policy);
 }
 
-/* Reads the image's rewind marker once, before the undo log gets its first policy. The log drops no
- * point until then, so the undo point that the marker names cannot be lost. */
+/* Checks once whether the image's first sector has the marker of an unfinished rewind. The undo log
+ * gets its retention policy only afterwards, so it cannot drop the point that is needed to undo
+ * that rewind. */
 static void read_marker(struct replica *r)
 {
     struct points *p = &r->points;
@@ -191,7 +194,8 @@ static void read_marker(struct replica *r)
     set_policy(r);
 }
 
-/* Until the marker is read, nothing is written and no point is taken. */
+/* Returns whether the image has yet to be checked for the marker of an unfinished rewind. Until
+ * then, nothing is written and no point is taken. */
 bool points_await_marker(const struct replica *r)
 {
     return r->points.has_command && !r->points.has_policy;
@@ -205,8 +209,8 @@ static void set_marker_origin(struct replica *r, wall_ns origin)
         set_policy(r);
 }
 
-/* Follows a write to the first sector. A marker that is overwritten counts until a later sync has ended,
- * because a loss of power could bring it back. */
+/* Tracks whether a write to the first sector sets or removes the marker of an unfinished rewind. A
+ * removal counts only after a later sync, because a power loss could bring the marker back. */
 void points_follow_marker(struct replica *r, struct slice data)
 {
     const wall_ns origin = rewind_marker_origin(data);
@@ -247,7 +251,7 @@ void points_command(struct replica *r, const struct mirror_command *command)
                                                 .purpose = wanted->is_mark_minor ? POINT_FOR_JOB
                                                                                  : POINT_FOR_DEPLOY,
                                                 .may_be_served = !p->has_command };
-    /* The result of a rewind gets its point at once. */
+    /* When a rewind ends, take a point of the resulting state at once. */
     if (p->command.step >= REWIND_MARKING && wanted->step < REWIND_MARKING)
         p->due_at = 0;
     p->command = *wanted;
@@ -285,7 +289,8 @@ static void take(struct replica *r, wall_ns time, const enum point_purpose *purp
     struct point_log *log = r->cfg.points;
     struct points *p = &r->points;
 
-    /* A current point is announced again each minute, since the mirror may have had no room for it. */
+    /* Come back at the next full minute. If this point is still current then, it is announced
+     * again, because the mirror may have had no room for it. */
     p->due_at = next_full_interval(r, p->clock.now);
     if (point_log_current(log) == NULL) {
         if (!point_log_take(log, MAX(time - p->steps_back, p->written_at + 1),
@@ -374,7 +379,7 @@ static void watch_mark(struct replica *r, struct mark_request *m)
     m->may_be_served = false;
 }
 
-/* Corrects the times of the points that were taken since the clock's last step. */
+/* Shifts by `step` the times of the points that were taken since the wall clock's previous jump. */
 static void redate(struct replica *r, int64_t step)
 {
     const struct point_list *all = point_log_points(r->cfg.points);
@@ -461,7 +466,8 @@ wall_ns points_take_due(struct replica *r)
     return r->points.clock.now;
 }
 
-/* The holder is about to write. Returns false once the disk has failed. */
+/* Ends the current point, because the holder is about to change the image. Returns false once the
+ * disk has failed. */
 bool points_note_write(struct replica *r, wall_ns now)
 {
     const struct point *current;
@@ -482,8 +488,8 @@ bool points_note_write(struct replica *r, wall_ns now)
 
 /* --- The status */
 
-/* Each change of the status is reported to the managers, so figures are rounded to their leading
- * bits. */
+/* Rounds `n` down to its five leading bits. This keeps the status from changing often, since each
+ * change is sent to the managers. */
 static uint64_t rounded(uint64_t n)
 {
     const int dropped = n < 32 ? 0 : 59 - __builtin_clzll(n);

@@ -26,8 +26,8 @@
  * waits behind all of it. */
 #define YIELDING_PARTS 8
 
-/* The window is halved after a request that has taken this long, and grows after writes that have
- * taken less than half as long. */
+/* The limit on queued write bytes (`window`) is halved after a request that has taken this long. It
+ * grows after writes that have taken less than half as long. */
 #define SLOW_REQUEST_NS (400 * NS_PER_MS)
 
 #define BUFFER_AT(it) CONTAINER_OF(it, struct buffer, link)
@@ -190,8 +190,8 @@ void load_release(struct replica *r, struct buffer **load)
         b->is_released = true;
 }
 
-/* A disk fails a whole request for one bad sector. So a read that has failed is repeated block by block, and a block
- * that has failed sector by sector. Returns false if the load has no further part to read. */
+/* Submits the next part of a read, or returns false if none is left. One bad sector fails a whole
+ * request, so a failed read is retried block by block, and a failed block sector by sector. */
 static bool read_on(struct replica *r, struct buffer *b, int err)
 {
     const struct disk_request *last = &b->operation.request;
@@ -218,7 +218,7 @@ static void end_read(struct replica *r, struct buffer *b, int err)
 {
     const bool has_data = b->state == BUFFER_READS;
 
-    /* If checksums cannot be loaded, a later read of them gets the error. */
+    /* An error in prefetching checksums is ignored here; it shows up again when they are read. */
     if (has_data && read_on(r, b, err))
         return;
     dequeue(&r->queue, b);

@@ -12,8 +12,8 @@
 /* Each user of memory has its own pool, so none can wait for ever for memory that another holds. */
 enum pool_name {
     POOL_WRITES,     /* the data of the backlog's entries, until it is on the disk */
-    POOL_BACKLOG,    /* the loads that the backlog's entries need */
-    POOL_READS,      /* of the application */
+    POOL_BACKLOG,    /* the ranges of the image that are read for the backlog's entries */
+    POOL_READS,      /* the application's reads */
     POOL_BACKGROUND, /* comparisons, repairs, and other background work */
     POOL_COUNT
 };
@@ -31,7 +31,7 @@ struct buffer {
     struct list link; /* in the queue's `unfinished` or `loaded` */
     enum pool_name pool;
     uint8_t *data;
-    size_t sectors; /* of memory */
+    size_t sectors; /* the size of `data`, in sectors */
 
     enum {
         BUFFER_IDLE,
@@ -42,8 +42,9 @@ struct buffer {
     } state;
     uint64_t offset; /* in the image */
     size_t len;
-    size_t blockers;     /* how many earlier, conflicting buffers must finish first */
-    uint64_t hold;       /* the write also waits for this sync of the points: points/log.h */
+    size_t blockers; /* how many earlier, conflicting buffers must finish first */
+    /* The sync of the undo log that must finish before this write is submitted (points/log.h). */
+    uint64_t hold;
     bool is_before_sync; /* the pending sync covers this write */
     bool has_failed;     /* a part of the read has failed */
     bool is_released;    /* free the buffer as soon as the disk has finished with it */
@@ -58,7 +59,7 @@ struct pool {
 
 struct queue {
     struct pool pools[POOL_COUNT];
-    struct slice memory; /* of all pools */
+    struct slice memory; /* the memory of all pools together */
     size_t buffer_count;
     bool has_used_memory;
     mono_ns release_at;
@@ -68,12 +69,12 @@ struct queue {
     struct list running; /* operations, oldest first */
     struct operation sync, points_syncs[2];
     bool is_sync_waiting;
-    /* Each write that has ended is durable, or will be by the sync that runs. */
+    /* All completed writes are durable, or will be once the running sync ends. */
     bool is_image_synced;
     size_t writes_before_sync;
 
     size_t unwritten; /* bytes of the unfinished writes */
-    size_t window;    /* the backlog waits while `unwritten` is this large */
+    size_t window;    /* the limit on `unwritten`; further writes wait in the backlog */
     mono_ns narrowed_at;
 
     uint64_t progress; /* counts the completed operations that a flush may depend on */
@@ -89,7 +90,8 @@ void buffers_step(struct replica *r);
 
 bool pool_has_room(const struct replica *r, enum pool_name pool, size_t len);
 struct buffer *buffer_new(struct replica *r, enum pool_name pool, size_t len); /* NULL: no room */
-/* The buffer's members and data stay readable until the next buffer_new(). */
+/* Returns the buffer to its pool. The buffer's members and data stay readable until the next
+ * buffer_new(). */
 void buffer_free(struct replica *r, struct buffer *b);
 /* Merges `next` into `b` if its memory directly follows that of `b`. Returns whether it did. */
 bool buffer_absorb(struct replica *r, struct buffer *b, const struct buffer *next);
@@ -102,7 +104,8 @@ void queue_submit(struct replica *r, struct operation *o);
 bool queue_takes_writes(const struct replica *r);
 bool queue_hangs(const struct replica *r, mono_ns patience);
 
-/* Returns whether `*load` is ready. If it is NULL, begins that load, unless the pool has no room. */
+/* Reads a range of the image asynchronously into `*load`, and returns whether the data has arrived.
+ * A call with `*load` NULL starts the read, unless the pool is full. */
 bool load_range(struct replica *r, enum pool_name pool, struct buffer **load, uint64_t offset,
                 size_t len);
 /* Returns whether the range's checksums can be read without blocking. If not, starts to load them
@@ -114,7 +117,8 @@ void load_release(struct replica *r,
 
 /* Takes the buffer, and writes its first `len` bytes after all earlier reads and writes of that range. */
 void queue_write(struct replica *r, struct buffer *b, uint64_t offset, size_t len);
-/* Makes all earlier writes durable, and then calls replica_synced(). One at a time. */
+/* Makes all earlier writes durable, and then calls replica_synced(). Only one sync may be
+ * pending. */
 void queue_sync(struct replica *r, bool with_checksums);
 
 #endif /* NODE_WORKER_MIRROR_PROTOCOL_QUEUE_H */

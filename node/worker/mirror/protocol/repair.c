@@ -17,15 +17,16 @@
 #include "base/check.h"
 #include "node/worker/mirror/protocol/impl.h"
 
-#define REBOOT_NS \
-    (300 * NS_PER_S) /* after so long, a mirror that is away is no longer waited for */
+/* How long after the mirror was last seen a repair still waits for it to reconnect. */
+#define REBOOT_NS (300 * NS_PER_S)
 
 static bool can_fetch(const struct replica *r)
 {
     return is_connected(r) && r->session.protocol >= 2;
 }
 
-/* Does nothing while another repair runs; the caller tries again after each step. */
+/* Starts to repair the block at offset `block` from the mirror. Does nothing while another repair
+ * runs; the caller tries again after each step. */
 void repair_begin(struct replica *r, uint64_t block)
 {
     if (r->repair.is_running)
@@ -54,7 +55,8 @@ static void finish(struct replica *r, uint64_t lost)
     for (size_t i = 0; i < r->cfg.block_sectors; i++) {
         const uint64_t sector = p->block / r->cfg.sector_len + i;
 
-        /* A listed sector may read well again, if its error was transient. */
+        /* Update the list of lost sectors. A sector can also leave it, as after a transient
+         * error. */
         if ((lost >> i & 1) != 0)
             losses_add(r, sector * r->cfg.sector_len);
         else
@@ -62,7 +64,7 @@ static void finish(struct replica *r, uint64_t lost)
     }
     if (lost == 0)
         return;
-    /* The reads that wait must now fail, and the comparison must pass the block. */
+    /* Record the failure, so that waiting reads fail and the comparison moves past this block. */
     p->failed_block = p->block;
     p->failed_sectors = lost;
     p->failed_until = 0;
@@ -85,7 +87,8 @@ static uint64_t sectors_in(const struct replica *r, uint64_t block, uint64_t off
     return sectors;
 }
 
-/* Checks the load block by block, and puts the substitutes into it. */
+/* Verifies `load` block by block, and copies in the repaired sectors that are held in memory. At a
+ * damaged block, starts a repair and returns -EAGAIN. */
 static int mend_load(struct replica *r, struct buffer *load)
 {
     for (size_t at = 0, part; at < load->len; at += part) {
@@ -219,7 +222,8 @@ static void use_answer(struct replica *r)
         finish(r, damaged);
 }
 
-/* A sector may have been lost only because no mirror was connected, so each connection tries again. */
+/* Tries again to repair the lost sectors, once per connection. A sector may have been given up only
+ * because no mirror was connected. */
 static void retry_losses(struct replica *r)
 {
     struct session *s = &r->session;
@@ -242,8 +246,9 @@ static bool mirror_may_connect(const struct replica *r)
     return r->now - p->connected_at < SILENCE_NS || r->now - p->mirror_seen_at < REBOOT_NS;
 }
 
-/* Asks the mirror for the block, once there is room for its sectors among the substitutes. If that
- * room is taken by sectors that the disk has refused to store, the disk counts as failed. */
+/* Asks the mirror for the damaged block, and applies the answer. Repaired sectors stay in memory
+ * until they read back correctly, so this waits for room there. If that memory is full of sectors
+ * that did not read back, the disk counts as failed. */
 static void fetch(struct replica *r)
 {
     struct session *s = &r->session;
@@ -284,12 +289,14 @@ void repair_step(struct replica *r)
     if (can_fetch(r)) {
         fetch(r);
     } else if (!is_connected(r) && !p->has_reader) {
-        /* Reads of the block's intact sectors must not wait for the mirror. The next connection repeats the repair. */
+        /* No read needs this repair, so abandon it, or reads of the block's intact sectors would
+         * wait for the absent mirror. The next connection repeats the repair. */
         repair_reset(r);
     } else if ((is_connected(r) || !mirror_copy_is_made(replica_peer(r)) ||
                 !mirror_may_connect(r)) &&
                load_block(r)) {
-        /* The mirror is of an older release, does not exist, or has had time enough to connect. */
+        /* Give up on the mirror: its release is too old to supply blocks, or it does not exist, or
+         * it has not connected in time. */
         finish(r, checksums_read(r, p->load, p->block, r->block, block_len(r)));
     }
 }

@@ -139,7 +139,8 @@ bool replica_save_state(struct replica *r, const struct replica_state *state)
     return true;
 }
 
-/* Returns whether the bits that a write needs are on disk. The mirror sets no marks: see replica_mark_dirty(). */
+/* Sets the bitmap bits of the extents that a write touches, and returns whether they are on disk.
+ * The mirror sets only BITMAP_DIRTY: see replica_mark_dirty(). */
 bool replica_prepare_bits(struct replica *r, uint64_t offset, size_t len)
 {
     const bool is_marked = !r->is_serving || bits_prepare(r, BITMAP_MARKS, r->recent, offset, len);
@@ -274,8 +275,9 @@ static enum mirror_wish wish(const struct replica *r)
     return r->disk_error < 0 || state->is_behind || state->went_back ? WISH_RESIGN : WISH_RESTART;
 }
 
-/* The managers assume that a connected mirror is current unless it reports otherwise. So the
- * mirror reports a connection only once the holder has told it whether it is behind. */
+/* Returns whether the status shows this copy as connected. The managers assume that a connected
+ * mirror is current unless it reports otherwise. So the mirror reports a connection only once the
+ * holder has told it whether it is behind. */
 static bool reports_connection(const struct replica *r)
 {
     return is_connected(r) && (replica_is_holder(r) || r->session.has_heard_holder);
@@ -375,8 +377,8 @@ void replica_greet(struct replica *r, unsigned protocol, const uint8_t salt[REPL
 {
     begin_session(r, protocol, salt);
     memset(r->to_compare, 0, bitmap_used(r));
-    /* A copy that does not serve yet only wants to learn its peer's state. It sends an epoch that no
-     * set has, and the peer's refusal carries that state. */
+    /* A holder that does not serve yet only wants to query its peer. It sends the impossible epoch
+     * UINT64_MAX, because the peer's refusal carries the state that it needs. */
     memcpy(be_put(out_hello, r->is_serving ? r->cfg.state.set.epoch : UINT64_MAX, 8), salt,
            REPLICA_SALT_LEN);
 }
@@ -475,7 +477,7 @@ mono_ns replica_step(struct replica *r, mono_ns now)
                                           .value = r->queue.progress });
         s->ping_at = now + REPLICA_TICK_NS;
     }
-    /* Serving in either of these states would give the application old data. */
+    /* Only an up-to-date holder may serve; any other copy would give the application old data. */
     CHECK(!r->is_serving || (replica_is_holder(r) && !r->cfg.state.is_behind));
     return r->wake_at;
 }

@@ -12,8 +12,8 @@
 /* The minimum pause between rounds. Without it, a process that waits for the lock to mount or
  * unmount the volume might starve. */
 #define PAUSE_NS (2 * NS_PER_MS)
-/* Half of the limit on dirty data that newer kernels enforce, because writers continue until the
- * next check. */
+/* Writers are throttled at this much dirty data. It is half of the limit used on newer kernels,
+ * because writers continue until the next check. */
 #define DIRTY_MAX       (8 * MIB)
 #define IGNORES_HOST_NS (5 * NS_PER_S)
 

@@ -10,17 +10,19 @@
 
 #include "base/units.h"
 
-/* What is known of a volume's dirty data, in bytes, where the kernel does not limit it. */
+/* Estimates of a volume's dirty data, in bytes. They are used if the kernel cannot limit that
+ * data. */
 struct dirty_data {
-    uint64_t unallocated; /* dirty data that has no blocks yet: exact, but without overwrites */
-    uint64_t of_host;     /* the dirty data of all file systems */
+    /* The volume's dirty data that has no disk blocks yet; exact, but omits overwrites. */
+    uint64_t unallocated;
+    uint64_t of_host; /* the dirty data of all file systems */
 };
 
 /* Initialise with zeros. */
 struct rounds {
-    mono_ns began, ended; /* the last round */
+    mono_ns began, ended; /* when the last round of write-back began and ended */
     bool was_idle;
-    uint64_t least_of_host; /* since then */
+    uint64_t least_of_host; /* the lowest value of `dirty_data.of_host` since the last round */
     mono_ns ignores_host_until;
 };
 
@@ -35,7 +37,7 @@ struct round {
     mono_ns began, ended;
     bool has_throttled;
     uint64_t written;       /* bytes written since the end of the previous round */
-    uint64_t dirty_of_host; /* at its end */
+    uint64_t dirty_of_host; /* the dirty bytes of all file systems when the round ended */
 };
 void rounds_end(struct rounds *r, struct round last);
 

@@ -2,12 +2,14 @@
 #include "node/worker/mirror/protocol/impl.h"
 
 #define AHEAD_BLOCKS_MAX 32
-/* Blank space costs almost nothing to save, so more of it is saved ahead: a multiple of the stream's length. */
+/* Ahead of a run of sequential writes, zero-filled space is recorded in the undo log for this many
+ * times the run's length. Such records cost almost nothing. */
 #define BLANK_AHEAD_FACTOR      8
 #define BLANK_AHEAD_EXTENTS_MAX 8
 
-/* Saves the sectors of one block from `offset` on that have no record yet. `next` is their new content,
- * or NULL if they are saved ahead of any write. Returns whether any sector needed a record. */
+/* Saves the old content of a range within one block to the undo log, skipping sectors that are
+ * saved already. `next` is the new content, or NULL if the range is saved in advance of any write.
+ * Returns whether any sector was still unsaved. */
 static bool save_in_block(struct replica *r, const struct buffer *load, uint64_t offset, size_t len,
                           const uint8_t *next)
 {
@@ -44,8 +46,9 @@ static bool save_range(struct replica *r, const struct buffer *load, uint64_t of
     return has_saved;
 }
 
-/* Returns how much of the range one record may have. That is half of what the format allows, because FUSE would split the
- * write of a longer record in the middle of a sector, when a rewind copies it from memory that is not aligned. */
+/* Returns how many bytes of the range go into its first undo record. Records are limited to half of
+ * what the format allows: a rewind writes them from unaligned memory, and FUSE would split a longer
+ * write in the middle of a sector. */
 static size_t first_record_len(const struct replica *r, uint64_t offset, uint64_t len)
 {
     const size_t record_len = POINT_RECORD_SECTORS / 2 * r->cfg.sector_len;
@@ -111,9 +114,9 @@ static bool has_points(const struct replica *r)
     return r->cfg.points != NULL && point_log_points(r->cfg.points)->count > 0;
 }
 
-/* Loads what a write replaces, unless that is saved already or blank. A new record makes the write wait for a sync of
- * the points. A database's log would pay that at every commit, so the sectors ahead of a sequential write are saved
- * with it. */
+/* Reads the content that a write will replace, unless it is in the undo log already or is all
+ * zeros. For a sequential write, the sectors after it are read and saved too. Otherwise a
+ * database's log would wait for a sync of the undo log at every commit. */
 enum readiness points_prepare(struct replica *r, struct entry *e)
 {
     const uint64_t offset = e->message.at, end = offset + e->message.data.len;
@@ -131,7 +134,8 @@ enum readiness points_prepare(struct replica *r, struct entry *e)
     return entry_load(r, e, offset, end + ahead - offset);
 }
 
-/* For a write that points_prepare() has just found ready. Returns false once the disk has failed. */
+/* Saves the content that a write replaces to the undo log. points_prepare() must just have returned
+ * READY for the write. Returns false once the disk has failed. */
 bool points_save(struct replica *r, const struct entry *e)
 {
     const struct slice data = e->message.data;

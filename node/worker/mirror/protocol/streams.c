@@ -6,10 +6,11 @@
 #include "node/worker/mirror/protocol/impl.h"
 
 #define FILL_BLOCKS 16
-#define ENDED_NS    NS_PER_S /* without a write */
+/* A run of sequential writes has ended after this long without a write. */
+#define ENDED_NS NS_PER_S
 
-/* A new stream replaces the one that ended first, or else the shortest. So scattered writes do
- * not displace a database's log. */
+/* Returns whether to evict stream `a` rather than `b` from the table. Ended streams go first,
+ * oldest first, and then the shortest. So scattered writes do not evict a database's log. */
 static bool is_worth_less(const struct replica *r, const struct write_stream *a,
                           const struct write_stream *b)
 {
@@ -39,8 +40,8 @@ uint64_t streams_follow(struct replica *r, uint64_t offset, size_t len)
     return 0;
 }
 
-/* After a new point, each stream's length starts at 0 again, and with it the amount that is
- * saved ahead. */
+/* Resets the length of each run of sequential writes after a new point. That length determines how
+ * much is saved to the undo log ahead of the run. */
 void streams_forget_lengths(struct replica *r)
 {
     for (size_t i = 0; i < ARRAY_LEN(r->streams.items); i++)
@@ -58,8 +59,8 @@ static void begin_fill(struct replica *r, struct write_stream *s)
         (void)load_range(r, POOL_BACKGROUND, &r->streams.fill, from, len);
 }
 
-/* Call it after the sync has been submitted, so that the sync does not wait for the zeros that
- * are written ahead. */
+/* Starts to write zeros ahead of a run of sequential writes that is synced in small steps. Call it
+ * after submitting a sync, so that the sync does not wait for those zeros. */
 void streams_sync_has_begun(struct replica *r)
 {
     for (size_t i = 0; i < ARRAY_LEN(r->streams.items); i++) {

@@ -39,7 +39,8 @@ bool substitutes_have_room_for_block(const struct replica *r)
     return r->substitutes.count + r->cfg.block_sectors <= SUBSTITUTE_BLOCKS * r->cfg.block_sectors;
 }
 
-/* Call it right after the sector was written. The next flush that is requested covers that write. */
+/* Keeps a repaired sector in memory until it has been read back from the disk. Call it right after
+ * the sector was written. The next flush that is requested covers that write. */
 void substitutes_add(struct replica *r, uint64_t offset, struct slice sector)
 {
     struct substitutes *all = &r->substitutes;
@@ -65,7 +66,8 @@ void substitutes_remove_refused(struct replica *r)
             remove_at(r, i);
 }
 
-/* Returns the content of a sector in the range that has a substitute, or NULL. */
+/* Returns the in-memory content of one repaired sector within the range, or NULL if there is
+ * none. */
 const uint8_t *substitutes_find(const struct replica *r, uint64_t offset, size_t len)
 {
     for (size_t i = 0; i < r->substitutes.count; i++)

@@ -118,8 +118,9 @@ struct api_backend {
     void (*leave)(void *ctx, enum api_leave how, api_done done, void *owner);
     /* ERR_UNAUTHENTICATED: a wrong key. NULL: nodes of this program never lock. */
     void (*unlock)(void *ctx, const char *key, api_done done, void *owner);
-    const struct history *(*history)(void *ctx);     /* the callback or its result may be NULL */
-    const struct readings *(*readings)(void *ctx);   /* the same */
+    /* Returns the manager's history of notices, or NULL. The callback may be NULL too. */
+    const struct history *(*history)(void *ctx);
+    const struct readings *(*readings)(void *ctx);   /* may be NULL, or return NULL */
     void (*backlog)(void *ctx, struct backlog *out); /* may be NULL */
     int (*draft_backup)(void *ctx, struct backup_draft *out, struct errmsg *why); /* manager */
     /* Changes `backup`. `advertise` may be NULL or "": chosen. */
@@ -180,7 +181,8 @@ struct api_config {
     struct runtime *runtime;    /* borrowed until api_close's on_closed; ready. NULL: none */
     struct local *local;        /* the same. NULL, for tests: the host's network stays untouched */
     struct api_backend backend; /* copied */
-    /* As catalog_ask() of node/daemon/catalog/catalog.h, on a manager. NULL: not supported. */
+    /* Lists or restores stack backups on a manager: see catalog_ask() in
+     * node/daemon/catalog/catalog.h. NULL if that is not supported. */
     void (*ask_catalog)(void *ctx, enum catalog_use use, const struct catalog_request *request,
                         const char *author, catalog_done done, void *owner);
     void *catalog_ctx;

@@ -1,5 +1,5 @@
-/* Starts and cancels the jobs on catalogs. The store says which jobs the leader must run, so a
- * job that is interrupted is started again. */
+/* Starts and cancels the jobs that read and write backup catalogs. The leader's jobs are derived
+ * from the store, so an interrupted job is started again. */
 #include "node/daemon/catalog/catalog.h"
 
 #include <errno.h>
@@ -16,7 +16,7 @@
 #include "runtime/host/tree.h"
 
 #define TEMPORARY_DIR   "catalog"
-#define LEADER_JOBS_MAX 4 /* each restic takes about 100 MB */
+#define LEADER_JOBS_MAX 4 /* each job runs restic, which needs about 100 MB of memory */
 #define JOBS_MAX        12
 
 static void job_free(struct catalog_job *j)
@@ -112,8 +112,8 @@ static struct catalog_order order_of(const struct store *s, const struct catalog
     return id_equal(&order.id, &j->id) ? order : (struct catalog_order){ 0 };
 }
 
-/* Allows the leader one job per repository, because removing old backups needs exclusive access
- * to the catalog. */
+/* Returns whether the leader may start another job. Only one of its jobs runs per repository,
+ * because removing old backups needs exclusive access to the catalog. */
 static bool may_start(const struct catalog *c, const struct store *s, struct catalog_order order)
 {
     LIST_EACH (link, &c->jobs) {

@@ -1,6 +1,8 @@
-/* node/daemon/catalog/catalog.h - Reads and writes the catalogs of stacks' backups on a manager: docs/formats/stack-backups.md.
+/* node/daemon/catalog/catalog.h - Reads and writes catalogs on a manager. A catalog is the restic
+ * repository that holds the manifests of stack backups: docs/formats/stack-backups.md.
  *
- * The leader does the jobs that node/manager/control/stacks/backups orders. Any manager lists and restores for a client. */
+ * The leader runs the jobs that node/manager/control/stacks/backups requests. Any manager can list
+ * and restore backups for a client. */
 #ifndef NODE_DAEMON_CATALOG_CATALOG_H
 #define NODE_DAEMON_CATALOG_CATALOG_H
 

@@ -52,7 +52,8 @@ static void on_deadline(uv_timer_t *timer)
     q->ops->close(q->process);
 }
 
-/* Returns the proxy's newest running task, which an update would replace last, or NULL. */
+/* Returns the HTTPS proxy's newest running task, or NULL. The newest is chosen because a rolling
+ * update would replace it last. */
 static const struct task *choose_task(const struct store *s)
 {
     const struct object *proxy = store_find_name(s, OBJECT_SERVICE, HTTPS_PROXY);

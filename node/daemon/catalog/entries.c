@@ -1,4 +1,4 @@
-/* Reads the backups of stacks from the tags of a catalog. */
+/* Derives the list of stack backups from the tags on a catalog's restic snapshots. */
 #include "node/daemon/catalog/entries.h"
 
 #include <errno.h>
@@ -159,9 +159,9 @@ void entries_expire_images(struct backup_history *catalog, const struct id *clus
     }
 }
 
-/* A volume's snapshot that the catalog does not list expires only if it follows a listed one,
- * because it then belongs to a failed backup. An earlier snapshot may be all that is left after
- * the loss of a catalog. */
+/* A volume snapshot whose backup is not in the catalog expires only if an older snapshot's backup
+ * is: the newer snapshot is then left from a failed backup. Snapshots before the first cataloged
+ * one stay, because they may be all that remains after a catalog was lost. */
 void entries_expire_parts(struct backup_history *volume, const struct backup_history *catalog,
                           const struct id *cluster)
 {

@@ -10,7 +10,7 @@
 #define TAG_IMAGES "images-" /* on a snapshot of images: a hash of their digests */
 #define TAG_USES   "uses-"   /* on a backup: the ID of the snapshot with its images */
 
-/* Borrows the last snapshot that has the tag; NULL: none. */
+/* Returns the last snapshot with the tag `prefix` + `value`, or NULL. The result is borrowed. */
 const struct snapshot_record *entries_find(const struct backup_history *h, const char *prefix,
                                            const char *value);
 
@@ -23,8 +23,9 @@ NODISCARD int entries_list(const struct backup_history *catalog, const char *sta
 NODISCARD int entries_choose(const struct catalog_row_list *all, const struct catalog_request *r,
                              wall_ns now, const struct catalog_row **out, struct errmsg *why);
 
-/* Returns when another cluster last backed up the stack of `chosen`, or 0 if none did in the
- * week before `chosen`. One of the two clusters may be left over from practising a restore. */
+/* Detects two clusters that back up the same stack, as can happen after a practice restore. Returns
+ * the time of the last backup by a cluster other than the one that made `chosen`, or 0 if there was
+ * none in the week before `chosen`. */
 wall_ns entries_other_cluster(const struct backup_history *catalog,
                               const struct catalog_row *chosen);
 

@@ -1,5 +1,6 @@
-/* Saves and restores the images of a stack that no registry has. They are one archive in a snapshot of their own, which
- * all backups with the same images share. The archive has no names, so that loading it moves no tag. */
+/* Saves and restores a stack's images that are in no registry. They are stored as one archive in a
+ * separate snapshot, which is shared by all backups with the same images. The archive contains no
+ * image names, so that loading it cannot move an existing tag. */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -101,8 +102,8 @@ static int read_index(struct image_call *c)
     return rc;
 }
 
-/* Fetches the image to this node, records its digest, and appends its name for
- * runtime_image_save(). */
+/* Prepares an image for the backup: fetches it to this node, records its digest, and appends its
+ * name to `names`, the list for runtime_image_save(). */
 static int describe(struct catalog_job *j, struct catalog_image *image, struct str_list *names)
 {
     struct image_call c = { .bg = &j->bg, .image = image, .name = image->reference };
@@ -280,8 +281,9 @@ static int restore_image(struct catalog_job *j, struct catalog_image *image)
                   : 0;
 }
 
-/* A trial downloads the archive but does not load it: the cluster has the images already, and no
- * admin has chosen to trust those in the repository. */
+/* Loads the backup's images that this node lacks. A trial restore downloads the archive but does
+ * not load it: the cluster has the images already, and no admin has chosen to trust those in the
+ * repository. */
 int catalog_restore_images(struct catalog_job *j)
 {
     const struct catalog_image_list *all = &j->manifest.images;

@@ -1,4 +1,5 @@
-/* Gives a job its directories and its repository, lets it change the cluster, and stores its result. */
+/* Implements what all catalog jobs need: temporary directories, opening the repository, proposing
+ * changes to the cluster, and storing the result. */
 #include "node/daemon/catalog/job.h"
 
 #include <errno.h>
@@ -130,8 +131,8 @@ struct outcome {
     struct errmsg error;
 };
 
-/* Stores the job's result in the stack. An error gets the node's name as a prefix, by which
- * backup_error_outline() recognizes text to hide. */
+/* Stores the job's result in the stack. An error is prefixed with "node NAME:", which tells
+ * backup_error_outline() that the details after it must be hidden. */
 static int store_outcome(struct admit *a, void *outcome)
 {
     const struct outcome *o = outcome;

@@ -37,9 +37,9 @@ struct catalog_job {
 
     /* Only in a job of the leader */
     enum catalog_work work;
-    struct stack_backups record; /* a copy of the stack's record, from the job's start */
+    struct stack_backups record; /* the stack's backup state when the job started */
     char snapshot[65];           /* the ID of the backup that the job has saved */
-    struct errmsg shortfall;     /* what that backup lacks */
+    struct errmsg shortfall;     /* what is missing from the saved backup, or "" */
 };
 
 static inline struct catalog_job *job_of(struct background_job *bg)
@@ -49,8 +49,8 @@ static inline struct catalog_job *job_of(struct background_job *bg)
 
 /* --- job.c */
 
-/* Returns the manager, for a function that background_job_call() runs on the loop. If the job
- * cannot continue, it completes that call with an error and returns NULL. */
+/* Returns this node's manager. Call it only from a function that background_job_call() runs on the
+ * event loop. If the job cannot continue, fails that call and returns NULL. */
 struct manager *job_manager(struct background_job *bg);
 
 /* Runs `decide` on the loop and proposes the changes that it appends. Repeats both after a
@@ -58,7 +58,8 @@ struct manager *job_manager(struct background_job *bg);
 NODISCARD int job_propose(struct catalog_job *j, int (*decide)(struct admit *a, void *arg),
                           void *arg);
 
-/* `name` is a volume or CATALOG_NAME. The caller must call restic_close(), also after an error. */
+/* Opens the restic repository of the volume `name`, or the catalog's if `name` is CATALOG_NAME. The
+ * caller must call restic_close(), also after an error. */
 NODISCARD int job_open_repository(struct catalog_job *j, const char *name, struct restic *out);
 
 /* Lists the catalog's snapshots into *h, which must be zeroed or hold an earlier list. */
@@ -75,7 +76,8 @@ int catalog_restore(struct catalog_job *j);
 
 /* --- images.c and certificates.c. What cannot be saved is noted in `shortfall`. */
 
-/* `h` has the catalog's snapshots, and is updated if this function adds one. */
+/* Saves the manifest's images in the catalog. `h` lists the catalog's snapshots, and is updated if
+ * this function adds one. */
 NODISCARD int catalog_save_images(struct catalog_job *j, struct backup_history *h);
 NODISCARD int catalog_restore_images(struct catalog_job *j);
 NODISCARD int catalog_read_certificates(struct catalog_job *j);

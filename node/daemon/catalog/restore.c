@@ -29,7 +29,7 @@ static int read_rows(struct catalog_job *j, const char *stack, struct backup_his
     else if (rc == 0)
         rc = entries_list(h, stack, &j->answer.backups);
     return rc < 0 ? ERR_INVALID
-                  : 0; /* a client would take ERR_FORBIDDEN to be about its own access */
+                  : 0; /* never ERR_FORBIDDEN, which a client would blame on its own role */
 }
 
 int catalog_list(struct catalog_job *j)

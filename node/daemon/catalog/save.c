@@ -58,7 +58,8 @@ int catalog_test_keys(struct catalog_job *j)
     if (rc == -EBUSY) /* a previous leader may have left a stale lock */
         rc = 0;
     if (rc == ERR_NOT_FOUND && !has_backups && (rc = restic_init(&j->restic)) == 0)
-        return RESTIC_LOOK(&j->restic, "cat", "config"); /* the keys may lack the right to list */
+        /* Read it back: the keys may allow writing but not listing. */
+        return RESTIC_LOOK(&j->restic, "cat", "config");
     if (rc == ERR_FORBIDDEN && j->record.settings == NULL &&
         strstr(j->bg.errmsg.text, "wrong password") != NULL)
         return errmsg_prefix(&j->bg.errmsg, rc,
@@ -151,11 +152,11 @@ static bool is_of_stack(const struct snapshot_record *s, const struct catalog_jo
     return strcmp(snapshot_tag(s, TAG_STACK), j->manifest.stack) == 0;
 }
 
-/* Marks the stack's backups that the retention rules do not keep. Only backups older than the
- * new one can expire, and the last that has passed a trial never does. */
+/* Marks as expired the stack's backups that the retention rules do not keep. Only backups older
+ * than the one just saved can expire. The last backup that passed a trial restore never expires. */
 static int mark_expired(struct catalog_job *j, struct backup_history *catalog, wall_ns saved_at)
 {
-    /* Its items are borrowed from `catalog`. */
+    /* This stack's snapshots, as shallow copies of those in `catalog`. */
     struct backup_history own = { .listed_at = catalog->listed_at };
     struct snapshot_record *added;
     int rc = 0;

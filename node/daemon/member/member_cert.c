@@ -70,7 +70,8 @@ static void take(struct member *m, const struct cert *cert, const struct trust *
     saver_request(m, SAVE_WITH_IDENTITY);
 }
 
-/* With new roots, the links check their peers again, and send the roots to nodes that join or renew. */
+/* Passes the saved identity to the links. If the root CA keys have changed, the links verify their
+ * peers again, and send the new roots to nodes that join or renew a certificate. */
 void cert_on_saved(struct member *m, int err)
 {
     const struct cert *cert = &m->identity.cert;

@@ -85,8 +85,8 @@ struct own_volumes {
     struct volume_call *listing, *measuring; /* in progress; NULL: none */
     struct str_map put_away; /* names that commands remove, until a listing has followed them */
     mono_ns measure_at;
-    /* There may be pending copies. Once false, this stays false: no new ones appear while the
-     * node is a member. */
+    /* Whether the disk may hold pending volume copies: see copier_list_pending(). Once false, this
+     * stays false, because no new ones appear while the node is a member. */
     bool may_have_pending;
     bool is_open, is_outdated;
 };
@@ -102,13 +102,13 @@ struct own_images {
 /* member_observed.c */
 struct observations {
     struct omap ways;    /* manager's ID -> struct way_to_manager */
-    struct omap sources; /* by name */
+    struct omap sources; /* name -> struct watched_source */
     bool is_of_manager;  /* this node was a manager when `ways` was recorded */
 };
 
 /* member_last_copies.c: the nodes that this leader has lately allowed to leave */
 struct permitted_leaves {
-    struct id nodes[64]; /* the newest replaces the oldest */
+    struct id nodes[64]; /* a ring buffer */
     size_t count;
     mono_ns until;
 };
@@ -121,7 +121,7 @@ struct saver {
     void (*then)(struct member *m);
     uv_work_t work;
 
-    /* While a save runs: */
+    /* The state of the running save: */
     uv_mutex_t mutex; /* guards the rest */
     struct member_file file;
     struct identity identity; /* without the keys */
@@ -137,7 +137,8 @@ struct member {
     struct identity identity;
     struct member_file file;
     struct saver saver;
-    bool has_unused_cert; /* `identity` has a new certificate, which is being saved */
+    /* `identity` has a new certificate, which is not used until it has been saved. */
+    bool has_unused_cert;
     uint8_t data_key[DATA_KEY_LEN];
     uint8_t unlock_key[UNLOCK_KEY_LEN]; /* what encrypts the keys on disk, while autolock is on */
     bool has_unlock_key;
@@ -273,11 +274,12 @@ void volumes_close(struct member *m);
 
 /* member_own_images.c: keeps m->description.images up to date, and fetches m->record.kept_images. */
 void own_images_open(struct member *m);
-void own_images_turn(struct member *m); /* at each tick, and after a new record */
+void own_images_turn(struct member *m); /* call at each tick, and when m->record changes */
 void own_images_on_registry_answer(void *member, const char *image);
 void own_images_close(struct member *m);
 
-/* member_last_copies.c: the leader's answer to a worker that is about to leave */
+/* member_last_copies.c: on the leader, lists the volumes and images whose last copy is on `node`, a
+ * worker that is about to leave. */
 NODISCARD int member_list_last_copies(void *member, const struct id *node, struct peer_text *out);
 
 /* member_problems.c */
@@ -286,7 +288,7 @@ void problems_tick(struct member *m);
 void problems_close(struct member *m);
 
 /* member_observed.c: keeps m->description.observed up to date. */
-void observed_update(struct member *m); /* m->record may have new managers or sources */
+void observed_update(struct member *m); /* call when m->record may have changed */
 void observed_tick(struct member *m);
 void observed_close(struct member *m);
 
@@ -313,7 +315,8 @@ void member_remove_dir(const struct member *m,
                        const char *name); /* with its contents, if it exists */
 void member_wipe(struct member *m); /* deletes the state of a cluster that the node has left */
 
-/* member_saver.c. Unlike member_save(), a request does not wait for the disk. */
+/* member_saver.c: saves the membership files in the background. Unlike member_save(),
+ * saver_request() does not wait for the disk. */
 void saver_request(struct member *m, enum save_scope scope);
 bool saver_is_busy(const struct member *m);
 /* Calls `then` once the saver is idle. */

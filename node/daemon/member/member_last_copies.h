@@ -5,7 +5,8 @@
 
 #include "node/daemon/member/member.h"
 
-/* As member_leave() with LEAVE_CAREFULLY.  ERR_IN_USE: the leader knows of a last copy */
+/* Leaves the cluster like member_leave() with LEAVE_CAREFULLY, but a worker asks the leader first.
+ * ERR_IN_USE: this node has the last copy of a volume or an image */
 void member_leave_unless_needed(struct member *m, member_done done, void *owner);
 
 #endif /* NODE_DAEMON_MEMBER_MEMBER_LAST_COPIES_H */

@@ -1,5 +1,10 @@
-/* node/daemon/member/member_observed.c - Keeps the part of this node's description that says what it could do after
- * the loss of another node: which managers it reaches directly, how far away they are, and which sources of services it has. */
+/* node/daemon/member/member_observed.c - Maintains the `observed` part of the description that this
+ * node reports to the managers. They use it to predict what would still work if another node
+ * failed.
+ *
+ * It lists the managers that this node reaches without a relay, and the round-trip times to
+ * managers. It also says which sources exist here. A source is something that a service needs from
+ * its host, such as the path of a bind mount. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,7 +24,8 @@
 /* How long to ignore the round trips of a new link, which is busy at first. */
 #define DISTANCE_SETTLES_NS (10 * NS_PER_S)
 #define PRESENT_EVERY_NS    timer_scaled(300 * NS_PER_S)
-/* A missing source is checked often, because the owner may be about to create it. */
+/* The interval between checks of a missing or empty source. It is short, because the user may be
+ * about to create the source. */
 #define ABSENT_EVERY_NS timer_scaled(10 * NS_PER_S)
 #define CHECK_HANGS_NS  (30 * NS_PER_S)
 #define CHECKS_PER_TICK 64
@@ -36,25 +42,26 @@ struct way_to_manager {
 };
 
 struct watched_source {
-    struct source_check *running, *ended; /* each may be NULL */
+    /* The check in progress and the last finished check; each may be NULL. */
+    struct source_check *running, *ended;
     mono_ns due_at, began_at;
     char name[];
 };
 
 /* --- Managers */
 
-/* Whether this link shows that the node could reach the manager after losing another node.
- * Managers dial each other, so either direction counts for them. A worker must dial a new leader
- * itself, so only outgoing links count, and the link to the current leader, which survives that
- * loss. */
+/* Whether this link proves that the node could still reach the manager after another node fails.
+ * Between managers any link does, because they dial each other. A worker must be able to dial a new
+ * leader itself, so its link must be outgoing. The exception is its link to the current leader,
+ * which stays open when another node fails. */
 static bool proves_direct_way(const struct member *m, const struct link_info *link)
 {
     return link->is_outgoing || m->observations.is_of_manager ||
            id_equal(&link->peer.node, &m->finder.target);
 }
 
-/* Each change of the description is a log entry, so a round trip is updated only when it has
- * changed by half. */
+/* Records a round-trip sample. The reported value is updated only when it is off by more than a
+ * factor of 1.5, because each change of the node's description costs a Raft log entry. */
 static void note_round_trip(struct way_to_manager *w, mono_ns round_trip, mono_ns now)
 {
     uint32_t ms;
@@ -92,7 +99,8 @@ static void try_way(struct member *m, const struct id *manager)
     if (link_get_info(m->links, manager, &link) < 0)
         link_wish(m->links, manager);
     else if (!link.is_relayed && link.streams == 0 && link.queued == 0)
-        /* Close the link as if it were idle, so that the next tick dials the manager. */
+        /* To test whether this node can dial the manager, close the unused link as an idle timeout
+         * would. The next tick then dials. */
         link_drop(m->links, manager, ERR_CLOSED);
 }
 

@@ -52,8 +52,8 @@ static bool lists(const struct member *m, uint64_t key)
     return node_image_find(&m->description.images, key) != NULL;
 }
 
-/* Whether the node lacks the image, or the tag that it must take over. An existing tag is never
- * moved, even if it names another image. */
+/* Whether this node lacks an image that the leader has told it to keep, or lacks the image's tag if
+ * `takes_tag` is set. A tag that names another image counts as present, so it is never moved. */
 static bool is_lacking(const struct member *m, const struct kept_image *kept)
 {
     return !lists(m, image_key(kept->reference)) ||
@@ -142,8 +142,9 @@ static void list(struct member *m)
 
 /* --- Fetching */
 
-/* A successful fetch also delays the next attempt, until the list shows the image. So nothing is
- * fetched in a tight loop. */
+/* Records an attempt to fetch an image, and delays the next attempt. Even a successful fetch counts
+ * as a failure until the image appears in a listing, so that no image is fetched in a tight
+ * loop. */
 static void note_attempt(struct member *m, const char *reference, int err, const char *message)
 {
     struct retry *retry =
@@ -186,8 +187,8 @@ static void on_tagged(void *owner, int err, const char *message,
     on_fetched(owner, err, message);
 }
 
-/* Tags the fetched image. Unlike a user's tag, this tag has no time, so it loses if another node
- * has the same tag on a different image. */
+/* Tags the fetched image. Unlike a tag set by a user, this one has no timestamp. So if another node
+ * has the same tag on a different image, that node's tag takes precedence. */
 static void tag(struct member *m, struct image_call *c)
 {
     const char *digest = strchr(c->reference, '@');
@@ -259,7 +260,7 @@ void own_images_on_registry_answer(void *member, const char *image)
         return;
     if (resolved->count == RESOLVED_MAX)
         memmove(resolved->items, resolved->items + 1, --resolved->count * sizeof(key));
-    /* On failure, the image is treated as one without a registry. */
+    /* If the key cannot be added, the image is just treated as being in no registry. */
     IGNORE(image_keys_add(resolved, key));
     m->own_images.is_outdated = true;
     own_images_turn(m);

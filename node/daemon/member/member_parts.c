@@ -438,8 +438,8 @@ int member_describe(const struct member *m, struct node_description *out)
     return rc < 0 ? rc : member_describe_claims(m, out);
 }
 
-/* Reports at once instead of at the next tick, because a drain may directly follow the creation
- * of a service. */
+/* Reports this node's images to the managers without waiting for the next tick. The node may be
+ * drained right after a service is created, and the managers must know its images by then. */
 static void report_images(void *ctx)
 {
     own_images_turn(ctx);
@@ -468,8 +468,8 @@ int member_activate(struct member *m)
     int rc = member_describe(m, &m->description);
 
     memcpy(m->description.issuer, m->identity.cert.issuer, CLUSTER_KEY_LEN);
-    /* List the pending copies now: after `init`, a deploy may come before the first volume
-     * listing. */
+    /* List the pending volume copies on this disk now, because a deploy right after `init` may come
+     * before the first regular listing of volumes. */
     if (rc == 0)
         rc = copier_list_pending(NULL, m->cfg.options->state_dir, &m->description.volumes.pending);
     if (rc == 0)

@@ -125,8 +125,8 @@ static int demote_others(struct member *m, struct transaction *t)
     return rc;
 }
 
-/* Marks all mirrored volumes as in doubt, because this manager may have missed the last changes
- * of their in-sync lists. */
+/* Marks every mirrored volume as in doubt. This manager may have missed the last changes to the
+ * cluster's state, so its record of which copies are in sync may be outdated. */
 static int doubt_mirrors(struct member *m, struct transaction *t)
 {
     struct store_iter it;

@@ -89,7 +89,7 @@ void role_on_removed(void *ctx)
     log_info("member", "demoted to worker");
     m->removed_raft_id = m->file.raft_id;
     m->file.raft_id = 0;
-    /* The manager's files are deleted when it has stopped, so the new role must be on disk first. */
+    /* Save the new role before stopping the manager, because stopping it deletes its files. */
     m->closing_manager = true;
     saver_request(m, SAVE_WITH_IDENTITY);
     saver_then(m, member_stop_manager);

@@ -1,11 +1,12 @@
-/* node/daemon/member/member_saver.c - Saves the file "member", and this node's certificate and roots, on a
- * thread. These change in a running cluster without any command to this node, and its loop must keep answering
- * gossip while its disk pauses.
+/* node/daemon/member/member_saver.c - Saves the file "member", and this node's certificate and root
+ * CA keys, on a worker thread. They can change at any time in a running cluster, and the event loop
+ * must keep answering gossip even if the disk stalls.
  *
- * One save runs at a time, from a copy of the state. Requests that arrive meanwhile share the next save.
+ * One save runs at a time, from a copy of the state. Requests that arrive meanwhile share the next
+ * save.
  *
- * Invariant: no file goes back to an earlier state. So code that writes these files on the loop first calls
- * saver_finish(). */
+ * Invariant: no file goes back to an earlier state. So code that writes these files on the loop
+ * first calls saver_finish(). */
 #include "base/check.h"
 #include "base/err.h"
 #include "base/log.h"
@@ -61,7 +62,8 @@ static void on_written(uv_work_t *work, UNUSED int status)
     s->running = SAVE_NOTHING;
     if (s->err < 0)
         log_warn("member", "cannot save this node's record of the cluster: %s", err_text(s->err));
-    /* A certificate is put to use only after the last save, because it may have changed again meanwhile. */
+    /* If another save was requested meanwhile, run it before the callbacks. The certificate may
+     * have changed again, and must be on disk before it is used. */
     if (s->due != SAVE_NOTHING) {
         s->due = MAX(s->due, saved);
         start(m);

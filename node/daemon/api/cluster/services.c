@@ -226,9 +226,10 @@ void handle_service_inspect(struct request *r)
     reply_json(r, MHD_HTTP_OK, request_shown(r, &service_type, json));
 }
 
-/* Keeps `docker stack deploy` from dropping the labels that come from `x-shoal`, such as
- * `survive`: it ignores that section. It is told apart from `docker service update` by the
- * missing parameter registryAuthFrom. */
+/* Keeps the labels that come from a Compose file's `x-shoal` section, such as `survive`, when
+ * `docker stack deploy` updates a service. Docker ignores that section, and would drop them.
+ * Requests from `docker service update` are left alone; they are recognized by the query parameter
+ * registryAuthFrom, which `docker stack deploy` does not send. */
 static int keep_key_from_docker(struct request *r, const struct service *s,
                                 struct service_spec *spec)
 {

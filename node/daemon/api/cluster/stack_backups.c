@@ -33,7 +33,8 @@ static void on_answer(void *request, int err, const char *why, const struct cata
     reply_result_json(request, err, why, MHD_HTTP_OK, json);
 }
 
-/* The job continues if the client disconnects. */
+/* Starts a job that lists or restores backups, and replies with its result. The job continues if
+ * the client disconnects. */
 static void ask(struct request *r, enum catalog_use use)
 {
     const struct api_config *cfg = &r->api->cfg;

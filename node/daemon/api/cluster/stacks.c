@@ -202,10 +202,10 @@ static bool reset_warnings(struct request *r)
     return true;
 }
 
-/* Preserves the `survive` setting when an old Shoal client deploys. Clients before 0.14.0 ignore
- * that key, and their request looks like that of 0.14.0 for a file without it. Rollbacks are
- * exempt because their specs come from a revision, and other programs because they write their
- * own specs. */
+/* Keeps the `survive` label and the backup labels when an old Shoal client deploys: see
+ * stack_keep_key(). Clients before 0.14.0 ignore `survive`, and their requests look the same as a
+ * 0.14.0 request for a file without it. Rollbacks are exempt because their specs come from a
+ * revision. Clients other than Shoal are exempt because they write their own specs. */
 static int keep_key(struct request *r, struct stack_request *request)
 {
     struct str_list texts = { 0 };

@@ -32,7 +32,8 @@ struct pin {
     size_t platform_count;
     char names[PLATFORMS_MAX][2][33]; /* architecture and os, for `platforms` */
     char image[256];                  /* the name being resolved, for a warning */
-    unsigned next_described; /* the next container whose image is asked for its declared volumes */
+    /* Index of the next container whose image's declared volumes must be looked up. */
+    unsigned next_described;
     /* The volume paths that each container's image declares: NUL-terminated strings, ended by
      * "". */
     char volumes[TASK_CONTAINERS_MAX][VOLUMES_LEN_MAX];
@@ -334,7 +335,7 @@ static bool has_image(const struct service *s, const char *image)
 
     if (s->spec.task.container == NULL)
         return false;
-    /* After an error there are no sidecars. */
+    /* On an error the list is empty, so only the main container's image is compared. */
     IGNORE(sidecars_read(&s->spec.task, &sidecars, &(struct errmsg){ "" }));
     for (unsigned i = 0; i <= sidecars.count && !is_found; i++)
         is_found = strcmp(image_of(&s->spec.task, &sidecars, i), image) == 0;
@@ -384,8 +385,9 @@ static int name_volumes(struct request *r, const struct pin *p, const struct ser
     return rc;
 }
 
-/* Looks up the volumes that the spec's pinned images declare, and names them. The result means
- * the same as that of advance(). */
+/* For a service with Compose semantics, looks up the volumes that its images declare, and gives
+ * them names. Returns false if the request has been answered, or if its handler will be called
+ * again after a lookup. */
 static bool keep_volumes(struct request *r, struct pin *p, const struct service *now,
                          struct service_spec *spec)
 {

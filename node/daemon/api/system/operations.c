@@ -1,7 +1,7 @@
 /* node/daemon/api/system/operations.c - Serves the routes below /operations.
  *
- * An operation that is not known is answered with the state "unknown", because a client takes 404 to mean
- * a manager without these routes. */
+ * A request for an unknown operation gets the state "unknown" instead of a 404, because clients
+ * take a 404 to mean that the manager does not have these routes. */
 #include "node/daemon/api/system/operations.h"
 
 #include "base/sys/clock.h"

@@ -26,7 +26,7 @@ struct cloning {
     struct clone_answer *answer;
 };
 
-/* A failed clone may be replaced, unless a user has repaired it since. */
+/* The name of a failed clone may be reused, unless a user has repaired that stack since. */
 int check_stack_is_new(struct admit *a, const char *name)
 {
     const struct stack *st = stack_named(a->store, name);
@@ -67,13 +67,13 @@ static int choose_networks(struct cloning *k)
 
 /* --- Secrets and configs */
 
-/* Copies a secret or config. The copy belongs to the clone, and is removed with it. A failed
- * clone may have left it already. */
+/* Copies the secret or config `kept` under the name `name`. The copy belongs to the clone, and is
+ * removed with it. It may exist already, left by an earlier attempt that failed. */
 static int copy_data(struct cloning *k, unsigned kind, const struct object *kept, char *name)
 {
     const struct object *left = store_find_name(k->a->store, kind, name);
     struct str_map_item label = { unconst(STACK_LABEL), unconst(k->names.to) };
-    struct secret_spec secret; /* both borrow */
+    struct secret_spec secret; /* `secret` and `config` borrow their contents */
     struct config_spec config;
     struct id id;
 
@@ -95,8 +95,9 @@ static int copy_data(struct cloning *k, unsigned kind, const struct object *kept
     return admit_data_create(k->a, kind, &config, &id);
 }
 
-/* Chooses the clone's secret or config. One that was removed with the stack wins over a newer
- * one of that name, whose password may not fit the data. */
+/* Chooses which secret or config the clone uses for *name. If the original was removed with its
+ * stack, the clone gets a copy of it, even if a newer object has the same name: a newer password
+ * may not match the cloned data. */
 static int choose_data(struct cloning *k, const char *service, unsigned kind, char **name)
 {
     const struct object *live = store_find_name(k->a->store, kind, *name),
@@ -143,9 +144,9 @@ static bool has_failed_before(const struct store *s, const char *stack)
     return false;
 }
 
-/* Warns about a volume that the clone does not copy. Fails if the new name is taken, because the
- * clone would get an earlier stack's data. Volumes that the tasks of a failed clone have created
- * are exempt, so that they do not block the next attempt. */
+/* Warns that the clone does not copy volume `v`. Fails if a volume called `name` exists already,
+ * because the clone would then mount an earlier stack's data. A volume left by a failed attempt at
+ * this clone is accepted, so that it does not block the next attempt. */
 static int add_uncopied(const struct cloning *k, const struct volume *v, const char *name,
                         const char *reason)
 {
@@ -256,7 +257,9 @@ int admit_stack_clone(struct admit *a, const char *name, const struct clone_requ
     int rc;
 
     *out = (struct clone_answer){ .revision = repeated == NULL ? 0 : repeated->number };
-    if (repeated != NULL) /* a transaction cannot be empty */
+    /* A retry of a request that has already begun the clone has nothing to change. Write the stack
+     * back unchanged, because a transaction must not be empty. */
+    if (repeated != NULL)
         return history_write(a, stored, stored);
     if (check_managers_have(a, CAPABILITY_PINS, "clones of stacks") < 0)
         return ERR_UNSUPPORTED;

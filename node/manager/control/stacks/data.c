@@ -90,7 +90,8 @@ static int rank_of(int result)
     return result == 1 ? 0 : result == 0 ? 1 : result == ERR_UNAVAILABLE ? 2 : 3;
 }
 
-/* Returns the worst result of any volume, which `why` describes. */
+/* Advances each volume in the current phase. Returns the worst result, and describes it in `why`: 1
+ * if all are done, 0 if one is in progress, ERR_UNAVAILABLE if one is blocked, or another error. */
 static int advance_volumes(struct plan *p, struct stack *st, struct errmsg *why)
 {
     static const char *const verbs[] = { [DATA_CHECKING] = "checking the point of",
@@ -183,7 +184,8 @@ int data_advance(struct admit *a, struct stack *st, wall_ns listens_since, struc
         return errmsg_set(why, -ECANCELED, WAS_CANCELLED);
     admit_plan_begin(a, &p);
     rc = advance_volumes(&p, st, why);
-    /* An obstacle for one volume does not keep the others from being fetched. */
+    /* When fetching, keep the planned changes even if one volume is blocked, so that the other
+     * volumes make progress. */
     if (admit_plan_end(a, &p, d->phase == DATA_FETCHING && rc == ERR_UNAVAILABLE ? 0 : rc) ==
         -ENOMEM)
         return -ENOMEM;
@@ -241,8 +243,8 @@ static int pin_all(struct admit *a, struct plan *p, struct stack *st,
 
         if (rc == 0)
             rc = pin_request(p, kept, &d->id, a->err);
-        /* Return ERR_INVALID instead of a conflict, which a client would take for a concurrent
-         * deploy, and retry. */
+        /* Always report ERR_INVALID. A client would mistake ERR_CONFLICT for a concurrent deploy,
+         * and retry. */
         if (rc < 0)
             return rc == -ENOMEM
                        ? rc
@@ -280,7 +282,8 @@ int data_begin_clone(struct admit *a, struct stack *st, const struct clone_sourc
         str_set(source->fetch != NULL ? &history_last(st)->backup_of : &history_last(st)->clone_of,
                 source->stack);
 
-    /* The services of a failed clone would keep its volumes and networks in use. */
+    /* If this deploy replaces a failed clone, remove that clone's services and create them again.
+     * Otherwise they would keep its volumes and networks in use. */
     for (size_t i = 0; rc == 0 && i < d->steps.count; i++) {
         if (!d->steps.items[i].is_new)
             rc = str_list_append(&d->removals, d->steps.items[i].name);

@@ -156,9 +156,10 @@ static void give_up_if_hopeless(const struct run *r, const struct stack_step *s,
     news->message = text->text;
 }
 
-/* If the service `failed` follows a tag and has failed only because a node could not fetch the new
- * image, the image is not at fault. All services of the stack then try it again later, instead of
- * rejecting it. The update of `failed` may have postponed the image already. */
+/* Handles a failed automatic update to a tag's new image. If the service `failed` has failed only
+ * because a node could not fetch the image, the image is not at fault, so the stack's services
+ * retry it later instead of rejecting it. A nonzero `retry_at` means that the service's own update
+ * has already postponed the image. */
 static int postpone_image(struct run *r, const struct service *failed)
 {
     struct store_iter it;
@@ -240,7 +241,8 @@ static int conclude(struct run *r)
 
 /* --- Data */
 
-/* Gives the services that have failed on the newer data a second attempt on the rewound data. */
+/* After a rollback has rewound the volumes, retries the services that failed before the rewind.
+ * They may have failed only because the data was too new for them. */
 static int repeat_failed_steps(struct run *r)
 {
     struct stack_deploy *d = &r->st.deploy;

@@ -9,8 +9,8 @@
 
 /* --- Ends */
 
-/* Ends the deploy and leaves the services as they are. The hash of their specs shows later whether
- * a user has changed them since the failure. */
+/* Ends the deploy as failed, and leaves the services as they are. Stores a hash of their specs, to
+ * detect later whether a user has changed them since the failure. */
 static int end_failed(struct run *r, const char *reason)
 {
     struct stack_content live;
@@ -29,7 +29,8 @@ static int end_undone(struct run *r)
     return rc < 0 ? rc : history_end(&r->st, OUTCOME_ROLLED_BACK, r->st.deploy.failure, r->a->wall);
 }
 
-/* Returns the warning of the first changed service whose update succeeded with a warning, or "". */
+/* Returns the warning for a successful deploy, or "". It says that the data was rewound too early,
+ * or repeats the first warning from the update of a changed service. */
 static struct errmsg warning_of(const struct run *r)
 {
     struct errmsg warning = { "" };
@@ -53,7 +54,8 @@ static struct errmsg warning_of(const struct run *r)
     return warning;
 }
 
-/* Returns whether the deploy has left the services as the good revision has them. */
+/* Returns whether the deploy has changed no service, and the specs still equal those of the last
+ * successful revision. */
 static bool has_changed_nothing(const struct run *r, const struct stack_content *live)
 {
     for (size_t i = 0; i < r->st.deploy.steps.count; i++)
@@ -89,9 +91,10 @@ static int end_done(struct run *r)
     last->content = (struct id){ "" };
     if (rc == 0)
         rc = content_store(r->a, &live, &last->content);
-    /* A rollback to the good revision itself only repairs a failed deploy, and a deploy without
-     * changes only protects volumes. In both cases `previous` stays as it is, so that a later
-     * rollback still returns to the revision before the good one. */
+    /* Update `previous`, the default target of a rollback, except in two cases. A rollback to the
+     * good revision only repairs a failed deploy, and a deploy without changes only sets up copies
+     * of volumes. After either, a rollback must still return to the revision before the good
+     * one. */
     if (last->cause == STACK_ROLLBACK ? last->source != r->st.good || r->st.good == 0
                                       : !has_changed_nothing(r, &live))
         r->st.previous =
@@ -111,8 +114,8 @@ int deploy_end(struct run *r)
     struct stack_deploy *d = &r->st.deploy;
     int rc;
 
-    /* A rollback rewinds the data even if its services have failed, because the older services
-     * may have failed only on the newer data. */
+    /* In a rollback with data, rewind the volumes next. Do so even if services have failed, because
+     * their older versions may just be unable to use the newer data. */
     if (d->data.phase == DATA_PINNED) {
         d->data.phase = DATA_DUE;
         history_last(&r->st)->state = OUTCOME_IN_PROGRESS;
@@ -149,7 +152,7 @@ static bool may_undo(const struct stack_deploy *d, const struct stack_step *fail
             (failed->is_changed && failed->revision == 0));
 }
 
-/* Begins the return to the good revision. */
+/* Begins to undo a failed deploy, by returning the services to the last successful revision. */
 static int undo(struct run *r)
 {
     struct stack_deploy *d = &r->st.deploy;
@@ -175,7 +178,8 @@ int deploy_fail(struct run *r, struct stack_step *s, const char *text)
     int rc = note_failure(r, text);
 
     s->state = STEP_FAILED;
-    /* A restore has nothing to fall back to, so it continues with the other services. */
+    /* An undo, a rollback or a restore from a backup (except a trial) has nothing to fall back to,
+     * so it continues with the other services. */
     if (rc < 0 || restores(r) || (stack_is_being_restored(&r->st) && !stack_is_trial(&r->st)))
         return rc;
     return may_undo(d, s) ? undo(r) : end_failed(r, d->failure);

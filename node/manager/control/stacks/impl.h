@@ -11,10 +11,11 @@
 /* --- request.c */
 
 NODISCARD int check_stack_name(struct admit *a, const char *name);
-/* The revision that a request with this token has begun; NULL: none. `st` may be NULL. */
+/* Returns the revision begun by an earlier request with this idempotency token, or NULL. `st` may
+ * be NULL. */
 const struct stack_revision *request_find_token(const struct stack *st, const char *token);
 
-/* What a clone or a restore has besides its request. It borrows everything. */
+/* Where a clone or a restore gets the data of its volumes. All pointers are borrowed. */
 struct clone_source {
     const char *stack;
     struct rewind_target_list points;
@@ -35,20 +36,21 @@ NODISCARD int check_stack_is_new(struct admit *a, const char *name);
 
 /* --- data.c: the part of a rollback or clone that concerns volumes */
 
-/* The next two functions pin the points for the revision that has just been added. */
+/* These two functions begin the work on volumes for the revision that has just been added. They pin
+ * the points (past states of volumes) that it needs, which keeps them from being deleted. */
 NODISCARD int data_begin_rollback(struct admit *a, struct stack *st,
                                   const struct rewind_target_list *points);
 NODISCARD int data_begin_clone(struct admit *a, struct stack *st,
                                const struct clone_source *source);
 
-/* Whether the services have to wait for data_advance(). */
+/* Whether the deploy must call data_advance() next, instead of working on its services. */
 bool data_has_turn(const struct stack_deploy *d);
 /* Appends the next changes of volumes and networks, and may enter the next phase. `why` says what
  * the deploy waits for. Any error but -ENOMEM means that the phase has failed and nothing was
  * appended. */
 NODISCARD int data_advance(struct admit *a, struct stack *st, wall_ns listens_since,
                            struct errmsg *why);
-/* Appends the changes that release the pins and copies that no deploy needs. */
+/* Appends changes that unpin points and release volume copies once no deploy needs them. */
 NODISCARD int data_release(struct admit *a);
 
 /* --- past.c: the services that a stack had at a time, also after its removal */
@@ -58,10 +60,11 @@ NODISCARD int data_release(struct admit *a);
  * caller owns *out, also after an error. */
 NODISCARD int past_read(const struct store *s, const char *stack, wall_ns time,
                         struct stack_content *out, struct str_list *warnings);
-/* Call when a stack is removed. Returns 1 if it has appended a record that keeps the contents of
- * the stack's revisions for later clones. */
+/* Saves the specs of a stack that is being removed, so that it can still be cloned. Returns 1 if it
+ * has appended such a record to the transaction. */
 NODISCARD int past_keep(struct admit *a, const struct stack *st);
-/* Appends the removal of one record of past_keep(), if no point needs it any more. */
+/* Removes at most one record made by past_keep(), once no volume has a point from which that stack
+ * could be cloned. */
 NODISCARD int past_sweep(struct admit *a);
 
 /* --- content.c */
@@ -73,7 +76,8 @@ NODISCARD int parts_add(struct stack_part_list *parts, unsigned kind, const char
 void parts_clear(struct stack_part_list *parts);
 const struct service *service_named(const struct store *s, const char *name);
 
-/* Of a revision; an empty one if there is none. Borrowed. */
+/* Returns the content (the specs) of revision `number`, or an empty content if there is none. The
+ * result is borrowed. */
 const struct stack_content *stack_content_of(const struct store *s, const struct stack *st,
                                              uint64_t number);
 const struct stack_service *content_find(const struct stack_content *c, const char *service);
@@ -83,11 +87,11 @@ bool stack_has_services(const struct store *s, const char *stack);
 /* Whether one of the content's services has used the volume. */
 bool content_has_used(const struct stack_content *c, const struct volume *v);
 
-/* A copy that refers to other objects by name, without what the managers choose. The caller owns *out,
- * also after an error. */
+/* Copies `spec`, referring to other objects by name instead of ID, and omitting the values that the
+ * managers choose. The caller owns *out, also after an error. */
 NODISCARD int spec_by_names(const struct store *s, const struct service_spec *spec,
                             struct service_spec *out);
-/* The way back, for secrets and configs.  ERR_NOT_FOUND */
+/* Resolves the names of the spec's secrets and configs to IDs.  ERR_NOT_FOUND */
 NODISCARD int spec_find_data(struct admit *a, struct service_spec *spec);
 
 /* The stack as the store has it, ordered as `order` (may be NULL), without the parts that were `created`
@@ -95,7 +99,7 @@ NODISCARD int spec_find_data(struct admit *a, struct service_spec *spec);
 NODISCARD int content_capture(const struct store *s, const struct stack *st,
                               const struct stack_service_list *order, struct stack_content *out);
 uint64_t content_hash(const struct stack_content *c); /* of its specs alone */
-/* Appends it under a new id.  ERR_TOO_LARGE, and nothing is appended */
+/* Appends the content to the transaction under a new ID.  ERR_TOO_LARGE: nothing is appended */
 NODISCARD int content_store(struct admit *a, const struct stack_content *c, struct id *out_id);
 
 /* --- history.c */
@@ -117,7 +121,8 @@ enum stack_aim {
     AIM_FINISH,  /* they may be a part of a failed deploy: they must work too */
     AIM_RESTORE, /* each has a spec, which it may have already */
 };
-/* Compares a service with a spec that refers to other objects by name. */
+/* Sets *out to whether the spec of `live` differs from `wanted`. `wanted` must refer to networks,
+ * secrets and configs by name, like the result of spec_by_names(). */
 NODISCARD int spec_differs(struct admit *a, const struct service *live,
                            const struct service_spec *wanted, bool *out);
 /* Replaces the steps and removals of st->deploy.  ERR_INVALID */
@@ -130,7 +135,8 @@ NODISCARD int deploy_prepare(struct admit *a, struct stack *st,
 const struct service *handover_holder(const struct store *s, const struct stack *st,
                                       const struct stack_content *wanted,
                                       const struct service_spec *spec);
-/* Updates the holder, only to take that away. Errors of admit_service_update() */
+/* Updates the service `holder` so that it gives up the ports and host names that `spec` needs.
+ * Errors are those of admit_service_update(). */
 NODISCARD int handover_release(struct admit *a, const struct service *holder,
                                const struct service_spec *spec);
 /* A service has given up one of its ports, and the leader has yet to take it back. */
@@ -138,8 +144,8 @@ bool handover_is_pending(const struct store *s, const struct service_spec *spec)
 
 /* --- order.c */
 
-/* Like steps_may_start(), but may stop waiting for the health of a dependency that only has to be
- * started: see order.c. */
+/* Returns whether the dependencies of step `s` allow it to start. Unlike steps_may_start(), it may
+ * give up waiting for a `service_started` dependency to become healthy: see order.c. */
 bool order_may_start(const struct admit *a, const struct stack_content *wanted,
                      const struct stack_step_list *steps, const struct stack_step *s);
 
@@ -165,11 +171,11 @@ NODISCARD int rehearse(struct admit *a, const char *stack, const struct stack_re
  * when all are done. The second also begins the wait, if a label asks for anything. */
 NODISCARD int protect_with_spec(struct admit *a, const struct service_spec *spec);
 NODISCARD int protect_begin(struct admit *a, struct stack *st);
-/* Requests a new point from each of the stack's volumes that keeps points. Returns 1 if there is
- * such a volume. */
+/* Asks the stack's volumes to record a point, a state that they can later be rewound to. Returns 1
+ * if any of them keeps points. */
 NODISCARD int protect_mark_point(struct admit *a, const char *stack, const struct point_mark *mark);
-/* Returns 1 while a holder has yet to confirm the deploy's point. Records in the revision which
- * volumes have missed the point. */
+/* Returns 1 while a volume's node has yet to confirm the point that protect_mark_point() has
+ * requested. Lists in the revision the volumes that failed to record the point. */
 NODISCARD int protect_await_point(const struct store *s, struct stack *st);
 /* Whether any volume of the stack has a write delay. */
 bool protect_has_write_delay(const struct store *s, const char *stack);

@@ -1,7 +1,9 @@
-/* Decides how long a service waits for a dependency that only has to run, as with Compose's `service_started`.
+/* Decides how long a service waits for a dependency that only has to run, as with Compose's
+ * `service_started`.
  *
- * It waits for the dependency's health at first, because many programs fail without it. But that health may need the
- * waiting service, so the wait has an end. */
+ * The service first waits for the dependency to become healthy, because many programs fail
+ * otherwise. But the dependency's health check may itself need the waiting service, so the wait has
+ * a time limit. */
 #include <string.h>
 
 #include "node/manager/control/stacks/impl.h"

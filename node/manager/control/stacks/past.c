@@ -46,7 +46,8 @@ static void add_state(struct states *all, wall_ns at, const struct stack_content
         all->items[all->count++] = (struct state){ at, c };
 }
 
-/* add_record() and add_revisions() add nothing if the record or the stack is NULL. */
+/* Adds to `all` the states saved in the record of a removed stack. `record` may be NULL, as may the
+ * stack in add_revisions(). */
 static void add_record(const struct store *s, const struct stack_content *record,
                        struct states *all)
 {
@@ -66,7 +67,8 @@ static void add_revisions(const struct store *s, const struct stack *st, struct 
                       stack_content_of(s, st, st->revisions.items[i].number));
 }
 
-/* `st` is NULL for a stack without a history. The caller owns *out, also after an error. */
+/* Reads the stack's current services into *out. `st` is NULL for a stack without a history. The
+ * caller owns *out, also after an error. */
 static int capture_present(const struct store *s, const char *name, const struct stack *st,
                            struct stack_content *out)
 {
@@ -74,7 +76,8 @@ static int capture_present(const struct store *s, const char *name, const struct
                       : content_capture(s, st, &stack_content_of(s, st, st->good)->services, out);
 }
 
-/* Whether any state contains the spec for the same revision and start time as `listed`. */
+/* Whether one of the states in `all` holds the spec of the service `listed`, with the same
+ * `revision` and `since`. */
 static bool has_spec_of(const struct states *all, const struct stack_service *listed)
 {
     for (size_t i = 0; i < all->count; i++) {
@@ -100,11 +103,11 @@ static void drop_spec(struct stack_service *s)
 struct sighting {
     wall_ns since;
     uint64_t revision;               /* the service's revision; 0: not known */
-    const struct service_spec *spec; /* NULL: the service's own history has it */
+    const struct service_spec *spec; /* NULL: read it from the service's own history */
 };
 
-/* The last sighting up to `time`, and the first after it. A `since` of 0 means that there is
- * none. */
+/* The two known specs of a service around `time`: `last` took effect at or before it, and `next`
+ * after it. A `since` of 0 means that no such spec is known. */
 struct sightings {
     wall_ns time;
     struct sighting last, next;
@@ -155,7 +158,8 @@ static int read_spec(const struct store *s, const struct service *live, const st
 
     if (rc == 0)
         rc = spec_by_names(s, seen->spec != NULL ? seen->spec : &kept, out);
-    /* The service's history has no credentials, and those of an earlier revision may have been replaced. */
+    /* Use the service's current registry credentials. Its own history stores none, and those in an
+     * earlier revision of the stack may be outdated. */
     if (rc == 0 && live != NULL)
         rc = bytes_set(&out->image_login, bytes_slice(&live->spec.image_login));
     fields_deinit(&service_spec_type, &kept);
@@ -296,8 +300,8 @@ static int remove_record(struct admit *a, const struct stack_content *record)
     return rc;
 }
 
-/* If the record is too large, the specs that a revision also has are dropped first, and then the
- * others from the end. */
+/* Stores the record of a removed stack, dropping specs until it fits. It first drops the specs that
+ * `revisions` also holds, and then the others, from the end of the list. */
 static int store_what_fits(struct admit *a, const struct states *revisions,
                            struct stack_content *record)
 {
@@ -337,7 +341,7 @@ static int store_record(struct admit *a, const struct stack *st, struct stack_co
     rc = store_what_fits(a, &revisions, &record);
     if (rc == 0 && earlier != NULL)
         rc = remove_record(a, earlier);
-    /* A stack that is too large to be kept can still be removed. */
+    /* A record that is too large to store must not prevent the removal of the stack. */
     return rc == ERR_TOO_LARGE ? 0 : rc < 0 ? rc : 1;
 }
 
@@ -369,8 +373,8 @@ int past_sweep(struct admit *a)
         if (str_is_empty(record->removed_stack))
             continue;
         add_record(a->store, record, &all);
-        /* Until the stack is deployed again, all later points have the data that the removed
-         * stack has left. */
+        /* Keep the record while a volume has a point with the removed stack's data. Points after
+         * the removal count too, unless a stack of that name has been deployed again. */
         if (!has_points_until(a->store, &all,
                               stack_named(a->store, record->removed_stack) == NULL
                                   ? INT64_MAX

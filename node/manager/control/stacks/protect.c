@@ -165,7 +165,8 @@ static bool cannot_fail_over(const struct store *s, const struct volume *v)
            nodes_have_quorum_without(s, holder);
 }
 
-/* Returns a task of the requester that writes to a directory of its own on another node than the holder, or NULL. */
+/* Returns a live task of a->service that runs on a node other than the volume's holder, and so
+ * writes to a separate local volume of the same name. NULL if there is none. */
 static const struct task *find_stray_writer(struct plan *p, const struct requester *a)
 {
     struct store_iter it;
@@ -516,7 +517,9 @@ int protect_end(struct stack *st, const char *failure, wall_ns now)
     return failure == NULL ? 0 : set_text(&last->reason, failure, STACK_REASON_LEN_MAX);
 }
 
-/* The volumes get their repository only after the leader has tested the stack's keys. */
+/* Waits for the leader to test the keys of the stack's backup repository, because the volumes get
+ * the repository only after that test. Ends the wait with a failure if the test fails or times
+ * out. */
 static int await_keys(struct stack *st, wall_ns listens_since, wall_ns now)
 {
     const struct stack_deploy *d = &st->deploy;

@@ -27,7 +27,9 @@ void stacks_changed(struct stacks *all, const struct store_change *change)
     before = object_stack(change->before);
     after = object_stack(change->after);
     all->due = 0;
-    /* A volume keeps the mark of its clone until the stack's first success. */
+    /* Schedule data_release() if the deploy was working on volumes, or if the stack has just had
+     * its first successful deploy. Until then, cloned volumes stay marked as belonging to the
+     * clone. */
     if (before != NULL && (before->deploy.data.phase != DATA_NONE ||
                            (before->good == 0 && after != NULL && after->good != 0)))
         all->may_release = true;
@@ -126,9 +128,9 @@ int stacks_pass(struct stacks *all, const struct store *s, struct control_time n
 
     all->due = MONO_NEVER;
     rc = all->may_release ? data_release(&a) : 0;
-    /* The log entry may be lost, so check again. */
+    /* If anything was released, check again in the next pass: the change may fail to commit. */
     all->may_release = rc < 0 || out->changes.count > 0;
-    /* Backups come before deploys, because tasks may be frozen for them. */
+    /* Advance backups before deploys, because a backup may be keeping tasks frozen. */
     if (!all->may_release)
         rc = advance_backups(all, &a, now);
     if (out->changes.count > 0)

@@ -25,9 +25,9 @@ static inline bool follows_tag(const struct run *r)
     return strcmp(str_or_empty(stack_last(&r->st)->author), FOLLOW_AUTHOR) == 0;
 }
 
-/* Returns whether the deploy sets up the mirrors and other copies of its volumes. A restore does not,
- * because it is urgent. An update that follows a tag does not, because converting a volume stops its
- * tasks, and no user expects that then. */
+/* Returns whether the deploy sets up the mirrors and other copies of its volumes. A rollback or
+ * undo does not, because it is urgent. An automatic image update does not, because converting a
+ * volume stops its tasks at a time when no user expects it. */
 static inline bool protects(const struct run *r)
 {
     return !restores(r) && !follows_tag(r);
@@ -40,12 +40,13 @@ NODISCARD int deploy_end_because(struct run *r, const char *name, const char *wh
 /* Marks step `s` as failed, and then continues, ends or undoes the deploy. Undoing replaces the
  * list of steps, so the caller must not use `s` afterwards. */
 NODISCARD int deploy_fail(struct run *r, struct stack_step *s, const char *text);
-/* Fails a step whose change admission has refused, and discards what admission has already added to
- * the transaction. Running out of memory is not the step's fault, and fails only this call. */
+/* Fails step `s` after admission has refused its spec with `err`, and discards what admission has
+ * already added to the transaction. -ENOMEM is just returned, because it is not the step's
+ * fault. */
 NODISCARD int deploy_fail_refused(struct run *r, struct stack_step *s, int err);
-/* Fails a rollback whose rewind has failed. The data is unchanged, so the services return to the
- * version that fits it. The revision forgets its point, or a client would offer to rewind to
- * that. */
+/* Fails a deploy whose work on volumes has failed. If data.can_undo is set, the deploy is a
+ * rollback whose data is unchanged, so the services return to the version that matches the data.
+ * The revision's point is then cleared, so that clients do not offer a rewind to it. */
 NODISCARD int deploy_fail_data(struct run *r, const char *text);
 
 /* --- sending.c */
@@ -55,7 +56,7 @@ NODISCARD int deploy_remove_services(struct run *r);
  * none. Returns NULL only if the stored deploy is damaged. */
 const struct service_spec *deploy_spec_of(const struct run *r, const struct stack_step *s);
 size_t deploy_specs_per_entry(const struct stack *st);
-/* Starts the steps whose dependencies are ready, until the entry takes no further spec. If no spec
+/* Starts the steps whose dependencies are ready, as many as fit into one Raft log entry. If no spec
  * can be sent and a step needs another service's port or host name, takes it from that service.
  * Returns 1 if it has changed a service or failed a step, and otherwise 0 or an error. */
 NODISCARD int deploy_start_next(struct run *r);

@@ -10,11 +10,12 @@
 
 /* How long a step waits for a port to become free. Then its spec is sent, and may be refused. */
 #define HANDOVER_NS (30 * (int64_t)NS_PER_S)
-/* A deploy asks for a point this far in the future, so that each holder hears of the request in time.
- * After that time the deploy waits as long again, for holders that are too old to confirm a point. */
+/* Before it changes services, a deploy asks the volumes to record a point for a later rewind. The
+ * point is scheduled this far ahead, so that the request reaches each volume's node in time. The
+ * deploy also waits this long after the point, for nodes whose version cannot confirm it. */
 #define POINT_LEAD_NS (750 * (int64_t)NS_PER_MS)
-/* A holder with a write delay starts to flush when it hears of the request. A slow SD card takes this long for the most
- * that a volume may have dirty. */
+/* The lead time for volumes with a write delay, whose nodes start to flush when the request for a
+ * point arrives. A slow SD card needs this long to write a volume's maximum of dirty data. */
 #define FLUSH_LEAD_NS (10 * (int64_t)NS_PER_S)
 /* Each log entry holds the whole stack, so with one spec per entry a deploy's cost would be
  * quadratic in its size. An entry may therefore send one more spec per STEPS_PER_SPEC steps. */
@@ -61,9 +62,9 @@ static bool has_completed(const struct store *store, const struct service *s,
     return last != NULL && last->status.state == TASK_COMPLETE;
 }
 
-/* Returns whether the spec is to be restored without starting a task. A scheduled job needs no such
- * care, because it runs only at its times. All managers must know the feature, or an older manager
- * would start the task once it leads. */
+/* Returns whether a rollback or restore should set a job's spec without running the job again. This
+ * does not apply to a scheduled job, which runs only on its schedule anyway. All managers must
+ * support skipped runs, or an older one would start the task on becoming leader. */
 static bool skips_run(struct run *r, const struct service *live, const struct service_spec *spec)
 {
     if (!(restores(r) || stack_is_being_restored(&r->st)) || periodic_is_wanted(spec) ||
@@ -227,8 +228,8 @@ static bool has_own_label(const struct str_map *labels)
     return false;
 }
 
-/* Returns whether an admitted spec may matter to the admission of another service: by a port, a
- * volume, or a label of Shoal, which may hold a host name or the volumes of a sidecar. */
+/* Returns whether this spec can affect the admission of another service. It can if it has a port, a
+ * mount or a Shoal label; such a label may hold a host name or a sidecar's volumes. */
 static bool concerns_others(const struct service_spec *spec)
 {
     return (spec->endpoint != NULL && spec->endpoint->ports.count > 0) ||
@@ -241,8 +242,9 @@ size_t deploy_specs_per_entry(const struct stack *st)
     return 1 + st->deploy.steps.count / STEPS_PER_SPEC;
 }
 
-/* Returns whether another spec may follow `last` in this entry. Admission does not see the rest of
- * the transaction, so it could give the next service what `last` has just taken. */
+/* Returns whether another spec may follow `last` in the same Raft log entry. Admission does not see
+ * earlier changes in the transaction, so it could give the next service a port or other resource
+ * that `last` has just taken. */
 static bool has_room_after(const struct run *r, const struct service_spec *last)
 {
     const struct change_list *changes = &r->a->out->changes;

@@ -16,22 +16,26 @@ struct clone_request;
 
 /* --- Requests. Errors are those of admit.h. */
 
-/* Networks, secrets and configs exist already, so no secret's data passes through here. */
-#define STACK_REQUEST_FIELDS(X, S)                                                                \
-    X(S, 1, LIST, OF(stack_service, STACK_SERVICES_MAX), services, "Services", ALWAYS)            \
-    X(S, 2, LIST, OF(stack_part, STACK_PARTS_MAX), parts, "Parts", OPTIONAL)                      \
-    X(S, 3, LIST, OF(stack_part, STACK_PARTS_MAX), created, "Created", OPTIONAL) /* for this */   \
-    X(S, 4, STRUCT, stack_settings, settings, "Settings", OPTIONAL)                               \
-    X(S, 5, OPT_U64, ANY, rollback_to, "RollbackTo", OPTIONAL) /* 0: to a client's record */      \
-    X(S, 6, U64, ANY, sequence, "Sequence", OPTIONAL) /* the stack's, before the client looked */ \
-    /* the client has read the top-level `x-shoal` key */                                         \
-    X(S, 8, BOOL, ANY, knows_key, "KnowsSurvive", OPTIONAL)                                       \
-    /* with RollbackTo: these volumes are rewound once the services have gone back */             \
-    X(S, 60, LIST, OF(rewind_target, REWIND_VOLUMES_MAX), rewind, "Rewind", OPTIONAL)             \
-    X(S, 7, STR, LEN(64), token, "Token", OPTIONAL) /* the same when the request is repeated */
+/* A request to deploy a stack. Its networks, secrets and configs (its parts) are created
+ * beforehand, so it carries no secret data. */
+#define STACK_REQUEST_FIELDS(X, S)                                                           \
+    X(S, 1, LIST, OF(stack_service, STACK_SERVICES_MAX), services, "Services", ALWAYS)       \
+    X(S, 2, LIST, OF(stack_part, STACK_PARTS_MAX), parts, "Parts", OPTIONAL)                 \
+    /* the parts that the client has created for this deploy */                              \
+    X(S, 3, LIST, OF(stack_part, STACK_PARTS_MAX), created, "Created", OPTIONAL)             \
+    X(S, 4, STRUCT, stack_settings, settings, "Settings", OPTIONAL)                          \
+    X(S, 5, OPT_U64, ANY, rollback_to, "RollbackTo", OPTIONAL) /* 0: to a client's record */ \
+    /* the stack's `sequence` from before the client read the stack's state */               \
+    X(S, 6, U64, ANY, sequence, "Sequence", OPTIONAL)                                        \
+    /* the client has read the top-level `x-shoal` key */                                    \
+    X(S, 8, BOOL, ANY, knows_key, "KnowsSurvive", OPTIONAL)                                  \
+    /* with RollbackTo: these volumes are rewound once the services have gone back */        \
+    X(S, 60, LIST, OF(rewind_target, REWIND_VOLUMES_MAX), rewind, "Rewind", OPTIONAL)        \
+    /* idempotency token: a retry of the request has the same one */                         \
+    X(S, 7, STR, LEN(64), token, "Token", OPTIONAL)
 FIELDS_STRUCT(stack_request, STACK_REQUEST_FIELDS);
 
-/* Begins a revision, which replaces one that has not ended.
+/* Begins a deploy as a new revision of the stack. It supersedes any deploy in progress.
  *   ERR_CONFLICT   a deploy has changed the stack since `sequence` */
 NODISCARD int admit_stack_deploy(struct admit *a, const char *name, const struct stack_request *r,
                                  uint64_t *out_revision);
@@ -52,18 +56,21 @@ NODISCARD int admit_stack_images(struct admit *a, const char *name, const struct
 NODISCARD int admit_stack_clone(struct admit *a, const char *name, const struct clone_request *r,
                                 struct clone_answer *out);
 
-/* Gives up a clone that has no services yet, or a rollback whose rewind has not begun.  ERR_CONFLICT */
+/* Cancels a clone that has no services yet, or a rollback that has not begun to rewind its volumes.
+ * ERR_CONFLICT */
 NODISCARD int admit_stack_cancel(struct admit *a, const struct stack *st);
 
-/* Ends the stack's deploy and deletes its history. Its services and other parts stay. While its
- * volumes have points, its specs are kept for a clone. */
+/* Ends the stack's deploy and deletes its history. Its services, networks, secrets and configs
+ * stay. Its specs are kept as long as its volumes have points (past states), so that it can still
+ * be cloned. */
 NODISCARD int admit_stack_remove(struct admit *a, const char *name);
 
 /* --- The key `survive` of a Compose file, which the client turns into a label of each service */
 
-/* Repairs a spec from a client that may have ignored `survive`: adds the label that the key would
- * have produced, and appends a warning. An existing label is kept, whatever its value. A service
- * with Compose semantics keeps those too.
+/* Repairs a spec from a client that may have ignored the Compose file's `x-shoal` section. Adds
+ * back the `survive` label and the stack's backup labels, with a warning for each. If the spec has
+ * its own `survive` label or backup labels, they win, whatever their values. A service that was
+ * deployed with Compose semantics keeps those semantics.
  * ERR_INVALID: the spec replaces a volume with a host directory, or lacks something that Compose
  * semantics gave the service */
 NODISCARD int stack_keep_key(const struct store *s, struct service_spec *spec,
@@ -75,27 +82,30 @@ bool stack_has_deployed_key(const struct store *s, const struct service_spec *sp
 /* --- Reading. Results are borrowed; NULL: none. */
 
 const struct stack *stack_named(const struct store *s, const char *name);
-/* Another deploy should wait for it, but not for one that awaits promotion, or is detached and sent. */
+/* Whether a deploy is in progress that a new deploy should wait for. A deploy does not count if it
+ * awaits the promotion of canaries, or if it is detached and has sent all its changes. */
 bool stack_is_busy(const struct stack *st);
-/* Of a rollback that names none; 0: there is none. */
+/* Returns the revision that a rollback returns to by default, or 0 if there is none. */
 uint64_t stack_rollback_target(const struct stack *st, bool is_partial);
 /* The delay of the update that a step has waited for since its last progress; 0: there is none. */
 int64_t stack_step_delay(const struct store *s, const struct stack_step *step);
 
-/* How long the copy or rewind that the deploy waits for may take without being stuck; 0: there is none. */
+/* Returns how long the deploy's current copy or rewind of volumes may take before it counts as
+ * stuck, or 0 if the deploy waits for neither. */
 int64_t stack_data_delay(const struct store *s, const struct stack *st);
 /* Appends the services that a stack has had, if it has none now.  -ENOMEM */
 NODISCARD int stack_former_services(const struct store *s, const char *name, struct str_list *out);
 /* Appends the services of a removed stack whose last specs were too large to be kept for a clone.  -ENOMEM */
 NODISCARD int stack_unkept_services(const struct store *s, const char *name, struct str_list *out);
 
-/* Whether its services are in a state that no revision wanted: a deploy has not ended, or has failed
- * and was neither undone nor mended by other commands.  -ENOMEM */
+/* Sets *out to whether the stack is partly deployed: a deploy has not ended, or has failed and was
+ * neither undone nor repaired by other commands.  -ENOMEM */
 NODISCARD int stack_is_partial(const struct store *s, const struct stack *st, wall_ns now,
                                bool *out);
 
-/* A copy for display, which the caller owns, also after an error. The leader notes the end of a hold a
- * moment later, but whoever has promoted the canaries must not be told that they wait.  -ENOMEM */
+/* Copies the stack for display. If its canaries have just been promoted, the copy already shows the
+ * deploy as in progress, although the leader records that a moment later. The caller owns *out,
+ * also after an error.  -ENOMEM */
 NODISCARD int stack_read(const struct store *s, const struct stack *st, wall_ns now,
                          struct stack *out);
 
@@ -106,7 +116,7 @@ enum volume_standing { VOLUME_PROTECTED, VOLUME_PENDING, VOLUME_UNPROTECTED };
 struct stack_volume {
     const struct volume *volume; /* borrowed from the store */
     enum volume_standing standing;
-    uint64_t left;      /* falls as its copies progress */
+    uint64_t left;      /* remaining work; decreases as the volume's copies progress */
     struct errmsg text; /* what it waits for, or lacks */
 };
 
@@ -115,23 +125,25 @@ struct stack_volumes {
     size_t count;
 };
 
-/* The caller frees out->items, also after an error.  -ENOMEM */
+/* Lists the stack's volumes that ask for copies, with the status of each. The caller frees
+ * out->items, also after an error.  -ENOMEM */
 NODISCARD int stack_volumes_read(const struct store *s, const struct stack *st,
                                  struct stack_volumes *out);
-/* The first one with that standing. */
+/* Returns the first volume with the given standing, or NULL. */
 const struct stack_volume *stack_volumes_find(const struct stack_volumes *all,
                                               enum volume_standing standing);
 /* Whether a deploy has something to do for its volumes, even if no spec differs.  -ENOMEM */
 NODISCARD int stack_lacks_protection(const struct store *s, const struct stack *st, bool *out);
 
-/* --- The leader. All of this may be lost. */
+/* --- The leader's state. It is only in memory, and is safe to lose. */
 
 struct stacks {
     mono_ns due, sweep_at;
     mono_ns led_since;
-    bool has_backups;       /* some stack has backups, so changes of other objects matter too */
-    bool may_release;       /* a deploy may no longer need its pins and copies */
-    struct id changed_last; /* the stack that changed last; the others come first */
+    bool has_backups; /* some stack has backups, so changes of other objects matter too */
+    bool may_release; /* the next pass must call data_release() */
+    /* The stack that was advanced last; for fairness, the next pass tries the others first. */
+    struct id changed_last;
 };
 
 void stacks_start(struct stacks *all, mono_ns now);

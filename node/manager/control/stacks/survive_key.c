@@ -1,10 +1,12 @@
-/* Keeps the key `survive` when a stack is deployed by a client that ignores it.
+/* Keeps `survive` and the backup labels when a stack is deployed by a client that ignores those
+ * keys of the Compose file.
  *
- * The client turns the key into a label of each service. A client that does not know the key sends
- * the same specs as if a user had removed it, so its silence must not count as that decision.
+ * A current client turns the keys into labels of each service. An older client sends the same specs
+ * as if the user had removed the keys, so missing labels must not be taken as a removal.
  *
- * Such a client also reads the files as Swarm does. A service that was read as Compose does keeps what only that
- * reading adds by itself. If the service would lose something that the files give it, the deploy is refused. */
+ * Such a client also reads the files with Swarm semantics. A service that was deployed with Compose
+ * semantics keeps the defaults that those semantics add. If it would lose something that the files
+ * give it, the deploy is refused. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -50,7 +52,7 @@ static const struct mount *find_replaced_volume(const struct task_container *now
 
 /* --- Compose's meaning */
 
-/* Returns the item of `list` that sets the variable of "NAME=VALUE", or NULL. */
+/* Returns the item of `list` with the same NAME as `variable`, which is "NAME=VALUE", or NULL. */
 static const char *find_variable(const struct str_list *list, const char *variable)
 {
     const size_t len = strcspn(variable, "=");
@@ -91,7 +93,8 @@ static bool has_alias(const struct task_spec *t, const char *alias)
     return false;
 }
 
-/* Describes the first thing that a task of `next` would lack. False: there is none. */
+/* Returns whether a task would lose something if its spec changed from `now` to `next`, and
+ * describes the first loss in *out. */
 static bool find_loss(const struct task_spec *now, const struct task_spec *next, struct errmsg *out)
 {
     const struct task_container *was = now->container, *is = next->container;
@@ -128,7 +131,8 @@ static bool has_compose_service(const struct store *s, const char *stack)
     return false;
 }
 
-/* Keeps only the default restart policy, which a service without `restart` gets. */
+/* If `next` has no restart policy, carries over `on-failure` from `now`. No other policy is kept,
+ * because only this one is the default for a service without `restart`. */
 static int keep_restart(const struct task_spec *now, struct task_spec *next)
 {
     if (next->restart != NULL || now->restart == NULL ||
@@ -178,8 +182,8 @@ static int keep_key(const struct store *s, const struct service *live, struct se
     if (stack[0] == '\0' || str_map_get(&spec->labels, LABEL_SURVIVE) != NULL ||
         !(live != NULL ? service_is_to_survive(&live->spec) : seems_to_have_key(s, stack)))
         return 0;
-    /* An import writes `survive` and the volumes into an override file, which an older client
-     * does not read. */
+    /* Refuse to replace a volume with a host directory. `stack import` writes `survive` and the
+     * volumes into an override file, which an older client does not read. */
     replaced =
         live == NULL ? NULL : find_replaced_volume(live->spec.task.container, spec->task.container);
     if (replaced != NULL)

@@ -1,4 +1,4 @@
-/* Fits a backup to the name and the nodes that it is restored to. */
+/* Adapts a backup's manifest to the stack name and the nodes that it is restored to. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -51,8 +51,8 @@ static bool is_used(const struct stack_service_list *services, const struct mani
     return false;
 }
 
-/* Gives the copy its own secrets and configs, because those of the original stack may have been
- * removed or changed. */
+/* Gives a stack that is restored as a copy its own secrets and configs, because those of the
+ * original stack may have been removed or changed. */
 static int copy_data(const struct stack_clone *names, const struct stack_manifest *from,
                      struct stack_manifest *to)
 {
@@ -97,7 +97,7 @@ static int rename_volumes(const struct stack_clone *names, const struct saved_vo
     int rc = 0;
 
     for (size_t i = 0; rc == 0 && i < all->count; i++) {
-        all->items[i].size = 0; /* a copy has no mirrors */
+        all->items[i].size = 0; /* a stack restored as a copy has no mirrored volumes */
         rc = give_name(names, &all->items[i].name);
         for (size_t k = 0; rc == 0 && k < all->items[i].services.count; k++)
             rc = give_name(names, &all->items[i].services.items[k]);

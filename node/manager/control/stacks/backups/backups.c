@@ -1,5 +1,5 @@
-/* Drives the state machines of this folder with requests, the results of the leader's jobs and
- * the clock, and stores their decisions. */
+/* Drives this folder's state machines, and stores their decisions. Their inputs are users'
+ * requests, the results of the leader's jobs, and the time. */
 #include <string.h>
 
 #include "base/err.h"

@@ -1,9 +1,11 @@
-/* node/manager/control/stacks/backups/backups.h - Backs up whole stacks, tries their backups, and restores them:
- * docs/formats/stack-backups.md. Pure.
+/* node/manager/control/stacks/backups/backups.h - Backs up whole stacks, tests their backups with
+ * trial restores, and restores them: docs/formats/stack-backups.md. Pure.
  *
- * stacks_pass() advances the records in the stack. The holders save and fetch the volumes. What concerns the catalog is a job
- * for the leader's daemon, which finds it with catalog_order_of() and ends it with admit_catalog_result(). A new leader
- * repeats such a job. Errors are those of admit.h. */
+ * stacks_pass() advances the backup state, which is stored in the stack. Each volume is saved and
+ * fetched by its holder, the node that has its data. The catalog, which lists the backups, is read
+ * and written by jobs in the leader's daemon. The daemon finds a job with catalog_order_of(), and
+ * reports its result with admit_catalog_result(). A new leader repeats an unfinished job. Errors
+ * are those of admit.h. */
 #ifndef NODE_MANAGER_CONTROL_STACKS_BACKUPS_BACKUPS_H
 #define NODE_MANAGER_CONTROL_STACKS_BACKUPS_BACKUPS_H
 
@@ -24,8 +26,8 @@ NODISCARD int admit_stack_work_cancel(struct admit *a, const char *stack, enum s
 
 /* --- Reading */
 
-/* Returns why the keys in the stack's labels are not in use, or "" if they have not failed. The
- * text is safe to show to every role. */
+/* Returns why the backup repository could not be opened with the keys that the stack's labels name,
+ * or "" if that test has not failed. The text is safe to show to users of every role. */
 struct errmsg stack_keys_problem(const struct stack *st);
 
 /* Appends a sentence for each mount of the service that the stack's backups leave out. -ENOMEM */
@@ -37,7 +39,7 @@ NODISCARD int stack_backup_omissions(const struct store *s, const struct service
 enum catalog_work { CATALOG_TEST_KEYS, CATALOG_SAVE, CATALOG_TRY, CATALOG_WORK_COUNT };
 
 struct catalog_order {
-    struct id id;                           /* none: there is no such job */
+    struct id id;                           /* the job's ID; empty if no job is needed */
     const struct backup_settings *settings; /* borrowed */
 };
 struct catalog_order catalog_order_of(const struct stack *st, enum catalog_work work);
@@ -46,14 +48,17 @@ struct catalog_result {
     enum catalog_work work;
     struct id id;
     const char *error; /* "": none */
-    /* The snapshot if the backup was saved, even with an error; otherwise "". */
+    /* The ID of the backup's snapshot, or "" if no backup was saved. It can be set together with
+     * `error`. */
     const char *snapshot;
 };
-/* Appends nothing if the stack no longer has that job. */
+/* Records the result of a catalog job in the stack. Does nothing if the stack no longer waits for
+ * that job. */
 NODISCARD int admit_catalog_result(struct admit *a, const struct stack *st,
                                    const struct catalog_result *result);
 
-/* Copies the repository of the settings into the request, with the data of their secrets.  ERR_NOT_FOUND */
+/* Fills the request with the repository that `settings` names and with its keys, which are read
+ * from secrets.  ERR_NOT_FOUND */
 NODISCARD int catalog_request_take_keys(const struct store *s,
                                         const struct backup_settings *settings,
                                         struct catalog_request *r, struct errmsg *why);
@@ -63,14 +68,16 @@ NODISCARD int catalog_request_take_keys(const struct store *s,
 NODISCARD int catalog_request_complete(const struct store *s, struct catalog_request *r,
                                        struct errmsg *why);
 
-/* Describes the backup that is being recorded. The daemon adds the snapshots, the digests of the images and the
- * certificates. The caller owns *out, also after an error. */
+/* Builds the manifest of the backup in progress: all that a new cluster needs to run the stack. The
+ * daemon later adds the snapshots, image digests and certificates. The caller owns *out, also after
+ * an error. */
 NODISCARD int manifest_capture(const struct store *s, const struct stack *st,
                                struct stack_manifest *out, struct errmsg *why);
 /* Appends the host names of the manifest's services. -ENOMEM */
 NODISCARD int manifest_hosts(const struct stack_manifest *m, struct str_list *out);
 
-/* Calls `each` for the volumes that nodes have to delete, because a trial has left them. */
+/* Calls `each` for every volume left over from a trial restore, with the node that must delete
+ * it. */
 void trial_each_leftover(const struct store *s,
                          void (*each)(void *ctx, const struct node *n, const char *volume),
                          void *ctx);
@@ -81,14 +88,15 @@ struct restore {
     const struct catalog_request *request;
     /* admit_restore_begin() adapts the manifest in place for the deploy. */
     struct stack_manifest *manifest;
-    struct catalog_answer *answer;         /* its revision is set once the deploy has begun */
-    char proxy_key[2 * HTTPS_KEY_LEN + 1]; /* random, for a new proxy */
+    struct catalog_answer *answer; /* its revision is set once the deploy has begun */
+    /* A random key, used if the restore has to create the HTTPS proxy. */
+    char proxy_key[2 * HTTPS_KEY_LEN + 1];
     /* The names of the secrets that hold the request's keys; set by admit_restore_begin(). */
     char password[48], credentials[48];
 };
 
-/* Refuses a restore that is known to fail. Appends nothing to the transaction. If this restore has
- * already begun, sets r->answer->revision. */
+/* Checks and prepares a restore, and refuses one that is known to fail. Appends nothing to the
+ * transaction. If an earlier request has already begun this restore, sets r->answer->revision. */
 NODISCARD int admit_restore_begin(struct admit *a, struct restore *r);
 /* Appends the restore's next transaction. The last step sets r->answer->revision. */
 NODISCARD int admit_restore_step(struct admit *a, struct restore *r);

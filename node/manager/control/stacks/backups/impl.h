@@ -11,11 +11,11 @@
 /* The interval between passes while work is in progress. */
 #define BACKUP_WATCH_NS ((int64_t)NS_PER_S)
 
-/* One pass over one stack. */
+/* The state of one pass, which advances the backups of one stack. */
 struct backup_pass {
     struct admit *a;
     struct stack st; /* an owned copy, which becomes the stack's next state */
-    wall_ns due;     /* the next pass */
+    wall_ns due;     /* when the next pass must run */
 };
 
 /* --- backups.c */
@@ -27,7 +27,7 @@ bool backups_are_due(struct backup_pass *b, wall_ns when);
 
 /* --- settings.c */
 
-/* The service whose labels have the settings of the stack's backups; NULL: none. */
+/* Returns the service whose labels hold the stack's backup settings, or NULL. */
 const struct service *settings_find_service(const struct store *s, const struct stack *st);
 NODISCARD int settings_follow(struct backup_pass *b);
 NODISCARD int settings_end_test(struct backup_pass *b, const char *error);
@@ -42,7 +42,8 @@ NODISCARD int saving_drop_content(struct admit *a, const struct stack_saving *sa
 
 NODISCARD int stack_trial_advance(struct backup_pass *b);
 NODISCARD int stack_trial_end(struct backup_pass *b, const char *error);
-/* For the stack that a trial has deployed: removes the next piece of it, once the trial is over. */
+/* Takes one step in removing `st`, the temporary stack of a trial restore, once the trial is
+ * over. */
 NODISCARD int stack_trial_clean(struct admit *a, const struct stack *st);
 
 /* --- manifest.c */
@@ -58,7 +59,7 @@ struct manifest_part {
 /* Sets *out to the manifest's part at `index`. Returns false if `index` is past the end. */
 bool manifest_part_at(const struct stack_manifest *m, size_t index, struct manifest_part *out);
 NODISCARD int manifest_add_part(struct stack_manifest *m, unsigned kind,
-                                const void *spec); /* copies */
+                                const void *spec); /* copies `spec` */
 /* Adds the networks, secrets and configs that the spec needs.  ERR_NOT_FOUND */
 NODISCARD int manifest_add_references(const struct store *s, const struct service_spec *spec,
                                       struct stack_manifest *m, struct errmsg *why);
@@ -71,7 +72,8 @@ NODISCARD int adapt_to_nodes(const struct store *s, struct restore *r);
 /* --- proxy.c: the HTTPS proxy of a stack that has host names */
 
 NODISCARD int proxy_capture(const struct store *s, struct stack_manifest *m, struct errmsg *why);
-/* Creates the proxy, or gives it the certificates that it lacks. Appends nothing if neither is needed. */
+/* Creates the HTTPS proxy for a restored stack, or adds the backup's certificates to the existing
+ * proxy. Appends nothing if neither is needed. */
 NODISCARD int proxy_restore(struct admit *a, const struct restore *r);
 
 #endif /* NODE_MANAGER_CONTROL_STACKS_BACKUPS_IMPL_H */

@@ -82,8 +82,8 @@ static bool has_mount_at(const struct task_container *c, const char *path)
     return false;
 }
 
-/* Reports the volumes that only the service's image declares. They are read from a task's
- * status, because only the task's node knows them. */
+/* Appends a "not backed up" notice for each volume that the image declares and the service does not
+ * mount. The paths come from a task's status, because only the task's node knows them. */
 static int omit_declared(const struct store *store, const struct service *s, struct str_list *out)
 {
     const struct str_map *paths = NULL;
@@ -229,7 +229,7 @@ int manifest_add_references(const struct store *s, const struct service_spec *sp
     struct data_reference ref;
     int rc = 0;
 
-    /* The network `host` is not in the store. */
+    /* A missing network is not an error: `host`, for example, is not in the store. */
     for (size_t i = 0; rc >= 0 && i < spec->task.networks.count; i++)
         rc = add_named(s, OBJECT_NETWORK, spec->task.networks.items[i].target, m);
     for (const struct label_def *d = label_defs; rc >= 0 && d->key != NULL; d++)
@@ -258,8 +258,8 @@ static int add_image(const struct store *s, const char *reference, struct stack_
     return (added = LIST_ADD(&m->images)) == NULL ? -ENOMEM : str_set(&added->reference, reference);
 }
 
-/* Adds the stack's images that no registry has. That includes the bases of built images, without
- * which the next deploy could not build. */
+/* Adds to the manifest the stack's images that no registry has. That includes the base images of
+ * built images, because the next deploy needs them to build again. */
 static int add_images(const struct store *s, struct stack_manifest *m)
 {
     struct str_list names = { 0 };
@@ -290,8 +290,9 @@ int manifest_hosts(const struct stack_manifest *m, struct str_list *out)
     return 0;
 }
 
-/* Sets the labels to the repository and keys that wrote the backup, which a restored stack
- * needs. The present labels may name new keys that have failed their test. */
+/* Rewrites the backup labels to name the repository and keys that this backup is written with, so
+ * that a restored stack gets working ones. The service's current labels may name newer keys that do
+ * not open the repository. */
 static int name_working_keys(const struct backup_settings *s, struct str_map *labels)
 {
     const char *const keys[][2] = { { LABEL_BACKUP_REPOSITORY, s->repository },

@@ -96,8 +96,8 @@ static int set_variable(struct str_list *env, const char *name, const char *firs
     return rc;
 }
 
-/* Adds the certificates to the proxy's environment. If they do not fit, those of earlier
- * restores are dropped, which the proxy's tasks have stored by now. */
+/* Adds a backup's certificates to the proxy's environment. If the variable would get too long,
+ * drops the certificates of earlier restores; the proxy's tasks have stored those by now. */
 static int add_issued(struct task_container *c, const char *certificates)
 {
     const char *earlier = str_or_empty(https_proxy_setting(&c->env, HTTPS_RESTORED_VARIABLE));
@@ -106,7 +106,7 @@ static int add_issued(struct task_container *c, const char *certificates)
         return 0;
     if (strlen(earlier) + strlen(certificates) > SAVED_CERTIFICATES_LEN_MAX)
         earlier = "";
-    /* Update the start script, because that of an earlier version does not read the variable. */
+    /* Update the start script: a script from an older Shoal ignores HTTPS_RESTORED_VARIABLE. */
     if (c->command.count == 3 && str_set(&c->command.items[2], https_start_script) < 0)
         return -ENOMEM;
     return set_variable(&c->env, HTTPS_RESTORED_VARIABLE, certificates, earlier);

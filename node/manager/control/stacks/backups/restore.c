@@ -25,8 +25,9 @@ static int warn(struct restore *r, const struct errmsg *text)
     return str_list_append(&r->answer->warnings, text->text);
 }
 
-/* Returns the revision of the restore that this request repeats, or NULL. A repeated request
- * without a time may have chosen a newer backup, which the restored stack has made since. */
+/* If the request repeats a restore that has already begun, returns that restore's revision, and
+ * otherwise NULL. The two need not use the same backup: a request without a time selects the newest
+ * backup, and the restored stack may have made a new one meanwhile. */
 static const struct stack_revision *find_begun(const struct admit *a, const struct restore *r)
 {
     const struct stack *st = stack_named(a->store, r->answer->stack);
@@ -99,9 +100,9 @@ static int check_part(struct admit *a, struct restore *r, const struct manifest_
     return is_own ? refuse(a, ERR_CONFLICT, "%s", text.text) : warn(r, &text);
 }
 
-/* Adds a key of the repository as a secret, for the nodes that fetch the volumes. The secret
- * belongs to the stack but to no revision, so the deploy removes it at its end, unless the
- * stack's backups now use it. */
+/* Adds the repository's password or credentials to the manifest as a secret, for the nodes that
+ * fetch the volumes. The secret belongs to the stack, but no revision lists it. The deploy
+ * therefore removes it when it ends, unless the stack's backups now use it. */
 static int add_key(struct admit *a, struct restore *r, const struct bytes *data,
                    char name[sizeof(r->password)])
 {
@@ -145,8 +146,9 @@ static int prefer_key(const struct stack_manifest *m, struct str_map *labels, co
     return 0;
 }
 
-/* Makes later backups to the same repository use the request's keys, which have just opened it.
- * The keys in the backup may have been revoked since. */
+/* If the service backs up to the repository that it is restored from, makes it use the keys in the
+ * restore request. Those are known to work, whereas the keys saved in the backup may have been
+ * revoked. */
 static int prefer_given_keys(const struct restore *r, struct service_spec *spec)
 {
     const struct catalog_request *given = r->request;

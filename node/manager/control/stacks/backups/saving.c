@@ -20,7 +20,8 @@
 #include "node/manager/control/copies/stack_parts.h"
 #include "node/manager/control/stacks/backups/impl.h"
 
-#define OBSTACLE_NS_MAX (300 * (int64_t)NS_PER_S) /* a backup that waits longer has failed */
+/* A backup fails if it is blocked for longer than this. */
+#define OBSTACLE_NS_MAX (300 * (int64_t)NS_PER_S)
 
 static void enter(struct backup_pass *b, enum saving_phase phase)
 {
@@ -29,7 +30,8 @@ static void enter(struct backup_pass *b, enum saving_phase phase)
     str_clear(&b->st.backups.saving.obstacle);
 }
 
-/* Begins an attempt under a new ID, which cancels the volumes' jobs of any earlier attempt. */
+/* Begins a backup attempt. It gets a new ID, which cancels any volume jobs of an earlier
+ * attempt. */
 static void begin(struct backup_pass *b, bool is_asked)
 {
     struct stack_saving *s = &b->st.backups.saving;

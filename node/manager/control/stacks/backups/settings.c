@@ -20,8 +20,8 @@ static bool has_settings(const struct service *s, const struct stack *st)
     return s != NULL && protection_is_of_stack(&s->spec) && is_of_stack(&s->spec.labels, st->name);
 }
 
-/* Prefers the services of the last deploy, which all have the same settings. A service that is
- * no longer in the stack's file may have older ones. */
+/* Looks first among the services of the last deploy, which all have the same backup settings. A
+ * service that is no longer in the stack's file may have outdated settings. */
 const struct service *settings_find_service(const struct store *s, const struct stack *st)
 {
     const struct stack_step_list *steps = &st->deploy.steps;

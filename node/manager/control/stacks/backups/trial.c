@@ -81,8 +81,8 @@ void trial_each_leftover(const struct store *s,
     }
 }
 
-/* Returns whether the volume's claim must stay for now, because a job still runs on it or its
- * holder has yet to report the volume. */
+/* Returns whether the managers' record of the volume cannot be removed yet: a backup or restore job
+ * still runs on the volume, or its node has yet to report that the volume exists. */
 static bool awaits_node(const struct store *s, const struct volume *v)
 {
     return v->backup.job != NULL ||

@@ -99,7 +99,8 @@ struct overlay_backend {
     size_t target_count;
     bool ready;    /* may get new connections */
     bool starting; /* not ready, but found by its own names and by its service's other backends */
-    /* The backend is still starting, but its service's names resolve to it while none is ready. */
+    /* The backend is still starting, but its service's names resolve to it as long as the service
+     * has no ready backend. */
     bool fallback;
     /* Neither, in a service without roles. The virtual IP and published ports never lead to a replica,
      * nor to any backend while another one is a ready primary. Names of backends ignore both. */
@@ -186,10 +187,11 @@ struct overlay_hidden_name {
     char name[OVERLAY_DNS_NAME_MAX], network[OVERLAY_NAME_MAX];
     struct ip_addr address; /* lies in the subnet of `network` */
     struct id network_id;
-    uint64_t asked_ms; /* by the loop's clock */
+    uint64_t asked_ms; /* time of the last lookup, by the event loop's clock */
 };
 
-/* Lists the hidden names that sandboxes have looked up recently, and returns their number. */
+/* Lists recently resolved external names that containers cannot reach, because the address lies in
+ * the subnet of one of their own networks. Returns their number. */
 size_t overlay_services_hidden_names(const struct overlay_services *s,
                                      struct overlay_hidden_name out[OVERLAY_HIDDEN_NAMES_MAX]);
 

@@ -6,8 +6,9 @@
 
 #define FIELDS_ENUM_UNKNOWN INT32_MAX /* not a value of any enum, so enum_text() returns "" */
 
-/* As fields_from_json(), but only the kinds of the values have to fit the table. Limits are not checked, a
- * REQUIRED field may be absent, and an enum whose text the table lacks becomes FIELDS_ENUM_UNKNOWN. */
+/* Decodes `json` into `obj` like fields_from_json(), but checks only that each value has the right
+ * JSON type. Limits are not checked, a REQUIRED field may be absent, and an unknown enum name
+ * becomes FIELDS_ENUM_UNKNOWN. */
 NODISCARD int fields_from_answer(const struct fields *type, struct json_t *json, void *obj,
                                  struct errmsg *err);
 

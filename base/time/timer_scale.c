@@ -1,4 +1,4 @@
-/* base/time/timer_scale.c - Keeps the scale of this process's timers. */
+/* base/time/timer_scale.c - Stores the percentage to which tests shorten this process's timers. */
 #include "base/time/timer_scale.h"
 
 #include <stdio.h>

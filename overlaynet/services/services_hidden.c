@@ -6,11 +6,12 @@
 #include "overlaynet/control/overlay_impl.h"
 #include "overlaynet/services/services_impl.h"
 
-/* How long a hidden name is remembered. A program that cannot connect looks it up again much
- * sooner. */
+/* How long an unreachable name stays listed after its last lookup. A program that is still failing
+ * to connect repeats the lookup much sooner. */
 #define REMEMBERED_MS (30 * 60 * UINT64_C(1000))
 
-/* A new name replaces the one that was looked up longest ago. */
+/* Records an external name if its address lies in the subnet of `network`, which makes it
+ * unreachable. If the table is full, the least recently looked-up name is replaced. */
 void services_note_outside_name(void *services, const struct id *network, const char *name,
                                 const struct ip_addr *address)
 {

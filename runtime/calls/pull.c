@@ -351,7 +351,8 @@ struct inquiry {
     struct distribution_info info;
     char media_type[257];
     struct str_list platforms, volumes;
-    bool is_offline; /* the caller has passed no credentials, not even empty ones */
+    /* `auth` was NULL, so inquire_volumes() reads only blobs that are stored locally. */
+    bool is_offline;
 };
 
 static int add_platform(struct inquiry *q, const struct image_platform *p)
@@ -421,8 +422,9 @@ static bool can_read(const struct inquiry *q, const struct descriptor *d)
     return !q->is_offline || blob_find(&q->pull.job.rt->images.blobs, &digest, &size) == 0;
 }
 
-/* The images of an index declare the same volumes, so any will do if none is for this host. After an error, the
- * volumes stay unknown. */
+/* Finds the volumes that a multi-platform image declares. Reads the image for this host's platform,
+ * or else the first one, since all platforms declare the same volumes. After an error, the volumes
+ * stay unknown. */
 static void inquire_volumes(struct inquiry *q, const struct manifest *index)
 {
     const struct descriptor *chosen = manifest_choose(index, manifest_host_platform());

@@ -264,8 +264,8 @@ void runtime_volume_remove(struct runtime *rt, const char *name, runtime_done do
     job_start(&j->job, POOL_SLOW);
 }
 
-/* Creates the volume `j->heir`, which takes over the files, and appends its description to
- * `j->copies`. */
+/* Creates the volume named `j->heir`, which will receive the files of the volume being removed.
+ * Appends its description to `j->copies`. */
 static int create_heir(struct volume_job *j)
 {
     const struct str_map *own = &j->copies[0].labels;
@@ -299,10 +299,11 @@ static int run_set_aside(struct job *job)
         return rc;
     into = j->copies[1].mountpoint.text;
     rc = volume_remove_into(&job->rt->volumes, j->name, into, &job->errmsg);
-    IGNORE(retired_set(into)); /* on failure, the volume does not expire */
+    /* Mark the new volume as retired, so that it expires. A failure only means that it stays. */
+    IGNORE(retired_set(into));
     j->has_heir = dir_check_empty(into) != 0;
-    /* Remove an empty heir. If that fails, it still counts as absent, because it is marked as
-     * retired. */
+    /* Remove the new volume if it received no files. Should that fail, it is still treated as
+     * absent, because it is marked as retired. */
     if (!j->has_heir)
         IGNORE(volume_remove(&job->rt->volumes, j->heir, &(struct errmsg){ "" }));
     return rc;

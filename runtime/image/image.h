@@ -34,7 +34,7 @@ struct image_store {
     struct path references_path;
     uv_mutex_t mutex; /* guards references and its file */
     struct image_references references;
-    atomic_uint generation; /* counts the changes of references */
+    atomic_uint generation; /* incremented whenever `references` changes */
 };
 
 NODISCARD int image_store_init(struct image_store *store, const char *state_dir, struct errmsg *f);

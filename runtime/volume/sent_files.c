@@ -25,7 +25,7 @@
 
 #define VERSION_ATTRIBUTE "trusted.shoal_files"
 #define DIGEST_ATTRIBUTE  "trusted.shoal_sent"
-/* Stored in place of a version while the volume is being filled. */
+/* Recorded as the volume's version of the files until its first fill is complete. */
 #define FILLING   "filling"
 #define TEMPORARY ".shoal-sending"
 #define DEPTH_MAX 256
@@ -34,14 +34,16 @@ struct walk {
     const struct sent_files *s;
     bool is_first;    /* the application has not used the volume yet */
     bool is_pristine; /* no entry visited so far was changed by the application */
-    bool gives_away;  /* files owned by `sender` get the container's user as their owner */
+    /* Copies of files owned by the UID `sender` are given to the container's user. */
+    bool gives_away;
     uid_t sender;
     unsigned depth;
-    /* The present entry's path below the top; after an error, that of the failed entry. */
+    /* The relative path of the entry being visited; after an error, of the entry that failed. */
     char path[PATH_TEXT_MAX];
 };
 
-/* A folder of the sent files, and the same folder in the volume. `from` is -1 if it was not sent. */
+/* One directory level of the walk: `from` is the source folder, and `to` the matching folder in the
+ * volume. `from` is -1 if the folder exists only in the volume. */
 struct level {
     struct walk *w;
     int from, to;
@@ -81,7 +83,7 @@ static int visit_entry(void *level, UNUSED int dir_fd, const char *name)
     return rc;
 }
 
-/* Visits the entries of `listed`, which is one of the level's two folders. */
+/* Calls `l.visit` for each entry of the directory `listed`, which is `l.from` or `l.to`. */
 static int each_entry(struct level l, int listed)
 {
     return dir_each(path_at(listed, ".").text, visit_entry, &l);
@@ -103,9 +105,9 @@ static int digest_file(int path_fd, struct digest_state *state)
     return rc;
 }
 
-/* Sets *out to the digest of a file's content or of a link's target, and to "" for anything
- * else. The digest includes the path, because a file keeps its recorded digest when the
- * application renames it.  -ENOENT */
+/* Sets *out to the digest of a file's content or a symlink's target, or to "" for other types. The
+ * path is hashed too, so that a file that the application has renamed counts as changed, although
+ * it still carries its recorded digest. -ENOENT */
 static int digest_entry(const struct walk *w, int dir, const char *name, struct stat *out_st,
                         struct digest *out)
 {
@@ -129,7 +131,8 @@ static int digest_entry(const struct walk *w, int dir, const char *name, struct 
     return rc;
 }
 
-/* Returns "" for an entry that was not sent. */
+/* Returns the digest recorded when a deploy copied this entry into the volume, or "" if there is
+ * none. */
 static struct digest sent_digest(int dir, const char *name)
 {
     struct digest d = { "" };
@@ -152,7 +155,7 @@ static bool is_same(const struct digest *a, const struct digest *b)
 
 /* --- Copying */
 
-/* Returns `st` with the owner that its copy gets. */
+/* Returns a source file's `st`, with the owner that its copy in the volume should have. */
 static struct stat with_new_owner(const struct walk *w, struct stat st)
 {
     if (w->gives_away && st.st_uid == w->sender) {
@@ -162,7 +165,8 @@ static struct stat with_new_owner(const struct walk *w, struct stat st)
     return st;
 }
 
-/* The owner comes first, because changing it clears the set-id bits. */
+/* Applies the owner, mode and modification time in `st` to `fd`. The owner is set first, because
+ * changing it clears the set-id bits. */
 static int set_metadata(int fd, const struct stat *st)
 {
     const struct timespec times[] = { st->st_mtim, st->st_mtim };
@@ -184,8 +188,8 @@ static int write_link(const struct level *l, const char *name, const struct stat
                : 0;
 }
 
-/* Files are not flushed one by one in the first fill of a folder, because that fill is repeated
- * after a crash. */
+/* Copies the source file `name` to TEMPORARY in the volume's folder. The first fill skips the
+ * fsync() of each file, because that fill is repeated after a crash. */
 static int write_file(const struct level *l, const char *name, const struct stat *st)
 {
     const int from = openat(l->from, name, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
@@ -202,8 +206,8 @@ static int write_file(const struct level *l, const char *name, const struct stat
     return rc;
 }
 
-/* Atomically installs a copy of the sent file or link. `digest` is "" for an entry that will
- * never be updated. */
+/* Atomically copies a source file or symlink into the volume, and records `digest` on the copy.
+ * `digest` is "" for an entry that will never be updated. */
 static int install(const struct level *l, const char *from_name, const char *to_name,
                    struct stat st, const struct digest *digest)
 {
@@ -241,8 +245,9 @@ static int update_file(const struct level *l, const char *from_name, const char 
                              : rc;
     if (!is_same(&now, &sent) && !is_same(&now, &next))
         return is_same(&sent, &next) ? 0 : report_kept(l->w, "the application has changed it");
-    /* Ignore a difference in mode alone unless it makes the file executable, because an
-     * application may restrict the permissions of its settings. */
+    /* If the file already has the new content, replace it only to make it executable. Other
+     * differences in mode are ignored, because an application may restrict the permissions of its
+     * configuration files. */
     if (is_same(&now, &next) && (next_st.st_mode & ~now_st.st_mode & S_IXUSR) == 0)
         return is_same(&now, &sent) ? 0 : record_digest(l->to, to_name, &next);
     next_st.st_uid = now_st.st_uid;
@@ -270,7 +275,8 @@ static int copy_folder(const struct level *l, const char *name, struct stat st)
     return rc;
 }
 
-/* Images of a project's files have no devices, pipes or sockets. */
+/* Copies or updates one folder, file or symlink in the volume. Other types are skipped; images of
+ * project files contain no devices, pipes or sockets. */
 static int copy_entry(const struct level *l, const char *name)
 {
     struct stat st;
@@ -288,7 +294,7 @@ static int copy_entry(const struct level *l, const char *name)
 
 /* --- Files that are no longer sent */
 
-/* Continues the walk of the volume in its folder `name`. */
+/* Calls `l->visit` for each entry of the volume's subfolder `name`. */
 static int descend(const struct level *l, const char *name)
 {
     const int to = open_dir(l->to, name), from = open_dir(l->from, name);
@@ -355,9 +361,9 @@ static int record_version(int volume, const char *version)
                : 0;
 }
 
-/* Gives the volume the owner and mode of the folder that it covers, so that the application can
- * write to it. A volume that users other than root can already write to is the copy of an empty
- * folder, and stays as it is. */
+/* Prepares a volume that gets no files. It takes the owner and mode of the image's folder at the
+ * mount point, so that the application can write to it. If users other than root can already write
+ * to the volume, it was copied from an empty folder, and is left unchanged. */
 static int start_empty(struct walk *w, int volume)
 {
     struct stat st;

@@ -1,8 +1,8 @@
-/* runtime/volume/sent_files.h - Copies files that a deploy has sent into a volume, and never overwrites what the
- * application has written there. Blocks.
+/* runtime/volume/sent_files.h - Copies the project files that a deploy has sent into a volume, and
+ * never overwrites what the application has written there. Calls block.
  *
- * What was sent is recorded in extended attributes of the volume's files. So the record moves, and goes back in
- * time, with the data, and the application sees no file that is not its own. */
+ * The record of what was copied is kept in extended attributes of the volume's files. It therefore
+ * follows the data when the volume is moved or rewound, and the application sees no extra files. */
 #ifndef RUNTIME_VOLUME_SENT_FILES_H
 #define RUNTIME_VOLUME_SENT_FILES_H
 
@@ -13,24 +13,29 @@
 #include "base/errmsg.h"
 
 struct sent_files {
-    int from_dir;          /* -1: nothing was sent, and the volume starts empty */
+    /* The source directory; -1 if there are no files, and the volume starts empty. */
+    int from_dir;
     const char *from_name; /* the name of the file or folder in `from_dir` */
     /* The file's name in the volume; "": the folder's contents go to the top of the volume. */
     const char *to_name;
     const char *version; /* changes whenever the sent files change */
-    bool updates;        /* false: only an empty volume is filled */
+    /* Also update files copied earlier. If false, only an empty volume is filled. */
+    bool updates;
     /* The container's user. It becomes the files' owner if it could not write to them otherwise. */
     uid_t uid;
     gid_t gid;
-    /* The directory that the volume hides in the image, or -1; an empty volume gets its owner. */
+    /* The image's directory at the volume's mount point, or -1. A volume that starts empty takes
+     * the owner of this directory. */
     int hidden_dir;
-    /* Reports a file that was not updated, although the sent version differs. */
+    /* Called for each file that is left unchanged although the deploy has sent a different
+     * version. */
     void (*on_kept)(void *ctx, const char *path, const char *reason);
     void *ctx;
 };
 
-/* The caller must serialize calls for the same volume. If a crash interrupts a call, the next
- * call completes the work. */
+/* Copies the files described by `s` into the volume, or updates them there. The caller must
+ * serialize calls for the same volume. If a crash interrupts a call, the next call completes the
+ * work. */
 NODISCARD int sent_files_apply(const struct sent_files *s, int volume_fd, struct errmsg *f);
 
 #endif /* RUNTIME_VOLUME_SENT_FILES_H */

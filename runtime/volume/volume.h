@@ -80,8 +80,8 @@ void volume_adopt_use(struct volume_store *store, const struct volume_user *user
 
 /*   ERR_NOT_FOUND, ERR_IN_USE */
 NODISCARD int volume_remove(struct volume_store *store, const char *name, struct errmsg *f);
-/* As volume_remove(), but the volume's data replaces the empty directory `into`, unless `into`
- * is NULL. */
+/* Removes a volume like volume_remove(), but moves its data to `into`, which must be an empty
+ * directory. If `into` is NULL, the data is deleted. */
 NODISCARD int volume_remove_into(struct volume_store *store, const char *name, const char *into,
                                  struct errmsg *f);
 /* Calls `each` under the mutex. */

@@ -14,7 +14,7 @@
 #define HTTPS_VARIABLE     "SHOAL_HTTPS_CONFIG"
 #define HTTPS_KEY_VARIABLE "SHOAL_HTTPS_KEY" /* with it, tasks get each other's certificates */
 #define HTTPS_RESTORED_VARIABLE \
-    "SHOAL_HTTPS_RESTORED" /* certificates from backups, as export.sh prints them */
+    "SHOAL_HTTPS_RESTORED" /* holds the certificates restored from backups, in export.sh's format */
 #define HTTPS_KEY_LEN 32
 
 bool https_is_proxy(const struct service_spec *spec);

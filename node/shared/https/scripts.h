@@ -1,4 +1,5 @@
-/* node/shared/https/scripts.h - The program embeds the scripts that run in the HTTPS proxy's containers. */
+/* node/shared/https/scripts.h - Declares the embedded scripts that run in the HTTPS proxy's
+ * containers. */
 #ifndef NODE_SHARED_HTTPS_SCRIPTS_H
 #define NODE_SHARED_HTTPS_SCRIPTS_H
 

@@ -1,6 +1,6 @@
-/* node/shared/object/answers.h - Describes the API's requests and answers about stacks and
- * volumes that are not stored objects: docs/formats/stack.md. A list is read as the member
- * "Items" of an object. */
+/* node/shared/object/answers.h - Declares the bodies of API requests and responses about stacks and
+ * volumes, other than stored objects: docs/formats/stack.md. A response that is a JSON array is
+ * decoded as if it were the member "Items" of an object. */
 #ifndef NODE_SHARED_OBJECT_ANSWERS_H
 #define NODE_SHARED_OBJECT_ANSWERS_H
 
@@ -8,16 +8,17 @@
 
 /* GET /stacks/NAME always returns these fields. If the stack has a history, the answer also has
  * the fields of stack_standing and of the stack object. */
-#define STACK_SUPPORT_FIELDS(X, S)                                                        \
-    /* All managers support backups of whole stacks. */                                   \
-    X(S, 20, BOOL, ANY, backs_up, "BacksUp", OPTIONAL)                                    \
-    /* Each of the next three flags is set if all managers support the feature. */        \
-    X(S, 1, BOOL, ANY, is_managed, "Managed", ALWAYS)                                     \
-    X(S, 2, BOOL, ANY, reads_as_compose, "ReadsAsCompose", ALWAYS)                        \
-    X(S, 3, BOOL, ANY, pins_points, "PinsPoints", OPTIONAL)                               \
-    /* The services that the stack once had; set only if it has none now. */              \
-    X(S, 4, LIST_STR, COUNT(INT32_MAX), former_services, "FormerServices", OPTIONAL)      \
-    /* The services of a removed stack whose specs were too large to keep for a clone. */ \
+#define STACK_SUPPORT_FIELDS(X, S)                                                         \
+    /* All managers support backups of whole stacks. */                                    \
+    X(S, 20, BOOL, ANY, backs_up, "BacksUp", OPTIONAL)                                     \
+    /* Each of the next three flags is set if all managers support the feature. */         \
+    X(S, 1, BOOL, ANY, is_managed, "Managed", ALWAYS)                                      \
+    X(S, 2, BOOL, ANY, reads_as_compose, "ReadsAsCompose", ALWAYS)                         \
+    X(S, 3, BOOL, ANY, pins_points, "PinsPoints", OPTIONAL)                                \
+    /* The services that the stack once had; set only if it has none now. */               \
+    X(S, 4, LIST_STR, COUNT(INT32_MAX), former_services, "FormerServices", OPTIONAL)       \
+    /* For a removed stack: the services that cannot be cloned, because their specs were \
+     * too large to store. */ \
     X(S, 5, LIST_STR, COUNT(INT32_MAX), unkept_services, "UnkeptServices", OPTIONAL)
 FIELDS_STRUCT(stack_support, STACK_SUPPORT_FIELDS);
 
@@ -114,7 +115,8 @@ FIELDS_STRUCT(named_node, NAMED_NODE_FIELDS);
 #define NAMED_NODES_FIELDS(X, S) X(S, 1, LIST, OF(named_node, INT32_MAX), list, "Items", ALWAYS)
 FIELDS_STRUCT(named_nodes, NAMED_NODES_FIELDS);
 
-/* The answer to a request that begins a move or a job. It has no ID if there was nothing to begin. */
+/* The response to a request that starts a move or a job. `id` is absent if there was nothing to
+ * do. */
 #define BEGUN_ANSWER_FIELDS(X, S) X(S, 1, STR, ANY, id, "ID", OPTIONAL)
 FIELDS_STRUCT(begun_answer, BEGUN_ANSWER_FIELDS);
 

@@ -6,15 +6,17 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* A node's assignment version never exceeds the version that the leader sent it. So all nodes
- * are up to date when the sum of their `version_held` equals `versions_sent`. */
+/* A daemon's pending work. A node's assignment (what it should run) has a version, which never
+ * exceeds the version that the leader last sent it. So all nodes are up to date when the sum of
+ * their `version_held` equals the leader's `versions_sent`. */
 struct backlog {
     bool agent_is_busy;
     uint64_t version_held;
 
     /* On the leader */
     bool leader_is_busy;
-    uint64_t versions_sent; /* the sum over the connected nodes */
+    /* The sum of the assignment versions sent to the connected nodes. */
+    uint64_t versions_sent;
 };
 
 #endif /* NODE_SHARED_OBJECT_BACKLOG_H */

@@ -70,12 +70,15 @@ enum capability {
     CAPABILITY_POINTS,         /* volume_points.h */
 
     /* Since 0.15.0 */
-    CAPABILITY_UNDO,          /* see struct installation */
-    CAPABILITY_COMPOSE,       /* stacks with Compose semantics, and project_files.h */
-    CAPABILITY_WRITE_DELAY,   /* stores and applies a mirrored volume's `write_delay_s` */
-    CAPABILITY_PINS,          /* pins of points, a deploy's `data`, and the command COPY_POINT */
-    CAPABILITY_LEAN_POINTS,   /* packed records, and rewinds without an undo */
-    CAPABILITY_STACK_BACKUPS, /* stack_backups.h, and a backup command that has a `part` */
+    CAPABILITY_UNDO,        /* see struct installation */
+    CAPABILITY_COMPOSE,     /* stacks with Compose semantics, and project_files.h */
+    CAPABILITY_WRITE_DELAY, /* stores and applies a mirrored volume's `write_delay_s` */
+    /* Supports struct point_pin, struct stack_data and the command COPY_POINT. */
+    CAPABILITY_PINS,
+    /* Supports compressed data in rewind points, and rewinds that cannot be undone. */
+    CAPABILITY_LEAN_POINTS,
+    /* Supports backups of whole stacks: stack_backups.h and struct backup_part. */
+    CAPABILITY_STACK_BACKUPS,
 
     CAPABILITY_COUNT
 };

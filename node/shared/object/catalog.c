@@ -1,4 +1,4 @@
-/* Defines the types of the catalog, and reads a manifest. */
+/* Defines the types of the catalog of stack backups, and decodes a backup's manifest. */
 #include "node/shared/object/catalog.h"
 
 #include <errno.h>
@@ -14,7 +14,8 @@ FIELDS_DEFINE(catalog_request, CATALOG_REQUEST_FIELDS);
 FIELDS_DEFINE(catalog_row, CATALOG_ROW_FIELDS);
 FIELDS_DEFINE(catalog_answer, CATALOG_ANSWER_FIELDS);
 
-/* IDs become arguments of restic, and the names of volumes become parts of paths. */
+/* Whether `text` has the form of a restic snapshot ID. A manifest must be validated because its IDs
+ * become arguments of restic, and its volume names become parts of paths. */
 static bool is_snapshot_id(const char *text)
 {
     return strspn(text, "0123456789abcdef") == SNAPSHOT_ID_LEN;

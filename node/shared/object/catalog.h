@@ -1,4 +1,5 @@
-/* node/shared/object/catalog.h - These types describe a backup of a stack in its catalog, and the requests that read it:
+/* node/shared/object/catalog.h - Declares the manifest of a stack backup, and the requests to list
+ * and restore backups. The catalog is the repository that stores the manifests:
  * docs/formats/stack-backups.md. */
 #ifndef NODE_SHARED_OBJECT_CATALOG_H
 #define NODE_SHARED_OBJECT_CATALOG_H
@@ -7,18 +8,21 @@
 #include "node/shared/object/secret.h"
 #include "node/shared/object/stack.h"
 
-/* The catalog is stored next to the volumes' repositories. No volume name can begin with "_". */
+/* The name of the catalog's repository, which lies next to the volumes' repositories. It cannot
+ * collide with them, because no volume name begins with "_". */
 #define CATALOG_NAME     "_stacks"
 #define MANIFEST_FORMAT  1
 #define MANIFEST_LEN_MAX (256 * MIB)
-/* The proxy receives all saved certificates in a single environment variable. */
+/* Limits the HTTPS certificates in a backup. They must all fit into the one environment variable
+ * that passes them to the proxy. */
 #define SAVED_CERTIFICATES_LEN_MAX (120 * 1024)
 
-#define CATALOG_IMAGE_FIELDS(X, S)                                                        \
-    X(S, 1, STR, LEN(1, 1024), reference, "Reference", REQUIRED) /* as a spec names it */ \
-    /* "": the image is not in the backup. */                                             \
-    X(S, 2, STR, LEN(80), digest, "Digest", OPTIONAL)                                     \
-    /* The multi-platform index, if `digest` refers to an index. */                       \
+#define CATALOG_IMAGE_FIELDS(X, S)                                             \
+    /* The image's name, as written in the service's spec. */                  \
+    X(S, 1, STR, LEN(1, 1024), reference, "Reference", REQUIRED)               \
+    /* The digest of the saved image; "" if the image is not in the backup. */ \
+    X(S, 2, STR, LEN(80), digest, "Digest", OPTIONAL)                          \
+    /* The multi-platform index, if `digest` refers to an index. */            \
     X(S, 3, BYTES, LEN(4 * MIB), index, NULL, OPTIONAL)
 FIELDS_STRUCT(catalog_image, CATALOG_IMAGE_FIELDS);
 
@@ -47,21 +51,23 @@ NODISCARD int stack_manifest_read(struct slice bytes, struct stack_manifest *out
 
 /* --- POST /stacks/backups and /stacks/restore */
 
-/* If `repository` is empty, the stack's own backup settings and secrets are used. */
-#define CATALOG_REQUEST_FIELDS(X, S)                                                       \
-    X(S, 1, STR, LEN(1024), repository, "Repository", SENSITIVE(OPTIONAL))                 \
-    X(S, 2, BYTES, LEN(SECRET_DATA_LEN_MAX), password, "Password", SECRET(OPTIONAL))       \
-    X(S, 3, BYTES, LEN(SECRET_DATA_LEN_MAX), credentials, "Credentials", SECRET(OPTIONAL)) \
-    X(S, 4, STR, LEN(2048), host_key, "HostKey", OPTIONAL)                                 \
-    /* "": list all stacks, or restore the only stack in the catalog. */                   \
-    X(S, 5, STR, LEN(OBJECT_NAME_LEN_MAX), stack, "Stack", OPTIONAL)                       \
-    /* Selects the last backup at or before this time; 0: the newest backup. */            \
-    X(S, 6, TIME, ANY, time, "Time", OPTIONAL)                                             \
-    X(S, 7, STR, LEN(OBJECT_NAME_LEN_MAX), as, "As", OPTIONAL) /* an isolated copy */      \
-    X(S, 8, BOOL, ANY, keeps_egress, "Egress", OPTIONAL)                                   \
-    X(S, 9, BOOL, ANY, keeps_schedules, "Schedules", OPTIONAL)                             \
-    X(S, 10, DURATION, RANGE(0, INT64_MAX), timeout, "Timeout", OPTIONAL)                  \
-    /* The snapshot to restore; set only when the leader requests a trial restore. */      \
+/* A request to list or restore stack backups. If `repository` is empty, the stack's own backup
+ * settings and secrets are used. */
+#define CATALOG_REQUEST_FIELDS(X, S)                                                        \
+    X(S, 1, STR, LEN(1024), repository, "Repository", SENSITIVE(OPTIONAL))                  \
+    X(S, 2, BYTES, LEN(SECRET_DATA_LEN_MAX), password, "Password", SECRET(OPTIONAL))        \
+    X(S, 3, BYTES, LEN(SECRET_DATA_LEN_MAX), credentials, "Credentials", SECRET(OPTIONAL))  \
+    X(S, 4, STR, LEN(2048), host_key, "HostKey", OPTIONAL)                                  \
+    /* The stack to list or restore. If empty, a listing covers all stacks, and a restore \
+     * takes the only stack in the catalog. */ \
+    X(S, 5, STR, LEN(OBJECT_NAME_LEN_MAX), stack, "Stack", OPTIONAL)                        \
+    /* Selects the last backup at or before this time; 0: the newest backup. */             \
+    X(S, 6, TIME, ANY, time, "Time", OPTIONAL)                                              \
+    X(S, 7, STR, LEN(OBJECT_NAME_LEN_MAX), as, "As", OPTIONAL) /* an isolated copy */       \
+    X(S, 8, BOOL, ANY, keeps_egress, "Egress", OPTIONAL)                                    \
+    X(S, 9, BOOL, ANY, keeps_schedules, "Schedules", OPTIONAL)                              \
+    X(S, 10, DURATION, RANGE(0, INT64_MAX), timeout, "Timeout", OPTIONAL)                   \
+    /* The snapshot to restore; set only when the leader requests a trial restore. */       \
     X(S, 11, STR, LEN(64), trial_of, NULL, OPTIONAL)
 FIELDS_STRUCT(catalog_request, CATALOG_REQUEST_FIELDS);
 
@@ -87,7 +93,7 @@ FIELDS_STRUCT(catalog_row, CATALOG_ROW_FIELDS);
 FIELDS_STRUCT(catalog_answer, CATALOG_ANSWER_FIELDS);
 
 enum catalog_use { CATALOG_LIST, CATALOG_RESTORE };
-/* `answer` is borrowed for the call. */
+/* Called when a catalog request has finished. `answer` is valid only during the call. */
 typedef void (*catalog_done)(void *owner, int err, const char *why,
                              const struct catalog_answer *answer);
 

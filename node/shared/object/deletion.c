@@ -18,7 +18,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* The number of characters of an ID that the name of a set-aside volume ends with. */
+/* The length of the ID suffix in a name such as NAME.moved-ID (see struct kept_name). */
 #define KEPT_ID_LEN 8
 
 FIELDS_DEFINE(volume_need, VOLUME_NEED_FIELDS);
@@ -107,11 +107,12 @@ static const char *refusal_of_volume(const struct deletion *d)
     if (need.is_superseded && d->cause == DELETION_PRUNED &&
         kept_name_of(d->volume).how == KEPT_DIVERGED)
         return "it is needed to undo a restore";
-    /* A user removed this volume, so its data may be deleted on expiry without a newer copy. */
+    /* This is the data of a volume that a user removed, kept so that the removal can be undone.
+     * Once it expires it may be deleted, even if no newer copy exists. */
     if (kept_name_of(d->volume).how == KEPT_REMOVED && !need.may_be_last)
         return d->cause == DELETION_EXPIRED ? NULL : "it is needed to undo a removal";
-    /* A prune may delete an ordinary unused volume. A set-aside volume is always unused, so it is
-     * deleted only if it is also superseded. */
+    /* For an ordinary volume, being unused is enough for a prune. Old data kept under a name such
+     * as NAME.moved-ID is always unused, so deleting it also requires that a newer copy exists. */
     return need.may_be_last || (needs_newer && !need.is_superseded)
                ? "it may be the last copy of its data"
                : NULL;

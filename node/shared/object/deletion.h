@@ -8,20 +8,22 @@
 
 #include "node/shared/object/volume.h"
 
-/* How long a node keeps the data that a move, a restore or a removal has set aside. */
+/* How long a node keeps a volume's old data, under another name, after a move, a restore or a
+ * removal. */
 #define SET_ASIDE_S (UINT64_C(24) * 3600)
 
 /* What a volume of one node is to the cluster. */
-#define VOLUME_NEED_FIELDS(X, S)                                                              \
-    X(S, 1, STR, LEN(1, VOLUME_NAME_LEN_MAX), name, NULL, REQUIRED)                           \
-    X(S, 2, BOOL, ANY, has_service, NULL, OPTIONAL)                                           \
-    X(S, 3, BOOL, ANY, has_standby, NULL, OPTIONAL)                                           \
-    X(S, 4, BOOL, ANY, has_backups, NULL, OPTIONAL)                                           \
-    X(S, 7, BOOL, ANY, has_mirror, NULL, OPTIONAL)                                            \
-    /* For a mirrored volume: the ID of this node's block image. */                           \
-    X(S, 8, ID, ANY, image, NULL, OPTIONAL)                                                   \
-    X(S, 5, BOOL, ANY, may_be_last, NULL, OPTIONAL)   /* it moves, or is claimed elsewhere */ \
-    X(S, 6, BOOL, ANY, is_superseded, NULL, OPTIONAL) /* a holder continues this moved data */
+#define VOLUME_NEED_FIELDS(X, S)                                                            \
+    X(S, 1, STR, LEN(1, VOLUME_NAME_LEN_MAX), name, NULL, REQUIRED)                         \
+    X(S, 2, BOOL, ANY, has_service, NULL, OPTIONAL)                                         \
+    X(S, 3, BOOL, ANY, has_standby, NULL, OPTIONAL)                                         \
+    X(S, 4, BOOL, ANY, has_backups, NULL, OPTIONAL)                                         \
+    X(S, 7, BOOL, ANY, has_mirror, NULL, OPTIONAL)                                          \
+    /* For a mirrored volume: the ID of this node's block image. */                         \
+    X(S, 8, ID, ANY, image, NULL, OPTIONAL)                                                 \
+    X(S, 5, BOOL, ANY, may_be_last, NULL, OPTIONAL) /* it moves, or is claimed elsewhere */ \
+    /* This is old data, and a newer copy is in use on the volume's holder. */              \
+    X(S, 6, BOOL, ANY, is_superseded, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_need, VOLUME_NEED_FIELDS);
 
 /* The leader's answer. It omits the volumes of which nothing is true. */
@@ -33,10 +35,11 @@ FIELDS_STRUCT(volume_needs, VOLUME_NEEDS_FIELDS);
 typedef void (*volume_needs_found)(void *owner, const struct volume_needs *needs);
 
 enum deletion_cause {
-    DELETION_UNWANTED,  /* no command mentions the data */
-    DELETION_NAMED,     /* by a user */
-    DELETION_PRUNED,    /* a user has asked for all unused volumes */
-    DELETION_EXPIRED,   /* it was set aside a day ago */
+    DELETION_UNWANTED, /* no command mentions the data */
+    DELETION_NAMED,    /* by a user */
+    DELETION_PRUNED,   /* a user has asked for all unused volumes */
+    /* Old data has been kept for the full SET_ASIDE_S. */
+    DELETION_EXPIRED,
     DELETION_COMMANDED, /* the managers have a copy discarded or overwritten */
     DELETION_REPLACED,  /* by the next copy or backup of the same data */
 };
@@ -59,15 +62,16 @@ const char *deletion_refusal(const struct deletion *d);
 /* What ends with the removal of that volume, such as "its backups"; static. NULL: nothing is known. */
 const char *volume_protection(const struct volume_needs *needs, const char *volume);
 
-/* Data that is set aside is kept as the volume NAME.moved-ID, NAME.diverged-ID, NAME.copied-ID
- * or NAME.removed-ID. */
+/* A parsed volume name. A node sets old data aside, instead of deleting it, by keeping it as the
+ * volume NAME.moved-ID, NAME.diverged-ID, NAME.copied-ID or NAME.removed-ID. */
 struct kept_name {
     enum { KEPT_NOT, KEPT_MOVED, KEPT_DIVERGED, KEPT_COPIED, KEPT_REMOVED } how;
     char of[VOLUME_NAME_LEN_MAX + 1]; /* NAME; for any other volume, its own name */
 };
 struct kept_name kept_name_of(const char *volume);
 
-/* The name under which the data of a removed volume is set aside; "" if `id` is none. */
+/* The name NAME.removed-ID, under which a removed volume's data is kept. removed_name_of() returns
+ * "" if `id` is none. */
 struct removed_name {
     char text[VOLUME_NAME_LEN_MAX + 1];
 };

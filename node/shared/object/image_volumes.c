@@ -13,14 +13,15 @@
 #define ENDING       "_volume"
 #define NAME_MAX_LEN 255
 
-/* One container of the spec. */
+/* The context for naming the volumes of one container of a service. */
 struct naming {
     const struct image_volumes *in;
     const struct service_spec *spec;
     struct str_list *taken;
-    char owner[2 * (OBJECT_NAME_LEN_MAX + 1)]; /* the name of its service in the stack */
-    const struct task_container *now;          /* may be NULL */
-    /* The container whose mounts this one gets too; may be NULL. */
+    /* The prefix of the volume names: the container's service name in the stack. */
+    char owner[2 * (OBJECT_NAME_LEN_MAX + 1)];
+    const struct task_container *now; /* may be NULL */
+    /* The main container, if this container inherits its mounts; otherwise NULL. */
     const struct task_container *main;
     struct task_container *container;
 };
@@ -108,7 +109,8 @@ static struct mount *mount_at(const struct task_container *c, const char *path)
     return NULL;
 }
 
-/* Returns 1 if the container has files of its project at that path, or else 0.  -ENOMEM */
+/* Returns 1 if files of the Compose project are mounted at `path` in the container, 0 if not, or
+ * -ENOMEM. */
 static int has_files_at(const struct task_container *c, const char *path)
 {
     struct project_file_list files;
@@ -193,8 +195,9 @@ static bool has_several_slots(const struct service_spec *spec)
     return (count != NULL && *count > 1) || str_map_get(&spec->labels, LABEL_AUTOSCALE_MAX) != NULL;
 }
 
-/* Adds the slot to a volume name that Shoal has chosen, so that each replica gets its own
- * volume. A program does not expect to share it. */
+/* If Shoal generated the name of the mount's volume, appends a template for the task's slot number.
+ * Each replica then gets its own volume, because programs do not expect to share an anonymous
+ * volume. */
 static int divide_among_slots(const struct naming *n, struct mount *m)
 {
     char name[NAME_MAX_LEN + sizeof(IMAGE_VOLUME_OF_SLOT)];

@@ -1,4 +1,5 @@
-/* node/shared/object/node_images.c - Computes the keys of images, and finds them in a node's lists. */
+/* node/shared/object/node_images.c - Hashes image names and digests into keys, and looks keys up in
+ * a node's report of its images. */
 #include "node/shared/object/node_images.h"
 
 #include <errno.h>

@@ -8,7 +8,8 @@
 
 #include "base/fields/fields.h"
 
-#define NODE_IMAGES_MAX       1024 /* limits a node's report, and the images that it must keep */
+/* The most images that a node can report, or be told to keep. */
+#define NODE_IMAGES_MAX       1024
 #define NODE_IMAGE_KEYS_MAX   32
 #define NODE_IMAGE_BASES_MAX  8
 #define IMAGE_FAILURES_MAX    16
@@ -18,9 +19,11 @@
 
 /* Returns the key of an image reference: the hash of its digest, or else of its full name or ID. */
 uint64_t image_key(const char *image);
-/* Returns the key of the repository and tag, ignoring any digest; 0: there is only a digest. */
+/* Returns the hash of the image's repository and tag, ignoring any digest. Returns 0 if `image` has
+ * only a digest. */
 uint64_t image_tag_key(const char *image);
-/* Returns the key for a registry lookup: the repository plus the digest, or else plus the tag. */
+/* Returns the hash that identifies the image in a registry. It covers the repository and the
+ * digest, or the repository and the tag if there is no digest. */
 uint64_t image_registry_key(const char *image);
 
 bool image_keys_have(const struct u64_list *keys, uint64_t key);
@@ -38,7 +41,7 @@ NODISCARD int image_keys_add(struct u64_list *keys, uint64_t key);
     X(S, 4, LIST_STR, COUNT_LEN(NODE_IMAGE_BASES_MAX, KEPT_IMAGE_LEN_MAX), bases, NULL, OPTIONAL)
 FIELDS_STRUCT(node_image, NODE_IMAGE_FIELDS);
 
-/* The node has failed to fetch an image that it is to keep, and tries again. */
+/* A node's failure to fetch an image that the leader told it to keep. The node keeps retrying. */
 #define IMAGE_FAILURE_FIELDS(X, S)         \
     X(S, 1, U64, ANY, key, NULL, OPTIONAL) \
     X(S, 2, STR, LEN(IMAGE_FAILURE_LEN_MAX), message, NULL, OPTIONAL)
@@ -72,11 +75,12 @@ const struct image_failure *image_failure_find(const struct node_images *all, ui
 
 /* --- What the leader decides */
 
-#define KEPT_IMAGE_FIELDS(X, S)                                                                 \
-    X(S, 1, STR, LEN(1, KEPT_IMAGE_LEN_MAX), reference, NULL, REQUIRED)                         \
-    /* The node also takes over the tag from a drained node, unless it already has that tag. */ \
-    X(S, 2, BOOL, ANY, takes_tag, NULL, OPTIONAL)                                               \
-    /* For a base image: the key of the image that was built from it. */                        \
+#define KEPT_IMAGE_FIELDS(X, S)                                                            \
+    X(S, 1, STR, LEN(1, KEPT_IMAGE_LEN_MAX), reference, NULL, REQUIRED)                    \
+    /* The node must also give the image the tag in `reference`, unless that tag already \
+     * exists there. This preserves the tags of a drained node. */ \
+    X(S, 2, BOOL, ANY, takes_tag, NULL, OPTIONAL)                                          \
+    /* For a base image: the key of the image that was built from it. */                   \
     X(S, 3, U64, ANY, base_of, NULL, OPTIONAL)
 FIELDS_STRUCT(kept_image, KEPT_IMAGE_FIELDS);
 

@@ -7,19 +7,22 @@
 #include "base/fields/fields.h"
 
 #define OBSERVED_MANAGERS_MAX 64
-#define SOURCES_MAX           1024 /* of all services together */
-#define SOURCE_NAME_LEN_MAX   1024
+/* The most host paths, devices and servers tracked for all services together. */
+#define SOURCES_MAX         1024
+#define SOURCE_NAME_LEN_MAX 1024
 
-/* Sent as a plain integer, because an older node rejects an enum value that it does not know. */
+/* What a node found when it checked a path, device or server that a service needs. Sent as a plain
+ * integer, because an older node rejects an enum value that it does not know. */
 enum source_state {
-    SOURCE_MISSING = 0, /* also a server that does not answer */
+    SOURCE_MISSING = 0, /* does not exist, or the server does not respond */
     SOURCE_EMPTY = 1,   /* a folder without entries */
     SOURCE_FOLDER = 2,
-    SOURCE_FILE = 3, /* also a device or a socket */
+    SOURCE_FILE = 3, /* a file, device or socket */
     SOURCE_SERVER = 4,
 };
 
-/* The state of one source on this node; sources.h defines the term. */
+/* The result of this node's check of one source: a host path, device or file server that a service
+ * needs (sources.h). */
 #define SOURCE_REPORT_FIELDS(X, S)                                              \
     X(S, 1, STR, LEN(SOURCE_NAME_LEN_MAX), name, NULL, OPTIONAL)                \
     X(S, 2, U32, ANY, state, NULL, OPTIONAL) /* enum source_state */            \
@@ -27,7 +30,8 @@ enum source_state {
     X(S, 3, STR, LEN(64), server, NULL, OPTIONAL)
 FIELDS_STRUCT(source_report, SOURCE_REPORT_FIELDS);
 
-#define DISTANT_FROM_MS 10 /* a shorter round trip is not reported */
+/* A node reports its round-trip time to a manager only if it is at least this long. */
+#define DISTANT_FROM_MS 10
 #define DISTANCE_FIELDS(X, S)                 \
     X(S, 1, ID, ANY, node_id, NULL, OPTIONAL) \
     X(S, 2, U32, ANY, round_trip_ms, NULL, OPTIONAL)

@@ -289,8 +289,8 @@ static int describe_fsck(struct operation *op, const struct volume *v)
                              v->name);
     case FSCK_DAMAGED:
     case FSCK_FAILED:
-        /* Prefer the holder's error, which also names its log. That error may arrive in a later
-         * report than the outcome, so use a generic message until then. */
+        /* The holder's own error message is better, because it names the log of the check. But it
+         * may arrive in a later report than FSCK_DAMAGED, so use a generic message until then. */
         if (m->fsck.outcome == FSCK_DAMAGED && str_is_empty(m->failure) &&
             str_is_empty(m->of_holder.error))
             return operation_say(

@@ -75,7 +75,7 @@ FIELDS_ENUM(operation_kind, OPERATION_KIND_LIST);
     X(S, 12, LIST_STR, COUNT(OPERATION_DETAILS_MAX), details, "Details", OPTIONAL)       \
     X(S, 13, TIME, ANY, started_at, "StartedAt", OPTIONAL)                               \
     X(S, 14, TIME, ANY, ended_at, "EndedAt", OPTIONAL)                                   \
-    /* The error after which a node is retrying. */                                      \
+    /* The error of the last attempt, while a node is retrying. */                       \
     X(S, 50, STR, LEN(OPERATION_TEXT_MAX), error, "Error", OPTIONAL)                     \
     X(S, 15, TIME, ANY, deadline, "Deadline", OPTIONAL) /* it fails then, without progress */
 FIELDS_STRUCT(operation, OPERATION_FIELDS);

@@ -1,4 +1,5 @@
-/* Keeps a volume's record of what its points were taken for, and of the holder's confirmations. */
+/* Maintains a volume's marks. A mark records why a rewind point was requested, such as for a
+ * deploy, and whether the volume's holder has confirmed taking it. */
 #include "node/shared/object/point_marks.h"
 
 #include <errno.h>
@@ -82,8 +83,9 @@ wall_ns marks_holder_time(const struct volume_points *p, wall_ns time)
 
 /* --- Confirmations */
 
-/* The holder receives only the latest request for a point. Marks requested shortly before share
- * that point, because their deploy or restore is still waiting. */
+/* The holder receives only the latest request for a point, `mark_at`. Its confirmation also counts
+ * for marks requested up to MARK_WAIT_NS earlier, because their deploy or restore is still waiting
+ * for a point. */
 bool mark_is_awaited(const struct volume_points *p, const struct point_mark *mark)
 {
     return p->confirms_marks && p->mark_at != 0 && mark->state == MARK_ASKED &&
@@ -98,8 +100,8 @@ bool marks_are_awaited(const struct volume_points *p)
     return false;
 }
 
-/* Records the result in all awaited marks; a `holder_time` of 0 means missed. Also withdraws the
- * request, so that a holder that starts later does not take the point again. */
+/* Sets every mark that awaits confirmation to MARK_TAKEN, or to MARK_MISSED if `holder_time` is 0.
+ * Also clears the request, so that a holder that starts later does not take the point again. */
 static void settle(struct volume_points *p, wall_ns holder_time)
 {
     for (size_t i = 0; i < p->marks.count; i++) {
@@ -115,8 +117,9 @@ static void settle(struct volume_points *p, wall_ns holder_time)
 
 void marks_follow_holder(struct volume_points *p, const struct points_status *s, wall_ns now)
 {
-    /* Drop a past request that was made while the holder could not confirm marks. The change did
-     * not wait for that point, so taking it now would be too late. */
+    /* The holder has just become able to confirm the points that it takes, so cancel any request
+     * from before. The deploy or restore that made the request went ahead without waiting, and a
+     * point taken now would not show the data as it was before. */
     if (s->confirms_marks && !p->confirms_marks && p->mark_at < now)
         p->mark_at = 0;
     p->confirms_marks = s->confirms_marks;

@@ -1,15 +1,15 @@
-/* node/shared/object/point_marks.h - Keeps a volume's record of what its points were taken for.
- * Pure.
+/* node/shared/object/point_marks.h - Maintains a volume's marks. A mark records why a rewind point
+ * was taken, such as for a deploy. Pure.
  *
- * A mark's time comes from the managers' clock, but the time of its point comes from the
- * holder's clock. So a request for exactly the time of a mark is translated to the holder's
- * time. */
+ * A mark is timed by the managers' clock, but its point by the clock of the volume's holder. So
+ * when a request names exactly the time of a mark, that time is translated to the holder's
+ * clock. */
 #ifndef NODE_SHARED_OBJECT_POINT_MARKS_H
 #define NODE_SHARED_OBJECT_POINT_MARKS_H
 
 #include "node/shared/object/volume_points.h"
 
-/* How long after a mark's time the managers wait for the holder. */
+/* How long the managers wait for a volume's holder to confirm a requested point. */
 #define MARK_WAIT_NS (60 * (int64_t)NS_PER_S)
 
 /* The answer to GET /volumes/NAME/points/marks. */
@@ -17,9 +17,9 @@
     X(S, 1, LIST, OF(point_mark, POINT_MARKS_MAX), marks, "Marks", ALWAYS)
 FIELDS_STRUCT(point_marks, POINT_MARKS_FIELDS);
 
-/* Adds a copy of the mark, truncating its name if needed. First drops expired marks. If the list
- * is still full, drops the oldest mark of a backup or job, or else the oldest mark; pinned marks
- * are dropped last.  -ENOMEM */
+/* Appends a copy of `mark` to `p->marks`, truncating its name if needed. Expired marks are dropped
+ * first. If the list is still full, the oldest of the least important marks is dropped. Marks of
+ * backups and jobs matter least; marks of points in `p->pins` matter most. -ENOMEM */
 NODISCARD int marks_add(struct volume_points *p, const struct point_mark *mark);
 
 /* As marks_add(), and also asks the holder to take the point. */
@@ -30,14 +30,15 @@ const struct point_mark *marks_find(const struct volume_points *p, wall_ns time)
 /* Translates the time of a mark to the holder's clock. Any other time is returned unchanged. */
 wall_ns marks_holder_time(const struct volume_points *p, wall_ns time);
 
-/* Whether the holder's confirmation of the mark is still expected. */
+/* Whether the managers are still waiting for the holder to confirm that it took the mark's
+ * point. */
 bool mark_is_awaited(const struct volume_points *p, const struct point_mark *mark);
 bool marks_are_awaited(const struct volume_points *p);
 
 void marks_follow_holder(struct volume_points *p, const struct points_status *s, wall_ns now);
 
-/* Records the awaited marks as missed and withdraws the request, because a point taken later
- * would not show the state before the change. */
+/* Stops waiting for the holder: sets the awaited marks to MARK_MISSED and cancels the request. The
+ * deploy or restore now proceeds, so a later point would not show the data from before it. */
 void marks_give_up(struct volume_points *p);
 
 #endif /* NODE_SHARED_OBJECT_POINT_MARKS_H */

@@ -12,7 +12,8 @@
 struct points_wish {
     bool is_to_survive, has_rewind_label;
     int64_t rewind; /* the value of that label, in nanoseconds */
-    uint64_t space; /* bytes; 0: a share of the free disk */
+    /* The space limit for points, in bytes; 0: use a share of the free disk space. */
+    uint64_t space;
 };
 
 struct points_wish points_wish_of(const struct str_map *service_labels);
@@ -23,12 +24,12 @@ struct points_wish points_wish_merge(struct points_wish a, struct points_wish b)
 /* Returns for how many nanoseconds points are kept; 0: the volume keeps none. */
 int64_t points_wish_keep(struct points_wish w);
 
-/* Returns how many bytes the points of one copy may take. If no label sets this limit, they may
- * take more while the disk has room. */
+/* Returns the disk space, in bytes, allowed for rewind points on each copy of a volume. If no label
+ * sets the limit, the points may exceed it while the disk has room. */
 uint64_t points_wish_space(struct points_wish w, uint64_t volume_size);
 
-/* Whether the holder predicts that the space for points covers less time than the labels ask
- * for. */
+/* Whether rewind points are predicted to run out of space before they cover the period that the
+ * volume's labels ask for. */
 static inline bool points_will_fall_short(const struct volume_points *p)
 {
     return p->reach != 0 && p->reach < p->keep;

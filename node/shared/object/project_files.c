@@ -1,4 +1,5 @@
-/* Reads and checks the label that lists the project paths that a container mounts. */
+/* Parses and validates the container label that lists the files and folders mounted from a Compose
+ * project. */
 #include "node/shared/object/project_files.h"
 
 #include <errno.h>

@@ -1,8 +1,9 @@
-/* node/shared/object/project_files.h - The paths of a Compose project that a container mounts. Pure.
+/* node/shared/object/project_files.h - Describes the files and folders of a Compose project that a
+ * container mounts. Pure.
  *
- * The client packs each path into an image, so its files reach the nodes, and stay for a rollback, as a built
- * image does. A label of the container lists the paths as JSON. That label is also the record from which the next
- * deploy learns what has become of each path. */
+ * The client packs each path into an image. Like any built image, it is distributed to the nodes
+ * and kept for rollbacks. A container label lists the paths as JSON. The next deploy reads that
+ * label to find out how each path was handled. */
 #ifndef NODE_SHARED_OBJECT_PROJECT_FILES_H
 #define NODE_SHARED_OBJECT_PROJECT_FILES_H
 
@@ -11,15 +12,18 @@
 
 #define PROJECT_FILES_MAX     256
 #define PROJECT_FILES_LEN_MAX (128 * 1024) /* of the label */
-#define PROJECT_FILES_ENTRY   "files"      /* the file or folder, at the top of its image */
+/* The name of the packed file or folder in the root directory of its image. */
+#define PROJECT_FILES_ENTRY "files"
 
 /* How a path reaches the container. FILES_DATA and FILES_SETTINGS need a volume mounted at the
  * same target. */
-#define PROJECT_FILE_USE_LIST(E)                                                      \
-    E(FILES_READ_ONLY, 0, "read-only") /* the image is mounted */                     \
-    /* The image fills the volume once. Without an image, the volume starts empty. */ \
-    E(FILES_DATA, 1, "data")                                                          \
-    /* Each new image updates the files that the application has not changed. */      \
+#define PROJECT_FILE_USE_LIST(E)                                                                \
+    /* The image that holds the files is mounted directly. */                                   \
+    E(FILES_READ_ONLY, 0, "read-only")                                                          \
+    /* The files are copied into the volume once. Without an image, the volume starts empty. */ \
+    E(FILES_DATA, 1, "data")                                                                    \
+    /* The files are copied into the volume. Later deploys update those that the \
+     * application has not changed. */              \
     E(FILES_SETTINGS, 2, "settings")
 FIELDS_ENUM(project_file_use, PROJECT_FILE_USE_LIST);
 
@@ -44,8 +48,9 @@ NODISCARD int project_files_read(const struct task_container *c, struct project_
                                  struct errmsg *err);
 void project_files_clear(struct project_file_list *list);
 
-/* Appends the images that a container needs: its own first, and then those of its files. An invalid label adds none,
- * because such a container never runs.  -ENOMEM */
+/* Appends to `out` the container's own image, and then the images that hold its project files. If
+ * the label that lists those files is invalid, their images are skipped, because such a container
+ * never runs. -ENOMEM */
 NODISCARD int container_list_images(const struct task_container *c, struct str_list *out);
 
 #endif /* NODE_SHARED_OBJECT_PROJECT_FILES_H */

@@ -1,4 +1,4 @@
-/* Gives each slot of a service a host name that outlives its tasks. */
+/* Gives each replica of a service a host name that stays the same when its task is replaced. */
 #include "node/shared/object/slot_name.h"
 
 #include <ctype.h>

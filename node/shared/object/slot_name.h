@@ -9,7 +9,8 @@
 
 #define SLOT_NAME_MAX 80
 
-/* Writes the template for the host names of the service with that full name. */
+/* Writes the host name template for a service's tasks, such as "shop-web-{{.Task.Slot}}". `service`
+ * is the full name, including the stack's prefix. */
 void slot_name_template(const char *service, bool is_global, char out[SLOT_NAME_MAX]);
 
 #endif /* NODE_SHARED_OBJECT_SLOT_NAME_H */

@@ -31,7 +31,9 @@ static const char *find_word(const char *words, const char *prefix)
     return NULL;
 }
 
-/* The device is "SERVER:/export" or "//SERVER/share", and an IPv6 address is in brackets there. */
+/* Sets *out to the server of a network share, named "PORT HOST". The mount options in `words`
+ * override the default `port` and the host in `device`. `device` is "SERVER:/export" or
+ * "//SERVER/share", with an IPv6 address in brackets. */
 static void name_server(const char *words, const char *device, const char *port, struct source *out)
 {
     const char *given = str_or(find_word(words, "addr="), find_word(words, "ip="));
@@ -46,8 +48,8 @@ static void name_server(const char *words, const char *device, const char *port,
                    port, (int)MIN(strcspn(host, ends), 255), host);
 }
 
-/* Sets the source's name and kind. A path with a placeholder may differ from task to task, so it
- * gets SOURCE_IS_OTHER. */
+/* Sets *out to a source of that kind and path. A path that nodes cannot check gets SOURCE_IS_OTHER
+ * instead, for example a template, which may differ from task to task. */
 static void name_path(enum source_kind kind, const char *path, struct source *out)
 {
     const bool is_plain =
@@ -121,7 +123,8 @@ int sources_each(const struct task_spec *spec, void (*each)(void *ctx, const str
     for (size_t i = 0; i < sidecars.count; i++)
         each_of_container(&sidecars.items[i].container, each, ctx);
     sidecars_clear(&sidecars);
-    return rc == -ENOMEM ? rc : 0; /* no node starts a task with invalid sidecars */
+    /* Ignore invalid sidecars, because no node starts such a task anyway. */
+    return rc == -ENOMEM ? rc : 0;
 }
 
 bool sources_have(const struct str_list *names, const char *name)

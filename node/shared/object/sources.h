@@ -26,7 +26,8 @@ struct source {
     bool keeps_data;
 };
 
-/* Returns false if the mount needs no source, for example a named volume or a tmpfs. */
+/* Sets *out to the host path, device or server that the mount needs. Returns false if it needs
+ * none, as with a plain named volume or a tmpfs. */
 bool source_of_mount(const struct mount *m, struct source *out);
 
 /* Calls `each` for every source of the task's containers. `source` is valid only during the

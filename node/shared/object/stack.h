@@ -42,7 +42,7 @@ FIELDS_STRUCT(stack_part, STACK_PART_FIELDS);
 
 #define STACK_SERVICE_FIELDS(X, S)                                                    \
     X(S, 1, STR, LEN(1, OBJECT_NAME_LEN_MAX), name, "Name", REQUIRED)                 \
-    /* If absent, the service is left unchanged. */                                   \
+    /* The desired spec. If absent, the service is left unchanged. */                 \
     X(S, 2, OPT, service_spec, spec, "Spec", OPTIONAL)                                \
     X(S, 3, LIST_STR, COUNT(STACK_SERVICES_MAX), after, "After", OPTIONAL)            \
     /* The services in `after` that only have to be running, not healthy. */          \
@@ -57,8 +57,9 @@ FIELDS_STRUCT(stack_service, STACK_SERVICE_FIELDS);
     X(S, 2, ID, ANY, content, NULL, OPTIONAL)
 FIELDS_STRUCT(kept_revision, KEPT_REVISION_FIELDS);
 
-/* The services and parts of a stack revision. If `removed_stack` is set, the object holds the
- * last services of that removed stack, and `kept` preserves the contents of its revisions. */
+/* The services and other objects (`parts`) of one revision of a stack. This type also records a
+ * removed stack: `removed_stack` is then its name, `services` its last services, and `kept` its
+ * revisions. */
 #define STACK_CONTENT_FIELDS(X, S)                                                     \
     OBJECT_HEAD_FIELDS(X, S)                                                           \
     X(S, 5, LIST, OF(stack_service, STACK_SERVICES_MAX), services, "Services", ALWAYS) \
@@ -104,36 +105,38 @@ FIELDS_ENUM(step_state, STEP_STATE_LIST);
     X(S, 13, BOOL, ANY, skips_run, "NotRun", OPTIONAL)
 FIELDS_STRUCT(stack_step, STACK_STEP_FIELDS);
 
-#define DATA_PHASE_LIST(E)                                                    \
-    E(DATA_NONE, 0, "none")                                                   \
-    /* Rollback: checking that each holder has its point. */                  \
-    E(DATA_CHECKING, 1, "checking")                                           \
-    /* Rollback: the points are pinned while the services are rolled back. */ \
-    E(DATA_PINNED, 2, "pinned")                                               \
-    /* Rollback: waiting until the volumes can be rewound. */                 \
-    E(DATA_DUE, 3, "waiting")                                                 \
-    E(DATA_REWINDING, 4, "rewinding")                                         \
-    /* Clone: copying the files of the points. */                             \
-    E(DATA_COPYING, 5, "copying")                                             \
-    /* Clone: installing the copies as the new stack's volumes. */            \
-    E(DATA_INSTALLING, 6, "installing")                                       \
-    /* Restore: fetching the volumes from the backup. */                      \
+#define DATA_PHASE_LIST(E)                                                                     \
+    E(DATA_NONE, 0, "none")                                                                    \
+    /* Rollback: checking that each volume still has the point to rewind to. */                \
+    E(DATA_CHECKING, 1, "checking")                                                            \
+    /* Rollback: the points are protected from deletion while the services are rolled back. */ \
+    E(DATA_PINNED, 2, "pinned")                                                                \
+    /* Rollback: waiting until the volumes can be rewound. */                                  \
+    E(DATA_DUE, 3, "waiting")                                                                  \
+    E(DATA_REWINDING, 4, "rewinding")                                                          \
+    /* Clone: copying the original volumes' files as of the chosen time. */                    \
+    E(DATA_COPYING, 5, "copying")                                                              \
+    /* Clone: installing the copies as the new stack's volumes. */                             \
+    E(DATA_INSTALLING, 6, "installing")                                                        \
+    /* Restore: fetching the volumes from the backup. */                                       \
     E(DATA_FETCHING, 7, "fetching")
 FIELDS_ENUM(data_phase, DATA_PHASE_LIST);
 
-/* The points that a rollback returns to or that a clone copies, or the volumes that a restore fetches. */
-#define STACK_DATA_FIELDS(X, S)                                                         \
-    /* Used as the `owner` of the deploy's pins, and as the ID of its rewind. */        \
-    X(S, 1, ID, ANY, id, NULL, OPTIONAL)                                                \
-    X(S, 2, ENUM, data_phase, phase, "Phase", OPTIONAL)                                 \
-    X(S, 3, LIST, OF(rewind_target, REWIND_VOLUMES_MAX), points, "Volumes", OPTIONAL)   \
-    X(S, 4, TIME, ANY, blocked_since, NULL, OPTIONAL) /* 0: not blocked */              \
-    X(S, 5, BOOL, ANY, is_cancelled, NULL, OPTIONAL)                                    \
-    /* A failure can be undone: the `good` revision is the state before this deploy. */ \
-    X(S, 6, BOOL, ANY, can_undo, NULL, OPTIONAL)                                        \
-    /* The data was rewound while a service still had its newer spec. */                \
-    X(S, 7, BOOL, ANY, was_early, NULL, OPTIONAL)                                       \
-    X(S, 9, STRUCT, stack_fetch, fetch, "Fetch", OPTIONAL)                              \
+/* The state of a deploy's work on volume data. A rollback rewinds the volumes to `points`, a clone
+ * copies the volumes as of `points`, and a restore downloads the volumes in `fetch`. */
+#define STACK_DATA_FIELDS(X, S)                                                                 \
+    /* Identifies this work: it is used as point_pin.owner and as volume_rewind.id. */          \
+    X(S, 1, ID, ANY, id, NULL, OPTIONAL)                                                        \
+    X(S, 2, ENUM, data_phase, phase, "Phase", OPTIONAL)                                         \
+    X(S, 3, LIST, OF(rewind_target, REWIND_VOLUMES_MAX), points, "Volumes", OPTIONAL)           \
+    X(S, 4, TIME, ANY, blocked_since, NULL, OPTIONAL) /* 0: not blocked */                      \
+    X(S, 5, BOOL, ANY, is_cancelled, NULL, OPTIONAL)                                            \
+    /* If the rollback of the data fails, the stack can return to its `good` revision, \
+     * because that was its state before this deploy. */        \
+    X(S, 6, BOOL, ANY, can_undo, NULL, OPTIONAL)                                                \
+    /* The volumes were rewound before every service had been rolled back to its older spec. */ \
+    X(S, 7, BOOL, ANY, was_early, NULL, OPTIONAL)                                               \
+    X(S, 9, STRUCT, stack_fetch, fetch, "Fetch", OPTIONAL)                                      \
     X(S, 8, BOOL, ANY, has_egress, NULL, OPTIONAL) /* a clone's networks are not internal */
 FIELDS_STRUCT(stack_data, STACK_DATA_FIELDS);
 
@@ -167,28 +170,29 @@ FIELDS_ENUM(stack_cause, STACK_CAUSE_LIST);
     E(STACK_UNPROTECTED, 2, "unprotected")
 FIELDS_ENUM(stack_protection, STACK_PROTECTION_LIST);
 
-#define STACK_REVISION_FIELDS(X, S)                                                        \
-    X(S, 1, U64, ANY, number, "Revision", ALWAYS)                                          \
-    X(S, 2, TIME, ANY, made_at, "CreatedAt", ALWAYS)                                       \
-    X(S, 3, TIME, ANY, ended_at, "EndedAt", OPTIONAL)                                      \
-    X(S, 4, STR, LEN(REVISION_AUTHOR_LEN_MAX), author, "Author", OPTIONAL)                 \
-    X(S, 5, ENUM, stack_cause, cause, "Cause", ALWAYS)                                     \
-    X(S, 6, U64, ANY, source, "RollbackTo", OPTIONAL)                                      \
-    X(S, 7, ENUM, outcome_state, state, "State", ALWAYS)                                   \
-    X(S, 8, STR, LEN(STACK_REASON_LEN_MAX), reason, "Reason", OPTIONAL)                    \
-    /* A stack_content: the desired state during the deploy, the result afterwards. */     \
-    X(S, 9, ID, ANY, content, NULL, OPTIONAL)                                              \
-    X(S, 10, STR, LEN(64), token, NULL, OPTIONAL)                                          \
-    /* The point taken of the stack's volumes before any service was updated. */           \
-    X(S, 12, TIME, ANY, point_at, "PointAt", OPTIONAL)                                     \
-    /* The revision brings back the volumes' data as of this time. */                      \
-    X(S, 60, TIME, ANY, data_at, "DataAt", OPTIONAL)                                       \
-    X(S, 61, STR, LEN(OBJECT_NAME_LEN_MAX), clone_of, "CloneOf", OPTIONAL)                 \
-    /* For a restore: the stack whose backup is restored. */                               \
-    X(S, 62, STR, LEN(OBJECT_NAME_LEN_MAX), backup_of, "BackupOf", OPTIONAL)               \
-    X(S, 63, BOOL, ANY, is_trial, "Trial", OPTIONAL)                                       \
-    /* Volumes whose holder has not confirmed a point of this revision. */                 \
-    X(S, 70, LIST_STR, COUNT(STACK_SERVICES_MAX), without_point, "WithoutPoint", OPTIONAL) \
+#define STACK_REVISION_FIELDS(X, S)                                                              \
+    X(S, 1, U64, ANY, number, "Revision", ALWAYS)                                                \
+    X(S, 2, TIME, ANY, made_at, "CreatedAt", ALWAYS)                                             \
+    X(S, 3, TIME, ANY, ended_at, "EndedAt", OPTIONAL)                                            \
+    X(S, 4, STR, LEN(REVISION_AUTHOR_LEN_MAX), author, "Author", OPTIONAL)                       \
+    X(S, 5, ENUM, stack_cause, cause, "Cause", ALWAYS)                                           \
+    X(S, 6, U64, ANY, source, "RollbackTo", OPTIONAL)                                            \
+    X(S, 7, ENUM, outcome_state, state, "State", ALWAYS)                                         \
+    X(S, 8, STR, LEN(STACK_REASON_LEN_MAX), reason, "Reason", OPTIONAL)                          \
+    /* The ID of a stack_content: the desired state during the deploy, the result afterwards. */ \
+    X(S, 9, ID, ANY, content, NULL, OPTIONAL)                                                    \
+    X(S, 10, STR, LEN(64), token, NULL, OPTIONAL)                                                \
+    /* The time of the rewind point taken of the stack's volumes before any service was \
+     * updated. */        \
+    X(S, 12, TIME, ANY, point_at, "PointAt", OPTIONAL)                                           \
+    /* The revision brings back the volumes' data as of this time. */                            \
+    X(S, 60, TIME, ANY, data_at, "DataAt", OPTIONAL)                                             \
+    X(S, 61, STR, LEN(OBJECT_NAME_LEN_MAX), clone_of, "CloneOf", OPTIONAL)                       \
+    /* For a restore: the stack whose backup is restored. */                                     \
+    X(S, 62, STR, LEN(OBJECT_NAME_LEN_MAX), backup_of, "BackupOf", OPTIONAL)                     \
+    X(S, 63, BOOL, ANY, is_trial, "Trial", OPTIONAL)                                             \
+    /* The volumes for which no rewind point was confirmed during this deploy. */                \
+    X(S, 70, LIST_STR, COUNT(STACK_SERVICES_MAX), without_point, "WithoutPoint", OPTIONAL)       \
     X(S, 11, ENUM, stack_protection, protection, "Protection", OPTIONAL)
 FIELDS_STRUCT(stack_revision, STACK_REVISION_FIELDS);
 

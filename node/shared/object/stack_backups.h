@@ -37,67 +37,73 @@ FIELDS_STRUCT(saved_volume, SAVED_VOLUME_FIELDS);
     X(S, 5, STR, LEN(BACKUP_ERROR_MAX), error, "Error", SENSITIVE(OPTIONAL))
 FIELDS_STRUCT(stack_keys, STACK_KEYS_FIELDS);
 
-#define SAVING_PHASE_LIST(E)                                                          \
-    E(SAVING_NONE, 0, "none")                                                         \
-    E(SAVING_WAITING, 1, "waiting") /* for a deploy, or for other work on a volume */ \
-    E(SAVING_PREPARING, 2, "preparing")                                               \
-    E(SAVING_FREEZING, 3, "freezing")                                                 \
-    E(SAVING_UPLOADING, 4, "uploading")                                               \
+#define SAVING_PHASE_LIST(E)                                          \
+    E(SAVING_NONE, 0, "none")                                         \
+    /* Waiting for a deploy, or other work on a volume, to finish. */ \
+    E(SAVING_WAITING, 1, "waiting")                                   \
+    E(SAVING_PREPARING, 2, "preparing")                               \
+    E(SAVING_FREEZING, 3, "freezing")                                 \
+    E(SAVING_UPLOADING, 4, "uploading")                               \
     E(SAVING_RECORDING, 5, "recording") /* the leader writes the catalog */
 FIELDS_ENUM(saving_phase, SAVING_PHASE_LIST);
 
 /* The backup in progress. */
-#define STACK_SAVING_FIELDS(X, S)                                                       \
-    X(S, 1, ID, ANY, id, NULL, OPTIONAL)                                                \
-    X(S, 2, ENUM, saving_phase, phase, "Phase", OPTIONAL)                               \
-    X(S, 3, TIME, ANY, since, "Since", OPTIONAL) /* when the phase began */             \
-    /* A user requested this backup, so it proceeds even if backup_has_other_data(). */ \
-    X(S, 4, BOOL, ANY, is_asked, NULL, OPTIONAL)                                        \
-    X(S, 5, STR, LEN(BACKUP_ERROR_MAX), obstacle, "Obstacle", OPTIONAL)                 \
-    X(S, 6, LIST, OF(saved_volume, SAVED_VOLUMES_MAX), volumes, NULL, OPTIONAL)         \
-    /* The stack's `sequence` at the time when the volumes were chosen. */              \
-    X(S, 7, U64, ANY, sequence, NULL, OPTIONAL)                                         \
-    X(S, 8, TIME, ANY, taken_at, NULL, OPTIONAL) /* when the volumes were frozen */     \
-    /* The stack_content with the specs at `taken_at`. */                               \
+#define STACK_SAVING_FIELDS(X, S)                                                             \
+    X(S, 1, ID, ANY, id, NULL, OPTIONAL)                                                      \
+    X(S, 2, ENUM, saving_phase, phase, "Phase", OPTIONAL)                                     \
+    X(S, 3, TIME, ANY, since, "Since", OPTIONAL) /* when the phase began */                   \
+    /* A user requested this backup. It therefore runs even if a volume no longer holds the \
+     * data from which its earlier backups were made. */ \
+    X(S, 4, BOOL, ANY, is_asked, NULL, OPTIONAL)                                              \
+    X(S, 5, STR, LEN(BACKUP_ERROR_MAX), obstacle, "Obstacle", OPTIONAL)                       \
+    X(S, 6, LIST, OF(saved_volume, SAVED_VOLUMES_MAX), volumes, NULL, OPTIONAL)               \
+    /* The stack's `sequence` at the time when the volumes were chosen. */                    \
+    X(S, 7, U64, ANY, sequence, NULL, OPTIONAL)                                               \
+    X(S, 8, TIME, ANY, taken_at, NULL, OPTIONAL) /* when the volumes were frozen */           \
+    /* The ID of the stack_content that holds the services' specs as of `taken_at`. */        \
     X(S, 9, ID, ANY, content, NULL, OPTIONAL)
 FIELDS_STRUCT(stack_saving, STACK_SAVING_FIELDS);
 
-/* A trial restores the last backup as another stack, which is removed afterwards. */
-#define STACK_TRIAL_FIELDS(X, S)                                                         \
-    X(S, 1, U64, ANY, number, "Number", OPTIONAL) /* of the present or last trial */     \
-    X(S, 2, BOOL, ANY, is_asked, NULL, OPTIONAL)  /* a user has requested another run */ \
-    /* The temporary stack; "": no trial is in progress. */                              \
-    X(S, 3, STR, LEN(OBJECT_NAME_LEN_MAX), stack, "Stack", OPTIONAL)                     \
-    /* The leader's restore job; set until the temporary stack exists. */                \
-    X(S, 4, ID, ANY, job, NULL, OPTIONAL)                                                \
-    X(S, 5, STR, LEN(64), snapshot, NULL, OPTIONAL)                                      \
-    X(S, 6, TIME, ANY, ended_at, "EndedAt", OPTIONAL)                                    \
-    X(S, 7, STR, LEN(BACKUP_ERROR_MAX), error, "Error", SENSITIVE(OPTIONAL))             \
-    /* The last snapshot that passed a trial. */                                         \
-    X(S, 8, STR, LEN(64), proven, "PassedBackup", OPTIONAL)                              \
-    X(S, 9, TIME, ANY, next_at, "NextAt", OPTIONAL) /* 0: as soon as there is a backup */
+/* The state of trial restores. A trial tests the last backup by restoring it as a temporary
+ * stack. */
+#define STACK_TRIAL_FIELDS(X, S)                                                        \
+    /* The sequence number of the running trial, or else of the last one. */            \
+    X(S, 1, U64, ANY, number, "Number", OPTIONAL)                                       \
+    X(S, 2, BOOL, ANY, is_asked, NULL, OPTIONAL) /* a user has requested another run */ \
+    /* The temporary stack; "": no trial is in progress. */                             \
+    X(S, 3, STR, LEN(OBJECT_NAME_LEN_MAX), stack, "Stack", OPTIONAL)                    \
+    /* The leader's restore job; set until the temporary stack exists. */               \
+    X(S, 4, ID, ANY, job, NULL, OPTIONAL)                                               \
+    X(S, 5, STR, LEN(64), snapshot, NULL, OPTIONAL)                                     \
+    X(S, 6, TIME, ANY, ended_at, "EndedAt", OPTIONAL)                                   \
+    X(S, 7, STR, LEN(BACKUP_ERROR_MAX), error, "Error", SENSITIVE(OPTIONAL))            \
+    /* The last snapshot that passed a trial. */                                        \
+    X(S, 8, STR, LEN(64), proven, "PassedBackup", OPTIONAL)                             \
+    /* When the next trial is due; 0: as soon as there is a backup. */                  \
+    X(S, 9, TIME, ANY, next_at, "NextAt", OPTIONAL)
 FIELDS_STRUCT(stack_trial, STACK_TRIAL_FIELDS);
 
-#define STACK_BACKUPS_FIELDS(X, S)                                                       \
-    /* The settings in use, whose keys have opened the repository. */                    \
-    X(S, 1, OPT, backup_settings, settings, "Settings", OPTIONAL)                        \
-    X(S, 2, U64, ANY, keys_hash, NULL, OPTIONAL)                                         \
-    X(S, 3, STRUCT, stack_keys, new_keys, "NewKeys", OPTIONAL)                           \
-    X(S, 4, U64, ANY, number, "Number", OPTIONAL) /* of the present or last backup */    \
-    X(S, 5, BOOL, ANY, is_asked, NULL, OPTIONAL)  /* a user has requested another run */ \
-    X(S, 6, STRUCT, stack_saving, saving, "Saving", OPTIONAL)                            \
-    X(S, 7, TIME, ANY, next_at, "NextAt", OPTIONAL) /* 0: never */                       \
-    /* When the last backup ended; `error` is set if it failed. */                       \
-    X(S, 8, TIME, ANY, ended_at, "EndedAt", OPTIONAL)                                    \
-    X(S, 9, STR, LEN(BACKUP_ERROR_MAX), error, "Error", SENSITIVE(OPTIONAL))             \
-    /* When the data of the last successful backup was captured. */                      \
-    X(S, 10, TIME, ANY, good_at, "GoodAt", OPTIONAL)                                     \
-    /* The catalog's ID of the last successful backup. */                                \
-    X(S, 11, STR, LEN(64), snapshot, "Snapshot", OPTIONAL)                               \
+#define STACK_BACKUPS_FIELDS(X, S)                                                              \
+    /* The settings in use. Their password and credentials are known to open the repository. */ \
+    X(S, 1, OPT, backup_settings, settings, "Settings", OPTIONAL)                               \
+    X(S, 2, U64, ANY, keys_hash, NULL, OPTIONAL)                                                \
+    X(S, 3, STRUCT, stack_keys, new_keys, "NewKeys", OPTIONAL)                                  \
+    /* The sequence number of the running backup, or else of the last one. */                   \
+    X(S, 4, U64, ANY, number, "Number", OPTIONAL)                                               \
+    X(S, 5, BOOL, ANY, is_asked, NULL, OPTIONAL) /* a user has requested another run */         \
+    X(S, 6, STRUCT, stack_saving, saving, "Saving", OPTIONAL)                                   \
+    X(S, 7, TIME, ANY, next_at, "NextAt", OPTIONAL) /* 0: never */                              \
+    /* When the last backup ended; `error` is set if it failed. */                              \
+    X(S, 8, TIME, ANY, ended_at, "EndedAt", OPTIONAL)                                           \
+    X(S, 9, STR, LEN(BACKUP_ERROR_MAX), error, "Error", SENSITIVE(OPTIONAL))                    \
+    /* When the data of the last successful backup was captured. */                             \
+    X(S, 10, TIME, ANY, good_at, "GoodAt", OPTIONAL)                                            \
+    /* The catalog's ID of the last successful backup. */                                       \
+    X(S, 11, STR, LEN(64), snapshot, "Snapshot", OPTIONAL)                                      \
     X(S, 12, STRUCT, stack_trial, trial, "Trial", OPTIONAL)
 FIELDS_STRUCT(stack_backups, STACK_BACKUPS_FIELDS);
 
-/* The volumes that a deploy fetches before it starts any service. */
+/* The volumes that a restore downloads from a backup before it starts any service. */
 #define STACK_FETCH_FIELDS(X, S)                                                     \
     X(S, 1, OPT, backup_settings, settings, NULL, OPTIONAL)                          \
     X(S, 2, LIST, OF(saved_volume, SAVED_VOLUMES_MAX), volumes, "Volumes", OPTIONAL) \

@@ -1,6 +1,7 @@
-/* Turns a stack into a second stack. The clone has the first stack's passwords and addresses in its data,
- * so it would send mail and call other servers as if it were the original. Therefore its networks are
- * its own and internal, and of Shoal's labels it keeps only those that say how a container runs. */
+/* Derives the specs of a clone from those of a stack. The clone's data contains the original's
+ * passwords and addresses, so it could send mail and call other servers as if it were the original.
+ * It therefore gets its own internal networks, and keeps only those Shoal labels that control how a
+ * container runs. */
 #include "node/shared/object/stack_clone.h"
 
 #include <errno.h>
@@ -17,8 +18,9 @@ struct cloning {
     struct stack_content *out;
     struct str_list *warnings;
     const char *service; /* the name of the service that is being cloned */
-    bool shares_volume;  /* that service has a volume with one name for all replicas */
-    int err;             /* the first error */
+    /* All replicas of `service` mount a volume under the same name. */
+    bool shares_volume;
+    int err; /* the first error */
 };
 
 static void note(struct cloning *k, int rc)
@@ -56,7 +58,8 @@ static bool is_kept(const struct stack_clone *c, const char *key)
         LABEL_VOLUME_CACHE,     LABEL_FILES,       LABEL_STACK_READING
     };
 
-    /* With these labels, a proxy would route the original stack's host names to the clone. */
+    /* Drop the labels of reverse proxies, which would route the original stack's host names to the
+     * clone. */
     if (begins_with(key, "traefik.") || begins_with(key, "caddy"))
         return false;
     for (size_t i = 0; i < ARRAY_LEN(harmless); i++)
@@ -113,8 +116,8 @@ static bool is_capability_over_host(const char *name)
     return false;
 }
 
-/* Removes the settings that let a container affect its host, and thereby the original stack.
- * relabel() removes the labels. */
+/* Removes the settings that let a container affect its host, and thereby the original stack. Labels
+ * that grant such access are removed separately, by relabel(). */
 static void confine(struct cloning *k, struct task_container *c)
 {
     bool is_privileged = str_map_get(&c->labels, LABEL_PRIVILEGED) != NULL ||
@@ -151,8 +154,9 @@ static void confine(struct cloning *k, struct task_container *c)
         warn(k, &text);
 }
 
-/* Returns the source with the service's name in place of each {{.Service.Name}}. A volume's copy is named
- * after the original volume, and the clone's service would fill in its own name. */
+/* Returns the volume name `source` with each {{.Service.Name}} replaced by `name`. A cloned volume
+ * is named after the original volume, so the template must not expand to the cloned service's
+ * name. */
 static struct clone_name with_service_name(const char *source, const char *name)
 {
     static const char field[] = ".Service.Name";
@@ -239,8 +243,8 @@ static void add_network(struct cloning *k, const char *name)
         part->kind = STACK_NETWORK;
 }
 
-/* The cloned service gets its original name as an alias, because the other services may have
- * that name in their settings. */
+/* Attaches the service to the clone's networks. Its original name becomes an alias there, because
+ * the other services may have that name in their settings. */
 static void clone_networks(struct cloning *k, struct service_spec *spec)
 {
     struct network_target_list *networks = &spec->task.networks;
@@ -263,7 +267,8 @@ static void clone_spec(struct cloning *k, struct service_spec *spec, struct errm
 {
     k->shares_volume = false;
     clone_containers(k, &spec->task, why);
-    /* Without a mirror, replicas on other nodes would get empty volumes of that name. */
+    /* Run only one replica if the replicas share a volume. The cloned volume has no mirror, so
+     * replicas on other nodes would get empty volumes of the same name. */
     if (k->shares_volume && service_replicas(spec) > 1)
         *spec->mode.replicated->replicas = 1;
     relabel(k, &spec->labels);
@@ -273,8 +278,9 @@ static void clone_spec(struct cloning *k, struct service_spec *spec, struct errm
     clone_networks(k, spec);
 }
 
-/* Whether the clone omits this service. A job can be omitted because it may be the migration
- * that damaged the original's data. */
+/* Whether the clone omits this service. A scheduled job is omitted unless `keeps_schedules` is set.
+ * Any other job is always omitted: it would run again in the clone, and might be a database
+ * migration that has already damaged the original's data. */
 static bool is_left_out(const struct stack_clone *c, const struct service_spec *spec)
 {
     return str_is_empty(str_map_get(&spec->labels, LABEL_SCHEDULE)) ? service_is_job(spec)

@@ -1,5 +1,5 @@
-/* node/shared/object/stack_clone.h - Turns the services of a stack into those of a second stack that cannot
- * disturb the first, or act in its name. Pure. */
+/* node/shared/object/stack_clone.h - Derives the services of a clone from those of a stack. The
+ * clone is isolated, so that it cannot disturb or impersonate the original. Pure. */
 #ifndef NODE_SHARED_OBJECT_STACK_CLONE_H
 #define NODE_SHARED_OBJECT_STACK_CLONE_H
 

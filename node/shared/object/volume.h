@@ -27,7 +27,8 @@ FIELDS_ENUM(volume_state, VOLUME_STATE_LIST);
     E(ORIGIN_COMMAND, 2, "command") /* it overrides the labels */
 FIELDS_ENUM(protection_origin, PROTECTION_ORIGIN_LIST);
 
-/* The test of a changed password or changed credentials. Keys are named by backup_keys_hash(). */
+/* Tracks the test of whether changed backup keys (password and credentials) open the repository.
+ * `accepted` and `wanted` are values of backup_keys_hash(). */
 #define KEYS_TEST_FIELDS(X, S)                                              \
     X(S, 1, U64, ANY, accepted, NULL, OPTIONAL)                             \
     /* The keys to test; 0: the labels still refer to the accepted keys. */ \
@@ -91,11 +92,12 @@ FIELDS_STRUCT(volume, VOLUME_FIELDS);
       OPTIONAL) /* or Compose project, by its label */
 FIELDS_STRUCT(node_volume, NODE_VOLUME_FIELDS);
 
-/* A copy of a volume that no manager has asked for since the node joined or started. The node
- * has yet to turn the copy into a volume of its own. */
+/* An orphaned copy of a volume: no manager has asked for it since the node joined or started. The
+ * node has yet to turn it into an ordinary local volume. */
 #define PENDING_COPY_FIELDS(X, S)                                                        \
     X(S, 1, STR, LEN(1, VOLUME_NAME_LEN_MAX), name, NULL, REQUIRED) /* NAME.copied-ID */ \
-    X(S, 2, STR, LEN(COPY_ERROR_MAX), error, NULL, OPTIONAL)        /* of the last attempt */
+    /* Why the last attempt to turn the copy into a volume failed. */                    \
+    X(S, 2, STR, LEN(COPY_ERROR_MAX), error, NULL, OPTIONAL)
 FIELDS_STRUCT(pending_copy, PENDING_COPY_FIELDS);
 
 #define NODE_VOLUMES_FIELDS(X, S)                                                          \

@@ -55,13 +55,15 @@ FIELDS_STRUCT(trial_task, TRIAL_TASK_FIELDS);
 
 /* The nodes that back up a stack's volumes synchronize at two barriers, so that all volumes are
  * frozen at the same instant. */
-#define BARRIER_LIST(E)                                                                  \
-    E(BARRIER_NONE, 0, "none")                                                           \
-    E(BARRIER_READY, 1, "ready") /* the hook has run, and only a short freeze is left */ \
+#define BARRIER_LIST(E)                                                        \
+    E(BARRIER_NONE, 0, "none")                                                 \
+    /* The backup hook has run, and the node is ready for the short freeze. */ \
+    E(BARRIER_READY, 1, "ready")                                               \
     E(BARRIER_FROZEN, 2, "frozen")
 FIELDS_ENUM(barrier, BARRIER_LIST);
 
-/* Makes a job a part of the backup or restore of a stack. It needs CAPABILITY_STACK_BACKUPS. */
+/* Links one volume's job to the backup or restore of a whole stack. Needs
+ * CAPABILITY_STACK_BACKUPS. */
 #define BACKUP_PART_FIELDS(X, S)                                                      \
     /* The ID of the stack's backup or restore; none: the job is independent. */      \
     X(S, 1, ID, ANY, of, NULL, OPTIONAL)                                              \
@@ -110,7 +112,8 @@ static inline bool backup_is_part(const struct backup_command *c)
     E(BACKUP_TRYING, 6, "trying")
 FIELDS_ENUM(backup_step, BACKUP_STEP_LIST);
 
-/* How a restore in place or an adoption puts its files into the volume. It needs CAPABILITY_UNDO. */
+/* The state of the step that puts new files into a volume, during an in-place restore or the
+ * adoption of existing data. Needs CAPABILITY_UNDO. */
 #define INSTALLATION_FIELDS(X, S)                                               \
     /* The volume may be enlarged, because its size is chosen automatically. */ \
     X(S, 1, BOOL, ANY, may_grow, NULL, OPTIONAL)                                \

@@ -54,7 +54,8 @@ static void visit_copy(const struct visit *at, const struct volume_copy *c, enum
     at->each(at->ctx, &at->v->node_id, &command);
 }
 
-/* Completes the command of a restore or adoption that `node` carries out. */
+/* Adds the settings of `i` to the command for a restore or adoption on `node`, and passes the
+ * command to the visitor. If the installation was cancelled, the command becomes COPY_UNINSTALL. */
 static void visit_installation(const struct visit *at, const struct id *node,
                                const struct installation *i, struct copy_command command)
 {
@@ -100,8 +101,8 @@ static void visit_mirror(const struct visit *at, const struct volume_mirror *m)
     wanted.unmounts = m->phase == MIRROR_UNMOUNTING ||
                       (volume_swaps(at->v) && at->v->move->copy.phase >= PHASE_FINAL_SYNC);
     wanted.syncs_writes = m->syncs_writes && !m->cannot_sync_writes;
-    /* Writes are not delayed during a restore: it takes a point without advance notice, and that
-     * point must have the latest writes. */
+    /* Apply the write delay, except during a restore. A restore takes a rewind point without
+     * advance notice, and that point must include the latest writes. */
     if (!m->cannot_delay_writes && !volume_is_restored(at->v))
         wanted.write_delay_s = m->write_delay_s;
     wanted.precopies = m->is_precopying;

@@ -38,8 +38,10 @@ FIELDS_ENUM(copy_phase, COPY_PHASE_LIST);
     E(COPY_SAVE, 16, "save")      /* save, list and fetch use a backup repository */         \
     E(COPY_LIST, 17, "list")                                                                 \
     E(COPY_FETCH, 18, "fetch")                                                               \
-    E(COPY_MIRROR, 24, "mirror") /* keep a copy of a mirrored volume, in either role */      \
-    E(COPY_POINT, 60, "point") /* make a complete copy of a point's files; needs CAPABILITY_PINS */
+    /* Keep a copy of a mirrored volume, as its holder or as its mirror. */                  \
+    E(COPY_MIRROR, 24, "mirror")                                                             \
+    /* Copy all of a volume's files as of a rewind point. Needs CAPABILITY_PINS. */          \
+    E(COPY_POINT, 60, "point")
 FIELDS_ENUM(copy_action, COPY_ACTION_LIST);
 
 /* The part that moves and standby copies share. */
@@ -115,30 +117,36 @@ FIELDS_STRUCT(volume_standby, VOLUME_STANDBY_FIELDS);
     X(S, 4, BOOL, ANY, discards, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_leftover, VOLUME_LEFTOVER_FIELDS);
 
-/* The error with which a node repeatedly fails to set aside or delete a leftover. */
+/* Why a node keeps failing to rename or delete a leftover: volume data that is no longer needed
+ * there. */
 #define LEFTOVER_OBSTACLE_FIELDS(X, S)        \
     X(S, 1, ID, ANY, copy_id, NULL, OPTIONAL) \
     X(S, 2, STR, LEN(COPY_ERROR_MAX), error, NULL, OPTIONAL)
 FIELDS_STRUCT(leftover_obstacle, LEFTOVER_OBSTACLE_FIELDS);
 
-#define POINT_SOURCE_FIELDS(X, S)                                                          \
-    X(S, 1, ID, ANY, image, NULL, OPTIONAL) /* the holder's copy of the mirrored volume */ \
-    X(S, 2, TIME, ANY, time, "Time", OPTIONAL)                                             \
-    X(S, 3, BOOL, ANY, is_check, NULL, OPTIONAL) /* the node only says whether it has the point */
+#define POINT_SOURCE_FIELDS(X, S)                                     \
+    /* The ID of the mirrored volume's block image on its holder. */  \
+    X(S, 1, ID, ANY, image, NULL, OPTIONAL)                           \
+    X(S, 2, TIME, ANY, time, "Time", OPTIONAL)                        \
+    /* Copy nothing; only report whether a point exists at `time`. */ \
+    X(S, 3, BOOL, ANY, is_check, NULL, OPTIONAL)
 FIELDS_STRUCT(point_source, POINT_SOURCE_FIELDS);
 
 /* Tracks a volume that is being filled from a point (stack clone) or from a backup (stack
  * restore). The volume keeps this record until a clone or restore has succeeded. */
-#define VOLUME_CLONE_FIELDS(X, S)                                               \
-    /* The ID of the copy; none: this record is unused. */                      \
-    X(S, 1, ID, ANY, id, NULL, OPTIONAL)                                        \
-    X(S, 2, ID, ANY, owner, NULL, OPTIONAL) /* the ID of the deploy's `data` */ \
-    X(S, 3, STRUCT, point_source, point, "Point", OPTIONAL)                     \
-    /* The current step: copying, installing, or none. */                       \
-    X(S, 4, ENUM, copy_action, action, NULL, OPTIONAL)                          \
-    X(S, 5, BOOL, ANY, is_done, NULL, OPTIONAL) /* with that action */          \
-    X(S, 7, U64, ANY, files, NULL, OPTIONAL)    /* as in struct saved_volume */ \
-    X(S, 8, U64, ANY, size, NULL, OPTIONAL)                                     \
+#define VOLUME_CLONE_FIELDS(X, S)                                \
+    /* The ID of the copy; none: this record is unused. */       \
+    X(S, 1, ID, ANY, id, NULL, OPTIONAL)                         \
+    /* The stack_data.id of the deploy that fills the volume. */ \
+    X(S, 2, ID, ANY, owner, NULL, OPTIONAL)                      \
+    X(S, 3, STRUCT, point_source, point, "Point", OPTIONAL)      \
+    /* The current step: copying, installing, or none. */        \
+    X(S, 4, ENUM, copy_action, action, NULL, OPTIONAL)           \
+    /* The node has finished `action`. */                        \
+    X(S, 5, BOOL, ANY, is_done, NULL, OPTIONAL)                  \
+    /* The total size of the volume's files, in bytes. */        \
+    X(S, 7, U64, ANY, files, NULL, OPTIONAL)                     \
+    X(S, 8, U64, ANY, size, NULL, OPTIONAL)                      \
     X(S, 6, STR, LEN(COPY_ERROR_MAX), error, "Error", OPTIONAL)
 FIELDS_STRUCT(volume_clone, VOLUME_CLONE_FIELDS);
 
@@ -155,9 +163,11 @@ FIELDS_STRUCT(volume_clone, VOLUME_CLONE_FIELDS);
     X(S, 7, BOOL, ANY, discards, NULL, OPTIONAL)                                            \
     X(S, 8, STRUCT, volume_set, set, NULL, OPTIONAL)                                        \
     X(S, 12, STR, LEN(253), source, NULL, OPTIONAL) /* a volume to install as the copy */   \
-    /* The claim's epoch. With COPY_KEEP, nonzero means that a copy is on record. */        \
+    /* The volume's `epoch`, or 0. With COPY_KEEP, nonzero means that the managers have a \
+     * record of the copy. */ \
     X(S, 13, U64, ANY, epoch, NULL, OPTIONAL)                                               \
-    X(S, 50, BOOL, ANY, may_grow, NULL, OPTIONAL) /* as in struct installation */           \
+    /* The node may enlarge the volume to fit the files that it installs. */                \
+    X(S, 50, BOOL, ANY, may_grow, NULL, OPTIONAL)                                           \
     /* COPY_UNINSTALL does not remove the volume, even if it is empty. */                   \
     X(S, 51, BOOL, ANY, keeps_empty, NULL, OPTIONAL)                                        \
     X(S, 24, OPT, mirror_command, mirror, NULL, OPTIONAL)                                   \

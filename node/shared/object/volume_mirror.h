@@ -1,14 +1,14 @@
 /* node/shared/object/volume_mirror.h - These types record the two copies of a mirrored volume, and the
- * functions make every change of its in-sync set: docs/formats/mirrors.md. Pure.
+ * functions make every change of its in-sync list: docs/formats/mirrors.md. Pure.
  *
  * Invariants:
- *   - The holder is always in the in-sync set, and the mirror is if `is_in_sync`. Each member has every
- *     write that a flush has acknowledged.
+ *   - The holder is always in the in-sync list, and the mirror is if `is_in_sync`. Each member
+ *     has every write that a flush has acknowledged.
  *   - Each change raises the version, and a node's wish counts only for the version that it has seen. So
  *     of "drop", "promote" and a delayed "add", only one takes effect.
- *   - Each epoch begins with its holder alone in the set.
- *   - One exception to the first: a mirror that shuts down leaves the set by a record on its own disk. It
- *     then refuses to serve, so promoting it loses nothing. */
+ *   - Each epoch begins with its holder alone in the list.
+ *   - One exception to the first: a mirror that shuts down leaves the list by a record on its own
+ *     disk. It then refuses to serve, so promoting it loses nothing. */
 #ifndef NODE_SHARED_OBJECT_VOLUME_MIRROR_H
 #define NODE_SHARED_OBJECT_VOLUME_MIRROR_H
 
@@ -76,7 +76,7 @@ FIELDS_STRUCT(fsck_result, FSCK_RESULT_FIELDS);
     X(S, 1, STRUCT, mirror_set, set, NULL, OPTIONAL)                                              \
     X(S, 2, LIST_STR, COUNT_LEN(8, 64), addresses, NULL, OPTIONAL) /* of the mirror */            \
     X(S, 3, U64, RANGE(0, MIRROR_SIZE_MAX), room, NULL, OPTIONAL)  /* bytes to allocate */        \
-    /* The number of the full comparison to run; 0: none. */                                      \
+    /* Requests a full comparison of the two copies, by its sequence number; 0: none. */          \
     X(S, 4, U64, ANY, comparison, NULL, OPTIONAL)                                                 \
     X(S, 5, BOOL, ANY, unmounts, NULL, OPTIONAL)                                                  \
     X(S, 8, BOOL, ANY, knows_of_lost_flush, NULL, OPTIONAL) /* of this copy */                    \
@@ -85,12 +85,13 @@ FIELDS_STRUCT(fsck_result, FSCK_RESULT_FIELDS);
     X(S, 9, BOOL, ANY, precopies, NULL, OPTIONAL) /* fills the first image while the tasks run */ \
     /* Grow the file system to `set.size`. */                                                     \
     X(S, 10, BOOL, ANY, grows, NULL, OPTIONAL)                                                    \
-    /* The number of the file system check to run; 0: none. */                                    \
+    /* Requests a file system check, by its sequence number; 0: none. */                          \
     X(S, 11, U64, ANY, fsck, NULL, OPTIONAL)                                                      \
     /* Allow repairs that may drop files. */                                                      \
     X(S, 12, BOOL, ANY, is_fsck_forced, NULL, OPTIONAL)                                           \
     X(S, 13, BOOL, ANY, syncs_writes, NULL, OPTIONAL) /* each write waits for both disks */       \
-    /* 0 means the default of 1 s. Needs CAPABILITY_WRITE_DELAY. */                               \
+    /* The volume's write delay in seconds; 0 means the default of 1 s. Needs \
+     * CAPABILITY_WRITE_DELAY. */                   \
     X(S, 15, U32, ANY, write_delay_s, NULL, OPTIONAL)                                             \
     X(S, 14, STRUCT, points_command, points, NULL, OPTIONAL)                                      \
     X(S, 6, LIST_STR, COUNT(MIRROR_IMAGES_MAX), images, NULL, OPTIONAL) /* to fetch in advance */
@@ -157,7 +158,8 @@ bool mirror_losses_are_none(const struct mirror_losses *l);
     X(S, 30, STRUCT, fsck_result, fsck, NULL, OPTIONAL)                                            \
     X(S, 31, U32, RANGE(0, 100), used_percent, NULL, OPTIONAL) /* of its blocks or inodes */       \
     X(S, 32, BOOL, ANY, syncs_writes, NULL, OPTIONAL)                                              \
-    /* Bytes of repairs that the holder's disk failed to store. */                                 \
+    /* Bytes of damaged blocks that the holder's disk failed to store even when they were \
+     * rewritten. */        \
     X(S, 50, U64, ANY, unrepaired, NULL, OPTIONAL)                                                 \
     X(S, 51, U64, ANY, unmended, NULL, OPTIONAL) /* as in mirror_scrub */                          \
     /* The connection between the two copies passes through the daemons. */                        \
@@ -197,7 +199,8 @@ FIELDS_ENUM(mirror_growth, MIRROR_GROWTH_LIST);
     X(S, 11, BOOL, ANY, cannot_mount, NULL, OPTIONAL)                                            \
     X(S, 12, BOOL, ANY, syncs_writes, "SyncWrites", OPTIONAL) /* these two: when last mounted */ \
     X(S, 13, U32, ANY, lag_s, "LagSeconds", OPTIONAL)                                            \
-    /* `points.aside.since` if this copy has none of the set-aside points left; otherwise 0. */  \
+    /* Equals `points.aside.since`, the time when the limits for points were lowered, once \
+     * all of this copy's points are newer than that; otherwise 0. */     \
     X(S, 14, TIME, ANY, lacks_points_before, NULL, OPTIONAL)                                     \
     X(S, 8, BOOL, ANY, has_checksums, "Checksums", OPTIONAL)
 FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
@@ -252,9 +255,10 @@ FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
     X(S, 43, BOOL, ANY, cannot_delay_writes, NULL, OPTIONAL)                                       \
     X(S, 44, BOOL, ANY, is_relayed, "Relayed", OPTIONAL)                                           \
     X(S, 45, LIST_STR, COUNT_LEN(8, 64), holder_addresses, NULL, OPTIONAL)                         \
-    /* The holder's node, if its disk fails to store repairs. */                                   \
+    /* The holder's node ID, set if rewriting damaged blocks on its disk does not repair them. */  \
     X(S, 50, ID, ANY, unrepaired_on, "UnrepairedOn", OPTIONAL)                                     \
-    /* The mirror's node, if its disk failed to store repairs in the last comparison. */           \
+    /* The mirror's node ID, set if the last comparison of the copies could not repair \
+     * blocks on its disk. */           \
     X(S, 51, ID, ANY, unmended_on, "UnmendedOn", OPTIONAL)                                         \
     X(S, 46, TIME, ANY, relayed_since, NULL, OPTIONAL)                                             \
     /* Former mirror nodes that were replaced because this holder reached them only by a relay. */ \
@@ -292,7 +296,8 @@ FIELDS_STRUCT(mirror_request, MIRROR_REQUEST_FIELDS);
     "again, "                                                                                 \
     "so only the other copy has them"
 
-/* Returns "holder" or "mirror" if that copy's disk fails to store repairs, and otherwise NULL. */
+/* Returns which copy, "holder" or "mirror", has damaged blocks that rewriting did not repair, or
+ * NULL if neither has. */
 static inline const char *mirror_unrepaired_copy(const struct volume_mirror *m)
 {
     if (!id_is_none(&m->unrepaired_on) && id_equal(&m->unrepaired_on, &m->set.holder.node_id))
@@ -326,8 +331,9 @@ static inline bool mirror_is_rewound(const struct volume_mirror *m)
     return m != NULL && m->points.rewind.step != REWIND_NONE;
 }
 
-/* Whether the holder's process has outlived an upgrade from 0.13.1. That process keeps no points, and is
- * replaced only when the volume is unmounted. */
+/* Whether the volume is still served by a process of version 0.13.1, started before the node was
+ * upgraded. That process keeps no rewind points, and is replaced only when the volume is
+ * unmounted. */
 static inline bool mirror_has_old_process(const struct volume_mirror *m)
 {
     return m->is_mounted && m->of_holder.is_whole && !m->of_holder.has_checksums;
@@ -338,10 +344,12 @@ bool mirror_copy_is_made(const struct mirror_copy *c);
 /* Records the generation that a copy reports, and sets `went_back` if it has reported a higher one. */
 void mirror_view_follow_generation(struct mirror_view *view, const struct mirror_status *s);
 
-/* Takes a mirror out of the in-sync set that is known to lack writes. False: the set is unchanged. */
+/* Removes the mirror from the in-sync list, when it is known to lack writes. Returns false if
+ * nothing changed. */
 bool mirror_set_drop(struct mirror_set *s);
 
-/* Follows the holder's wish to add, drop or restart. False: the set is unchanged. */
+/* Applies the holder's request to add the mirror to the in-sync list, to drop it, or to restart.
+ * Returns false if nothing changed. */
 bool mirror_set_grant(struct mirror_set *s, const struct mirror_status *holder);
 
 /* The copies exchange their roles. False: the mirror is not in sync, and the set is unchanged. */

@@ -25,31 +25,36 @@
 #define POINT_MARK_NAME_MAX   128
 #define REWIND_ERROR_MAX      1024
 
-/* A format for a time. */
+/* A printf format. Its argument is the requested time, as text. */
 #define POINT_IS_MISSING "it has no point at %s; `shoal volume points` lists the times that it has"
 
-#define REWIND_STEP_LIST(E)                                                            \
-    E(REWIND_NONE, 0, "none")                                                          \
-    E(REWIND_CHECKING, 1, "checking") /* that each holder has the target, and room */  \
-    E(REWIND_STOPPING, 2, "stopping") /* the tasks, until the volumes are unmounted */ \
-    E(REWIND_MARKING, 3, "marking")   /* the origin */                                 \
-    E(REWIND_WRITING, 4, "writing")   /* the only step that changes data */
+#define REWIND_STEP_LIST(E)                                                     \
+    E(REWIND_NONE, 0, "none")                                                   \
+    /* Checking that each holder has the target point and enough disk space. */ \
+    E(REWIND_CHECKING, 1, "checking")                                           \
+    /* Stopping the tasks, and waiting until the volumes are unmounted. */      \
+    E(REWIND_STOPPING, 2, "stopping")                                           \
+    /* Taking a point of the state before the rewind (the origin). */           \
+    E(REWIND_MARKING, 3, "marking")                                             \
+    E(REWIND_WRITING, 4, "writing") /* the only step that changes data */
 FIELDS_ENUM(rewind_step, REWIND_STEP_LIST);
 
 /* What both copies are told. It owns no memory. A node without CAPABILITY_POINTS skips it. */
 #define POINTS_COMMAND_FIELDS(X, S)                                                           \
     X(S, 1, DURATION, RANGE(0, INT64_MAX), keep, NULL, OPTIONAL) /* 0: no points */           \
     X(S, 2, U64, ANY, budget, NULL, OPTIONAL)                    /* bytes */                  \
-    X(S, 3, TIME, ANY, mark_at, NULL, OPTIONAL) /* a point that thinning is to spare */       \
+    /* Requests a point at this time, which is spared when older points are thinned out. */   \
+    X(S, 3, TIME, ANY, mark_at, NULL, OPTIONAL)                                               \
     X(S, 4, ENUM, rewind_step, step, NULL, OPTIONAL)                                          \
-    /* The rewind's target, or else the earliest pinned point; kept in every step. */         \
+    /* A point that must not be deleted, whatever `step` is: the target of the running \
+     * rewind, or else the earliest point that a deploy has pinned. */      \
     X(S, 5, TIME, ANY, target, NULL, OPTIONAL)                                                \
     X(S, 6, TIME, ANY, origin, NULL, OPTIONAL)                                                \
     X(S, 7, BOOL, ANY, is_mark_minor, NULL, OPTIONAL) /* `mark_at` was requested for a job */ \
     /* No label sets the budget, so the points may exceed it while the disk has room. */      \
     X(S, 8, BOOL, ANY, follows_disk, NULL, OPTIONAL)                                          \
     X(S, 9, BOOL, ANY, has_no_undo, NULL, OPTIONAL)                                           \
-    X(S, 10, BOOL, ANY, packs, NULL, OPTIONAL) /* write new points as packed records */
+    X(S, 10, BOOL, ANY, packs, NULL, OPTIONAL) /* compress the data of new points */
 FIELDS_STRUCT(points_command, POINTS_COMMAND_FIELDS);
 
 #define REWIND_OUTCOME_LIST(E)      \
@@ -59,31 +64,34 @@ FIELDS_STRUCT(points_command, POINTS_COMMAND_FIELDS);
 FIELDS_ENUM(rewind_outcome, REWIND_OUTCOME_LIST);
 
 /* A node's report on its copy's points. Fields 2 to 7 are set only during a rewind. */
-#define POINTS_STATUS_FIELDS(X, S)                                                        \
-    X(S, 1, TIME, ANY, oldest, NULL, OPTIONAL)                                            \
-    /* A point that matches the current contents of the block image. */                   \
-    X(S, 2, TIME, ANY, current, NULL, OPTIONAL)                                           \
-    X(S, 3, BOOL, ANY, has_target, NULL, OPTIONAL)                                        \
-    X(S, 4, BOOL, ANY, has_origin, NULL, OPTIONAL)                                        \
-    /* An upper bound on the bytes that the rewind writes. */                             \
-    X(S, 5, U64, ANY, rewind_len, NULL, OPTIONAL)                                         \
-    /* There is no room to save the data that the rewind overwrites. */                   \
-    X(S, 6, BOOL, ANY, lacks_room, NULL, OPTIONAL)                                        \
-    X(S, 7, ENUM, rewind_outcome, outcome, NULL, OPTIONAL)                                \
-    /* The last `mark_at` whose point is on the holder's disk. */                         \
-    X(S, 8, TIME, ANY, mark_served, NULL, OPTIONAL)                                       \
-    /* The `mark_served` point by the holder's clock; 0: there was no room for it. */     \
-    X(S, 9, TIME, ANY, mark_time, NULL, OPTIONAL)                                         \
-    /* This copy has yet to fetch earlier points from the other copy. */                  \
-    X(S, 10, BOOL, ANY, lacks_past, NULL, OPTIONAL)                                       \
-    /* The number of damaged point files, summed over both copies. */                     \
-    X(S, 11, U32, ANY, damaged, NULL, OPTIONAL)                                           \
-    X(S, 12, U64, ANY, used, NULL, OPTIONAL) /* bytes */                                  \
-    /* The predicted time span of the points that fit into the space. */                  \
-    X(S, 13, DURATION, RANGE(0, INT64_MAX), reach, NULL, OPTIONAL)                        \
-    /* The predicted bytes needed to keep points for the whole `keep` period. */          \
-    X(S, 14, U64, ANY, needed, NULL, OPTIONAL)                                            \
-    /* The copy's process, which may be older than its daemon, supports `mark_served`. */ \
+#define POINTS_STATUS_FIELDS(X, S)                                                           \
+    X(S, 1, TIME, ANY, oldest, NULL, OPTIONAL)                                               \
+    /* A point that matches the current contents of the block image. */                      \
+    X(S, 2, TIME, ANY, current, NULL, OPTIONAL)                                              \
+    X(S, 3, BOOL, ANY, has_target, NULL, OPTIONAL)                                           \
+    X(S, 4, BOOL, ANY, has_origin, NULL, OPTIONAL)                                           \
+    /* An upper bound on the bytes that the rewind writes. */                                \
+    X(S, 5, U64, ANY, rewind_len, NULL, OPTIONAL)                                            \
+    /* There is no room to save the data that the rewind overwrites. */                      \
+    X(S, 6, BOOL, ANY, lacks_room, NULL, OPTIONAL)                                           \
+    X(S, 7, ENUM, rewind_outcome, outcome, NULL, OPTIONAL)                                   \
+    /* Confirms a requested point: the last points_command.mark_at that the holder has \
+     * handled. */     \
+    X(S, 8, TIME, ANY, mark_served, NULL, OPTIONAL)                                          \
+    /* When the point for `mark_served` was taken, by the holder's clock; 0: there was no \
+     * room for it. */  \
+    X(S, 9, TIME, ANY, mark_time, NULL, OPTIONAL)                                            \
+    /* This copy has yet to fetch earlier points from the other copy. */                     \
+    X(S, 10, BOOL, ANY, lacks_past, NULL, OPTIONAL)                                          \
+    /* The number of damaged point files, summed over both copies. */                        \
+    X(S, 11, U32, ANY, damaged, NULL, OPTIONAL)                                              \
+    X(S, 12, U64, ANY, used, NULL, OPTIONAL) /* bytes */                                     \
+    /* A prediction of how far back the points will reach within their space limit. */       \
+    X(S, 13, DURATION, RANGE(0, INT64_MAX), reach, NULL, OPTIONAL)                           \
+    /* The predicted bytes needed to keep points for the whole `keep` period. */             \
+    X(S, 14, U64, ANY, needed, NULL, OPTIONAL)                                               \
+    /* The process that serves this copy reports `mark_served`. It may be an older version \
+     * than its daemon. */ \
     X(S, 15, BOOL, ANY, confirms_marks, NULL, OPTIONAL)
 FIELDS_STRUCT(points_status, POINTS_STATUS_FIELDS);
 
@@ -95,32 +103,40 @@ FIELDS_STRUCT(points_status, POINTS_STATUS_FIELDS);
     X(S, 4, TIME, ANY, since, "Since", OPTIONAL) /* when the step began */                   \
     X(S, 5, TIME, ANY, target, "Target", OPTIONAL)                                           \
     X(S, 6, TIME, ANY, origin, NULL, OPTIONAL)                                               \
-    X(S, 7, BOOL, ANY, is_done, NULL, OPTIONAL)             /* with the step */              \
-    X(S, 8, BOOL, ANY, is_returning, "Returning", OPTIONAL) /* to the origin */              \
+    X(S, 7, BOOL, ANY, is_done, NULL, OPTIONAL) /* this volume has finished `step` */        \
+    /* The rewind is being reverted: the volume returns to `origin`. */                      \
+    X(S, 8, BOOL, ANY, is_returning, "Returning", OPTIONAL)                                  \
     X(S, 9, STR, LEN(REWIND_ERROR_MAX), error, "Error", OPTIONAL)                            \
-    X(S, 50, BOOL, ANY, leaves_holder, NULL, OPTIONAL) /* which cannot return */             \
+    /* The holder cannot return to `origin`, so it must hand the volume to the mirror. */    \
+    X(S, 50, BOOL, ANY, leaves_holder, NULL, OPTIONAL)                                       \
     X(S, 11, BOOL, ANY, has_no_undo, "NoUndo", OPTIONAL)                                     \
-    /* The mirror has the origin point or, in a rewind without an undo, the target point. */ \
+    /* The mirror has the point that it needs to take over during the rewind: `origin`, or \
+     * `target` if `has_no_undo` is set. */ \
     X(S, 10, BOOL, ANY, mirror_has_origin, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_rewind, VOLUME_REWIND_FIELDS);
 
-/* The previous limits, after the labels have lowered or removed them. They still apply to the
- * points from before `since`. */
-#define POINTS_ASIDE_FIELDS(X, S)                                  \
-    X(S, 1, TIME, ANY, since, "Since", OPTIONAL)                   \
-    X(S, 2, TIME, ANY, until, "Until", OPTIONAL)                   \
-    /* 0: no points are set aside. */                              \
-    X(S, 3, DURATION, RANGE(0, INT64_MAX), keep, "Keep", OPTIONAL) \
-    X(S, 4, U64, ANY, budget, "Budget", OPTIONAL) /* 0: the volume's size */
+/* When a volume's labels lower or remove the limits for points, the existing points are "set aside"
+ * instead of deleted. This record holds the previous limits, which still apply to the points from
+ * before `since`. */
+#define POINTS_ASIDE_FIELDS(X, S)                                    \
+    X(S, 1, TIME, ANY, since, "Since", OPTIONAL)                     \
+    X(S, 2, TIME, ANY, until, "Until", OPTIONAL)                     \
+    /* The previous retention period; 0: no points are set aside. */ \
+    X(S, 3, DURATION, RANGE(0, INT64_MAX), keep, "Keep", OPTIONAL)   \
+    /* The previous space limit in bytes; 0: the volume's size. */   \
+    X(S, 4, U64, ANY, budget, "Budget", OPTIONAL)
 FIELDS_STRUCT(points_aside, POINTS_ASIDE_FIELDS);
 
-/* A pin on the point at `time`. `check` is the ID of a command that asks the holder whether it
- * has the point; it is cleared when that command has ended. */
-#define POINT_PIN_FIELDS(X, S)                                                     \
-    X(S, 1, ID, ANY, owner, NULL, OPTIONAL) /* the ID of a deploy's `data` */      \
-    X(S, 2, TIME, ANY, time, "Time", ALWAYS)                                       \
-    X(S, 3, ID, ANY, check, NULL, OPTIONAL)                                        \
-    X(S, 4, ID, ANY, node_id, NULL, OPTIONAL) /* the holder that was asked last */ \
+/* A pin protects the point at `time` from deletion while a deploy needs it. `check` is the ID of a
+ * command that asks the holder whether it has the point; it is cleared when that command has
+ * finished. */
+#define POINT_PIN_FIELDS(X, S)                                   \
+    /* The stack_data.id of the deploy that needs the point. */  \
+    X(S, 1, ID, ANY, owner, NULL, OPTIONAL)                      \
+    X(S, 2, TIME, ANY, time, "Time", ALWAYS)                     \
+    X(S, 3, ID, ANY, check, NULL, OPTIONAL)                      \
+    /* The node that was last asked whether it has the point. */ \
+    X(S, 4, ID, ANY, node_id, NULL, OPTIONAL)                    \
     X(S, 5, STR, LEN(REWIND_ERROR_MAX), error, NULL, OPTIONAL)
 FIELDS_STRUCT(point_pin, POINT_PIN_FIELDS);
 
@@ -132,27 +148,32 @@ FIELDS_STRUCT(point_pin, POINT_PIN_FIELDS);
     E(MARK_REWIND, 4, "rewind")
 FIELDS_ENUM(mark_cause, MARK_CAUSE_LIST);
 
-#define MARK_STATE_LIST(E)                                                     \
-    /* Also the final state if the holder's version does not confirm marks. */ \
-    E(MARK_ASKED, 0, "asked")                                                  \
-    E(MARK_TAKEN, 1, "taken")                                                  \
+#define MARK_STATE_LIST(E)                                                                    \
+    /* The point was requested. A mark stays in this state if the holder is too old to send \
+     * confirmations. */ \
+    E(MARK_ASKED, 0, "asked")                                                                 \
+    E(MARK_TAKEN, 1, "taken")                                                                 \
     E(MARK_MISSED, 2, "missed") /* the holder had no room, or did not answer in time */
 FIELDS_ENUM(mark_state, MARK_STATE_LIST);
 
-#define POINT_MARK_FIELDS(X, S)                                                              \
-    X(S, 1, TIME, ANY, time, "Time", ALWAYS)                /* by the managers' clock */     \
-    X(S, 2, TIME, ANY, holder_time, "HolderTime", OPTIONAL) /* 0: the same */                \
-    X(S, 3, ENUM, mark_cause, cause, "Cause", ALWAYS)                                        \
-    X(S, 4, ENUM, mark_state, state, "State", ALWAYS)                                        \
-    X(S, 5, STR, LEN(POINT_MARK_NAME_MAX), name, "Name", OPTIONAL) /* of the stack or job */ \
-    X(S, 6, U64, ANY, revision, "Revision", OPTIONAL)              /* of the stack */        \
-    X(S, 7, TIME, ANY, target, "Target", OPTIONAL)                 /* of the rewind */
+#define POINT_MARK_FIELDS(X, S)                                                \
+    /* The time for which the point was requested, by the managers' clock. */  \
+    X(S, 1, TIME, ANY, time, "Time", ALWAYS)                                   \
+    /* When the point was taken, by the holder's clock; 0: equal to `time`. */ \
+    X(S, 2, TIME, ANY, holder_time, "HolderTime", OPTIONAL)                    \
+    X(S, 3, ENUM, mark_cause, cause, "Cause", ALWAYS)                          \
+    X(S, 4, ENUM, mark_state, state, "State", ALWAYS)                          \
+    /* The name of the stack or job for which the point was requested. */      \
+    X(S, 5, STR, LEN(POINT_MARK_NAME_MAX), name, "Name", OPTIONAL)             \
+    X(S, 6, U64, ANY, revision, "Revision", OPTIONAL) /* of the stack */       \
+    X(S, 7, TIME, ANY, target, "Target", OPTIONAL)    /* of the rewind */
 FIELDS_STRUCT(point_mark, POINT_MARK_FIELDS);
 
 #define VOLUME_POINTS_FIELDS(X, S)                                                               \
     X(S, 1, DURATION, RANGE(0, INT64_MAX), keep, "Keep", OPTIONAL)                               \
-    X(S, 2, U64, ANY, budget, "Budget", OPTIONAL) /* 0: the volume's size */                     \
-    /* The labels did not ask to keep any point from before this time. */                        \
+    /* The space limit for points, in bytes; 0: the volume's size. */                            \
+    X(S, 2, U64, ANY, budget, "Budget", OPTIONAL)                                                \
+    /* No points are expected from before this time, because `keep` was shorter or 0 then. */    \
     X(S, 3, TIME, ANY, kept_since, NULL, OPTIONAL)                                               \
     /* The holder's oldest point; this value may lag behind. */                                  \
     X(S, 4, TIME, ANY, oldest, "Oldest", OPTIONAL)                                               \
@@ -160,7 +181,7 @@ FIELDS_STRUCT(point_mark, POINT_MARK_FIELDS);
     X(S, 5, BOOL, ANY, is_short, "Short", OPTIONAL)                                              \
     X(S, 6, TIME, ANY, mark_at, NULL, OPTIONAL)                                                  \
     X(S, 7, STRUCT, volume_rewind, rewind, "Rewind", OPTIONAL)                                   \
-    /* The origin of the last successful rewind. */                                              \
+    /* The point taken just before the last successful rewind. An undo returns to it. */         \
     X(S, 8, TIME, ANY, undo_to, "UndoTo", OPTIONAL)                                              \
     X(S, 10, STRUCT, points_aside, aside, "SetAside", OPTIONAL)                                  \
     X(S, 60, LIST, OF(point_pin, POINT_PINS_MAX), pins, "Pins", OPTIONAL)                        \
@@ -170,16 +191,20 @@ FIELDS_STRUCT(point_mark, POINT_MARK_FIELDS);
     X(S, 23, DURATION, RANGE(0, INT64_MAX), reach, "Reach", OPTIONAL)                            \
     X(S, 24, U64, ANY, needed, "Needed", OPTIONAL)                                               \
     X(S, 30, LIST, OF(point_mark, POINT_MARKS_MAX), marks, "Marks", OPTIONAL) /* oldest first */ \
-    X(S, 31, BOOL, ANY, confirms_marks, NULL, OPTIONAL)                       /* the holder */   \
-    /* The point from before the current series of rewinds; 0: there is none to return to. */    \
+    /* The holder confirms the points that it takes on request. */                               \
+    X(S, 31, BOOL, ANY, confirms_marks, NULL, OPTIONAL)                                          \
+    /* The point taken before the first of several consecutive rewinds, to which the user \
+     * can return; 0: none. */      \
     X(S, 32, TIME, ANY, present, "Present", OPTIONAL)                                            \
     /* When the last successful rewind ended. */                                                 \
     X(S, 33, TIME, ANY, rewound_at, NULL, OPTIONAL)                                              \
-    /* New points use packed records. Set only once all nodes can read them. */                  \
+    /* New points are compressed. Set only once all nodes can read that format. */               \
     X(S, 25, BOOL, ANY, packs, NULL, OPTIONAL)                                                   \
-    /* When all nodes could first read packed records; set only if there were points then. */    \
+    /* When all nodes became able to read compressed points; set only if the volume had \
+     * points then. */        \
     X(S, 26, TIME, ANY, upgraded_at, NULL, OPTIONAL)                                             \
-    /* The mirror has not been in sync since a rewind began to write. */                         \
+    /* The mirror may hold a mix of old and rewound data, because it has not been in sync \
+     * since a rewind began to write. */      \
     X(S, 9, BOOL, ANY, is_mirror_mixed, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_points, VOLUME_POINTS_FIELDS);
 
@@ -195,42 +220,46 @@ FIELDS_STRUCT(rewind_target, REWIND_TARGET_FIELDS);
 FIELDS_STRUCT(rewind_request, REWIND_REQUEST_FIELDS);
 
 /* The volume had one state from `since` to `until`. Without `until`, it still has that state. */
-#define POINT_SPAN_FIELDS(X, S)                                                                  \
-    X(S, 1, TIME, ANY, since, "Since", ALWAYS)                                                   \
-    X(S, 2, TIME, ANY, until, "Until", OPTIONAL)                                                 \
-    X(S, 3, BOOL, ANY, is_marked, "Marked", OPTIONAL)                                            \
-    /* The bytes of overwritten data that were saved between this point and the next, or now. */ \
-    X(S, 4, U64, ANY, changed, "Changed", OPTIONAL)                                              \
-    /* The approximate bytes written to unused space, in addition to `changed`. */               \
+#define POINT_SPAN_FIELDS(X, S)                                                              \
+    X(S, 1, TIME, ANY, since, "Since", ALWAYS)                                               \
+    X(S, 2, TIME, ANY, until, "Until", OPTIONAL)                                             \
+    X(S, 3, BOOL, ANY, is_marked, "Marked", OPTIONAL)                                        \
+    /* The bytes of existing data that were overwritten, and therefore saved, between this \
+     * point and the next. For the newest point: until now. */ \
+    X(S, 4, U64, ANY, changed, "Changed", OPTIONAL)                                          \
+    /* Roughly how many bytes were written to previously unused space in the same period. \
+     * They are not counted in `changed`. */  \
     X(S, 5, U64, ANY, added, "Added", OPTIONAL)
 FIELDS_STRUCT(point_span, POINT_SPAN_FIELDS);
 
 /* The answer to GET /volumes/NAME/points. */
-#define POINT_SPANS_FIELDS(X, S)                                                                \
-    X(S, 1, LIST, OF(point_span, 65536), spans, "Points", ALWAYS)                               \
-    X(S, 2, TIME, ANY, now, "Now", ALWAYS) /* by the holder's clock */                          \
-    /* The bytes that all points except the newest take. */                                     \
-    X(S, 3, U64, ANY, size, "Size", ALWAYS)                                                     \
-    /* The bytes that the holder's disk has above its reserve, but at least 1; 0: not known. */ \
+#define POINT_SPANS_FIELDS(X, S)                                                              \
+    X(S, 1, LIST, OF(point_span, 65536), spans, "Points", ALWAYS)                             \
+    X(S, 2, TIME, ANY, now, "Now", ALWAYS) /* by the holder's clock */                        \
+    /* The disk space, in bytes, used by all points except the newest. */                     \
+    X(S, 3, U64, ANY, size, "Size", ALWAYS)                                                   \
+    /* The free bytes on the holder's disk, less the space that must stay free. At least 1, \
+     * because 0 means unknown. */ \
     X(S, 4, U64, ANY, room, "Room", OPTIONAL)
 FIELDS_STRUCT(point_spans, POINT_SPANS_FIELDS);
 
 /* Returns the latest time up to `time` that a point of each volume covers, or 0 if there is none. */
 wall_ns points_common_time(const struct point_spans *volumes, size_t count, wall_ns time);
 
-/* Estimates whether saving the undo data for a rewind to `time` would take the holder's disk
- * below its reserve, and so evict earlier points. */
+/* Whether a rewind to `time` may cause earlier points to be deleted. The rewind saves the data that
+ * it overwrites, for an undo, and that data may not fit into `volume->room`. */
 bool points_undo_may_evict(const struct point_spans *volume, wall_ns time, uint64_t volume_size);
 
-/* Whether the copies keep points, because the labels ask for them or because they are set aside. */
+/* Whether the volume keeps points, under either its current limits or its previous ones
+ * (`aside`). */
 static inline bool points_are_kept(const struct volume_points *p)
 {
     return p->keep != 0 || p->aside.keep != 0;
 }
 
-/* Applies the limits that the volume's labels ask for. If a limit is lowered, the existing
- * points are set aside. They become regular points again once both limits are at least their
- * previous values. */
+/* Sets how long points are kept (`keep`) and how many bytes they may use (`budget`). Lowering a
+ * limit does not delete existing points: the previous limits are saved in `p->aside` and still
+ * apply to them. `p->aside` is cleared if both limits are raised to at least the saved values. */
 void points_set_limits(struct volume_points *p, int64_t keep, uint64_t budget, uint64_t volume_size,
                        wall_ns now);
 

@@ -253,7 +253,8 @@ static int mount_project_file(const struct translate_input *in, const struct pro
     return translate_target(in, f->target, &m->target, err);
 }
 
-/* The first mounts of `out` are those of `c`, in the same order. */
+/* Finds the volume mounted at `f->target` in `out`, and sets it up to be filled with the project
+ * files `f`. `out->mounts` must begin with the mounts of `c`, in the same order. */
 static int fill_from_project(const struct task_container *c, const struct project_file *f,
                              struct container_spec *out, struct errmsg *err)
 {

@@ -117,10 +117,13 @@ struct raft_driver {
     raft_node_id transfer_to;
     raft_index machine_durable;
     uint64_t snapshot_cost;
-    bool has_flushed;    /* a log flush has finished; the core is to get PERSISTED */
-    mono_ns flush_began; /* the start time of the flush in the log queue */
-    uint64_t pass;       /* counts the runs of the pump */
-    uint64_t written_in; /* `pass` of the oldest write not yet in a flush; 0 = none */
+    /* A log flush has finished, and the Raft core has yet to receive RAFT_PERSISTED. */
+    bool has_flushed;
+    mono_ns flush_began; /* when the current log flush started */
+    /* Counts the passes of the driver's processing loop (raft_pump.c). */
+    uint64_t pass;
+    /* The value of `pass` at the oldest log write whose flush has not started; 0: none. */
+    uint64_t written_in;
 
     /* Requests that the core has accepted. */
     struct list open;

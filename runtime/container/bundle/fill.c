@@ -1,5 +1,5 @@
-/* Prepares the arguments of sent_files_apply() for one mount, and notes in the container's log
- * which files were not updated. */
+/* Copies a project's files from an image into a mounted volume, using sent_files_apply(). Files
+ * that could not be updated are noted in the container's log. */
 #include "runtime/container/bundle/fill.h"
 
 #include <errno.h>
@@ -25,8 +25,9 @@ struct reports {
     unsigned count;
 };
 
-/* Notes in the container's log that a file was not updated, because the user looks there for the
- * effect of a changed setting. conmon has not opened the log yet. */
+/* Notes in the container's log that a file was not updated, because a user whose changed setting
+ * has no effect will look there. Writing to the log directly is safe, because conmon has not opened
+ * it yet. */
 static void on_kept(void *reports, const char *path, const char *reason)
 {
     struct reports *r = reports;
@@ -75,7 +76,8 @@ static int open_image(const struct container *c, size_t index, struct sent_files
     return s->from_dir < 0 ? errmsg_system(f, -errno, "%s", dir.text) : 0;
 }
 
-/* A new subpath gets the owner of the volume. */
+/* Creates the folder `subpath` in the volume if it is missing, with the same owner as the volume's
+ * root. */
 static int make_subpath(int volume_fd, const char *subpath)
 {
     int fd = file_open_in_root(volume_fd, subpath, O_PATH, 0), rc = 0;

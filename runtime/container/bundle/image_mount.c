@@ -3,7 +3,8 @@
 #include "base/err.h"
 #include "runtime/container/bundle/rootfs.h"
 
-/* Returns the name of the image that a mount shows or is filled from, or "". */
+/* Returns the name of the image that the mount uses: the image to mount, or the image whose files
+ * fill the volume. Returns "" if there is none. */
 static const char *image_of(const struct container_mount *m)
 {
     return str_or_empty(m->kind == CONTAINER_MOUNT_IMAGE ? m->source : m->fill_image);

@@ -18,7 +18,7 @@
 #include "base/err.h"
 
 #define DRAIN_MS 500 /* for output of what the command left running */
-#define POLL_MS  5   /* between polls for the start of a command */
+#define POLL_MS  5   /* interval between checks of whether a command has started */
 
 /* The OCI runtime can need longer than such a time limit, so it counts from the command's start. That
  * start is awaited for this long at most. */

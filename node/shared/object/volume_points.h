@@ -75,8 +75,7 @@ FIELDS_ENUM(rewind_outcome, REWIND_OUTCOME_LIST);
     /* There is no room to save the data that the rewind overwrites. */                      \
     X(S, 6, BOOL, ANY, lacks_room, NULL, OPTIONAL)                                           \
     X(S, 7, ENUM, rewind_outcome, outcome, NULL, OPTIONAL)                                   \
-    /* Confirms a requested point: the last points_command.mark_at that the holder has \
-     * handled. */     \
+    /* The last request (points_command.mark_at) whose point is on the holder's disk. */     \
     X(S, 8, TIME, ANY, mark_served, NULL, OPTIONAL)                                          \
     /* When the point for `mark_served` was taken, by the holder's clock; 0: there was no \
      * room for it. */  \

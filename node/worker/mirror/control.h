@@ -10,33 +10,38 @@ struct mirror_image;
 
 #define MIRROR_PROGRAM "shoal-mirror"
 
-/* Exit codes of `shoal-mirror fsck`, beside 0 for no errors and 1 for a check that could not run.
- * `shoal-mirror rewind` uses the second for a point that it cannot read. */
+/* Exit codes of `shoal-mirror fsck`, besides 0 (no errors) and 1 (the check could not run).
+ * `shoal-mirror rewind` exits with MIRROR_EXIT_DAMAGED if it cannot read its target point or has no
+ * room for an undo. */
 enum { MIRROR_EXIT_REPAIRED = 2, MIRROR_EXIT_DAMAGED };
 
 /* The descriptors that `shoal-mirror serve` is started with. */
 enum { MIRROR_LISTENER_FD = 3, MIRROR_IMAGE_FD, MIRROR_STATE_FD };
 
-#define MIRROR_PACKET_KIND_LIST(E)                                                         \
-    E(MIRROR_COMMAND, 0, "command") /* the process replies with its status */              \
-    E(MIRROR_STATUS, 1, "status")                                                          \
-    E(MIRROR_CHANGED, 2, "changed")       /* the last status is outdated */                \
-    E(MIRROR_CONNECTION, 3, "connection") /* carries a socket that a holder has dialled */ \
-    E(MIRROR_ATTACH, 4, "attach")         /* with /dev/fuse */                             \
-    E(MIRROR_DETACH, 5, "detach")         /* all I/O of the device fails from now on */    \
-    E(MIRROR_EXIT, 6, "exit")                                                              \
-    E(MIRROR_DEPART, 7, "depart")       /* the machine shuts down */                       \
-    E(MIRROR_MARK, 8, "mark")           /* take a point at the `mark_at` of its command */ \
-    E(MIRROR_CALL_BACK, 9, "call-back") /* carries a socket that a mirror has dialled */   \
+#define MIRROR_PACKET_KIND_LIST(E)                                                              \
+    /* Carries the managers' command; the copy's process replies with MIRROR_STATUS. */         \
+    E(MIRROR_COMMAND, 0, "command")                                                             \
+    E(MIRROR_STATUS, 1, "status")                                                               \
+    /* Tells the daemon that the status has changed since it last asked. */                     \
+    E(MIRROR_CHANGED, 2, "changed")                                                             \
+    E(MIRROR_CONNECTION, 3, "connection") /* carries a socket that a holder has dialled */      \
+    /* Carries the /dev/fuse descriptor on which to serve the image. */                         \
+    E(MIRROR_ATTACH, 4, "attach")                                                               \
+    E(MIRROR_DETACH, 5, "detach") /* all I/O of the device fails from now on */                 \
+    E(MIRROR_EXIT, 6, "exit")                                                                   \
+    E(MIRROR_DEPART, 7, "depart")       /* the machine shuts down */                            \
+    E(MIRROR_MARK, 8, "mark")           /* take a point at the time `command.points.mark_at` */ \
+    E(MIRROR_CALL_BACK, 9, "call-back") /* carries a socket that a mirror has dialled */        \
     E(MIRROR_RELAY, 10, "relay") /* carries a socket that the daemons relay to the other copy */
 FIELDS_ENUM(mirror_packet_kind, MIRROR_PACKET_KIND_LIST);
 
-#define MIRROR_PACKET_FIELDS(X, S)                                       \
-    X(S, 1, ENUM, mirror_packet_kind, kind, NULL, OPTIONAL)              \
-    X(S, 2, STRUCT, mirror_command, command, NULL, OPTIONAL)             \
-    X(S, 3, STRUCT, mirror_status, status, NULL, OPTIONAL)               \
-    X(S, 4, BOOL, ANY, is_disk_low, NULL, OPTIONAL) /* with a command */ \
-    X(S, 5, STR, LEN(64), release, NULL,                                 \
+#define MIRROR_PACKET_FIELDS(X, S)                              \
+    X(S, 1, ENUM, mirror_packet_kind, kind, NULL, OPTIONAL)     \
+    X(S, 2, STRUCT, mirror_command, command, NULL, OPTIONAL)    \
+    X(S, 3, STRUCT, mirror_status, status, NULL, OPTIONAL)      \
+    /* With MIRROR_COMMAND: the host's disk is low on space. */ \
+    X(S, 4, BOOL, ANY, is_disk_low, NULL, OPTIONAL)             \
+    X(S, 5, STR, LEN(64), release, NULL,                        \
       OPTIONAL) /* in a status: the process's release; since 0.15.0 */
 FIELDS_STRUCT(mirror_packet, MIRROR_PACKET_FIELDS);
 
@@ -44,15 +49,18 @@ FIELDS_STRUCT(mirror_packet, MIRROR_PACKET_FIELDS);
 NODISCARD int mirror_server_start(struct process_child *server, const char *verb, const char *dir,
                                   const struct mirror_image *image, struct errmsg *why);
 
-/* Returns a descriptor.  -ENOENT, -ECONNREFUSED: the copy has no process */
+/* Connects to the process that serves the copy in `dir`, and returns the socket. -ENOENT,
+ * -ECONNREFUSED: no such process is running. */
 NODISCARD int mirror_control_connect(const char *dir);
 
 NODISCARD int mirror_control_send(int socket, const struct mirror_packet *packet);
 
-/* One packet on a connection of its own. Borrows `fd`, which may be -1. */
+/* Sends one packet to the copy's process, on a new connection. The descriptor `fd` is passed along
+ * unless it is -1; the caller still owns it. */
 NODISCARD int mirror_control_tell(const char *dir, enum mirror_packet_kind kind, int fd);
 
-/* Returns both owned; *out_fd may be -1.  -EAGAIN, -EPIPE */
+/* Receives a packet, and the descriptor passed with it (or -1). The caller owns both. -EAGAIN: no
+ * packet is waiting. -EPIPE: the connection is closed. */
 NODISCARD int mirror_control_receive(int socket, struct mirror_packet *out, int *out_fd);
 
 #endif /* NODE_WORKER_MIRROR_CONTROL_H */

@@ -20,14 +20,17 @@
 #include "base/sys/process.h"
 #include "base/text/parse.h"
 
-#define BLOCK_LEN      4096
-#define BLOCK_COUNT_AT 1028 /* in the superblock; its lower half is enough for the largest volume */
-/* The least growth, in blocks. ext4 does not use a last block group that is much shorter. */
+#define BLOCK_LEN 4096
+/* The image offset of the superblock's block count. Its low 32 bits suffice for the largest
+ * volume. */
+#define BLOCK_COUNT_AT 1028
+/* The file system is grown only by at least this many blocks, because ext4 does not use a last
+ * block group that is much shorter. */
 #define GROWTH_MIN 2048
 #define RESIZE     _IOW('f', 16, uint64_t)
 #define OPTIONS    "errors=remount-ro,noinit_itable"
-/* The limit on a volume's unwritten data. One round of write-back may have to send twice as
- * much. */
+/* The limit on a volume's dirty data in the page cache. One syncfs() may still have to send twice
+ * as much to the mirror. */
 #define DIRTY_BYTES "16777216"
 /* The journal's commit interval is the write delay plus this margin. A delay of 1 s gives ext4's
  * default interval. */
@@ -58,7 +61,8 @@ static int run(const char *const argv[], int worst_exit, struct errmsg *why)
     return rc;
 }
 
-/* The features are those that Linux 5.12 has, whatever this machine's defaults are. */
+/* The ext4 features are listed explicitly, so that Linux 5.12 can mount the result whatever this
+ * machine's mkfs defaults are. */
 int ext4_format(const char *file, const char *contents, struct errmsg *why)
 {
     static const char features[] =
@@ -93,20 +97,23 @@ static int take_device(int control, int number, int file, const char *name)
     return rc;
 }
 
-/* The device also works without these settings, as where /sys is read-only. */
+/* Tunes the loop device through /sys. Errors, such as a read-only /sys, are ignored, because the
+ * device also works untuned. */
 static void tune_device(int number)
 {
     static const struct {
         const char *file;
         int value;
     } settings[] = {
-        /* Limit the device's share of dirty memory. While its flushes wait for the managers, the
-         * daemon needs memory to end that wait. */
+        /* Limit the device's share of dirty memory. Its flushes may stall until the managers drop a
+         * failed mirror, and the daemon needs free memory to get that decision. */
         { "bdi/max_ratio", 10 },
         { "queue/nr_requests", EXT4_REQUESTS_MAX },
         { "queue/max_sectors_kb", EXT4_REQUEST_KIB },
         { "queue/read_ahead_kb", 1024 }, /* no layer below reads ahead */
-        { "queue/wbt_lat_usec", 0 }, /* the kernel would take the time of a commit for congestion */
+        /* No writeback throttling, which would mistake the latency of durable writes for
+         * congestion. */
+        { "queue/wbt_lat_usec", 0 },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(settings); i++)
@@ -222,8 +229,9 @@ bool ext4_limit_dirty_data(const char *target)
            file_write(path_of("%s/strict_limit", bdi.text).text, slice_of_str("1"), 0) == 0;
 }
 
-/* MS_RELATIME clears the flag nodiratime, which marks a throttle (see ext4_throttle()). The kernel
- * clears it only after it has changed MS_SYNCHRONOUS. */
+/* Remounts with or without synchronous writes. MS_RELATIME also clears nodiratime, which
+ * ext4_throttle() sets to show that synchronous writes are temporary. The kernel clears that flag
+ * only after it has changed MS_SYNCHRONOUS. */
 static int remount(const char *target, bool syncs_writes, const char *options)
 {
     return mount(NULL, target, NULL, MS_REMOUNT | MS_RELATIME | (syncs_writes ? MS_SYNCHRONOUS : 0),
@@ -238,9 +246,9 @@ int ext4_set_sync(const char *target, bool syncs_writes, struct errmsg *why)
                : 0;
 }
 
-/* A throttle is marked by the flag nodiratime on this mount, which no task uses. The flag is set
- * before writes become synchronous, and cleared after they stop being so. A throttle that a killed
- * process leaves behind is thus never mistaken for the user's choice of synchronous writes. */
+/* Slows writers by remounting with synchronous writes. To tell this from a user's choice of
+ * synchronous writes, nodiratime is set on this mount, which no task uses. That flag is set first
+ * and cleared last, so the two cases stay distinct even if the process is killed. */
 void ext4_throttle(const char *target)
 {
     const struct ext4_state fs = ext4_examine(target);
@@ -352,8 +360,9 @@ static void set_bits(uint8_t *bits, uint64_t first, uint64_t end)
         bits[i / 8] |= (uint8_t)(1u << (i % 8));
 }
 
-/* Some kernels leave extents out of the map, so a block counts as free only if the map says so.
- * A map with more free blocks than the file system has is rejected. */
+/* Sets a bit for each block that FS_IOC_GETFSMAP reports as free. Gaps in that map do not count as
+ * free, because some kernels omit extents. Fails if the map has more free blocks than the file
+ * system. */
 static int map_free_blocks(int root, struct fsmap_head *map, uint8_t *bits, uint64_t count)
 {
     struct statvfs fs;

@@ -5,21 +5,24 @@
 #include "base/errmsg.h"
 #include "base/sys/file.h"
 
-#define EXT4_DATA_DIR \
-    "data" /* not the root, where lost+found would keep a database from starting */
+/* The subdirectory that tasks see as the volume. The root is not used, because its lost+found would
+ * keep a database from starting. */
+#define EXT4_DATA_DIR "data"
 
 /* The limits of a loop device's request queue. */
 #define EXT4_REQUESTS_MAX 128
 #define EXT4_REQUEST_KIB  256
 
-/* The file must be all zeros. The file system gets a copy of the directory `contents`; NULL: it is empty. */
+/* Creates an ext4 file system in `file`, which must be all zeros. It is filled with a copy of the
+ * directory `contents`, unless that is NULL. */
 NODISCARD int ext4_format(const char *file, const char *contents, struct errmsg *why);
 
 /* Moves the calling thread into a mount namespace of its own, and mounts a FUSE file over the file
  * `target` there. Returns the descriptor of /dev/fuse, for the process that is to serve the file. */
 NODISCARD int ext4_mount_fuse_file(const char *target, struct errmsg *why);
 
-/* Returns a new loop device for the file, which it borrows. The device ends with its last use. */
+/* Creates a loop device for `file`, which is borrowed, and returns the device's descriptor. The
+ * kernel detaches the device when its last user closes it. */
 NODISCARD int ext4_open_device(int file, struct path *out_name, struct errmsg *why);
 
 /* Stops the kernel from sending flushes to the device. Use it only if the backing file completes a
@@ -67,13 +70,15 @@ struct ext4_state {
     unsigned used_percent;  /* the share of blocks or of inodes in use, whichever is higher */
 };
 
-/* Does no I/O on the file system, so it does not wait for a flush. */
+/* Returns the state of the file system that is mounted on `target`. It does no I/O there, so a
+ * stalled flush cannot block it. */
 struct ext4_state ext4_examine(const char *target);
 
 enum ext4_check { EXT4_IF_FLAGGED, EXT4_SAFE_REPAIRS, EXT4_ALL_REPAIRS };
 enum { EXT4_CLEAN, EXT4_REPAIRED, EXT4_DAMAGED };
 
-/* Runs e2fsck on a device that is not mounted, and collects its output. Returns one of the three, or an error. */
+/* Runs e2fsck on an unmounted device, and collects its output. Returns EXT4_CLEAN, EXT4_REPAIRED,
+ * EXT4_DAMAGED, or a negative error. */
 NODISCARD int ext4_check(const char *name, enum ext4_check how, struct buf *output,
                          struct errmsg *why);
 

@@ -1,6 +1,6 @@
-/* Finds the thread that freezes a mirrored volume, by the system call that /proc shows for it. No other
- * interface tells a freeze that is under way from one that is complete. After a complete one, the image's
- * file system must stay frozen. */
+/* Finds a thread that is freezing a mirrored volume, by looking at its current system call in
+ * /proc. No other interface distinguishes a freeze in progress from a completed freeze. That
+ * matters because the host file system under the image may be thawed only in the first case. */
 #include "node/worker/mirror/freeze_watch.h"
 
 #include <linux/fs.h>

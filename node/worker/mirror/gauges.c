@@ -32,7 +32,8 @@ void gauges_follow(struct gauges *g, const char *target)
     g->counters = open(path_of("/sys/block/%s/stat", g->device.text).text, O_RDONLY | O_CLOEXEC);
 }
 
-/* With FAN_REPORT_FID, an event opens no file. The mark covers all mounts of the file system. */
+/* FAN_REPORT_FID keeps events from opening files on the volume. FAN_MARK_FILESYSTEM catches writes
+ * through any of its mounts. */
 void gauges_watch_writes(struct gauges *g, const char *target)
 {
     if (g->writes < 0)

@@ -9,7 +9,9 @@
 struct gauges {
     struct path device; /* such as "loop7000" */
     int counters;
-    int writes; /* readable after a write() to the volume; -1: writes are not watched */
+    /* A fanotify descriptor that becomes readable after a write() to the volume; -1 if writes are
+     * not watched. */
+    int writes;
 };
 #define GAUGES_NONE                  \
     {                                \

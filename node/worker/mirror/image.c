@@ -24,12 +24,14 @@
 #define MARKS_AT   4096
 #define STATE_LEN  (MARKS_AT + MIRROR_MARKS_LEN)
 
-#define CHECKSUMS_AT MIRROR_MARKS_LEN /* after the dirty bits */
-#define KEPT_LEN_MAX (64 * MIB)       /* of the file `replaced`, which must not fill the disk */
+/* In the file `checksums`, the checksums follow the bitmap of dirty extents. */
+#define CHECKSUMS_AT MIRROR_MARKS_LEN
+#define KEPT_LEN_MAX (64 * MIB) /* the most disk space that the file `replaced` may use */
 
 FIELDS_DEFINE(mirror_header, MIRROR_HEADER_FIELDS);
 
-/* The files have their full length, so a short transfer is an error of the disk. */
+/* Converts the result of a read or write to 0 or -errno. The files are allocated in full, so a
+ * short transfer is a disk error. */
 static int result_of(ssize_t done, size_t len)
 {
     return done < 0 ? -errno : (size_t)done == len ? 0 : -EIO;
@@ -143,7 +145,8 @@ int mirror_image_shorten(const char *dir, uint64_t size)
     return truncate(path_of("%s/image", dir).text, (off_t)size) < 0 ? -errno : 0;
 }
 
-/* The checksums start as zeros, which is right for all but the extents that `written` names. */
+/* Creates the file `checksums` with all checksums 0, which is correct for sectors of zeros. The
+ * extents in the bitmap `written` are recorded as dirty, so their checksums get computed later. */
 static int make_checksums(const char *dir, const uint8_t *written)
 {
     int rc =
@@ -280,8 +283,8 @@ void mirror_image_uncache(const struct mirror_image *m, uint64_t offset, size_t 
                             POSIX_FADV_DONTNEED); /* a hint */
 }
 
-/* If the block cannot be saved, as on a full disk, it is replaced anyway: the copies must become
- * equal. */
+/* Backs up data that is about to be overwritten to the file `replaced`. Errors, such as a full
+ * disk, are ignored, because the two copies must become equal regardless. */
 void mirror_image_keep(const struct mirror_image *m, uint64_t offset, struct slice data)
 {
     int fd = openat(m->dir_fd, "replaced", O_WRONLY | O_CREAT | O_DSYNC | O_CLOEXEC, 0600);
@@ -319,8 +322,8 @@ int mirror_image_open_checksums(struct mirror_image *m, const char *dir, uint8_t
         openat(m->dir_fd, "checksums", O_RDWR | O_CREAT | O_NOATIME | O_CLOEXEC, 0600);
     if (m->checksums_fd < 0)
         rc = -errno;
-    /* A new or short file would be extended with zeros, which are not the image's checksums. So
-     * first record that the checksums are invalid. After a crash, a file of full length would be
+    /* A new or short file is about to be extended with zeros, which are wrong checksums. Record
+     * first that the checksums are invalid, or a crash could leave a full-length file that would be
      * trusted. */
     if (rc == 0 &&
         lseek(m->checksums_fd, 0, SEEK_END) < (off_t)checksums_len(m->header.state.set.size))
@@ -349,7 +352,8 @@ int mirror_image_read_checksums(const struct mirror_image *m, uint64_t offset, u
     return 0;
 }
 
-/* Reads the checksums of a range of the image, and discards them. */
+/* Reads and discards the checksums of a range of the image. That loads them into the page cache or,
+ * with RWF_NOWAIT, tests whether they are there. */
 static int touch_checksums(const struct mirror_image *m, uint64_t offset, size_t len, int flags)
 {
     const uint64_t end = checksums_len(offset + len);
@@ -387,7 +391,7 @@ int mirror_image_save_checksums(const struct mirror_image *m)
     return m->checksums_fd >= 0 && fdatasync(m->checksums_fd) < 0 ? -errno : 0;
 }
 
-/* --- Reading beside the copy's process */
+/* --- Reading while another process serves the copy */
 
 int mirror_image_open_to_read(const char *dir, struct mirror_image *out)
 {
@@ -416,8 +420,8 @@ static int read_sector_directly(int fd, uint64_t offset, uint8_t *out)
     return rc;
 }
 
-/* The cache reads in pages of up to several MiB, and fails a whole page for one bad sector. So only a direct
- * read shows whether a single sector is bad. */
+/* Reads through the page cache, and on -EIO retries each sector with O_DIRECT. The cache reads in
+ * units of up to several MiB, and fails a whole unit for one bad sector. */
 static int read_through_cache(const struct mirror_image *m, uint64_t offset, uint8_t *out,
                               size_t len)
 {

@@ -13,17 +13,20 @@
 
 #include "node/worker/mirror/protocol/replica.h"
 
-#define MIRROR_LOST_FILES  "lost-files"  /* what `shoal-mirror name-losses` has found */
-#define MIRROR_FSCK_LOG    "fsck.log"    /* what e2fsck has printed last */
-#define MIRROR_NOT_FLUSHED "not-flushed" /* a file that a failed shutdown leaves */
+/* The file in which `shoal-mirror name-losses` lists the files that have lost sectors. */
+#define MIRROR_LOST_FILES "lost-files"
+#define MIRROR_FSCK_LOG   "fsck.log" /* the output of the last e2fsck */
+/* This file is created if the volume could not be flushed at shutdown. */
+#define MIRROR_NOT_FLUSHED "not-flushed"
 
 #define MIRROR_MARKS_LEN (MIRROR_SIZE_MAX / MIRROR_EXTENT_LEN / 8)
 
-#define MIRROR_HEADER_FIELDS(X, S)                                                    \
-    X(S, 1, FIXED, SIZE(MIRROR_KEY_LEN), secret, NULL, SECRET(REQUIRED))              \
-    X(S, 2, STRUCT, replica_state, state, NULL, OPTIONAL)                             \
-    /* A program that does not know this tag drops it before it changes the image. */ \
-    X(S, 3, BOOL, ANY, has_recorded_writes, NULL, OPTIONAL) /* for the points, if there are any */
+#define MIRROR_HEADER_FIELDS(X, S)                                                            \
+    X(S, 1, FIXED, SIZE(MIRROR_KEY_LEN), secret, NULL, SECRET(REQUIRED))                      \
+    X(S, 2, STRUCT, replica_state, state, NULL, OPTIONAL)                                     \
+    /* Whether the points, if any, have recorded all writes to the image. A release without \
+     * points drops this unknown field before it changes the image. */ \
+    X(S, 3, BOOL, ANY, has_recorded_writes, NULL, OPTIONAL)
 FIELDS_STRUCT(mirror_header, MIRROR_HEADER_FIELDS);
 
 struct mirror_image {
@@ -31,24 +34,27 @@ struct mirror_image {
     int dir_fd, checksums_fd; /* only for the process that serves the copy */
     bool is_direct;           /* reads and writes of the image bypass the page cache */
     struct mirror_header header;
-    uint8_t key[MIRROR_KEY_LEN]; /* public */
+    uint8_t key[MIRROR_KEY_LEN]; /* the public key of `header.secret` */
 };
 
-/* Makes the file `image` that long, unless it is. What is added reads as zeros. */
+/* Extends the file `image` in `dir` to at least `size` bytes. The added space reads as zeros. */
 NODISCARD int mirror_image_allocate(const char *dir, uint64_t size);
-/* Gives back space that was allocated for a growth, and has never been part of the volume. */
+/* Truncates the file `image` to `size`. Use it only to free space that was allocated to grow the
+ * volume but never became part of it. */
 NODISCARD int mirror_image_shorten(const char *dir, uint64_t size);
 uint64_t mirror_image_room(const char *dir);
 
-/* Makes a copy of it, with a new key, and with marks wherever it has been written. */
+/* Turns the file `image` in `dir` into a usable copy of a volume: creates its other files and a new
+ * key, and marks each extent that has data for comparison with the other copy. */
 NODISCARD int mirror_image_complete(const char *dir);
 
-/* For one process at a time. Close it after an error too.  -ENOENT, ERR_IN_USE, ERR_CORRUPT */
+/* Opens the copy in `dir`, and locks it against other processes. Call mirror_image_close() even
+ * after an error. Errors include -ENOENT, ERR_IN_USE and ERR_CORRUPT. */
 NODISCARD int mirror_image_open(const char *dir, struct mirror_image *out);
 void mirror_image_close(struct mirror_image *m);
 
-/* Reads the header through `state_fd`. `out_marks` is NULL, or MIRROR_MARKS_LEN zeroed bytes
- * that get the marks. */
+/* Reads the header through `state_fd`. Unless NULL, `out_marks` receives the bitmap of extents that
+ * may differ from the other copy; it must be MIRROR_MARKS_LEN zeroed bytes. */
 NODISCARD int mirror_image_load(struct mirror_image *m, uint8_t *out_marks);
 
 /* Opens or creates the file `checksums`, and reads the dirty bits into `out_dirty`, which must be
@@ -60,10 +66,11 @@ NODISCARD int mirror_image_open_checksums(struct mirror_image *m, const char *di
 /* Makes room for the checksums of an image of that size. */
 NODISCARD int mirror_image_extend_checksums(const struct mirror_image *m, uint64_t size);
 
-/* For a process that reads beside the one that serves the copy. It keeps the files open until it exits. */
+/* Opens the copy read-only and without a lock, so another process may be serving it. The files stay
+ * open until the calling process exits. */
 NODISCARD int mirror_image_open_to_read(const char *dir, struct mirror_image *out);
-/* Reads up to 64 sectors, and sets a bit for each that fails a checksum which can be trusted. A sector
- * that is being written may fail too. */
+/* Reads up to 64 sectors, and sets a bit in `*out_damaged` for each checksum mismatch. Checksums
+ * that may be outdated are ignored. A sector that is being written may be reported too. */
 NODISCARD int mirror_image_read_checked(const struct mirror_image *m, uint64_t offset, uint8_t *out,
                                         size_t count, uint64_t *out_damaged);
 
@@ -73,12 +80,12 @@ void mirror_image_bypass_cache(struct mirror_image *m);
  * `is_direct`. */
 void mirror_image_uncache(const struct mirror_image *m, uint64_t offset, size_t len);
 
-/* The next two functions take a range of the image. If the file system cannot tell what is
- * cached, the range's checksums count as cached. */
+/* These test whether the checksums for a byte range of the image are in the page cache, and load
+ * them into it. The test returns true if the file system cannot tell. */
 bool mirror_image_has_cached_checksums(const struct mirror_image *m, uint64_t offset, size_t len);
 void mirror_image_cache_checksums(const struct mirror_image *m, uint64_t offset, size_t len);
 
-/* As in struct replica_io. */
+/* Blocking I/O on the copy's files, which implements struct replica_io. */
 NODISCARD int mirror_image_read(const struct mirror_image *m, uint64_t offset, uint8_t *out,
                                 size_t len);
 NODISCARD int mirror_image_write(const struct mirror_image *m, uint64_t offset, struct slice data);

@@ -8,7 +8,7 @@
 
 #define POINTS_MAX 4096
 
-/* It keeps the last file open that it has read, and the last that it has written. */
+/* The point files of one copy. The file last read and the file last written are kept open. */
 struct point_files {
     int dir_fd;
     struct open_point_file {
@@ -17,11 +17,12 @@ struct point_files {
     } read, written;
 };
 
-/* Borrows `dir_fd`. The store borrows `f`. */
+/* Initialises `f`, and returns a point_store that is backed by it. `dir_fd` and `f` are
+ * borrowed. */
 struct point_store point_files_open(struct point_files *f, int dir_fd);
 void point_files_close(struct point_files *f);
 
-/* May be called on any thread. */
+/* Makes the point files that `which` names durable. May be called on any thread. */
 NODISCARD int point_files_sync(int dir_fd, struct point_sync which);
 
 /* Lists the points of the copy in `dir`. The caller frees out->items, also after an error. */
@@ -31,8 +32,8 @@ NODISCARD int point_files_list(const char *dir, struct point_list *out);
  * `has_recorded_writes`, so that the points cannot be trusted. */
 NODISCARD int point_files_remove(const char *dir);
 
-/* Finds the point that covers the time, and in any case the newest point if there is one.
- *   ERR_NOT_FOUND */
+/* Sets `*out` to the point that covers `time`, or returns ERR_NOT_FOUND. Either way, sets
+ * `*out_newest` to the newest point, if there is one. */
 NODISCARD int point_files_find(const char *dir, wall_ns time, struct point *out,
                                struct point *out_newest, struct errmsg *why);
 

@@ -17,8 +17,9 @@
 #define EXIT_POLL_MS 5
 #define MARGIN_MAX   ((uint64_t)64 << 20)
 
-/* A disk that has no room left makes the mirror's process delete the oldest points, which may be
- * the ones that are being read. So the view leaves a margin for the disk's other writers. */
+/* Returns how much of the free space `room` a view of a point may use. It leaves a margin for other
+ * writers, because on a full disk the copy's process deletes the oldest points, which the view may
+ * be reading. */
 static uint64_t without_margin(uint64_t room)
 {
     return room - MIN(room / 2, MARGIN_MAX);

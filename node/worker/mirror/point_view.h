@@ -11,18 +11,19 @@
 #include "base/sys/process.h"
 #include "base/units.h"
 
-enum { POINT_VIEW_FUSE_FD = 3 }; /* of `shoal-mirror view` */
+/* The descriptor on which `shoal-mirror view` inherits /dev/fuse. */
+enum { POINT_VIEW_FUSE_FD = 3 };
 
 struct point_view {
     struct process_child server;
     struct path mount_point; /* "": nothing is mounted */
-    struct path files;       /* the volume's directory */
+    struct path files;       /* the directory within the mount that has the volume's files */
 };
 
-/* `dir` is the copy's, and is covered by the mount. Reads fail once the blocks that have changed since
- * the point take more than `room` bytes, less a margin, in a temporary file there.
- * Call point_view_close() also after an error.
- *   ERR_NOT_FOUND: no point covers the time */
+/* Mounts the volume's state at `time` over `dir`, the copy's directory. Blocks that have changed
+ * since then are kept in a temporary file in `dir`; reads fail once that needs more than `room`
+ * bytes, less a margin. Call point_view_close() even after an error. ERR_NOT_FOUND: no point covers
+ * `time`. */
 NODISCARD int point_view_open(struct point_view *v, const char *dir, wall_ns time, uint64_t room,
                               struct errmsg *why);
 
@@ -30,7 +31,8 @@ NODISCARD int point_view_open(struct point_view *v, const char *dir, wall_ns tim
  * before point_view_close(). */
 void point_view_detach(struct point_view *v);
 
-/* Returns `err`. If that is an error which the server can explain, `why` gets the explanation. */
+/* Closes the view, and returns `err`, the result of the caller's use of it. If that is an error and
+ * the view's server process has reported a cause, `why` gets that cause. */
 int point_view_close(struct point_view *v, int err, struct errmsg *why);
 
 #endif /* NODE_WORKER_MIRROR_POINT_VIEW_H */

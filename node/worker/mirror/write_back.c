@@ -22,27 +22,29 @@
 #include "node/worker/mirror/freeze_watch.h"
 #include "node/worker/mirror/gauges.h"
 
-/* An existing file is locked, because a new file could not be created on a full disk. */
+/* The file whose advisory lock publishes the progress of write-back. The image is used, because a
+ * new file could not be created on a full disk. */
 #define LOCK_FILE "image"
 #define STALL_S   1 /* after a stall this long, check for a frozen file system */
 /* The volume's limit on dirty data is renewed this often. The kernel stores it as a share of the
  * host's limit, which changes with the free memory. */
 #define LIMIT_LASTS_NS (10 * NS_PER_S)
-/* The pauses between checks of dirty data that the kernel does not limit. The first applies
- * after a write, the second if writes cannot be watched. */
+/* If the kernel cannot limit the volume's dirty data, this process checks the amount: CHECK_MS
+ * after a write, or every BLIND_CHECK_NS if fanotify cannot report writes. */
 #define CHECK_MS       10
 #define BLIND_CHECK_NS (100 * NS_PER_MS)
 
-/* The second thread uses only the first three members, which never change. */
+/* The state of the write-back process. The thread that watches for freezes uses only the first
+ * three members, which never change. */
 struct write_back {
     const char *target;
     int image;
-    int alarm; /* a timer that expires only if the first thread is stuck */
+    int alarm; /* a timerfd that expires only if the main thread is stuck */
     int dir, mounts;
     struct gauges gauges;
     struct rounds rounds;
     uint32_t delay_s, announced_delay_s;
-    bool is_limited; /* by the kernel */
+    bool is_limited; /* the kernel limits the volume's dirty data */
     bool is_throttled;
     mono_ns limited_at;
     uint64_t written; /* the device's count of bytes written, at the end of the last round */
@@ -69,7 +71,7 @@ static void announce_delay(struct write_back *w)
         w->announced_delay_s = w->delay_s;
 }
 
-/* Returns 0 if the file has no lock. */
+/* Returns the length of the advisory lock on the file, or 0 if it has none. */
 static uint64_t locked_len(const char *path)
 {
     const int file = open(path, O_RDONLY | O_CLOEXEC);
@@ -97,8 +99,9 @@ uint32_t write_back_delay(const char *dir)
 
 /* --- Rounds */
 
-/* The volume is open only during a round, so that this process does not keep it alive after it is unmounted. If
- * nothing was written, the flush ends at the holder, and reaches neither a disk nor the network. */
+/* Runs syncfs() on the volume, and returns whether it succeeded. The volume is opened each time, so
+ * that this process does not keep it alive after an unmount. If nothing was written, this causes no
+ * disk or network I/O. */
 static bool flush(const char *target)
 {
     const int root = open(target, O_RDONLY | O_CLOEXEC);
@@ -128,8 +131,8 @@ static void follow_mount(struct write_back *w)
     limit_dirty_data(w);
 }
 
-/* Each round locks the copy's directory, as mounting and unmounting do. So they never overlap with
- * a round. Returns false if nothing is mounted. */
+/* Flushes the volume once, and slows its writers meanwhile if `throttles`. A lock on the copy's
+ * directory excludes mounting and unmounting. Returns false if nothing is mounted. */
 static bool run_round(struct write_back *w, bool throttles)
 {
     struct round round = { .has_throttled = throttles };
@@ -164,9 +167,9 @@ static bool run_round(struct write_back *w, bool throttles)
 
 /* --- Between rounds */
 
-/* Returns whether the device has requests but makes no progress, in which case a round starts
- * early. A deadlocked freeze is detected only during a round, and a long write delay must not
- * postpone that. */
+/* Returns whether the device has requests but makes no progress. The caller then flushes early,
+ * because a deadlocked file system freeze (freeze_watch.h) is detected only by a flush that hangs,
+ * and the next regular flush may be far off. */
 static bool has_stalled(struct write_back *w, mono_ns now)
 {
     const struct device_counts before = w->seen;
@@ -178,7 +181,8 @@ static bool has_stalled(struct write_back *w, mono_ns now)
     return before.has_requests && w->seen.has_requests && before.written == w->seen.written;
 }
 
-/* Waits until the time `due` at most. Returns false if the mount has gone. */
+/* Waits for a write or a change of the mount table, until `due` at most. Returns false if the
+ * volume is no longer mounted. */
 static bool await_event(struct write_back *w, mono_ns due)
 {
     struct pollfd polls[] = { { w->mounts, POLLPRI, 0 }, { w->gauges.writes, POLLIN, 0 } };

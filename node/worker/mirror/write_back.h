@@ -9,12 +9,12 @@
 #include "base/errmsg.h"
 #include "base/sys/clock.h"
 
-/* Runs until nothing is mounted on `target`. Returns at once if the copy in `dir` has a write-back
- * process already. The calling process must exit afterwards. */
+/* Flushes the volume on `target` periodically, until it is unmounted. Returns at once if the copy
+ * in `dir` has a write-back process already. The calling process must exit afterwards. */
 NODISCARD int write_back_run(const char *dir, const char *target, struct errmsg *why);
 
-/* Returns the time before which all writes are flushed; MONO_NEVER: the copy has no such process. It does not
- * wait for the volume. */
+/* Returns the time before which all writes are flushed, or MONO_NEVER if the copy in `dir` has no
+ * write-back process. It never blocks on the volume. */
 mono_ns write_back_progress(const char *dir);
 
 /* Returns the write delay that the copy's write-back process applies, in seconds. A process of

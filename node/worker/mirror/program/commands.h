@@ -8,11 +8,13 @@
 #include "base/units.h"
 #include "node/worker/mirror/ext4.h"
 
-/* Keeps the copy in `dir`, whose image and state it is started with, until it is told to exit. */
+/* Serves the copy in `dir` until told to exit. The process inherits the descriptors of the copy's
+ * image and state. */
 NODISCARD int serve_copy(const char *dir, struct errmsg *why);
 
-/* These may wait for a flush in a way that no signal ends, which neither the daemon nor the server may do.
- * `dir` is the copy's. `namespace` is the file of the runtime's mount namespace, which may not exist. */
+/* These commands run in their own processes because they can block uninterruptibly on a flush,
+ * which neither the daemon nor the copy's server may do. `dir` is the copy's directory. `namespace`
+ * is the path of the container runtime's mount namespace, which need not exist. */
 NODISCARD int mount_copy(const char *dir, const char *target, const char *namespace,
                          bool syncs_writes, struct errmsg *why);
 NODISCARD int remount_copy(const char *dir, const char *target, bool syncs_writes,
@@ -26,26 +28,30 @@ NODISCARD int check_copy(const char *dir, enum ext4_check how, struct errmsg *wh
 
 struct rewind_order {
     wall_ns target, origin;
-    uint64_t budget; /* of the points, in bytes */
-    uint64_t room;   /* on the disk, above its reserve */
+    uint64_t budget; /* the most bytes that the volume's points may take */
+    uint64_t room;   /* free bytes on the disk, not counting its reserve */
     bool has_no_undo;
 };
-/* Gives a copy that is not mounted the state of the point `target`.
- *   ERR_NOT_FOUND, ERR_CORRUPT; ERR_FULL: the undo point could not be kept, and nothing was written. Without an undo, the image is whole after each of these. */
+/* Rewinds an unmounted copy to the point `order->target`. ERR_NOT_FOUND, ERR_CORRUPT: a needed
+ * point is missing or damaged. ERR_FULL: there is no room to keep the present state for an undo,
+ * and nothing was written. With `has_no_undo`, these three errors imply that the image is not
+ * half-written. */
 NODISCARD int rewind_copy(const char *dir, const struct rewind_order *order, struct errmsg *why);
 
 /* As unmount_copy(), but a flush that fails is an error. */
 NODISCARD int shut_down_copy(const char *dir, const char *target, const char *namespace,
                              struct errmsg *why);
 
-/* Writes the file MIRROR_LOST_FILES in `dir`: the line `sectors`, which has a comma after each number; then '!' if the
- * answer is final, else '?'; then the names of the files. Only a final answer leaves unused sectors out. */
+/* Finds the files that own the lost `sectors`, a list with a comma after each number. Writes
+ * MIRROR_LOST_FILES in `dir`: the line `sectors`, then '!' if `is_final` or else '?', then the file
+ * names. Sectors that look unused are omitted only if `is_final`. */
 NODISCARD int name_losses(const char *dir, const char *sectors, bool is_final, struct errmsg *why);
 
-/* Serves the point of that time until it is unmounted: point_view.h. */
+/* Serves the image as it was at `time` as a FUSE file, until that is unmounted (point_view.h). */
 NODISCARD int view_point(const char *dir, wall_ns time, uint64_t room, struct errmsg *why);
 
-/* Mounts a tiny volume and writes to it. `dir` is any directory, which only this process sees covered. */
+/* Mounts a tiny volume and writes to it. `dir` can be any directory: the test mounts a tmpfs over
+ * it in a private mount namespace. */
 NODISCARD int self_test(const char *dir, struct errmsg *why);
 
 #endif /* NODE_WORKER_MIRROR_PROGRAM_COMMANDS_H */

@@ -20,7 +20,8 @@
 
 #include "base/sys/file.h"
 
-#define REQUESTS_MAX   (2 * EXT4_REQUESTS_MAX) /* of each kind */
+/* The limit on pending reads, and separately on pending writes. */
+#define REQUESTS_MAX   (2 * EXT4_REQUESTS_MAX)
 #define BATCH_REQUESTS 64
 
 struct open_read {
@@ -28,7 +29,7 @@ struct open_read {
     struct replica_read read;
 };
 
-/* A write, or a flush, that waits until the write with this number is safe. */
+/* A FUSE write or flush that is answered once the replica has flushed write `number`. */
 struct open_write {
     fuse_req_t request;
     uint64_t number;
@@ -41,7 +42,9 @@ static struct {
     struct fuse_buf request; /* libfuse allocates it once */
     bool is_ending;
     time_t flush_count;
-    uint64_t answered_early; /* the last write that was answered before it was safe */
+    /* The number of the last write that was answered before it was flushed. Reads wait until it has
+     * been applied. */
+    uint64_t answered_early;
     struct open_read reads[REQUESTS_MAX];
     struct open_write writes[REQUESTS_MAX];
     size_t read_count, write_count;
@@ -193,7 +196,8 @@ void device_attach(struct replica *r, int fd)
     device.replica = r;
     device.session = session;
     device.is_ending = false;
-    device.answered_early = replica_accepted(r); /* the previous mount may have left writes */
+    /* Make reads wait for any writes that the previous mount has left in the queue. */
+    device.answered_early = replica_accepted(r);
 }
 
 bool device_is_attached(void)
@@ -214,7 +218,8 @@ int device_fd(void)
                : -1;
 }
 
-/* Takes the requests that wait, so that one step prepares them together, and one flush covers them. */
+/* Reads a batch of pending FUSE requests, so that the replica handles them in one step, with one
+ * flush. */
 void device_read(void)
 {
     int rc = 1;
@@ -236,7 +241,7 @@ bool device_step(void)
     answer_writes();
     if (!device.is_ending)
         return replica_needs_step(device.replica);
-    answer_reads();                       /* a request may just have marked the disk as failed */
+    answer_reads(); /* fail the pending reads: the disk may have failed only just now */
     fuse_session_destroy(device.session); /* closing /dev/fuse aborts the connection */
     device.session = NULL;
     return false;

@@ -16,22 +16,27 @@
 /* The FUSE file reports this value as its atime, to signal that writes are answered only once they
  * are durable. */
 #define DEVICE_WRITES_THROUGH 1
-/* The writes of a descriptor with this flag are answered at once, and are safe only after fsync(). */
+/* An open() flag for the FUSE file. Writes through such a descriptor are answered at once, and are
+ * durable only after fsync(). */
 #define DEVICE_WRITE_BACK O_NONBLOCK
 
 struct fuse_lowlevel_ops;
 /* Makes `fd` non-blocking, and returns a session of libfuse that owns it, or NULL. */
 struct fuse_session *device_open_session(const struct fuse_lowlevel_ops *ops, int fd);
 
-/* A process has one device. Takes `fd`, and closes it if it cannot serve it. */
+/* Starts to serve the replica on `fd`, a descriptor of /dev/fuse. Takes ownership of `fd`, and
+ * closes it on failure. A process can serve only one device. */
 void device_attach(struct replica *r, int fd);
 bool device_is_attached(void);
 
-/* Nothing more is acknowledged, and the next step fails all I/O. May be called from within the replica. */
+/* Stops serving: no further write is acknowledged, and the next device_step() fails all I/O. May be
+ * called from a callback of the replica. */
 void device_detach(void);
 
-int device_fd(void); /* to wait for; -1: it takes no request now */
+int device_fd(void); /* returns the descriptor to poll, or -1 while no request can be accepted */
 void device_read(void);
-bool device_step(void); /* after the replica's; true: the replica needs another step at once */
+/* Answers finished requests; call it after replica_step(). Returns true if the replica needs
+ * another step at once. */
+bool device_step(void);
 
 #endif /* NODE_WORKER_MIRROR_PROGRAM_DEVICE_H */

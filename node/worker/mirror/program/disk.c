@@ -22,7 +22,7 @@
 
 #define REQUEST_AT(it) CONTAINER_OF(it, struct disk_request, link)
 
-/* The `result` of a request while the kernel has it. */
+/* While a request is in the kernel's AIO queue, its `result` records how it was submitted. */
 enum { SUBMITTED_NOWAIT = 1, SUBMITTED };
 
 static struct {
@@ -36,7 +36,8 @@ static struct {
     pthread_mutex_t lock;
     pthread_cond_t has_work, has_saved;
     struct list waiting, refused, ended;
-    /* One request in the threads' queue that stands for all of `refused`. */
+    /* A placeholder in the threads' queue. The thread that takes it resubmits `refused`, the
+     * requests that the kernel could not take with RWF_NOWAIT. */
     struct disk_request resubmission;
     size_t waiting_count, threads, idle_threads, saves;
 } disk = { .lock = PTHREAD_MUTEX_INITIALIZER,
@@ -117,7 +118,8 @@ static void finish(struct disk_request *q, int result)
 
 static int submit_to_kernel(struct list *requests, bool may_block);
 
-/* Call it with the lock held. It drops the lock while it submits. */
+/* Resubmits, with blocking allowed, the requests that the kernel refused under RWF_NOWAIT. Call it
+ * with the lock held. It drops the lock while it submits. */
 static void resubmit_refused(void)
 {
     struct list requests;

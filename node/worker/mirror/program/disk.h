@@ -5,7 +5,7 @@
 
 #include "node/worker/mirror/image.h"
 
-/* Borrows the image for the life of the process. */
+/* Sets up asynchronous I/O on the image, which is borrowed for the life of the process. */
 NODISCARD int disk_open(struct mirror_image *image);
 
 void disk_add(struct disk_request *request);

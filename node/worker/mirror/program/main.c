@@ -22,7 +22,8 @@ static int fsck(const char *dir, enum ext4_check how, struct errmsg *why)
                                 : rc;
 }
 
-/* `numbers` has the four numbers of struct rewind_order, as text. */
+/* Runs the `rewind` command. `numbers` has the arguments target, origin, budget and room of struct
+ * rewind_order. */
 static int rewind_to(const char *dir, char **numbers, bool has_no_undo, struct errmsg *why)
 {
     uint64_t n[4];

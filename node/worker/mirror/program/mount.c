@@ -72,8 +72,8 @@ static int open_served_file(const char *dir, struct errmsg *why)
     return rc < 0 ? errmsg_system(why, rc, NOT_SERVED) : open_image(dir, DEVICE_WRITE_BACK, why);
 }
 
-/* Undoes an interrupted rewind, so that the served file holds a consistent file system, and returns a descriptor for a
- * loop device. */
+/* Opens the FUSE file of the image, and returns a descriptor that can back a loop device. An
+ * interrupted rewind is undone first, so that the file system is consistent. */
 static int open_whole_file(const char *dir, struct errmsg *why)
 {
     const int file = open_served_file(dir, why);
@@ -82,9 +82,9 @@ static int open_whole_file(const char *dir, struct errmsg *why)
     return rc < 0 ? rc : open_image(dir, 0, why);
 }
 
-/* Checks that a flush of the loop device reaches the serving process, which older releases depend
- * on. A newer process answers a write only when it is durable, so its device's flushes are turned
- * off instead. */
+/* Ensures that fsync() on the loop device makes data durable. A server process of an older release
+ * must receive each flush, which is tested here. A newer one answers writes only once they are
+ * durable, so flushes are turned off instead. */
 static int prove_flush(int file, int device, const char *name, struct errmsg *why)
 {
     struct stat before, after;
@@ -123,7 +123,8 @@ static int detach_data(const char *target, const int namespaces[NAMESPACES], str
         if (namespaces[i] >= 0 && setns(namespaces[i], CLONE_NEWNS) < 0)
             return errmsg_system(why, -errno, "cannot unmount %s", target);
         while (namespaces[i] >= 0 && umount2(target, MNT_DETACH) == 0)
-            continue; /* the host's mount may also have propagated */
+            /* Repeat, because propagation from the host may have stacked a second mount here. */
+            continue;
     }
     return 0;
 }
@@ -165,7 +166,8 @@ int set_write_delay(const char *dir, const char *target, uint32_t delay_s, struc
     return rc < 0 ? rc : ext4_set_write_delay(target, delay_s, why);
 }
 
-/* The repairs go through the served file, so the mirror receives them like any other writes. */
+/* e2fsck works on the FUSE file and not directly on the image, so the mirror receives its repairs
+ * like any other writes. */
 int check_copy(const char *dir, enum ext4_check how, struct errmsg *why)
 {
     int namespaces[NAMESPACES], rc = begin(dir, "", namespaces, why);
@@ -178,18 +180,19 @@ int check_copy(const char *dir, enum ext4_check how, struct errmsg *why)
         return device;
     buf_init(&output, FSCK_LOG_LEN_MAX);
     rc = ext4_check(name.text, how, &output, why);
-    /* A full disk must not keep the volume from being mounted. */
+    /* Saving the log is optional: a full disk must not keep the volume from being mounted. */
     IGNORE(file_replace_in(dir, MIRROR_FSCK_LOG, buf_slice(&output), 0600, FILE_SYNCED));
     buf_deinit(&output);
-    /* To e2fsck, a device that has died looks like a damaged file system. */
+    /* Check that the device still works, because e2fsck reports a dead device as a damaged file
+     * system. */
     if (rc >= 0 && prove_flush(file, device, name.text, why) < 0)
         return -EIO;
     return rc;
 }
 
-/* Returns how many bytes the undo point's file can grow to without being dropped. If that file
- * takes the disk below its reserve, the older points are dropped first, so their space counts
- * too. */
+/* Returns how many bytes are available for the undo point, which keeps the state before a rewind.
+ * Besides the free `room`, the space of older points counts, because they are dropped first when
+ * the disk runs low. */
 static uint64_t room_for_undo_point(const char *dir, uint64_t room)
 {
     struct point_list all;
@@ -202,8 +205,8 @@ static uint64_t room_for_undo_point(const char *dir, uint64_t room)
     return statvfs(dir, &fs) < 0 ? room : MIN(room, (uint64_t)fs.f_bavail * fs.f_frsize);
 }
 
-/* Reads all that the switch needs, and counts the bytes that it writes. The sizes of the points' files do not show that amount,
- * because a record of zeros has no data. */
+/* Does a dry run of the rewind, and counts in `out` the bytes that it would write. The sizes of the
+ * point files do not give that amount, because zeros are recorded without data. */
 static int count_writes(const char *dir, const struct switch_order *s, struct past *out,
                         struct errmsg *why)
 {
@@ -232,9 +235,10 @@ static struct slice find_unused(const char *dir, const struct rewind_order *orde
     return slice_of(bits, point_view_close(&view, rc, &ignored) < 0 ? 0 : count / 8);
 }
 
-/* Fails unless the undo point's file can keep all that the rewind replaces. Otherwise the present
- * state would be dropped right after the rewind. Space that was blank and unused at the target is
- * not rewritten, if the saving justifies mounting the target to find that space. */
+/* Checks that there is room to keep all data that the rewind overwrites; otherwise it could not be
+ * undone. May also set `s->unused`, so that sectors that were zeros and unused at the target point
+ * are skipped. Finding them requires mounting that point, so it is done only if room is short or
+ * much can be saved. */
 static int plan_switch(const char *dir, const struct rewind_order *order, struct switch_order *s,
                        struct errmsg *why)
 {
@@ -259,9 +263,10 @@ static int plan_switch(const char *dir, const struct rewind_order *order, struct
                                                       : "free that much space on its holder");
 }
 
-/* The writes go through the served file, so the mirror receives them, and the undo point's file records
- * what they replace. Those records come last in the chain, and repeat sectors that are copied already.
- * So the rewind can be repeated from any state that a crash or a failover leaves. */
+/* Writes the target point's content over the image. It writes through the FUSE file, so the mirror
+ * receives the writes, and the old data is saved for an undo. Those new undo records do not alter
+ * the target, because only the first record of each sector is used. So the rewind can be repeated
+ * after a crash or a failover at any stage. */
 static int write_target(const char *dir, const struct rewind_order *order, struct errmsg *why)
 {
     struct switch_order s = { .origin = order->has_no_undo ? order->target : order->origin,
@@ -276,8 +281,8 @@ static int write_target(const char *dir, const struct rewind_order *order, struc
     if (rc == 0 && newest.since != order->origin && !order->has_no_undo)
         rc = errmsg_set(why, ERR_NOT_FOUND,
                         "its holder has no point of the state before the rewind");
-    /* A return to the undo point skips the space check, because it must happen even if space is
-     * short. */
+    /* Skip the space check when returning to the state before the rewind (the newest point),
+     * because that must work even if space is short. */
     if (rc == 0 && (s.target.number != newest.number || order->has_no_undo))
         rc = plan_switch(dir, order, &s, why);
     file = rc < 0 ? rc : open_served_file(dir, why);
@@ -299,8 +304,8 @@ int rewind_copy(const char *dir, const struct rewind_order *order, struct errmsg
 
     if (rc == 0)
         rc = write_target(dir, order, why);
-    /* Without an undo, a half-written image cannot be reverted, so the rewind must be repeated
-     * after any error. */
+    /* Without an undo, a half-written image cannot be reverted. Report any error as -EIO in that
+     * case, so that the rewind is retried. */
     if (rc < 0 && order->has_no_undo && !is_whole(image))
         rc = -EIO;
     fd_close(image);
@@ -320,7 +325,8 @@ static int flush_and_unmount(const char *dir, const char *target, const char *na
     return rc < 0 ? rc : detach_data(target, namespaces, why);
 }
 
-/* If the flush fails, the device is dead already, and the daemon has treated that as a crash. */
+/* A failed flush is ignored: it means that the device is dead already, which the daemon has treated
+ * as a crash. */
 int unmount_copy(const char *dir, const char *target, const char *namespace, struct errmsg *why)
 {
     int ignored;

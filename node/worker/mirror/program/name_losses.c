@@ -13,9 +13,10 @@
 
 #define DEBUGFS_MS 600000
 #define NAME_LEN   200
-#define INCOMPLETE "at least " /* begins a list that may lack files */
+#define INCOMPLETE "at least " /* the prefix for a list of file names that may be incomplete */
 
-/* Copies the rest of the first line of the answer that begins with `start`. False: there is none. */
+/* Runs a debugfs request, finds `start` in its output, and copies the rest of that line to `out`.
+ * Returns false if `start` is not found. */
 static bool ask_debugfs(const char *file, const char *request, const char *start,
                         char out[NAME_LEN])
 {

@@ -29,18 +29,21 @@
 
 #define OFFER_LEN    (NOISE_KK_OVERHEAD + 1)
 #define HANDSHAKE_NS (2 * NS_PER_S)
-#define REDIAL_NS    (20 * NS_PER_MS) /* times the number of attempts, up to a second */
-#define NONCE_LEN    16
+/* The delay before a redial grows by this much with each attempt, up to a second. */
+#define REDIAL_NS (20 * NS_PER_MS)
+#define NONCE_LEN 16
 /* After a disconnect, a mirror waits this long for the holder to dial, if the holder dialled the
  * last connection. */
 #define MIRROR_WAIT_NS NS_PER_S
-/* A relayed pair retries a direct connection at doubling intervals, up to this one. */
+/* While the daemons relay the connection, a direct one is retried at doubling intervals, up to this
+ * maximum. */
 #define DIRECT_RETRY_NS (60 * NS_PER_S)
 #define IN_LEN          (256 * KIB)
 /* Writes are accepted while less than half of the send buffer is used. The other half is for the
  * last accepted write, and for small messages. */
 #define OUT_LEN MIB
-/* On a slow link, a flush behind megabytes in the socket would take so long that the mirror counts as hung. */
+/* The limit on unsent bytes in the socket. On a slow link, a flush queued behind megabytes would
+ * take so long that the mirror would count as hung. */
 #define UNSENT_LEN_MAX (int)(128 * KIB)
 #define BATCH_LEN      (128 * KIB)
 
@@ -93,8 +96,8 @@ static int seal(struct noise_cipher *c, const uint8_t head[REPLICA_HEAD_LEN], st
     return record_seal(c, out, REPLICA_HEAD_LEN + data.len);
 }
 
-/* Blocks are buffered until a flush or a ping follows them, so that the mirror wakes up once for
- * all of them. */
+/* Encrypts a message into the send buffer. Large messages wait there until a small one, such as a
+ * flush or a ping, follows or BATCH_LEN is reached, so that the mirror wakes up once per batch. */
 void network_send(struct network *n, const uint8_t head[REPLICA_HEAD_LEN], struct slice data)
 {
     uint8_t *out;
@@ -139,7 +142,8 @@ static bool has_record_at(const struct network *n, size_t at)
     return n->in.len - at >= 2 && n->in.len - at - 2 >= be_get16(n->in.ptr + at);
 }
 
-/* Records for which the replica has no room stay in the buffer, and then in the socket, which slows the sender. */
+/* Decrypts received messages and passes them to the replica. While the replica has no room, they
+ * pile up in the buffer and then in the socket, which slows the sender. */
 static void read_records(struct network *n)
 {
     int rc = has_record_at(n, 0) ? 0 : receive(n->fd, n->in.ptr, &n->in.len, IN_LEN);
@@ -190,7 +194,8 @@ static int send_handshake(struct handshake *h, struct slice payload)
     return rc < 0 ? rc : send_whole(h->fd, message, len);
 }
 
-/* `nonce` may be NULL. */
+/* Initialises the Noise handshake. Unless NULL, `nonce` is added to the prologue to prevent
+ * replays. */
 static int begin_noise(struct network *n, struct handshake *h, const uint8_t *nonce)
 {
     static const char name[] = "shoal mirror";
@@ -318,8 +323,9 @@ static int read_answer(struct network *n, enum network_way way)
     return 0;
 }
 
-/* Answers the mirror's offer. If several handshakes run at once, both copies settle on the first to
- * get here, because the mirror uses only a connection that the holder has answered. */
+/* On the holder, reads and answers the mirror's first handshake message. If several handshakes run
+ * at once, both copies use the first to get here, because the mirror uses only a connection that
+ * the holder has answered. */
 static int read_offer(struct network *n, enum network_way way)
 {
     uint8_t answer[1 + REPLICA_HELLO_LEN], salt[REPLICA_SALT_LEN];

@@ -15,11 +15,12 @@ enum network_way { WAY_DIALLED, WAY_ACCEPTED, WAY_RELAYED, WAY_COUNT };
 #define NETWORK_POLLS      (1 + WAY_COUNT)
 #define NETWORK_ANSWER_LEN (NOISE_KK_OVERHEAD + 1 + REPLICA_HELLO_LEN)
 
-/* A connection that has not proved itself, and so does not disturb the present one. */
+/* A new connection whose peer is not authenticated yet. It does not affect the established
+ * connection. */
 struct handshake {
     int fd;
     enum { AWAITS_CONNECTION, AWAITS_NONCE, AWAITS_OFFER, AWAITS_ANSWER } stage;
-    bool is_of_holder; /* this end */
+    bool is_of_holder; /* the local copy is the holder */
     mono_ns deadline;
     struct noise_handshake noise;
     uint8_t received[NETWORK_ANSWER_LEN];
@@ -30,7 +31,7 @@ struct network {
     struct replica *replica;
     const uint8_t *secret;
     struct str_list addresses; /* the addresses of the other copy's node; the caller sets them */
-    int dial_error;            /* of the last attempt */
+    int dial_error;            /* the error of the last attempt to connect */
 
     struct handshake handshakes[WAY_COUNT];
     size_t attempts;
@@ -44,7 +45,8 @@ struct network {
     bool is_urgent, is_broken;
 };
 
-/* For the life of the process. Borrows both.  -ENOMEM */
+/* Initialises `n`, which borrows `r` and `secret` for the life of the process. Returns 0 or
+ * -ENOMEM. */
 NODISCARD int network_init(struct network *n, struct replica *r, const uint8_t *secret);
 /* The next three functions take ownership of the socket. */
 void network_accept_holder(struct network *n, int fd);
@@ -52,12 +54,13 @@ void network_accept_mirror(struct network *n, int fd);
 void network_accept_relay(struct network *n, int fd);
 bool network_is_relayed(const struct network *n);
 
-/* Returns the time by which to call network_read() even without an event. */
+/* Fills in the descriptors to poll. Returns the time by which to call network_read() even without
+ * an event. */
 mono_ns network_prepare(const struct network *n, struct pollfd out[NETWORK_POLLS]);
 void network_read(struct network *n, const struct pollfd polls[NETWORK_POLLS]);
-void network_write(struct network *n); /* after the replica's step */
+void network_write(struct network *n); /* sends buffered messages; call it after replica_step() */
 
-/* As in struct replica_io. */
+/* These implement `send`, `can_send` and `disconnect` of struct replica_io. */
 void network_send(struct network *n, const uint8_t head[REPLICA_HEAD_LEN], struct slice data);
 bool network_can_send(const struct network *n);
 void network_disconnect(struct network *n);

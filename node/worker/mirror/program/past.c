@@ -94,7 +94,8 @@ static int copy_record(struct past *p, int target, const struct point_record *r)
     return 0;
 }
 
-/* If files were merged meanwhile, reads the chain again. The sectors that are copied already are then skipped. */
+/* Reads the next undo record. If a point file has vanished because files were merged, starts again
+ * from the first file; the caller skips the sectors that it has copied already. */
 static int next_record(struct past *p, struct point_record *out)
 {
     int rc = point_reader_next(&p->reader, out);

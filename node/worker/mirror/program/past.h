@@ -11,15 +11,15 @@ struct past {
     struct point from;
     unsigned restarts;
     uint64_t size;
-    uint8_t *copied;  /* a bit for each sector */
-    uint64_t written; /* bytes */
-    uint64_t zeros;   /* of those */
+    uint8_t *copied;  /* a bit for each sector that is done */
+    uint64_t written; /* bytes copied so far */
+    uint64_t zeros;   /* how many of those bytes came from records of zeros */
 
     /* The caller may set these after past_open(). */
     uint64_t written_max;
-    uint8_t *first_sector; /* if not NULL, that sector is copied here instead of to the target */
+    uint8_t *first_sector; /* if not NULL, sector 0 is copied here instead of to the target file */
     struct slice unused;   /* a bitmap of the sectors to skip if they were zeros at the point */
-    bool skips_zeros;      /* the target reads as zeros where nothing was written */
+    bool skips_zeros;      /* do not write zeros, because the target file reads as zeros already */
 };
 
 NODISCARD int past_open(struct past *p, const char *dir, const struct point *from,
@@ -27,8 +27,9 @@ NODISCARD int past_open(struct past *p, const char *dir, const struct point *fro
 
 void past_close(struct past *p);
 
-/* Copies all that the points have recorded by now to `target`, each sector at its offset. A later call
- * continues with what was added. With a `target` of -1, it only counts the bytes. */
+/* Copies the old content of each sector that has changed since the point to the file `target`, at
+ * the sector's offset. A later call copies the sectors that have changed meanwhile. If `target` is
+ * -1, it only counts the bytes. */
 NODISCARD int past_copy(struct past *p, int target, struct errmsg *why);
 
 static inline bool past_has(const struct past *p, uint64_t sector)
@@ -36,7 +37,7 @@ static inline bool past_has(const struct past *p, uint64_t sector)
     return (p->copied[sector / 8] >> (sector % 8) & 1) != 0;
 }
 
-/* The target has content for the sector that no record may replace. */
+/* Marks the sector as done, so that past_copy() will not overwrite it in the target file. */
 static inline void past_set(struct past *p, uint64_t sector)
 {
     p->copied[sector / 8] |= (uint8_t)(1u << (sector % 8));

@@ -18,7 +18,7 @@
 #include "node/worker/mirror/image.h"
 #include "node/worker/mirror/program/commands.h"
 
-#define IMAGE_LEN  (8 * MIB) /* the least that has a journal */
+#define IMAGE_LEN  (8 * MIB) /* the smallest size for which mkfs.ext4 creates a journal */
 #define TIMEOUT_S  60        /* SIGALRM then ends the test, and with it the server */
 #define SCRATCH_FS "tmpfs"
 
@@ -40,7 +40,8 @@ static int make_image(const char *dir, struct errmsg *why)
     return rc < 0 ? errmsg_system(why, rc, "cannot make an image for the test") : 0;
 }
 
-/* Returns once the server has answered, because it takes no device before it is the holder. */
+/* Tells the server process that its copy is the holder. Waits for the reply, because the server
+ * refuses to serve a mount until then. */
 static int make_holder(const char *dir, const uint8_t key[MIRROR_KEY_LEN])
 {
     struct mirror_packet packet = { .command.set = {

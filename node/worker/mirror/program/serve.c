@@ -34,7 +34,7 @@
 #define SYNC_EVERY     (16 * MIB)
 #define CLOSE_NS       (1500 * NS_PER_MS)
 #define CLIENTS_MAX    8
-#define QUEUE_LEN      (20 * MIB) /* more than the kernel lets a volume have dirty */
+#define QUEUE_LEN      (20 * MIB) /* exceeds the limit on a volume's dirty data (ext4.c) */
 #define QUEUE_DEPTH    512
 #define STEP_LEN       MIB
 #define DRAFT_SYNC_LEN (4 * MIB)
@@ -68,7 +68,7 @@ static struct {
     bool departs, exits;
 } server;
 
-/* --- What the replica does */
+/* --- The callbacks of struct replica_io */
 
 static void submit(UNUSED void *ctx, struct disk_request *request)
 {
@@ -204,8 +204,8 @@ static void read_client(struct client *c)
     fields_deinit(&mirror_packet_type, &packet);
 }
 
-/* Answers the daemon's request for the status. The daemon asks once a second, and is also woken
- * for changes that cannot wait that long. */
+/* Sends the status to the daemon if it has asked, which it does once a second. In between, sends
+ * MIRROR_CHANGED for changes that cannot wait that long. */
 static void inform(struct client *c)
 {
     struct mirror_status s = replica_status(server.replica);
@@ -280,7 +280,7 @@ static void step(void)
         network_write(&server.network);
         was_full = was_full && network_can_send(&server.network);
     }
-    /* The local disk starts after the messages are sent, since the mirror's answer takes longer. */
+    /* Submit local disk requests only after sending to the mirror, whose answer takes longer. */
     disk_submit();
     if (device_step())
         server.step_at = 0;
@@ -387,8 +387,8 @@ static int open_replica(const char *dir)
     return rc < 0 ? rc : network_init(&server.network, server.replica, server.image.header.secret);
 }
 
-/* When a mirror's machine shuts down, this process keeps running until the holder has heard that
- * the mirror leaves, or has fallen silent. */
+/* Returns whether this mirror has announced its shutdown and is still connected. The process must
+ * keep running until the holder closes the connection or times out. */
 static bool is_leaving(void)
 {
     const struct mirror_status s = replica_status(server.replica);
@@ -396,8 +396,8 @@ static bool is_leaving(void)
     return server.departs && s.is_connected && !s.is_serving && s.is_behind;
 }
 
-/* Waits at most CLOSE_NS, because a disk that hangs must not delay the exit. After a timeout, the
- * next process computes some checksums again. */
+/* Saves the checksums before the process exits. Waits at most CLOSE_NS, because a disk that hangs
+ * must not delay the exit. After a timeout, the next process computes some checksums again. */
 static void close_replica(void)
 {
     const mono_ns deadline = clock_mono() + CLOSE_NS;

@@ -37,8 +37,8 @@ int switch_to_point(const char *dir, int file, const struct switch_order *order,
         rc = write_first_sector(file, marker, why);
     if (rc == 0)
         rc = past_copy(&past, file, why);
-    /* Writing the marker has saved the first sector in the undo log, so the point has that sector
-     * unless it was damaged. */
+    /* Overwriting sector 0 with the rewind marker has saved the superblock in the undo log. So
+     * past_copy() must have found a superblock, unless it was damaged. */
     if (rc == 0 && !past_has(&past, 0))
         rc = errmsg_set(why, ERR_CORRUPT,
                         "the superblock of that point is damaged; choose an earlier time");
@@ -52,7 +52,8 @@ int switch_back_if_interrupted(const char *dir, int file, struct errmsg *why)
     struct point newest;
     int rc;
 
-    /* The mount or the check that follows reports a sector that cannot be read. */
+    /* Do nothing unless sector 0 has the marker of an unfinished rewind. A read error is left for
+     * the following mount or fsck to report. */
     if (pread(file, marker, sizeof(marker), 0) != (ssize_t)sizeof(marker) ||
         (order.origin = rewind_marker_origin(slice_of(marker, sizeof(marker)))) == 0)
         return 0;

@@ -11,16 +11,19 @@
 
 struct switch_order {
     struct point target;
-    wall_ns origin; /* for the marker */
+    /* The time of the point to restore if the rewind is interrupted; stored in the marker. */
+    wall_ns origin;
     bool has_no_undo;
-    struct slice unused; /* see `unused` in past.h */
+    struct slice unused; /* a bitmap of the sectors to skip if they were zeros at `target` */
 };
 
-/* `file` is the served image of the copy in `dir`.  ERR_NOT_FOUND, ERR_CORRUPT: of the points */
+/* Writes the point `order->target` over `file`, the FUSE file of the copy in `dir`. ERR_NOT_FOUND,
+ * ERR_CORRUPT: a needed point is missing or damaged. */
 NODISCARD int switch_to_point(const char *dir, int file, const struct switch_order *order,
                               struct errmsg *why);
 
-/* Returns the image to the undo point of an interrupted rewind. Does nothing if the image is whole. */
+/* If a rewind was interrupted, restores the state before it, or completes it if it has no undo.
+ * Otherwise does nothing. */
 NODISCARD int switch_back_if_interrupted(const char *dir, int file, struct errmsg *why);
 
 #endif /* NODE_WORKER_MIRROR_PROGRAM_SWITCH_H */

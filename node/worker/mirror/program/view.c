@@ -21,15 +21,16 @@
 #include "node/worker/mirror/program/device.h"
 #include "node/worker/mirror/program/past.h"
 
-/* Without reads, the records are still copied this often, before the budget can drop them. */
+/* New undo records are copied to the temporary file this often even if nothing reads the view,
+ * because the points' size limit may soon delete them. */
 #define FOLLOW_MS 1000
 
 static struct {
     struct mirror_image image;
     struct past past;
-    int changed; /* the temporary file */
+    int changed; /* the temporary file with the sectors that differ from the image */
     struct errmsg *why;
-    int error; /* the first; all reads fail from then on */
+    int error; /* the first error; all later reads fail */
     uint8_t data[DEVICE_IO_LEN_MAX];
 } view;
 
@@ -106,8 +107,8 @@ static void on_write(fuse_req_t req, UNUSED fuse_ino_t ino, const char *data, si
     (void)fuse_reply_write(req, len);
 }
 
-/* Returns when the last user of the file is gone. There is no `fsync` handler, so the kernel lets
- * each flush succeed. */
+/* Serves FUSE requests until the file's last user is gone. There is no `fsync` handler, so the
+ * kernel lets each flush succeed. */
 static int serve(struct errmsg *why)
 {
     static const struct fuse_lowlevel_ops ops = {

@@ -44,6 +44,7 @@ enum message_kind {
      * 8-byte mask of the differing blocks that are undamaged on the mirror. */
     MESSAGE_DIFFER = 9,
     /* Since protocol version 2: */
+
     /* Tells the mirror that its disk was rolled back. `at`: the newest generation that the mirror
      * had announced before. */
     MESSAGE_BEHIND = 10,
@@ -57,6 +58,7 @@ enum message_kind {
      * length of its own run of such extents, at most `value`. */
     MESSAGE_BLANK = 14,
     /* Since protocol version 3: */
+
     /* Announces a point. `at`: its `since`. `value`: its `until`, or 0. `data`: its epoch and
      * flags. */
     MESSAGE_POINT = 15,
@@ -206,7 +208,9 @@ struct repair {
     bool has_reader; /* an application's read needs this repair, not just a comparison */
     uint64_t block, failed_block;
     uint64_t failed_sectors; /* a bit for each sector of `failed_block` that is still damaged */
-    mono_ns connected_at;    /* 0: no step has seen this repair */
+    /* When the mirror could last supply blocks during this repair, or else when the repair began; 0
+     * until its first step. */
+    mono_ns connected_at;
     /* When the mirror was last connected, or else when this epoch began; 0 until the epoch's first
      * step. */
     mono_ns mirror_seen_at;
@@ -337,6 +341,7 @@ struct replica {
     uint8_t *block; /* a scratch buffer of one block */
 
     /* The holder's state. */
+
     /* Bitmaps of extents: those written since the last sweep, and those to compare with the
      * peer. */
     uint8_t *recent, *to_compare;

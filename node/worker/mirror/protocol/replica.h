@@ -45,14 +45,16 @@ struct replica_io {
     /* Starts a disk request, which the driver borrows until it calls replica_end_request(). */
     void (*submit)(void *ctx, struct disk_request *request);
     /* The checksums are an array with an entry for each sector. They are read and written through a cache. */
+
     /* Returns whether the checksums for this byte range of the image can be read without
      * blocking. */
     bool (*has_cached_checksums)(void *ctx, uint64_t offset, size_t len);
     int (*read_checksums)(void *ctx, uint64_t offset, uint8_t *out, size_t len);
     int (*write_checksums)(void *ctx, uint64_t offset, struct slice checksums);
     /* The next four functions block on the disk, so they are used only when the role or the
-     * connection changes, and after damage. They first wait for all submitted saves. A crash during
-     * a save leaves the state, and each byte of other data, either old or new. */
+     * connection changes, and after damage. `save_state` and `save_bits` first wait for all
+     * submitted saves. A crash during a save leaves the state, and each byte of other data, either
+     * old or new. */
     int (*save_checksums)(void *ctx); /* makes all written checksums durable */
     int (*save_state)(void *ctx, const struct replica_state *state);
     int (*save_bits)(void *ctx, enum replica_bitmap which, size_t offset, struct slice bits);

@@ -21,11 +21,11 @@
 
 #define MIRROR_MARKS_LEN (MIRROR_SIZE_MAX / MIRROR_EXTENT_LEN / 8)
 
-#define MIRROR_HEADER_FIELDS(X, S)                                                            \
-    X(S, 1, FIXED, SIZE(MIRROR_KEY_LEN), secret, NULL, SECRET(REQUIRED))                      \
-    X(S, 2, STRUCT, replica_state, state, NULL, OPTIONAL)                                     \
-    /* Whether the points, if any, have recorded all writes to the image. A release without \
-     * points drops this unknown field before it changes the image. */ \
+#define MIRROR_HEADER_FIELDS(X, S)                                                       \
+    X(S, 1, FIXED, SIZE(MIRROR_KEY_LEN), secret, NULL, SECRET(REQUIRED))                 \
+    X(S, 2, STRUCT, replica_state, state, NULL, OPTIONAL)                                \
+    /* Whether the points, if any, have recorded all writes to the image. */             \
+    /* A release without points drops this unknown field before it changes the image. */ \
     X(S, 3, BOOL, ANY, has_recorded_writes, NULL, OPTIONAL)
 FIELDS_STRUCT(mirror_header, MIRROR_HEADER_FIELDS);
 

@@ -64,33 +64,33 @@ FIELDS_STRUCT(points_command, POINTS_COMMAND_FIELDS);
 FIELDS_ENUM(rewind_outcome, REWIND_OUTCOME_LIST);
 
 /* A node's report on its copy's points. Fields 2 to 7 are set only during a rewind. */
-#define POINTS_STATUS_FIELDS(X, S)                                                           \
-    X(S, 1, TIME, ANY, oldest, NULL, OPTIONAL)                                               \
-    /* A point that matches the current contents of the block image. */                      \
-    X(S, 2, TIME, ANY, current, NULL, OPTIONAL)                                              \
-    X(S, 3, BOOL, ANY, has_target, NULL, OPTIONAL)                                           \
-    X(S, 4, BOOL, ANY, has_origin, NULL, OPTIONAL)                                           \
-    /* An upper bound on the bytes that the rewind writes. */                                \
-    X(S, 5, U64, ANY, rewind_len, NULL, OPTIONAL)                                            \
-    /* There is no room to save the data that the rewind overwrites. */                      \
-    X(S, 6, BOOL, ANY, lacks_room, NULL, OPTIONAL)                                           \
-    X(S, 7, ENUM, rewind_outcome, outcome, NULL, OPTIONAL)                                   \
-    /* The last request (points_command.mark_at) whose point is on the holder's disk. */     \
-    X(S, 8, TIME, ANY, mark_served, NULL, OPTIONAL)                                          \
-    /* When the point for `mark_served` was taken, by the holder's clock; 0: there was no \
-     * room for it. */  \
-    X(S, 9, TIME, ANY, mark_time, NULL, OPTIONAL)                                            \
-    /* This copy has yet to fetch earlier points from the other copy. */                     \
-    X(S, 10, BOOL, ANY, lacks_past, NULL, OPTIONAL)                                          \
-    /* The number of damaged point files, summed over both copies. */                        \
-    X(S, 11, U32, ANY, damaged, NULL, OPTIONAL)                                              \
-    X(S, 12, U64, ANY, used, NULL, OPTIONAL) /* bytes */                                     \
-    /* A prediction of how far back the points will reach within their space limit. */       \
-    X(S, 13, DURATION, RANGE(0, INT64_MAX), reach, NULL, OPTIONAL)                           \
-    /* The predicted bytes needed to keep points for the whole `keep` period. */             \
-    X(S, 14, U64, ANY, needed, NULL, OPTIONAL)                                               \
+#define POINTS_STATUS_FIELDS(X, S)                                                              \
+    X(S, 1, TIME, ANY, oldest, NULL, OPTIONAL)                                                  \
+    /* A point that matches the current contents of the block image. */                         \
+    X(S, 2, TIME, ANY, current, NULL, OPTIONAL)                                                 \
+    X(S, 3, BOOL, ANY, has_target, NULL, OPTIONAL)                                              \
+    X(S, 4, BOOL, ANY, has_origin, NULL, OPTIONAL)                                              \
+    /* An upper bound on the bytes that the rewind writes. */                                   \
+    X(S, 5, U64, ANY, rewind_len, NULL, OPTIONAL)                                               \
+    /* There is no room to save the data that the rewind overwrites. */                         \
+    X(S, 6, BOOL, ANY, lacks_room, NULL, OPTIONAL)                                              \
+    X(S, 7, ENUM, rewind_outcome, outcome, NULL, OPTIONAL)                                      \
+    /* The last request (points_command.mark_at) whose point is on the holder's disk. */        \
+    X(S, 8, TIME, ANY, mark_served, NULL, OPTIONAL)                                             \
+    /* A time that the point for `mark_served` covers, by the holder's clock; 0: there was no \
+     * room for it. */ \
+    X(S, 9, TIME, ANY, mark_time, NULL, OPTIONAL)                                               \
+    /* This copy has yet to fetch earlier points from the other copy. */                        \
+    X(S, 10, BOOL, ANY, lacks_past, NULL, OPTIONAL)                                             \
+    /* The number of damaged point files, summed over both copies. */                           \
+    X(S, 11, U32, ANY, damaged, NULL, OPTIONAL)                                                 \
+    X(S, 12, U64, ANY, used, NULL, OPTIONAL) /* bytes */                                        \
+    /* A prediction of how far back the points will reach within their space limit. */          \
+    X(S, 13, DURATION, RANGE(0, INT64_MAX), reach, NULL, OPTIONAL)                              \
+    /* The predicted bytes needed to keep points for the whole `keep` period. */                \
+    X(S, 14, U64, ANY, needed, NULL, OPTIONAL)                                                  \
     /* The process that serves this copy reports `mark_served`. It may be an older version \
-     * than its daemon. */ \
+     * than its daemon. */    \
     X(S, 15, BOOL, ANY, confirms_marks, NULL, OPTIONAL)
 FIELDS_STRUCT(points_status, POINTS_STATUS_FIELDS);
 
@@ -155,16 +155,16 @@ FIELDS_ENUM(mark_cause, MARK_CAUSE_LIST);
     E(MARK_MISSED, 2, "missed") /* the holder had no room, or did not answer in time */
 FIELDS_ENUM(mark_state, MARK_STATE_LIST);
 
-#define POINT_MARK_FIELDS(X, S)                                                \
-    /* The time for which the point was requested, by the managers' clock. */  \
-    X(S, 1, TIME, ANY, time, "Time", ALWAYS)                                   \
-    /* When the point was taken, by the holder's clock; 0: equal to `time`. */ \
-    X(S, 2, TIME, ANY, holder_time, "HolderTime", OPTIONAL)                    \
-    X(S, 3, ENUM, mark_cause, cause, "Cause", ALWAYS)                          \
-    X(S, 4, ENUM, mark_state, state, "State", ALWAYS)                          \
-    /* The name of the stack or job for which the point was requested. */      \
-    X(S, 5, STR, LEN(POINT_MARK_NAME_MAX), name, "Name", OPTIONAL)             \
-    X(S, 6, U64, ANY, revision, "Revision", OPTIONAL) /* of the stack */       \
+#define POINT_MARK_FIELDS(X, S)                                                    \
+    /* The time for which the point was requested, by the managers' clock. */      \
+    X(S, 1, TIME, ANY, time, "Time", ALWAYS)                                       \
+    /* A time that the point covers, by the holder's clock; 0: equal to `time`. */ \
+    X(S, 2, TIME, ANY, holder_time, "HolderTime", OPTIONAL)                        \
+    X(S, 3, ENUM, mark_cause, cause, "Cause", ALWAYS)                              \
+    X(S, 4, ENUM, mark_state, state, "State", ALWAYS)                              \
+    /* The name of the stack or job for which the point was requested. */          \
+    X(S, 5, STR, LEN(POINT_MARK_NAME_MAX), name, "Name", OPTIONAL)                 \
+    X(S, 6, U64, ANY, revision, "Revision", OPTIONAL) /* of the stack */           \
     X(S, 7, TIME, ANY, target, "Target", OPTIONAL)    /* of the rewind */
 FIELDS_STRUCT(point_mark, POINT_MARK_FIELDS);
 

@@ -326,7 +326,7 @@ static int start_rewind(struct watch *w)
 {
     const struct points_command *points = &w->command->points;
     const uint64_t room = reserve_room(w->dir.text, &w->copy->copier->cfg.min_free);
-    /* Before protocol 4 (Shoal 0.14.0), the copy's process counts the old data that a rewind saves
+    /* A process of Shoal 0.14.0, which predates protocol 4, counts the old data that a rewind saves
      * against the points' budget. With later versions, the budget does not limit a rewind. */
     const uint64_t budget =
         w->status.protocol < 4 ? mirror_points_budget(w->copy, points) : UINT64_MAX;

@@ -58,7 +58,8 @@ struct point {
     enum point_purpose purpose; /* only valid with `is_marked` */
 
     /* The members below are not stored in the file. */
-    bool is_precious;     /* taken before a rewind or a recent deploy, and so never merged away */
+    /* Never merged away: the point precedes a rewind or a recent deploy, or may be the oldest. */
+    bool is_precious;
     size_t predecessors;  /* how many files have this one as their `next` */
     uint64_t predecessor; /* the number of one of those files */
     bool is_given_up;     /* a rewind without an undo has discarded this point */

@@ -266,12 +266,12 @@ struct points {
     uint8_t *block; /* a scratch buffer of one block */
 };
 
-/* Recent runs of sequential writes (streams.c). A run's `len` counts its bytes since the last
- * point. */
+/* Recent runs of sequential writes (streams.c). */
 struct streams {
     struct write_stream {
         uint64_t end;
-        uint64_t len, unsynced_len; /* bytes since the last sync began */
+        /* The bytes written since the last point, and since the last sync began. */
+        uint64_t len, unsynced_len;
         uint64_t filled_end;
         mono_ns written_at;
     } items[16];

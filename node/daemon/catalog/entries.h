@@ -23,9 +23,9 @@ NODISCARD int entries_list(const struct backup_history *catalog, const char *sta
 NODISCARD int entries_choose(const struct catalog_row_list *all, const struct catalog_request *r,
                              wall_ns now, const struct catalog_row **out, struct errmsg *why);
 
-/* Detects two clusters that back up the same stack, as can happen after a practice restore. Returns
- * the time of the last backup by a cluster other than the one that made `chosen`, or 0 if there was
- * none in the week before `chosen`. */
+/* Detects two clusters that back up the same stack, as can happen after a practice restore.
+ * Returns the time of the last backup that another cluster made in the week before `chosen`, or
+ * 0. */
 wall_ns entries_other_cluster(const struct backup_history *catalog,
                               const struct catalog_row *chosen);
 

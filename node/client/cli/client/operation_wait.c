@@ -105,8 +105,8 @@ static void show(struct waiter *w, const struct followed *f, const json_t *recor
     if (f->shown < (status == EXIT_ERROR ? SHOWS_FAILURE
                     : status == EXIT_OK  ? SHOWS_RESULT
                                          : SHOWS_PROGRESS)) {
-        /* Print no status line at this verbosity. Still print the details if the operation has an
-         * error, because they say what is blocking it. */
+        /* Print no status line at this verbosity. Still print the details with SHOWS_RESULT, or
+         * if the operation has an error, because they say what is blocking it. */
         if (f->shown == SHOWS_RESULT || at(record, "Error") != NULL)
             show_details(f, record, stderr);
         return;

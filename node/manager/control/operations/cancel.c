@@ -58,8 +58,8 @@ static int refuse_other_kind(const struct operation *op, struct errmsg *why)
                       is_of_cluster ? "" : op->target);
 }
 
-/* Returns the stack if `op` is a deploy that works on volume data: a rollback with data, or a clone
- * that has no services yet. Otherwise returns NULL. */
+/* Returns the stack if `op` is a deploy that still has work to do on volume data: a rollback
+ * with data, a clone or a restore. Otherwise returns NULL. */
 static const struct stack *stack_awaiting_data(const struct store *s, const struct operation *op)
 {
     const struct stack *st = stack_named(s, op->target);

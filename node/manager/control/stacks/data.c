@@ -146,8 +146,8 @@ static int make_network(struct admit *a, const struct stack *st)
     return 1;
 }
 
-/* Tracks how long the deploy has been blocked. Returns 0 until its timeout, and then
- * ERR_TIMEOUT. */
+/* Tracks how long the deploy has been blocked. Returns ERR_TIMEOUT once that exceeds the
+ * deploy's timeout, if it has one, and otherwise 0. */
 static int endure(const struct admit *a, struct stack_deploy *d, wall_ns listens_since,
                   struct errmsg *why)
 {

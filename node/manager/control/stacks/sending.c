@@ -62,9 +62,10 @@ static bool has_completed(const struct store *store, const struct service *s,
     return last != NULL && last->status.state == TASK_COMPLETE;
 }
 
-/* Returns whether a rollback or restore should set a job's spec without running the job again. This
- * does not apply to a scheduled job, which runs only on its schedule anyway. All managers must
- * support skipped runs, or an older one would start the task on becoming leader. */
+/* Returns whether a rollback or restore should set the spec of a job, or of a service that has
+ * run to completion, without running it again. This does not apply to a scheduled job, which
+ * runs only on its schedule anyway. All managers must support skipped runs, or an older one
+ * would start the task on becoming leader. */
 static bool skips_run(struct run *r, const struct service *live, const struct service_spec *spec)
 {
     if (!(restores(r) || stack_is_being_restored(&r->st)) || periodic_is_wanted(spec) ||

@@ -120,8 +120,8 @@ static uint64_t room_of_both(const struct plan *p, const struct volume *v)
                room_of(plan_get_node(p, &v->mirror->set.mirror.node_id)));
 }
 
-/* Returns a size of at least `needed` bytes. If the disks allow it, the size has room to spare, so
- * that the volume need not grow again at once. */
+/* Returns a size of at least `needed` bytes, capped at MIRROR_SIZE_MAX. If the disks allow it,
+ * the size has room to spare, so that the volume need not grow again at once. */
 uint64_t mirror_size_to_hold(const struct plan *p, const struct volume *v, uint64_t needed)
 {
     const uint64_t ample = needed <= DOUBLES_UP_TO / 2 ? needed * 2 : needed + needed / 4;

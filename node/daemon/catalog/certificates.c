@@ -109,8 +109,8 @@ static void ask(struct background_job *bg, void *question)
         on_end(q, rc, "", 0);
 }
 
-/* Stores as many whole certificates in the manifest as fit. After a restore, the proxy orders
- * the others again. */
+/* Stores as many whole certificates in the manifest as fit. After a restore, the proxy requests
+ * the others from the certificate authority again. */
 static int keep(struct catalog_job *j, struct buf *text)
 {
     static const char end[] = "\n@crt\n";

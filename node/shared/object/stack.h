@@ -137,7 +137,7 @@ FIELDS_ENUM(data_phase, DATA_PHASE_LIST);
     /* The volumes were rewound before every service had been rolled back to its older spec. */ \
     X(S, 7, BOOL, ANY, was_early, NULL, OPTIONAL)                                               \
     X(S, 9, STRUCT, stack_fetch, fetch, "Fetch", OPTIONAL)                                      \
-    X(S, 8, BOOL, ANY, has_egress, NULL, OPTIONAL) /* a clone's networks are not internal */
+    X(S, 8, BOOL, ANY, has_egress, NULL, OPTIONAL) /* if set, a clone may reach outside hosts */
 FIELDS_STRUCT(stack_data, STACK_DATA_FIELDS);
 
 #define STACK_DEPLOY_FIELDS(X, S)                                                               \

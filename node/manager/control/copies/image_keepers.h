@@ -1,5 +1,5 @@
-/* node/manager/control/copies/image_keepers.h - Keeps a copy on two nodes of each needed image that
- * is in no registry: docs/reference/images.md. Pure. */
+/* node/manager/control/copies/image_keepers.h - If a needed image is in no registry, keeps it on two
+ * nodes: docs/reference/images.md. Pure. */
 #ifndef NODE_MANAGER_CONTROL_COPIES_IMAGE_KEEPERS_H
 #define NODE_MANAGER_CONTROL_COPIES_IMAGE_KEEPERS_H
 

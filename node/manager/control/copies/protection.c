@@ -297,7 +297,7 @@ static void follow_standby(struct plan *p, struct volume *v, struct wish *w)
     }
 }
 
-/* Whether a restore or an adoption puts its files into the volume's image. */
+/* Whether a restore or `volume adopt` is under way that writes files into the volume's image. */
 static bool is_filled(const struct volume *v)
 {
     return volume_installation(v) != NULL && v->state == VOLUME_BOUND && volume_is_mirrored(v);

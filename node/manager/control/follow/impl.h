@@ -8,7 +8,7 @@
 struct followed_tag {
     char name[REFERENCE_TEXT_MAX];
 
-    /* Recomputed in each pass from the services that follow the tag */
+    /* A summary of the services that follow the tag. Each pass recomputes this group of fields. */
     mono_ns interval;      /* their shortest check interval; 0 if there is no such service */
     struct id service;     /* the service that supplies the registry login */
     uint64_t spec_version; /* the version of the spec that has the login */

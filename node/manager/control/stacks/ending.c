@@ -164,9 +164,9 @@ static int undo(struct run *r)
     r->wanted = stack_content_of(r->a->store, &r->st, r->st.good);
     if (rc == 0)
         rc = deploy_prepare(r->a, &r->st, &r->wanted->services, AIM_RESTORE);
-    /* Undoing normally removes the stack's services that the last good revision does not have. A
-     * deploy that follows an image tag creates no service, so a user has created any such service,
-     * and it must stay. */
+    /* Undoing normally removes the stack's services that the last good revision does not have. But
+     * an automatic deploy for a changed image tag never creates services. In that case the extra
+     * services are a user's, and must stay. */
     if (follows_tag(r))
         str_list_clear(&d->removals);
     return rc;

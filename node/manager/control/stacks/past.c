@@ -3,10 +3,10 @@
  * Terms:
  *   - A state is all services of the stack at some time: a revision that is done, the last services of a stack
  *     that was removed, or the present ones.
- *   - A sighting is one spec of one service, with the time from which it applied. The states have some, and so
- *     has the service's own history, which also knows each `service update`.
- *   - The record of a removed stack is a content with its last services, which keeps the contents of its
- *     revisions. It lasts while a volume of the stack has points from before the removal.
+ *   - A sighting is one spec of one service, with the time from which it applied. Sightings come from
+ *     the states, and from the service's own history, which also knows each `service update`.
+ *   - The record of a removed stack stores its last services, and keeps the specs of its revisions from being
+ *     deleted. It lasts while a volume of the stack has points from before the removal.
  *
  * The states decide which services there were, and the latest sighting up to that time decides each spec. */
 #include <errno.h>

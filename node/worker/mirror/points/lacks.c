@@ -1,5 +1,4 @@
-/* Chooses the gap in a copy's points to fill next from the other copy. transfer.c sends the
- * requests.
+/* Chooses which missing points to fetch next from the other copy. transfer.c sends the requests.
  *
  * Points may be missing wherever a file number is unused. The reasons to skip a gap (the other copy
  * has already answered, or space is short) are kept only in memory. So a restart repeats some
@@ -7,7 +6,7 @@
  *
  *     first     where the copy knows that it has missed points, from the newest on, because recent points are the most wanted
  *     then      before the oldest point
- *     last      where points were merged away, while there is so much room that they would not be merged again */
+ *     last      where points were merged to save space, if there is now enough room to keep them apart */
 #include "node/worker/mirror/points/impl.h"
 
 #define WAITS_PER_INTERVAL 6

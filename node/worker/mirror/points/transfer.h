@@ -39,8 +39,8 @@ enum point_answer {
  * point gets `lacks_past`. */
 void point_log_set_absent(struct point_log *l, bool was_absent);
 bool point_log_was_absent(const struct point_log *l);
-/* Returns whether points remain to be fetched. It is false while the disk has no room for them,
- * or if the copies have long had no point in common. */
+/* Returns whether this copy still expects points from the other copy. It expects none while its disk
+ * has no room for them, or once the two copies have shared no point for a long time. */
 bool point_log_lacks_past(const struct point_log *l);
 
 /* Begins to fetch a missing point, if one is due. Returns true if the caller must send the request

@@ -100,8 +100,8 @@ static enum readiness prepare_write(struct replica *r, struct entry *e,
     const bool has_bits = replica_prepare_bits(r, offset, len);
     enum readiness is = entry_load_checksums(r, e, offset, len);
 
-    /* The earlier write will also save this range to the undo log, so do not load it a second
-     * time. */
+    /* A write first loads the old data of its range for the undo log. If the earlier write covers
+     * this range, it loads that data, and this write need not. */
     if (is == READY && e->load == NULL && earlier != NULL && earlier->offset <= offset &&
         offset + len <= earlier->offset + earlier->len)
         return NOT_YET_KNOWN;

@@ -13,8 +13,8 @@
 #define REQUEST_LEN (3 * NAME_LEN)
 #define ANSWER_LEN  28
 #define COUNT_BITS  8
-/* A point is sent to the peer in portions of this many times `write_len_max` bytes. While the
- * application uses the volume, the factor is 1. */
+/* A point is sent to the peer in portions of PORTION_WRITES * `write_len_max` bytes. While the
+ * application uses the volume, a portion has only `write_len_max` bytes. */
 #define PORTION_WRITES 4
 
 bool past_is_exchanged(const struct replica *r)

@@ -19,8 +19,8 @@
 
 mono_ns rounds_due(const struct rounds *r, uint32_t delay_s)
 {
-    /* A delay above 1 s is meant for slow disks, so a quarter of it is reserved for the round
-     * itself. */
+    /* Users allow a write-back delay above 1 s for slow disks, where a round takes long. A quarter
+     * of such a delay is therefore reserved for the round itself. */
     const mono_ns period = delay_s > 1   ? delay_s * NS_PER_S / 4 * 3
                            : r->was_idle ? IDLE_PERIOD_NS
                                          : BUSY_PERIOD_NS;

@@ -26,8 +26,8 @@ NODISCARD int admit_stack_work_cancel(struct admit *a, const char *stack, enum s
 
 /* --- Reading */
 
-/* Returns why the backup repository could not be opened with the keys that the stack's labels name,
- * or "" if that test has not failed. The text is safe to show to users of every role. */
+/* Returns why the backup repository could not be opened with the stack's backup secrets, or "" if
+ * no failure is recorded. The text is safe to show to users of every role. */
 struct errmsg stack_keys_problem(const struct stack *st);
 
 /* Appends a sentence for each mount of the service that the stack's backups leave out. -ENOMEM */

@@ -80,8 +80,8 @@ FIELDS_ENUM(container_fill, CONTAINER_FILL_ENUM);
     X(S, 23, STR, LEN(255), fill_subpath, NULL, OPTIONAL)                                         \
     /* The file's name in the volume; "": `fill_subpath` is a folder. */                          \
     X(S, 24, STR, LEN(255), fill_name, NULL, OPTIONAL)                                            \
-    /* Volumes only: once an empty volume has an owner other than root, do not replace it \
-     * with the owner of the image's folder. */       \
+    /* Volumes only: once an empty volume has an owner other than root, do not replace it */      \
+    /* with the owner of the image's folder. */                                                   \
     X(S, 25, BOOL, ANY, keeps_owner, NULL, OPTIONAL)
 FIELDS_STRUCT(container_mount, CONTAINER_MOUNT_FIELDS);
 

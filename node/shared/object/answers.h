@@ -8,17 +8,17 @@
 
 /* GET /stacks/NAME always returns these fields. If the stack has a history, the answer also has
  * the fields of stack_standing and of the stack object. */
-#define STACK_SUPPORT_FIELDS(X, S)                                                         \
-    /* All managers support backups of whole stacks. */                                    \
-    X(S, 20, BOOL, ANY, backs_up, "BacksUp", OPTIONAL)                                     \
-    /* Each of the next three flags is set if all managers support the feature. */         \
-    X(S, 1, BOOL, ANY, is_managed, "Managed", ALWAYS)                                      \
-    X(S, 2, BOOL, ANY, reads_as_compose, "ReadsAsCompose", ALWAYS)                         \
-    X(S, 3, BOOL, ANY, pins_points, "PinsPoints", OPTIONAL)                                \
-    /* The services that the stack once had; set only if it has none now. */               \
-    X(S, 4, LIST_STR, COUNT(INT32_MAX), former_services, "FormerServices", OPTIONAL)       \
-    /* For a removed stack: the services that cannot be cloned, because their specs were \
-     * too large to store. */ \
+#define STACK_SUPPORT_FIELDS(X, S)                                                          \
+    /* All managers support backups of whole stacks. */                                     \
+    X(S, 20, BOOL, ANY, backs_up, "BacksUp", OPTIONAL)                                      \
+    /* Each of the next three flags is set if all managers support the feature. */          \
+    X(S, 1, BOOL, ANY, is_managed, "Managed", ALWAYS)                                       \
+    X(S, 2, BOOL, ANY, reads_as_compose, "ReadsAsCompose", ALWAYS)                          \
+    X(S, 3, BOOL, ANY, pins_points, "PinsPoints", OPTIONAL)                                 \
+    /* The services that the stack once had; set only if it has none now. */                \
+    X(S, 4, LIST_STR, COUNT(INT32_MAX), former_services, "FormerServices", OPTIONAL)        \
+    /* For a removed stack: the services that cannot be cloned, because their specs were */ \
+    /* too large to store. */                                                               \
     X(S, 5, LIST_STR, COUNT(INT32_MAX), unkept_services, "UnkeptServices", OPTIONAL)
 FIELDS_STRUCT(stack_support, STACK_SUPPORT_FIELDS);
 

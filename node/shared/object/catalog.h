@@ -53,21 +53,21 @@ NODISCARD int stack_manifest_read(struct slice bytes, struct stack_manifest *out
 
 /* A request to list or restore stack backups. If `repository` is empty, the stack's own backup
  * settings and secrets are used. */
-#define CATALOG_REQUEST_FIELDS(X, S)                                                        \
-    X(S, 1, STR, LEN(1024), repository, "Repository", SENSITIVE(OPTIONAL))                  \
-    X(S, 2, BYTES, LEN(SECRET_DATA_LEN_MAX), password, "Password", SECRET(OPTIONAL))        \
-    X(S, 3, BYTES, LEN(SECRET_DATA_LEN_MAX), credentials, "Credentials", SECRET(OPTIONAL))  \
-    X(S, 4, STR, LEN(2048), host_key, "HostKey", OPTIONAL)                                  \
-    /* The stack to list or restore. If empty, a listing covers all stacks, and a restore \
-     * takes the only stack in the catalog. */ \
-    X(S, 5, STR, LEN(OBJECT_NAME_LEN_MAX), stack, "Stack", OPTIONAL)                        \
-    /* Selects the last backup at or before this time; 0: the newest backup. */             \
-    X(S, 6, TIME, ANY, time, "Time", OPTIONAL)                                              \
-    X(S, 7, STR, LEN(OBJECT_NAME_LEN_MAX), as, "As", OPTIONAL) /* an isolated copy */       \
-    X(S, 8, BOOL, ANY, keeps_egress, "Egress", OPTIONAL)                                    \
-    X(S, 9, BOOL, ANY, keeps_schedules, "Schedules", OPTIONAL)                              \
-    X(S, 10, DURATION, RANGE(0, INT64_MAX), timeout, "Timeout", OPTIONAL)                   \
-    /* The snapshot to restore; set only when the leader requests a trial restore. */       \
+#define CATALOG_REQUEST_FIELDS(X, S)                                                         \
+    X(S, 1, STR, LEN(1024), repository, "Repository", SENSITIVE(OPTIONAL))                   \
+    X(S, 2, BYTES, LEN(SECRET_DATA_LEN_MAX), password, "Password", SECRET(OPTIONAL))         \
+    X(S, 3, BYTES, LEN(SECRET_DATA_LEN_MAX), credentials, "Credentials", SECRET(OPTIONAL))   \
+    X(S, 4, STR, LEN(2048), host_key, "HostKey", OPTIONAL)                                   \
+    /* The stack to list or restore. If empty, a listing covers all stacks, and a restore */ \
+    /* takes the only stack in the catalog. */                                               \
+    X(S, 5, STR, LEN(OBJECT_NAME_LEN_MAX), stack, "Stack", OPTIONAL)                         \
+    /* Selects the last backup at or before this time; 0: the newest backup. */              \
+    X(S, 6, TIME, ANY, time, "Time", OPTIONAL)                                               \
+    X(S, 7, STR, LEN(OBJECT_NAME_LEN_MAX), as, "As", OPTIONAL) /* an isolated copy */        \
+    X(S, 8, BOOL, ANY, keeps_egress, "Egress", OPTIONAL)                                     \
+    X(S, 9, BOOL, ANY, keeps_schedules, "Schedules", OPTIONAL)                               \
+    X(S, 10, DURATION, RANGE(0, INT64_MAX), timeout, "Timeout", OPTIONAL)                    \
+    /* The snapshot to restore; set only when the leader requests a trial restore. */        \
     X(S, 11, STR, LEN(64), trial_of, NULL, OPTIONAL)
 FIELDS_STRUCT(catalog_request, CATALOG_REQUEST_FIELDS);
 

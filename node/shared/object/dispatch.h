@@ -100,8 +100,8 @@ FIELDS_STRUCT(peer, PEER_FIELDS);
     X(S, 5, U32, RANGE(0, 65535), data_port, NULL, OPTIONAL)                                     \
     X(S, 6, U64, ANY, raft_id, NULL, OPTIONAL)  /* of that node; 0 = no manager */               \
     X(S, 7, BOOL, ANY, stopped, NULL, OPTIONAL) /* the cluster knows that its daemon stops */    \
-    /* The addresses that the receiving node has requested for standalone containers, each \
-     * granted or refused: claim.h. */     \
+    /* The addresses that the receiving node has requested for standalone containers, each */    \
+    /* granted or refused: claim.h. */                                                           \
     X(S, 20, LIST, OF(claim, CLAIMS_MAX), claims, NULL, OPTIONAL)                                \
     /* The paths, devices and servers that the node must check for: sources.h. */                \
     X(S, 52, LIST_STR, COUNT(SOURCES_MAX), sources, NULL, OPTIONAL)                              \

@@ -75,12 +75,12 @@ const struct image_failure *image_failure_find(const struct node_images *all, ui
 
 /* --- What the leader decides */
 
-#define KEPT_IMAGE_FIELDS(X, S)                                                            \
-    X(S, 1, STR, LEN(1, KEPT_IMAGE_LEN_MAX), reference, NULL, REQUIRED)                    \
-    /* The node must also give the image the tag in `reference`, unless that tag already \
-     * exists there. This preserves the tags of a drained node. */ \
-    X(S, 2, BOOL, ANY, takes_tag, NULL, OPTIONAL)                                          \
-    /* For a base image: the key of the image that was built from it. */                   \
+#define KEPT_IMAGE_FIELDS(X, S)                                                             \
+    X(S, 1, STR, LEN(1, KEPT_IMAGE_LEN_MAX), reference, NULL, REQUIRED)                     \
+    /* The node must also give the image the tag in `reference`, unless that tag already */ \
+    /* exists there. This preserves the tags of a drained node. */                          \
+    X(S, 2, BOOL, ANY, takes_tag, NULL, OPTIONAL)                                           \
+    /* For a base image: the key of the image that was built from it. */                    \
     X(S, 3, U64, ANY, base_of, NULL, OPTIONAL)
 FIELDS_STRUCT(kept_image, KEPT_IMAGE_FIELDS);
 

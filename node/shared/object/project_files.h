@@ -22,8 +22,8 @@
     E(FILES_READ_ONLY, 0, "read-only")                                                          \
     /* The files are copied into the volume once. Without an image, the volume starts empty. */ \
     E(FILES_DATA, 1, "data")                                                                    \
-    /* The files are copied into the volume. Later deploys update those that the \
-     * application has not changed. */              \
+    /* The files are copied into the volume. Later deploys update those that the */             \
+    /* application has not changed. */                                                          \
     E(FILES_SETTINGS, 2, "settings")
 FIELDS_ENUM(project_file_use, PROJECT_FILE_USE_LIST);
 

@@ -131,8 +131,8 @@ FIELDS_ENUM(data_phase, DATA_PHASE_LIST);
     X(S, 3, LIST, OF(rewind_target, REWIND_VOLUMES_MAX), points, "Volumes", OPTIONAL)           \
     X(S, 4, TIME, ANY, blocked_since, NULL, OPTIONAL) /* 0: not blocked */                      \
     X(S, 5, BOOL, ANY, is_cancelled, NULL, OPTIONAL)                                            \
-    /* If the rollback of the data fails, the stack can return to its `good` revision, \
-     * because that was its state before this deploy. */        \
+    /* If the rollback of the data fails, the stack can return to its `good` revision, */       \
+    /* because that was its state before this deploy. */                                        \
     X(S, 6, BOOL, ANY, can_undo, NULL, OPTIONAL)                                                \
     /* The volumes were rewound before every service had been rolled back to its older spec. */ \
     X(S, 7, BOOL, ANY, was_early, NULL, OPTIONAL)                                               \
@@ -182,8 +182,8 @@ FIELDS_ENUM(stack_protection, STACK_PROTECTION_LIST);
     /* The ID of a stack_content: the desired state during the deploy, the result afterwards. */ \
     X(S, 9, ID, ANY, content, NULL, OPTIONAL)                                                    \
     X(S, 10, STR, LEN(64), token, NULL, OPTIONAL)                                                \
-    /* The time of the rewind point taken of the stack's volumes before any service was \
-     * updated. */        \
+    /* The time of the rewind point taken of the stack's volumes before any service was */       \
+    /* updated. */                                                                               \
     X(S, 12, TIME, ANY, point_at, "PointAt", OPTIONAL)                                           \
     /* The revision brings back the volumes' data as of this time. */                            \
     X(S, 60, TIME, ANY, data_at, "DataAt", OPTIONAL)                                             \

@@ -163,8 +163,8 @@ FIELDS_STRUCT(volume_clone, VOLUME_CLONE_FIELDS);
     X(S, 7, BOOL, ANY, discards, NULL, OPTIONAL)                                             \
     X(S, 8, STRUCT, volume_set, set, NULL, OPTIONAL)                                         \
     X(S, 12, STR, LEN(253), source, NULL, OPTIONAL) /* a volume to install as the copy */    \
-    /* The volume's `epoch`, or 0. With COPY_KEEP, nonzero means that the managers have a \
-     * record of the copy. */  \
+    /* The volume's `epoch`, or 0. With COPY_KEEP, nonzero means that the managers have a */ \
+    /* record of the copy. */                                                                \
     X(S, 13, U64, ANY, epoch, NULL, OPTIONAL)                                                \
     /* If the files do not fit, the managers may enlarge the volume: struct installation. */ \
     X(S, 50, BOOL, ANY, may_grow, NULL, OPTIONAL)                                            \

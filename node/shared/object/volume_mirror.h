@@ -90,8 +90,8 @@ FIELDS_STRUCT(fsck_result, FSCK_RESULT_FIELDS);
     /* Allow repairs that may drop files. */                                                      \
     X(S, 12, BOOL, ANY, is_fsck_forced, NULL, OPTIONAL)                                           \
     X(S, 13, BOOL, ANY, syncs_writes, NULL, OPTIONAL) /* each write waits for both disks */       \
-    /* The volume's write delay in seconds; 0 means the default of 1 s. Needs \
-     * CAPABILITY_WRITE_DELAY. */                   \
+    /* The volume's write delay in seconds; 0 means the default of 1 s. Needs */                  \
+    /* CAPABILITY_WRITE_DELAY. */                                                                 \
     X(S, 15, U32, ANY, write_delay_s, NULL, OPTIONAL)                                             \
     X(S, 14, STRUCT, points_command, points, NULL, OPTIONAL)                                      \
     X(S, 6, LIST_STR, COUNT(MIRROR_IMAGES_MAX), images, NULL, OPTIONAL) /* to fetch in advance */
@@ -158,8 +158,8 @@ bool mirror_losses_are_none(const struct mirror_losses *l);
     X(S, 30, STRUCT, fsck_result, fsck, NULL, OPTIONAL)                                            \
     X(S, 31, U32, RANGE(0, 100), used_percent, NULL, OPTIONAL) /* of its blocks or inodes */       \
     X(S, 32, BOOL, ANY, syncs_writes, NULL, OPTIONAL)                                              \
-    /* Bytes of damaged blocks that the holder's disk failed to store even when they were \
-     * rewritten. */        \
+    /* Bytes of damaged blocks that the holder's disk failed to store even when they were */       \
+    /* rewritten. */                                                                               \
     X(S, 50, U64, ANY, unrepaired, NULL, OPTIONAL)                                                 \
     X(S, 51, U64, ANY, unmended, NULL, OPTIONAL) /* as in mirror_scrub */                          \
     /* The connection between the two copies passes through the daemons. */                        \
@@ -199,8 +199,8 @@ FIELDS_ENUM(mirror_growth, MIRROR_GROWTH_LIST);
     X(S, 11, BOOL, ANY, cannot_mount, NULL, OPTIONAL)                                            \
     X(S, 12, BOOL, ANY, syncs_writes, "SyncWrites", OPTIONAL) /* these two: when last mounted */ \
     X(S, 13, U32, ANY, lag_s, "LagSeconds", OPTIONAL)                                            \
-    /* Equals `points.aside.since`, the time when the limits for points were lowered, once \
-     * all of this copy's points are newer than that; otherwise 0. */     \
+    /* Equals `points.aside.since`, the time when the limits for points were lowered, once */    \
+    /* all of this copy's points are newer than that; otherwise 0. */                            \
     X(S, 14, TIME, ANY, lacks_points_before, NULL, OPTIONAL)                                     \
     X(S, 8, BOOL, ANY, has_checksums, "Checksums", OPTIONAL)
 FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
@@ -257,8 +257,8 @@ FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
     X(S, 45, LIST_STR, COUNT_LEN(8, 64), holder_addresses, NULL, OPTIONAL)                         \
     /* The holder's node ID, set if rewriting damaged blocks on its disk does not repair them. */  \
     X(S, 50, ID, ANY, unrepaired_on, "UnrepairedOn", OPTIONAL)                                     \
-    /* The mirror's node ID, set if the last comparison of the copies could not repair \
-     * blocks on its disk. */           \
+    /* The mirror's node ID, set if the last comparison of the copies could not repair */          \
+    /* blocks on its disk. */                                                                      \
     X(S, 51, ID, ANY, unmended_on, "UnmendedOn", OPTIONAL)                                         \
     X(S, 46, TIME, ANY, relayed_since, NULL, OPTIONAL)                                             \
     /* Former mirror nodes that were replaced because this holder reached them only by a relay. */ \

@@ -46,8 +46,8 @@ FIELDS_ENUM(rewind_step, REWIND_STEP_LIST);
     /* Requests a point at this time, which is spared when older points are thinned out. */   \
     X(S, 3, TIME, ANY, mark_at, NULL, OPTIONAL)                                               \
     X(S, 4, ENUM, rewind_step, step, NULL, OPTIONAL)                                          \
-    /* A point that must not be deleted, whatever `step` is: the target of the running \
-     * rewind, or else the earliest point that a deploy has pinned. */      \
+    /* A point that must not be deleted, whatever `step` is: the target of the running */     \
+    /* rewind, or else the earliest point that a deploy has pinned. */                        \
     X(S, 5, TIME, ANY, target, NULL, OPTIONAL)                                                \
     X(S, 6, TIME, ANY, origin, NULL, OPTIONAL)                                                \
     X(S, 7, BOOL, ANY, is_mark_minor, NULL, OPTIONAL) /* `mark_at` was requested for a job */ \
@@ -64,53 +64,53 @@ FIELDS_STRUCT(points_command, POINTS_COMMAND_FIELDS);
 FIELDS_ENUM(rewind_outcome, REWIND_OUTCOME_LIST);
 
 /* A node's report on its copy's points. Fields 2 to 7 are set only during a rewind. */
-#define POINTS_STATUS_FIELDS(X, S)                                                              \
-    X(S, 1, TIME, ANY, oldest, NULL, OPTIONAL)                                                  \
-    /* A point that matches the current contents of the block image. */                         \
-    X(S, 2, TIME, ANY, current, NULL, OPTIONAL)                                                 \
-    X(S, 3, BOOL, ANY, has_target, NULL, OPTIONAL)                                              \
-    X(S, 4, BOOL, ANY, has_origin, NULL, OPTIONAL)                                              \
-    /* An upper bound on the bytes that the rewind writes. */                                   \
-    X(S, 5, U64, ANY, rewind_len, NULL, OPTIONAL)                                               \
-    /* There is no room to save the data that the rewind overwrites. */                         \
-    X(S, 6, BOOL, ANY, lacks_room, NULL, OPTIONAL)                                              \
-    X(S, 7, ENUM, rewind_outcome, outcome, NULL, OPTIONAL)                                      \
-    /* The last request (points_command.mark_at) whose point is on the holder's disk. */        \
-    X(S, 8, TIME, ANY, mark_served, NULL, OPTIONAL)                                             \
-    /* A time that the point for `mark_served` covers, by the holder's clock; 0: there was no \
-     * room for it. */ \
-    X(S, 9, TIME, ANY, mark_time, NULL, OPTIONAL)                                               \
-    /* This copy has yet to fetch earlier points from the other copy. */                        \
-    X(S, 10, BOOL, ANY, lacks_past, NULL, OPTIONAL)                                             \
-    /* The number of damaged point files, summed over both copies. */                           \
-    X(S, 11, U32, ANY, damaged, NULL, OPTIONAL)                                                 \
-    X(S, 12, U64, ANY, used, NULL, OPTIONAL) /* bytes */                                        \
-    /* A prediction of how far back the points will reach within their space limit. */          \
-    X(S, 13, DURATION, RANGE(0, INT64_MAX), reach, NULL, OPTIONAL)                              \
-    /* The predicted bytes needed to keep points for the whole `keep` period. */                \
-    X(S, 14, U64, ANY, needed, NULL, OPTIONAL)                                                  \
-    /* The process that serves this copy reports `mark_served`. It may be an older version \
-     * than its daemon. */    \
+#define POINTS_STATUS_FIELDS(X, S)                                                               \
+    X(S, 1, TIME, ANY, oldest, NULL, OPTIONAL)                                                   \
+    /* A point that matches the current contents of the block image. */                          \
+    X(S, 2, TIME, ANY, current, NULL, OPTIONAL)                                                  \
+    X(S, 3, BOOL, ANY, has_target, NULL, OPTIONAL)                                               \
+    X(S, 4, BOOL, ANY, has_origin, NULL, OPTIONAL)                                               \
+    /* An upper bound on the bytes that the rewind writes. */                                    \
+    X(S, 5, U64, ANY, rewind_len, NULL, OPTIONAL)                                                \
+    /* There is no room to save the data that the rewind overwrites. */                          \
+    X(S, 6, BOOL, ANY, lacks_room, NULL, OPTIONAL)                                               \
+    X(S, 7, ENUM, rewind_outcome, outcome, NULL, OPTIONAL)                                       \
+    /* The last request (points_command.mark_at) whose point is on the holder's disk. */         \
+    X(S, 8, TIME, ANY, mark_served, NULL, OPTIONAL)                                              \
+    /* A time that the point for `mark_served` covers, by the holder's clock; 0: there was no */ \
+    /* room for it. */                                                                           \
+    X(S, 9, TIME, ANY, mark_time, NULL, OPTIONAL)                                                \
+    /* This copy has yet to fetch earlier points from the other copy. */                         \
+    X(S, 10, BOOL, ANY, lacks_past, NULL, OPTIONAL)                                              \
+    /* The number of damaged point files, summed over both copies. */                            \
+    X(S, 11, U32, ANY, damaged, NULL, OPTIONAL)                                                  \
+    X(S, 12, U64, ANY, used, NULL, OPTIONAL) /* bytes */                                         \
+    /* A prediction of how far back the points will reach within their space limit. */           \
+    X(S, 13, DURATION, RANGE(0, INT64_MAX), reach, NULL, OPTIONAL)                               \
+    /* The predicted bytes needed to keep points for the whole `keep` period. */                 \
+    X(S, 14, U64, ANY, needed, NULL, OPTIONAL)                                                   \
+    /* The process that serves this copy reports `mark_served`. It may be an older version */    \
+    /* than its daemon. */                                                                       \
     X(S, 15, BOOL, ANY, confirms_marks, NULL, OPTIONAL)
 FIELDS_STRUCT(points_status, POINTS_STATUS_FIELDS);
 
 /* The present or last rewind of a volume. All volumes that go back together have the same ID. */
-#define VOLUME_REWIND_FIELDS(X, S)                                                           \
-    X(S, 1, ID, ANY, id, "ID", OPTIONAL)                                                     \
-    X(S, 2, U32, ANY, size, NULL, OPTIONAL) /* the number of volumes in this rewind */       \
-    X(S, 3, ENUM, rewind_step, step, "Step", OPTIONAL)                                       \
-    X(S, 4, TIME, ANY, since, "Since", OPTIONAL) /* when the step began */                   \
-    X(S, 5, TIME, ANY, target, "Target", OPTIONAL)                                           \
-    X(S, 6, TIME, ANY, origin, NULL, OPTIONAL)                                               \
-    X(S, 7, BOOL, ANY, is_done, NULL, OPTIONAL) /* this volume has finished `step` */        \
-    /* The rewind is being reverted: the volume returns to `origin`. */                      \
-    X(S, 8, BOOL, ANY, is_returning, "Returning", OPTIONAL)                                  \
-    X(S, 9, STR, LEN(REWIND_ERROR_MAX), error, "Error", OPTIONAL)                            \
-    /* The holder cannot return to `origin`, so it must hand the volume to the mirror. */    \
-    X(S, 50, BOOL, ANY, leaves_holder, NULL, OPTIONAL)                                       \
-    X(S, 11, BOOL, ANY, has_no_undo, "NoUndo", OPTIONAL)                                     \
-    /* The mirror has the point that it needs to take over during the rewind: `origin`, or \
-     * `target` if `has_no_undo` is set. */ \
+#define VOLUME_REWIND_FIELDS(X, S)                                                            \
+    X(S, 1, ID, ANY, id, "ID", OPTIONAL)                                                      \
+    X(S, 2, U32, ANY, size, NULL, OPTIONAL) /* the number of volumes in this rewind */        \
+    X(S, 3, ENUM, rewind_step, step, "Step", OPTIONAL)                                        \
+    X(S, 4, TIME, ANY, since, "Since", OPTIONAL) /* when the step began */                    \
+    X(S, 5, TIME, ANY, target, "Target", OPTIONAL)                                            \
+    X(S, 6, TIME, ANY, origin, NULL, OPTIONAL)                                                \
+    X(S, 7, BOOL, ANY, is_done, NULL, OPTIONAL) /* this volume has finished `step` */         \
+    /* The rewind is being reverted: the volume returns to `origin`. */                       \
+    X(S, 8, BOOL, ANY, is_returning, "Returning", OPTIONAL)                                   \
+    X(S, 9, STR, LEN(REWIND_ERROR_MAX), error, "Error", OPTIONAL)                             \
+    /* The holder cannot return to `origin`, so it must hand the volume to the mirror. */     \
+    X(S, 50, BOOL, ANY, leaves_holder, NULL, OPTIONAL)                                        \
+    X(S, 11, BOOL, ANY, has_no_undo, "NoUndo", OPTIONAL)                                      \
+    /* The mirror has the point that it needs to take over during the rewind: `origin`, or */ \
+    /* `target` if `has_no_undo` is set. */                                                   \
     X(S, 10, BOOL, ANY, mirror_has_origin, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_rewind, VOLUME_REWIND_FIELDS);
 
@@ -147,11 +147,11 @@ FIELDS_STRUCT(point_pin, POINT_PIN_FIELDS);
     E(MARK_REWIND, 4, "rewind")
 FIELDS_ENUM(mark_cause, MARK_CAUSE_LIST);
 
-#define MARK_STATE_LIST(E)                                                                    \
-    /* The point was requested. A mark stays in this state if the holder is too old to send \
-     * confirmations. */ \
-    E(MARK_ASKED, 0, "asked")                                                                 \
-    E(MARK_TAKEN, 1, "taken")                                                                 \
+#define MARK_STATE_LIST(E)                                                                     \
+    /* The point was requested. A mark stays in this state if the holder is too old to send */ \
+    /* confirmations. */                                                                       \
+    E(MARK_ASKED, 0, "asked")                                                                  \
+    E(MARK_TAKEN, 1, "taken")                                                                  \
     E(MARK_MISSED, 2, "missed") /* the holder had no room, or did not answer in time */
 FIELDS_ENUM(mark_state, MARK_STATE_LIST);
 
@@ -192,18 +192,18 @@ FIELDS_STRUCT(point_mark, POINT_MARK_FIELDS);
     X(S, 30, LIST, OF(point_mark, POINT_MARKS_MAX), marks, "Marks", OPTIONAL) /* oldest first */ \
     /* The holder confirms the points that it takes on request. */                               \
     X(S, 31, BOOL, ANY, confirms_marks, NULL, OPTIONAL)                                          \
-    /* The point taken before the first of several consecutive rewinds, to which the user \
-     * can return; 0: none. */      \
+    /* The point taken before the first of several consecutive rewinds, to which the user */     \
+    /* can return; 0: none. */                                                                   \
     X(S, 32, TIME, ANY, present, "Present", OPTIONAL)                                            \
     /* When the last successful rewind ended. */                                                 \
     X(S, 33, TIME, ANY, rewound_at, NULL, OPTIONAL)                                              \
     /* New points are compressed. Set only once all nodes can read that format. */               \
     X(S, 25, BOOL, ANY, packs, NULL, OPTIONAL)                                                   \
-    /* When all nodes became able to read compressed points; set only if the volume had \
-     * points then. */        \
+    /* When all nodes became able to read compressed points; set only if the volume had */       \
+    /* points then. */                                                                           \
     X(S, 26, TIME, ANY, upgraded_at, NULL, OPTIONAL)                                             \
-    /* The mirror may hold a mix of old and rewound data, because it has not been in sync \
-     * since a rewind began to write. */      \
+    /* The mirror may hold a mix of old and rewound data, because it has not been in sync */     \
+    /* since a rewind began to write. */                                                         \
     X(S, 9, BOOL, ANY, is_mirror_mixed, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_points, VOLUME_POINTS_FIELDS);
 
@@ -219,26 +219,26 @@ FIELDS_STRUCT(rewind_target, REWIND_TARGET_FIELDS);
 FIELDS_STRUCT(rewind_request, REWIND_REQUEST_FIELDS);
 
 /* The volume had one state from `since` to `until`. Without `until`, it still has that state. */
-#define POINT_SPAN_FIELDS(X, S)                                                              \
-    X(S, 1, TIME, ANY, since, "Since", ALWAYS)                                               \
-    X(S, 2, TIME, ANY, until, "Until", OPTIONAL)                                             \
-    X(S, 3, BOOL, ANY, is_marked, "Marked", OPTIONAL)                                        \
-    /* The bytes of existing data that were overwritten, and therefore saved, between this \
-     * point and the next. For the newest point: until now. */ \
-    X(S, 4, U64, ANY, changed, "Changed", OPTIONAL)                                          \
-    /* Roughly how many bytes were written to previously unused space in the same period. \
-     * They are not counted in `changed`. */  \
+#define POINT_SPAN_FIELDS(X, S)                                                               \
+    X(S, 1, TIME, ANY, since, "Since", ALWAYS)                                                \
+    X(S, 2, TIME, ANY, until, "Until", OPTIONAL)                                              \
+    X(S, 3, BOOL, ANY, is_marked, "Marked", OPTIONAL)                                         \
+    /* The bytes of existing data that were overwritten, and therefore saved, between this */ \
+    /* point and the next. For the newest point: until now. */                                \
+    X(S, 4, U64, ANY, changed, "Changed", OPTIONAL)                                           \
+    /* Roughly how many bytes were written to previously unused space in the same period. */  \
+    /* They are not counted in `changed`. */                                                  \
     X(S, 5, U64, ANY, added, "Added", OPTIONAL)
 FIELDS_STRUCT(point_span, POINT_SPAN_FIELDS);
 
 /* The answer to GET /volumes/NAME/points. */
-#define POINT_SPANS_FIELDS(X, S)                                                              \
-    X(S, 1, LIST, OF(point_span, 65536), spans, "Points", ALWAYS)                             \
-    X(S, 2, TIME, ANY, now, "Now", ALWAYS) /* by the holder's clock */                        \
-    /* The disk space, in bytes, used by all points except the newest. */                     \
-    X(S, 3, U64, ANY, size, "Size", ALWAYS)                                                   \
-    /* The free bytes on the holder's disk, less the space that must stay free. At least 1, \
-     * because 0 means unknown. */ \
+#define POINT_SPANS_FIELDS(X, S)                                                               \
+    X(S, 1, LIST, OF(point_span, 65536), spans, "Points", ALWAYS)                              \
+    X(S, 2, TIME, ANY, now, "Now", ALWAYS) /* by the holder's clock */                         \
+    /* The disk space, in bytes, used by all points except the newest. */                      \
+    X(S, 3, U64, ANY, size, "Size", ALWAYS)                                                    \
+    /* The free bytes on the holder's disk, less the space that must stay free. At least 1, */ \
+    /* because 0 means unknown. */                                                             \
     X(S, 4, U64, ANY, room, "Room", OPTIONAL)
 FIELDS_STRUCT(point_spans, POINT_SPANS_FIELDS);
 

@@ -72,15 +72,15 @@ on_host() {
     ${EXEC:-} nsenter --net="/run/netns/$LAB$on" "$@"
 }
 
-# wait_for WHAT COMMAND..: until it succeeds, at most 10 s
+# wait_for WHAT COMMAND..: until it succeeds, at most $WAIT_SECONDS or 10 s
 wait_for() {
     what=$1
     shift
-    for _ in $(seq 200); do
+    for _ in $(seq $((${WAIT_SECONDS:-10} * 20))); do
         "$@" >/dev/null 2>&1 && return 0
         sleep 0.05
     done
-    fail "$what: not within 10 s"
+    fail "$what: not within ${WAIT_SECONDS:-10} s"
 }
 
 # node_start HOST [option=value ..]

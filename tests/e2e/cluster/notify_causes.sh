@@ -58,8 +58,8 @@ expect_match_within 60 'began +container parent on h2 ran out of memory' shoal 1
 say "-- no kill is told again, after a restart of the daemon or at a later exit"
 daemon_restart 2 TERM
 # The kill in this container is reported no earlier than a repeated one would be.
-expect_exit 0 shoal 2 run -d --name later --memory 32m web:1 sh -c "sleep 3; $lose_child; exec sleep 1d"
-sleep 5
+expect_exit 0 shoal 2 run -d --name later --memory 32m web:1 sh -c "sleep 3; $lose_child; echo lost; exec sleep 1d"
+expect_match_within 60 '^lost$' shoal 2 container logs later
 expect_exit 0 shoal 2 container kill parent
 expect_match_within 90 'container later on h2 ran out of memory' shoal 1 history
 expect_absent 'container doomed|container (child\.1|parent|hungry) .*the last of' shoal 1 history

@@ -5,7 +5,7 @@ set -eu
 cd "$(dirname "$0")"
 . ../lib_cluster.sh
 
-need jq python3
+need jq python3 ss
 cluster_up 1
 cluster_join 1
 make_small_image
@@ -62,12 +62,14 @@ printed() { shoal 1 service logs fluent 2>&1 | grep -q 'count 25$'; }
 within 20 printed || fail "a container waits for its collector"
 collector_start
 got '^fluentd .*"log": "count 25"'
+id=$(api 1 GET "/tasks/$(rows 1 fluent | cut -d ' ' -f 1)" | jq -er .Status.ContainerStatus.ContainerID)
+has_logged() { find "$WORK/1/state" -type f -path "*$id*" -exec grep -aw "$1" {} + | grep -q .; }
 run nowhere --log-driver syslog --log-opt syslog-address=udp://logs.example:514
-sleep 1 # its name server does not answer
+expect_match_within 30 ':53' host 1 ss -Hun 'dport = :53' # its name server does not answer
 daemon_stop 1
 ! grep 'still pending' "$WORK/1/log" || fail "the daemon waits for a name before it stops"
 before=$(last)
-sleep 2
+expect_within 30 has_logged "count $((before + 8))"
 daemon_start 1
 got "^fluentd .*\"log\": \"count $((before + 8))\""
 numbers=$(grep -oE '^fluentd .*"log": "count [0-9]+"' "$WORK/collected" | sed 's/.*count \([0-9]*\).*/\1/')

@@ -84,7 +84,12 @@ port=$((port + 10))
 mount_disk 100
 member 1 "$work/disk/1"
 until_answer 10 1 L 1 || fail "a single member does not lead"
-sleep 1 # its spare segments are made
+has_spares() { [ "$(find "$work/disk/1" -name '*.wal' -size 16384k | wc -l)" -ge 4 ]; } # three, and the segment in use
+for _ in $(seq 300); do
+    has_spares && break
+    sleep 0.1
+done
+has_spares || fail "the member makes no spare segments: $(ls -lR "$work/disk/1")"
 dd if=/dev/zero of="$work/disk/filler" bs=1M status=none 2>/dev/null || true
 refused=''
 for _ in $(seq 200); do # until its spare segments are used up, which takes longer on a busy machine

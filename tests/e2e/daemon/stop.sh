@@ -105,8 +105,10 @@ say "-- reads that nobody can answer"
 cluster_join 3
 daemon_kill 2
 daemon_kill 3
-shoal 1 service ls >/dev/null 2>&1 &
-shoal 1 node ls >/dev/null 2>&1 &
-sleep 1 # both have been sent
+for path in services nodes; do
+    curl -sv --unix-socket "$WORK/1/run/shoal.sock" "http://d/$path" >"$WORK/$path" 2>&1 &
+done
+for path in services nodes; do expect_within 30 grep -q '^> GET' "$WORK/$path"; done
+expect_prints OK api 1 GET /_ping # so the daemon has read the earlier requests
 stop 1 "two reads wait for a quorum"
 say "ok"

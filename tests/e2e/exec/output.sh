@@ -40,7 +40,9 @@ expect_exit 0 shoal 3 exec "$task" echo
 
 say "-- a terminal"
 terminal() { script -qec "$*" /dev/null </dev/null | tr -d '\r'; }
-expect_exit 0 terminal "stty rows 33 cols 99; $SHOAL --socket $WORK/1/run/shoal.sock exec -it $task sh -c 'sleep 0.3; busybox stty size'"
+# The client sends its terminal's size after the start.
+AWAIT_SIZE="for i in \$(seq 300); do busybox stty size | busybox grep 99 && break; sleep 0.1; done"
+expect_exit 0 terminal "stty rows 33 cols 99; $SHOAL --socket $WORK/1/run/shoal.sock exec -it $task sh -c '$AWAIT_SIZE'"
 expect_match '33 99'
 
 say "-- detached"

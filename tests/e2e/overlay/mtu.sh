@@ -14,8 +14,7 @@ sandbox a web back 10.0.9.11 fd00:9::11
 sandbox b db back 10.0.9.21 fd00:9::21
 is_found() { [ "$(say a peerstat b | sed 's/.*mtu=\([0-9]*\) .*/\1/')" = 1400 ]; }
 wait_for "a session" is_up a b
-for _ in 1 2 3; do is_found || sleep 3; done
-wait_for "the path's MTU" is_found
+WAIT_SECONDS=30 wait_for "the path's MTU" is_found
 
 # 1326 = 1400 - 74: a full packet passes, a larger one is answered and not lost in silence.
 in_sandbox a web ping -q -c 1 -W 1 -M "do" -s 1298 10.0.9.21 >/dev/null || fail "a packet that fits"

@@ -17,8 +17,7 @@ sandbox a web back 10.0.9.11 fd00:9::11
 sandbox b db back 10.0.9.21 fd00:9::21
 wait_for "a session with the relay" is_up a c
 wait_for "the other session with the relay" is_up b c
-for _ in 1 2 3; do is_up a b || sleep 3; done
-wait_for "a session through the relay" is_up a b
+WAIT_SECONDS=30 wait_for "a session through the relay" is_up a b
 
 EXEC="exec" in_sandbox b db socat TCP-LISTEN:5000,reuseaddr,fork,backlog=64 PIPE &
 echo $! >"$LAB_DIR/pids/echo"

@@ -42,7 +42,7 @@ for _ in 1 2; do
 done
 expect_error 'needs the secret' deploy three -c compose.yaml \
     -c <(echo '{ services: { web: { secrets: [s] } }, secrets: { s: { external: true } } }')
-sleep 7 # three passes
+sleep 7 # three passes of the collector, which must remove nothing
 expect_images '5 5 4'
 
 say "-- a prune removes the containers of ended tasks, and the service's log still works"
@@ -57,10 +57,11 @@ expect_absent failed shoal 1 service ps app_web
 say "-- without a leader nothing goes"
 expect_exit 0 shoal 1 service create --name last --replicas 0 "$(shoal 1 service inspect app_web | jq -r '.[0].Spec.TaskTemplate.ContainerSpec.Image')"
 expect_within 30 shoal 3 image ls
-sleep 5 # host 3 learns again what is needed
+expect_settled
+sleep 5 # two passes, in which host 3 learns again what is needed; nothing shows that it has
 expect_exit 0 shoal 1 stack rm app
 daemon_stop 2 KILL
-sleep 7
+sleep 7 # three passes again
 expect_prints 5 images 1
 daemon_start 2
 

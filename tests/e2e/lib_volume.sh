@@ -109,9 +109,33 @@ needs_mirrors() {
 mounted_on() { echo "/proc/$(cat "$WORK/$1/mounts.pid")/root$(data_on "$1")"; }
 mirror_pid() { pgrep -f "shoal-mirror serve $WORK/$1/"; }
 has_no_images() { [ -z "$(ls -A "$(volumes_of "$1")/.mirrors" 2>/dev/null)" ]; }
-holder_of() { shoal "$2" volume status "$1" | sed -n '1s/.* held on h//p'; } # VOLUME MANAGER
-has_points() { prints_match '"Oldest": *"2' shoal 1 volume status --format json "$1"; } # VOLUME
-expect_mirror_on() { expect_match_within 60 "its mirror is on h$1, and in sync" shoal "${2:-1}" volume status data; }
+
+# Prints a volume's status as lines such as Mirror.Set.InSync=true. Tests poll this, and jq is slow to start.
+volume_fields() { # MANAGER VOLUME
+    shoal "$1" volume status --format json "$2" | awk -F '"' '{
+        depth = (match($0, /[^ ]/) - 1) / 4
+        path[depth] = (depth > 1 ? path[depth - 1] "." : "") $2
+        if (sub(/^ *"[^"]*": "?/, "")) { sub(/"?,?$/, ""); print path[depth] "=" $0 }
+    }'
+}
+# Each pattern matches a whole line of one status, which stays in $FIELDS.
+volume_has() { # MANAGER VOLUME PATTERN..
+    local pattern
+    FIELDS=$(volume_fields "$1" "$2")
+    for pattern in "${@:3}"; do grep -qxE "$pattern" <<<"$FIELDS" || return; done
+}
+expect_volume() { within 60 volume_has "$@" || fail "volume $2 never has ${*:3}: $FIELDS"; }
+holder_of() { ! volume_has "$2" "$1" State=held || sed -n 's/^Node=h//p' <<<"$FIELDS"; } # VOLUME MANAGER
+has_points() { volume_has 1 "$1" 'Mirror.Points.Oldest=2.*'; }                           # VOLUME
+synced_mirror_of() { # VOLUME MANAGER: prints the mirror's host, and fails unless it is in sync
+    volume_has "$2" "$1" Mirror.Set.InSync=true || return
+    shoal "$2" node inspect "$(sed -n 's/^Mirror.Set.Mirror.NodeID=//p' <<<"$FIELDS")" |
+        sed -n 's/.*"Hostname": *"h\([0-9]*\)".*/\1/p' | grep .
+}
+expect_mirror_on() { # HOST [MANAGER]
+    within 60 prints_match "^$1\$" synced_mirror_of data "${2:-1}" ||
+        fail "h$1 has no mirror that is in sync: $(shoal "${2:-1}" volume status data)"
+}
 
 # PostgreSQL runs as the user 70, from this host's /usr.
 # shellcheck disable=SC2034

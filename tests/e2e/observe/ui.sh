@@ -168,7 +168,7 @@ expect_all '>Mirror<.*>blog_data<.*>in sync<[^·]*>h[1-4]<'
 
 say "-- the past"
 expect_exit 0 shoal 1 service update --volume-rewind 1h blog_db
-expect_match_within 60 'it can go back to' shoal 1 volume status blog_data
+expect_within 60 has_points blog_data
 sed -i 's/deploy: {/&labels: {shoal.volume.rewind: 1h}, /' "$WORK/compose.yaml"
 TAG=1 expect_exit 0 shoal 1 stack deploy -c "$WORK/compose.yaml"
 expect_within 60 shoal 1 exec blog_db.1 sh -c 'echo x >/data/file; busybox sync -f /data'

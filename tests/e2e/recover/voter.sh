@@ -62,7 +62,7 @@ say "-- either machine may be lost"
 for i in 1 2; do
     write_row 3 "row$i"
     host_unplug "$i"
-    expect_match_within 60 "held on h$((3 - i))" shoal 3 volume status data
+    expect_volume 3 data State=held "Node=h$((3 - i))"
     expect_row 3 "row$i"
     expect_match_within 60 10.99.0.50 host $((3 - i)) ip addr
     expect_only_votes

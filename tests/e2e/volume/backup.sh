@@ -56,7 +56,7 @@ host_kill 1
 expect_exit 0 shoal 2 restore --yes --force --advertise-addr eth0 "$WORK/cluster.backup" <"$WORK/key"
 expect_match 'shoal volume restore data'
 expect_match 'image web:1.* of service db'
-expect_match_within 60 'waiting for volume data' shoal 2 service why db
+expect_match_within 60 '"Code": *"waits_for_volume"' shoal 2 service why --format json db
 [ ! -e "$(data_on 2)" ] || fail "an empty volume was created"
 expect_exit 0 shoal 2 image load -i "$WORK/saved.tar"
 expect_success '^[0-9a-f]{8} ' shoal 2 volume backups data

@@ -36,7 +36,7 @@ has_rows() { [ "$(shoal 1 exec "$1.1" cat /data/rows)" = "$2" ]; } # SERVICE TEX
 put_rows() { expect_within 60 shoal 1 exec shop_db.1 sh -c "echo $1 >/data/rows; busybox sync /data/rows"; }
 image_of_holder() { api 1 GET /cluster/volumes/shop_data | jq -er .Mirror.Set.Holder.ID; }
 expect_same_mirror() {
-    expect_match_within 60 'and in sync' shoal 1 volume status shop_data
+    expect_volume 1 shop_data Mirror.Set.InSync=true
     expect_prints "$image" image_of_holder
 }
 hold() { rm -f held; : >hold; }

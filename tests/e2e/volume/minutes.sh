@@ -20,7 +20,7 @@ services:
 volumes: {data: {}}
 YAML
 expect_exit 0 shoal 1 stack deploy -c "$WORK/compose.yaml" app
-expect_match_within 60 'it can go back to' shoal 1 volume status app_data
+expect_within 60 has_points app_data
 expect_settled
 
 points() { api 1 GET /cluster/volumes/app_data/points 2>/dev/null; }

@@ -105,7 +105,7 @@ say "-- the other machines shut down first, so the holder has neither its mirror
 for i in 2 1 3; do expect_exit 0 shut_down $i; done
 for i in 2 1; do daemon_start $i; done
 expect_match_within 60 'its mirror is on h2, and is not connected' shoal 1 volume status data
-expect_match_within 1 'is held on h3' shoal 1 volume status data
+expect_prints 3 holder_of data 1
 daemon_start 3
 expect_mirror_on 2
 expect_within 60 db_is_on 3

@@ -39,7 +39,7 @@ db_create 2 'sleep 1d'
 for name in appended mapped renamed; do echo old >"$(data_on 2)/$name"; done
 expect_exit 0 shoal 1 volume mirror --size 32M data h3
 expect_within 60 db_is_on 2
-expect_match_within 60 'unsynced writes reach the mirror within [0-9]+ s' shoal 1 volume status data
+expect_volume 1 data Mirror.Set.InSync=true 'Mirror.OfHolder.LagSeconds=[1-9][0-9]*'
 
 say "-- each kind of write arrives, also from open files and without a daemon"
 for i in 1 2 3; do daemon_kill "$i"; done
@@ -75,7 +75,7 @@ first=$(write_back_pid 2)
 kill -STOP "$first"
 expect_exit 0 in_mounts_of 2 mount -o remount,bind,nodiratime "$(data_on 2)"
 expect_exit 0 in_mounts_of 2 mount -o remount,sync "$(data_on 2)"
-expect_match_within 30 'unsynced writes reach the mirror within ([2-9]|[0-9]{2,}) s' shoal 1 volume status data
+expect_volume 1 data Mirror.Set.InSync=true 'Mirror.OfHolder.LagSeconds=([2-9]|[0-9]{2,})'
 expect_success 'nodiratime.* rw,sync,' mounts_of 2
 kill -KILL "$first"
 expect_within 30 prints_no 'nodiratime|rw,sync' mounts_of 2

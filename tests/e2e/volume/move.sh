@@ -61,7 +61,7 @@ say "-- the target dies in the final sync"
 : >"$WORK/hold"
 expect_exit 0 shoal 1 volume move -d data h3
 expect_within 60 test -e "$WORK/held"
-expect_why db 'volume data'
+expect_match_within 90 '"Code": *"waits_for_volume"' shoal 1 service why --format json db
 daemon_kill 3
 rm "$WORK/hold"
 expect_within 60 db_is_on 2

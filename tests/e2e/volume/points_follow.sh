@@ -27,7 +27,7 @@ services:
 volumes: {db: {}}
 YAML
 in_db() { shoal 1 exec blog_db.1 sh -c "$1"; }
-mirror_node() { shoal 1 volume status blog_db | sed -n 's/^its mirror is on h\([0-9]\), and in sync/\1/p' | grep .; }
+mirror_node() { synced_mirror_of blog_db 1; }
 rewrite() { in_db 'busybox dd if=/dev/urandom of=/db/table bs=1M count=16 conv=notrunc,fsync 2>/dev/null'; }
 deploy() { VERSION=$1 expect_exit 0 shoal 1 stack deploy blog; }
 sum_at() { shoal 1 volume extract --at "$1" blog_db /table 2>/dev/null | md5sum | cut -c 1-32; }

@@ -126,7 +126,7 @@ expect_absent pause docker_on "$(holder_of blog_db "$at")" events --since "$sinc
 say "-- an undo reverts only the last rewind"
 expect_success 'ID' api 1 POST /volumes/rewind \
     '{"Volumes":[{"Name":"blog_db","Time":"2020-01-01T00:00:00Z"},{"Name":"blog_uploads","Time":"2020-01-01T00:00:00Z"}]}'
-expect_match_within 30 'last rewind failed' shoal 1 volume status blog_db
+expect_volume 1 blog_db 'Mirror.Points.Rewind.Error=.+'
 expect_error 'the last rewind has failed' shoal 1 stack rewind --dry-run --undo blog
 expect_exit 0 shoal 1 volume rewind --yes --to 0s blog_uploads
 expect_success 'volume blog_db was not part of the last rewind' shoal 1 stack rewind --dry-run --undo blog

@@ -46,8 +46,8 @@ is_between_points() {
 
 deploy 1
 expect_within 60 has_points blog_db
-expect_match_within 60 'and in sync' shoal 1 volume status blog_db
-holder=$(shoal 1 volume status blog_db | sed -n '1s/.* held on h//p')
+expect_volume 1 blog_db Mirror.Set.InSync=true
+holder=$(holder_of blog_db 1)
 copy=$(echo "$(volumes_of "$holder")"/.mirrors/*)
 set_table old
 deploy 0

@@ -42,7 +42,7 @@ leave_free() { # MIB, on both disks
 }
 
 VERSION=1 expect_exit 0 shoal 1 stack deploy blog
-expect_match_within 60 'and in sync' shoal 1 volume status blog_db
+expect_volume 1 blog_db Mirror.Set.InSync=true
 expect_within 60 has_points blog_db
 write zero blank 4
 first=$(mark 2)

@@ -47,7 +47,7 @@ large='busybox dd if=/dev/urandom of=/db/large bs=1M count=12 conv=notrunc,fsync
 
 expect_exit 0 shoal 1 image import image.tar web:1
 expect_exit 0 deploy 1
-for volume in db uploads; do expect_match_within 60 'it can go back to' shoal 1 volume status blog_$volume; done
+for volume in db uploads; do expect_within 60 has_points blog_$volume; done
 store one
 expect_exit 0 in_db "$large; busybox mkdir /db/old; echo x >/db/old/file; echo x >/db/same; busybox sync -f /db"
 expect_exit 0 deploy 2

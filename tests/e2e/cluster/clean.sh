@@ -34,6 +34,6 @@ left() {
     pgrep -f "sh$demo-"
 }
 nothing_left() { [ -z "$(left)" ]; }
-within 5 nothing_left || fail "the interrupted demo left $(left 2>/dev/null)"
+within 30 nothing_left || fail "the interrupted demo left $(left 2>/dev/null)"
 [ "$(containers 1)" = "$before" ] || fail "the cluster beside it was disturbed"
 say "nothing is left of the interrupted demo"

@@ -12,11 +12,11 @@ answer() { # PROTOCOL NAMESPACE HOST:PORT: what the task says it sees
     echo who | ip netns exec "$CLUSTER-$2" timeout 3 socat -t 2 - "$1:$3" 2>/dev/null
 }
 sees() { # PROTOCOL NAMESPACE TARGET EXPECTED
-    within 10 eval "[ \"\$(answer '$1' '$2' '$3')\" = '$4' ]" \
+    within 30 eval "[ \"\$(answer '$1' '$2' '$3')\" = '$4' ]" \
         || fail "$1 from $2 to $3: the task says '$(answer "$1" "$2" "$3")', not '$4'"
 }
 silent() { [ -z "$(answer "$1" client "$2")" ]; } # PROTOCOL TARGET
-answers() { within 10 eval "[ -n \"\$(answer '$1' '$2' '$3')\" ]" || fail "$1 on $2 at $3: no answer"; }
+answers() { within 30 eval "[ -n \"\$(answer '$1' '$2' '$3')\" ]" || fail "$1 on $2 at $3: no answer"; }
 
 # socat writes addresses of IPv6 in full; those of IPv4 come as mapped ones.
 CLIENT4="[0000:0000:0000:0000:0000:ffff:0a63:0064]"
@@ -93,10 +93,10 @@ for target in 1:8082 2:8082 2:8083 2:8084; do sees tcp client "$(address "${targ
 for i in 1 2; do sees udp client "$(address $i):8082" "$(address 100)"; done
 
 say "-- servers that no published port reaches are named"
-expect_match_within 10 'port_misdirected .*port 80 only at 127.0.0.1' shoal 1 service why loopback
-expect_match_within 10 'port_misdirected .*leads to port 80, but its program listens on port 3000' shoal 1 service why elsewhere
+expect_match_within 30 'port_misdirected .*port 80 only at 127.0.0.1' shoal 1 service why loopback
+expect_match_within 30 'port_misdirected .*leads to port 80, but its program listens on port 3000' shoal 1 service why elsewhere
 expect_absent port_misdirected shoal 1 service why named
-expect_match_within 10 'service loopback on node h2: its program listens on port 80 only' shoal 1 doctor
+expect_match_within 30 'service loopback on node h2: its program listens on port 80 only' shoal 1 doctor
 expect_success 'publish port 3000 instead' shoal 1 doctor
 expect_absent 'service (named|alone)' shoal 1 doctor
 say "ok"

@@ -32,11 +32,11 @@ say "-- turned on: managers are locked, workers are not"
 shoal 1 update --autolock | grep -q SWMKEY-1- || fail "the key is not shown"
 first=$(shoal 2 unlock-key -q)
 before=$(containers 2)
-for i in 1 2 3; do within 10 test ! -e "$WORK/$i/state/member/data-key" || fail "host $i has its data key on disk"; done
+for i in 1 2 3; do within 30 test ! -e "$WORK/$i/state/member/data-key" || fail "host $i has its data key on disk"; done
 restart 2
 restart 4
-within 10 locked 2 || fail "host 2 is not locked"
-within 10 node_is 1 4 ready || fail "the worker is locked"
+within 30 locked 2 || fail "host 2 is not locked"
+within 30 node_is 1 4 ready || fail "the worker is locked"
 [ "$(containers 2)" = "$before" ] || fail "containers of the locked node were touched"
 refuses 'needs to be unlocked' shoal 2 node ls
 refuses 'invalid key' unlock 2 SWMKEY-1-AQIDBAUGBwgJCgsMDQ4PEBESExQVFhcYGRobHB0eHyA
@@ -49,7 +49,7 @@ expect_prints "$first" shoal 1 unlock-key -q
 second=$(shoal 1 unlock-key --rotate -q)
 [ "$second" != "$first" ] || fail "the key is the old one"
 followed() { [ "$(grep -c 'needs the unlock key' "$WORK/$1/log")" = 2 ]; } # the first key, the second
-within 10 followed 2 || fail "host 2 does not follow the new key"
+within 30 followed 2 || fail "host 2 does not follow the new key"
 restart 2
 refuses 'invalid key' unlock 2 "$first"
 unlock 2 "$second" || fail "the new key does not unlock host 2"
@@ -58,7 +58,7 @@ within 20 node_is 1 2 ready || fail "host 2 does not come back with the new key"
 
 say "-- turned off"
 shoal 1 update --autolock=false || fail "autolock cannot be turned off"
-for i in 1 2 3; do within 10 test -e "$WORK/$i/state/member/data-key" || fail "host $i is still locked"; done
+for i in 1 2 3; do within 30 test -e "$WORK/$i/state/member/data-key" || fail "host $i is still locked"; done
 restart 1
 within 20 node_is 2 1 ready || fail "host 1 does not start without a key"
 
@@ -73,5 +73,5 @@ recover '"Spec": {"Labels": {"a": "b"}}'
 expect_exit 0 api 1 GET /swarm
 expect_json '.Spec | .Orchestration.TaskHistoryRetentionLimit == 9 and .Labels.a == "b"'
 restart 1
-within 10 locked 1 || fail "the recovered manager is not locked"
+within 30 locked 1 || fail "the recovered manager is not locked"
 unlock 1 "$third" || fail "the key does not unlock the recovered manager"

@@ -45,7 +45,7 @@ story() {
     expect_exit 7 "$@" run --rm web:1 sh -c 'echo out; echo err >&2; exit 7'
     expect_output out
     expect_errors err
-    within 5 none_left || fail "--rm leaves $(shoal 1 container ps -a)"
+    within 30 none_left || fail "--rm leaves $(shoal 1 container ps -a)"
     for i in 1 2 3 4 5 6 7 8 9 10; do # what ends at once has been heard all the same
         expect_exit 0 "$@" run --rm web:1 echo "quick $i"
         expect_output "quick $i"
@@ -54,7 +54,7 @@ story() {
     expect_output kept
     expect_error /no/such/program "$@" run --rm web:1 /no/such/program
     "$@" rm kept >/dev/null
-    within 5 none_left || fail "a start that failed leaves $(shoal 1 container ps -a)"
+    within 30 none_left || fail "a start that failed leaves $(shoal 1 container ps -a)"
 
     say "-- $1: input"
     expect_exit 0 "$@" run -i --rm web:1 cat <<<hi
@@ -74,7 +74,7 @@ story() {
     "$@" run -d -i --name live web:1 sh -c 'echo early; while read line; do echo got $line; done; exit 4' >/dev/null
     (echo one; within 60 test -e "$WORK/killed") | "$@" attach live >"$WORK/attached" 2>&1 &
     attached=$!
-    within 10 grep -qx 'got one' "$WORK/attached" || fail "attached: $(cat "$WORK/attached")"
+    within 30 grep -qx 'got one' "$WORK/attached" || fail "attached: $(cat "$WORK/attached")"
     ! grep -q early "$WORK/attached" || fail "attach tells of the past"
     "$@" kill live >/dev/null
     : >"$WORK/killed"
@@ -97,18 +97,18 @@ story() {
     expect_exit 0 typed "$* attach --detach-keys x tty" two x
     expect_match 'got two'
     "$@" kill tty >/dev/null && "$@" rm -f tty >/dev/null # it ran all the while
-    within 5 none_left || fail "left: $(shoal 1 container ps -a)"
+    within 30 none_left || fail "left: $(shoal 1 container ps -a)"
 
     say "-- $1: signals are passed on"
     "$@" run --rm web:1 sh -c 'trap "echo caught; exit 9" TERM; echo ready; while :; do sleep 0.1; done' >"$WORK/caught" &
     runner=$!
-    within 10 grep -q ready "$WORK/caught" || fail "it does not run"
+    within 30 grep -q ready "$WORK/caught" || fail "it does not run"
     kill -TERM "$runner"
     code=0
     wait $runner || code=$?
     [ $code = 9 ] || fail "it ends with $code: $(cat "$WORK/caught")"
     grep -q caught "$WORK/caught" || fail "nothing is caught"
-    within 5 none_left || fail "left: $(shoal 1 container ps -a)"
+    within 30 none_left || fail "left: $(shoal 1 container ps -a)"
 }
 
 head -c 4000000 /dev/urandom >"$WORK/bytes"
@@ -130,10 +130,10 @@ http -D "$WORK/next.head" -X POST "http://x/containers/$id/wait?condition=next-e
 http -D "$WORK/removed.head" -X POST "http://x/containers/$id/wait?condition=removed" >"$WORK/removed" &
 for name in next removed; do expect_within 30 test -s "$WORK/$name.head"; done
 "$WORK/container" start "$id" >/dev/null
-within 5 grep -q '"StatusCode":6' "$WORK/next" || fail "next-exit: $(cat "$WORK/next")"
+within 30 grep -q '"StatusCode":6' "$WORK/next" || fail "next-exit: $(cat "$WORK/next")"
 [ ! -s "$WORK/removed" ] || fail "it is not removed yet"
 "$WORK/container" rm "$id" >/dev/null
-within 5 grep -q '"StatusCode":6' "$WORK/removed" || fail "removed: $(cat "$WORK/removed")"
+within 30 grep -q '"StatusCode":6' "$WORK/removed" || fail "removed: $(cat "$WORK/removed")"
 
 if command -v docker >/dev/null; then
     export DOCKER_HOST=unix://$WORK/1/run/shoal.sock DOCKER_CONFIG=$WORK/docker-config

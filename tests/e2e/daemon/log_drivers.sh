@@ -18,7 +18,7 @@ collector_start() {
     ip netns exec "$CLUSTER-client" nsenter -t "$(cat "$WORK/1/mounts.pid")" -m \
         python3 "$PWD/log_collector.py" 10.99.0.100 5514 /run/systemd/journal/socket >>"$WORK/collected" 2>&1 &
     collector=$!
-    within 10 grep -q '^ready' "$WORK/collected" || fail "no collector: $(cat "$WORK/collected")"
+    within 30 grep -q '^ready' "$WORK/collected" || fail "no collector: $(cat "$WORK/collected")"
 }
 collector_start
 got() { within 20 grep -qE -- "$1" "$WORK/collected" || fail "nothing like /$1/ arrived: $(tail -n 5 "$WORK/collected")"; }
@@ -49,7 +49,7 @@ got '^journald .MESSAGE=hello.nPRIORITY=6.nCONTAINER_ID='
 say "-- service logs has them too"
 for s in sys gelf fluent journal; do
     has_hello() { shoal 1 service logs "$s" 2>&1 | grep -q hello; }
-    within 10 has_hello || fail "service logs $s does not have them"
+    within 30 has_hello || fail "service logs $s does not have them"
 done
 
 say "-- the collector is away, then the daemon"

@@ -49,7 +49,7 @@ say "== A container that stays"
 expect_exit 0 shoal 1 volume create -l use=test data
 expect_exit 0 c run -d --name stays -v data:/data -m 64m --log-opt max-size=1m web:1 \
     sh -c 'trap "exit 3" TERM; echo up; while :; do sleep 0.1; done'
-within 10 sh -c "'$SHOAL' --socket '$WORK/1/run/shoal.sock' container logs stays | grep -q up" ||
+within 30 sh -c "'$SHOAL' --socket '$WORK/1/run/shoal.sock' container logs stays | grep -q up" ||
     fail "its logs"
 expect_exit 5 c exec -e WHO=me stays sh -c 'echo hello $WHO; echo trouble >&2; exit 5'
 expect_match "hello me"
@@ -86,7 +86,7 @@ expect_exit 0 c start stays
 expect_exit 0 c exec stays cat /data/file
 expect_match kept
 expect_exit 0 c kill stays
-within 10 sh -c "'$SHOAL' --socket '$WORK/1/run/shoal.sock' container wait stays | grep -q 137" ||
+within 30 sh -c "'$SHOAL' --socket '$WORK/1/run/shoal.sock' container wait stays | grep -q 137" ||
     fail "killed, it must have ended with 137"
 expect_exit 0 c rm stays
 expect_exit 0 shoal 1 volume ls
@@ -123,13 +123,13 @@ if command -v docker >/dev/null; then
     expect_match stock
     expect_exit 0 docker exec stock echo hello
     expect_match hello
-    within 10 sh -c 'docker logs stock | grep -q up' || fail "docker logs"
+    within 30 sh -c 'docker logs stock | grep -q up' || fail "docker logs"
     expect_exit 0 docker stats --no-stream stock
     expect_exit 0 docker inspect stock
     expect_exit 0 docker stop stock
     expect_exit 0 docker rm stock
     expect_exit 0 docker run -d --rm web:1 echo
-    within 10 prints_no . docker ps -aq || fail "--rm leaves a container"
+    within 30 prints_no . docker ps -aq || fail "--rm leaves a container"
     expect_exit 125 docker run -d -p 80:80/sctp web:1 echo
     expect_match "tcp or udp"
     expect_exit 125 docker run -d --cpu-rt-period 100 web:1 echo

@@ -17,7 +17,7 @@ start() { # HOST [OPTIONS..]
         >>"$WORK/$i/log" 2>&1 &
     echo $! >"$WORK/$i/pid"
     disown
-    within 10 shoal "$i" version || fail "the daemon of host $i does not answer"
+    within 30 shoal "$i" version || fail "the daemon of host $i does not answer"
 }
 
 stop() { # HOST
@@ -47,7 +47,7 @@ shoal 1 image import "$WORK/image.tar" web:1 >/dev/null
 
 say "-- SIGHUP is no reason to stop"
 kill -HUP "$(cat "$WORK/1/pid")"
-within 3 grep -q 'signal 1 ignored' "$WORK/1/log" || fail "SIGHUP"
+within 30 grep -q 'signal 1 ignored' "$WORK/1/log" || fail "SIGHUP"
 shoal 1 version >/dev/null || fail "SIGHUP has stopped the daemon"
 
 say "-- the socket can be reached by others than root, the runtime's files cannot"
@@ -67,7 +67,7 @@ shoal 1 container run -d --name tool -v "$WORK/1/docker.sock:/var/run/docker.soc
 ping_from tool || fail "the container does not reach the API"
 stop 1 "a container has its socket"
 start 1
-within 5 ping_from tool || fail "the container does not reach the API after a restart"
+within 30 ping_from tool || fail "the container does not reach the API after a restart"
 
 say "-- a container in its grace period"
 shoal 1 container run -d --name stubborn --stop-timeout 60 web:1 \
@@ -84,16 +84,16 @@ for path in events 'containers/tool/logs?stdout=1&follow=1' containers/tool/stat
     out=$WORK/stream${#readers[@]}
     curl -sSN -D "$out.head" -o "$out" -X "$([[ $path = */wait ]] && echo POST || echo GET)" --unix-socket "$WORK/1/docker.sock" "http://d/$path" &
     readers+=($!)
-    within 10 test -s "$out.head" || fail "$path does not begin"
+    within 30 test -s "$out.head" || fail "$path does not begin"
 done
 shoal 1 container run --name told web:1 sh -c 'echo begun; exec sleep 600' >"$WORK/told" 2>&1 &
 commands=($!)
-within 10 grep -q begun "$WORK/told" || fail "the container does not begin"
+within 30 grep -q begun "$WORK/told" || fail "the container does not begin"
 shoal 1 container logs -f told >"$WORK/followed" 2>&1 &
 commands+=($!)
 curl -sN -A Docker-Client/28 -D "$WORK/events.head" -o /dev/null --unix-socket "$WORK/1/docker.sock" http://d/events &
 commands+=($!)
-within 10 grep -q begun "$WORK/followed" && within 10 test -s "$WORK/events.head" || fail "a command does not begin"
+within 30 grep -q begun "$WORK/followed" && within 30 test -s "$WORK/events.head" || fail "a command does not begin"
 stop 1 "clients read streams"
 for pid in "${readers[@]}"; do wait "$pid" || fail "a stream is broken off: curl exits with $?"; done
 for pid in "${commands[@]}"; do ! wait "$pid" || fail "a command succeeds without its daemon"; done

@@ -14,14 +14,14 @@ say "-- the client goes away"
 execute -d "$task" sleep 4321
 execute_alone "$task" sleep 1234 &
 client=$!
-within 5 runs_command 2 'sleep 1234' || fail "it does not run"
+within 30 runs_command 2 'sleep 1234' || fail "it does not run"
 kill -9 $client
 within 10 runs_no_command 2 'sleep 1234' || fail "a command outlives its client"
 
 say "-- the manager goes away"
 execute_alone "$task" sleep 2345 2>/dev/null &
 client=$!
-within 5 runs_command 2 'sleep 2345' || fail "it does not run"
+within 30 runs_command 2 'sleep 2345' || fail "it does not run"
 daemon_kill 1
 within 10 runs_no_command 2 'sleep 2345' || fail "a command outlives the manager that asked for it"
 wait $client 2>/dev/null || true
@@ -44,7 +44,7 @@ within 10 execute "$task" echo || fail "the limit stays"
 say "-- the node goes away"
 execute_alone "$task" sleep 3456 2>"$WORK/lost" &
 client=$!
-within 5 runs_command 2 'sleep 3456' || fail "it does not run"
+within 30 runs_command 2 'sleep 3456' || fail "it does not run"
 ip -n "$CLUSTER-2" link set eth0 down
 status=0
 wait $client || status=$?

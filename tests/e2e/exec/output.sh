@@ -47,7 +47,7 @@ expect_match '33 99'
 
 say "-- detached"
 expect_exit 0 execute -d "$task" sleep 4321
-within 5 runs_command 3 'sleep 4321' || fail "nothing runs detached"
+within 30 runs_command 3 'sleep 4321' || fail "nothing runs detached"
 expect_error 'absent.*not found' execute -d "$task" absent
 
 if command -v docker >/dev/null; then

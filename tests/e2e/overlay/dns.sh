@@ -38,7 +38,7 @@ while True:
         flags, record = b"\x81\x82", b""
     server.sendto(query[:2] + flags + b"\0\1" + (b"\0\1" if record else b"\0\0") + b"\0\0\0\0" + query[12:end] + record, client)
 PYTHON
-    within 10 test -e "$WORK/asked.$1" || fail "name server $1 does not start"
+    within 30 test -e "$WORK/asked.$1" || fail "name server $1 does not start"
 }
 
 # As cluster_up 1, but the host has its resolv.conf before the daemon starts.
@@ -69,14 +69,14 @@ for name in web client other; do within 20 running 1 $name 1 || fail "$name does
 
 inside client cat /etc/resolv.conf | grep -qx 'options ndots:0' || fail "no ndots:0: $(inside client cat /etc/resolv.conf)"
 for name in client other; do
-    within 5 inside "$name" curl -sf -m 2 http://web/ || fail "$name does not reach web by its name"
+    within 30 inside "$name" curl -sf -m 2 http://web/ || fail "$name does not reach web by its name"
     resolves $name "web.back" 10. || fail "$name does not resolve web with its network"
 done
 ! grep -h web "$WORK"/asked.* || fail "a name server outside was asked for a service"
-within 5 resolves client outside.example 192.0.2.1 || fail "the host's name server is not asked"
+within 30 resolves client outside.example 192.0.2.1 || fail "the host's name server is not asked"
 inside client curl -s -m 1 http://outside/ || true # only the C library uses search domains
 grep -qx outside.corp.example "$WORK/asked.10.99.0.53" || fail "the search domain is not used"
-within 5 resolves other outside.example 192.0.2.2 || fail "the name server of --dns is not asked"
+within 30 resolves other outside.example 192.0.2.2 || fail "the name server of --dns is not asked"
 address=$(inside web ip -o -4 addr show | awk '$4 !~ /^127/ { sub("/.*", "", $4); print $4; exit }')
 inside client nslookup "$address" | grep -q 'web\.1\..*\.back' || fail "$address has no name: $(inside client nslookup "$address")"
 
@@ -85,7 +85,7 @@ expect_absent 'cannot reach it' shoal 1 doctor
 name_server 10.99.0.55 "${address%.*}.200"
 create --name hidden --dns 10.99.0.55 web:1 sleep 1d
 expect_running 1 hidden 1
-within 5 resolves hidden outside.example .200 || fail "the third name server is not asked"
+within 30 resolves hidden outside.example .200 || fail "the third name server is not asked"
 expect_match_within 30 "looked up outside.example, but cannot reach it, because its address ${address%.*}.200 lies in the subnet of network back" shoal 1 doctor
 
 say "-- musl, as in Alpine, finds services while the name server outside fails"

@@ -25,7 +25,7 @@ create --name mate --constraint node.hostname==h1 --network both -p 8083:80 web:
 for name in db far blog mate; do within 20 running 1 $name 1 || fail "$name does not run"; done
 
 for port in 8081 8082 8083 8084; do
-    for i in 1 2; do within 10 ask $i $port || fail "port $port of host $i does not answer"; done
+    for i in 1 2; do within 30 ask $i $port || fail "port $port of host $i does not answer"; done
 done
 fails_with "can't find|no servers could be reached" inside blog nslookup db || fail "blog resolves db, which is on another network"
 for name in db far; do

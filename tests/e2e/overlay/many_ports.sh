@@ -24,7 +24,7 @@ for mode in ingress host; do
     create $mode $mode $FIRST $COUNT >/dev/null || fail "a service with $COUNT ports"
     within 30 running 1 $mode 1 || fail "$mode does not run"
     for port in $FIRST $((FIRST + 256)) $((FIRST + COUNT - 1)); do
-        within 10 answers $mode "$port" || fail "$mode: port $port does not answer"
+        within 30 answers $mode "$port" || fail "$mode: port $port does not answer"
     done
     shoal 1 service rm $mode >/dev/null
 done

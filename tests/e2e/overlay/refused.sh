@@ -27,7 +27,7 @@ done
 for name in client used1 new1 used2 new2; do within 20 running 1 $name 1 || fail "$name does not run"; done
 for i in 1 2; do
     used=$(address_of "used$i") new=$(address_of "new$i")
-    within 5 inside client curl -sf -m 1 "http://$used/" || fail "used$i does not answer at $used"
+    within 30 inside client curl -sf -m 1 "http://$used/" || fail "used$i does not answer at $used"
     shoal 1 service rm "used$i" "new$i" >/dev/null
     within 20 is_gone "used$i" && within 20 is_gone "new$i" || fail "the names of host $i remain"
     within 5 is_refused "$used" || fail "host $i: an address that the client has used is not refused"

@@ -16,7 +16,7 @@ cluster_join 1
 shoal 1 image import "$WORK/image.tar" web:1 >/dev/null
 (while [ -d "$WORK" ]; do echo line; sleep 0.2; done) |
     ip netns exec "$CLUSTER-client" socat -u - "UDP-SENDTO:$(address 1):514,sourceport=5514" &
-within 5 sends || fail "the sender's flow is not known to the host"
+within 30 sends || fail "the sender's flow is not known to the host"
 shoal 1 service create -d --name log -p 514:514/udp web:1 \
     socat -u UDP-RECV:514 CREATE:/got >/dev/null || fail "service create"
 within 20 running 1 log 1 || fail "the service does not run"

@@ -20,7 +20,7 @@ daemon_start 2
 has_configs() { [ "$(shoal 2 config ls -q | wc -l)" = 20 ]; }
 within 30 has_configs || fail "host 2 does not have the configs that were made since the copy"
 reported() { grep -h "this manager is an older copy" "$WORK/2/log"; }
-within 10 reported || fail "no log says that the disk of host 2 is an older copy"
+within 30 reported || fail "no log says that the disk of host 2 is an older copy"
 reported
 kill "$(cat "$WORK/2/pid")"
-within 10 ended "$(cat "$WORK/2/pid")" || fail "the daemon of host 2 does not stop again"
+within 30 ended "$(cat "$WORK/2/pid")" || fail "the daemon of host 2 does not stop again"

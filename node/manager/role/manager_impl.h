@@ -40,7 +40,9 @@ struct manager {
     bool is_demoted;   /* says its assignment */
     struct id served_by;
     mono_ns change_retry_at;
-    mono_ns relief_at; /* when this drained leader transfers the leadership; 0: no successor */
+    /* When this leader, whose node is drained, hands the leadership to another manager; 0: no
+     * handover is planned. */
+    mono_ns relief_at;
 
     struct map routes; /* raft id -> struct id *, learned from messages */
     struct raft_lateness lateness;

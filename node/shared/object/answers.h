@@ -82,7 +82,7 @@ FIELDS_STRUCT(counted_service, COUNTED_SERVICE_FIELDS);
     X(S, 1, LIST, OF(counted_service, INT32_MAX), list, "Items", ALWAYS)
 FIELDS_STRUCT(counted_services, COUNTED_SERVICES_FIELDS);
 
-/* The fields that the client reads from a node's local volume, alone or in GET /volumes. */
+/* The fields that the client reads from GET /volumes/NAME, or from an item of GET /volumes. */
 #define OWN_VOLUME_FIELDS(X, S)                 \
     X(S, 1, STR, ANY, name, "Name", ALWAYS)     \
     X(S, 2, STR, ANY, driver, "Driver", ALWAYS) \

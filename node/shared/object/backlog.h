@@ -6,9 +6,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* A daemon's pending work. A node's assignment (what it should run) has a version, which never
- * exceeds the version that the leader last sent it. So all nodes are up to date when the sum of
- * their `version_held` equals the leader's `versions_sent`. */
+/* A daemon's pending work.
+ *
+ * The leader sends each node numbered versions of its assignment (what the node should run).
+ * `version_held` is the version that this node has, and cannot exceed the last one sent to it. So
+ * all nodes are up to date when the sum of their `version_held` equals the leader's
+ * `versions_sent`. */
 struct backlog {
     bool agent_is_busy;
     uint64_t version_held;

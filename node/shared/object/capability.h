@@ -70,8 +70,9 @@ enum capability {
     CAPABILITY_POINTS,         /* volume_points.h */
 
     /* Since 0.15.0 */
-    CAPABILITY_UNDO,        /* see struct installation */
-    CAPABILITY_COMPOSE,     /* stacks with Compose semantics, and project_files.h */
+    CAPABILITY_UNDO, /* see struct installation */
+    /* Supports stacks with Docker Compose's semantics, and the mounts in project_files.h. */
+    CAPABILITY_COMPOSE,
     CAPABILITY_WRITE_DELAY, /* stores and applies a mirrored volume's `write_delay_s` */
     /* Supports struct point_pin, struct stack_data and the command COPY_POINT. */
     CAPABILITY_PINS,

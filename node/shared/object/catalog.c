@@ -33,10 +33,10 @@ static const char *find_fault(const struct stack_manifest *m)
             return "a volume has an invalid name or snapshot";
     }
     if (m->images_snapshot[0] != '\0' && !is_snapshot_id(m->images_snapshot))
-        return "its images have an invalid snapshot";
+        return "the snapshot ID of the images is invalid";
     if (m->proxy != NULL && m->proxy->task.container == NULL)
-        return "its proxy has no container";
-    return m->taken_at <= 0 ? "it has no time" : NULL;
+        return "the HTTPS proxy has no container spec";
+    return m->taken_at <= 0 ? "the time of the backup is missing" : NULL;
 }
 
 int stack_manifest_read(struct slice bytes, struct stack_manifest *out, struct errmsg *why)

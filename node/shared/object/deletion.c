@@ -111,8 +111,8 @@ static const char *refusal_of_volume(const struct deletion *d)
      * Once it expires it may be deleted, even if no newer copy exists. */
     if (kept_name_of(d->volume).how == KEPT_REMOVED && !need.may_be_last)
         return d->cause == DELETION_EXPIRED ? NULL : "it is needed to undo a removal";
-    /* For an ordinary volume, being unused is enough for a prune. Old data kept under a name such
-     * as NAME.moved-ID is always unused, so deleting it also requires that a newer copy exists. */
+    /* A prune may delete an ordinary volume as soon as it is unused. Old data kept under a name
+     * such as NAME.moved-ID is always unused, so it may be deleted only if a newer copy exists. */
     return need.may_be_last || (needs_newer && !need.is_superseded)
                ? "it may be the last copy of its data"
                : NULL;

@@ -13,16 +13,18 @@
 #define SET_ASIDE_S (UINT64_C(24) * 3600)
 
 /* What a volume of one node is to the cluster. */
-#define VOLUME_NEED_FIELDS(X, S)                                                            \
-    X(S, 1, STR, LEN(1, VOLUME_NAME_LEN_MAX), name, NULL, REQUIRED)                         \
-    X(S, 2, BOOL, ANY, has_service, NULL, OPTIONAL)                                         \
-    X(S, 3, BOOL, ANY, has_standby, NULL, OPTIONAL)                                         \
-    X(S, 4, BOOL, ANY, has_backups, NULL, OPTIONAL)                                         \
-    X(S, 7, BOOL, ANY, has_mirror, NULL, OPTIONAL)                                          \
-    /* For a mirrored volume: the ID of this node's block image. */                         \
-    X(S, 8, ID, ANY, image, NULL, OPTIONAL)                                                 \
-    X(S, 5, BOOL, ANY, may_be_last, NULL, OPTIONAL) /* it moves, or is claimed elsewhere */ \
-    /* This is old data, and a newer copy is in use on the volume's holder. */              \
+#define VOLUME_NEED_FIELDS(X, S)                                                              \
+    X(S, 1, STR, LEN(1, VOLUME_NAME_LEN_MAX), name, NULL, REQUIRED)                           \
+    X(S, 2, BOOL, ANY, has_service, NULL, OPTIONAL)                                           \
+    X(S, 3, BOOL, ANY, has_standby, NULL, OPTIONAL)                                           \
+    X(S, 4, BOOL, ANY, has_backups, NULL, OPTIONAL)                                           \
+    X(S, 7, BOOL, ANY, has_mirror, NULL, OPTIONAL)                                            \
+    /* For a mirrored volume: the ID of this node's block image. */                           \
+    X(S, 8, ID, ANY, image, NULL, OPTIONAL)                                                   \
+    /* This may be the last copy: the volume is being moved, or the managers have recorded */ \
+    /* another node as its holder. */                                                         \
+    X(S, 5, BOOL, ANY, may_be_last, NULL, OPTIONAL)                                           \
+    /* This is old data, and a newer copy is in use on the volume's holder. */                \
     X(S, 6, BOOL, ANY, is_superseded, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_need, VOLUME_NEED_FIELDS);
 
@@ -35,9 +37,9 @@ FIELDS_STRUCT(volume_needs, VOLUME_NEEDS_FIELDS);
 typedef void (*volume_needs_found)(void *owner, const struct volume_needs *needs);
 
 enum deletion_cause {
-    DELETION_UNWANTED, /* no command mentions the data */
+    DELETION_UNWANTED, /* the managers' commands to this node do not mention the data */
     DELETION_NAMED,    /* by a user */
-    DELETION_PRUNED,   /* a user has asked for all unused volumes */
+    DELETION_PRUNED,   /* a user has asked to remove all unused volumes */
     /* Old data has been kept for the full SET_ASIDE_S. */
     DELETION_EXPIRED,
     DELETION_COMMANDED, /* the managers have a copy discarded or overwritten */

@@ -145,8 +145,8 @@ static int name_mount(const struct naming *n, struct mount *m)
                           : choose_name(n, m->target, &m->source);
 }
 
-/* Mounts a named volume at `path`. While the service has `survive: false`, the volume is marked
- * as a cache: otherwise, having no mirror, it would keep the service from starting on another
+/* Mounts a named volume at `path`. If the service has `survive: false`, a new volume is labelled as
+ * a cache. Such a volume has no mirror, so without the label it would tie the service to one
  * node. */
 static int add_mount(const struct naming *n, const char *path)
 {

@@ -1,15 +1,16 @@
 /* node/shared/object/image_volumes.h - Gives stable names to the volumes that would otherwise be
  * recreated for each task. Pure.
  *
- * These are a spec's anonymous volumes and the volumes that only its image declares. Compose
- * preserves them, so in a stack with Compose semantics each becomes a named volume, such as
- * "shop_db-data_volume", one per replica. The client names them in a deploy; the managers do so
- * when the image is set in any other way.
+ * These are a spec's anonymous volumes, and the image's VOLUME paths at which the spec mounts
+ * nothing. Docker Compose keeps such volumes when it replaces a container. So in a stack with
+ * Compose semantics each becomes a named volume, such as "shop_db-data_volume", one per replica. In
+ * a deploy, the client chooses the names. When the image is set in any other way, the managers
+ * choose them.
  *
  * Invariants:
- *   - A volume that the service already mounts at one of these paths stays, whatever its name.
- *   - Only a mount at exactly a declared path covers that path, because a node also creates a
- *     volume for a declared path below another mount.
+ *   - If the service already mounts a volume at one of these paths, it keeps that volume.
+ *   - A VOLUME path gets a named volume even if a parent directory is mounted, because the node
+ *     would still create an anonymous volume at that path.
  *   - No mount is removed. */
 #ifndef NODE_SHARED_OBJECT_IMAGE_VOLUMES_H
 #define NODE_SHARED_OBJECT_IMAGE_VOLUMES_H
@@ -17,7 +18,9 @@
 #include "node/shared/object/service.h"
 #include "node/shared/object/sidecar.h"
 
-#define PATH_WORDS_MAX 25 /* short, because a volume's name also contains the stack's name */
+/* The buffer size for path_words(). It is small because the result becomes part of a volume's name,
+ * together with the stack's name. */
+#define PATH_WORDS_MAX 25
 
 /* The template appended to a volume's name once its service has several replicas. It expands to
  * "-SLOT", but to nothing in slot 1, so that the first replica keeps its existing volume. */

@@ -225,12 +225,13 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
     X(LABEL_REBALANCE_DELAY, LABEL_ON_CLUSTER, "2m", "rebalance-delay", "TIME", \
       "time that a node must be ready before tasks move to it", LABEL_IS_DELAY) \
     X(LABEL_MIRROR_REBALANCE_WINDOW, LABEL_ON_CLUSTER, "", "rebalance-window", "CRON", \
-      "times at which volumes may swap with their mirrors to even out the load, such as \"* 3 * * sun\"", \
+      "times at which volumes may move to their mirrors' nodes " \
+      "to even out the load, such as \"* 3 * * sun\"", \
       LABEL_IS_TEXT("five fields as in crontab(5), in UTC")) \
     X(LABEL_MIRROR_REPLACE_DELAY, LABEL_ON_CLUSTER, "10m", "mirror-replace-delay", "TIME", \
       "time that a volume's mirror may be down or unfit before another node gets it", LABEL_IS_DELAY) \
     X(LABEL_WAY_IN, LABEL_ON_CLUSTER, "none", "way-in", "KIND", \
-      "your own means to lead clients past a lost node, which `shoal survival` then counts on", \
+      "tells `shoal survival` how you redirect clients to another node when one is lost", \
       LABEL_IS_CHOICE("none, balancer, tunnel or dns", "none", "balancer", "tunnel", "dns")) \
     \
     X(LABEL_ZONE, LABEL_ON_NODE, "", "", "", \
@@ -287,7 +288,7 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
       "the service is to survive the loss of any machine: Shoal mirrors its volumes, and chooses their sizes", \
       LABEL_IS_FLAG, LABEL_NEEDS(ONLINE_MIRRORS)) \
     X(LABEL_STACK_READING, LABEL_ON_SERVICE, "", "", "", \
-      "`stack deploy` has read the stack's files as Docker Compose does, and keeps doing so", \
+      "`stack deploy` interprets this stack's files by Docker Compose's rules, not Swarm's", \
       LABEL_IS_CHOICE("compose", "compose"), LABEL_NEEDS(COMPOSE), .is_written_by_shoal = true) \
     X(LABEL_PORTS_CLOSED, LABEL_ON_SERVICE, "false", "", "", \
       "keep the ports in ingress mode closed until the first change of the service, as `stack import` does", LABEL_IS_FLAG) \
@@ -339,7 +340,8 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
       "time after which a trial restore has failed", \
       LABEL_IS_DELAY, LABEL_NEEDS(PROTECTION)) \
     X(LABEL_BACKUP_STACK, LABEL_ON_SERVICE, "", "", "", \
-      "the other labels for backups come from the top of the stack's file, and apply to the stack as a whole", \
+      "the service's backup labels come from the top-level `x-shoal` key, " \
+      "and apply to the whole stack", \
       LABEL_IS_CHOICE("true", "true"), .is_written_by_shoal = true, \
       LABEL_NEEDS(PROTECTION) | UINT64_C(1) << CAPABILITY_STACK_BACKUPS) \
     X(LABEL_STANDBY_EVERY, LABEL_ON_SERVICE, "", "standby-every", "TIME", \
@@ -352,11 +354,12 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
       "how far back in time its mirrored volumes can go; 24h for a service that is to survive", \
       LABEL_IS_TIME("a time from 0s to 720h", 0, 720 * 3600e9), LABEL_NEEDS_POINTS) \
     X(LABEL_VOLUME_REWIND_SPACE, LABEL_ON_SERVICE, "", "volume-rewind-space", "SIZE", \
-      "disk space for the past of each copy of those volumes; without it, a share of the free disk", \
+      "disk space for rewind points, per copy of a mirrored volume; " \
+      "by default a share of the free space", \
       LABEL_IS_MIRROR, LABEL_NEEDS_POINTS) \
     X(LABEL_VOLUME_WRITE_DELAY, LABEL_ON_SERVICE, "", "volume-write-delay", "TIME", \
-      "time within which unsynced writes to its mirrored volumes reach the disks, instead of 1s; " \
-      "a longer one spares SD cards, and a failover may lose that much", \
+      "how long unsynced writes to mirrored volumes may stay in memory, by default 1s; " \
+      "a longer delay reduces wear on SD cards, but a failover may lose those writes", \
       LABEL_IS_TIME("a time from 1s to 1m", 1e9, 60e9), \
       LABEL_NEEDS(PROTECTION) | UINT64_C(1) << CAPABILITY_WRITE_DELAY) \
     \

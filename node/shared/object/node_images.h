@@ -32,12 +32,13 @@ NODISCARD int image_keys_add(struct u64_list *keys, uint64_t key);
 
 /* --- What a node reports */
 
-#define NODE_IMAGE_FIELDS(X, S)                                                        \
-    X(S, 1, LIST_U64, COUNT(NODE_IMAGE_KEYS_MAX), keys, NULL, OPTIONAL)                \
-    X(S, 2, U64, ANY, size, NULL, OPTIONAL) /* on the disk */                          \
-    /* The image has no architecture, so any node can store it. */                     \
-    X(S, 3, BOOL, ANY, is_portable, NULL, OPTIONAL)                                    \
-    /* For a built image: its base images that were not pulled, as NAME:TAG@DIGEST. */ \
+#define NODE_IMAGE_FIELDS(X, S)                                                                  \
+    X(S, 1, LIST_U64, COUNT(NODE_IMAGE_KEYS_MAX), keys, NULL, OPTIONAL)                          \
+    X(S, 2, U64, ANY, size, NULL, OPTIONAL) /* on the disk */                                    \
+    /* The image has no architecture, so any node can store it. */                               \
+    X(S, 3, BOOL, ANY, is_portable, NULL, OPTIONAL)                                              \
+    /* For an image that was built: its base (FROM) images that did not come from a registry, */ \
+    /* each as NAME:TAG@DIGEST. */                                                               \
     X(S, 4, LIST_STR, COUNT_LEN(NODE_IMAGE_BASES_MAX, KEPT_IMAGE_LEN_MAX), bases, NULL, OPTIONAL)
 FIELDS_STRUCT(node_image, NODE_IMAGE_FIELDS);
 
@@ -75,12 +76,12 @@ const struct image_failure *image_failure_find(const struct node_images *all, ui
 
 /* --- What the leader decides */
 
-#define KEPT_IMAGE_FIELDS(X, S)                                                             \
-    X(S, 1, STR, LEN(1, KEPT_IMAGE_LEN_MAX), reference, NULL, REQUIRED)                     \
-    /* The node must also give the image the tag in `reference`, unless that tag already */ \
-    /* exists there. This preserves the tags of a drained node. */                          \
-    X(S, 2, BOOL, ANY, takes_tag, NULL, OPTIONAL)                                           \
-    /* For a base image: the key of the image that was built from it. */                    \
+#define KEPT_IMAGE_FIELDS(X, S)                                                                  \
+    X(S, 1, STR, LEN(1, KEPT_IMAGE_LEN_MAX), reference, NULL, REQUIRED)                          \
+    /* The node must also tag the image as in `reference`, unless it already has that tag. In */ \
+    /* this way, a tag that exists only on a drained node is not lost. */                        \
+    X(S, 2, BOOL, ANY, takes_tag, NULL, OPTIONAL)                                                \
+    /* For a base image: the key of the image that was built from it. */                         \
     X(S, 3, U64, ANY, base_of, NULL, OPTIONAL)
 FIELDS_STRUCT(kept_image, KEPT_IMAGE_FIELDS);
 

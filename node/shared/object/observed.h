@@ -1,6 +1,6 @@
-/* node/shared/object/observed.h - These types record what a node has found out about its
- * surroundings, so that the managers can tell whether it could take over from a lost node.
- * Anything that a node does not list counts as unknown. */
+/* node/shared/object/observed.h - These types record which managers, host paths, devices and file
+ * servers a node can reach. The managers use them to tell whether the node could take over from a
+ * lost node. Anything that a node does not list counts as unknown. */
 #ifndef NODE_SHARED_OBJECT_OBSERVED_H
 #define NODE_SHARED_OBJECT_OBSERVED_H
 

@@ -237,7 +237,7 @@ static int describe_verified(struct operation *op, const struct volume *v)
             v->name, (double)m->repaired / 1e3, (double)m->mended / 1e3,
             m->points.damaged == 0
                 ? ""
-                : "; damaged points were replaced by those that the other copy has");
+                : "; damaged points were replaced with intact ones from the other copy");
     return operation_say(op, OUTCOME_DONE, "both copies of volume %s are intact", v->name);
 }
 
@@ -295,8 +295,8 @@ static int describe_fsck(struct operation *op, const struct volume *v)
             str_is_empty(m->of_holder.error))
             return operation_say(
                 op, OUTCOME_FAILED,
-                "volume %s: its file system has errors whose repair may drop files; "
-                "accept that with `shoal volume fsck --force %s`",
+                "volume %s: its file system has errors, and repairing them may delete files; to "
+                "repair them anyway, run `shoal volume fsck --force %s`",
                 v->name, v->name);
         return operation_say(
             op, OUTCOME_FAILED, "volume %s: %s", v->name,
@@ -322,8 +322,8 @@ static int describe_rewind(struct operation *op, const struct volume *v)
     if (!str_is_empty(r->error))
         return operation_say(op, OUTCOME_FAILED, "%s: %s",
                              r->has_no_undo && r->origin != 0 && r->size > 1
-                                 ? "not all volumes have gone back"
-                                 : "the data stays as it was",
+                                 ? "not all volumes were rewound"
+                                 : "the data was not changed",
                              r->error);
     time_format(r->target, time);
     return operation_say(op, OUTCOME_DONE, "volume %s has the data of %s", v->name, time);
@@ -426,9 +426,9 @@ static int describe_restore(struct operation *op, const struct volume *v)
     if (!str_is_empty(v->backup.restored_as.name))
         return describe_copy(op, v);
     time_format(v->backup.restored_from, time);
-    if (add_detail(op, "any data that it had is set aside as volume %s.diverged-*", v->name) < 0)
+    if (add_detail(op, "any previous data is set aside as volume %s.diverged-*", v->name) < 0)
         return -ENOMEM;
-    if (add_detail(op, "%s`shoal volume adopt %.200s.diverged-%.8s` goes back to it",
+    if (add_detail(op, "%s`shoal volume adopt %.200s.diverged-%.8s` brings that data back",
                    id_is_none(&v->backup.expiring) ? "" : "it is removed after a day; until then ",
                    v->name, job->text) < 0)
         return -ENOMEM;

@@ -1,9 +1,9 @@
 /* node/shared/object/point_marks.h - Maintains a volume's marks. A mark records why a rewind point
  * was taken, such as for a deploy. Pure.
  *
- * A mark is timed by the managers' clock, but its point by the clock of the volume's holder. So
- * when a request names exactly the time of a mark, that time is translated to the holder's
- * clock. */
+ * A mark's time comes from the managers' clock, while the point's time comes from the clock of the
+ * volume's holder. The clocks may differ. So when a user asks for exactly the time of a mark, that
+ * time is translated to the holder's clock to find the point. */
 #ifndef NODE_SHARED_OBJECT_POINT_MARKS_H
 #define NODE_SHARED_OBJECT_POINT_MARKS_H
 
@@ -37,8 +37,9 @@ bool marks_are_awaited(const struct volume_points *p);
 
 void marks_follow_holder(struct volume_points *p, const struct points_status *s, wall_ns now);
 
-/* Stops waiting for the holder: sets the awaited marks to MARK_MISSED and cancels the request. The
- * deploy or restore now proceeds, so a later point would not show the data from before it. */
+/* Stops waiting for the holder to confirm a point: sets the awaited marks to MARK_MISSED and
+ * cancels the request. A point taken later would be misleading, because the waiting deploy or
+ * restore now proceeds and may change the data. */
 void marks_give_up(struct volume_points *p);
 
 #endif /* NODE_SHARED_OBJECT_POINT_MARKS_H */

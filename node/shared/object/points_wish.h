@@ -24,8 +24,8 @@ struct points_wish points_wish_merge(struct points_wish a, struct points_wish b)
 /* Returns for how many nanoseconds points are kept; 0: the volume keeps none. */
 int64_t points_wish_keep(struct points_wish w);
 
-/* Returns the disk space, in bytes, allowed for rewind points on each copy of a volume. If no label
- * sets the limit, the points may exceed it while the disk has room. */
+/* Returns the disk space, in bytes, allowed for rewind points on each copy of a volume. Unless a
+ * label sets it, this is a soft limit, which the points may exceed while the disk has room. */
 uint64_t points_wish_space(struct points_wish w, uint64_t volume_size);
 
 /* Whether rewind points are predicted to run out of space before they cover the period that the

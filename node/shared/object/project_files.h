@@ -1,9 +1,10 @@
 /* node/shared/object/project_files.h - Describes the files and folders of a Compose project that a
- * container mounts. Pure.
+ * container mounts, such as "./data". Pure.
  *
- * The client packs each path into an image. Like any built image, it is distributed to the nodes
- * and kept for rollbacks. A container label lists the paths as JSON. The next deploy reads that
- * label to find out how each path was handled. */
+ * The client packs each such file or folder into an image. That image is distributed to the nodes
+ * and kept for rollbacks, like any built image. A container label lists the paths as JSON. The next
+ * deploy reads the label to find out whether each path was mounted read-only or copied into a
+ * volume. */
 #ifndef NODE_SHARED_OBJECT_PROJECT_FILES_H
 #define NODE_SHARED_OBJECT_PROJECT_FILES_H
 
@@ -27,17 +28,17 @@
     E(FILES_SETTINGS, 2, "settings")
 FIELDS_ENUM(project_file_use, PROJECT_FILE_USE_LIST);
 
-#define PROJECT_FILE_FIELDS(X, S)                                                      \
-    X(S, 1, STR, LEN(1, OBJECT_TEXT_LEN_MAX), target, "Target", REQUIRED)              \
-    /* The path within the project, such as "./data". */                               \
-    X(S, 2, STR, LEN(1, OBJECT_TEXT_LEN_MAX), path, "Path", REQUIRED)                  \
-    X(S, 3, ENUM, project_file_use, use, "Use", ALWAYS)                                \
-    X(S, 4, STR, LEN(OBJECT_TEXT_LEN_MAX), image, "Image", OPTIONAL)                   \
-    /* For a single file: its name in the volume. "": the path is the whole volume. */ \
-    X(S, 5, STR, LEN(255), name, "Name", OPTIONAL)                                     \
-    /* The size of the volume's initial contents. */                                   \
-    X(S, 6, U64, ANY, bytes, "Bytes", OPTIONAL)                                        \
-    /* The image has at least one file whose name does not begin with a dot. */        \
+#define PROJECT_FILE_FIELDS(X, S)                                                       \
+    X(S, 1, STR, LEN(1, OBJECT_TEXT_LEN_MAX), target, "Target", REQUIRED)               \
+    /* The path within the project, such as "./data". */                                \
+    X(S, 2, STR, LEN(1, OBJECT_TEXT_LEN_MAX), path, "Path", REQUIRED)                   \
+    X(S, 3, ENUM, project_file_use, use, "Use", ALWAYS)                                 \
+    X(S, 4, STR, LEN(OBJECT_TEXT_LEN_MAX), image, "Image", OPTIONAL)                    \
+    /* If `path` is a single file: its name in the volume. "" if `path` is a folder. */ \
+    X(S, 5, STR, LEN(255), name, "Name", OPTIONAL)                                      \
+    /* The size of the volume's initial contents. */                                    \
+    X(S, 6, U64, ANY, bytes, "Bytes", OPTIONAL)                                         \
+    /* The image has at least one file whose name does not begin with a dot. */         \
     X(S, 7, BOOL, ANY, has_files, "HasFiles", OPTIONAL)
 FIELDS_STRUCT(project_file, PROJECT_FILE_FIELDS);
 

@@ -1,7 +1,9 @@
-/* node/shared/object/slot_name.h - Gives each slot of a service a host name that outlives its tasks. Pure.
+/* node/shared/object/slot_name.h - Gives each replica (slot) of a service a host name that stays
+ * the same when its task is replaced. Pure.
  *
- * Programs such as RabbitMQ keep their data under the host name. The name is the one that Compose gives the
- * container, such as "shop-web-1", in the characters that DNS and Erlang accept. */
+ * Programs such as RabbitMQ need this, because they store their data under the host name. The host
+ * name is the container name that Compose would use, such as "shop-web-1", restricted to the
+ * characters that DNS and Erlang accept. */
 #ifndef NODE_SHARED_OBJECT_SLOT_NAME_H
 #define NODE_SHARED_OBJECT_SLOT_NAME_H
 

@@ -48,8 +48,9 @@ static void name_server(const char *words, const char *device, const char *port,
                    port, (int)MIN(strcspn(host, ends), 255), host);
 }
 
-/* Sets *out to a source of that kind and path. A path that nodes cannot check gets SOURCE_IS_OTHER
- * instead, for example a template, which may differ from task to task. */
+/* Sets *out to a source with the given kind and path. If nodes cannot check whether the path
+ * exists, the kind becomes SOURCE_IS_OTHER. An example is a path with a template, which may expand
+ * differently for each task. */
 static void name_path(enum source_kind kind, const char *path, struct source *out)
 {
     const bool is_plain =

@@ -40,15 +40,15 @@ FIELDS_ENUM(stack_part_kind, STACK_PART_KIND_LIST);
     X(S, 2, STR, LEN(1, 255), name, "Name", REQUIRED)
 FIELDS_STRUCT(stack_part, STACK_PART_FIELDS);
 
-#define STACK_SERVICE_FIELDS(X, S)                                                    \
-    X(S, 1, STR, LEN(1, OBJECT_NAME_LEN_MAX), name, "Name", REQUIRED)                 \
-    /* The desired spec. If absent, the service is left unchanged. */                 \
-    X(S, 2, OPT, service_spec, spec, "Spec", OPTIONAL)                                \
-    X(S, 3, LIST_STR, COUNT(STACK_SERVICES_MAX), after, "After", OPTIONAL)            \
-    /* The services in `after` that only have to be running, not healthy. */          \
-    X(S, 4, LIST_STR, COUNT(STACK_SERVICES_MAX), after_start, "AfterStart", OPTIONAL) \
-    /* The service revision that has this spec, and its creation time; 0: unknown. */ \
-    X(S, 60, U64, ANY, revision, NULL, OPTIONAL)                                      \
+#define STACK_SERVICE_FIELDS(X, S)                                                           \
+    X(S, 1, STR, LEN(1, OBJECT_NAME_LEN_MAX), name, "Name", REQUIRED)                        \
+    /* The desired spec. If absent, the service is left unchanged. */                        \
+    X(S, 2, OPT, service_spec, spec, "Spec", OPTIONAL)                                       \
+    X(S, 3, LIST_STR, COUNT(STACK_SERVICES_MAX), after, "After", OPTIONAL)                   \
+    /* The services in `after` that only have to be running, not healthy. */                 \
+    X(S, 4, LIST_STR, COUNT(STACK_SERVICES_MAX), after_start, "AfterStart", OPTIONAL)        \
+    /* The number and creation time of the service's revision with this spec; 0: unknown. */ \
+    X(S, 60, U64, ANY, revision, NULL, OPTIONAL)                                             \
     X(S, 61, TIME, ANY, since, NULL, OPTIONAL)
 FIELDS_STRUCT(stack_service, STACK_SERVICE_FIELDS);
 
@@ -124,19 +124,19 @@ FIELDS_ENUM(data_phase, DATA_PHASE_LIST);
 
 /* The state of a deploy's work on volume data. A rollback rewinds the volumes to `points`, a clone
  * copies the volumes as of `points`, and a restore downloads the volumes in `fetch`. */
-#define STACK_DATA_FIELDS(X, S)                                                                 \
-    /* Identifies this work: it is used as point_pin.owner and as volume_rewind.id. */          \
-    X(S, 1, ID, ANY, id, NULL, OPTIONAL)                                                        \
-    X(S, 2, ENUM, data_phase, phase, "Phase", OPTIONAL)                                         \
-    X(S, 3, LIST, OF(rewind_target, REWIND_VOLUMES_MAX), points, "Volumes", OPTIONAL)           \
-    X(S, 4, TIME, ANY, blocked_since, NULL, OPTIONAL) /* 0: not blocked */                      \
-    X(S, 5, BOOL, ANY, is_cancelled, NULL, OPTIONAL)                                            \
-    /* If the rollback of the data fails, the stack can return to its `good` revision, */       \
-    /* because that was its state before this deploy. */                                        \
-    X(S, 6, BOOL, ANY, can_undo, NULL, OPTIONAL)                                                \
-    /* The volumes were rewound before every service had been rolled back to its older spec. */ \
-    X(S, 7, BOOL, ANY, was_early, NULL, OPTIONAL)                                               \
-    X(S, 9, STRUCT, stack_fetch, fetch, "Fetch", OPTIONAL)                                      \
+#define STACK_DATA_FIELDS(X, S)                                                                   \
+    /* Identifies this work: it is used as point_pin.owner and as volume_rewind.id. */            \
+    X(S, 1, ID, ANY, id, NULL, OPTIONAL)                                                          \
+    X(S, 2, ENUM, data_phase, phase, "Phase", OPTIONAL)                                           \
+    X(S, 3, LIST, OF(rewind_target, REWIND_VOLUMES_MAX), points, "Volumes", OPTIONAL)             \
+    X(S, 4, TIME, ANY, blocked_since, NULL, OPTIONAL) /* 0: not blocked */                        \
+    X(S, 5, BOOL, ANY, is_cancelled, NULL, OPTIONAL)                                              \
+    /* This rollback can be undone if its rewind of the volumes fails. Set only if the stack's */ \
+    /* last successful revision was fully deployed when the rollback began. */                    \
+    X(S, 6, BOOL, ANY, can_undo, NULL, OPTIONAL)                                                  \
+    /* The volumes were rewound before every service had been rolled back to its older spec. */   \
+    X(S, 7, BOOL, ANY, was_early, NULL, OPTIONAL)                                                 \
+    X(S, 9, STRUCT, stack_fetch, fetch, "Fetch", OPTIONAL)                                        \
     X(S, 8, BOOL, ANY, has_egress, NULL, OPTIONAL) /* if set, a clone may reach outside hosts */
 FIELDS_STRUCT(stack_data, STACK_DATA_FIELDS);
 
@@ -170,29 +170,29 @@ FIELDS_ENUM(stack_cause, STACK_CAUSE_LIST);
     E(STACK_UNPROTECTED, 2, "unprotected")
 FIELDS_ENUM(stack_protection, STACK_PROTECTION_LIST);
 
-#define STACK_REVISION_FIELDS(X, S)                                                              \
-    X(S, 1, U64, ANY, number, "Revision", ALWAYS)                                                \
-    X(S, 2, TIME, ANY, made_at, "CreatedAt", ALWAYS)                                             \
-    X(S, 3, TIME, ANY, ended_at, "EndedAt", OPTIONAL)                                            \
-    X(S, 4, STR, LEN(REVISION_AUTHOR_LEN_MAX), author, "Author", OPTIONAL)                       \
-    X(S, 5, ENUM, stack_cause, cause, "Cause", ALWAYS)                                           \
-    X(S, 6, U64, ANY, source, "RollbackTo", OPTIONAL)                                            \
-    X(S, 7, ENUM, outcome_state, state, "State", ALWAYS)                                         \
-    X(S, 8, STR, LEN(STACK_REASON_LEN_MAX), reason, "Reason", OPTIONAL)                          \
-    /* The ID of a stack_content: the desired state during the deploy, the result afterwards. */ \
-    X(S, 9, ID, ANY, content, NULL, OPTIONAL)                                                    \
-    X(S, 10, STR, LEN(64), token, NULL, OPTIONAL)                                                \
-    /* The time of the rewind point taken of the stack's volumes before any service was */       \
-    /* updated. */                                                                               \
-    X(S, 12, TIME, ANY, point_at, "PointAt", OPTIONAL)                                           \
-    /* The revision brings back the volumes' data as of this time. */                            \
-    X(S, 60, TIME, ANY, data_at, "DataAt", OPTIONAL)                                             \
-    X(S, 61, STR, LEN(OBJECT_NAME_LEN_MAX), clone_of, "CloneOf", OPTIONAL)                       \
-    /* For a restore: the stack whose backup is restored. */                                     \
-    X(S, 62, STR, LEN(OBJECT_NAME_LEN_MAX), backup_of, "BackupOf", OPTIONAL)                     \
-    X(S, 63, BOOL, ANY, is_trial, "Trial", OPTIONAL)                                             \
-    /* The volumes for which no rewind point was confirmed during this deploy. */                \
-    X(S, 70, LIST_STR, COUNT(STACK_SERVICES_MAX), without_point, "WithoutPoint", OPTIONAL)       \
+#define STACK_REVISION_FIELDS(X, S)                                                               \
+    X(S, 1, U64, ANY, number, "Revision", ALWAYS)                                                 \
+    X(S, 2, TIME, ANY, made_at, "CreatedAt", ALWAYS)                                              \
+    X(S, 3, TIME, ANY, ended_at, "EndedAt", OPTIONAL)                                             \
+    X(S, 4, STR, LEN(REVISION_AUTHOR_LEN_MAX), author, "Author", OPTIONAL)                        \
+    X(S, 5, ENUM, stack_cause, cause, "Cause", ALWAYS)                                            \
+    X(S, 6, U64, ANY, source, "RollbackTo", OPTIONAL)                                             \
+    X(S, 7, ENUM, outcome_state, state, "State", ALWAYS)                                          \
+    X(S, 8, STR, LEN(STACK_REASON_LEN_MAX), reason, "Reason", OPTIONAL)                           \
+    /* The ID of a stack_content. During the deploy it holds the desired specs, and afterwards */ \
+    /* the specs that resulted. */                                                                \
+    X(S, 9, ID, ANY, content, NULL, OPTIONAL)                                                     \
+    X(S, 10, STR, LEN(64), token, NULL, OPTIONAL)                                                 \
+    /* When the stack's volumes saved a rewind point, before any service was updated. */          \
+    X(S, 12, TIME, ANY, point_at, "PointAt", OPTIONAL)                                            \
+    /* If this deploy rewinds, clones or restores volumes: the time that their data is from. */   \
+    X(S, 60, TIME, ANY, data_at, "DataAt", OPTIONAL)                                              \
+    X(S, 61, STR, LEN(OBJECT_NAME_LEN_MAX), clone_of, "CloneOf", OPTIONAL)                        \
+    /* For a restore: the stack whose backup is restored. */                                      \
+    X(S, 62, STR, LEN(OBJECT_NAME_LEN_MAX), backup_of, "BackupOf", OPTIONAL)                      \
+    X(S, 63, BOOL, ANY, is_trial, "Trial", OPTIONAL)                                              \
+    /* The volumes for which no rewind point was confirmed during this deploy. */                 \
+    X(S, 70, LIST_STR, COUNT(STACK_SERVICES_MAX), without_point, "WithoutPoint", OPTIONAL)        \
     X(S, 11, ENUM, stack_protection, protection, "Protection", OPTIONAL)
 FIELDS_STRUCT(stack_revision, STACK_REVISION_FIELDS);
 

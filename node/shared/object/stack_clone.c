@@ -134,7 +134,8 @@ static void confine(struct cloning *k, struct task_container *c)
             continue;
         }
         errmsg_set(&text, 0,
-                   "the clone of %s does not get %s, through which it could act on the host",
+                   "the clone of %s does not get %s mounted, because that mount could let the "
+                   "clone affect the host",
                    k->service, m.source);
         warn(k, &text);
         fields_deinit(&mount_type, &m);
@@ -324,7 +325,7 @@ int stack_clone_content(const struct stack_clone *c, const struct stack_content 
         const struct stack_service *s = &original->services.items[i];
         struct errmsg text;
 
-        errmsg_set(&text, 0, "the job %s is left out", s->name);
+        errmsg_set(&text, 0, "the job %s is left out of the clone", s->name);
         if (is_left_out(c, s->spec))
             warn(&k, &text);
         else

@@ -10,17 +10,18 @@ struct stack_clone {
     bool keeps_egress, keeps_schedules;
 };
 
-/* The clone's name for a service, network or volume. The buffer exceeds their length limits, so
- * a truncated name is never valid. */
+/* The name that a service, network or volume gets in the clone. The buffer is longer than any valid
+ * name, so a name that was truncated to fit is still rejected as too long. */
 struct clone_name {
     char text[OBJECT_TEXT_LEN_MAX + 2];
 };
 struct clone_name stack_clone_name(const struct stack_clone *c, const char *name);
 
-/* Builds the clone's content. `out->parts` lists only the networks that the clone needs, because
- * it shares the original's secrets and configs. `warnings` gets a sentence for each omission.
- * The caller owns *out, also after an error.
- *   ERR_INVALID: a service has invalid sidecars; -ENOMEM */
+/* Builds the specs of the clone's services. `out->parts` lists only the networks that the clone
+ * needs, because the clone shares the original's secrets and configs. `warnings` gets sentences
+ * about the jobs, mounts and privileges that the clone does not get. The caller owns *out, also
+ * after an error.
+ * ERR_INVALID: a service has invalid sidecars; -ENOMEM */
 NODISCARD int stack_clone_content(const struct stack_clone *c, const struct stack_content *original,
                                   struct stack_content *out, struct str_list *warnings,
                                   struct errmsg *why);

@@ -29,11 +29,11 @@ FIELDS_ENUM(protection_origin, PROTECTION_ORIGIN_LIST);
 
 /* Tracks the test of whether changed backup keys (password and credentials) open the repository.
  * `accepted` and `wanted` are values of backup_keys_hash(). */
-#define KEYS_TEST_FIELDS(X, S)                                              \
-    X(S, 1, U64, ANY, accepted, NULL, OPTIONAL)                             \
-    /* The keys to test; 0: the labels still refer to the accepted keys. */ \
-    X(S, 2, U64, ANY, wanted, NULL, OPTIONAL)                               \
-    X(S, 3, TIME, ANY, failed_at, NULL, OPTIONAL)                           \
+#define KEYS_TEST_FIELDS(X, S)                                        \
+    X(S, 1, U64, ANY, accepted, NULL, OPTIONAL)                       \
+    /* The hash of the keys to test; 0: the keys have not changed. */ \
+    X(S, 2, U64, ANY, wanted, NULL, OPTIONAL)                         \
+    X(S, 3, TIME, ANY, failed_at, NULL, OPTIONAL)                     \
     X(S, 4, STR, LEN(BACKUP_ERROR_MAX), error, NULL, OPTIONAL)
 FIELDS_STRUCT(keys_test, KEYS_TEST_FIELDS);
 
@@ -100,11 +100,12 @@ FIELDS_STRUCT(node_volume, NODE_VOLUME_FIELDS);
     X(S, 2, STR, LEN(COPY_ERROR_MAX), error, NULL, OPTIONAL)
 FIELDS_STRUCT(pending_copy, PENDING_COPY_FIELDS);
 
-#define NODE_VOLUMES_FIELDS(X, S)                                                          \
-    X(S, 1, LIST, OF(node_volume, NODE_VOLUMES_MAX), list, NULL, OPTIONAL) /* by name */   \
-    X(S, 2, BOOL, ANY, is_complete, NULL, OPTIONAL) /* what the list lacks is not there */ \
-    X(S, 4, LIST, OF(pending_copy, COPY_COMMANDS_MAX), pending, NULL, OPTIONAL)            \
-    /* Set by the managers: the list dates from before an outage or a restore. */          \
+#define NODE_VOLUMES_FIELDS(X, S)                                                             \
+    X(S, 1, LIST, OF(node_volume, NODE_VOLUMES_MAX), list, NULL, OPTIONAL) /* by name */      \
+    X(S, 2, BOOL, ANY, is_complete, NULL, OPTIONAL) /* what the list lacks is not there */    \
+    X(S, 4, LIST, OF(pending_copy, COPY_COMMANDS_MAX), pending, NULL, OPTIONAL)               \
+    /* Set by the managers if the list may be outdated, because the node sent it before an */ \
+    /* outage or a restore. */                                                                \
     X(S, 3, BOOL, ANY, is_stale, NULL, OPTIONAL)
 FIELDS_STRUCT(node_volumes, NODE_VOLUMES_FIELDS);
 

@@ -64,16 +64,17 @@ FIELDS_ENUM(barrier, BARRIER_LIST);
 
 /* Links one volume's job to the backup or restore of a whole stack. Needs
  * CAPABILITY_STACK_BACKUPS. */
-#define BACKUP_PART_FIELDS(X, S)                                                      \
-    /* The ID of the stack's backup or restore; none: the job is independent. */      \
-    X(S, 1, ID, ANY, of, NULL, OPTIONAL)                                              \
-    /* The last barrier passed. Changing only this field does not restart the job. */ \
-    X(S, 2, ENUM, barrier, passed, NULL, OPTIONAL)                                    \
-    /* For a fetch: the volume's name in the repository. */                           \
-    X(S, 3, STR, LEN(253), source, NULL, OPTIONAL)                                    \
-    /* For a fetch: the time of the backup. */                                        \
-    X(S, 4, TIME, ANY, taken_at, NULL, OPTIONAL)                                      \
-    /* For a fetch: the stack that receives the volume. */                            \
+#define BACKUP_PART_FIELDS(X, S)                                                                \
+    /* The ID of the stack's backup or restore; none: the job is independent. */                \
+    X(S, 1, ID, ANY, of, NULL, OPTIONAL)                                                        \
+    /* The last barrier that all nodes have reached, so that this node may continue past it. */ \
+    /* Changing only this field does not restart the job. */                                    \
+    X(S, 2, ENUM, barrier, passed, NULL, OPTIONAL)                                              \
+    /* For a fetch: the volume's name in the repository. */                                     \
+    X(S, 3, STR, LEN(253), source, NULL, OPTIONAL)                                              \
+    /* For a fetch: the time of the backup. */                                                  \
+    X(S, 4, TIME, ANY, taken_at, NULL, OPTIONAL)                                                \
+    /* For a fetch: the stack that receives the volume. */                                      \
     X(S, 5, STR, LEN(OBJECT_NAME_LEN_MAX), stack, NULL, OPTIONAL)
 FIELDS_STRUCT(backup_part, BACKUP_PART_FIELDS);
 

@@ -153,25 +153,26 @@ FIELDS_STRUCT(volume_clone, VOLUME_CLONE_FIELDS);
 /* A node has at most one command for each copy. It deletes a complete copy only after one that `discards`.
  * Versions before 0.6 skip that tag, so it comes with an action that harms nothing and is reported: to
  * receive from no peer. */
-#define COPY_COMMAND_FIELDS(X, S)                                                            \
-    X(S, 1, ID, ANY, copy_id, NULL, REQUIRED)                                                \
-    X(S, 2, STR, LEN(1, 253), volume, NULL, REQUIRED)                                        \
-    X(S, 3, ENUM, copy_action, action, NULL, OPTIONAL)                                       \
-    X(S, 4, U64, ANY, step, NULL, OPTIONAL)                                                  \
-    X(S, 5, ID, ANY, peer, NULL, OPTIONAL)                                                   \
-    X(S, 6, DURATION, RANGE(0, INT64_MAX), max_pause, NULL, OPTIONAL) /* of frozen tasks */  \
-    X(S, 7, BOOL, ANY, discards, NULL, OPTIONAL)                                             \
-    X(S, 8, STRUCT, volume_set, set, NULL, OPTIONAL)                                         \
-    X(S, 12, STR, LEN(253), source, NULL, OPTIONAL) /* a volume to install as the copy */    \
-    /* The volume's `epoch`, or 0. With COPY_KEEP, nonzero means that the managers have a */ \
-    /* record of the copy. */                                                                \
-    X(S, 13, U64, ANY, epoch, NULL, OPTIONAL)                                                \
-    /* If the files do not fit, the managers may enlarge the volume: struct installation. */ \
-    X(S, 50, BOOL, ANY, may_grow, NULL, OPTIONAL)                                            \
-    /* COPY_UNINSTALL does not remove the volume, even if it is empty. */                    \
-    X(S, 51, BOOL, ANY, keeps_empty, NULL, OPTIONAL)                                         \
-    X(S, 24, OPT, mirror_command, mirror, NULL, OPTIONAL)                                    \
-    X(S, 60, STRUCT, point_source, point, NULL, OPTIONAL)                                    \
+#define COPY_COMMAND_FIELDS(X, S)                                                                 \
+    X(S, 1, ID, ANY, copy_id, NULL, REQUIRED)                                                     \
+    X(S, 2, STR, LEN(1, 253), volume, NULL, REQUIRED)                                             \
+    X(S, 3, ENUM, copy_action, action, NULL, OPTIONAL)                                            \
+    X(S, 4, U64, ANY, step, NULL, OPTIONAL)                                                       \
+    X(S, 5, ID, ANY, peer, NULL, OPTIONAL)                                                        \
+    X(S, 6, DURATION, RANGE(0, INT64_MAX), max_pause, NULL, OPTIONAL) /* of frozen tasks */       \
+    X(S, 7, BOOL, ANY, discards, NULL, OPTIONAL)                                                  \
+    X(S, 8, STRUCT, volume_set, set, NULL, OPTIONAL)                                              \
+    /* The name of an existing local volume whose data is installed in place of a copy. */        \
+    X(S, 12, STR, LEN(253), source, NULL, OPTIONAL)                                               \
+    /* The volume's `epoch`, which rises whenever another copy becomes the current data, or 0. */ \
+    /* With COPY_KEEP, a nonzero value means that the managers have a record of this copy. */     \
+    X(S, 13, U64, ANY, epoch, NULL, OPTIONAL)                                                     \
+    /* The managers may enlarge the volume if the files do not fit; see struct installation. */   \
+    X(S, 50, BOOL, ANY, may_grow, NULL, OPTIONAL)                                                 \
+    /* COPY_UNINSTALL does not remove the volume, even if it is empty. */                         \
+    X(S, 51, BOOL, ANY, keeps_empty, NULL, OPTIONAL)                                              \
+    X(S, 24, OPT, mirror_command, mirror, NULL, OPTIONAL)                                         \
+    X(S, 60, STRUCT, point_source, point, NULL, OPTIONAL)                                         \
     X(S, 40, OPT, backup_command, backup, NULL, OPTIONAL)
 FIELDS_STRUCT(copy_command, COPY_COMMAND_FIELDS);
 

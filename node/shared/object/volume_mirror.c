@@ -41,8 +41,8 @@ FIELDS_DEFINE(mirror_request, MIRROR_REQUEST_FIELDS);
 void mirror_doubt(struct volume_mirror *m)
 {
     m->of_holder.is_in_doubt = true;
-    /* Require the mirror to confirm the in-sync list too, but only if its block image is known to
-     * exist. */
+    /* The mirror's node must also confirm the managers' record of which copies are in sync, but
+     * only if that node is known to have created its copy. */
     m->of_mirror.is_in_doubt = mirror_copy_is_made(&m->set.mirror);
     /* A pending conversion to plain files (size 0) is cancelled, and the requested size does not
      * stay below a size that the images have reached. */
@@ -156,21 +156,24 @@ void mirror_set_begin_epoch(struct mirror_set *s)
     s->is_in_sync = false;
 }
 
-/* Applies the holder's request to change the in-sync list. A request to drop the mirror raises the
- * version even if the mirror is not listed. This invalidates any earlier request to add the mirror
- * that is still in transit, which must not be granted once the holder has stopped waiting for the
- * mirror. */
+/* Applies the holder's request to change the in-sync list.
+ *
+ * A request to drop the mirror raises the version even if the mirror is not in the list. The reason
+ * is that an earlier request to add the mirror may still be in transit. That request must become
+ * invalid, because the holder's writes no longer wait for the mirror. */
 bool mirror_set_grant(struct mirror_set *s, const struct mirror_status *holder)
 {
     /* A wish for another version was made without knowledge of a change, such as a promotion. */
     if (holder->set.version != s->version || holder->wish == WISH_NONE)
         return false;
     if (holder->wish == WISH_RESIGN) {
-        /* The holder asks to give up the volume. The managers do that by a failover, which needs a
-         * mirror in the in-sync list. The list changes here in one case only: this holder lacks
-         * writes, because it was promoted after it had stopped replicating, and it has never served
-         * the volume since. The former holder, now the mirror, then has every write. Add it to the
-         * list, so that it can take the volume back. */
+        /* The holder asks to give up the volume. That takes a failover, which needs a mirror in the
+         * in-sync list.
+         *
+         * The list changes here only if the holder reports that it lacks writes. This happens when
+         * a mirror was promoted after it had stopped replicating, and has not served the volume
+         * since. The former holder, which is now the mirror, then has every write. Add that copy to
+         * the list, so that it can take the volume back. */
         if (!holder->is_behind || s->is_in_sync)
             return false;
         s->is_in_sync = true;

@@ -98,14 +98,15 @@ FIELDS_STRUCT(fsck_result, FSCK_RESULT_FIELDS);
 FIELDS_STRUCT(mirror_command, MIRROR_COMMAND_FIELDS);
 
 /* The progress of a full comparison. */
-#define MIRROR_SCRUB_FIELDS(X, S)                                                  \
-    X(S, 1, U64, ANY, number, NULL, OPTIONAL)                                      \
-    X(S, 2, U64, ANY, next_extent, NULL, OPTIONAL)                                 \
-    /* Bytes that differed, and were repaired by sending them to the mirror. */    \
-    X(S, 3, U64, ANY, mended, NULL, OPTIONAL)                                      \
-    /* Bytes that still differed after they were sent; not counted in `mended`. */ \
-    X(S, 5, U64, ANY, unmended, NULL, OPTIONAL)                                    \
-    /* Bytes that were sent although no checksum showed which copy was right. */   \
+#define MIRROR_SCRUB_FIELDS(X, S)                                                               \
+    X(S, 1, U64, ANY, number, NULL, OPTIONAL)                                                   \
+    X(S, 2, U64, ANY, next_extent, NULL, OPTIONAL)                                              \
+    /* Bytes that differed, and were repaired by sending them to the mirror. */                 \
+    X(S, 3, U64, ANY, mended, NULL, OPTIONAL)                                                   \
+    /* Bytes that still differed after they were sent; not counted in `mended`. */              \
+    X(S, 5, U64, ANY, unmended, NULL, OPTIONAL)                                                 \
+    /* Bytes that differed, and were overwritten with the holder's data although no checksum */ \
+    /* showed which copy was right. */                                                          \
     X(S, 4, U64, ANY, undecided, NULL, OPTIONAL)
 FIELDS_STRUCT(mirror_scrub, MIRROR_SCRUB_FIELDS);
 
@@ -162,7 +163,7 @@ bool mirror_losses_are_none(const struct mirror_losses *l);
     /* rewritten. */                                                                               \
     X(S, 50, U64, ANY, unrepaired, NULL, OPTIONAL)                                                 \
     X(S, 51, U64, ANY, unmended, NULL, OPTIONAL) /* as in mirror_scrub */                          \
-    /* The connection between the two copies passes through the daemons. */                        \
+    /* The two copies have no direct connection, so the daemons relay their traffic. */            \
     X(S, 52, BOOL, ANY, is_relayed, NULL, OPTIONAL)                                                \
     X(S, 34, STRUCT, points_status, points, NULL, OPTIONAL)                                        \
     X(S, 33, U32, ANY, lag_s, NULL, OPTIONAL) /* of writes that nobody syncs; 0: it has no limit */
@@ -199,8 +200,8 @@ FIELDS_ENUM(mirror_growth, MIRROR_GROWTH_LIST);
     X(S, 11, BOOL, ANY, cannot_mount, NULL, OPTIONAL)                                            \
     X(S, 12, BOOL, ANY, syncs_writes, "SyncWrites", OPTIONAL) /* these two: when last mounted */ \
     X(S, 13, U32, ANY, lag_s, "LagSeconds", OPTIONAL)                                            \
-    /* Equals `points.aside.since`, the time when the limits for points were lowered, once */    \
-    /* all of this copy's points are newer than that; otherwise 0. */                            \
+    /* Shows that this copy has no set-aside points left. Once its oldest point is newer than */ \
+    /* `points.aside.since`, this field is set to that time; until then it is 0. */              \
     X(S, 14, TIME, ANY, lacks_points_before, NULL, OPTIONAL)                                     \
     X(S, 8, BOOL, ANY, has_checksums, "Checksums", OPTIONAL)
 FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
@@ -261,7 +262,7 @@ FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
     /* blocks on its disk. */                                                                      \
     X(S, 51, ID, ANY, unmended_on, "UnmendedOn", OPTIONAL)                                         \
     X(S, 46, TIME, ANY, relayed_since, NULL, OPTIONAL)                                             \
-    /* Former mirror nodes that were replaced because this holder reached them only by a relay. */ \
+    /* Nodes that lost the mirror because this holder had no direct connection to them. */         \
     X(S, 47, LIST_ID, COUNT(MIRROR_RELAYED_MAX), relayed_nodes, NULL, OPTIONAL)                    \
     X(S, 19, LIST_STR, COUNT(MIRROR_IMAGES_MAX), images, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_mirror, VOLUME_MIRROR_FIELDS);
@@ -291,10 +292,9 @@ FIELDS_STRUCT(mirror_request, MIRROR_REQUEST_FIELDS);
     "both now have the holder's data"
 
 /* A printf format. Its arguments are the volume's name, and "holder" or "mirror". */
-#define MIRROR_UNREPAIRED                                                                     \
-    "volume %s has blocks that the disk of its %s does not store even when they are written " \
-    "again, "                                                                                 \
-    "so only the other copy has them"
+#define MIRROR_UNREPAIRED                                                                  \
+    "volume %s has blocks that the disk of its %s does not store correctly, even after a " \
+    "rewrite; only the other copy has those blocks intact"
 
 /* Returns which copy, "holder" or "mirror", has damaged blocks that rewriting did not repair, or
  * NULL if neither has. */
@@ -312,10 +312,9 @@ static inline const char *mirror_unrepaired_copy(const struct volume_mirror *m)
     "before 0.14.0; upgrade that node"
 
 #define MIRROR_IN_DOUBT                                                                            \
-    "the cluster was restored, recovered or restarted, and one of its two nodes has not yet said " \
-    "which copy is newer; start that node, or give its copy up: the mirror's by `shoal node rm`, " \
-    "the "                                                                                         \
-    "holder's by `shoal volume failover`"
+    "the cluster was restored, recovered or restarted, and one of the volume's two nodes has not " \
+    "yet reported which copy is newer; start that node, or continue without its copy: run `shoal " \
+    "node rm` if it has the mirror, or `shoal volume failover` if it is the holder"
 
 /* For managers that have gone back in time. A change that was under way begins again. */
 void mirror_doubt(struct volume_mirror *m);

@@ -44,9 +44,9 @@ wall_ns points_common_time(const struct point_spans *volumes, size_t count, wall
     return time;
 }
 
-/* A rewind saves the data that it overwrites, so that it can be undone. Its size is estimated as
- * the sum of the bytes changed since `time`. A sector that changed between several points counts
- * each time, so the estimate may be too high. */
+/* A rewind saves the data that it overwrites, so that it can be undone. The size of that data is
+ * estimated by adding up the bytes changed after each point since `time`. A sector that changed
+ * repeatedly is counted repeatedly, so the estimate may be too high. */
 bool points_undo_may_evict(const struct point_spans *volume, wall_ns time, uint64_t volume_size)
 {
     uint64_t len = 0;
@@ -108,8 +108,9 @@ struct points_command points_command_of(const struct volume_points *p, uint64_t 
     for (size_t i = 0; i < p->pins.count; i++)
         if (command.target == 0 || p->pins.items[i].time < command.target)
             command.target = p->pins.items[i].time;
-    /* `target` protects only one point from deletion. A running rewind takes priority over the
-     * points pinned by deploys, even earlier ones, because a rewind must not wait for a clone. */
+    /* `target` can protect only one point from deletion. While a rewind runs, protect the point
+     * that the rewind needs, even if a deploy has reserved an earlier point in `pins`. Otherwise
+     * the rewind would have to wait for a clone. */
     if (r->step != REWIND_NONE)
         command.target = r->is_returning ? r->origin : r->target;
     if (r->step == REWIND_WRITING) {

@@ -26,7 +26,7 @@
 #define REWIND_ERROR_MAX      1024
 
 /* A printf format. Its argument is the requested time, as text. */
-#define POINT_IS_MISSING "it has no point at %s; `shoal volume points` lists the times that it has"
+#define POINT_IS_MISSING "it has no point at %s; `shoal volume points` lists the available times"
 
 #define REWIND_STEP_LIST(E)                                                     \
     E(REWIND_NONE, 0, "none")                                                   \
@@ -40,20 +40,22 @@
 FIELDS_ENUM(rewind_step, REWIND_STEP_LIST);
 
 /* What both copies are told. It owns no memory. A node without CAPABILITY_POINTS skips it. */
-#define POINTS_COMMAND_FIELDS(X, S)                                                           \
-    X(S, 1, DURATION, RANGE(0, INT64_MAX), keep, NULL, OPTIONAL) /* 0: no points */           \
-    X(S, 2, U64, ANY, budget, NULL, OPTIONAL)                    /* bytes */                  \
-    /* Requests a point at this time, which is spared when older points are thinned out. */   \
-    X(S, 3, TIME, ANY, mark_at, NULL, OPTIONAL)                                               \
-    X(S, 4, ENUM, rewind_step, step, NULL, OPTIONAL)                                          \
-    /* A point that must not be deleted, whatever `step` is: the target of the running */     \
-    /* rewind, or else the earliest point that a deploy has pinned. */                        \
-    X(S, 5, TIME, ANY, target, NULL, OPTIONAL)                                                \
-    X(S, 6, TIME, ANY, origin, NULL, OPTIONAL)                                                \
-    X(S, 7, BOOL, ANY, is_mark_minor, NULL, OPTIONAL) /* `mark_at` was requested for a job */ \
-    /* No label sets the budget, so the points may exceed it while the disk has room. */      \
-    X(S, 8, BOOL, ANY, follows_disk, NULL, OPTIONAL)                                          \
-    X(S, 9, BOOL, ANY, has_no_undo, NULL, OPTIONAL)                                           \
+#define POINTS_COMMAND_FIELDS(X, S)                                                              \
+    X(S, 1, DURATION, RANGE(0, INT64_MAX), keep, NULL, OPTIONAL) /* 0: no points */              \
+    X(S, 2, U64, ANY, budget, NULL, OPTIONAL)                    /* bytes */                     \
+    /* Asks the holder to save a point at this time. That point is kept when older points are */ \
+    /* thinned out. */                                                                           \
+    X(S, 3, TIME, ANY, mark_at, NULL, OPTIONAL)                                                  \
+    X(S, 4, ENUM, rewind_step, step, NULL, OPTIONAL)                                             \
+    /* A point that must not be deleted, whatever `step` is: the target of the running */        \
+    /* rewind, or else the earliest point that a deploy has pinned. */                           \
+    X(S, 5, TIME, ANY, target, NULL, OPTIONAL)                                                   \
+    X(S, 6, TIME, ANY, origin, NULL, OPTIONAL)                                                   \
+    /* The point at `mark_at` precedes a job, and matters less than one before a deploy. */      \
+    X(S, 7, BOOL, ANY, is_mark_minor, NULL, OPTIONAL)                                            \
+    /* `budget` is only a default, which the points may exceed while the disk has room. */       \
+    X(S, 8, BOOL, ANY, follows_disk, NULL, OPTIONAL)                                             \
+    X(S, 9, BOOL, ANY, has_no_undo, NULL, OPTIONAL)                                              \
     X(S, 10, BOOL, ANY, packs, NULL, OPTIONAL) /* compress the data of new points */
 FIELDS_STRUCT(points_command, POINTS_COMMAND_FIELDS);
 
@@ -66,7 +68,7 @@ FIELDS_ENUM(rewind_outcome, REWIND_OUTCOME_LIST);
 /* A node's report on its copy's points. Fields 2 to 7 are set only during a rewind. */
 #define POINTS_STATUS_FIELDS(X, S)                                                               \
     X(S, 1, TIME, ANY, oldest, NULL, OPTIONAL)                                                   \
-    /* A point that matches the current contents of the block image. */                          \
+    /* The time of a point since which the volume's data has not changed. */                     \
     X(S, 2, TIME, ANY, current, NULL, OPTIONAL)                                                  \
     X(S, 3, BOOL, ANY, has_target, NULL, OPTIONAL)                                               \
     X(S, 4, BOOL, ANY, has_origin, NULL, OPTIONAL)                                               \
@@ -75,10 +77,10 @@ FIELDS_ENUM(rewind_outcome, REWIND_OUTCOME_LIST);
     /* There is no room to save the data that the rewind overwrites. */                          \
     X(S, 6, BOOL, ANY, lacks_room, NULL, OPTIONAL)                                               \
     X(S, 7, ENUM, rewind_outcome, outcome, NULL, OPTIONAL)                                       \
-    /* The last request (points_command.mark_at) whose point is on the holder's disk. */         \
+    /* The last points_command.mark_at for which the holder has saved a point to disk. */        \
     X(S, 8, TIME, ANY, mark_served, NULL, OPTIONAL)                                              \
-    /* A time that the point for `mark_served` covers, by the holder's clock; 0: there was no */ \
-    /* room for it. */                                                                           \
+    /* The time, by the holder's clock, under which the point for `mark_served` can be found; */ \
+    /* 0: the disk had no room for that point. */                                                \
     X(S, 9, TIME, ANY, mark_time, NULL, OPTIONAL)                                                \
     /* This copy has yet to fetch earlier points from the other copy. */                         \
     X(S, 10, BOOL, ANY, lacks_past, NULL, OPTIONAL)                                              \
@@ -89,8 +91,8 @@ FIELDS_ENUM(rewind_outcome, REWIND_OUTCOME_LIST);
     X(S, 13, DURATION, RANGE(0, INT64_MAX), reach, NULL, OPTIONAL)                               \
     /* The predicted bytes needed to keep points for the whole `keep` period. */                 \
     X(S, 14, U64, ANY, needed, NULL, OPTIONAL)                                                   \
-    /* The process that serves this copy reports `mark_served`. It may be an older version */    \
-    /* than its daemon. */                                                                       \
+    /* The process that serves this copy is new enough to report `mark_served`. The daemon's */  \
+    /* version does not tell, because the process keeps running through an upgrade. */           \
     X(S, 15, BOOL, ANY, confirms_marks, NULL, OPTIONAL)
 FIELDS_STRUCT(points_status, POINTS_STATUS_FIELDS);
 
@@ -126,9 +128,8 @@ FIELDS_STRUCT(volume_rewind, VOLUME_REWIND_FIELDS);
     X(S, 4, U64, ANY, budget, "Budget", OPTIONAL)
 FIELDS_STRUCT(points_aside, POINTS_ASIDE_FIELDS);
 
-/* A pin protects the point at `time` from deletion while a deploy needs it. `check` is the ID of a
- * command that asks the holder whether it has the point; it is cleared when that command has
- * finished. */
+/* A pin protects the point at `time` from deletion while a deploy needs the point. `check` is the
+ * ID of the pending command, if any, that asks the holder whether the point exists. */
 #define POINT_PIN_FIELDS(X, S)                                   \
     /* The stack_data.id of the deploy that needs the point. */  \
     X(S, 1, ID, ANY, owner, NULL, OPTIONAL)                      \
@@ -155,55 +156,56 @@ FIELDS_ENUM(mark_cause, MARK_CAUSE_LIST);
     E(MARK_MISSED, 2, "missed") /* the holder had no room, or did not answer in time */
 FIELDS_ENUM(mark_state, MARK_STATE_LIST);
 
-#define POINT_MARK_FIELDS(X, S)                                                    \
-    /* The time for which the point was requested, by the managers' clock. */      \
-    X(S, 1, TIME, ANY, time, "Time", ALWAYS)                                       \
-    /* A time that the point covers, by the holder's clock; 0: equal to `time`. */ \
-    X(S, 2, TIME, ANY, holder_time, "HolderTime", OPTIONAL)                        \
-    X(S, 3, ENUM, mark_cause, cause, "Cause", ALWAYS)                              \
-    X(S, 4, ENUM, mark_state, state, "State", ALWAYS)                              \
-    /* The name of the stack or job for which the point was requested. */          \
-    X(S, 5, STR, LEN(POINT_MARK_NAME_MAX), name, "Name", OPTIONAL)                 \
-    X(S, 6, U64, ANY, revision, "Revision", OPTIONAL) /* of the stack */           \
+#define POINT_MARK_FIELDS(X, S)                                               \
+    /* The time for which the point was requested, by the managers' clock. */ \
+    X(S, 1, TIME, ANY, time, "Time", ALWAYS)                                  \
+    /* The point's time by the holder's clock; 0: equal to `time`. */         \
+    X(S, 2, TIME, ANY, holder_time, "HolderTime", OPTIONAL)                   \
+    X(S, 3, ENUM, mark_cause, cause, "Cause", ALWAYS)                         \
+    X(S, 4, ENUM, mark_state, state, "State", ALWAYS)                         \
+    /* The name of the stack or job for which the point was requested. */     \
+    X(S, 5, STR, LEN(POINT_MARK_NAME_MAX), name, "Name", OPTIONAL)            \
+    X(S, 6, U64, ANY, revision, "Revision", OPTIONAL) /* of the stack */      \
     X(S, 7, TIME, ANY, target, "Target", OPTIONAL)    /* of the rewind */
 FIELDS_STRUCT(point_mark, POINT_MARK_FIELDS);
 
-#define VOLUME_POINTS_FIELDS(X, S)                                                               \
-    X(S, 1, DURATION, RANGE(0, INT64_MAX), keep, "Keep", OPTIONAL)                               \
-    /* The space limit for points, in bytes; 0: the volume's size. */                            \
-    X(S, 2, U64, ANY, budget, "Budget", OPTIONAL)                                                \
-    /* No points are expected from before this time, because `keep` was shorter or 0 then. */    \
-    X(S, 3, TIME, ANY, kept_since, NULL, OPTIONAL)                                               \
-    /* The holder's oldest point; this value may lag behind. */                                  \
-    X(S, 4, TIME, ANY, oldest, "Oldest", OPTIONAL)                                               \
-    /* The points do not reach back as far as `keep` asks. */                                    \
-    X(S, 5, BOOL, ANY, is_short, "Short", OPTIONAL)                                              \
-    X(S, 6, TIME, ANY, mark_at, NULL, OPTIONAL)                                                  \
-    X(S, 7, STRUCT, volume_rewind, rewind, "Rewind", OPTIONAL)                                   \
-    /* The point taken just before the last successful rewind. An undo returns to it. */         \
-    X(S, 8, TIME, ANY, undo_to, "UndoTo", OPTIONAL)                                              \
-    X(S, 10, STRUCT, points_aside, aside, "SetAside", OPTIONAL)                                  \
-    X(S, 60, LIST, OF(point_pin, POINT_PINS_MAX), pins, "Pins", OPTIONAL)                        \
-    X(S, 20, BOOL, ANY, holder_lacks_past, NULL, OPTIONAL)                                       \
-    X(S, 21, BOOL, ANY, mirror_lacks_past, "Copying", OPTIONAL)                                  \
-    X(S, 22, U32, ANY, damaged, "Damaged", OPTIONAL)                                             \
-    X(S, 23, DURATION, RANGE(0, INT64_MAX), reach, "Reach", OPTIONAL)                            \
-    X(S, 24, U64, ANY, needed, "Needed", OPTIONAL)                                               \
-    X(S, 30, LIST, OF(point_mark, POINT_MARKS_MAX), marks, "Marks", OPTIONAL) /* oldest first */ \
-    /* The holder confirms the points that it takes on request. */                               \
-    X(S, 31, BOOL, ANY, confirms_marks, NULL, OPTIONAL)                                          \
-    /* The point taken before the first of several consecutive rewinds, to which the user */     \
-    /* can return; 0: none. */                                                                   \
-    X(S, 32, TIME, ANY, present, "Present", OPTIONAL)                                            \
-    /* When the last successful rewind ended. */                                                 \
-    X(S, 33, TIME, ANY, rewound_at, NULL, OPTIONAL)                                              \
-    /* New points are compressed. Set only once all nodes can read that format. */               \
-    X(S, 25, BOOL, ANY, packs, NULL, OPTIONAL)                                                   \
-    /* When all nodes became able to read compressed points; set only if the volume had */       \
-    /* points then. */                                                                           \
-    X(S, 26, TIME, ANY, upgraded_at, NULL, OPTIONAL)                                             \
-    /* The mirror may hold a mix of old and rewound data, because it has not been in sync */     \
-    /* since a rewind began to write. */                                                         \
+#define VOLUME_POINTS_FIELDS(X, S)                                                                 \
+    X(S, 1, DURATION, RANGE(0, INT64_MAX), keep, "Keep", OPTIONAL)                                 \
+    /* The space limit for points, in bytes; 0: the volume's size. */                              \
+    X(S, 2, U64, ANY, budget, "Budget", OPTIONAL)                                                  \
+    /* Points from before this time are not expected to exist, because until then the volume */    \
+    /* kept points for a shorter period, or not at all. */                                         \
+    X(S, 3, TIME, ANY, kept_since, NULL, OPTIONAL)                                                 \
+    /* The holder's oldest point; this value may lag behind. */                                    \
+    X(S, 4, TIME, ANY, oldest, "Oldest", OPTIONAL)                                                 \
+    /* The points do not reach back as far as `keep` asks. */                                      \
+    X(S, 5, BOOL, ANY, is_short, "Short", OPTIONAL)                                                \
+    X(S, 6, TIME, ANY, mark_at, NULL, OPTIONAL)                                                    \
+    X(S, 7, STRUCT, volume_rewind, rewind, "Rewind", OPTIONAL)                                     \
+    /* The point taken just before the last successful rewind. An undo returns to it. */           \
+    X(S, 8, TIME, ANY, undo_to, "UndoTo", OPTIONAL)                                                \
+    X(S, 10, STRUCT, points_aside, aside, "SetAside", OPTIONAL)                                    \
+    X(S, 60, LIST, OF(point_pin, POINT_PINS_MAX), pins, "Pins", OPTIONAL)                          \
+    X(S, 20, BOOL, ANY, holder_lacks_past, NULL, OPTIONAL)                                         \
+    X(S, 21, BOOL, ANY, mirror_lacks_past, "Copying", OPTIONAL)                                    \
+    X(S, 22, U32, ANY, damaged, "Damaged", OPTIONAL)                                               \
+    X(S, 23, DURATION, RANGE(0, INT64_MAX), reach, "Reach", OPTIONAL)                              \
+    X(S, 24, U64, ANY, needed, "Needed", OPTIONAL)                                                 \
+    X(S, 30, LIST, OF(point_mark, POINT_MARKS_MAX), marks, "Marks", OPTIONAL) /* oldest first */   \
+    /* The holder confirms the points that it takes on request. */                                 \
+    X(S, 31, BOOL, ANY, confirms_marks, NULL, OPTIONAL)                                            \
+    /* The point saved before the first of a series of rewinds. It lets the user undo the whole */ \
+    /* series; 0: none. */                                                                         \
+    X(S, 32, TIME, ANY, present, "Present", OPTIONAL)                                              \
+    /* When the last successful rewind ended. */                                                   \
+    X(S, 33, TIME, ANY, rewound_at, NULL, OPTIONAL)                                                \
+    /* New points are compressed. Set only once all nodes can read that format. */                 \
+    X(S, 25, BOOL, ANY, packs, NULL, OPTIONAL)                                                     \
+    /* When all nodes became able to read compressed points. Set only if the volume already had */ \
+    /* points at that time; compression then begins one `keep` period later. */                    \
+    X(S, 26, TIME, ANY, upgraded_at, NULL, OPTIONAL)                                               \
+    /* The mirror may hold a mix of old and rewound data, because it has not been in sync */       \
+    /* since a rewind began to write. */                                                           \
     X(S, 9, BOOL, ANY, is_mirror_mixed, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_points, VOLUME_POINTS_FIELDS);
 
@@ -219,15 +221,15 @@ FIELDS_STRUCT(rewind_target, REWIND_TARGET_FIELDS);
 FIELDS_STRUCT(rewind_request, REWIND_REQUEST_FIELDS);
 
 /* The volume had one state from `since` to `until`. Without `until`, it still has that state. */
-#define POINT_SPAN_FIELDS(X, S)                                                               \
-    X(S, 1, TIME, ANY, since, "Since", ALWAYS)                                                \
-    X(S, 2, TIME, ANY, until, "Until", OPTIONAL)                                              \
-    X(S, 3, BOOL, ANY, is_marked, "Marked", OPTIONAL)                                         \
-    /* The bytes of existing data that were overwritten, and therefore saved, between this */ \
-    /* point and the next. For the newest point: until now. */                                \
-    X(S, 4, U64, ANY, changed, "Changed", OPTIONAL)                                           \
-    /* Roughly how many bytes were written to previously unused space in the same period. */  \
-    /* They are not counted in `changed`. */                                                  \
+#define POINT_SPAN_FIELDS(X, S)                                                                \
+    X(S, 1, TIME, ANY, since, "Since", ALWAYS)                                                 \
+    X(S, 2, TIME, ANY, until, "Until", OPTIONAL)                                               \
+    X(S, 3, BOOL, ANY, is_marked, "Marked", OPTIONAL)                                          \
+    /* How many bytes of existing data were overwritten between this point and the next, or */ \
+    /* since this point if it is the newest. The old contents of those bytes are saved. */     \
+    X(S, 4, U64, ANY, changed, "Changed", OPTIONAL)                                            \
+    /* Roughly how many bytes were written to previously unused space in the same period. */   \
+    /* They are not counted in `changed`. */                                                   \
     X(S, 5, U64, ANY, added, "Added", OPTIONAL)
 FIELDS_STRUCT(point_span, POINT_SPAN_FIELDS);
 

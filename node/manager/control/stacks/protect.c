@@ -517,9 +517,9 @@ int protect_end(struct stack *st, const char *failure, wall_ns now)
     return failure == NULL ? 0 : set_text(&last->reason, failure, STACK_REASON_LEN_MAX);
 }
 
-/* Waits for the leader to test the keys of the stack's backup repository, because the volumes get
- * the repository only after that test. Ends the wait with a failure if the test fails or times
- * out. */
+/* Waits while the leader tests that the password and credentials open the stack's backup
+ * repository. The volumes get their backup settings only after that test. If the test fails or
+ * times out, the protection of the volumes is recorded as failed. */
 static int await_keys(struct stack *st, wall_ns listens_since, wall_ns now)
 {
     const struct stack_deploy *d = &st->deploy;
@@ -527,7 +527,7 @@ static int await_keys(struct stack *st, wall_ns listens_since, wall_ns now)
 
     if (why.text[0] == '\0' && d->settings.timeout != 0 &&
         now - MAX(d->protection_progressed_at, listens_since) > d->settings.timeout)
-        errmsg_set(&why, 0, "the repository of stack %s has not answered within --timeout",
+        errmsg_set(&why, 0, "the backup repository of stack %s has not answered within --timeout",
                    st->name);
     return why.text[0] == '\0' ? 0 : protect_end(st, why.text, now);
 }

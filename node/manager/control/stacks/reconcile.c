@@ -27,9 +27,9 @@ void stacks_changed(struct stacks *all, const struct store_change *change)
     before = object_stack(change->before);
     after = object_stack(change->after);
     all->due = 0;
-    /* Schedule data_release() if the deploy was working on volumes, or if the stack has just had
-     * its first successful deploy. Until then, cloned volumes stay marked as belonging to the
-     * clone. */
+    /* Schedule data_release(), which frees what ended deploys had reserved in volumes. It has work
+     * to do if the deploy was copying or rewinding volumes. It also has work after a stack's first
+     * successful deploy, because a cloned volume keeps its `clone` record until then. */
     if (before != NULL && (before->deploy.data.phase != DATA_NONE ||
                            (before->good == 0 && after != NULL && after->good != 0)))
         all->may_release = true;
@@ -128,7 +128,8 @@ int stacks_pass(struct stacks *all, const struct store *s, struct control_time n
 
     all->due = MONO_NEVER;
     rc = all->may_release ? data_release(&a) : 0;
-    /* If anything was released, check again in the next pass: the change may fail to commit. */
+    /* If data_release() has changed anything, call it again in the next pass, in case this
+     * transaction fails to commit. */
     all->may_release = rc < 0 || out->changes.count > 0;
     /* Advance backups before deploys, because a backup may be keeping tasks frozen. */
     if (!all->may_release)

@@ -58,7 +58,7 @@ static int check_request(struct admit *a, const char *name, const struct stack *
         rc = check_managers_have(a, CAPABILITY_STACKS, "deploys of stacks");
     if (rc == 0 && r->rewind.count > 0 && (r->rollback_to == NULL || r->settings.detaches))
         rc = refuse(a, ERR_INVALID,
-                    "Rewind: it needs RollbackTo, and cannot be combined with Detach");
+                    "Rewind: this field needs RollbackTo, and cannot be combined with Detach");
     if (rc == 0 && r->rewind.count > 0)
         rc = check_managers_have(a, CAPABILITY_PINS, "rollbacks with data");
     if (rc == 0 && stored != NULL && stored->sequence != r->sequence)

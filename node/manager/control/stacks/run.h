@@ -1,5 +1,6 @@
-/* node/manager/control/stacks/run.h - Declares what the files that advance a deploy share. deploy.c defines the terms.
- * Functions that return int may fail with -ENOMEM. */
+/* node/manager/control/stacks/run.h - Declares the state and functions shared by the files that
+ * carry out a deploy. Terms such as "step" and "undo" are defined at the top of deploy.c. Functions
+ * that return int may fail with -ENOMEM. */
 #ifndef NODE_MANAGER_CONTROL_STACKS_RUN_H
 #define NODE_MANAGER_CONTROL_STACKS_RUN_H
 
@@ -12,7 +13,8 @@ struct run {
     struct admit *a;
     struct stack st;                    /* an owned copy, which becomes the stack's next state */
     const struct stack_content *wanted; /* the specs that the deploy works towards */
-    wall_ns listens_since;              /* timeouts count from this time at the earliest */
+    /* When this manager became the leader. Time before that does not count towards timeouts. */
+    wall_ns listens_since;
 };
 
 static inline bool restores(const struct run *r)
@@ -40,25 +42,28 @@ NODISCARD int deploy_end_because(struct run *r, const char *name, const char *wh
 /* Marks step `s` as failed, and then continues, ends or undoes the deploy. Undoing replaces the
  * list of steps, so the caller must not use `s` afterwards. */
 NODISCARD int deploy_fail(struct run *r, struct stack_step *s, const char *text);
-/* Fails step `s` after admission has refused its spec with `err`, and discards what admission has
- * already added to the transaction. -ENOMEM is just returned, because it is not the step's
- * fault. */
+/* Fails step `s` because admission (the validation of requests) has refused its spec with `err`.
+ * Discards the changes that admission has already added to the transaction. If `err` is -ENOMEM,
+ * returns it without failing the step, because the spec is not at fault. */
 NODISCARD int deploy_fail_refused(struct run *r, struct stack_step *s, int err);
-/* Fails a deploy whose work on volumes has failed. If data.can_undo is set, the deploy is a
- * rollback whose data is unchanged, so the services return to the version that matches the data.
- * The revision's point is then cleared, so that clients do not offer a rewind to it. */
+/* Fails the deploy because its copy or rewind of volumes has failed.
+ *
+ * If data.can_undo is set, the deploy is a rollback that has not changed any data. The rollback is
+ * then undone, so that the services match the data again. The revision's `point_at` is cleared too,
+ * so that clients do not offer a rewind to that time. */
 NODISCARD int deploy_fail_data(struct run *r, const char *text);
 
 /* --- sending.c */
 
 NODISCARD int deploy_remove_services(struct run *r);
-/* Returns the spec that the step deploys, which is the service's current spec if the content has
- * none. Returns NULL only if the stored deploy is damaged. */
+/* Returns the spec that step `s` deploys: the one in r->wanted, or else the service's current spec.
+ * Returns NULL only if the stored deploy is damaged. */
 const struct service_spec *deploy_spec_of(const struct run *r, const struct stack_step *s);
 size_t deploy_specs_per_entry(const struct stack *st);
-/* Starts the steps whose dependencies are ready, as many as fit into one Raft log entry. If no spec
- * can be sent and a step needs another service's port or host name, takes it from that service.
- * Returns 1 if it has changed a service or failed a step, and otherwise 0 or an error. */
+/* Starts the steps whose dependencies are ready, as many as fit into one Raft log entry. A step may
+ * need a port or host name that another service still has. If no other spec can be sent, that port
+ * or name is removed from the other service.
+ * Returns 1 if a service was changed or a step has failed, and otherwise 0 or an error. */
 NODISCARD int deploy_start_next(struct run *r);
 
 #endif /* NODE_MANAGER_CONTROL_STACKS_RUN_H */

@@ -1,4 +1,6 @@
-/* Sends the specs of a deploy through admission, and removes its obsolete services. deploy.c defines the terms. */
+/* Creates, updates and removes the services of a stack during a deploy. To "send" a spec is to pass
+ * it through admission, which validates it like a user's request and adds it to the transaction.
+ * Other terms are defined at the top of deploy.c. */
 #include <errno.h>
 
 #include "base/err.h"
@@ -10,15 +12,18 @@
 
 /* How long a step waits for a port to become free. Then its spec is sent, and may be refused. */
 #define HANDOVER_NS (30 * (int64_t)NS_PER_S)
-/* Before it changes services, a deploy asks the volumes to record a point for a later rewind. The
- * point is scheduled this far ahead, so that the request reaches each volume's node in time. The
- * deploy also waits this long after the point, for nodes whose version cannot confirm it. */
+/* Before a deploy changes services, it asks each volume to save its state as a point for a later
+ * rewind. The point is scheduled this far ahead, so that the request reaches the volume's node in
+ * time. The deploy also waits this long after the scheduled time, because nodes of older versions
+ * do not confirm that they have saved the point. */
 #define POINT_LEAD_NS (750 * (int64_t)NS_PER_MS)
-/* The lead time for volumes with a write delay, whose nodes start to flush when the request for a
- * point arrives. A slow SD card needs this long to write a volume's maximum of dirty data. */
+/* How far ahead the point is scheduled if a volume has a write delay, which keeps writes in memory
+ * for longer. The node starts to flush those writes when the request arrives, and a slow SD card
+ * may need this long to store them all. */
 #define FLUSH_LEAD_NS (10 * (int64_t)NS_PER_S)
-/* Each log entry holds the whole stack, so with one spec per entry a deploy's cost would be
- * quadratic in its size. An entry may therefore send one more spec per STEPS_PER_SPEC steps. */
+/* A Raft log entry may carry one spec, plus one more for every STEPS_PER_SPEC steps of the deploy.
+ * Each entry also contains the whole stack object, so with only one spec per entry the cost of a
+ * deploy would be quadratic in the number of services. */
 #define STEPS_PER_SPEC 32
 /* No further spec is added to an entry that has this many bytes of services. */
 #define SPECS_LEN_MAX (256 * KIB)
@@ -39,10 +44,12 @@ int deploy_remove_services(struct run *r)
     return rc;
 }
 
-/* Returns whether a service that is not declared as a job has behaved like one with the container
- * of `spec`. Its restart policy alone does not tell: a server may have the same policy, and a
- * rollback must start that server again. So the last earlier task with that container must have
- * completed by itself, and no such task may still be running. */
+/* Returns whether service `s`, which is not declared as a job, has run to completion like one. Only
+ * tasks of earlier revisions with the same container settings as `spec` count. None of them may
+ * still be running, and the last one must have exited successfully.
+ *
+ * The restart policy alone cannot decide this, because a long-running server may have the same
+ * policy, and a rollback must start such a server again. */
 static bool has_completed(const struct store *store, const struct service *s,
                           const struct service_spec *spec)
 {
@@ -62,10 +69,10 @@ static bool has_completed(const struct store *store, const struct service *s,
     return last != NULL && last->status.state == TASK_COMPLETE;
 }
 
-/* Returns whether a rollback or restore should set the spec of a job, or of a service that has
- * run to completion, without running it again. This does not apply to a scheduled job, which
- * runs only on its schedule anyway. All managers must support skipped runs, or an older one
- * would start the task on becoming leader. */
+/* Returns whether to store `spec` without starting a task for it. A rollback or restore does so for
+ * jobs and for services that have run to completion, so that they do not run again. Scheduled jobs
+ * are excluded, because they run only on their schedule anyway. All managers must support skipped
+ * runs, or an older one would start the task on becoming leader. */
 static bool skips_run(struct run *r, const struct service *live, const struct service_spec *spec)
 {
     if (!(restores(r) || stack_is_being_restored(&r->st)) || periodic_is_wanted(spec) ||
@@ -77,8 +84,8 @@ static bool skips_run(struct run *r, const struct service *live, const struct se
             spec->task.restart->condition != RESTART_ANY && has_completed(r->a->store, live, spec));
 }
 
-/* Copies the image from one spec to the other. With Compose semantics the mounts depend on the
- * image, so they are copied too. */
+/* Copies the image from one spec to the other. If the service has Compose semantics, also copies
+ * the mounts, because they include a named volume for each VOLUME that the image declares. */
 static int take_image(const struct service_spec *from, struct service_spec *to)
 {
     struct task_container *c = to->task.container, copy;
@@ -96,7 +103,8 @@ static int take_image(const struct service_spec *from, struct service_spec *to)
     return 0;
 }
 
-/* Creates the service, or updates the existing service `live`, through admission as for a user. */
+/* Creates the service, or updates the existing service `live`. The spec is validated in the same
+ * way as a user's request. */
 static int put_service(struct run *r, const struct service *live, const struct service_spec *wanted)
 {
     struct service_spec spec;
@@ -104,15 +112,17 @@ static int put_service(struct run *r, const struct service *live, const struct s
     bool is_image = live != NULL && follows_tag(r);
     int rc = fields_copy(&service_spec_type, is_image ? &live->spec : wanted, &spec);
 
-    /* An earlier spec may use objects that were removed since, and are kept only for a rollback. */
+    /* When returning to an earlier spec, let it refer to objects that have since been removed. The
+     * store keeps such objects only for rollbacks. */
     r->a->sees_removed = restores(r);
     if (rc == 0 && is_image)
         rc = take_image(wanted, &spec);
     else if (rc == 0 && (live == NULL || wanted != &live->spec))
         rc = spec_find_data(r->a, &spec);
     r->a->skips_run = rc == 0 && skips_run(r, live, &spec);
-    /* A spec without registry credentials keeps the service's credentials, as in an update through
-     * the API. Undoing does not keep them, because they may have come with the failed deploy. */
+    /* If the spec has no registry credentials, keep the service's current ones, as an update
+     * through the API does. The exception is the undoing of a failed deploy, because the current
+     * credentials may have come from that deploy. */
     if (rc == 0 && live != NULL && spec.image_login.len == 0 && !r->st.deploy.is_undoing)
         rc = bytes_set(&spec.image_login, bytes_slice(&live->spec.image_login));
     if (rc == 0 && live != NULL && is_of_stack(&live->spec.labels, r->st.name))
@@ -134,8 +144,10 @@ const struct service_spec *deploy_spec_of(const struct run *r, const struct stac
                                                   : NULL;
 }
 
-/* For a deploy that follows a tag: returns whether the service still has the image that the deploy,
- * or its undoing, starts from. If a user has set another image meanwhile, that image must stay. */
+/* Returns whether the service still has the image that an automatic image update expects to
+ * replace. That is the image of the last successful revision or, while the update is being undone,
+ * the image of the update itself. If a user has set another image meanwhile, the user's image must
+ * stay. */
 static bool has_image_to_replace(const struct run *r, const char *name)
 {
     uint64_t from = r->st.deploy.is_undoing ? stack_last(&r->st)->number : r->st.good;
@@ -150,8 +162,9 @@ static bool has_image_to_replace(const struct run *r, const char *name)
 /* Starts a step: sends its spec if the spec has changed, and decides whether to wait for the
  * service. A scheduled job is never awaited, because its next run may be hours away.
  *
- * A spec that is refused after others were sent stays blocked until a later entry, because failing the
- * step would discard those others too. Returns 1 after any refusal. */
+ * Returns 1 if the spec is refused. The step then fails, unless the transaction already holds the
+ * specs of other steps. Failing would discard those specs too, so in that case the step is tried
+ * again in a later transaction. */
 static int start(struct run *r, struct stack_step *s, const struct service_spec *spec)
 {
     const struct service *live = service_named(r->a->store, s->name);
@@ -188,8 +201,9 @@ static bool waits_for_port(struct run *r, struct stack_step *s, const struct ser
     return r->a->wall - MAX(s->progressed_at, r->listens_since) < HANDOVER_NS;
 }
 
-/* Asks the stack's volumes for a point before the deploy's first change, and before each job, which
- * may be a migration. Returns 1 if the step has to wait for that point. */
+/* Asks the stack's volumes to save a rewind point before the deploy changes its first service. Asks
+ * again before each job, because a job may be a database migration. Returns 1 if step `s` has to
+ * wait until the point is saved. */
 static int await_point(struct run *r, struct stack_step *s)
 {
     struct stack_revision *last = history_last(&r->st);
@@ -229,8 +243,9 @@ static bool has_own_label(const struct str_map *labels)
     return false;
 }
 
-/* Returns whether this spec can affect the admission of another service. It can if it has a port, a
- * mount or a Shoal label; such a label may hold a host name or a sidecar's volumes. */
+/* Returns whether this spec could conflict with the spec of another service. That is possible if it
+ * has a port, a mount or a Shoal label, since such a label may name a host or a sidecar's
+ * volumes. */
 static bool concerns_others(const struct service_spec *spec)
 {
     return (spec->endpoint != NULL && spec->endpoint->ports.count > 0) ||
@@ -281,7 +296,8 @@ int deploy_start_next(struct run *r)
             holder = other;
             taker = s;
         } else if (!s->is_changed) {
-            (void)start(r, s, spec); /* it sends nothing, so it cannot fail */
+            /* An unchanged step sends no spec, so start() cannot fail. */
+            (void)start(r, s, spec);
         } else if (!waits_for_port(r, s, spec)) {
             rc = await_point(r, s);
             if (rc == 0)

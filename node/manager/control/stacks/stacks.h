@@ -16,22 +16,25 @@ struct clone_request;
 
 /* --- Requests. Errors are those of admit.h. */
 
-/* A request to deploy a stack. Its networks, secrets and configs (its parts) are created
- * beforehand, so it carries no secret data. */
-#define STACK_REQUEST_FIELDS(X, S)                                                           \
-    X(S, 1, LIST, OF(stack_service, STACK_SERVICES_MAX), services, "Services", ALWAYS)       \
-    X(S, 2, LIST, OF(stack_part, STACK_PARTS_MAX), parts, "Parts", OPTIONAL)                 \
-    /* the parts that the client has created for this deploy */                              \
-    X(S, 3, LIST, OF(stack_part, STACK_PARTS_MAX), created, "Created", OPTIONAL)             \
-    X(S, 4, STRUCT, stack_settings, settings, "Settings", OPTIONAL)                          \
-    X(S, 5, OPT_U64, ANY, rollback_to, "RollbackTo", OPTIONAL) /* 0: to a client's record */ \
-    /* the stack's `sequence` from before the client read the stack's state */               \
-    X(S, 6, U64, ANY, sequence, "Sequence", OPTIONAL)                                        \
-    /* the client has read the top-level `x-shoal` key */                                    \
-    X(S, 8, BOOL, ANY, knows_key, "KnowsSurvive", OPTIONAL)                                  \
-    /* with RollbackTo: these volumes are rewound once the services have gone back */        \
-    X(S, 60, LIST, OF(rewind_target, REWIND_VOLUMES_MAX), rewind, "Rewind", OPTIONAL)        \
-    /* idempotency token: a retry of the request has the same one */                         \
+/* A request to deploy a stack. The client creates the stack's "parts" (networks, secrets and
+ * configs) beforehand, so the request carries no secret data. */
+#define STACK_REQUEST_FIELDS(X, S)                                                                 \
+    X(S, 1, LIST, OF(stack_service, STACK_SERVICES_MAX), services, "Services", ALWAYS)             \
+    X(S, 2, LIST, OF(stack_part, STACK_PARTS_MAX), parts, "Parts", OPTIONAL)                       \
+    /* the parts that the client has created for this deploy */                                    \
+    X(S, 3, LIST, OF(stack_part, STACK_PARTS_MAX), created, "Created", OPTIONAL)                   \
+    X(S, 4, STRUCT, stack_settings, settings, "Settings", OPTIONAL)                                \
+    /* for a rollback: the revision that the specs are from; 0: they are from a history that */    \
+    /* the client has recorded itself */                                                           \
+    X(S, 5, OPT_U64, ANY, rollback_to, "RollbackTo", OPTIONAL)                                     \
+    /* the stack's change counter when the client began to prepare this request; used to detect */ \
+    /* concurrent deploys */                                                                       \
+    X(S, 6, U64, ANY, sequence, "Sequence", OPTIONAL)                                              \
+    /* the client understands the Compose file's top-level `x-shoal` key */                        \
+    X(S, 8, BOOL, ANY, knows_key, "KnowsSurvive", OPTIONAL)                                        \
+    /* with RollbackTo: the volumes to rewind after the services are rolled back */                \
+    X(S, 60, LIST, OF(rewind_target, REWIND_VOLUMES_MAX), rewind, "Rewind", OPTIONAL)              \
+    /* idempotency token: a retry of the request has the same one */                               \
     X(S, 7, STR, LEN(64), token, "Token", OPTIONAL)
 FIELDS_STRUCT(stack_request, STACK_REQUEST_FIELDS);
 
@@ -45,14 +48,15 @@ NODISCARD int admit_stack_deploy(struct admit *a, const char *name, const struct
  *   ERR_INVALID */
 NODISCARD int admit_stack_specs(struct admit *a, const char *name, const struct stack_request *r);
 
-/* Redeploys the stack, changing only the images of some services. `images` maps service names to
- * images. All entries name the same image, which declares `volumes`. */
+/* Redeploys the stack, changing only the image of some services. `images` maps each of those
+ * services to the new image, which is the same for all. `volumes` lists the VOLUME paths that the
+ * image declares. */
 NODISCARD int admit_stack_images(struct admit *a, const char *name, const struct str_map *images,
                                  const struct str_list *volumes);
 
-/* Begins the deploy of the stack `name` as a clone of another. It replaces a clone that has failed. The caller
- * owns *out, also after an error.
- *   ERR_UNSUPPORTED   a manager, or the holder of a volume, is too old */
+/* Begins to deploy the stack `name` as a clone of another stack. If an earlier clone of that name
+ * has failed, the new clone replaces it. The caller owns *out, also after an error.
+ * ERR_UNSUPPORTED  a manager, or the holder of a volume, runs too old a version */
 NODISCARD int admit_stack_clone(struct admit *a, const char *name, const struct clone_request *r,
                                 struct clone_answer *out);
 
@@ -67,12 +71,12 @@ NODISCARD int admit_stack_remove(struct admit *a, const char *name);
 
 /* --- The key `survive` of a Compose file, which the client turns into a label of each service */
 
-/* Repairs a spec from a client that may have ignored the Compose file's `x-shoal` section. Adds
- * back the `survive` label and the stack's backup labels, with a warning for each. If the spec has
- * its own `survive` label or backup labels, they win, whatever their values. A service that was
- * deployed with Compose semantics keeps those semantics.
- * ERR_INVALID: the spec replaces a volume with a host directory, or lacks something that Compose
- * semantics gave the service */
+/* Restores the settings that a spec lacks because its client may have ignored the Compose file's
+ * `x-shoal` section. Adds back the `survive` label and the stack's backup labels, with a warning
+ * for each, unless the spec sets such labels itself. A service that was deployed with Compose
+ * semantics (its files were interpreted as by Docker Compose, not Swarm) keeps them.
+ * ERR_INVALID: the spec replaces a volume with a host directory, or drops a setting that the
+ * service got from Compose semantics */
 NODISCARD int stack_keep_key(const struct store *s, struct service_spec *spec,
                              struct str_list *warnings, struct errmsg *why);
 /* Whether the last successful deploy by the managers gave the service the `survive` label, Compose
@@ -82,8 +86,9 @@ bool stack_has_deployed_key(const struct store *s, const struct service_spec *sp
 /* --- Reading. Results are borrowed; NULL: none. */
 
 const struct stack *stack_named(const struct store *s, const char *name);
-/* Whether a deploy is in progress that a new deploy should wait for. A deploy does not count if it
- * awaits the promotion of canaries, or if it is detached and has sent all its changes. */
+/* Whether a deploy is in progress that a new deploy should wait for. There is no need to wait for a
+ * deploy whose canary tasks await the user's approval, nor for one that was started with --detach
+ * and has already sent all its changes. */
 bool stack_is_busy(const struct stack *st);
 /* Returns the revision that a rollback returns to by default, or 0 if there is none. */
 uint64_t stack_rollback_target(const struct stack *st, bool is_partial);
@@ -93,9 +98,10 @@ int64_t stack_step_delay(const struct store *s, const struct stack_step *step);
 /* Returns how long the deploy's current copy or rewind of volumes may take before it counts as
  * stuck, or 0 if the deploy waits for neither. */
 int64_t stack_data_delay(const struct store *s, const struct stack *st);
-/* Appends the services that a stack has had, if it has none now.  -ENOMEM */
+/* If the stack has no services now, appends the names of its former services to `out`. -ENOMEM */
 NODISCARD int stack_former_services(const struct store *s, const char *name, struct str_list *out);
-/* Appends the services of a removed stack whose last specs were too large to be kept for a clone.  -ENOMEM */
+/* For a removed stack, appends the names of the services that cannot be cloned, because their last
+ * specs were too large to store. -ENOMEM */
 NODISCARD int stack_unkept_services(const struct store *s, const char *name, struct str_list *out);
 
 /* Sets *out to whether the stack is partly deployed: a deploy has not ended, or has failed and was
@@ -103,9 +109,9 @@ NODISCARD int stack_unkept_services(const struct store *s, const char *name, str
 NODISCARD int stack_is_partial(const struct store *s, const struct stack *st, wall_ns now,
                                bool *out);
 
-/* Copies the stack for display. If its canaries have just been promoted, the copy already shows the
- * deploy as in progress, although the leader records that a moment later. The caller owns *out,
- * also after an error.  -ENOMEM */
+/* Copies the stack for display. After a user promotes a deploy's canary tasks, the leader takes a
+ * moment to record that the deploy is in progress again; the copy shows that state at once. The
+ * caller owns *out, also after an error. -ENOMEM */
 NODISCARD int stack_read(const struct store *s, const struct stack *st, wall_ns now,
                          struct stack *out);
 
@@ -125,8 +131,8 @@ struct stack_volumes {
     size_t count;
 };
 
-/* Lists the stack's volumes that ask for copies, with the status of each. The caller frees
- * out->items, also after an error.  -ENOMEM */
+/* Lists the stack's volumes that should have a mirror, a standby copy or backups, with the status
+ * of each. The caller frees out->items, also after an error. -ENOMEM */
 NODISCARD int stack_volumes_read(const struct store *s, const struct stack *st,
                                  struct stack_volumes *out);
 /* Returns the first volume with the given standing, or NULL. */
@@ -140,7 +146,8 @@ NODISCARD int stack_lacks_protection(const struct store *s, const struct stack *
 struct stacks {
     mono_ns due, sweep_at;
     mono_ns led_since;
-    bool has_backups; /* some stack has backups, so changes of other objects matter too */
+    /* Some stack has backups, so a change of a volume, service or secret also triggers a pass. */
+    bool has_backups;
     bool may_release; /* the next pass must call data_release() */
     /* The stack that was advanced last; for fairness, the next pass tries the others first. */
     struct id changed_last;

@@ -1,12 +1,12 @@
-/* Keeps `survive` and the backup labels when a stack is deployed by a client that ignores those
- * keys of the Compose file.
+/* Keeps a stack's `survive` and backup labels when it is deployed by a client that ignores the keys
+ * `survive` and `backup` of the Compose file.
  *
  * A current client turns the keys into labels of each service. An older client sends the same specs
  * as if the user had removed the keys, so missing labels must not be taken as a removal.
  *
- * Such a client also reads the files with Swarm semantics. A service that was deployed with Compose
- * semantics keeps the defaults that those semantics add. If it would lose something that the files
- * give it, the deploy is refused. */
+ * An older client also interprets the files as Swarm does, even if the stack was deployed with
+ * Docker Compose's semantics. A service of such a stack keeps its default host name and restart
+ * policy. If the service would lose another setting, such as a mount, the deploy is refused. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -100,7 +100,7 @@ static bool find_loss(const struct task_spec *now, const struct task_spec *next,
     const struct task_container *was = now->container, *is = next->container;
 
     if (str_map_get(&was->labels, LABEL_FILES) != NULL)
-        return errmsg_set(out, 1, "the files of its project");
+        return errmsg_set(out, 1, "the files that it mounts from the Compose project");
     if (strcmp(str_or_empty(str_map_get(&was->labels, LABEL_SIDECARS)),
                str_or_empty(str_map_get(&is->labels, LABEL_SIDECARS))) != 0)
         return errmsg_set(out, 1, "settings of its sidecars");
@@ -131,8 +131,9 @@ static bool has_compose_service(const struct store *s, const char *stack)
     return false;
 }
 
-/* If `next` has no restart policy, carries over `on-failure` from `now`. No other policy is kept,
- * because only this one is the default for a service without `restart`. */
+/* If the new spec `next` has no restart policy and the current spec `now` has `on-failure`, keeps
+ * `on-failure`. With Compose semantics, that policy is the default for a service without `restart`.
+ * Any other policy was set explicitly, so it is not kept. */
 static int keep_restart(const struct task_spec *now, struct task_spec *next)
 {
     if (next->restart != NULL || now->restart == NULL ||
@@ -160,8 +161,8 @@ static int keep_reading(const struct store *s, const struct service *live,
     if (live == NULL || find_loss(&live->spec.task, &spec->task, &loss))
         return errmsg_set(
             why, ERR_INVALID,
-            "stack %s is read as Compose does, which this client cannot do, so service %s would "
-            "lose %.250s; deploy with shoal 0.15.0 or later",
+            "stack %s uses Docker Compose's rules, which this client does not support, so service "
+            "%s would lose %.250s; deploy with shoal 0.15.0 or later",
             stack_of(spec), spec->name, loss.text);
     rc = str_map_set(&spec->labels, LABEL_STACK_READING,
                      str_map_get(&live->spec.labels, LABEL_STACK_READING));
@@ -191,7 +192,8 @@ static int keep_key(const struct store *s, const struct service *live, struct se
             why, ERR_INVALID,
             "service %s would use a directory of the host instead of volume %.200s, and this "
             "client may "
-            "have ignored the file that an import has written; deploy with shoal 0.15.0 or later",
+            "have ignored the override file from `shoal stack import`; deploy with shoal 0.15.0 or "
+            "later",
             spec->name, str_or_empty(replaced->source));
     rc = str_map_set(&spec->labels, LABEL_SURVIVE, "true");
     return rc < 0 ? rc
@@ -220,9 +222,10 @@ static int keep_backups(const struct store *s, const struct service *live,
             str_map_set(&spec->labels, label->key, label->value) < 0)
             return -ENOMEM;
     }
-    return str_list_append(warnings,
-                           "the stack keeps its backups, because this client may have ignored that "
-                           "key; to end them, deploy with shoal 0.15.0 or later");
+    return str_list_append(
+        warnings,
+        "backups of the stack stay enabled, because this client may have ignored the key `backup` "
+        "in the Compose file; to disable them, deploy with shoal 0.15.0 or later");
 }
 
 int stack_keep_key(const struct store *s, struct service_spec *spec, struct str_list *warnings,

@@ -1,4 +1,5 @@
-/* Names the volumes that a service's images declare, avoiding names that stored services use. */
+/* Chooses names for the volumes that a service's images declare with VOLUME, avoiding the volume
+ * names that existing services use. */
 #include "node/manager/control/tasks/kept_volumes.h"
 
 #include "node/manager/control/plan/plan.h"

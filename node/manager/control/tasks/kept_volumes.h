@@ -1,5 +1,5 @@
-/* node/manager/control/tasks/kept_volumes.h - Names the volumes that a service's images declare,
- * avoiding names that stored services use. Pure. */
+/* node/manager/control/tasks/kept_volumes.h - Chooses names for the volumes that a service's images
+ * declare with VOLUME, avoiding the volume names that existing services use. Pure. */
 #ifndef NODE_MANAGER_CONTROL_TASKS_KEPT_VOLUMES_H
 #define NODE_MANAGER_CONTROL_TASKS_KEPT_VOLUMES_H
 

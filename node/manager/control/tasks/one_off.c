@@ -311,9 +311,10 @@ int one_off_make(const struct store *store, const struct service *s,
 
 /* --- The end */
 
-/* Returns whether the one-off command would hold up a drain, or an activity of a volume that it
- * mounts. Other jobs may finish first, but an open shell never does. While a volume has to stay on
- * a drained node, the command stays like any task. */
+/* Returns whether the one-off command must be ended because it would delay the drain of its node,
+ * or an operation on a volume that it mounts. Ordinary jobs are allowed to finish first, but a
+ * one-off command may be an interactive shell that never exits. If the command's volume cannot
+ * leave the drained node, the command keeps running there, as any other task would. */
 static bool is_in_the_way(struct plan *p, const struct service *job)
 {
     const struct tasks_view tasks = plan_tasks_of_service(p, &job->id);

@@ -290,8 +290,8 @@ static bool is_on_down_node(struct plan *p, const struct task *t)
     return n != NULL && node_is_down(n);
 }
 
-/* Returns whether `t` replaces a lost task and has had to wait for its node, which returned less
- * than NODES_RETURN_WAIT_NS ago. */
+/* Returns whether `t` replaces a lost task, and the node of `t` has itself just come back: after
+ * the replacement began, and less than NODES_RETURN_WAIT_NS ago. */
 static bool has_just_got_node_back(struct plan *p, const struct task *t)
 {
     const struct node *n = plan_get_node(p, &t->node_id);
@@ -301,9 +301,9 @@ static bool has_just_got_node_back(struct plan *p, const struct task *t)
            !plan_is_due(p, n->status.since + NODES_RETURN_WAIT_NS);
 }
 
-/* Whether the task's newly assigned node may be unreachable too. The nodes that a task's
- * constraints allow are often at one site. If that site is cut off, they are marked down some
- * seconds apart. */
+/* Returns whether the node just assigned to the replacement task `t` may be as unreachable as the
+ * lost node. Placement constraints often restrict a task to the nodes of one site. If that site is
+ * cut off, its nodes are marked down some seconds apart, so the new node may only seem to be up. */
 static bool may_be_cut_off_too(const struct task *t)
 {
     return t->status.state == TASK_ASSIGNED && t->spec.placement != NULL &&

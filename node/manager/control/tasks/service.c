@@ -436,8 +436,8 @@ void service_reconcile(struct plan *p, struct allocator *a, struct schedule **sc
     struct slots slots = { 0 };
     bool allocated;
 
-    /* Expire a one-off command first. Otherwise its stopped task could be replaced, and the command
-     * would run again. */
+    /* Remove the job of an expired one-off command before reconciling its tasks. Otherwise its
+     * stopped task could be replaced, and the command would run again. */
     if (service_is_one_off(s)) {
         one_off_expire(p, s);
         s = plan_get_service(p, service_id);

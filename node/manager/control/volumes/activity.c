@@ -7,9 +7,13 @@
 #include "node/manager/control/plan/nodes.h"
 #include "node/shared/object/volume_mirror.h"
 
-/* A row is the new activity, and a column the present one.
+/* Says what happens when a new activity (the row) is requested while another (the column) is in
+ * progress. The letters stand for the values of enum encounter:
  *
- *     .  beside     q  queued     d  displaces     w  waits */
+ *     .  both run at the same time
+ *     q  the new activity is queued
+ *     d  the new activity displaces the one in progress
+ *     w  the new activity is refused for now, and has to wait */
 /* clang-format off */
 static const char table[ACTIVITY_COUNT][2 * ACTIVITY_LASTING_COUNT] = {
     /*                           move
@@ -66,7 +70,7 @@ static const struct {
     [ACTIVITY_RESTORE] = { "is being restored", "restore", "" },
     [ACTIVITY_RESTORE_AS] = { "is being restored under another name", "restore", "" },
     [ACTIVITY_BACKUP] = { "is being backed up", "backup", "" },
-    /* The instance of a listing is the ID of its job. */
+    /* For a listing, the ID of its job takes the place of `instance`. */
     [ACTIVITY_LISTING] = { "is having its backups listed", "backup", NULL },
     [ACTIVITY_TRIAL] = { "is having a backup tried", "trial", "" },
     [ACTIVITY_REFRESH] = { "is being copied to its standby node", "standby", "" },
@@ -76,8 +80,8 @@ static const struct {
     [ACTIVITY_FSCK] = { "is having its file system checked", "mirror", "fsck" },
     [ACTIVITY_REWIND] = { "is being rewound", "mirror", "rewind" },
     [ACTIVITY_VERIFICATION] = { "is being verified", "mirror", "verify" },
-    [ACTIVITY_PIN] = { .doing = "has a point that a clone or a rollback needs" },
-    [ACTIVITY_CLONE] = { .doing = "is being filled for a clone" },
+    [ACTIVITY_PIN] = { .doing = "is in use by a stack clone or rollback" },
+    [ACTIVITY_CLONE] = { .doing = "is receiving its data for a stack clone" },
 };
 
 static bool has_job(const struct volume *v, enum backup_step step)
@@ -153,9 +157,9 @@ static const struct node *installing_node(const struct store *s, const struct vo
 }
 
 /* Whether the activity in progress is too far along for a new activity to displace it. A move or
- * restore is too far once a node installs the data, because the old data may already be replaced. A
- * change of a mirrored volume is too far once it has begun to stop the tasks, because its remaining
- * steps rely on the state of the mount. */
+ * restore reaches that stage when a node begins to install the data, because the old data may
+ * already be replaced. A change of a mirrored volume reaches it when the tasks begin to stop,
+ * because the remaining steps rely on whether the volume is mounted. */
 static bool has_gone_too_far(const struct store *s, const struct volume *v, enum activity present)
 {
     if (present <= ACTIVITY_ADOPTION)
@@ -170,8 +174,9 @@ enum encounter activity_meets(const struct store *s, const struct volume *v, enu
 {
     if (!volume_is_doing(v, present))
         return ENCOUNTER_BESIDE;
-    /* A deploy pins a point in order to rewind to it, and a conversion to plain files waits for
-     * that pin. So the rewind must not wait for the conversion in turn. */
+    /* Avoid a deadlock. A deploy pins a point (protects it from deletion) until it has rewound the
+     * volume to that point, and unmirroring waits until the pin is released. So the rewind must not
+     * wait for the unmirroring. */
     if (wanted == ACTIVITY_REWIND && present == ACTIVITY_UNMIRRORING &&
         volume_is_doing(v, ACTIVITY_PIN))
         return ENCOUNTER_BESIDE;
@@ -211,12 +216,12 @@ static int explain(const struct store *s, const struct volume *v, enum activity 
                           names[blocker].doing); /* cppcheck-suppress arrayIndexOutOfBoundsCond */
     if (n != NULL && node_is_down(n))
         return errmsg_set(why, ERR_CONFLICT,
-                          "its restore is being installed on %.64s; wait for that node, or give it "
-                          "up with `shoal node rm %.64s`",
+                          "the volume is being restored on %.64s, which is down; wait for that "
+                          "node, or remove it with `shoal node rm %.64s`",
                           node_name(n), node_name(n));
     return errmsg_set(
         why, ERR_CONFLICT,
-        "it %s; see `shoal operation ls`, or end that with `shoal operation cancel %s`",
+        "it %s; see `shoal operation ls`, or stop the operation with `shoal operation cancel %s`",
         names[blocker].doing, activity_id(v, blocker).text);
 }
 

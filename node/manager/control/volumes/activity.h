@@ -1,7 +1,9 @@
-/* node/manager/control/volumes/activity.h - Says what a volume is busy with, and what may begin meanwhile. Pure.
+/* node/manager/control/volumes/activity.h - Tells which activities (a move, a backup and so on) are
+ * in progress on a volume, and which others may begin meanwhile. Pure.
  *
- * Each activity has its own fields in the volume and its own state machine. Every request and reconciler asks
- * the table in activity.c before it begins one. A new activity gets a constant, a row and a column there. */
+ * Each activity has its own fields in the volume and its own state machine. Request handlers and
+ * reconcilers consult the table in activity.c before they begin an activity. To add a kind of
+ * activity, add a constant here, and a row and a column to that table. */
 #ifndef NODE_MANAGER_CONTROL_VOLUMES_ACTIVITY_H
 #define NODE_MANAGER_CONTROL_VOLUMES_ACTIVITY_H
 
@@ -22,7 +24,7 @@ enum activity {
     /* The conversion to a mirrored volume. A request to change a mirror's settings also counts as
      * this activity. */
     ACTIVITY_MIRRORING,
-    ACTIVITY_UNMIRRORING, /* the conversion to plain files */
+    ACTIVITY_UNMIRRORING, /* the conversion back to an unmirrored volume */
     ACTIVITY_GROWTH,
     ACTIVITY_FSCK,
     ACTIVITY_REWIND,
@@ -31,23 +33,25 @@ enum activity {
     ACTIVITY_CLONE, /* the volume is being filled from a point of another volume */
     ACTIVITY_LASTING_COUNT,
 
-    /* The activities below take no time, or continue as one of those above. So the table in
-     * activity.c has a row for each, but no column. */
-    /* A move that the managers begin, as for a drain. */
+    /* The activities below are never seen in progress: each either finishes at once or turns into
+     * one of those above. So the table in activity.c has a row for each, but no column. */
+    /* A move that the managers begin on their own, for example to drain a node. */
     ACTIVITY_UNASKED_MOVE = ACTIVITY_LASTING_COUNT,
     /* Any work that needs the data to stay in place, such as deleting another copy. */
     ACTIVITY_AT_REST,
-    /* A conversion or growth that a task's labels ask for when the task is placed. */
+    /* Mirroring or enlarging the volume while a task is scheduled, because its labels ask for
+     * it. */
     ACTIVITY_LABELLED_SIZE,
     ACTIVITY_STANDBY_CHANGE,
-    ACTIVITY_POINTS_CHANGE,  /* a change of how long points are kept */
-    ACTIVITY_POINTS_FREEING, /* deleting the points that were set aside when a limit was lowered */
+    ACTIVITY_POINTS_CHANGE, /* a change of how long points are kept */
+    /* Deleting the old points that were kept after the limits for points had been lowered. */
+    ACTIVITY_POINTS_FREEING,
     ACTIVITY_UNBINDING,
     ACTIVITY_COUNT
 };
 
-/* The activities before ACTIVITY_PIN have operations of their own. The others are steps of a
- * deploy. */
+/* The activities before ACTIVITY_PIN are shown to users as separate operations. ACTIVITY_PIN and
+ * ACTIVITY_CLONE are only steps of a deploy. */
 #define ACTIVITY_OPERATION_COUNT ACTIVITY_PIN
 
 /* What happens to a new activity while another is in progress. */
@@ -55,7 +59,9 @@ enum encounter {
     ENCOUNTER_BESIDE,    /* both run at the same time */
     ENCOUNTER_QUEUED,    /* the request is stored, and the work begins afterwards */
     ENCOUNTER_DISPLACES, /* the activity in progress ends, or begins again later */
-    ENCOUNTER_WAITS,     /* a request is refused, and a reconciler tries again */
+    /* The new activity cannot begin: a user's request is refused, and a reconciler retries
+     * later. */
+    ENCOUNTER_WAITS,
 };
 
 bool volume_is_doing(const struct volume *v, enum activity a);

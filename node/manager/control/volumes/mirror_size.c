@@ -9,16 +9,17 @@
 #define EMPTY_SIZE_MIN (128 * (uint64_t)MIB)
 #define EMPTY_SIZE_MAX (2 * (uint64_t)GIB)
 /* A volume in use is sized at 1/USED_SHARE of the node's free space, and an empty one at
- * 1/EMPTY_SHARE. An empty volume gets at least IMPORT_ROOM if that is within the larger share, so
- * that a bulk import does not fill it in the seconds that growing takes. */
+ * 1/EMPTY_SHARE. The size of an empty volume is raised to IMPORT_ROOM, but never above 1/USED_SHARE
+ * of the free space. This keeps a bulk import from filling the volume during the seconds that the
+ * volume needs to grow. */
 #define USED_SHARE  16
 #define EMPTY_SHARE 64
 #define IMPORT_ROOM (512 * (uint64_t)MIB)
 /* A volume counts as in use when it is fuller than this. The low value leaves room for the writes
  * that arrive while it grows. */
 #define USED_AT_PERCENT 15
-/* A volume doubles up to this size. A larger one grows by this much or by a quarter, whichever is
- * more. */
+/* Up to this size, a volume grows by doubling. A larger volume grows by this many bytes or by a
+ * quarter of its size, whichever is more. */
 #define DOUBLES_UP_TO (16 * (uint64_t)GIB)
 
 /* How full a volume is when it grows. Both are below the 75 % at which `shoal doctor` warns. */
@@ -32,9 +33,9 @@ static uint64_t room_of(const struct node *n)
     return n == NULL || n->description.disk_room == 0 ? UINT64_MAX : n->description.disk_room;
 }
 
-/* Rounds `bytes` down to a power of two between EMPTY_SIZE_MIN and EMPTY_SIZE_MAX. Small changes of
- * the free space then rarely change the size. That matters because a failed conversion is tried
- * again whenever the size gets larger. */
+/* Rounds `bytes` down to a power of two between EMPTY_SIZE_MIN and EMPTY_SIZE_MAX, so that small
+ * changes of the free space rarely change the result. The size should be stable because a failed
+ * attempt to mirror a volume is repeated whenever the size increases. */
 static uint64_t size_within(uint64_t bytes)
 {
     uint64_t size = EMPTY_SIZE_MAX;
@@ -44,8 +45,8 @@ static uint64_t size_within(uint64_t bytes)
     return size;
 }
 
-/* Whether the node must unmount a volume to grow it. That restarts the tasks, which must not happen
- * during a database's first start. */
+/* Whether the node must unmount a volume to grow it. Unmounting restarts the tasks, which must not
+ * happen while a database initializes itself, so volumes start larger on such a node. */
 static bool grows_unmounted(const struct node *n)
 {
     return n != NULL && n->description.problems.grows_unmounted;

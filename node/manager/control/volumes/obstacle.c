@@ -15,7 +15,7 @@ bool rewind_may_leave_holder(const struct volume *v)
 static void advise_cancel(const struct volume *v, enum activity a, struct obstacle *out)
 {
     errmsg_set(&out->way_out, 0,
-               "fix the cause, or return to the state before it with `shoal operation cancel %s`",
+               "fix the cause, or undo the operation with `shoal operation cancel %s`",
                activity_id(v, a).text);
 }
 
@@ -23,8 +23,8 @@ static void advise_cancel(const struct volume *v, enum activity a, struct obstac
 static void advise_repair(const char *node, struct obstacle *out)
 {
     errmsg_set(&out->way_out, 0,
-               "repair %.64s, which keeps all data and tries again; if that node is lost for good, "
-               "give it up with `shoal node rm %.64s`",
+               "repair node %.64s, which still has all the data and will retry; if that node is "
+               "lost for good, remove it with `shoal node rm %.64s`",
                node, node);
 }
 
@@ -49,10 +49,10 @@ static void examine_installation(const struct store *s, const struct volume *v, 
         (v->mirror->refused_size >= i->needed_size && !i->is_cancelled))
         return;
     errmsg_set(&out->way_out, 0,
-               "it continues after `shoal volume mirror --size %" PRIu64 "M %.200s`%s%.220s%s",
+               "to continue, enlarge the volume with `shoal volume mirror --size %" PRIu64
+               "M %.200s`%s%.220s%s",
                i->needed_size / MIB, v->name,
-               i->is_cancelled ? ""
-                               : "; or return to the state before it with `shoal operation cancel ",
+               i->is_cancelled ? "" : "; or undo the operation with `shoal operation cancel ",
                i->is_cancelled ? "" : activity_id(v, a).text, i->is_cancelled ? "" : "`");
 }
 
@@ -74,12 +74,13 @@ static void examine_rewind(const struct store *s, const struct volume *v, struct
                str_or_empty(stuck->mirror->of_holder.error));
     if (r->is_returning && rewind_may_leave_holder(stuck))
         errmsg_set(&out->way_out, 0,
-                   "fix the cause, or let the mirror take over and return to the state before the "
-                   "rewind with `shoal operation cancel %s`",
+                   "fix the cause, or let the mirror take over and undo the rewind with `shoal "
+                   "operation cancel %s`",
                    activity_id(v, ACTIVITY_REWIND).text);
     else if (r->is_returning || (r->has_no_undo && r->step == REWIND_WRITING))
         errmsg_set(&out->way_out, 0,
-                   "repair %.64s, which tries again; or give the data up with `shoal volume unbind "
+                   "repair node %.64s, which will then retry; or abandon the data with `shoal "
+                   "volume unbind "
                    "%.200s`, and restore a backup",
                    stuck->node_name, stuck->name);
 }

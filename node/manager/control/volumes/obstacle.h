@@ -1,5 +1,6 @@
-/* node/manager/control/volumes/obstacle.h - Says what holds up an activity of a volume, and how a user gets out of
- * it. The record of the operation, `service why` and `doctor` all show this. Pure. */
+/* node/manager/control/volumes/obstacle.h - Finds the error that blocks an activity of a volume,
+ * such as a move, and advises the user what to do. Both texts appear in the operation's status, in
+ * `service why` and in `doctor`. Pure. */
 #ifndef NODE_MANAGER_CONTROL_VOLUMES_OBSTACLE_H
 #define NODE_MANAGER_CONTROL_VOLUMES_OBSTACLE_H
 

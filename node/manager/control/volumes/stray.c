@@ -59,11 +59,10 @@ struct errmsg stray_copy_advice(const struct stray_copy *c)
     struct errmsg text;
 
     errmsg_set(&text, 0,
-               "%s keeps a copy of it, which may be the last; %s`shoal volume adopt %s` continues "
-               "with that data, "
-               "and `shoal volume create %s` starts empty",
+               "%s has what may be the last copy of the volume; %srun `shoal volume adopt %s` to "
+               "use that data, or `shoal volume create %s` to start with an empty volume",
                node_name(c->node),
-               c->is_pending ? "once `shoal volume ls` there lists the copy, " : "", c->name,
+               c->is_pending ? "once `shoal volume ls` on that node lists the copy, " : "", c->name,
                kept_name_of(c->name).of);
     return text;
 }

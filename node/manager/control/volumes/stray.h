@@ -1,6 +1,8 @@
-/* node/manager/control/volumes/stray.h - Finds stray copies: mirrors and standby copies of a volume that this
- * cluster has no claim for, as after the loss of the only manager. One may be all that is left of the data, so no task
- * starts with an empty volume beside it. Pure. */
+/* node/manager/control/volumes/stray.h - Finds stray copies. Pure.
+ *
+ * A stray copy is a mirror or standby copy of a volume that the cluster has no record of, for
+ * example after the only manager was lost. It may be all that is left of the data, so a task that
+ * mounts the volume waits instead of starting with an empty one. */
 #ifndef NODE_MANAGER_CONTROL_VOLUMES_STRAY_H
 #define NODE_MANAGER_CONTROL_VOLUMES_STRAY_H
 
@@ -16,12 +18,13 @@ struct stray_copy {
  * the volume NAME. */
 bool copy_is_stray(const struct store *s, const char *name);
 
-/* Returns the stray copy that a task mounting `w` must wait for. The task does not wait if a node
- * has a volume with exactly that name, unless a copy is pending: that volume may then be the copy's
- * empty mount point. */
+/* Returns the stray copy of volume `w` that keeps a task from starting, if there is one. A stray
+ * copy is ignored if some node also has a volume named w->name. A copy with `is_pending` is never
+ * ignored, because the volume of that name may be just the copy's empty mount point. */
 struct stray_copy stray_copy_awaited(const struct store *s, const struct wanted_volume *w);
 
-/* Names the copy and the user's options, in a clause that refers to the volume as "it". */
+/* Returns a text that says where the copy is and what the user can do. The caller must name the
+ * volume before this text. */
 struct errmsg stray_copy_advice(const struct stray_copy *c);
 
 #endif /* NODE_MANAGER_CONTROL_VOLUMES_STRAY_H */

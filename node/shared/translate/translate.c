@@ -253,8 +253,9 @@ static int mount_project_file(const struct translate_input *in, const struct pro
     return translate_target(in, f->target, &m->target, err);
 }
 
-/* Finds the volume mounted at `f->target` in `out`, and sets it up to be filled with the project
- * files `f`. `out->mounts` must begin with the mounts of `c`, in the same order. */
+/* Finds the volume that `out` mounts at `f->target`, and sets it up to be filled with `f`, a file
+ * or folder of the Compose project. `out->mounts` must begin with the mounts of `c`, in the same
+ * order. */
 static int fill_from_project(const struct task_container *c, const struct project_file *f,
                              struct container_spec *out, struct errmsg *err)
 {
@@ -272,7 +273,8 @@ static int fill_from_project(const struct task_container *c, const struct projec
                    : 0;
     }
     return errmsg_set(err, ERR_INVALID,
-                      "%.200s of the project needs a local volume at %.200s; change the mounts "
+                      "the Compose project's path %.200s must be copied into a local volume at "
+                      "%.200s, but the service mounts none there; change the mounts "
                       "with `shoal stack deploy`",
                       f->path, f->target);
 }

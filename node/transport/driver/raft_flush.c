@@ -1,9 +1,11 @@
 /* node/transport/driver/raft_flush.c - Decides when the Raft log is flushed to disk.
  *
- * Each flush runs on a thread, because a disk that pauses must not stop the event loop: the node would
- * no longer answer gossip, and would be declared down. A leader flushes at the same time as its
- * followers. With few requests under way, its flush starts only after the appends were sent, because
- * waking the thread first would delay them. */
+ * Each flush runs on a separate thread, because a stalled disk must not block the event loop: the
+ * node would no longer answer gossip, and would be declared down.
+ *
+ * The leader flushes new entries in parallel with its followers. When few requests are pending, it
+ * first sends the entries to the followers and then starts its own flush, because waking the flush
+ * thread would delay the sending. */
 #include "node/transport/driver/raft_priv.h"
 
 #define FEW_REQUESTS 8

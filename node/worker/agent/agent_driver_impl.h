@@ -79,8 +79,9 @@ struct driver_operation {
     struct id container_id;
     struct str_list images; /* the images that the container needs */
     size_t image_index;     /* the image that is being looked up or fetched */
-    /* A stop may delay its signal until the task has accepted its pending connections. These are
-     * the deadline for the signal (0: no signal is pending) and the time of the next check. */
+    /* When a task is stopped, the stop signal may be delayed until the task has accepted its
+     * pending connections. `signal_by` is the latest time to send the signal, or 0 if no signal is
+     * pending. `check_at` is when the connections are next checked. */
     mono_ns signal_by, check_at;
 
     struct layer_progress *layers;

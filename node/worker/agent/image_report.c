@@ -1,5 +1,6 @@
-/* node/worker/agent/image_report.c - Lists each image by the hashes of its digests and names, and
- * finds the base images of those that a deploy has built. */
+/* node/worker/agent/image_report.c - Builds a node's report of its images. The report identifies
+ * each image by the hashes of its digests and names. For an image that a deploy has built, it also
+ * names the base images. */
 #include "node/worker/agent/image_report.h"
 
 #include <errno.h>
@@ -59,8 +60,9 @@ static int append(json_t **array, json_t *item)
     return json_array_append_new(*array, item) < 0 ? -ENOMEM : 0;
 }
 
-/* Records a built image or a possible base image, to match them later. An untagged image cannot be
- * a base, because a Dockerfile names its base by a tag. */
+/* Remembers `image` if a deploy has built it, or if it could be the base of such a build. The built
+ * images are matched with their bases when the report is finished. An untagged image cannot be a
+ * base, because a Dockerfile names its base by a tag. */
 static int note_for_bases(struct image_report *r, const struct image_info *image)
 {
     const bool is_built = image_has_built_name(image);

@@ -28,9 +28,9 @@ void image_report_deinit(struct image_report *r);
 
 /* Whether the image has a name of the kind that a deploy gives to the images it builds. */
 bool image_has_built_name(const struct image_info *image);
-/* Whether the image could be a local base image of a build: it has a tag or digest, but neither
- * came from a registry nor was built by a deploy. A user has tagged it, or a build has fetched it
- * from a node. */
+/* Returns whether the image could be a local base image of a build. Such an image has a tag or
+ * digest, but was neither pulled from a registry nor built by a deploy. It exists because a user
+ * has tagged it, or because a build has fetched it from another node. */
 bool image_may_be_base(const struct image_info *image);
 /* Whether any build stage of the image with the config `built` started FROM the image `base_id`. */
 bool image_is_built_from(const json_t *built, const char *base_id, const json_t *base_config);

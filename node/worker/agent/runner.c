@@ -235,8 +235,8 @@ static void replace_container_status(struct runner *tr, const struct container_s
     tr->status.container = copy;
 }
 
-/* Records a container's state. The task's status describes the main container, and says of the
- * sidecars only whether they have volumes. */
+/* Records the status of one of the task's containers. Only the main container's status becomes part
+ * of the task's status. For a sidecar, only `has_volumes` is recorded. */
 static void take_container(struct runner *tr, unsigned number, const struct container_status *c)
 {
     if (c == NULL)
@@ -352,9 +352,9 @@ void runner_result(struct runner *tr, const struct agent_result *r, mono_ns now,
     status_update(tr, wall);
 }
 
-/* Returns whether a starting container may keep running after a failed health check. Compose allows
- * this, and Compose files rely on it for slow starts. A task's first attempt is still stopped, so
- * that a bad update fails early. */
+/* Returns whether a starting container may keep running after a failed health check. Docker Compose
+ * allows this, and Compose files rely on it for slow starts. It is allowed only once the task has
+ * been restarted, so that a bad update still fails early, on its first attempt. */
 static bool may_start_slowly(const struct runner *tr, const struct runner_container *c)
 {
     return c->awaits_health && tr->status.state <= TASK_STARTING && tr->task != NULL &&

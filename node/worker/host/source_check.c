@@ -21,7 +21,7 @@
 
 struct source_check {
     atomic_int owners;
-    struct source_report report; /* borrows the two texts below */
+    struct source_report report; /* its strings point to `name` and `server` below */
     char name[SOURCE_NAME_LEN_MAX + 1], server[65];
 };
 
@@ -46,7 +46,7 @@ static bool has_entries(const char *path)
            (strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0 ||
             strcmp(e->d_name, "lost+found") == 0))
         ;
-    (void)closedir(dir); /* the directory was only read */
+    (void)closedir(dir); /* an error cannot lose data, because nothing was written */
     return e != NULL;
 }
 

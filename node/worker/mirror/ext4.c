@@ -21,19 +21,19 @@
 #include "base/text/parse.h"
 
 #define BLOCK_LEN 4096
-/* The image offset of the superblock's block count. Its low 32 bits suffice for the largest
- * volume. */
+/* The byte offset in the image of the superblock field with the block count. The field has only the
+ * low 32 bits of the count, which is enough for the largest volume. */
 #define BLOCK_COUNT_AT 1028
-/* The file system is grown only by at least this many blocks, because ext4 does not use a last
- * block group that is much shorter. */
+/* The smallest number of blocks by which the file system is grown. ext4 would not use a final block
+ * group that is much shorter than this. */
 #define GROWTH_MIN 2048
 #define RESIZE     _IOW('f', 16, uint64_t)
 #define OPTIONS    "errors=remount-ro,noinit_itable"
 /* The limit on a volume's dirty data in the page cache. One syncfs() may still have to send twice
  * as much to the mirror. */
 #define DIRTY_BYTES "16777216"
-/* The journal's commit interval is the write delay plus this margin. A delay of 1 s gives ext4's
- * default interval. */
+/* The journal's commit interval is this margin plus the volume's write delay, the time for which
+ * unsynced writes may stay in memory. A delay of 1 s gives ext4's default of 5 s. */
 #define COMMIT_MARGIN_S 4
 #define TOOL_MS         (UINT64_C(6) * 3600 * 1000)
 
@@ -105,8 +105,9 @@ static void tune_device(int number)
         const char *file;
         int value;
     } settings[] = {
-        /* Limit the device's share of dirty memory. Its flushes may stall until the managers drop a
-         * failed mirror, and the daemon needs free memory to get that decision. */
+        /* Limit the device's share of dirty memory. If the mirror fails, flushes stall until the
+         * managers decide to continue without it. Dirty pages must not fill the memory meanwhile,
+         * or the daemon could not receive that decision. */
         { "bdi/max_ratio", 10 },
         { "queue/nr_requests", EXT4_REQUESTS_MAX },
         { "queue/max_sectors_kb", EXT4_REQUEST_KIB },
@@ -146,9 +147,9 @@ static int take_any_device(int file, struct path *out_name, struct errmsg *why)
     }
     close(control);
     if (rc == -ENOENT || rc == -EPERM)
-        return errmsg_set(
-            why, rc,
-            "it gets no new loop devices, as in a container such as LXC; use a virtual machine");
+        return errmsg_set(why, rc,
+                          "the node cannot create loop devices; if it runs in a container such as "
+                          "LXC, use a virtual machine");
     return rc < 0 ? errmsg_system(why, rc, "cannot make the loop device %s", out_name->text) : rc;
 }
 
@@ -229,9 +230,9 @@ bool ext4_limit_dirty_data(const char *target)
            file_write(path_of("%s/strict_limit", bdi.text).text, slice_of_str("1"), 0) == 0;
 }
 
-/* Remounts with or without synchronous writes. MS_RELATIME also clears nodiratime, which
- * ext4_throttle() sets to show that synchronous writes are temporary. The kernel clears that flag
- * only after it has changed MS_SYNCHRONOUS. */
+/* Remounts with or without synchronous writes. This also ends any throttling: the remount with
+ * MS_RELATIME clears nodiratime, which ext4_throttle() uses to label a throttled mount. The kernel
+ * changes MS_SYNCHRONOUS first, and clears nodiratime afterwards. */
 static int remount(const char *target, bool syncs_writes, const char *options)
 {
     return mount(NULL, target, NULL, MS_REMOUNT | MS_RELATIME | (syncs_writes ? MS_SYNCHRONOUS : 0),
@@ -246,9 +247,12 @@ int ext4_set_sync(const char *target, bool syncs_writes, struct errmsg *why)
                : 0;
 }
 
-/* Slows writers by remounting with synchronous writes. To tell this from a user's choice of
- * synchronous writes, nodiratime is set on this mount, which no task uses. That flag is set first
- * and cleared last, so the two cases stay distinct even if the process is killed. */
+/* Slows writers down by remounting with synchronous writes.
+ *
+ * A user can ask for synchronous writes too, so a throttled mount is labelled with the flag
+ * nodiratime. The flag does not affect tasks, which use other mounts. It is set before throttling
+ * begins and cleared after it ends, so throttling is never mistaken for the user's setting, even if
+ * this process is killed in between. */
 void ext4_throttle(const char *target)
 {
     const struct ext4_state fs = ext4_examine(target);
@@ -274,7 +278,7 @@ int ext4_set_write_delay(const char *target, uint32_t delay_s, struct errmsg *wh
     const struct path options = path_of(OPTIONS ",commit=%u", (unsigned)delay_s + COMMIT_MARGIN_S);
 
     return remount(target, ext4_examine(target).syncs_writes, options.text) < 0
-               ? errmsg_system(why, -errno, "cannot set its write delay")
+               ? errmsg_system(why, -errno, "cannot set the volume's write delay")
                : 0;
 }
 

@@ -46,21 +46,22 @@ struct path ext4_device_of(const char *target);
  * Returns false if the kernel cannot set the limit. */
 bool ext4_limit_dirty_data(const char *target);
 
-/* ext4_throttle() makes each write wait until it is flushed, for kernels that cannot limit dirty
- * data. ext4_examine() reports this separately from ext4_set_sync(). ext4_end_throttle() undoes it,
- * and returns false if it must be called again. */
+/* ext4_throttle() makes each write wait until it is flushed. It is the fallback for kernels on
+ * which ext4_limit_dirty_data() fails. ext4_examine() reports a throttled mount as `is_throttled`.
+ * ext4_end_throttle() ends the throttling, and returns false if it must be called again. */
 void ext4_throttle(const char *target);
 bool ext4_end_throttle(const char *target);
 
-/* Sets the journal's commit interval to a little more than the write delay. ext4_examine() reads
- * the delay back from that mount option. */
+/* Sets the journal's commit interval to a little more than `delay_s`, the time for which unsynced
+ * writes may stay in memory. ext4_examine() derives the delay from that mount option. */
 NODISCARD int ext4_set_write_delay(const char *target, uint32_t delay_s, struct errmsg *why);
 
 /* Sets whether each write returns only after a flush. That also holds for files that are open. */
 NODISCARD int ext4_set_sync(const char *target, bool syncs_writes, struct errmsg *why);
 
-/* Sets a bit for each of the first `count` blocks that the mounted file system does not use, which includes those beyond its
- * end. After an error the bits mean nothing. */
+/* Sets a bit in `bits` for each unused block among the first `count` blocks of the device. Blocks
+ * beyond the end of the mounted file system count as unused. After an error, the content of `bits`
+ * is undefined. */
 NODISCARD int ext4_find_unused(const char *target, uint8_t *bits, uint64_t count);
 
 struct ext4_state {

@@ -1,6 +1,9 @@
-/* Finds a thread that is freezing a mirrored volume, by looking at its current system call in
- * /proc. No other interface distinguishes a freeze in progress from a completed freeze. That
- * matters because the host file system under the image may be thawed only in the first case. */
+/* Finds a thread that is in the middle of freezing a mirrored volume, by reading each thread's
+ * current system call from /proc.
+ *
+ * The host file system that stores the volume's image may be thawed only while such a freeze is in
+ * progress, never after it has completed. No other kernel interface tells these two states
+ * apart. */
 #include "node/worker/mirror/freeze_watch.h"
 
 #include <linux/fs.h>
@@ -85,6 +88,7 @@ void freeze_watch_release(int image, const char *target)
      * this process outlives the daemon and has no other log. */
     if (dir_each("/proc", visit_process, &s) == 0 && s.has_found && ioctl(image, FITHAW, 0) == 0)
         syslog(LOG_DAEMON | LOG_WARNING,
-               "thawed the disk below %s, because a freeze of that volume was waiting for it",
+               "thawed the host file system that stores the volume at %s, because another program "
+               "would otherwise hang while freezing or thawing that volume",
                target);
 }

@@ -18,7 +18,7 @@ struct gauges {
         .counters = -1, .writes = -1 \
     }
 
-/* Directs the gauges to what is now mounted on `target`. */
+/* Makes `g` read the counters of the device that is currently mounted on `target`. */
 void gauges_follow(struct gauges *g, const char *target);
 
 /* Opens the fanotify descriptor `writes`, if the kernel allows it. Call this again after

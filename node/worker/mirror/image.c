@@ -24,7 +24,8 @@
 #define MARKS_AT   4096
 #define STATE_LEN  (MARKS_AT + MIRROR_MARKS_LEN)
 
-/* In the file `checksums`, the checksums follow the bitmap of dirty extents. */
+/* The offset of the first checksum in the file `checksums`. The file begins with the bitmap of
+ * dirty extents, whose checksums may be outdated. */
 #define CHECKSUMS_AT MIRROR_MARKS_LEN
 #define KEPT_LEN_MAX (64 * MIB) /* the most disk space that the file `replaced` may use */
 
@@ -47,8 +48,8 @@ static int read_at(int fd, uint64_t offset, uint8_t *out, size_t len)
     return result_of(pread(fd, out, len, (off_t)offset), len);
 }
 
-/* Reads a bitmap into zeroed memory. Pages that get no bit are not touched, so they take no
- * memory. */
+/* Reads a bitmap into `zeros`, which must be zeroed. Pages of the bitmap in which no bit is set are
+ * not copied, so the kernel need not allocate memory for them. */
 static int read_bitmap(int fd, uint64_t offset, uint8_t *zeros)
 {
     static const uint8_t empty[MIRROR_SECTOR_LEN];

@@ -21,11 +21,12 @@
 
 #define MIRROR_MARKS_LEN (MIRROR_SIZE_MAX / MIRROR_EXTENT_LEN / 8)
 
-#define MIRROR_HEADER_FIELDS(X, S)                                                       \
-    X(S, 1, FIXED, SIZE(MIRROR_KEY_LEN), secret, NULL, SECRET(REQUIRED))                 \
-    X(S, 2, STRUCT, replica_state, state, NULL, OPTIONAL)                                \
-    /* Whether the points, if any, have recorded all writes to the image. */             \
-    /* A release without points drops this unknown field before it changes the image. */ \
+#define MIRROR_HEADER_FIELDS(X, S)                                                              \
+    X(S, 1, FIXED, SIZE(MIRROR_KEY_LEN), secret, NULL, SECRET(REQUIRED))                        \
+    X(S, 2, STRUCT, replica_state, state, NULL, OPTIONAL)                                       \
+    /* True if every write to the image was recorded in the copy's points, if it has any. */    \
+    /* An older release, which keeps no points, does not know this field. It therefore drops */ \
+    /* the field from the header before it writes to the image. */                              \
     X(S, 3, BOOL, ANY, has_recorded_writes, NULL, OPTIONAL)
 FIELDS_STRUCT(mirror_header, MIRROR_HEADER_FIELDS);
 
@@ -74,14 +75,15 @@ NODISCARD int mirror_image_open_to_read(const char *dir, struct mirror_image *ou
 NODISCARD int mirror_image_read_checked(const struct mirror_image *m, uint64_t offset, uint8_t *out,
                                         size_t count, uint64_t *out_damaged);
 
-/* Sets `is_direct` if the file system allows it. Buffers must then be aligned to a sector. */
+/* Switches the image to O_DIRECT and sets `is_direct`, if the file system supports that. I/O
+ * buffers must then be aligned to a sector. */
 void mirror_image_bypass_cache(struct mirror_image *m);
 /* Drops a range of the image from the page cache; a length of 0 drops all. Does nothing with
  * `is_direct`. */
 void mirror_image_uncache(const struct mirror_image *m, uint64_t offset, size_t len);
 
-/* These test whether the checksums for a byte range of the image are in the page cache, and load
- * them into it. The test returns true if the file system cannot tell. */
+/* The first function returns whether the checksums for a byte range of the image are in the page
+ * cache, or true if the file system cannot tell. The second loads them into the cache. */
 bool mirror_image_has_cached_checksums(const struct mirror_image *m, uint64_t offset, size_t len);
 void mirror_image_cache_checksums(const struct mirror_image *m, uint64_t offset, size_t len);
 

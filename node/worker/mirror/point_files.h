@@ -28,8 +28,8 @@ NODISCARD int point_files_sync(int dir_fd, struct point_sync which);
 /* Lists the points of the copy in `dir`. The caller frees out->items, also after an error. */
 NODISCARD int point_files_list(const char *dir, struct point_list *out);
 
-/* Deletes all points of the copy in `dir`. Use it when the copy's header lacks
- * `has_recorded_writes`, so that the points cannot be trusted. */
+/* Deletes all points of the copy in `dir`. Use it when `has_recorded_writes` is false in the copy's
+ * header: the points may then have missed some writes, and cannot be trusted. */
 NODISCARD int point_files_remove(const char *dir);
 
 /* Sets `*out` to the point that covers `time`, or returns ERR_NOT_FOUND. Either way, sets

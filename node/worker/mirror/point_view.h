@@ -31,8 +31,9 @@ NODISCARD int point_view_open(struct point_view *v, const char *dir, wall_ns tim
  * before point_view_close(). */
 void point_view_detach(struct point_view *v);
 
-/* Closes the view, and returns `err`, the result of the caller's use of it. If that is an error and
- * the view's server process has reported a cause, `why` gets that cause. */
+/* Closes the view, and returns `err` unchanged. Pass as `err` the result of the work that used the
+ * view. If `err` is an error and the view's server process has reported a cause, that cause is
+ * stored in `why`. */
 int point_view_close(struct point_view *v, int err, struct errmsg *why);
 
 #endif /* NODE_WORKER_MIRROR_POINT_VIEW_H */

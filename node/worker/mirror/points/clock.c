@@ -1,4 +1,5 @@
-/* Follows the wall clock, but follows a jump of that clock only once it has lasted. */
+/* Implements the clock that timestamps points. It tracks the wall clock, but ignores a jump of the
+ * wall clock until the new time has persisted for a while. */
 #include "node/worker/mirror/points/clock.h"
 
 #include "base/attr.h"
@@ -28,8 +29,8 @@ void point_clock_advance(struct point_clock *c, wall_ns wall, mono_ns now)
         c->differs = true;
     }
     time = (int64_t)now + c->offset;
-    /* If the time has gone backwards, advance by 2 ns instead: a point begins 1 ns after the last
-     * write, and no two points may begin at the same time. */
+    /* Never go backwards here; advance by 2 ns instead. That keeps the start times of points
+     * distinct, given that a point starts 1 ns after the last write before it. */
     c->now = time >= c->now ? time : c->now + 2;
 }
 

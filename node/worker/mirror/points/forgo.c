@@ -1,13 +1,15 @@
-/* Saves space during a rewind that cannot be undone, by not recording overwritten sectors that no
- * remaining point needs. The target is the point to which the volume is rewound.
+/* Saves disk space during a rewind that cannot be undone (--no-undo).
  *
- * If a sector already has a record in the chain from the target on, neither the target nor the
- * points that lead to it need another record of it. So all other points are given up, and a job
- * finds those sectors, which then count as saved.
+ * Normally, the old content of each sector that a rewind overwrites is saved as a record. Without
+ * an undo, only the target (the point to which the volume is rewound) and the older points whose
+ * chain of files leads to it must stay readable. All other points are discarded. The remaining
+ * points need no new record of a sector that already has one in the target's file or later in the
+ * chain. A background job finds those sectors, and they are not saved again.
  *
  * Invariants:
- *   - A point that is given up is unconfirmed. Writes wait for that header like for any other.
- *   - A new point needs records of all sectors again. */
+ *   - A discarded point loses `is_confirmed` in its header. As with any change of a header, writes
+ *     to the image wait until the header is on disk.
+ *   - Once a new point is taken, all overwritten sectors are saved again. */
 #include <stdlib.h>
 
 #include "node/worker/mirror/points/impl.h"
@@ -29,14 +31,14 @@ int point_log_forgo_after(struct point_log *l, wall_ns time)
         return l->error;
     /* A point that is being fetched might depend on a point that is discarded below. */
     job_cancel(l);
-    /* Sync the removals first, or a crash could bring back a later point that is still
-     * confirmed. */
+    /* Make earlier deletions of point files durable first. Otherwise a crash could bring back a
+     * point that is newer than the target, and whose header still says that it is valid. */
     log_sync_removals(l);
     l->forgoing.to_learn = l->syncs.confirmed = target->number;
     l->syncs.confirmed_on_disk = MIN(l->syncs.confirmed_on_disk, target->number);
     l->first_unconfirmed = 0;
-    /* A failed header write drops all points or fails the log, so check for both in each
-     * iteration. */
+    /* If a header cannot be written, log_rewrite_header() either drops all points or sets
+     * `l->error`. The loop condition checks for both. */
     for (size_t i = l->all.count; i-- > 0 && l->all.count > 0 && l->error == 0;) {
         struct point *p = &l->all.items[i];
         const struct point *next = log_find_number(l, p->next);
@@ -63,9 +65,11 @@ bool forgo_may_return(const struct point_log *l, const struct point *p)
                               (l->syncs.first_file != 0 && l->syncs.first_file <= p->number));
 }
 
-/* Drops the oldest point if a rewind has discarded it, and returns whether it was dropped. Points
- * older than the rewind's target are discarded if the target was fetched from the other copy,
- * because their chain of files then skips the target. The other copy still has those points. */
+/* Drops the oldest point if a rewind has discarded it, and returns whether it was dropped.
+ *
+ * This happens when the rewind's target was fetched from the other copy. The chains of the older
+ * local points then bypass the target, so the rewind discards those points too. They can be fetched
+ * again, because the other copy still has them. */
 bool forgo_drop_oldest(struct point_log *l)
 {
     const uint64_t number = l->all.items[0].number;

@@ -15,7 +15,8 @@ struct record_writer {
     } * saved;           /* the cache; may be NULL */
 };
 
-/* The syncs of the points' files are numbered, and one runs at a time. */
+/* Tracks the syncs of the point files. Syncs are numbered consecutively, and only one runs at a
+ * time. */
 struct files_syncs {
     uint64_t begun, ended, awaited;
     uint64_t first_file; /* the lowest file number in the running sync; 0: no sync is running */
@@ -40,8 +41,9 @@ struct job {
     /* The number of the point that is being merged or read. For a fetch, the number of the point
      * just after the missing one. */
     uint64_t subject;
-    struct point draft;  /* the file to which the job appends records */
-    uint64_t syncs_from; /* the files from this number up to the draft are synced together */
+    struct point draft; /* the file to which the job appends records */
+    /* The job's sync covers the files from this number up to the number of `draft`. */
+    uint64_t syncs_from;
     struct point_reader reader;
 };
 
@@ -49,7 +51,9 @@ struct job {
 struct seen_sectors {
     uint8_t *bits;
     uint64_t count;
-    uint64_t of_file; /* the number of the file whose sectors match the bitmap exactly; 0: none */
+    /* If the bitmap has exactly the sectors that one file has records of, the number of that file;
+     * otherwise 0. */
+    uint64_t of_file;
 };
 
 struct forgoing {
@@ -79,13 +83,15 @@ struct growth {
 
 struct fetching {
     uint64_t lacking; /* the number of the point just after the gap being filled; 0: no gap */
-    /* The lowest point number to offer as `shared` in a request. The other copy has no chain of
-     * records that leads to an earlier point. */
+    /* A request names a point that both copies should have (`shared` in struct point_request). This
+     * is the lowest point number to use for that, because the other copy could not send the records
+     * up to an earlier point. */
     uint64_t least_shared;
-    /* A point that the other copy sent although this copy has it. The next request asks for its
-     * predecessor. Zeros if there is no such point. */
+    /* Set if the other copy has sent a point that this copy already has. The next request then asks
+     * for the point before that one. All zeros otherwise. */
     struct point_name passed;
-    unsigned refusals; /* how often the other copy had no chain to any of this copy's points */
+    /* How often the other copy has refused a request because no common point was found. */
+    unsigned refusals;
     bool shares_none;
     mono_ns retry_at;
 };
@@ -121,8 +127,8 @@ struct point_log {
     uint64_t first_unsynced; /* the oldest file that has changed since a sync began; 0: none */
     bool has_unsynced_names, has_unsynced_removals;
     struct files_syncs syncs;
-    /* The number of the newest point at the start of the latest sync of the image, and at the start
-     * of the latest completed one. */
+    /* The number of the point that was the newest when a sync of the image began: for the last sync
+     * that has begun, and for the last sync that has completed. */
     uint64_t newest_in_image_sync, newest_on_image;
 
     mono_ns now;       /* the time passed to the last point_log_step() or point_log_take() */
@@ -156,8 +162,9 @@ static inline struct point_name name_of(const struct point *p)
     return (struct point_name){ p->since, p->epoch };
 }
 
-/* Returns whether the point has the state just before a rewind. Its records do not count against
- * the budget, so that one rewind does not push out the points that a second attempt needs. */
+/* Returns whether `p` is an undo point, which saves the state just before a rewind. An undo point
+ * does not count against the space budget. Otherwise one rewind could evict the older points, which
+ * the user may need for a second attempt. */
 static inline bool is_undo_point(const struct point *p)
 {
     return p->is_marked && p->purpose == POINT_FOR_REWIND;

@@ -1,7 +1,12 @@
-/* Runs the log's work in the background: a merge, a survey, a check, the scan for forgo.c, or a
- * fetch.
+/* Runs the background jobs of the point log, one at a time:
  *
- * All but the last read files, a few records in each step. A merge and a fetch append records to a draft, and end like this:
+ *   - merging two points (merge.c)
+ *   - measuring the points' files, or checking them for damage (survey.c)
+ *   - finding the sectors that a rewind need not save (forgo.c)
+ *   - fetching a point from the other copy (transfer.c)
+ *
+ * Every job except a fetch reads local point files, a few records in each step. A merge and a fetch
+ * append records to an output file, the draft, and finish in this order:
  *
  *     sync the records -> write the header -> sync the header -> change the list of points */
 #include <stdlib.h>
@@ -73,8 +78,8 @@ void job_cancel(struct point_log *l)
     struct job *j = &l->job;
     const struct point *merged = j->kind == JOB_MERGE ? log_find_number(l, j->draft.number) : NULL;
 
-    /* Cut off the records that a merge has appended. A failure only wastes their space, because
-     * the header of a closed file has its length. */
+    /* Truncate the records that the cancelled merge has appended. If that fails, they only waste
+     * space, because readers stop at the length in the file's header. */
     if (merged != NULL && j->stage != STAGE_SYNCING_HEADER)
         (void)s->io->resize(s->ctx, merged->number, merged->len);
     if (j->kind == JOB_FETCH) {

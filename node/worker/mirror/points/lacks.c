@@ -1,21 +1,25 @@
 /* Chooses which missing points to fetch next from the other copy. transfer.c sends the requests.
  *
- * Points may be missing wherever a file number is unused. The reasons to skip a gap (the other copy
- * has already answered, or space is short) are kept only in memory. So a restart repeats some
- * requests, but never misses a point. The gaps are tried in this order:
+ * Points may be missing wherever there is a gap in the numbers of the point files. The gaps are
+ * tried in this order:
  *
- *     first     where the copy knows that it has missed points, from the newest on, because recent points are the most wanted
- *     then      before the oldest point
- *     last      where points were merged to save space, if there is now enough room to keep them apart */
+ *   - First, gaps in which this copy knows that it has missed points. The newest comes first,
+ *     because users need recent points most.
+ *   - Then the gap before the oldest point.
+ *   - Last, gaps left by points that were merged to save space, if there is room for them again.
+ *
+ * A gap is skipped if the other copy has already been asked about it, or if space is short. These
+ * facts are kept only in memory, so a restart repeats some requests, but never misses a point. */
 #include "node/worker/mirror/points/impl.h"
 
 #define WAITS_PER_INTERVAL 6
 #define RELAPSES_MAX       10u
-/* A shortage of disk space within this many intervals of a fetch counts as a relapse: the fetch may
- * have caused it. */
+/* If disk space runs short within this time after a fetch, the fetch may be the cause, and the
+ * shortage is counted in `relapses`. The unit is the interval between points. */
 #define RELAPSE_INTERVALS 10
-/* If fetching points has led to a shortage of space more often than this in a row, the copy counts
- * as having no room. A node drain then no longer waits for it to fetch the missing points. */
+/* After more than this many consecutive fetches that each led to a shortage of space, the copy is
+ * considered to have no room for its missing points. Draining a node then no longer waits for those
+ * points to be fetched. */
 #define AWAITED_RELAPSES 2
 
 static bool has_free_number_before(const struct point_log *l, const struct point *p)
@@ -31,8 +35,8 @@ static bool is_worth_asking(const struct point_log *l, const struct point *p)
                               p->crowded_at <= l->policy.budget / 4 * 3);
 }
 
-/* Returns whether there is room to fetch points again that were merged away. The limit of 3/8
- * leaves a margin below half of the budget, where merging begins. */
+/* Returns whether there is room to fetch points that were earlier removed by merging. Merging
+ * starts when half of the budget is used, so fetching stops safely below that, at 3/8. */
 static bool has_ample_room(const struct point_log *l)
 {
     return log_used(l) < l->policy.budget / 8 * 3 && l->all.count < l->all.cap / 8 * 3;

@@ -1,11 +1,13 @@
-/* Takes points, appends records to the newest, and drops the oldest. retention.c says which, and syncs.c orders the syncs.
+/* Takes new points, appends records to the newest point, and drops old points. retention.c decides
+ * which points to drop, and syncs.c decides when files are synced. point_file.h defines the terms.
  *
  * Invariants:
- *   - Points are dropped from the oldest on, or merged, so each remaining point has its whole chain. No removed point can come
- *     back after a crash without a later one that is confirmed.
- *   - If a record cannot be kept, all points are durably dropped before the write is applied. A point
- *     that lacked the record would read back wrong.
- *   - A file in which a header or a record has changed counts as unsynced. */
+ *   - A point is removed only by dropping the oldest one, or by a merge. So each remaining point
+ *     has all the later files that are needed to read it.
+ *   - If a crash brings back the file of a removed point, a later confirmed point is on disk too.
+ *   - If the old content of a sector cannot be saved, all points are durably dropped before the
+ *     sector is overwritten. Without that record, they would return wrong data.
+ *   - Changing a header or a record makes the file count as unsynced. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -90,8 +92,9 @@ void log_note_change(struct point_log *l)
     l->needs_review = true;
 }
 
-/* Records that the time from `p` to the next point is unreliable, as a clock may have been set.
- * Only the expiry of points depends on this flag, so no write waits for its sync. */
+/* Flags the time span from `p` to the next point as unreliable, because the wall clock may have
+ * jumped in between. The flag only affects when points expire, so writes need not wait for the
+ * header to be synced. */
 void log_set_unmeasured(struct point_log *l, struct point *p)
 {
     p->is_unmeasured = true;
@@ -142,9 +145,9 @@ void log_sync_removals(struct point_log *l)
     l->has_unsynced_removals = false;
 }
 
-/* Drops the oldest point. If a crash brought its file back without a confirmed successor, recovery
- * would take it for the newest point. So the removal is synced, unless such a successor is on
- * disk. */
+/* Drops the oldest point. The deletion is synced, unless a later confirmed point is already on
+ * disk. Without either, a crash could bring the file back, and recovery would mistake it for the
+ * newest point. */
 void log_drop_oldest(struct point_log *l)
 {
     const bool has_successor =
@@ -282,7 +285,8 @@ static void remove_padding(struct point_log *l)
     const struct point_store *s = &l->cfg.store;
     const struct point *p = newest_point(l);
 
-    /* If this fails, only that space is lost: the header of a closed file has its length. */
+    /* A failure only wastes space: once the file is closed, readers stop at the length in its
+     * header. */
     if (p != NULL && l->writer.padded_len > p->len && s->io->resize(s->ctx, p->number, p->len) == 0)
         l->writer.padded_len = 0;
 }
@@ -435,9 +439,9 @@ void writer_pad(struct point_log *l, struct record_writer *w, const struct point
     w->padded_len = p->len + len;
 }
 
-/* Writes the encoded record over the start of the padding, followed by a new padding head. The
- * record's own head is written last, because another process may be reading the file, and treats
- * the record as complete as soon as it sees that head. */
+/* Writes the encoded record into the padding at the end of the file, and marks the space after the
+ * record as padding again. The record's head is written last, because another process may be
+ * reading the file, and treats the record as complete as soon as it sees the head. */
 static int write_into_padding(struct point_log *l, struct record_writer *w, uint64_t offset,
                               size_t len)
 {
@@ -491,9 +495,9 @@ static bool is_zeros(const uint8_t *bytes, size_t len)
     return bytes[0] == 0 && memcmp(bytes, bytes + 1, len - 1) == 0;
 }
 
-/* Adds the bytes that a write puts into all-zero sectors to the newest point's `added`. The records
- * cannot give this figure, because all-zero sectors are also recorded in advance, and may never be
- * written. */
+/* Counts, in the newest point's `added`, the bytes that a write puts into sectors that were all
+ * zeros. This figure cannot be derived from the records, because all-zero sectors may be recorded
+ * ahead of a write that never comes. */
 void point_log_note_write(struct point_log *l, uint64_t sector, struct slice data)
 {
     const size_t len = l->cfg.store.sector_len;

@@ -1,10 +1,13 @@
-/* node/worker/mirror/points/log.h - Keeps the points of one copy as an undo log, and says when a write may go to the
- * image: once the content that it replaces is on disk. Pure.
+/* node/worker/mirror/points/log.h - Keeps the points (past states) of one copy of a volume as an
+ * undo log. A write may go to the image only once the content that it overwrites is durable in this
+ * log. Pure.
  *
- * point_file.h defines the terms, and docs/decisions/points.md gives the reasons. The replica decides when a point is
- * taken, and carries out the log's syncs in the background.
+ * point_file.h defines the terms, and docs/decisions/points.md explains the design. The caller
+ * (protocol/replica.h) decides when to take a point, and runs the syncs that the log asks for in
+ * the background.
  *
- * Calls that return an error do so only if the copy must stop. A point that cannot be kept is dropped. */
+ * A function returns an error only if the whole copy must stop. If a point merely cannot be kept,
+ * the log drops it and reports success. */
 #ifndef NODE_WORKER_MIRROR_POINTS_LOG_H
 #define NODE_WORKER_MIRROR_POINTS_LOG_H
 
@@ -23,7 +26,9 @@ struct point_log_config {
     uint64_t gap_len;
     /* The maximum padding after a file's last record, in bytes; less than 63 sectors. */
     size_t padding_len;
-    size_t cache_len; /* the number of entries of the set of saved sectors; a power of two */
+    /* The number of entries in the cache that remembers which sectors are already saved. Must be a
+     * power of two. */
+    size_t cache_len;
 };
 
 struct point_policy {
@@ -43,7 +48,8 @@ struct point_summary {
     uint64_t used; /* bytes */
     int64_t
         reach; /* how far back the points will go at the measured rate of writes; 0: not known yet */
-    uint64_t needed; /* the budget with which the points would reach back for all of `keep` */
+    /* The budget, in bytes, that is needed to keep points for the whole retention time (`keep`). */
+    uint64_t needed;
 };
 
 struct point_log;
@@ -60,7 +66,8 @@ void point_log_set_policy(struct point_log *l, const struct point_policy *policy
  * of point_log_step() free an eighth of the points' space. */
 void point_log_set_disk_low(struct point_log *l, bool is_low);
 
-/* Merges, drops and checks points. Returns 1 if it has more work, 0, or an error. */
+/* Does some background work: merges, drops and checks points. Returns 1 if more work is ready, 0 if
+ * not, or a negative error. */
 NODISCARD int point_log_step(struct point_log *l, mono_ns now);
 struct point_summary point_log_summary(const struct point_log *l);
 
@@ -87,10 +94,12 @@ NODISCARD int point_log_end_current(struct point_log *l, wall_ns until);
 /* Adds `step` to the times of a point that was taken while the clock was wrong. */
 NODISCARD int point_log_redate(struct point_log *l, uint64_t number, int64_t step);
 
-/* Prepares a rewind without an undo: discards all points except the one at `time` and those whose
- * chain leads to it. Until the next point, a sector that already has a record in that chain is not
- * saved again. The next steps find those sectors; writes should wait while point_log_is_learning()
- * is true. */
+/* Prepares a rewind that cannot be undone (see forgo.c). Keeps the point at `time` and the older
+ * points that depend on it, and discards all others.
+ *
+ * Until the next point is taken, a sector is not saved again if the kept points already have a
+ * record of it. The following calls of point_log_step() search for those sectors. Writes should
+ * wait for the end of the search, that is, while point_log_is_learning() returns true. */
 NODISCARD int point_log_forgo_after(struct point_log *l, wall_ns time);
 bool point_log_is_learning(const struct point_log *l);
 
@@ -102,8 +111,8 @@ uint64_t point_log_unsaved(const struct point_log *l, uint64_t sector, size_t co
 NODISCARD int point_log_save(struct point_log *l, uint64_t sector, uint64_t mask,
                              const uint8_t *content);
 
-/* Adds the bytes that a write puts into all-zero sectors to the newest point's `added`. The write
- * may have any length. Call this after point_log_save() for its sectors. */
+/* Counts, in the newest point's `added`, the bytes that a write puts into sectors that were all
+ * zeros. The write may have any length. Call point_log_save() for its sectors first. */
 void point_log_note_write(struct point_log *l, uint64_t sector, struct slice data);
 
 /* A write may go to the image only once the old data is durable. Returns the sequence number of the
@@ -114,11 +123,13 @@ bool point_log_has_synced(const struct point_log *l, uint64_t hold);
 
 /* --- Syncs */
 
-/* Returns whether files are to be synced now. At most two such syncs are under way. */
+/* Returns true if the caller should now sync the point files described in `*out`, and then call
+ * point_log_synced(). At most two such syncs run at once. */
 bool point_log_next_sync(struct point_log *l, struct point_sync *out);
 NODISCARD int point_log_synced(struct point_log *l, struct point_sync which, int err);
 
-/* A sync of the image makes all writes durable that were issued before it began. Only one runs at a
+/* With these functions, the log asks for a sync of the image, and the caller reports its start and
+ * its end. The sync must cover all writes that were issued before it began. Only one may run at a
  * time. */
 bool point_log_wants_image_sync(const struct point_log *l);
 void point_log_image_sync_begins(struct point_log *l);

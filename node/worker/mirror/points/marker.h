@@ -8,9 +8,9 @@
 
 #define REWIND_MARKER_LEN 25
 
-/* Encodes the marker. `origin` is the time of the point that was taken just before the rewind, to
- * undo it. If `has_no_undo` is set, there is no such point, and `origin` is the time to rewind
- * to. */
+/* Encodes the marker. `origin` is the time of the point to restore if the rewind is interrupted.
+ * Normally that is the point taken just before the rewind. With `has_no_undo`, it is the rewind's
+ * target. */
 void rewind_marker_write(uint8_t out[REWIND_MARKER_LEN], wall_ns origin, bool has_no_undo);
 
 /* Returns the time of the point to return to, or 0 if the sector has no marker. */

@@ -1,9 +1,11 @@
 /* Removes one point, the victim, while keeping the earlier points readable. The victim's records
- * are appended to its predecessor's file, except for the sectors that this file already has.
+ * are appended to its predecessor's file, except for sectors of which that file already has a
+ * record. This saves space: after ten points are merged, a sector that changed in each of them has
+ * one record instead of ten.
  *
- * A sector that was written in each of ten minutes then has one record instead of ten. The records are appended behind the
- * length that the file's header names, so no reader sees them until that header changes. A crash before the victim's file is
- * removed leaves it as a branch, which is still right. */
+ * Readers stop at the length in the predecessor's header, so they see the appended records only
+ * once that header is updated. The victim's file is deleted last. If a crash prevents the deletion,
+ * the victim remains a valid point, although no older file leads to it any more. */
 #include "node/worker/mirror/points/impl.h"
 
 static const struct point *first_that_skips(const struct point_log *l, const struct point *victim)
@@ -26,8 +28,9 @@ void merge_begin(struct point_log *l, const struct point *victim)
     struct job *j = &l->job;
 
     job_begin(l, JOB_MERGE, victim->number);
-    /* A point's age is the sum of the time gaps between the later points. If a clock may have been
-     * set in either gap next to the victim, flag the combined gap as unreliable too. */
+    /* Removing the victim joins the time spans before and after it. If the wall clock may have
+     * jumped in either span, flag the joined span as unreliable, because the ages of points are
+     * computed by adding up these spans. */
     if (victim->is_unmeasured || victim->since < before->since || victim[1].since < victim->since)
         log_set_unmeasured(l, before);
     if (first != before && before->is_unmeasured)
@@ -36,8 +39,9 @@ void merge_begin(struct point_log *l, const struct point *victim)
     j->draft.synced_len = j->draft.len;
     j->draft.is_packed = first->is_packed || victim->is_packed;
     if (victim->predecessors == 0) {
-        /* No file leads to the victim, so there is nothing to copy. Still sync the header that
-         * skips the victim: a process may have been killed between writing and syncing it. */
+        /* No file has the victim as its `next`, so there is nothing to copy. An older file's header
+         * already points past the victim. Sync that header, because the process that wrote it may
+         * have been killed before it could do so. */
         j->syncs_from = first_that_skips(l, victim)->number;
         j->stage = STAGE_SYNCING_HEADER;
     } else if (l->seen.of_file == first->number) {

@@ -18,7 +18,8 @@
 #define READ_ATTEMPTS 3
 
 enum { VERSION_PLAIN = 1, VERSION_PACKED = 2 };
-/* How a record's data is stored. A higher value means packed data, and is its length in bytes. */
+/* How a record's data is stored. Any value above FORM_ZEROS means that the data is packed
+ * (zero_runs.h), and gives the packed length in bytes. */
 enum { FORM_PLAIN = 0, FORM_ZEROS = 1 };
 
 enum {
@@ -182,8 +183,8 @@ int points_list(const struct point_store *s, struct point_list *out)
     return rc;
 }
 
-/* A change of the clock can make a time occur twice. So the list is treated as runs of points with
- * no clock change between them, and only the newest run that spans `time` is searched. */
+/* If the wall clock was set back, the same time can occur twice in the list. So the list is divided
+ * into runs at each clock change, and only the newest run that includes `time` is searched. */
 const struct point *points_find(const struct point_list *all, wall_ns time)
 {
     wall_ns run_until = INT64_MAX, later_since = INT64_MAX;
@@ -274,8 +275,8 @@ static int read_record(struct point_reader *r, struct point_record *out)
     data_len = form == FORM_PLAIN ? plain_len : form == FORM_ZEROS ? 0 : form;
     if (data_len > plain_len)
         return ERR_CORRUPT;
-    /* In an open file the data is read even with `skips_data`: its last record may be incomplete,
-     * and padding looks like an incomplete record. */
+    /* In the newest file, which is still being appended to, read the data even with `skips_data`.
+     * Only the data tells a complete record from a half-written one or from padding. */
     if (!r->skips_data || r->point.next == 0) {
         if (data_len > 0 && (rc = read_whole(r, POINT_RECORD_HEAD_LEN, data_len)) <= 0)
             return rc;
@@ -313,9 +314,9 @@ int point_reader_next_in_file(struct point_reader *r, struct point_record *out)
     return rc == 0 ? ERR_CORRUPT : rc;
 }
 
-/* Opens the next file of the chain, and verifies that its number has not been reused. A number is
- * reused only when no file leads to it any more, so it is enough to check afterwards that the
- * previous file still leads to it. */
+/* Moves the reader to the next file of the chain. Meanwhile, that file may have been deleted and
+ * its number reused for another point. A number is reused only when no header has it as `next`, so
+ * rereading the previous file's header afterwards detects this. */
 static int enter_next_file(struct point_reader *r)
 {
     const struct point left = r->point;

@@ -38,8 +38,8 @@ struct point {
     /* The volume had this state at each time from `since` to `until`. While `until` is 0, nothing has
      * been written since, and the point is called current. */
     wall_ns since, until;
-    /* The epoch (term number) of the volume's primary node, which took the point. With `since`,
-     * it identifies the point in both copies. */
+    /* The volume's epoch when the point was taken; the epoch rises whenever a holder begins to
+     * serve. Together with `since`, it identifies the point in both copies. */
     uint64_t epoch;
     uint64_t next;       /* the number of the next file in the chain; 0: this file is still open */
     uint64_t len;        /* the file's length; stored in the header only once the file is closed */
@@ -47,9 +47,11 @@ struct point {
     /* The bytes written to all-zero sectors between this point and the next. `len` does not reflect
      * these writes, because a record of zeros stores no data. */
     uint64_t added;
-    bool is_marked;     /* the point was requested explicitly, so routine merging keeps it */
-    bool is_confirmed;  /* all writes before the point are on disk, so users may read it */
-    bool is_unmeasured; /* a clock may have been set between this point and the next */
+    bool is_marked;    /* the point was requested explicitly, so routine merging keeps it */
+    bool is_confirmed; /* all writes before the point are on disk, so users may read it */
+    /* The wall clock may have jumped between this point and the next, so the time between them is
+     * unreliable. */
+    bool is_unmeasured;
     /* `since` and `until` were corrected after a jump of the clock. This implies `is_unmeasured`
      * for the previous point. */
     bool is_redated;
@@ -58,19 +60,21 @@ struct point {
     enum point_purpose purpose; /* only valid with `is_marked` */
 
     /* The members below are not stored in the file. */
-    /* Never merged away: the point precedes a rewind or a recent deploy, or may be the oldest. */
+    /* The point must not be removed by a merge, because it was taken for a rewind or a recent
+     * deploy, or because it may be the oldest point. */
     bool is_precious;
     size_t predecessors;  /* how many files have this one as their `next` */
     uint64_t predecessor; /* the number of one of those files */
     bool is_given_up;     /* a rewind without an undo has discarded this point */
     /* The other copy need not be asked again for points just before this one. */
     bool is_compared;
-    /* If the previous point was removed for lack of space: the budget at that time, in bytes. That
-     * point is fetched again only under a larger budget. Otherwise 0. */
+    /* If the point before this one was removed to stay within the space budget, this is that budget
+     * in bytes; otherwise 0. The removed point is fetched again only if the budget grows. */
     uint64_t crowded_at;
-    /* The time elapsed from `since`, without periods in which a clock may have been set. */
+    /* The point's age. Periods in which the wall clock may have jumped are not counted. */
     int64_t age;
-    /* The length of all files from this one on if they were merged, as last surveyed. */
+    /* The size that this file and all later ones would have if merged, as last measured by
+     * survey.c. */
     uint64_t least_len;
 };
 
@@ -119,13 +123,13 @@ struct point_list {
  * are more than `cap`, the oldest are left out. */
 NODISCARD int points_list(const struct point_store *s, struct point_list *out);
 
-/* Returns the confirmed point that covers the time, or NULL. If a clock was set back, so that the time came twice, only
- * the later time counts. */
+/* Returns the confirmed point that covers `time`, or NULL. If `time` occurred twice because the
+ * clock was set back, only its second occurrence is considered. */
 const struct point *points_find(const struct point_list *all, wall_ns time);
 
-/* Prepares a list for display, where a change of the clock has made points overlap in time. Narrows
- * each point to the times for which points_find() returns it. If there is no such time, clears the
- * point's `is_confirmed`. */
+/* Prepares a list for display by removing overlaps in time, which arise when the clock is set back.
+ * Each point's time range is narrowed to the times for which points_find() returns that point. A
+ * point with no time left loses `is_confirmed`. */
 void points_withdraw_hidden(struct point_list *all);
 
 /* --- Records */
@@ -167,8 +171,9 @@ NODISCARD int point_reader_start(struct point_reader *r, uint64_t number);
  * records later. The record borrows the buffer.  ERR_CORRUPT, -ENOENT: the point was dropped */
 NODISCARD int point_reader_next_in_file(struct point_reader *r, struct point_record *out);
 
-/* Reads the next record, and continues with the next file of the chain.  -ENOENT also if files
- * were merged meanwhile: start again. */
+/* Like point_reader_next_in_file(), but continues with the next file of the chain at the end of a
+ * file. Also returns -ENOENT if files were merged during the reading; the caller should then
+ * restart the reader. */
 NODISCARD int point_reader_next(struct point_reader *r, struct point_record *out);
 
 #endif /* NODE_WORKER_MIRROR_POINTS_POINT_FILE_H */

@@ -1,27 +1,33 @@
-/* Decides which points stay: docs/decisions/points.md.
+/* Decides which points to keep, merge or drop. docs/decisions/points.md gives the reasons. The
+ * policy sets the retention time (`keep`) and the disk space that the points may use (the budget).
  *
- *     the next point is older than `keep` the oldest point is dropped
- *     half of the budget is used          old points are merged, except those of round times and marked ones
- *     all of it, or the disk runs low     points of any age are merged, first those that free the most for the least loss
- *     merging cannot make them fit        the oldest point is dropped
+ *   - The oldest point is dropped once the point after it is older than `keep`.
+ *   - When half of the budget is used, old points are merged. Points at round times, such as full
+ *     hours, and explicitly requested points are kept.
+ *   - When the whole budget is used, or disk space is low, points of any age are merged. Those that
+ *     free the most space for the least loss of history go first.
+ *   - If merging cannot free enough space, the oldest point is dropped.
  *
- * The precious points are never merged away: those before the last deploys, and before each rewind.
+ * Merging never removes a "precious" point: one taken before a rewind or one of the last deploys.
  *
- * Ages are measured. Where a clock may have been set between two points, the time between them counts as nothing, so no
- * step of a clock makes a point expire. */
+ * A point's age is the sum of the time spans between the points from it on. A span in which the
+ * wall clock may have jumped counts as zero, so a jump of the clock never makes a point expire. */
 #include "node/worker/mirror/points/impl.h"
 
 #define PRECIOUS_DEPLOYS 5
 #define AGE_MAX          (INT64_MAX / 4)
-/* The unit of these constants is the interval between points, normally a minute. */
+/* The interval between points is normally a minute. Predictions of the needed space normally start
+ * once the points span PREDICTION_SPAN_MIN intervals. The retention rules are applied
+ * REVIEWS_PER_INTERVAL times in each interval. */
 #define PREDICTION_SPAN_MIN  10
 #define REVIEWS_PER_INTERVAL 60
-/* After a file is closed, merging it waits for the interval divided by this number, so that a
- * reader in another process can finish the file. */
+/* A file may be merged only 1/READERS_PER_INTERVAL of an interval after it was closed. That gives a
+ * reader in another process time to finish reading it. */
 #define READERS_PER_INTERVAL 16
 
-/* Among points older than `age`, one point in each `spacing` stays. It is the point at a multiple
- * of `spacing`, so all volumes of a stack keep the same times. */
+/* How old points are thinned out. Of the points older than `age` intervals, one is kept every
+ * `spacing` intervals. The kept points are those whose time is a multiple of `spacing`, so all
+ * volumes of a stack keep the same times. */
 static const struct tier {
     int64_t age, spacing;
     double worth; /* the weight of such a point when space is short; an ordinary point has 1 */
@@ -39,9 +45,9 @@ static int64_t measured(const struct point *p, wall_ns from, wall_ns to)
     return p->is_unmeasured || to < from ? 0 : MIN(to - from, AGE_MAX);
 }
 
-/* Returns the time from `p` to the following point in the list. That may be a fetched point with a
- * time from another clock, so the result is capped at the time to `next`, which follows `p` in the
- * chain. */
+/* Returns the time from `p` to its neighbour in the list, p[1]. The neighbour may have been fetched
+ * from the other copy, and dated by a different clock. So the result is capped at the time from `p`
+ * to `next`, its successor in the chain of files. */
 static int64_t time_to_neighbour(const struct point *p, const struct point *next)
 {
     return measured(p, p->since, next == NULL ? p[1].since : MIN(p[1].since, next->since));
@@ -120,7 +126,8 @@ struct space {
     /* In bytes. `used` covers all files. `counted`, which must stay within `limit`, excludes the
      * points that are kept to undo a rewind. */
     uint64_t used, counted, limit;
-    /* An upper bound of `counted` after merging all points, known without a survey. */
+    /* An upper bound on what `counted` would be if all points were merged. It is computed from the
+     * file sizes alone, without reading the files (survey.c). */
     uint64_t least_at_most;
 };
 
@@ -168,9 +175,10 @@ static double mean_rate(uint64_t len, int64_t span)
     return (double)len / (double)MAX(span, 1);
 }
 
-/* Estimates how fast the fully merged points grow, in bytes per nanosecond. Uses the growth since
- * an earlier survey if that is below the mean, because a workload that keeps rewriting the same
- * sectors needs much space at first and little later. */
+/* Estimates how fast the points' size would grow if they were all merged, in bytes per nanosecond.
+ * Returns the lower of the overall mean rate and the rate since an earlier measurement. The mean
+ * alone would be too high for a workload that keeps rewriting the same sectors, which needs much
+ * space at first and little later. */
 static double surveyed_rate(const struct point_log *l, uint64_t len, int64_t span)
 {
     const struct growth_sample *s = &l->growth.earlier;
@@ -180,9 +188,10 @@ static double surveyed_rate(const struct point_log *l, uint64_t len, int64_t spa
     return MIN(mean_rate(len, span), mean_rate(len - MIN(len, s->len), span - s->span));
 }
 
-/* Returns the budget that the points need to reach back for all of `keep`, given that `span` has
- * cost `len` bytes and that they grow at `rate`. A quarter of the budget is for the intermediate
- * points. The growth is capped at the volume's size, the most that one point can gain. */
+/* Returns the budget needed to keep points for the whole retention time. So far the points cover
+ * the time `span`, and would take `len` bytes if merged. That size is extrapolated at `rate`, but
+ * grows by at most the volume's size, because a merged point has one record per sector. The result
+ * leaves a quarter of the budget for points that are not merged. */
 static double budget_for(const struct point_log *l, uint64_t len, int64_t span, double rate)
 {
     const double at_this_rate = (double)len + rate * (double)(l->policy.keep - span);
@@ -244,17 +253,18 @@ static bool can_be_merged(const struct point *p)
     return !p->is_precious && !p->lacks_past && p->predecessors <= 1;
 }
 
-/* Returns whether the point may be merged yet. Its successor must be confirmed on disk, so that its
- * file is not taken for the newest if a crash brings it back. Readers must also have had time to
- * finish the file. */
+/* Returns whether it is already safe to merge `p` into its predecessor in the chain. The next
+ * point must be confirmed on disk; otherwise, if a crash brought the deleted file of `p` back,
+ * recovery would mistake it for the newest point. Readers must also have had time to finish reading
+ * the file. */
 static bool is_ripe(const struct point_log *l, const struct point *p)
 {
     return p->next != 0 && p->next <= l->syncs.confirmed_on_disk && !forgo_may_return(l, p) &&
            p[1].age >= l->cfg.interval / READERS_PER_INTERVAL;
 }
 
-/* Returns the oldest point that is not needed for the spacing of tier `t`, or NULL. A point is only
- * returned once the next point to be kept is also older than `t->age`. */
+/* Returns the oldest point that tier `t` does not keep, or NULL. The points between two kept points
+ * are returned only when both kept points are older than `t->age`. */
 static const struct point *find_surplus(const struct point_log *l, const struct tier *t)
 {
     const struct point *items = l->all.items, *first = NULL;
@@ -270,9 +280,13 @@ static const struct point *find_surplus(const struct point_log *l, const struct 
     return NULL;
 }
 
-/* Returns a score for merging `p` away; the point with the highest score goes first. A merge frees
- * at most the smaller of its two files, so the last point before a burst of writes stays, and those
- * within the burst go. If all files are of similar size, older points end up further apart. */
+/* Returns a score for removing `p` by a merge; the point with the highest score is removed first.
+ * The score rises with the space freed and with the point's age. It falls with the gap that would
+ * be left in the history, and with the point's importance.
+ *
+ * A merge frees at most the size of the smaller of its two files. As a result, the last point
+ * before a burst of writes is kept, and the points within the burst are removed. If all files are
+ * of similar size, older points end up further apart. */
 static double merit_of_merging(const struct point_log *l, const struct point *p)
 {
     const double freed =
@@ -316,7 +330,8 @@ static const struct point *find_victim(const struct point_log *l, bool *out_wait
     return best != NULL && unripe_len / 8 > MIN(best->len, best[-1].len) ? NULL : best;
 }
 
-/* Returns whether the oldest point takes at least half as much space per minute as the average. */
+/* Returns whether dropping the oldest point is worthwhile: it is not precious, and its size per
+ * minute of history is at least half of the average over all points. */
 static bool is_oldest_costly(const struct point_log *l, const struct space *s)
 {
     const struct point *p = l->all.items;
@@ -338,8 +353,9 @@ static bool drop_oldest(struct point_log *l)
     return true;
 }
 
-/* Records the budget under which `leaving` did not fit, so that it is not fetched again until the
- * budget grows. If the cause is low disk space, no budget is recorded. */
+/* Records that the point `leaving` is removed because it does not fit into the present budget, so
+ * that it is not fetched again until the budget grows. If it is removed because disk space is low,
+ * 0 is recorded in place of the budget. */
 static void note_crowding(struct point_log *l, const struct space *s, const struct point *leaving)
 {
     const size_t next = (size_t)(leaving - l->all.items) + 1;
@@ -360,10 +376,12 @@ static void merge_for_space(struct point_log *l, const struct space *s, const st
     merge_begin(l, victim);
 }
 
-/* Returns a point to merge away among those that follow missed points (`lacks_past`), or NULL. A
- * copy that was often disconnected has many of them. The next point inherits the flag. The most
- * recently fetched point is chosen only if disk space is low, or it would be fetched over and
- * over. */
+/* Returns a point with `lacks_past` that can be removed by a merge, or NULL, and passes that flag
+ * on to the next point. The flag means that points are missing just before this one. Such points
+ * are normally not merged, but a copy that was often disconnected has many of them.
+ *
+ * The most recently fetched point is chosen only if disk space is low. Otherwise it would be
+ * removed and fetched again endlessly. */
 static const struct point *find_lacking_victim(struct point_log *l)
 {
     for (struct point *p = l->all.items + 1; p + 1 < l->all.items + l->all.count; p++) {
@@ -379,9 +397,12 @@ static const struct point *find_lacking_victim(struct point_log *l)
     return NULL;
 }
 
-/* Frees space by merging or dropping a point. If a steady load would need over three quarters of
- * the budget even with everything merged, the oldest point is dropped. Merging would leave one
- * large point, and the whole history would be lost at once when that is dropped soon after. */
+/* Frees space by merging or dropping one point.
+ *
+ * Merging is preferred, unless the write load is steady and the points would fill over three
+ * quarters of the budget even if all were merged. Merging would then end in one large point, which
+ * would soon have to be dropped, and the whole history with it. So the oldest point is dropped
+ * instead. */
 static bool relieve_pressure(struct point_log *l, const struct space *s)
 {
     const uint64_t least = least_len(l, s);
@@ -440,9 +461,10 @@ static bool review(struct point_log *l)
     if (forgo_drop_oldest(l) || (has_oldest_expired(l) && drop_oldest(l)))
         return true;
     predict(l, &s);
-    /* Do not merge before `merge_at`, or while a point is pinned, because a reader may be using its
-     * files. Drop the oldest point instead if the log is over its limit; with a pinned point, do so
-     * only if disk space is low. */
+    /* Merging is not allowed before `merge_at`. Nor is it allowed while an operation has pinned
+     * (reserved) a point, because the operation may be reading the files. If the log is over its
+     * limit, drop the oldest point instead. While a point is pinned, do that only if disk space is
+     * low. */
     if (l->policy.pin != 0 || l->now < l->merge_at)
         return s.counted > s.limit && (l->policy.pin == 0 || l->shrinks_to != 0) &&
                drop_for_space(l, &s);

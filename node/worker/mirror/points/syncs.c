@@ -1,15 +1,17 @@
-/* Says when the points' files are synced, when a write may go to the image, and when a point is confirmed.
+/* Decides when the point files are synced, when a write may go to the image, and when a point is
+ * confirmed, that is, safe to read.
  *
- * The kernel may put a write on disk at any moment after it has got it. So while any record is unsynced, writes are held:
+ * The kernel may put a write on disk at any moment after it was issued. So a write to the image is
+ * held back until the records with the old content have been synced:
  *
  *     sync the records -> write the image -> sync the image -> confirm the new points
  *
- * The records of the next writes are synced meanwhile.
+ * These stages overlap: while the image is written, the records for the next writes are synced.
  *
  * Invariants:
- *   - A write is released only when all records and headers before it are on disk.
- *   - A point is confirmed only after a sync of its file, and a sync of the image that has all writes before the point.
- *     Otherwise a crash could change what the point reads back as. */
+ *   - A write goes to the image only when all records and headers written before it are on disk.
+ *   - A point is confirmed only when its file is on disk, and so are all writes to the image that
+ *     preceded the point. Otherwise a crash could change the point's content. */
 #include "node/worker/mirror/points/impl.h"
 
 uint64_t point_log_hold(struct point_log *l)
@@ -56,8 +58,8 @@ static struct point_sync begin_records_sync(struct point_log *l)
     const struct point *newest = newest_point(l);
     struct files_syncs *s = &l->syncs;
 
-    /* Pad the newest file only if it has grown a little since the last sync. Padding speeds up
-     * later syncs only if the records of several of them fit into it. */
+    /* Pad the newest file only if it has grown by a small amount since the last sync. Padding pays
+     * off only if it has room for the records of several future syncs. */
     if (newest != NULL && newest->number == s->newest && newest->len > s->newest_len &&
         newest->len - s->newest_len <= l->cfg.padding_len / 4)
         writer_pad(l, &l->writer, newest);

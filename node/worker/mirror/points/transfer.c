@@ -1,22 +1,23 @@
-/* Fetches the points that a copy lacks, and reads those that the other copy asks for.
+/* Fetches missing points from the other copy, and reads the points that the other copy asks for.
  *
  * Invariants:
- *   - A fetched file gets its header only when its records and its name are on disk, so a crash
- *     leaves it whole or unlisted.
- *   - A point's `lacks_past` is cleared only when the fetched point before it is on disk. That
- *     point inherits the flag. */
+ *   - The header of a fetched file is written only when its records and its directory entry are on
+ *     disk. So after a crash, the file is either complete or ignored.
+ *   - A point's `lacks_past` (points are missing before it) is cleared only when the point that was
+ *     fetched into the gap is on disk. The fetched point inherits the flag. */
 #include "node/worker/mirror/points/transfer.h"
 
 #include "node/worker/mirror/points/impl.h"
 
 #define RETRIES_PER_INTERVAL 60
-/* The retry delay doubles each time the other copy refuses a request for lack of a common point, up
- * to this many times. The delays add up to two intervals, enough for a new point to be
- * announced. */
+/* The maximum number of times that the retry delay doubles. It doubles whenever the other copy
+ * refuses a request because the copies have no point in common. The delays add up to twice the
+ * interval between points, which is long enough for the holder to announce a new point. */
 #define REFUSALS_MAX 7u
 
-/* Returns whether `a` may be earlier than `b`, for points that file numbers cannot order. Times
- * that are more than `keep` apart may come from different clocks, so either may be the earlier. */
+/* Returns whether point `a` may be earlier than point `b`, judging by epoch and time. Use it where
+ * file numbers do not give the order. If the times differ by more than the retention time, they may
+ * come from different clocks, and the result is true in both directions. */
 bool log_may_be_earlier(const struct point_log *l, struct point_name a, struct point_name b)
 {
     if (a.epoch != b.epoch)
@@ -143,13 +144,13 @@ void point_fetch_end(struct point_log *l, enum point_answer answer, const struct
     const uint64_t shared = j->draft.next;
     struct point *lacking = log_find_number(l, j->subject);
     const struct point *known = answer == POINT_SENT ? point_log_find_name(l, name_of(sent)) : NULL;
-    /* Points before the oldest one, and points that this copy has missed, are needed. Any other
-     * fetch only restores a point that was merged away, and is not worth more requests or the last
-     * free space. */
+    /* The fetch is needed if it extends the history beyond the oldest point, or fills a gap of
+     * points that this copy has missed. Any other fetch only restores a point that a merge has
+     * removed, which does not justify further requests or using up the last free space. */
     const bool is_needed = lacking->lacks_past || lacking == l->all.items;
 
-    /* This copy already has the point that was sent: after a wrong clock, the copies may order some
-     * points differently. Fetching continues before that point. */
+    /* This copy may already have the point that was sent, because the two copies can order points
+     * differently after a clock was wrong. In that case, continue with the points before it. */
     if (known != NULL) {
         answer = lacking == l->all.items ? POINT_FAILED : POINT_NONE;
         l->fetching.passed = name_of(sent);
@@ -206,9 +207,9 @@ static bool leads_to(const struct point_log *l, const struct point *p, const str
     return p == goal;
 }
 
-/* Finds the requested point, and prepares to send its records up to `shared`. Points are compared
- * by their position in the list, or by time if this copy does not have a point that the request
- * names. */
+/* Finds the requested point, and prepares to send the records from that point up to `shared`. If
+ * this copy has the points `request->before` and `request->after`, their positions in the list
+ * limit the search. For one that it does not have, the point's time is used instead. */
 static enum point_answer send_up_to(struct point_log *l, const struct point *shared,
                                     const struct point_request *request, struct point *out)
 {

@@ -1,7 +1,9 @@
-/* node/worker/mirror/points/transfer.h - Copies points from the log of one copy to that of the other. Pure.
+/* node/worker/mirror/points/transfer.h - Transfers points between the two copies of a mirrored
+ * volume, so that a copy gets the points that it has missed. Pure.
  *
- * Both copies had the same image at each point that they share. So the records that lead from an older point of the sender
- * to a shared point are valid in the receiver's log too. The receiver fetches one point at a time, from the newest on. */
+ * A shared point is one that both copies have; their images were equal at that point. So the
+ * sender's records between an older point and a shared point are valid in the receiver's log too.
+ * The receiver fetches one point at a time, newest first. */
 #ifndef NODE_WORKER_MIRROR_POINTS_TRANSFER_H
 #define NODE_WORKER_MIRROR_POINTS_TRANSFER_H
 
@@ -39,8 +41,9 @@ enum point_answer {
  * point gets `lacks_past`. */
 void point_log_set_absent(struct point_log *l, bool was_absent);
 bool point_log_was_absent(const struct point_log *l);
-/* Returns whether this copy still expects points from the other copy. It expects none while its disk
- * has no room for them, or once the two copies have shared no point for a long time. */
+/* Returns whether this copy is still waiting to fetch missing points from the other copy. Returns
+ * false while the disk has no room for them, and after the copies have long failed to find a point
+ * in common. */
 bool point_log_lacks_past(const struct point_log *l);
 
 /* Begins to fetch a missing point, if one is due. Returns true if the caller must send the request

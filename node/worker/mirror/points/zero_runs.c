@@ -1,5 +1,6 @@
-/* The packed form is a series of pieces: some bytes, their number, and the number of zeros that follow them. The numbers come
- * last, so that the pieces can be unpacked from the end, in the same buffer. */
+/* Packed data is a series of pieces. Each piece consists of literal bytes, the count of those
+ * bytes, and the count of zeros that follow them in the original. The counts come last, so that the
+ * data can be unpacked in place, starting from the end. */
 #include "node/worker/mirror/points/zero_runs.h"
 
 #include <string.h>

@@ -1,6 +1,8 @@
-/* node/worker/mirror/points/zero_runs.h - Packs bytes by leaving out their runs of zeros: docs/formats/mirrors.md. Pure.
+/* node/worker/mirror/points/zero_runs.h - Compresses data by leaving out runs of zeros.
+ * docs/formats/mirrors.md describes the format. Pure.
  *
- * The blocks of ext4's journal, which are most of what a quiet volume overwrites, are nearly all zeros. */
+ * This pays off because a nearly idle volume mostly overwrites blocks of ext4's journal, which
+ * consist almost entirely of zeros. */
 #ifndef NODE_WORKER_MIRROR_POINTS_ZERO_RUNS_H
 #define NODE_WORKER_MIRROR_POINTS_ZERO_RUNS_H
 
@@ -12,7 +14,8 @@
  * is at least 4, or 0 if packing saves no space. */
 size_t zero_runs_pack(struct slice in, uint8_t *out);
 
-/* Unpacks in place. False: the first `packed_len` bytes are not the packed form of `len` bytes. */
+/* Unpacks the first `packed_len` bytes of `bytes` in place. Returns false if they are malformed, or
+ * do not unpack to exactly `len` bytes. */
 bool zero_runs_unpack(uint8_t *bytes, size_t packed_len, size_t len);
 
 #endif /* NODE_WORKER_MIRROR_POINTS_ZERO_RUNS_H */

@@ -32,19 +32,23 @@ struct rewind_order {
     uint64_t room;   /* free bytes on the disk, not counting its reserve */
     bool has_no_undo;
 };
-/* Rewinds an unmounted copy to the point `order->target`. ERR_NOT_FOUND, ERR_CORRUPT: a needed
- * point is missing or damaged. ERR_FULL: there is no room to keep the present state for an undo,
- * and nothing was written. With `has_no_undo`, these three errors imply that the image is not
- * half-written. */
+/* Rewinds an unmounted copy to the point `order->target`.
+ *
+ * Returns ERR_NOT_FOUND or ERR_CORRUPT if a needed point is missing or damaged. Returns ERR_FULL,
+ * before writing anything, if there is no room to save the present state for an undo. With
+ * `has_no_undo`, any failure that leaves the image half-written is reported as -EIO instead. */
 NODISCARD int rewind_copy(const char *dir, const struct rewind_order *order, struct errmsg *why);
 
 /* As unmount_copy(), but a flush that fails is an error. */
 NODISCARD int shut_down_copy(const char *dir, const char *target, const char *namespace,
                              struct errmsg *why);
 
-/* Finds the files that own the lost `sectors`, a list with a comma after each number. Writes
- * MIRROR_LOST_FILES in `dir`: the line `sectors`, then '!' if `is_final` or else '?', then the file
- * names. Sectors that look unused are omitted only if `is_final`. */
+/* Finds out which of the volume's files contain the lost sectors. `sectors` lists the sector
+ * numbers, each followed by a comma.
+ *
+ * The result goes to the file MIRROR_LOST_FILES in `dir`. Its first line repeats `sectors`. Then
+ * comes '!' if `is_final` is set or '?' if not, followed by the file names. Sectors that appear to
+ * be unused are left out only if `is_final` is set. */
 NODISCARD int name_losses(const char *dir, const char *sectors, bool is_final, struct errmsg *why);
 
 /* Serves the image as it was at `time` as a FUSE file, until that is unmounted (point_view.h). */

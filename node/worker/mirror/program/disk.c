@@ -1,9 +1,13 @@
-/* Carries out a replica's requests, with Linux AIO where that works, and otherwise on threads.
+/* Performs a replica's disk requests, with Linux AIO where possible, and otherwise on threads.
  *
- * The loop submits reads and writes of the image with RWF_NOWAIT. The kernel refuses one that would block, for example to
- * update the file's time, and a thread then submits it again without that flag. Threads also do all that AIO cannot: syncs,
- * saves, and reads of checksums that are not cached. They do the reads and writes too if the file system has no direct
- * I/O, as tmpfs before Linux 6.6, or cannot promise not to block, or if the kernel grants no AIO. */
+ * The event loop submits reads and writes of the image with RWF_NOWAIT. The kernel refuses a
+ * request that would block, for example to update the file's timestamp. A thread then resubmits
+ * that request without the flag.
+ *
+ * Threads also do the work that AIO cannot do: syncs, saving the bitmaps and the state, and reading
+ * checksums that are not cached. They take over all reads and writes if AIO is unavailable, or if
+ * the file system does not support RWF_NOWAIT or direct I/O (tmpfs has no direct I/O before Linux
+ * 6.6). */
 #include "node/worker/mirror/program/disk.h"
 
 #include <errno.h>
@@ -212,9 +216,9 @@ static struct iocb control_block(struct disk_request *q, bool may_block)
                           .aio_resfd = (uint32_t)disk.event };
 }
 
-/* Submits all requests of the list. On an error, the failed request is left at the head of the
- * list. Each request is unlinked before it is submitted, because from then on the loop may collect
- * it. */
+/* Submits all requests in the list. On an error, the failed request is left at the head of the
+ * list. Each request is unlinked before it is submitted, because the event loop may handle its
+ * completion at any moment afterwards. */
 static int submit_to_kernel(struct list *requests, bool may_block)
 {
     while (!list_is_empty(requests)) {

@@ -1,5 +1,6 @@
-/* node/worker/mirror/program/disk.h - Carries out a replica's requests to its disk, many at once, so that the loop does
- * not wait for them. A process has one disk. All calls are for the loop's thread. */
+/* node/worker/mirror/program/disk.h - Performs a replica's disk requests asynchronously, many at
+ * once, so that the event loop does not block. The module's state is global, so a process can use
+ * it for only one image. Call all functions from the event loop's thread. */
 #ifndef NODE_WORKER_MIRROR_PROGRAM_DISK_H
 #define NODE_WORKER_MIRROR_PROGRAM_DISK_H
 
@@ -15,7 +16,7 @@ int disk_fd(void); /* becomes readable when a request has completed */
 /* Appends the requests that have ended to the list, each with its `result`. */
 void disk_collect(struct list *ended);
 
-/* Blocks until the requests that save bits or the state are done. */
+/* Blocks until all VERB_SAVE_BITS and VERB_SAVE_STATE requests have completed. */
 void disk_await_saves(void);
 
 #endif /* NODE_WORKER_MIRROR_PROGRAM_DISK_H */

@@ -30,7 +30,7 @@
 
 #define FSCK_LOG_LEN_MAX    MIB
 #define ZEROS_WORTH_A_MOUNT (16 * MIB)
-#define NOT_SERVED          "the shoal-mirror process does not serve the volume's image"
+#define NOT_SERVED          "cannot access the volume's data through its shoal-mirror process"
 
 enum { OF_RUNTIME, OF_HOST, NAMESPACES };
 
@@ -56,8 +56,9 @@ static int open_image(const char *dir, int flags, struct errmsg *why)
     return file;
 }
 
-/* Mounts the server's FUSE file over the image, and returns a descriptor for writing a point into it. That mount is in a
- * private namespace, which ends with this process. */
+/* Mounts a FUSE file, served by the copy's server process, over the image. Returns a descriptor of
+ * the FUSE file, through which a rewind can write. The mount is in a private namespace, so it
+ * disappears when this process exits. */
 static int open_served_file(const char *dir, struct errmsg *why)
 {
     const int fuse = ext4_mount_fuse_file(path_of("%s/image", dir).text, why);
@@ -82,9 +83,9 @@ static int open_whole_file(const char *dir, struct errmsg *why)
     return rc < 0 ? rc : open_image(dir, 0, why);
 }
 
-/* Ensures that fsync() on the loop device makes data durable. A server process of an older release
- * must receive each flush, which is tested here. A newer one answers writes only once they are
- * durable, so flushes are turned off instead. */
+/* Ensures that fsync() on the loop device makes data durable. If the copy's server process answers
+ * writes only once they are durable, flushes are unnecessary and are turned off. A server of an
+ * older release relies on flushes, so in that case this checks that a flush reaches the server. */
 static int prove_flush(int file, int device, const char *name, struct errmsg *why)
 {
     struct stat before, after;
@@ -95,8 +96,8 @@ static int prove_flush(int file, int device, const char *name, struct errmsg *wh
         ext4_drop_flushes(name);
     else if (after.st_mtime <= before.st_mtime)
         return errmsg_set(why, -EIO,
-                          "%s does not pass flushes on, so writes could be lost; "
-                          "remove the rule that sets its queue/write_cache",
+                          "the device %s ignores flushes, so writes could be lost; "
+                          "remove the udev rule or script that sets its queue/write_cache in /sys",
                           name);
     return 0;
 }
@@ -219,8 +220,9 @@ static int count_writes(const char *dir, const struct switch_order *s, struct pa
     return rc;
 }
 
-/* Returns a bitmap of the sectors that the target's file system does not use once its journal is
- * replayed, or an empty slice on failure. The bitmap is never freed. */
+/* Returns a bitmap of the sectors that were unused at the rewind's target point, or an empty slice
+ * on failure. The point is mounted to find them, which replays its ext4 journal. The bitmap is
+ * never freed. */
 static struct slice find_unused(const char *dir, const struct rewind_order *order)
 {
     static uint8_t *bits;
@@ -235,10 +237,12 @@ static struct slice find_unused(const char *dir, const struct rewind_order *orde
     return slice_of(bits, point_view_close(&view, rc, &ignored) < 0 ? 0 : count / 8);
 }
 
-/* Checks that there is room to keep all data that the rewind overwrites; otherwise it could not be
- * undone. May also set `s->unused`, so that sectors that were zeros and unused at the target point
- * are skipped. Finding them requires mounting that point, so it is done only if room is short or
- * much can be saved. */
+/* Checks that there is room to save all data that the rewind will overwrite, which is needed to
+ * undo the rewind.
+ *
+ * The rewind can skip sectors that were both unused and all zeros at the target point. Finding the
+ * unused sectors requires mounting that point, so `s->unused` is set only if room is short or if
+ * skipping could save much. */
 static int plan_switch(const char *dir, const struct rewind_order *order, struct switch_order *s,
                        struct errmsg *why)
 {
@@ -255,12 +259,13 @@ static int plan_switch(const char *dir, const struct rewind_order *order, struct
     if (rc < 0 || counted.written <= most)
         return rc;
     return errmsg_set(why, ERR_FULL,
-                      "keeping the present state takes %.0f MB; %s, or rewind with --no-undo, "
+                      "saving the present data for an undo needs %.0f MB; %s, "
+                      "or rewind with --no-undo, "
                       "which gives up the present data and the points after that time",
                       (double)counted.written / 1e6,
-                      counted.written > order->budget ? "raise the label " LABEL_VOLUME_REWIND_SPACE
-                                                        " above that"
-                                                      : "free that much space on its holder");
+                      counted.written > order->budget
+                          ? "raise the label " LABEL_VOLUME_REWIND_SPACE " above that size"
+                          : "free that much space on the volume's holder");
 }
 
 /* Writes the target point's content over the image. It writes through the FUSE file, so the mirror
@@ -274,8 +279,9 @@ static int write_target(const char *dir, const struct rewind_order *order, struc
     struct point newest = { 0 };
     int file, rc = point_files_find(dir, order->target, &s.target, &newest, why);
 
-    /* No point is taken during a rewind. So a point after the undo point means that this rewind has
-     * ended, and that the command comes from managers that were restored from a backup. */
+    /* Do nothing if this rewind has already finished. Managers that were restored from a backup may
+     * order it again. No point is taken during a rewind, so a point newer than the undo point
+     * (`origin`) proves that the rewind is over. */
     if (newest.since > order->origin)
         return 0;
     if (rc == 0 && newest.since != order->origin && !order->has_no_undo)

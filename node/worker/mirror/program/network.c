@@ -32,8 +32,8 @@
 /* The delay before a redial grows by this much with each attempt, up to a second. */
 #define REDIAL_NS (20 * NS_PER_MS)
 #define NONCE_LEN 16
-/* After a disconnect, a mirror waits this long for the holder to dial, if the holder dialled the
- * last connection. */
+/* If the holder had opened the connection that was lost, the mirror gives it this long to reconnect
+ * before the mirror dials itself. */
 #define MIRROR_WAIT_NS NS_PER_S
 /* While the daemons relay the connection, a direct one is retried at doubling intervals, up to this
  * maximum. */
@@ -96,8 +96,9 @@ static int seal(struct noise_cipher *c, const uint8_t head[REPLICA_HEAD_LEN], st
     return record_seal(c, out, REPLICA_HEAD_LEN + data.len);
 }
 
-/* Encrypts a message into the send buffer. Large messages wait there until a small one, such as a
- * flush or a ping, follows or BATCH_LEN is reached, so that the mirror wakes up once per batch. */
+/* Encrypts a message into the send buffer. Large messages are batched, so that the mirror wakes up
+ * less often. The buffer is sent when it reaches BATCH_LEN, or when a small message, such as a
+ * flush or a ping, is added. */
 void network_send(struct network *n, const uint8_t head[REPLICA_HEAD_LEN], struct slice data)
 {
     uint8_t *out;
@@ -324,8 +325,8 @@ static int read_answer(struct network *n, enum network_way way)
 }
 
 /* On the holder, reads and answers the mirror's first handshake message. If several handshakes run
- * at once, both copies use the first to get here, because the mirror uses only a connection that
- * the holder has answered. */
+ * at once, the first one to reach this function wins. Both copies agree on the winner, because the
+ * mirror uses only a connection on which the holder has answered. */
 static int read_offer(struct network *n, enum network_way way)
 {
     uint8_t answer[1 + REPLICA_HELLO_LEN], salt[REPLICA_SALT_LEN];

@@ -21,8 +21,8 @@ static int explain(int err, struct errmsg *why)
                           "points more space");
     if (err == ERR_CORRUPT)
         return errmsg_set(why, err,
-                          "a file of the points is damaged; `shoal volume verify` repairs it from "
-                          "the other copy");
+                          "a file that stores the volume's points is damaged; "
+                          "`shoal volume verify` repairs it from the other copy");
     return errmsg_system(why, err, "cannot read the points");
 }
 
@@ -120,8 +120,9 @@ int past_copy(struct past *p, int target, struct errmsg *why)
         rc = copy_record(p, target, &record);
         if (p->written > p->written_max)
             return errmsg_set(why, rc,
-                              "a copy of the blocks that have changed since then could take its "
-                              "holder's disk below --disk-min-free; free some space there");
+                              "reading this point needs a temporary file that could take the "
+                              "free disk space of the volume's holder below --disk-min-free; "
+                              "free some space there");
         if (rc < 0)
             return errmsg_system(why, rc, "cannot write the blocks of the point");
     }

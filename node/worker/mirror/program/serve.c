@@ -1,7 +1,11 @@
-/* Drives the replica of one copy, with one loop for the kernel, the disk, the other copy and the daemon.
+/* The server process of one copy of a mirrored volume. A single event loop drives the replica
+ * (protocol/replica.h) with FUSE requests, completed disk requests, messages from the other copy,
+ * and commands from the daemon.
  *
- * Reclaiming memory may wait for the volume's writeback, and so for this process. Therefore it locks its memory, and asks
- * the kernel to do no I/O for its allocations. Its buffers get their pages only when they are used. */
+ * When the kernel reclaims memory, it may wait for the volume's dirty pages to be written, which
+ * needs this process. To avoid a deadlock, the process locks its memory, and asks the kernel not to
+ * start I/O to satisfy its allocations. Its buffers take physical memory only once they are
+ * used. */
 #include <errno.h>
 #include <malloc.h>
 #include <sched.h>

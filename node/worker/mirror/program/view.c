@@ -21,8 +21,8 @@
 #include "node/worker/mirror/program/device.h"
 #include "node/worker/mirror/program/past.h"
 
-/* New undo records are copied to the temporary file this often even if nothing reads the view,
- * because the points' size limit may soon delete them. */
+/* The interval at which new undo records are copied to the temporary file, even if nothing reads
+ * the view. The records may soon be deleted to keep the points within their space budget. */
 #define FOLLOW_MS 1000
 
 static struct {

@@ -1,14 +1,18 @@
-/* Applies the holder's own writes, or the messages that the mirror has received, without waiting for the disk.
+/* The backlog is a queue of entries that wait to be applied: the application's writes on the
+ * holder, or the received messages on the mirror. It lets the replica work without blocking on the
+ * disk.
  *
- * An entry may need things from the disk before it can be applied: its checksums, saved bits, or the content that it
- * replaces. Each step asks for what any entry lacks, so that the disk works for all of them at once, and then applies
- * the entries that are ready.
+ * An entry may need disk I/O before it can be applied: reading checksums, saving bitmaps, or
+ * reading the content that it will overwrite. Each step starts this I/O for the waiting entries, so
+ * that it runs in parallel, and then applies the entries that are ready.
  *
  * Invariants:
- *   - Entries are applied in their order. Only a comparison, which has to read a whole extent, lets later entries pass,
- *     unless they write to that extent.
- *   - An entry is applied only directly after it was found ready, because a new point or a sweep may change its needs.
- *   - The first entry gets the memory for its load, if need be from the later ones. */
+ *   - Entries are applied in order. The exception is a comparison, which has to read a whole
+ *     extent: later entries may overtake it, unless they write to that extent.
+ *   - An entry is applied only immediately after it was found to be ready. If a point were taken or
+ *     bitmap bits were cleared in between, the entry could need more I/O.
+ *   - The first entry always gets a buffer for its read. If necessary, later entries give up
+ *     theirs. */
 #include <string.h>
 
 #include "base/check.h"
@@ -89,9 +93,9 @@ enum readiness entry_load_checksums(struct replica *r, struct entry *e, uint64_t
     return e->load == NULL ? LACKS_MEMORY : NOT_YET_KNOWN;
 }
 
-/* Requests what a write needs from the disk: saved bitmap bits, checksums, and the old content for
- * the undo log. `earlier` is the old content that is read for the nearest earlier write, or
- * NULL. */
+/* Starts the disk I/O that must precede a write: saving the bitmaps, reading the checksums, and
+ * reading the old content for the undo log. `earlier` is the buffer into which the closest
+ * preceding write reads its old content, or NULL. */
 static enum readiness prepare_write(struct replica *r, struct entry *e,
                                     const struct buffer *earlier)
 {
@@ -100,8 +104,8 @@ static enum readiness prepare_write(struct replica *r, struct entry *e,
     const bool has_bits = replica_prepare_bits(r, offset, len);
     enum readiness is = entry_load_checksums(r, e, offset, len);
 
-    /* A write first loads the old data of its range for the undo log. If the earlier write covers
-     * this range, it loads that data, and this write need not. */
+    /* If the preceding write is already reading the old content of this whole range for the undo
+     * log, do not read it a second time. */
     if (is == READY && e->load == NULL && earlier != NULL && earlier->offset <= offset &&
         offset + len <= earlier->offset + earlier->len)
         return NOT_YET_KNOWN;
@@ -170,8 +174,8 @@ static void answer_passed_comparisons(struct replica *r)
     }
 }
 
-/* Applies the first entry if it can. Returns READY if the entry has left the ring, or else what it
- * waits for. */
+/* Applies the first entry of the backlog if possible. Returns READY if the entry was removed from
+ * the queue. Otherwise the result says what the entry is waiting for. */
 static enum readiness apply_first(struct replica *r)
 {
     struct entry *first = entry_at(r, 0), e;
@@ -181,8 +185,9 @@ static enum readiness apply_first(struct replica *r)
 
     if (r->disk_error < 0)
         return AWAITS_DISK;
-    /* Prepare the later entries again in two cases. Either this entry needs their memory. Or it now
-     * needs old content because a new point was taken, which probably affects them too. */
+    /* The later entries must be prepared again in two cases. If the first entry lacks memory, they
+     * give up their buffers. If a new point has made the first entry read old content after all,
+     * they probably have to do the same. */
     if (is == LACKS_MEMORY || (first->has_asked && !had_load && first->load != NULL))
         ask_again(r, /*releases_loads=*/is == LACKS_MEMORY);
     if (is == AWAITS_DISK && first->message.kind == MESSAGE_COMPARE &&

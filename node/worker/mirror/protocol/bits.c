@@ -1,9 +1,12 @@
-/* Keeps a replica's two bitmaps on disk: the marks and the dirty bits. replica.c defines the terms.
+/* Saves a replica's two bitmaps to disk. Each has one bit per extent of the image. A mark says that
+ * the extent may differ between the two copies. A dirty bit says that its checksums may be
+ * outdated.
  *
- * `cfg.bitmaps` holds the content that is to be saved. All changes of one step are saved together,
- * with one request for each bitmap, while the writes that need them wait in the backlog.
+ * `cfg.bitmaps` holds the bitmaps in memory. All changes of one step are saved together, with one
+ * disk request per bitmap. A write waits in the backlog until the bits of its extents are saved.
  *
- * Invariant: a bit of `durable` is set only if the disk has it, and no save that is under way clears it. */
+ * Invariant: a bit is set in `durable` only if it is set on disk, and no running save will clear
+ * it. */
 #include <string.h>
 
 #include "node/worker/mirror/protocol/impl.h"
@@ -25,9 +28,11 @@ static void note_change(struct saved_bitmap *b, size_t from, size_t to)
     b->changed_to = MAX(b->changed_to, to);
 }
 
-/* Sets the bits of the extents that a write touches, in a saved bitmap and in `recent`. Returns
- * whether they are on disk. A write that continues from a recent extent is probably sequential, so
- * the next extents get their bits now, which avoids a sync for each. */
+/* Sets the bits of the extents that a write touches, both in the bitmap `which` and in `recent`.
+ * Returns whether those bits are already on disk.
+ *
+ * A write that continues from a recently written extent is probably sequential. The bits of the
+ * next few extents are then set in advance, which saves one sync per extent. */
 bool bits_prepare(struct replica *r, enum replica_bitmap which, uint8_t *recent, uint64_t offset,
                   size_t len)
 {

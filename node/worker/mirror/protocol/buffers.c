@@ -1,7 +1,8 @@
-/* Hands out the memory in which a replica's reads and writes wait for the disk.
+/* Allocates the buffers for a replica's pending disk reads and writes.
  *
- * A buffer gets the lowest free sectors of its pool. So a light load touches only a few pages, and the operating system
- * never has to supply the others. While no buffer exists, all the memory may be replaced by zeros. */
+ * Each buffer takes the lowest free range of its pool. A light load therefore touches only a few
+ * pages, and the rest of the pool needs no physical memory. While no buffer is allocated, the pages
+ * may be returned to the operating system, after which they read as zeros. */
 #include <string.h>
 
 #include "base/check.h"

@@ -24,8 +24,8 @@
 #include "base/check.h"
 #include "node/worker/mirror/protocol/impl.h"
 
-/* Replaces the checksum of a lost sector if that checksum may belong to older data. Otherwise an
- * outdated mirror's sector could match it. */
+/* Stored as the checksum of a lost sector whose real checksum may be outdated. An outdated checksum
+ * could match old data on the mirror, which would then be accepted as a repair. */
 #define CHECKSUM_UNKNOWN UINT32_MAX
 
 static size_t extent_sectors(const struct replica *r)
@@ -85,9 +85,9 @@ void checksums_init(struct replica *r)
 
 /* --- Tombstones and the list of lost sectors */
 
-/* Returns word `i` of a tombstone, the pattern that stands for a lost sector. It depends on the
- * sector number, so tombstones in an image that a user stores as a file in a volume are just
- * data. */
+/* Returns word `i` of a tombstone, the pattern that is stored in place of a lost sector. The
+ * pattern depends on the sector number. So if a user stores an image with tombstones as a file in a
+ * volume, they land in other sectors, and are not mistaken for lost sectors of that volume. */
 static uint32_t tombstone_word(uint64_t sector, size_t i)
 {
     return UINT32_C(0x6c6f7374) ^ ((uint32_t)sector * (uint32_t)(2 * i + 1));
@@ -112,9 +112,11 @@ static bool is_tombstone(const struct replica *r, uint64_t offset, const uint8_t
     return replica_is_tombstone(offset, slice_of(sector, r->cfg.sector_len));
 }
 
-/* Adds the sector to the list of lost sectors. A listed sector's checksum is trusted even after a
- * crash, so it is saved before the list. If the extent's checksums are stale, an outdated mirror's
- * data could match, so CHECKSUM_UNKNOWN is stored instead. Clobbers `r->checksums.entries`. */
+/* Adds the sector to the list of lost sectors. Overwrites `r->checksums.entries`.
+ *
+ * The checksum of a listed sector is trusted even after a crash, so the checksum is saved before
+ * the list. If the extent's checksums are stale, CHECKSUM_UNKNOWN is saved instead, because old
+ * data on the mirror could match a stale checksum. */
 void losses_add(struct replica *r, uint64_t offset)
 {
     const uint64_t sector = offset / r->cfg.sector_len;
@@ -263,7 +265,7 @@ bool checksums_are_blank(struct replica *r, uint64_t offset, size_t len)
     return true;
 }
 
-/* Returns how many extents in a row are blank, from `extent` on. */
+/* Returns how many consecutive extents from `extent` on are all zeros, up to `most`. */
 uint64_t checksums_blank_run(struct replica *r, uint64_t extent, uint64_t most)
 {
     uint64_t run = 0;
@@ -329,8 +331,8 @@ static bool sum_next(struct replica *r)
 }
 
 /* Clears the dirty bits of the extents whose checksums are now durable, and saves how many extents
- * have checksums. A sync followed the previous sweep, so this applies to all checksums that were
- * computed before that sweep and have not changed since. */
+ * have checksums. The checksums were synced after the previous call of sweep(). So a checksum is
+ * durable if it was computed before that call and has not changed since. */
 static void record_clean_extents(struct replica *r)
 {
     const struct checksums *c = &r->checksums;
@@ -338,8 +340,9 @@ static void record_clean_extents(struct replica *r)
     struct replica_state state = r->cfg.state;
     bool has_cleared = false;
 
-    /* A mirror that has not caught up first marks its dirty extents for comparison. The holder may
-     * return with a rolled-back disk, which has no record that those extents were written. */
+    /* On a mirror that has not caught up, mark the dirty extents for comparison before their dirty
+     * bits are cleared. The holder may reconnect with a disk that was rolled back, and would then
+     * not know that those extents were written. */
     if (!replica_is_holder(r) && r->session.stage != STAGE_CAUGHT_UP && !replica_mark_dirty(r))
         return;
     for (size_t i = 0; i < bitmap_used(r); i++) {

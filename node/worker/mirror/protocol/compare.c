@@ -177,8 +177,9 @@ static void send_differing_block(struct replica *r, struct compared_extent *x)
     }
 }
 
-/* An extent is compared again after its differing blocks were sent. This counts the sent blocks
- * that still differ as unmended; they are not sent again. */
+/* Handles the result of an extent's second comparison, which follows the sending of its differing
+ * blocks. Sent blocks that still differ are counted as `unmended` instead of `mended`, and are not
+ * sent again. */
 static void count_unmended(struct replica *r, const struct compared_extent *x, uint64_t differing)
 {
     const uint64_t len = (uint64_t)__builtin_popcountll(differing & x->sent) * block_len(r);
@@ -231,8 +232,9 @@ bool compare_receive(struct replica *r, const struct message *m)
     return true;
 }
 
-/* If the next extents are all zeros here, asks the mirror whether they are there too, so that
- * neither copy has to read them. Returns false if the next extent must be compared by hashes. */
+/* If the next extents are all zeros on the holder, asks whether they are all zeros on the mirror
+ * too, so that neither copy has to read them. Returns false if the next extent must be compared by
+ * hashes. */
 static bool ask_about_blanks(struct replica *r)
 {
     struct comparison *c = &r->session.comparison;
@@ -313,9 +315,10 @@ static void advance_window(struct replica *r)
 
 /* --- Full comparisons */
 
-/* Returns whether to start a requested comparison of the whole image. It is postponed while the
- * mirror has protocol version 1: such a mirror cannot supply a sector that is damaged here, so its
- * good copy would be overwritten as lost. */
+/* Returns whether to start a requested comparison of the whole image. The comparison is postponed
+ * while the mirror speaks protocol version 1, which cannot send sectors to the holder. A sector
+ * that is damaged on the holder would be declared lost, and its intact copy on the mirror would be
+ * overwritten. */
 static bool is_full_comparison_due(const struct replica *r)
 {
     return holder_has_whole_mirror(r) && r->session.protocol >= 2 && r->comparison_due != 0 &&
@@ -355,9 +358,9 @@ void compare_step(struct replica *r)
         if (!r->repair.is_running)
             fill_window(r);
     } else if (s->stage == STAGE_CATCHING_UP && r->synced >= r->first_flush) {
-        /* All differences have been sent. Once the mirror confirms the flush below, it can be
-         * promoted again even if it had announced a shutdown. So flushes must wait for it from now
-         * on. */
+        /* All differences have been sent. Once the mirror confirms the flush below, it may take
+         * over as the holder again, even if it had earlier announced a shutdown. So from now on,
+         * every flush must wait for the mirror. */
         s->stage = STAGE_CAUGHT_UP;
         r->has_mirror_left = false;
         /* Take a point now, because the mirror can fetch missing points only backwards from a point

@@ -1,7 +1,8 @@
-/* node/worker/mirror/protocol/disk_request.h - Describes what a replica asks of its disk without waiting for it.
+/* node/worker/mirror/protocol/disk_request.h - Defines the asynchronous disk requests that a
+ * replica issues.
  *
- * Many requests may be under way, and they may end in any order. The replica never has two under way that overlap
- * if one of them is a write. */
+ * Many requests may be in flight, and they may complete in any order. While a write is in flight,
+ * no other request in flight overlaps its range. */
 #ifndef NODE_WORKER_MIRROR_PROTOCOL_DISK_REQUEST_H
 #define NODE_WORKER_MIRROR_PROTOCOL_DISK_REQUEST_H
 

@@ -22,7 +22,8 @@
 #include "node/worker/mirror/protocol/impl.h"
 
 #define SAVE_EVERY_NS NS_PER_S
-/* How often the generation in the status is updated. Each update costs a Raft log entry. */
+/* The shortest interval at which a new generation is reported to the managers. Each report costs a
+ * Raft log entry. */
 #define REPORT_EVERY_NS (30 * NS_PER_S)
 #define INQUIRY_NS      (3 * NS_PER_S)
 
@@ -38,8 +39,8 @@ static bool is_current(const struct replica *r)
     return r->is_serving || r->session.stage == STAGE_CAUGHT_UP;
 }
 
-/* Returns `next` with what has changed in memory since the last save, and with a higher generation if the image has
- * changed. */
+/* Returns the state to save: `next`, updated with the values that have changed in memory since the
+ * last save. The generation is raised if the image has changed. */
 static struct replica_state with_changes(struct replica *r, struct replica_state next)
 {
     struct generations *g = &r->generations;
@@ -58,8 +59,8 @@ static struct replica_state with_changes(struct replica *r, struct replica_state
     return next;
 }
 
-/* Saves with_changes() of `next`, and waits for the disk. Returns false once the disk has
- * failed. */
+/* Updates `next` by with_changes(), and saves the result synchronously. Returns false once the disk
+ * has failed. */
 bool generation_save(struct replica *r, struct replica_state next)
 {
     generation_outdate_save(r);
@@ -108,7 +109,8 @@ static bool has_unsaved_changes(const struct replica *r)
 
 /* --- Serving */
 
-/* Adjusts the state that is about to be saved with a new in-sync list. */
+/* Called when the managers have sent a new in-sync list. Adjusts `next`, the state that is about to
+ * be saved with that list. */
 void generation_change_set(struct replica *r, struct replica_state *next, bool has_new_peer)
 {
     struct generations *g = &r->generations;
@@ -126,8 +128,8 @@ void generation_change_set(struct replica *r, struct replica_state *next, bool h
     next->is_behind = next->went_back = false;
 }
 
-/* Decides whether the holder of `s`, an in-sync list with a new epoch, may serve that epoch. The saved list is
- * still the previous one. */
+/* Returns whether this copy may start to serve as the holder. `s` is an in-sync list that begins a
+ * new epoch and names this copy as the holder. `r->cfg.state` still has the previous list. */
 bool generation_may_serve(const struct replica *r, const struct mirror_set *s)
 {
     const struct generations *g = &r->generations;
@@ -174,9 +176,9 @@ bool generation_check_own(struct replica *r, uint64_t heard_by_peer)
     return false;
 }
 
-/* Checks on the holder whether the mirror's disk was rolled back: the generation `shared` that it
- * announces is then lower than before. If so, all extents will be compared. Returns false once the
- * holder's disk has failed. */
+/* Checks on the holder whether the mirror's disk was rolled back. That is the case if `shared`, the
+ * generation that the mirror announces, is lower than one that it has announced before. All extents
+ * will then be compared. Returns false once the holder's disk has failed. */
 bool generation_check_mirror(struct replica *r, uint64_t shared)
 {
     struct generations *g = &r->generations;
@@ -196,9 +198,10 @@ bool generation_check_mirror(struct replica *r, uint64_t shared)
     return true;
 }
 
-/* Returns whether the mirror accepts a holder with this protocol version. A holder that once
- * announced a generation, and now speaks a protocol without generations, is on an older disk or was
- * downgraded. The mirror cannot tell which, so it refuses that holder to protect its own data. */
+/* Returns whether the mirror accepts a holder with this protocol version. Version 1 has no
+ * generations. If a holder has announced a generation before and now speaks version 1, either Shoal
+ * was downgraded there or its disk was rolled back. The mirror cannot tell which, so it refuses the
+ * holder to protect its own data. */
 bool generation_accepts_holder(struct replica *r, unsigned protocol)
 {
     r->generations.has_refused_holder = protocol == 1 && r->generations.heard != 0;

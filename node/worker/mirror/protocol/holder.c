@@ -32,16 +32,16 @@
 #include "base/check.h"
 #include "node/worker/mirror/protocol/impl.h"
 
-/* A disk counts as hung if it makes no progress for this long with a flush that the other copy's
- * disk has finished. MIRROR_LAG_NS must be less than HOLDER_LAG_NS: a hung mirror is then
- * disconnected first, so holder_wish() can attribute a remaining stall to the holder's disk. */
+/* When one copy has finished a flush, the other copy's disk counts as hung if it makes no progress
+ * for this long. MIRROR_LAG_NS must be less than HOLDER_LAG_NS. A hung mirror is then disconnected
+ * first, so holder_wish() knows that a longer stall is caused by the holder's own disk. */
 #define MIRROR_LAG_NS (5 * NS_PER_S)
 #define HOLDER_LAG_NS (8 * NS_PER_S)
 
 /* --- Flushes */
 
-/* Records which writes the newest flush covers. If the list is full, its last entry is replaced, so
- * that entry's writes are acknowledged only with the new flush. */
+/* Records in `open_flushes` the last write that the newest flush covers. If that list is full, the
+ * new flush replaces the last entry, whose writes then have to wait for the new flush. */
 static void note_open_flush(struct replica *r)
 {
     struct open_flushes *open = &r->open_flushes;
@@ -78,9 +78,11 @@ uint64_t holder_request_flush(struct replica *r)
     return r->requested;
 }
 
-/* Starts to serve as the holder, with a flush. If this copy was the mirror, the writes that it
- * received may not be on its disk yet, and only the peer's bitmap of marks records them. So
- * compare_step() waits for this flush before it lets the peer clear that bitmap. */
+/* Starts to serve as the holder, and requests a first flush.
+ *
+ * If this copy was the mirror until now, writes that it has received may not be on its disk yet.
+ * Only the peer's marks (its bitmap of extents that may differ) show where those writes went. So
+ * compare_step() waits for the first flush before it lets the peer clear its marks. */
 void holder_begin(struct replica *r)
 {
     r->is_serving = r->generations.is_trusted = true;
@@ -90,7 +92,7 @@ void holder_begin(struct replica *r)
     r->first_flush = holder_request_flush(r);
 }
 
-/* Requests a flush if one is needed for `requested` to cover all applied writes. */
+/* Requests a flush if any write has been applied since the last flush was requested. */
 void holder_flush_writes(struct replica *r)
 {
     if (r->has_written)
@@ -122,9 +124,9 @@ bool holder_has_whole_mirror(const struct replica *r)
     return r->session.stage == STAGE_CAUGHT_UP && r->session.answered >= r->session.first_whole;
 }
 
-/* Returns whether the managers may count the mirror as in sync. That includes a pending request to
- * add it to the in-sync list: until the holder sees a newer list, the request may have been granted
- * without its knowledge. */
+/* Returns whether the managers might regard the mirror as in sync. That is also the case once the
+ * holder has asked them to add the mirror to the in-sync list, because they may have done so before
+ * the holder receives the new list. */
 bool holder_may_count_mirror(const struct replica *r)
 {
     return r->cfg.state.set.is_in_sync || r->offered_in == r->cfg.state.set.version;
@@ -177,9 +179,10 @@ enum mirror_wish holder_wish(const struct replica *r)
     return WISH_NONE;
 }
 
-/* Tracks for how long the disk that is behind has stood still, and disconnects a mirror whose disk hangs. Such a mirror
- * still sends pings, so the connection would never time out. A disk that is only slow makes the writers wait. A mirror
- * before 0.15.0 reports no progress, so only its answers to flushes count. */
+/* Measures how long the slower of the two disks has made no progress, and disconnects the mirror if
+ * its disk is hung. Such a mirror still sends pings, so the connection would never time out. A disk
+ * that is merely slow causes no disconnect; writers wait for it. A mirror older than 0.15.0 does
+ * not report its disk's progress, so only its answers to flushes count as progress. */
 static void watch_disks(struct replica *r)
 {
     struct session *s = &r->session;

@@ -9,8 +9,8 @@
 #include "node/worker/mirror/protocol/queue.h"
 
 #define SILENCE_NS (2 * NS_PER_S) /* a peer that is silent for this long is disconnected */
-/* The interval between sweeps, which clear the bitmap bits of idle extents. An idle extent keeps
- * its bits for one or two sweeps. */
+/* The interval between sweeps. A sweep clears the bits in both bitmaps (enum replica_bitmap) for
+ * extents that are no longer being written. That happens one or two sweeps after the last write. */
 #define SWEEP_NS (30 * NS_PER_S)
 /* Background work pauses for this long after each extent. */
 #define EXTENT_PAUSE_NS   (40 * NS_PER_MS)
@@ -21,8 +21,10 @@
 #define COMPARE_WINDOW    4   /* the maximum number of extents that are compared at once */
 
 /* The messages between the holder and the mirror; the numbers are part of the wire format. `at`,
- * `value` and `data` are the members of struct message. A generation is a counter on a copy's disk
- * that reveals a rollback of that disk (generation.c). */
+ * `value` and `data` are the members of struct message.
+ *
+ * A generation is a counter on a copy's disk that reveals a rollback of that disk. A copy's shared
+ * generation is the last one that it had while connected to the other copy (generation.c). */
 enum message_kind {
     /* A heartbeat. `at`: the sender's shared generation. `value`: its count of completed disk
      * requests, which shows that its disk is not hung. */
@@ -54,13 +56,13 @@ enum message_kind {
     /* Answers FETCH. `at`: the offset. `value`: a bit for each damaged sector. `data`: the
      * block. */
     MESSAGE_BLOCK = 13,
-    /* `value` extents from extent `at` on are all zeros on the holder. The mirror answers with the
-     * length of its own run of such extents, at most `value`. */
+    /* Says that a run of `value` extents, starting at extent `at`, is all zeros on the holder. The
+     * mirror answers with the length of its own all-zero run there, at most `value`. */
     MESSAGE_BLANK = 14,
     /* Since protocol version 3: */
 
-    /* Announces a point. `at`: its `since`. `value`: its `until`, or 0. `data`: its epoch and
-     * flags. */
+    /* Announces a point. `at`: the point's start time (`since`). `value`: its end time (`until`),
+     * or 0. `data`: its epoch and flags. */
     MESSAGE_POINT = 15,
     /* Since protocol version 4. Either copy may send ASK, RECORD, ANSWER and MORE, which transfer a
      * missing point (past.c). In these four, `at` is the request's number. */
@@ -107,8 +109,10 @@ struct compared_extent {
 struct comparison {
     struct compared_extent window[COMPARE_WINDOW];
     size_t count;
-    uint64_t next;      /* the first extent after the window */
-    uint64_t end;       /* the extent at which to stop; later growth adds only blank space */
+    uint64_t next; /* the first extent after the window */
+    /* The extent at which the comparison stops. Extents that the volume gains meanwhile start as
+     * zeros, and need no comparison. */
+    uint64_t end;
     uint64_t remaining; /* the number of extents still to compare */
     uint64_t blank_run; /* the number of extents in the unanswered MESSAGE_BLANK; 0: none */
     struct buffer *checksums_load;
@@ -142,30 +146,33 @@ struct session {
     /* Used only by the holder. Flushes are identified by increasing numbers. */
     uint64_t answered;    /* the last flush that the mirror has on disk */
     uint64_t first_whole; /* the first flush after the mirror was sent all its missing data */
-    /* The flush that covers all writes before the last sweep of the marks (holder.c). */
+    /* The flush that covers all writes made before the last sweep (see SWEEP_NS and holder.c). */
     uint64_t sweep_flush;
     mono_ns sweep_at;
     uint64_t common;        /* the last flush that both replicas have on disk */
     uint64_t peer_progress; /* the mirror's count of completed disk requests, from its last ping */
     /* The count of completed requests of whichever disk was behind at the last step. */
     uint64_t slower_progress;
-    mono_ns moved_at; /* when `slower_progress` or `common` last changed, or no disk was behind */
+    /* When the slower disk last made progress, or both disks were last at the same flush. */
+    mono_ns moved_at;
     struct comparison comparison;
     enum { FETCH_NONE, FETCH_SENT, FETCH_ANSWERED } fetch;
     uint64_t fetched_damage; /* the sectors that the mirror has reported as damaged */
-    /* The mirror was known to have the same data when the block was fetched. */
+    /* When the block was requested from the mirror, the mirror's version of it was known to be up
+     * to date. */
     bool is_fetched_equal;
     uint64_t overwritten; /* the sectors of the fetched block that were written since the fetch */
     size_t retried_losses;
-    /* The local number of the point that the mirror has named as its current one. */
+    /* This copy's number for the point that the mirror has reported as its present state. */
     uint64_t point_of_mirror;
     struct past_exchange past;
 
     /* Used only by the mirror: the newest FLUSH that waits for a sync, and the FLUSH whose sync is
      * running. */
     struct message requested, syncing;
-    /* A message has arrived from the holder since the mirror sent READY. The mirror then knows
-     * whether its disk was rolled back, because MESSAGE_BEHIND would come first. */
+    /* A message has arrived from the holder since the mirror sent MESSAGE_READY. If the mirror's
+     * disk was rolled back, the holder's first message says so (MESSAGE_BEHIND), so the mirror
+     * would know by now. */
     bool has_heard_holder;
 };
 
@@ -189,8 +196,8 @@ struct generations {
     uint64_t reported; /* the generation that the status reports while the copy is in use */
     bool has_changed;  /* the image has changed on disk since the generation was last raised */
     bool is_trusted;   /* this process knows that its image has not gone back in time */
-    /* Under the present in-sync list, the peer was asked which generation it knows for this copy,
-     * and has answered or timed out. */
+    /* Since the in-sync list last changed, this copy has asked its peer whether this copy was
+     * rolled back, and the peer has answered or the request has timed out. */
     bool has_inquired;
     bool has_refused_holder;
     /* The version of the in-sync list under which this holder asked for a new epoch. */
@@ -208,11 +215,11 @@ struct repair {
     bool has_reader; /* an application's read needs this repair, not just a comparison */
     uint64_t block, failed_block;
     uint64_t failed_sectors; /* a bit for each sector of `failed_block` that is still damaged */
-    /* When the mirror could last supply blocks during this repair, or else when the repair began; 0
-     * until its first step. */
+    /* The last time during this repair at which blocks could be fetched from the mirror, or the
+     * start of the repair if they never could. 0 until the repair's first step. */
     mono_ns connected_at;
-    /* When the mirror was last connected, or else when this epoch began; 0 until the epoch's first
-     * step. */
+    /* The last time at which the mirror was connected, or the start of this epoch if it has not
+     * connected since. 0 until the epoch's first step. */
     mono_ns mirror_seen_at;
     mono_ns failed_until;
     uint64_t repaired;   /* bytes */
@@ -254,13 +261,15 @@ struct points {
     } of_managers, of_node;
     struct served_mark {
         wall_ns at, time;
-        uint64_t point; /* the point's number, until the point is on disk */
+        /* The number of the point that fulfils the request. The request is reported as done only
+         * once that point is on disk. */
+        uint64_t point;
     } served;
     uint32_t damaged; /* damaged files of points that the last comparison has found */
     bool has_taken_undo_point, has_command, has_policy;
     struct buffer *marker_load;
-    /* The time in the marker that an unfinished rewind keeps in the image (points/marker.h); 0 if
-     * there is no marker. */
+    /* An unfinished rewind leaves a marker in the image (points/marker.h). This is the time of the
+     * point that the marker names, or 0 if there is no marker. */
     wall_ns marker_origin;
     enum { MARKER_STAYS, MARKER_OVERWRITTEN, MARKER_SYNCING } marker;
     uint8_t *block; /* a scratch buffer of one block */
@@ -298,7 +307,7 @@ struct entry {
 
 enum readiness {
     READY,
-    AWAITS_DISK,   /* all that is missing has been requested */
+    AWAITS_DISK,   /* the entry waits for disk requests, all of which have been issued */
     NOT_YET_KNOWN, /* the entry may need further disk requests, which cannot be made yet */
     LACKS_MEMORY,
 };
@@ -312,7 +321,7 @@ struct backlog {
     size_t passed_count;
 };
 
-/* holder.c: the flushes that have yet to succeed, each with the last write that it covers */
+/* The pending flushes, each with the number of the last write that it covers (holder.c). */
 struct open_flushes {
     struct open_flush {
         uint64_t flush, write;
@@ -345,9 +354,9 @@ struct replica {
     /* Bitmaps of extents: those written since the last sweep, and those to compare with the
      * peer. */
     uint8_t *recent, *to_compare;
-    /* The newest flush number in each stage (holder.c). */
+    /* The number of the newest flush that has reached each of these stages; see holder.c. */
     uint64_t requested, syncing, synced, flushed;
-    /* The newest write number in each stage (holder.c). */
+    /* The number of the newest write that has reached each of these stages; see holder.c. */
     uint64_t accepted, applied, to_flush, covered, acknowledged;
     struct open_flushes open_flushes;
     uint64_t first_flush; /* the number of this epoch's first flush */
@@ -355,8 +364,8 @@ struct replica {
     size_t paced_len;     /* bytes written since `pace_flush` */
     bool has_written;     /* a write was applied since the last flush was requested */
     bool has_mirror_left; /* the mirror has sent MESSAGE_LEAVE, and has not caught up since */
-    /* The version of the in-sync list under which the holder last offered the mirror to the
-     * managers as in sync. */
+    /* The version that the in-sync list had when the holder last told the managers that the mirror
+     * is in sync. */
     uint64_t offered_in;
     mono_ns whole_at; /* when the last message arrived from a mirror that had caught up */
     mono_ns dial_at;

@@ -127,9 +127,10 @@ static void choose_backends(struct choice *c, const struct name_entry *e)
             choose_starting(c, o->backend);
 }
 
-/* Whether the name should resolve to the querying task itself: it names the task's own service
- * and has no usable backend yet. The task's health check may need the name. A service with a
- * primary is excluded, because its name must resolve only to the primary. */
+/* Returns whether a name should resolve to the task that sent the query. It does if it is a name of
+ * the task's own service and that service has no usable backend yet, because the task's health
+ * check may need the name. This does not apply to a service that sends all connections to one
+ * primary task, whose name must resolve only to that primary. */
 static bool means_asker(const struct choice *c, const struct name_entry *e,
                         const struct backend *asker)
 {

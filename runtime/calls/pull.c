@@ -351,7 +351,8 @@ struct inquiry {
     struct distribution_info info;
     char media_type[257];
     struct str_list platforms, volumes;
-    /* `auth` was NULL, so inquire_volumes() reads only blobs that are stored locally. */
+    /* The registry must not be contacted, because the caller passed NULL for `auth`.
+     * inquire_volumes() then reads only blobs that are stored locally. */
     bool is_offline;
 };
 

@@ -299,11 +299,12 @@ static int run_set_aside(struct job *job)
         return rc;
     into = j->copies[1].mountpoint.text;
     rc = volume_remove_into(&job->rt->volumes, j->name, into, &job->errmsg);
-    /* Mark the new volume as retired, so that it expires. A failure only means that it stays. */
+    /* Flag the new volume as retired (volume/retired.h), which lets it expire. If this fails, the
+     * volume is merely not removed automatically. */
     IGNORE(retired_set(into));
     j->has_heir = dir_check_empty(into) != 0;
-    /* Remove the new volume if it received no files. Should that fail, it is still treated as
-     * absent, because it is marked as retired. */
+    /* Remove the new volume if it received no files. A failure is harmless, because a volume that
+     * is both retired and empty is treated as absent. */
     if (!j->has_heir)
         IGNORE(volume_remove(&job->rt->volumes, j->heir, &(struct errmsg){ "" }));
     return rc;

@@ -1,14 +1,17 @@
-/* Fills a volume with sent files, and later updates them.
+/* Copies the project files that a deploy has sent into a volume, and updates them on later deploys.
  *
- * The volume's root directory records which version of the files it has, or that its first fill
- * has begun. A file that may be updated records the digest with which it was sent. It is
- * pristine while its content still has that digest.
+ * An extended attribute on the volume's root directory records which version of the files the
+ * volume has, or that the initial copy (the "first fill") is in progress. Each file that may be
+ * updated has an attribute with the digest of its content as sent. A file is "pristine" while its
+ * content still has that digest, which means that the application has not changed it.
  *
  * Invariants:
- *   - After the first fill, only a pristine file is replaced.
- *   - A file is removed only while the whole volume is pristine. A folder that the application
- *     writes to may be one of data, and a checkout of the project may simply lack its files.
- *   - Other containers may change the volume meanwhile, so no link in it is followed. */
+ *   - After the first fill, only pristine files are replaced.
+ *   - A file that the project no longer has is removed only if the whole volume is pristine. If the
+ *     application writes to the volume, the files may be its data, which may simply be missing from
+ *     the checkout that was deployed.
+ *   - Symlinks in the volume are never followed, because other containers may change the volume at
+ *     the same time. */
 #include "runtime/volume/sent_files.h"
 
 #include <errno.h>
@@ -34,7 +37,8 @@ struct walk {
     const struct sent_files *s;
     bool is_first;    /* the application has not used the volume yet */
     bool is_pristine; /* no entry visited so far was changed by the application */
-    /* Copies of files owned by the UID `sender` are given to the container's user. */
+    /* If true, files whose source is owned by the UID `sender` get the container's user as their
+     * owner in the volume. */
     bool gives_away;
     uid_t sender;
     unsigned depth;
@@ -264,7 +268,8 @@ static int copy_folder(const struct level *l, const char *name, struct stat st)
     const int from = open_dir(l->from, name), to = open_dir(l->to, name);
 
     if (rc == 0 && (to == -ENOTDIR || to == -ELOOP))
-        rc = report_kept(l->w, "it is a folder in the project, but not in the volume");
+        rc = report_kept(l->w,
+                         "this path is a folder in the project, but a file or link in the volume");
     else if (rc == 0)
         rc = MIN(from, to) < 0 ? MIN(from, to)
                                : each_entry((struct level){ l->w, from, to, copy_entry }, from);
@@ -335,7 +340,8 @@ static int remove_unsent(const struct level *l, const char *name)
     if (is_sent || sent_digest(l->to, name).text[0] == '\0')
         return 0;
     if (!l->w->is_pristine)
-        return report_kept(l->w, "the project lacks it, but the application writes to this folder");
+        return report_kept(l->w, "files removed from the project are not deleted from a volume "
+                                 "that the application writes to");
     return unlinkat(l->to, name, 0) < 0 && errno != ENOENT ? -errno : 0;
 }
 
@@ -361,9 +367,10 @@ static int record_version(int volume, const char *version)
                : 0;
 }
 
-/* Prepares a volume that gets no files. It takes the owner and mode of the image's folder at the
- * mount point, so that the application can write to it. If users other than root can already write
- * to the volume, it was copied from an empty folder, and is left unchanged. */
+/* Prepares a volume for which the deploy has sent no files. The volume gets the owner and mode of
+ * the image's folder at the mount point, so that the application can write to it. A volume that
+ * users other than root can already write to is left unchanged, because it has its permissions from
+ * an empty folder that was copied into it. */
 static int start_empty(struct walk *w, int volume)
 {
     struct stat st;

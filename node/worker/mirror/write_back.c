@@ -22,15 +22,15 @@
 #include "node/worker/mirror/freeze_watch.h"
 #include "node/worker/mirror/gauges.h"
 
-/* The file whose advisory lock publishes the progress of write-back. The image is used, because a
- * new file could not be created on a full disk. */
+/* The file that this process locks to publish its progress, as described above. It is the volume's
+ * image, because a separate lock file could not be created on a full disk. */
 #define LOCK_FILE "image"
 #define STALL_S   1 /* after a stall this long, check for a frozen file system */
 /* The volume's limit on dirty data is renewed this often. The kernel stores it as a share of the
  * host's limit, which changes with the free memory. */
 #define LIMIT_LASTS_NS (10 * NS_PER_S)
-/* If the kernel cannot limit the volume's dirty data, this process checks the amount: CHECK_MS
- * after a write, or every BLIND_CHECK_NS if fanotify cannot report writes. */
+/* If the kernel cannot limit the volume's dirty data, this process measures that data itself. It
+ * does so CHECK_MS after fanotify reports a write, or every BLIND_CHECK_NS without fanotify. */
 #define CHECK_MS       10
 #define BLIND_CHECK_NS (100 * NS_PER_MS)
 
@@ -119,8 +119,8 @@ static void limit_dirty_data(struct write_back *w)
         gauges_watch_writes(&w->gauges, w->target);
 }
 
-/* Reads the mount's settings. A process that was killed during a round may have left the writers
- * throttled; the next round lifts that throttle. */
+/* Reads the mount's settings. A previous write-back process that was killed during a flush may have
+ * left the volume's writers throttled. If so, the next flush ends the throttling. */
 static void follow_mount(struct write_back *w)
 {
     const struct ext4_state fs = ext4_examine(w->target);
@@ -140,8 +140,8 @@ static bool run_round(struct write_back *w, bool throttles)
 
     if (flock(w->dir, LOCK_SH) < 0 || !dir_is_mount_point(w->target))
         return false;
-    /* Throttle before flushing, because the remount would otherwise wait for the flush to
-     * finish. */
+    /* Throttling remounts the volume. Do it before the flush, because a remount would have to wait
+     * for a running flush to finish. */
     if (throttles) {
         ext4_throttle(w->target);
         w->is_throttled = true;
@@ -167,9 +167,9 @@ static bool run_round(struct write_back *w, bool throttles)
 
 /* --- Between rounds */
 
-/* Returns whether the device has requests but makes no progress. The caller then flushes early,
- * because a deadlocked file system freeze (freeze_watch.h) is detected only by a flush that hangs,
- * and the next regular flush may be far off. */
+/* Returns whether the volume's block device has pending requests but makes no progress. The cause
+ * may be a deadlock between frozen file systems (freeze_watch.h). That deadlock is noticed only
+ * when a flush hangs, so the caller flushes now instead of waiting for the next regular flush. */
 static bool has_stalled(struct write_back *w, mono_ns now)
 {
     const struct device_counts before = w->seen;

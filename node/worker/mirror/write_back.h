@@ -1,8 +1,10 @@
-/* node/worker/mirror/write_back.h - Writes a mounted volume back within its write delay, so that the mirror
- * also gets what no program syncs, whatever the host's settings for dirty pages are.
+/* node/worker/mirror/write_back.h - Flushes a mounted volume periodically. Even writes that no
+ * program syncs thus reach the mirror within a set time, the write delay, regardless of the host's
+ * settings for dirty pages.
  *
- * Each mount has its own write-back process. The copy's process cannot do this work, because it
- * would wait for itself. Nor can the daemon, because writes continue while it is down. */
+ * Each mount has a separate write-back process for this. The process that serves the volume's image
+ * cannot do the work, because a flush would wait for I/O that this same process must handle. Nor
+ * can the daemon, because containers keep writing while the daemon is down. */
 #ifndef NODE_WORKER_MIRROR_WRITE_BACK_H
 #define NODE_WORKER_MIRROR_WRITE_BACK_H
 
@@ -17,8 +19,8 @@ NODISCARD int write_back_run(const char *dir, const char *target, struct errmsg 
  * write-back process. It never blocks on the volume. */
 mono_ns write_back_progress(const char *dir);
 
-/* Returns the write delay that the copy's write-back process applies, in seconds. A process of
- * 0.14.0 always applies 1. */
+/* Returns the write delay, in seconds, that the write-back process of the copy in `dir` applies. A
+ * process that still runs Shoal 0.14.0 always applies 1 second. */
 uint32_t write_back_delay(const char *dir);
 
 #endif /* NODE_WORKER_MIRROR_WRITE_BACK_H */

@@ -11,8 +11,8 @@
     X(S, 3, BOOL, ANY, is_of_trial, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_question, VOLUME_QUESTION_FIELDS);
 
-/* `err` and `message` are the runtime's error. Tags 3 to 6 describe the volume, unless it was
- * removed. */
+/* The answer to a volume_question. `err` and `message` are the container runtime's error, if any.
+ * Fields 3 to 6 describe the volume, unless it was removed. */
 #define VOLUME_ANSWER_FIELDS(X, S)                                                             \
     X(S, 1, I64, RANGE(-100000, 0), err, NULL, OPTIONAL)                                       \
     X(S, 2, STR, LEN(1024), message, NULL, OPTIONAL)                                           \
@@ -22,7 +22,8 @@ FIELDS_STRUCT(volume_question, VOLUME_QUESTION_FIELDS);
     X(S, 6, TIME, ANY, created, NULL, OPTIONAL)                                                \
     /* Whether a removal keeps the data for a day. Older versions delete it at once. */        \
     X(S, 7, BOOL, ANY, sets_aside, NULL, OPTIONAL)                                             \
-    /* The name of the volume that now has the removed volume's plain (not mirrored) files. */ \
+    /* After a removal: the name of the new volume in which the files are kept. Covers only */ \
+    /* plain files, not the data of a mirrored volume. */                                      \
     X(S, 8, STR, LEN(255), set_aside_as, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_answer, VOLUME_ANSWER_FIELDS);
 

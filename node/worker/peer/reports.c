@@ -73,12 +73,13 @@ int reports_serve_timeline(const struct peer_call *call)
 struct question {
     struct collection *collection;
     struct node_probe *probe;
-    struct peer_stream *stream;  /* NULL: not open */
-    struct own_listing *listing; /* the running listing of Docker's volumes here, or NULL */
+    struct peer_stream *stream; /* NULL: not open */
+    /* The job that is listing Docker's volumes on this node, or NULL. */
+    struct own_listing *listing;
 };
 
-/* A running listing of Docker's volumes on this node. Its thread cannot be stopped, so it may
- * outlive the request that collects the nodes' reports. */
+/* A background job that lists Docker's volumes on this node. Its thread cannot be stopped, so the
+ * job may outlive the request that collects the nodes' reports. */
 struct own_listing {
     struct question *question; /* the request that waits for the result; NULL once it is gone */
 };

@@ -1,5 +1,5 @@
-/* node/worker/space/space_rules.h - Decides when a disk counts as full, how much of it the points of a volume get, and which unused image is removed
- * next. Pure. */
+/* node/worker/space/space_rules.h - Decides when a disk counts as full, how much space a volume's
+ * points (its saved past states) may use, and which unused image is removed next. Pure. */
 #ifndef NODE_WORKER_SPACE_SPACE_RULES_H
 #define NODE_WORKER_SPACE_SPACE_RULES_H
 
@@ -31,10 +31,12 @@ uint64_t disk_limit_bytes(const struct disk_limit *limit, const struct disk_usag
 enum disk_level disk_level_of(const struct disk_limit *limit, const struct disk_usage *usage,
                               enum disk_level before);
 
-/* Returns how many bytes a volume's points may use if no label sets a limit. All such volumes share
- * half of the sum of the free space and the space their points use. Each gets an equal part, plus
- * what the others leave unused. `room` is the free space above the disk limit. `used` has the bytes
- * of each volume's points, starting with this volume. */
+/* Returns how many bytes a volume's points (its saved past states) may use if no label sets a
+ * limit. All such volumes share one pool: half of the space that would be free without their
+ * points. Each volume gets an equal part of the pool, plus what the other volumes leave unused.
+ *
+ * `room` is the free space beyond the configured minimum. `used` has the bytes that each volume's
+ * points use now; `used[0]` is for the volume whose share is returned. */
 uint64_t points_share_of_disk(int64_t room, const uint64_t *used, size_t count);
 
 struct image_limits {

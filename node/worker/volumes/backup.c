@@ -246,7 +246,7 @@ static int save(struct copy *c, const struct restic *r)
                              "%s",
                              backup_is_part(c->report.command.backup)
                                  ? "deploy the stack with a new folder as its `repository`"
-                                 : "start a new repository after `shoal volume backup --off`");
+                                 : "run `shoal volume backup --off` and set up backups again");
     if (rc == ERR_NOT_FOUND)
         rc = restic_init(r);
     if (rc == 0) {
@@ -278,8 +278,8 @@ bool copy_is_fetched(const char *dir)
     return access(path_of("%s/labels", dir).text, F_OK) == 0;
 }
 
-/* Replaces the labels of a volume restored under another name from a stack's backup. With the
- * original labels, it would belong to the original stack. */
+/* Replaces a volume's labels if the volume is restored from a stack's backup under a new name. With
+ * the saved labels, the new volume would count as part of the original stack. */
 static int relabel_copy(const struct copy_command *command, struct str_map *labels)
 {
     if (!backup_is_part(command->backup) ||

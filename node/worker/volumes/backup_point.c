@@ -1,5 +1,6 @@
-/* Lets the backup of a mirrored volume read from a point, so that no files need to be copied first.
- * Tasks are not frozen, except briefly for the backup of a stack. */
+/* Lets the backup of a mirrored volume read from a point (a saved state of the volume), so that the
+ * files need not be copied first. The tasks keep running. Only the backup of a whole stack freezes
+ * them, briefly, while the point is taken. */
 #include <errno.h>
 #include <string.h>
 #include <sys/mount.h>
@@ -107,8 +108,9 @@ int mirror_mount_for_backup(struct copy *c, struct point_view *view)
     const struct path data = path_of("%s/data", c->dir.text);
     struct set_members all = { 0 };
     struct search search = { .volumes = &all.volumes };
-    /* A stack's backup keeps its volumes consistent by freezing the tasks. So this volume can be
-     * read from a point even if the volumes that are backed up with it have no points. */
+    /* Volumes that are backed up together must be saved as of the same instant, so a point is
+     * normally used only if all of them keep points. A stack's backup does not need that condition,
+     * because it freezes the tasks to get a common instant. */
     const bool freezes = backup_is_part(c->report.command.backup);
     int rc = copy_is_in_set(c) && !freezes ? set_find_all(c, &all) : 0;
 

@@ -39,12 +39,13 @@ int barrier_await(struct copy *c, enum barrier barrier)
 
     if (!backup_is_part(c->report.command.backup))
         return 0;
-    /* If the barrier is already passed on arrival, the leader has counted a report from before
-     * this daemon restarted. The other nodes may have thawed their tasks since. */
+    /* The leader can have declared the barrier passed before this job arrives only if it counted a
+     * report that this node sent before its daemon restarted. The other nodes may have thawed their
+     * tasks since then, so the backup must fail. */
     if (background_job_call(&c->job, arrive, &barrier) == 1)
-        return errmsg_set(
-            &c->job.errmsg, -ECANCELED,
-            "the volumes were not frozen together, because the daemon has restarted; try again");
+        return errmsg_set(&c->job.errmsg, -ECANCELED,
+                          "the volumes were not frozen together, because this node's daemon "
+                          "restarted during the backup; try again");
     while (background_job_call(&c->job, has_passed, NULL) == 0) {
         if (c->job.is_cancelled)
             return -ECANCELED;

@@ -1,7 +1,10 @@
-/* node/worker/volumes/barrier.h - Keeps the jobs of a stack's backup in step across nodes.
+/* node/worker/volumes/barrier.h - Synchronizes the jobs that back up a stack's volumes on different
+ * nodes.
  *
- * A job reports the barrier that it has reached. Once all have, the leader writes it into their commands as passed. So all
- * volumes are frozen at one instant, whatever the clocks of the nodes say. */
+ * A barrier is a stage of the backup at which each job waits for the others. A job reports to the
+ * leader when it reaches a barrier. Once all jobs have reported, the leader updates their commands
+ * to let them continue. There is thus an instant at which all volumes are frozen, even if the
+ * nodes' clocks differ. */
 #ifndef NODE_WORKER_VOLUMES_BARRIER_H
 #define NODE_WORKER_VOLUMES_BARRIER_H
 

@@ -203,8 +203,8 @@ static void on_command_done(struct background_job *bg, int err)
     copy_ended(c);
 }
 
-/* Returns the holder's (primary) copy of the mirrored volume on which `c` works, or NULL if that
- * copy is not on this node. */
+/* Finds the mirrored volume that the command of `c` applies to, and returns the copy that serves
+ * that volume (the holder's copy). Returns NULL if this node is not the holder. */
 static const struct copy *image_of(const struct copy *c)
 {
     EACH_COPY(c->copier, copy)
@@ -571,8 +571,9 @@ static int note_pending(void *arg, UNUSED int dir_fd, const char *entry)
     return c == NULL ? 0 : str_set(&added->error, c->obstacle);
 }
 
-/* Scans MIRRORS_DIR before COPIES_DIR. An image's files may move from the first to the second
- * meanwhile, so the opposite order could miss them in both. */
+/* Scans MIRRORS_DIR before COPIES_DIR. During the scan, a mirrored volume's files may be extracted
+ * from its image in MIRRORS_DIR into COPIES_DIR. In the opposite order, both scans could miss
+ * them. */
 int copier_list_pending(struct copier *c, const char *state_dir, struct pending_copy_list *out)
 {
     struct pending_search s = { c, path_of("%s/" VOLUMES_DIR "/" MIRRORS_DIR, state_dir), out };

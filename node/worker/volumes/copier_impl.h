@@ -54,7 +54,7 @@ struct copy {
     struct path dir;
     struct copy_command wanted; /* the latest command from the managers */
     struct copy_report report;  /* the status of the most recently started command */
-    char *obstacle;             /* the error because of which `wanted` must be retried */
+    char *obstacle;             /* why the last attempt failed and must be retried */
     /* The size to grow to, if the job has found the mirrored volume too small. */
     uint64_t needed_size;
     /* If the command replaces the data of a mirrored volume: the ID of that volume's copy on this
@@ -84,8 +84,11 @@ struct copy {
     mono_ns find_losses_at;
     mono_ns restart_at; /* the earliest restart of the copy's process after a disk error */
     struct mounting mounting;
-    bool is_precopied;    /* the new image already has the files as of `baseline` */
-    uint64_t points_used; /* bytes of points, as the copy's process has last reported */
+    /* The volume is being converted to a mirrored one, and its files have been copied into the new
+     * image once. Only the changes since `baseline` remain to be copied. */
+    bool is_precopied;
+    /* The disk space that the volume's points use, as last reported by the copy's process. */
+    uint64_t points_used;
     bool has_reported;
     /* The free space in bytes that the volume needs in order to grow. Points are dropped to provide
      * it. */
@@ -171,7 +174,8 @@ int run_backup(struct background_job *bg); /* backup.c */
 int run_hook(struct background_job *bg);   /* hook.c */
 int run_point(struct background_job *bg);  /* points.c */
 
-/* In names.c. Turns a complete copy for which the managers send no command into a volume. */
+/* In names.c. Keeps a complete copy that the managers' commands no longer mention, by turning it
+ * into a volume. */
 int keep_without_command(struct background_job *bg);
 /* In backup.c. Whether the copy in `dir` came from a backup repository or from a point. */
 bool copy_is_fetched(const char *dir);

@@ -237,6 +237,6 @@ int data_dir_check_exchange(struct background_job *bg, const char *from, const c
     if (!reserve_has_room(data_dir, coming.bytes - MIN(coming.bytes, present.bytes), NULL))
         return refuse_disk(bg, data_dir, "no space left");
     if (!reserve_has_inodes(data_dir, coming.inodes - MIN(coming.inodes, present.inodes)))
-        return refuse_disk(bg, data_dir, "too few inodes for so many files");
+        return refuse_disk(bg, data_dir, "too few inodes are free for the new files");
     return 0;
 }

@@ -32,9 +32,11 @@ NODISCARD int data_dir_recover(struct background_job *bg, const char *data_dir);
 NODISCARD int data_dir_check_exchange(struct background_job *bg, const char *from,
                                       const char *data_dir);
 
-/* For a mirrored volume mounted on `data_dir`. data_dir_check_image() fails if the files of `from`
- * certainly do not fit in place of the present ones; data_dir_refuse_as_too_small() always fails.
- * On failure, both set the copy's `needed_size` and give it in the error message.  -ENOSPC */
+/* Both functions are for a mirrored volume that is mounted on `data_dir`, and whose files are to be
+ * replaced by those in `from`. data_dir_check_image() returns -ENOSPC if the new files certainly do
+ * not fit. data_dir_refuse_as_too_small() is for a caller that knows this already, and always
+ * returns -ENOSPC. With that error, both store the required size in the copy's `needed_size`, and
+ * name it in the error message. */
 NODISCARD int data_dir_check_image(struct background_job *bg, const char *from,
                                    const char *data_dir);
 NODISCARD int data_dir_refuse_as_too_small(struct background_job *bg, const char *from,

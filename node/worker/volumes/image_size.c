@@ -1,4 +1,5 @@
-/* Estimates the size of an ext4 file system from its files. ext4_format() has the layout. */
+/* Estimates how large an ext4 file system must be to hold a given set of files. The estimate
+ * assumes the layout that ext4_format() creates. */
 #include "node/worker/volumes/image_size.h"
 
 #include <fcntl.h>

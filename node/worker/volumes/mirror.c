@@ -31,8 +31,10 @@
 #include "node/worker/volumes/reserve.h"
 #include "runtime/volume/mirrored.h"
 
-#define ROUND_MS   1000
-#define URGENT_MS  200 /* a failover begins with a report of the mirror */
+#define ROUND_MS 1000
+/* The shorter polling interval, used for example while the mirror has lost contact with the holder.
+ * A failover cannot begin until this node has reported that loss. */
+#define URGENT_MS  200
 #define MOUNTER_MS 10
 #define ANSWER_MS  8000
 #define RETRY_NS   (2 * NS_PER_S)
@@ -326,8 +328,9 @@ static int start_rewind(struct watch *w)
 {
     const struct points_command *points = &w->command->points;
     const uint64_t room = reserve_room(w->dir.text, &w->copy->copier->cfg.min_free);
-    /* A process of Shoal 0.14.0, which predates protocol 4, counts the old data that a rewind saves
-     * against the points' budget. With later versions, the budget does not limit a rewind. */
+    /* A rewind saves the data that it overwrites, so that it can be undone. If the copy's process
+     * still runs Shoal 0.14.0 (protocol below 4), that data must fit into the disk budget for
+     * points. In later versions, the budget does not limit a rewind. */
     const uint64_t budget =
         w->status.protocol < 4 ? mirror_points_budget(w->copy, points) : UINT64_MAX;
 
@@ -469,9 +472,9 @@ static void refresh(struct watch *w)
 
     w->has_mount = has_mount(w);
     if (w->has_mount) {
-        /* Read the write-back delay before the time of the last flush. The write-back process
-         * publishes a shorter delay only after it has flushed the writes that are older than that
-         * delay. */
+        /* Read the write delay first, and the time of the last flush second. When the delay is
+         * shortened, the write-back process flushes before it publishes the new delay. So in this
+         * order, a new, short delay is never paired with an old flush time. */
         const uint32_t delay_s = write_back_delay(w->dir.text);
         const mono_ns flushed_until = mirror_keep_writing_back(w->copy, w->data_dir.text);
 
@@ -480,7 +483,7 @@ static void refresh(struct watch *w)
         mounting_note_delay(&w->copy->mounting, fs.write_delay_s, w->command, clock_wall_exact());
     } else {
         IGNORE(process_child_poll(&w->copy->write_back,
-                                  &(struct errmsg){ "" })); /* it exits by itself */
+                                  &(struct errmsg){ "" })); /* exits after an unmount */
     }
     rc = ask(w);
     /* A device that dies causes errors too. They count only if the device is still attached after them. */
@@ -535,11 +538,15 @@ static int check_remount(struct watch *w, enum mount_action action)
     if (!w->status.is_mounted)
         return 0;
     if (action == ACTION_SET_DELAY && m->delay_s != m->running_for)
-        return errmsg_set(&w->copy->job.errmsg, -EIO, "a remount has not changed its write delay");
+        return errmsg_set(
+            &w->copy->job.errmsg, -EIO,
+            "the volume was remounted to change its write delay, but the delay stayed the same");
     if (action != ACTION_REMOUNT || w->status.syncs_writes == w->copy->remounts_sync)
         return 0;
-    return errmsg_set(&w->copy->job.errmsg, -EIO, "a remount has not made its writes %s",
-                      w->copy->remounts_sync ? "sync" : "async");
+    return errmsg_set(
+        &w->copy->job.errmsg, -EIO,
+        "the volume was remounted to make its writes %s, but the remount had no effect",
+        w->copy->remounts_sync ? "sync" : "async");
 }
 
 /* The status is read after await_action(), so that it includes the result of a mount or check

@@ -69,8 +69,9 @@ int run_mirror(struct background_job *bg);
 /* Returns how many bytes the volume's points may use. In points_space.c; call it on the copy's
  * thread. */
 uint64_t mirror_points_budget(struct copy *c, const struct points_command *points);
-/* Asks for points to be dropped until `bytes` are free. Returns true if the caller should wait: the
- * space is not free yet, but dropping points can free it. Pass 0 to withdraw the request. */
+/* Asks this node's volumes to delete points (saved past states) until `bytes` of disk space are
+ * free. Returns true if the caller should wait, because the space is not free yet but deleting
+ * points can free it. Pass 0 to withdraw the request. */
 bool mirror_await_room(struct copy *c, uint64_t bytes);
 
 /* mirror_connections.c */

@@ -1,5 +1,6 @@
-/* Passes connections to the process of a mirrored copy: those that the other copy has dialled, and those that the two
- * daemons relay over their link if neither copy can dial the other. */
+/* Hands connections from the other copy of a mirrored volume to the process that runs this node's
+ * copy. Normally one copy connects directly to the other's node. If that fails in both directions,
+ * the two daemons relay the traffic over their own connection. */
 #include <unistd.h>
 
 #include "base/err.h"

@@ -73,9 +73,11 @@ static int refuse_as_too_small(struct copy *c, const char *inner, const char *ca
 {
     c->needed_size =
         image_size_needed(changes_size(plain_dir(c).text, &c->job.is_cancelled), inner, NULL);
-    return errmsg_set(&c->job.errmsg, -ENOSPC,
-                      "its files do not fit%s; choose a size of %" PRIu64 "M or more", cause,
-                      c->needed_size / MIB);
+    return errmsg_set(
+        &c->job.errmsg, -ENOSPC,
+        "the volume's files do not fit into the mirror's size%s; choose a size of %" PRIu64
+        "M or more",
+        cause, c->needed_size / MIB);
 }
 
 static int check_fits(struct copy *c, const char *inner)
@@ -85,7 +87,7 @@ static int check_fits(struct copy *c, const char *inner)
 
     if (rc == 0 && !reserve_has_inodes(inner, size.inodes))
         return refuse_as_too_small(c, inner,
-                                   ", because the volume has room for one file per 8 KiB");
+                                   ", because a mirrored volume holds at most one file per 8 KiB");
     if (rc == 0 && !reserve_has_room(inner, size.block_bytes, NULL))
         return refuse_as_too_small(c, inner, "");
     return rc;
@@ -159,8 +161,8 @@ static void run_transfer(void *arg)
         t->result = t->run(t->copy, inner.text);
         if (t->result == 0)
             t->result = file_system_sync(dir.text);
-        /* `inner` is a mount point only if a round of copying has bind-mounted it to confine
-         * rsync. */
+        /* `inner` is a mount point only if it was bind-mounted to confine rsync to it, so this
+         * unmount is allowed to fail. */
         (void)unmount_when_free(inner.text);
         rc = unmount_when_free(dir.text);
         if (rc < 0 && t->result == 0)
@@ -435,8 +437,9 @@ static int stage_files(struct copy *c, const char *volume)
     return rc;
 }
 
-/* Returns whether the conversion of a mirrored volume back to plain files is cancelled: the
- * managers ask for the image again, and its files have not all been copied out yet. */
+/* Returns whether the conversion of a mirrored volume back to plain files has been cancelled. That
+ * is so if the managers want the mirrored copy again before all files have been copied out of its
+ * image. */
 static bool is_extraction_cancelled(const struct copy *c)
 {
     const struct mirror_command *command = c->report.command.mirror;
@@ -472,8 +475,9 @@ int mirror_extract(struct copy *c, bool is_orphan)
                           "delete its directory",
                           dir.text, volume);
     rc = mark_all(dir.text);
+    /* Delete the points first, because the extracted files may need their disk space. */
     if (rc == 0)
-        rc = point_files_remove(dir.text); /* the extracted files may need the points' space */
+        rc = point_files_remove(dir.text);
     if (rc == 0)
         rc = stage_files(c, volume);
     return rc < 0 ? rc : mirror_discard(c);

@@ -13,7 +13,8 @@ struct mirror_support {
     struct process_child test;
     /* Why this node cannot run mirrored volumes; "" if its self-test passed. */
     struct errmsg failure;
-    bool lacks_rsync; /* rsync is missing; it is only needed to convert a volume */
+    /* rsync is not installed. It is needed only to convert between plain and mirrored volumes. */
+    bool lacks_rsync;
     /* Preallocating a file in the state directory reserves no space, as on ZFS. */
     bool reserves_nothing;
     bool grows_unmounted; /* a volume must be unmounted to grow, for lack of CAP_SYS_RESOURCE */

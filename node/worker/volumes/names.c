@@ -167,11 +167,12 @@ static int retire(void *job)
     struct path data_dir = copy_data_dir(copy_of(bg), command->volume);
     int rc;
 
-    /* Refuse while the volume's former mirror image is mounted. It is about to be unmounted, which
-     * would interrupt the copying of its files. They are saved under another name after the
-     * unmount. */
+    /* The volume was mirrored, and its disk image may still be mounted here. Refuse in that case,
+     * because the coming unmount would interrupt the copying of the files. After the unmount, the
+     * image's files are saved as a volume with another name. */
     if (mirrored_is_set(data_dir.text) && dir_is_mount_point(data_dir.text))
-        return errmsg_set(&bg->errmsg, ERR_IN_USE, "its former image is still mounted");
+        return errmsg_set(&bg->errmsg, ERR_IN_USE,
+                          "the volume's former mirrored copy is still mounted on this node");
     rc = names_set_aside(bg, data_dir.text, command->action);
     if (rc == 0)
         rc = remove_if_empty(bg, command->volume);
@@ -202,8 +203,8 @@ static int keep_staged(struct background_job *bg, const char *volume)
     if (rc < 0)
         return rc;
     log_warn("volumes",
-             "volume %s: this node's copy of it is set aside as the volume %s, as it may be the "
-             "last one; `shoal volume rm %s` deletes it",
+             "volume %s: this node's copy is set aside as the volume %s, because it may be the "
+             "last copy of the data; if you do not need it, run `shoal volume rm %s`",
              volume, name.text, name.text);
     return 1;
 }
@@ -346,9 +347,10 @@ static void inspect_source(struct background_job *bg, void *source)
     runtime_volume_inspect(c->copier->cfg.runtime, c->report.command.source, on_source, source);
 }
 
-/* Returns whether a volume may take its data from `command->source` although that volume is empty.
- * This is allowed only if the source is a leftover copy of an empty volume, and the destination is
- * empty too. Any other empty source is a mistake. */
+/* Returns whether an empty volume is acceptable as `command->source`, the volume whose data is to
+ * replace that of `command->volume`. It is acceptable only if it is a leftover copy
+ * (NAME.copied-ID) and the destination is empty too. Any other empty source is taken for a
+ * mistake. */
 static bool may_be_empty(const struct copy *c)
 {
     const struct copy_command *command = &c->report.command;
@@ -414,9 +416,10 @@ static int check_mounted(struct background_job *bg)
                             "the mirrored volume is not mounted; see `shoal volume status`");
 }
 
-/* When a mirrored volume is to take over another volume's data, checks that the data fits before
- * anything is changed. Returns -EINPROGRESS if the volume must grow first, or -ENOSPC if it may
- * not. Data from a backup is checked after its download instead. */
+/* Checks, before anything is changed, that the data of the source volume fits into the mirrored
+ * volume whose data it will replace. Returns -EINPROGRESS if the mirrored volume must grow first,
+ * or -ENOSPC if it is too small and not allowed to grow. Data from a backup is not checked here,
+ * but after its download. */
 static int check_source_fits(struct background_job *bg)
 {
     const struct copy *c = copy_of(bg);
@@ -488,8 +491,8 @@ static int put_former_back(void *job)
     if (rc < 0)
         return errmsg_system(&bg->errmsg, rc, "cannot put the data of volume %s back into %s",
                              aside.text, data_dir.text);
-    /* Recreate the directory, which was renamed away. This fails harmlessly if the volume `aside`
-     * does not exist. */
+    /* Moving the data back may have renamed the data directory of the volume `aside`, so create
+     * that directory again. This fails harmlessly if that volume does not exist. */
     (void)mkdir(former.text, 0755);
     rc = remove_if_empty(bg, aside.text);
     return rc < 0 || c->report.command.keeps_empty ? rc
@@ -526,9 +529,10 @@ static int give_source_back(struct background_job *bg)
                                                                 .arg = bg });
 }
 
-/* Reverts COPY_INSTALL, by putting the volume's former data back. The volume must be mounted and
- * unused only if the installation has changed it. Otherwise the installation may have been
- * cancelled precisely because the volume is unmounted or in use. */
+/* Reverts COPY_INSTALL, by putting the volume's former data back. If the installation has changed
+ * the volume, this requires the volume to be mounted and unused. If it has not, neither is
+ * required, because an unmounted or busy volume may be the very reason why the installation was
+ * cancelled. */
 static int undo(struct background_job *bg)
 {
     const struct copy *c = copy_of(bg);

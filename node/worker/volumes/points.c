@@ -150,7 +150,7 @@ static int send_path(struct point_call *c, const char *files)
     if (rc == -ENOENT || rc == -ENOTDIR)
         rc = errmsg_set(
             why, ERR_NOT_FOUND,
-            "it had no file %.300s at that time; give the path from the top of the volume",
+            "the volume had no file %.300s at that time; use a path relative to the volume's root",
             c->path.text);
     else if (rc == 0 && !S_ISREG(st.st_mode) && !S_ISDIR(st.st_mode))
         rc = errmsg_set(why, ERR_INVALID, "%.300s is neither a file nor a directory", c->path.text);
@@ -185,7 +185,8 @@ static int open_in_use(struct point_call *c)
 
     if (!dir_is_mount_point(c->in_use.text))
         return errmsg_set(&c->reading.job.errmsg, ERR_CONFLICT,
-                          "it is not mounted, so only two points can be compared; give --to");
+                          "the volume is not mounted, so its current files cannot be read; use "
+                          "--to to compare with another past time");
     if ((fd = open(c->in_use.text, O_PATH | O_DIRECTORY | O_CLOEXEC)) < 0)
         return err_errno();
     return fd;
@@ -210,13 +211,12 @@ static int send_changes(struct point_call *c, int earlier_root, int later_root)
 {
     struct background_job *bg = &c->reading.job;
     const int before = open_path(c, earlier_root), after = open_path(c, later_root);
-    int rc =
-        before == -ENOENT && after == -ENOENT
-            ? errmsg_set(
-                  &bg->errmsg, ERR_NOT_FOUND,
-                  "it had no file %.300s at either time; give the path from the top of the volume",
-                  c->path.text)
-            : background_job_call(bg, tell_found, &(mode_t){ S_IFREG });
+    int rc = before == -ENOENT && after == -ENOENT
+                 ? errmsg_set(&bg->errmsg, ERR_NOT_FOUND,
+                              "the volume had no file %.300s at either time; use a path relative "
+                              "to the volume's root",
+                              c->path.text)
+                 : background_job_call(bg, tell_found, &(mode_t){ S_IFREG });
 
     if (rc == 0)
         rc = tree_diff(&(struct tree_diff){ send_change, c, &bg->is_cancelled }, before, after,
@@ -311,8 +311,9 @@ static int await_image(struct background_job *bg, struct path *out_dir)
     while ((rc = background_job_call(bg, find_image, out_dir)) == ERR_UNAVAILABLE &&
            !bg->is_cancelled) {
         if (uv_hrtime() >= deadline)
-            return errmsg_set(&bg->errmsg, rc,
-                              "it cannot read the points at the moment; see `shoal volume status`");
+            return errmsg_set(
+                &bg->errmsg, rc,
+                "the volume's past states cannot be read at the moment; see `shoal volume status`");
         (void)usleep(IMAGE_POLL_US);
     }
     return rc;
@@ -345,8 +346,9 @@ static int stage_point(struct copy *c, const char *image_dir, wall_ns time)
     if (rc == 0)
         rc = copy_files(&c->job, c->copier, view.files.text, c->dir.text);
     rc = point_view_close(&view, rc, why);
-    /* The file "labels" makes copy_is_fetched() true. So if the clone is cancelled, this copy is
-     * deleted instead of being kept as a volume. */
+    /* Create an empty "labels" file, by which copy_is_fetched() recognizes a copy that came from a
+     * backup or a point. If the clone is cancelled, such a copy is deleted instead of being kept as
+     * a volume. */
     if (rc == 0)
         rc = file_write(path_of("%s/labels", c->dir.text).text, slice_of_str(""), 0600);
     return rc < 0 ? rc

@@ -1,5 +1,5 @@
-/* Divides this node's disk space among the points of its volumes, and reduces their shares when a
- * volume needs the space to grow. */
+/* Decides how much of this node's disk each mirrored volume may use for its points (saved past
+ * states). These budgets are reduced when a volume needs the space to grow. */
 #include <stdlib.h>
 
 #include "node/worker/volumes/mirror.h"
@@ -18,8 +18,9 @@ static const struct points_command *command_if_sharing(const struct copy *c)
     return m != NULL && m->points.follows_disk ? &m->points : NULL;
 }
 
-/* Computes this copy's budget for points. It is unlimited until all copies have reported their
- * usage, as just after the daemon starts, so that no points are dropped on incomplete figures. */
+/* Computes how many bytes this copy's points may use. Just after the daemon starts, some copies
+ * have not reported their usage yet. The budget is unlimited until all have, so that no points are
+ * deleted on the basis of incomplete figures. */
 static void share_out(struct background_job *bg, void *sharing)
 {
     const struct copy *own = copy_of(bg);
@@ -59,8 +60,9 @@ static struct sharing share(struct copy *c)
     return s;
 }
 
-/* Returns the budget that the managers have set. With `follows_disk`, that budget is the volume's
- * size, and is raised to the volume's share of the disk if the share is larger. */
+/* Without `follows_disk`, the result is the budget that the managers have set. With `follows_disk`,
+ * the managers' budget (the volume's size) is only a minimum, and the result is the volume's share
+ * of the disk if that share is larger. */
 uint64_t mirror_points_budget(struct copy *c, const struct points_command *points)
 {
     const uint64_t budget = points->follows_disk ? share(c).budget : 0;

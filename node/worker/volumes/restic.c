@@ -87,8 +87,8 @@ static int ssh_key_file(struct slice key)
     return rc;
 }
 
-/* Returns the address of a volume's repository. Collapses doubled slashes in an S3 path, with which
- * restic would create a repository that it cannot open. */
+/* Returns the address of a volume's repository. Doubled slashes in an S3 path are collapsed,
+ * because restic would create a repository at such a path but then fail to open it. */
 static struct path repository_of(const char *place, const char *volume)
 {
     struct path joined = path_of("%s/%s", place, volume);

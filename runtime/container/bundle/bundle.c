@@ -154,9 +154,10 @@ static int fill_volume(const struct container *c, const struct container_mount *
     return rc;
 }
 
-/* Copies the ownership of the image's empty folder `image_fd` to the volume, but only if the volume
- * is empty and owned by root. An owner that another container has set is thus never reset. Compose
- * has the same effect, because it creates all containers before it starts any. */
+/* Gives the volume the owner of `image_fd`, the image's empty folder at the mount point, but only
+ * if the volume is empty and owned by root. So if another container has already changed the
+ * volume's owner, that change is kept. Docker Compose keeps it too, because Compose creates all
+ * containers before it starts any. */
 static int take_first_owner(int image_fd, const char *volume, struct errmsg *f)
 {
     const int fd = open(volume, O_RDONLY | O_DIRECTORY | O_CLOEXEC);

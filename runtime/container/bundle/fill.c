@@ -1,5 +1,6 @@
-/* Copies a project's files from an image into a mounted volume, using sent_files_apply(). Files
- * that could not be updated are noted in the container's log. */
+/* Copies the files of a Compose project into a volume that a container mounts. A deploy delivers
+ * these files in an image, and sent_files_apply() does the copying. Files that could not be updated
+ * are noted in the container's log. */
 #include "runtime/container/bundle/fill.h"
 
 #include <errno.h>
@@ -25,9 +26,9 @@ struct reports {
     unsigned count;
 };
 
-/* Notes in the container's log that a file was not updated, because a user whose changed setting
- * has no effect will look there. Writing to the log directly is safe, because conmon has not opened
- * it yet. */
+/* Notes in the container's log that a file was not updated. That is where a user will look after
+ * deploying a changed configuration file to no effect. Writing to the log directly is safe, because
+ * conmon has not opened it yet. */
 static void on_kept(void *reports, const char *path, const char *reason)
 {
     struct reports *r = reports;
@@ -43,8 +44,8 @@ static void on_kept(void *reports, const char *path, const char *reason)
     fd = open(path_of("%s/log", r->c->state_dir.text).text,
               O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
     if (fd >= 0)
-        (void)dprintf(fd, "%s stderr F shoal: %s stays as it is, because %s\n", now, name.text,
-                      reason);
+        (void)dprintf(fd, "%s stderr F shoal: %s was not updated by the deploy, because %s\n", now,
+                      name.text, reason);
     fd_close(fd);
 }
 
@@ -106,7 +107,7 @@ static int apply_alone(const struct sent_files *s, const char *volume, const cha
 
     if (rc == 0 && s->to_name[0] == '\0' && !str_is_empty(subpath) &&
         (rc = make_subpath(fd, subpath)) < 0)
-        errmsg_system(f, rc, "cannot make its folder %.300s", subpath);
+        errmsg_system(f, rc, "cannot create the folder %.300s in the volume", subpath);
     fd_close(fd);
     /* Unlock explicitly: closing is not enough if a child that another thread has just forked
      * has the descriptor too. */

@@ -1,4 +1,5 @@
-/* runtime/container/bundle/fill.h - Fills a volume from its mount's `fill_image`. */
+/* runtime/container/bundle/fill.h - Copies files into a container's volume from the image that the
+ * mount names in `fill_image`. */
 #ifndef RUNTIME_CONTAINER_BUNDLE_FILL_H
 #define RUNTIME_CONTAINER_BUNDLE_FILL_H
 

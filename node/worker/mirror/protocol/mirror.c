@@ -18,8 +18,9 @@
 
 /* --- The holder's questions */
 
-/* Backs up the mirror's version of `blocks` before the holder's overwrites it. These blocks differ
- * between the copies although both pass their checksums, so the mirror's may be the right one. */
+/* Backs up the mirror's content of the blocks in the bit mask `blocks`, before the holder's content
+ * overwrites it. These blocks differ between the two copies although both pass their checksums, so
+ * the mirror's content may be the correct one. */
 static void keep_undecided(struct replica *r, const struct buffer *load, uint64_t blocks)
 {
     for (; blocks != 0; blocks &= blocks - 1) {
@@ -180,9 +181,10 @@ bool mirror_apply(struct replica *r, struct entry *e)
 
 /* --- Steps */
 
-/* Tells the holder which extents to compare: those marked as possibly differing, and those written
- * in about the last minute (dirty). The holder normally has its own record of the latter, but may
- * have lost it in a disk rollback too short to be detected. */
+/* Tells the holder which extents to compare: those whose mark says that the copies may differ
+ * there, and the dirty extents, which were written in about the last minute. The holder normally
+ * has its own record of the recent writes. But that record is lost if the holder's disk was reset
+ * to a snapshot so recent that the reset goes undetected. */
 static void send_marks(struct replica *r)
 {
     const uint8_t *marks = r->cfg.bitmaps[BITMAP_MARKS], *dirty = r->cfg.bitmaps[BITMAP_DIRTY];

@@ -1,13 +1,14 @@
 /* Decides what the daemon does next with the file system of a mirrored copy. */
 #include "node/worker/mirror/protocol/mounting.h"
 
-/* Failures to mount are reported from this count on. A single one may only mean that the copy's
- * process has just died. */
+/* The status reports that the volume cannot be mounted only after this many failures. A single
+ * failure may only mean that the process that serves the image has just died. */
 #define FAILURES_MAX 2
-/* A peak in the write-back lag stays in the status for this long, because each change of the status
- * costs a Raft log entry. */
+/* How long the status keeps showing a peak of the write-back lag, which is the time that writes
+ * stay unflushed. The status should change rarely, because each change costs a Raft log entry. */
 #define LAG_COUNTS_NS (30 * NS_PER_S)
-/* A requested point shortens the write delay to 1 s, until this long after the point's time. */
+/* When the managers request a point (a saved state of the volume), writes are flushed within 1 s.
+ * The configured write delay applies again this long after the time of that point. */
 #define AFTER_POINT_NS (5 * (int64_t)NS_PER_S)
 
 static bool is_fsck_due(const struct mounting *m, const struct mirror_command *command)
@@ -48,8 +49,9 @@ enum mount_action mounting_decide(const struct mounting *m, const struct mirror_
 {
     if (has_mount && !status->is_mounted)
         return ACTION_KILL_AND_UNMOUNT;
-    /* The node may know a newer in-sync list than the managers, as after a restore of the cluster. Do
-     * nothing until they have learnt that list from the report. */
+    /* After the cluster was restored from a backup, for example, this node may have a newer in-sync
+     * list (the record of the copies' roles) than the managers. Do nothing until the managers have
+     * learnt that list from the node's report. */
     if (status->set.version != command->set.version)
         return ACTION_NONE;
     if (status->is_mounted && command->unmounts)
@@ -129,8 +131,9 @@ void mounting_end(struct mounting *m, enum fsck_outcome outcome)
     m->running = ACTION_NONE;
 }
 
-/* A deploy requests its point a little in advance. The write delay drops to 1 s meanwhile, because
- * the point contains only what is flushed by its time. */
+/* A deploy requests a point (a saved state of the volume) a little in advance. The point contains
+ * only the writes that are flushed by then, so the write delay is lowered to 1 s while the request
+ * is pending. */
 void mounting_note_delay(struct mounting *m, uint32_t delay_s, const struct mirror_command *command,
                          wall_ns now)
 {
@@ -140,8 +143,8 @@ void mounting_note_delay(struct mounting *m, uint32_t delay_s, const struct mirr
     m->wanted_delay_s = awaits_point ? 1 : MAX(command->write_delay_s, 1);
 }
 
-/* The reported lag is the longest of the last LAG_COUNTS_NS, rounded up to the write delay times a
- * power of two. */
+/* The lag is how long writes have stayed unflushed. It is rounded up to 1, 2, 4, ... times the
+ * write delay, and a peak value is reported for LAG_COUNTS_NS. */
 void mounting_note_write_back(struct mounting *m, uint32_t delay_s, mono_ns flushed_until,
                               mono_ns now)
 {

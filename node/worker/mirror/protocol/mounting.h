@@ -34,14 +34,17 @@ enum mount_action {
  * zeros. */
 struct mounting {
     enum mount_action running;
-    uint64_t running_for; /* the running action's size, delay or request number */
-    unsigned failures;    /* failed mounts and checks since the last successful mount */
+    /* The argument of the running action: the volume's size, the write delay to set, or the request
+     * number of a file system check. */
+    uint64_t running_for;
+    unsigned failures; /* failed mounts and checks since the last successful mount */
     bool has_errors, must_look_for_flag, cannot_grow;
     uint64_t grown_to;
     struct fsck_result fsck;
     struct points_command rewound; /* the command of the last rewind */
     enum rewind_outcome rewind_outcome;
-    uint32_t delay_s, wanted_delay_s; /* the mount's write delay */
+    /* The actual and the desired write delay: the time within which a write must be flushed. */
+    uint32_t delay_s, wanted_delay_s;
     uint32_t lag_s;
     mono_ns lag_counts_until;
 };
@@ -61,12 +64,13 @@ void mounting_begin(struct mounting *m, enum mount_action action,
  * its target point. */
 void mounting_end(struct mounting *m, enum fsck_outcome outcome);
 
-/* Records the write delay that the mount has. */
+/* Records the mount's actual write delay, `delay_s`, and computes the delay that it should have. */
 void mounting_note_delay(struct mounting *m, uint32_t delay_s, const struct mirror_command *command,
                          wall_ns now);
 
-/* Updates the reported lag. `delay_s` is the write delay in effect. All writes before
- * `flushed_until` are flushed; MONO_NEVER means that the mount has no write-back process. */
+/* Updates the lag in the status, which is how long writes stay unflushed. `delay_s` is the write
+ * delay in effect. All writes made before the time `flushed_until` are flushed. That time is
+ * MONO_NEVER if the mount has no write-back process. */
 void mounting_note_write_back(struct mounting *m, uint32_t delay_s, mono_ns flushed_until,
                               mono_ns now);
 

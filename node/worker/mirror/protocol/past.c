@@ -1,8 +1,10 @@
-/* Gives each copy the points that only the other has, and has both check their points in a full comparison.
- * points/transfer.h defines the requests.
+/* Exchanges points (saved past states of the volume) between the two copies, so that each copy gets
+ * the points that it has missed. During a full comparison of the copies, it also makes both verify
+ * their point files. points/transfer.h defines the requests.
  *
- * Either copy asks for one point at a time, once the mirror is whole. The answer comes in portions, each on request, so that
- * a flush never waits behind much of it:
+ * Once the mirror has caught up, either copy can ask the other for one point at a time. The point
+ * is sent in portions, and the receiver must ask for each portion. A flush on the same connection
+ * therefore never waits behind much of this data:
  *
  *     ASK ->   <- RECORD.. ANSWER (paused)   MORE ->   <- RECORD.. ANSWER */
 #include "base/byte_order.h"
@@ -222,8 +224,9 @@ bool past_end_check(struct replica *r)
 
 /* --- Events */
 
-/* Returns whether past_receive() handles the message. On the mirror, CHECK goes through the backlog
- * instead, so that it is applied after the point that was sent before it. */
+/* Returns whether the message is one for past_receive(). A MESSAGE_CHECK that arrives at the mirror
+ * is not: it is queued with the holder's other messages, so that the mirror first takes the point
+ * that the holder announced before the check. */
 bool past_is_message(const struct replica *r, const struct message *m)
 {
     return (m->kind >= MESSAGE_ASK && m->kind <= MESSAGE_MORE) ||

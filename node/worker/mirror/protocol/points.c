@@ -1,17 +1,21 @@
-/* Decides when a replica takes a point, and tells the mirror.
- * points/point_file.h defines the terms.
+/* Decides when the holder takes a point (saves the volume's state), and tells the mirror to take
+ * the same point. points/point_file.h defines the terms.
  *
- * The holder takes a point at the first full minute after a write, and at times that it is asked for.
- * It looks at the clock in each step that writes, so a point has exactly the writes before its time. All
- * volumes of a machine therefore have points of the same instant, without any agreement.
+ * The holder takes a point at the first full minute after a write, and at any requested time. It
+ * reads the clock before it applies writes, so a point contains exactly the writes made before the
+ * point's time. All volumes of a machine therefore get points of the same instant, without having
+ * to coordinate.
  *
- * Each replica has its own undo log. The holder announces a point in the stream of writes, and again
- * before the next write, when it knows for how long the point was current.
+ * Each replica keeps its points in its own undo log. A point is "current" until the next write
+ * changes the image. The holder announces each point to the mirror twice, in order with the writes:
+ * when it takes the point, and just before the next write, when the point's end time is known.
  *
  * Invariants:
- *   - The mirror takes a point only where its image equals the holder's, so not while it catches up.
+ *   - The mirror takes a point only when its image equals the holder's, so it takes none while it
+ *     catches up.
  *   - During a rewind no point is taken, because the image is then a mixture of two states.
- *   - While the image has the marker of a rewind, its undo point is kept, whatever the managers know. */
+ *   - While the image carries the marker of an unfinished rewind, the undo point (the state before
+ *     that rewind) is kept, even if the managers do not know of the rewind. */
 #include <string.h>
 
 #include "base/byte_order.h"
@@ -20,11 +24,11 @@
 #include "node/worker/mirror/protocol/impl.h"
 
 #define BACKGROUND_PAUSE_NS (10 * NS_PER_MS)
-/* The longest wait for the time of a requested point. The managers ask only a few seconds ahead,
- * but the holder's clock may be behind theirs. */
+/* A point that is requested for a future time is taken after this long at the latest. The managers
+ * ask only a few seconds ahead, but the holder's clock may be behind theirs. */
 #define MARK_WAIT_NS (15 * NS_PER_S)
-/* The points' clock adopts a jump of the wall clock once the jump has persisted for this many
- * intervals between points. */
+/* When the wall clock jumps, the clock that timestamps points waits before it follows. This is the
+ * length of that wait, as a multiple of the interval between regular points. */
 #define CLOCK_PATIENCE 5
 
 /* The data of MESSAGE_POINT is the epoch and these flags. */
@@ -76,9 +80,11 @@ static bool is_named_by(const struct point *p, const struct message *m)
     return p != NULL && (uint64_t)p->since == m->at && p->epoch == be_get(m->data.ptr, 8);
 }
 
-/* Records which point a connecting mirror regards as current, so that the holder can reply until
- * when that point stayed valid. Without the reply, the mirror's point would cover only its first
- * instant, even if the volume was then idle for days. Returns false for a malformed message. */
+/* Handles the message in which a connecting mirror names its current point, that is, the point
+ * since which it has seen no write. points_connected() later tells the mirror when that point ended
+ * on the holder. Otherwise the mirror could use the point only for the instant at which it was
+ * taken, even if the volume then stayed unchanged for days. Returns false for a malformed
+ * message. */
 bool points_answer_mirror(struct replica *r, const struct message *m)
 {
     const struct point_list *all = r->cfg.points == NULL ? NULL : point_log_points(r->cfg.points);
@@ -281,16 +287,16 @@ static wall_ns next_full_interval(const struct replica *r, wall_ns time)
     return (time / interval + 1) * interval;
 }
 
-/* Makes the present state a point, which is valid from `time` on, or from the last write if that
- * is later. If the clock was set back, an older point may have the same time, so the new one
- * then begins some nanoseconds earlier. */
+/* Takes a point of the volume's present state. The point begins at `time`, or just after the last
+ * write if that is later. After the clock was set back, an older point may already begin at `time`.
+ * To keep the two apart, `time` is lowered by a nanosecond for each backward jump of the clock. */
 static void take(struct replica *r, wall_ns time, const enum point_purpose *purpose)
 {
     struct point_log *log = r->cfg.points;
     struct points *p = &r->points;
 
-    /* Come back at the next full minute. If this point is still current then, it is announced
-     * again, because the mirror may have had no room for it. */
+    /* Schedule the next call for the next full minute. If nothing is written until then, that call
+     * announces the same point again, in case the mirror had no room for it the first time. */
     p->due_at = next_full_interval(r, p->clock.now);
     if (point_log_current(log) == NULL) {
         if (!point_log_take(log, MAX(time - p->steps_back, p->written_at + 1),
@@ -356,7 +362,7 @@ static void take_due_points(struct replica *r)
         take(r, p->due_at, NULL);
 }
 
-/* Makes the present state a point of both copies, unless a rewind is under way. */
+/* Takes a point now and announces it to the mirror, unless a rewind is under way. */
 void points_take_now(struct replica *r)
 {
     if (may_take_points(r) && r->points.command.step != REWIND_MARKING)
@@ -365,8 +371,9 @@ void points_take_now(struct replica *r)
 
 /* --- The clock */
 
-/* Sets the deadline of a request for a point, and discards a request that has expired. A process
- * that has just started assumes that its predecessor has served any old request. */
+/* Sets the deadline of a request for a point, and discards the request once it has expired. The
+ * first command after this process starts may contain a request whose time is long past. That
+ * request is discarded too, because the previous process has presumably taken the point. */
 static void watch_mark(struct replica *r, struct mark_request *m)
 {
     const int64_t interval = point_log_interval(r->cfg.points);
@@ -398,8 +405,9 @@ static void redate(struct replica *r, int64_t step)
     }
 }
 
-/* Follows a jump of the wall clock. The current point is ended first, so that its `since` and
- * `until` come from the same clock setting. */
+/* Moves the clock that timestamps points to the wall clock's time, after the wall clock has jumped.
+ * The current point is ended first, so that its start and end times both date from before the
+ * jump. */
 static void follow_step(struct replica *r)
 {
     const struct point_list *all = point_log_points(r->cfg.points);
@@ -416,8 +424,9 @@ static void follow_step(struct replica *r)
     p->due_at = 0;
 }
 
-/* Advances the points' clock. A jump of the wall clock is not followed during a rewind, which
- * identifies its undo point by a time. */
+/* Advances the clock that timestamps points. During a rewind, this clock ignores jumps of the wall
+ * clock: following one may change the times of points, and the rewind finds its undo point by
+ * time. */
 static void read_clock(struct replica *r)
 {
     struct points *p = &r->points;
@@ -458,7 +467,8 @@ void points_step(struct replica *r)
                         r->now + (point_log_is_learning(r->cfg.points) ? 1 : BACKGROUND_PAUSE_NS));
 }
 
-/* Takes the point that must come before the holder's next write, if one is due. Returns the time of that write. */
+/* Called before the holder applies a write. Takes any point that is due, so that the point does not
+ * include the write. Returns the timestamp for the write. */
 wall_ns points_take_due(struct replica *r)
 {
     if (r->cfg.points != NULL)

@@ -1,17 +1,22 @@
-/* Keeps many requests to the disk under way, in such a way that their order does not matter.
+/* Queues a replica's disk requests. Many requests run in parallel, but the result is the same as if
+ * they ran in order.
  *
- * The rest of the replica sees an image on which each write takes effect at once. The disk gets a read or a write only
- * when all earlier ones that conflict with it have ended. Two conflict if they overlap and one is a write.
+ * To the rest of the replica, each write appears to take effect at once. A read or write is
+ * submitted to the disk only after all earlier requests that conflict with it have completed. Two
+ * requests conflict if their ranges overlap and at least one is a write.
  *
- * A window limits the bytes that wait for the disk. It follows the disk's speed, so that a request
- * ends within a fraction of a second. This also bounds the loop's blocking calls, because the I/O
- * that they wait for, such as the host's journal, queues at the same disk.
+ * The number of bytes that wait to be written has a limit, called the window. The window adapts to
+ * the disk's speed, so that a request completes within a fraction of a second. This also keeps the
+ * event loop's blocking calls short, because their I/O, such as a commit of the host's journal,
+ * waits for the same disk.
  *
  * Invariants:
- *   - When a read ends, the disk has all earlier writes to its range and none of the later ones.
- *     The later ones are still in the queue, and are copied into the load.
- *   - A write is submitted only after the undo log has synced what the write replaces.
- *   - A sync is submitted only after all earlier writes have ended. A disk's sync covers no others.
+ *   - When a read completes, the disk has all earlier writes to its range and none of the later
+ *     ones. The later writes are still in the queue, and their data is copied into the read's
+ *     buffer.
+ *   - A write is submitted only after the old data that it overwrites is durable in the undo log.
+ *   - A sync is submitted only after all earlier writes have completed, because a disk's sync
+ *     covers only completed writes.
  *   - Nothing is submitted once the disk has failed. */
 #include <string.h>
 
@@ -22,8 +27,8 @@
  * timeout for a disk command. */
 #define REQUEST_NS (30 * NS_PER_S)
 
-/* While the application uses the disk, an extent is read in this many parts, so that no request
- * waits behind all of it. */
+/* While the application uses the disk, a background read of a whole extent is split into this many
+ * parts, so that the application's requests need not wait for the entire read. */
 #define YIELDING_PARTS 8
 
 /* The limit on queued write bytes (`window`) is halved after a request that has taken this long. It
@@ -95,8 +100,9 @@ static void dequeue(struct queue *q, struct buffer *b)
     list_remove(&b->link);
 }
 
-/* Returns whether a durable write can replace a write and a sync. Most commits are one write, so
- * this saves the disk a request, and both copies a turn of their loops. */
+/* Returns whether the write `b` and the sync after it can be submitted as a single synchronous
+ * write. Most commits consist of one write, and combining the two saves a disk request and one
+ * iteration of the event loop on each copy. */
 static bool can_replace_sync(const struct replica *r, const struct buffer *b)
 {
     const struct queue *q = &r->queue;
@@ -105,7 +111,7 @@ static bool can_replace_sync(const struct replica *r, const struct buffer *b)
            q->is_image_synced && !q->sync.request.with_checksums;
 }
 
-/* Submits `len` bytes of the buffer, from the image's `offset` on. */
+/* Submits a disk request for the `len` bytes of the buffer that belong at `offset` in the image. */
 static void submit_part(struct replica *r, struct buffer *b, uint64_t offset, size_t len)
 {
     b->operation.request = (struct disk_request){
@@ -118,7 +124,8 @@ static void submit_part(struct replica *r, struct buffer *b, uint64_t offset, si
     queue_submit(r, &b->operation);
 }
 
-/* Returns how much of the buffer one request may have, from the image's `offset` on. */
+/* Returns the maximum length of the buffer's next disk request, which starts at `offset` in the
+ * image. */
 static size_t longest_part(const struct replica *r, const struct buffer *b, uint64_t offset)
 {
     const size_t rest = b->offset + b->len - offset;
@@ -339,9 +346,10 @@ static bool has_overdue_request(const struct replica *r)
            r->now - CONTAINER_OF(oldest, const struct operation, link)->began_at >= REQUEST_NS;
 }
 
-/* Returns whether the disk hangs. `patience` applies only to reads and bitmap saves; holder.c
- * detects stalled writes and syncs by comparison with the mirror. Any request counts as hung after
- * REQUEST_NS. */
+/* Returns whether the disk hangs. It does if any request has been running for REQUEST_NS. It also
+ * does if a read or a bitmap save has been running for `patience`, and no request has completed in
+ * that time. `patience` does not apply to writes and syncs: holder.c detects that those have
+ * stalled by comparing their progress with the mirror's. */
 bool queue_hangs(const struct replica *r, mono_ns patience)
 {
     const struct queue *q = &r->queue;
@@ -368,8 +376,8 @@ static bool brings_flush_nearer(struct operation *o)
     return o->request.verb != VERB_SAVE_STATE;
 }
 
-/* Adapts the window to the time that a request took. Slow requests that were in flight together
- * halve it only once. */
+/* Adapts the window (the limit on queued write bytes) to the time that a request took. A slow
+ * request halves the window, but several that were in flight together halve it only once. */
 static void adjust_window(struct replica *r, const struct operation *o)
 {
     struct queue *q = &r->queue;

@@ -1,15 +1,18 @@
-/* node/worker/mirror/protocol/queue.h - Declares a replica's buffers (buffers.c), and the queue in which they wait
- * for the disk (queue.c).
+/* node/worker/mirror/protocol/queue.h - Declares a replica's buffers (buffers.c), and the queue in
+ * which they wait for the disk (queue.c).
  *
- * A load is a buffer into which a range of the image is read. Once it is ready, it has the present content of that
- * range until it is released: each later write is applied to it too. A sector that the disk cannot read is a
- * tombstone there (checksums.c). */
+ * A "load" is a buffer into which a range of the image is read. After the read, the buffer stays up
+ * to date until it is released, because later writes to the range are copied into it too. If the
+ * disk cannot read a sector, the buffer has a tombstone in its place: a pattern that stands for a
+ * lost sector (checksums.c). */
 #ifndef NODE_WORKER_MIRROR_PROTOCOL_QUEUE_H
 #define NODE_WORKER_MIRROR_PROTOCOL_QUEUE_H
 
 #include "node/worker/mirror/protocol/replica.h"
 
-/* Each user of memory has its own pool, so none can wait for ever for memory that another holds. */
+/* Each kind of work takes its buffers from its own pool, so that it cannot wait for ever for memory
+ * that another kind holds. The backlog is the queue of writes and messages that have yet to be
+ * applied (backlog.c). */
 enum pool_name {
     POOL_WRITES,     /* the data of the backlog's entries, until it is on the disk */
     POOL_BACKLOG,    /* the ranges of the image that are read for the backlog's entries */
@@ -115,7 +118,8 @@ bool load_checksums(struct replica *r, enum pool_name pool, struct buffer **load
 void load_release(struct replica *r,
                   struct buffer **load); /* `*load` may be NULL, and becomes NULL */
 
-/* Takes the buffer, and writes its first `len` bytes after all earlier reads and writes of that range. */
+/* Queues a write of the first `len` bytes of `b` at `offset`, and takes ownership of `b`. The write
+ * runs after all earlier reads and writes of that range. */
 void queue_write(struct replica *r, struct buffer *b, uint64_t offset, size_t len);
 /* Makes all earlier writes durable, and then calls replica_synced(). Only one sync may be
  * pending. */

@@ -17,7 +17,7 @@
 #include "base/check.h"
 #include "node/worker/mirror/protocol/impl.h"
 
-/* How long after the mirror was last seen a repair still waits for it to reconnect. */
+/* A repair waits for a disconnected mirror until this long after the mirror was last seen. */
 #define REBOOT_NS (300 * NS_PER_S)
 
 static bool can_fetch(const struct replica *r)
@@ -55,8 +55,8 @@ static void finish(struct replica *r, uint64_t lost)
     for (size_t i = 0; i < r->cfg.block_sectors; i++) {
         const uint64_t sector = p->block / r->cfg.sector_len + i;
 
-        /* Update the list of lost sectors. A sector can also leave it, as after a transient
-         * error. */
+        /* Update the list of lost sectors. A sector that is intact again, for example after a
+         * transient read error, is removed from the list. */
         if ((lost >> i & 1) != 0)
             losses_add(r, sector * r->cfg.sector_len);
         else
@@ -191,9 +191,10 @@ static bool load_block(struct replica *r)
     return load_range(r, POOL_BACKGROUND, &r->repair.load, r->repair.block, block_len(r));
 }
 
-/* Writes the good sectors of the mirror's answer, once the disk has supplied what those writes
- * need. They bypass the backlog, because its writes to the same sectors are newer and must be
- * applied later. */
+/* Repairs the damaged sectors with the intact ones that the mirror has sent. Does nothing until the
+ * local block has been read and its bitmap bits are on disk. The repairs are written ahead of the
+ * application's writes that wait in the backlog, because those have newer data and must be applied
+ * last. */
 static void use_answer(struct replica *r)
 {
     const uint64_t block = r->repair.block;
@@ -246,9 +247,10 @@ static bool mirror_may_connect(const struct replica *r)
     return r->now - p->connected_at < SILENCE_NS || r->now - p->mirror_seen_at < REBOOT_NS;
 }
 
-/* Asks the mirror for the damaged block, and applies the answer. Repaired sectors stay in memory
- * until they read back correctly, so this waits for room there. If that memory is full of sectors
- * that did not read back, the disk counts as failed. */
+/* Asks the mirror for the damaged block, and applies the answer. Repaired sectors are kept in a
+ * table in memory until the disk returns them correctly (substitutes.c), so the request is delayed
+ * until that table has room. If the table is full of sectors that the disk has failed to store, the
+ * disk counts as failed. */
 static void fetch(struct replica *r)
 {
     struct session *s = &r->session;
@@ -289,8 +291,9 @@ void repair_step(struct replica *r)
     if (can_fetch(r)) {
         fetch(r);
     } else if (!is_connected(r) && !p->has_reader) {
-        /* No read needs this repair, so abandon it, or reads of the block's intact sectors would
-         * wait for the absent mirror. The next connection repeats the repair. */
+        /* The mirror is disconnected and no read is waiting for this repair, so abandon the repair.
+         * Otherwise, reads of the block's intact sectors would have to wait for the mirror too. The
+         * repair is repeated when the mirror reconnects. */
         repair_reset(r);
     } else if ((is_connected(r) || !mirror_copy_is_made(replica_peer(r)) ||
                 !mirror_may_connect(r)) &&

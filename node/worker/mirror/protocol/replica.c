@@ -47,7 +47,8 @@ static uint8_t *take_bytes(uint8_t **at, size_t len)
     return *at - len;
 }
 
-/* One allocation has all that the replica ever needs, but most of it is touched only under load. */
+/* Allocates all the memory that the replica will ever need at once. Most of its pages are touched
+ * only when the volume is busy. */
 int replica_new(const struct replica_config *cfg, struct replica **out)
 {
     const size_t backlog_len = cfg->queue_depth * sizeof(struct entry);
@@ -139,8 +140,9 @@ bool replica_save_state(struct replica *r, const struct replica_state *state)
     return true;
 }
 
-/* Sets the bitmap bits of the extents that a write touches, and returns whether they are on disk.
- * The mirror sets only BITMAP_DIRTY: see replica_mark_dirty(). */
+/* Sets the bitmap bits of the extents that a write touches, and returns whether those bits have
+ * been saved to disk. The holder sets them in both bitmaps. The mirror sets them only in
+ * BITMAP_DIRTY; replica_mark_dirty() explains why. */
 bool replica_prepare_bits(struct replica *r, uint64_t offset, size_t len)
 {
     const bool is_marked = !r->is_serving || bits_prepare(r, BITMAP_MARKS, r->recent, offset, len);
@@ -269,9 +271,10 @@ static enum mirror_wish wish(const struct replica *r)
         return holder_wish(r);
     if (!replica_is_holder(r) || generation_must_inquire(r))
         return WISH_NONE;
-    /* The in-sync list names this replica as the holder, but it does not serve. With a failed disk or old
-     * data it asks for a failover. Otherwise it has restarted or was refused by its peer, and needs
-     * a new epoch. */
+    /* The in-sync list names this replica as the holder, but the replica is not serving the volume.
+     * If its disk has failed or its data is outdated, ask the managers for a failover. Otherwise
+     * the replica has restarted or was refused by its peer, so ask for a new epoch in which it may
+     * serve. */
     return r->disk_error < 0 || state->is_behind || state->went_back ? WISH_RESIGN : WISH_RESTART;
 }
 
@@ -377,8 +380,9 @@ void replica_greet(struct replica *r, unsigned protocol, const uint8_t salt[REPL
 {
     begin_session(r, protocol, salt);
     memset(r->to_compare, 0, bitmap_used(r));
-    /* A holder that does not serve yet only wants to query its peer. It sends the impossible epoch
-     * UINT64_MAX, because the peer's refusal carries the state that it needs. */
+    /* A holder that is not serving yet connects only to learn its peer's state. The peer includes
+     * that state when it refuses a connection, so provoke a refusal by sending the impossible epoch
+     * UINT64_MAX. */
     memcpy(be_put(out_hello, r->is_serving ? r->cfg.state.set.epoch : UINT64_MAX, 8), salt,
            REPLICA_SALT_LEN);
 }
@@ -446,8 +450,8 @@ mono_ns replica_step(struct replica *r, mono_ns now)
 
     r->now = now;
     r->wake_at = now + REPLICA_TICK_NS;
-    /* A mirror whose backlog is full does not read from the socket, so that time does not count as
-     * silence. */
+    /* A mirror stops reading from the socket while its queue of messages is full. That time must
+     * not count towards the timeout for a silent peer. */
     if (s->was_heard || !replica_can_receive(r))
         s->heard_at = now;
     s->was_heard = false;

@@ -18,9 +18,11 @@
 #define REPLICA_CHECKSUM_LEN 4
 #define REPLICA_TICK_NS      (250 * NS_PER_MS) /* the longest time between two steps */
 
-/* The state that a copy keeps on disk, besides its image, checksums and bitmaps. An older release
- * that knows only fields 1 and 2 drops the others before it changes the image. That resets
- * `summed_extents`, so the outdated checksums are not trusted afterwards. */
+/* The state that a copy keeps on disk, besides its image, checksums and bitmaps.
+ *
+ * After a downgrade, a release that knows only fields 1 and 2 writes to the image without updating
+ * the checksums. But it first saves this state without the other fields, which resets
+ * `summed_extents`. A newer release therefore does not trust the outdated checksums. */
 #define REPLICA_STATE_FIELDS(X, S)                                                      \
     X(S, 1, STRUCT, mirror_set, set, NULL, OPTIONAL)                                    \
     X(S, 2, BOOL, ANY, is_partial, NULL, OPTIONAL)                                      \
@@ -39,8 +41,8 @@ FIELDS_STRUCT(replica_state, REPLICA_STATE_FIELDS);
 
 #define REPLICA_ALL_SUMMED UINT64_MAX
 
-/* The I/O that the driver provides. Callbacks that return int return 0 or a negative errno. None
- * takes ownership of its arguments. */
+/* The I/O callbacks that the driver, the code that runs a replica, must provide. Those that return
+ * int return 0 or a negative errno. No callback takes ownership of its arguments. */
 struct replica_io {
     /* Starts a disk request, which the driver borrows until it calls replica_end_request(). */
     void (*submit)(void *ctx, struct disk_request *request);
@@ -52,9 +54,9 @@ struct replica_io {
     int (*read_checksums)(void *ctx, uint64_t offset, uint8_t *out, size_t len);
     int (*write_checksums)(void *ctx, uint64_t offset, struct slice checksums);
     /* The next four functions block on the disk, so they are used only when the role or the
-     * connection changes, and after damage. `save_state` and `save_bits` first wait for all
-     * submitted saves. A crash during a save leaves the state, and each byte of other data, either
-     * old or new. */
+     * connection changes, or when damaged data was found. `save_state` and `save_bits` first wait
+     * for all saves that were started through `submit`. The state is saved atomically. The other
+     * data is not: after a crash during a save, each byte has either its old or its new value. */
     int (*save_checksums)(void *ctx); /* makes all written checksums durable */
     int (*save_state)(void *ctx, const struct replica_state *state);
     int (*save_bits)(void *ctx, enum replica_bitmap which, size_t offset, struct slice bits);
@@ -87,7 +89,8 @@ struct replica_config {
     /* The size in bytes of each of three pools: for waiting writes, for the content that they
      * replace, and for reads. It must be at least an extent, and at least 4 * `write_len_max`. */
     size_t queue_len;
-    bool joins_syncs; /* if a sync would cover only one write, submit a durable write instead */
+    /* If a sync would cover only one write, submit the two as a single synchronous write. */
+    bool joins_syncs;
     bool has_no_checksums; /* the disk has no room for checksums, so `io` discards them */
     /* The undo log, which keeps past states of the image. Borrowed; may be NULL. A block must not
      * cross a multiple of POINT_RECORD_SECTORS sectors. */
@@ -114,7 +117,8 @@ mono_ns replica_step(struct replica *r, mono_ns now); /* returns the time of the
 bool replica_needs_step(const struct replica *r);
 struct mirror_status replica_status(const struct replica *r);
 
-/* Asks the holder to take a marked point at the time `at`, by this machine's wall clock. Replaces
+/* Asks the holder to take a point (save the volume's state) at the time `at`, by this machine's
+ * wall clock. The point is marked as requested, unlike the regular points of each minute. Replaces
  * the request of an earlier call. */
 void replica_mark_point(struct replica *r, wall_ns at);
 
@@ -123,9 +127,10 @@ void replica_mark_point(struct replica *r, wall_ns at);
 uint32_t replica_hash(struct slice sector);
 bool replica_is_tombstone(uint64_t offset, struct slice sector);
 
-/* Tells the replica that its machine is shutting down. A mirror tells the holder to continue alone;
- * keep its process running while the status has `is_connected`. A holder stops enforcing the
- * setting that each write needs two copies. */
+/* Tells the replica that its machine is shutting down. If the replica is the mirror, it tells the
+ * holder to continue alone, and the caller must keep it running until `is_connected` in its status
+ * is false. If the replica is the holder, it stops enforcing the setting that each write must reach
+ * both copies. */
 void replica_depart(struct replica *r);
 
 /* Prepares for exit: the following steps save the checksums, so that the next process can trust

@@ -1,8 +1,8 @@
-/* Decides when a mounted volume is written back.
+/* Decides when the dirty data of a mounted volume is flushed. Each such flush is called a round.
  *
- * A write that just misses a round is flushed by the end of the next round. That takes at most a
- * second if no round takes more than half a second, which is why the amount of dirty data is
- * limited too. */
+ * A write made just after a round has begun is flushed only by the end of the next round. To flush
+ * every write within a second, no round may therefore take more than half a second. The amount of
+ * dirty data is limited to keep rounds that short. */
 #include "node/worker/mirror/protocol/rounds.h"
 
 #include "base/attr.h"
@@ -12,15 +12,16 @@
 /* The minimum pause between rounds. Without it, a process that waits for the lock to mount or
  * unmount the volume might starve. */
 #define PAUSE_NS (2 * NS_PER_MS)
-/* Writers are throttled at this much dirty data. It is half of the limit used on newer kernels,
- * because writers continue until the next check. */
+/* If the kernel cannot limit a volume's dirty data, Shoal throttles the writers at this amount. It
+ * is half of the limit that newer kernels are told to enforce, because Shoal checks only at
+ * intervals, and the amount keeps growing between checks. */
 #define DIRTY_MAX       (8 * MIB)
 #define IGNORES_HOST_NS (5 * NS_PER_S)
 
 mono_ns rounds_due(const struct rounds *r, uint32_t delay_s)
 {
-    /* Users allow a write-back delay above 1 s for slow disks, where a round takes long. A quarter
-     * of such a delay is therefore reserved for the round itself. */
+    /* A write delay above 1 s is meant for slow disks, on which a round takes long. So start a
+     * round after three quarters of the delay, which leaves it a quarter in which to finish. */
     const mono_ns period = delay_s > 1   ? delay_s * NS_PER_S / 4 * 3
                            : r->was_idle ? IDLE_PERIOD_NS
                                          : BUSY_PERIOD_NS;
@@ -28,8 +29,8 @@ mono_ns rounds_due(const struct rounds *r, uint32_t delay_s)
     return MAX(r->began + period, r->ended + PAUSE_NS);
 }
 
-/* Overwrites show up only in the host's total of dirty data, so any growth of that total may come
- * from this volume. */
+/* The volume's own count of dirty data omits overwrites of existing blocks. Those show up only in
+ * the total for the whole host, so assume that any growth of that total comes from this volume. */
 bool rounds_must_throttle(struct rounds *r, struct dirty_data b, mono_ns now)
 {
     r->least_of_host = MIN(r->least_of_host, b.of_host);
@@ -43,9 +44,9 @@ void rounds_end(struct rounds *r, struct round last)
     r->ended = last.ended;
     r->was_idle = last.written == 0;
     r->least_of_host = last.dirty_of_host;
-    /* A throttled round that wrote little shows that the dirty data belonged to another file
-     * system. Ignore the host's total for a while, so that it does not keep throttling this
-     * volume. */
+    /* If the writers were throttled but the round found little to flush, the host's dirty data
+     * belonged to another file system. Ignore the host's total for a while, so that this volume is
+     * not throttled again for the same reason. */
     if (last.has_throttled && last.written < DIRTY_MAX / 4)
         r->ignores_host_until = last.ended + IGNORES_HOST_NS;
 }

@@ -1,8 +1,8 @@
-/* node/worker/mirror/protocol/rounds.h - Decides when a mounted volume is written back, and whether its
- * writers must wait meanwhile. Pure.
+/* node/worker/mirror/protocol/rounds.h - Decides when the dirty data of a mounted volume is
+ * flushed, and whether programs that write to the volume are throttled during the flush. Pure.
  *
- * A round flushes all that was written before it began. The volume's write delay is the time within which
- * each write has to be flushed. */
+ * A "round" is one such flush, and covers everything that was written before it began. The volume's
+ * "write delay" is the time within which each write has to be flushed. */
 #ifndef NODE_WORKER_MIRROR_PROTOCOL_ROUNDS_H
 #define NODE_WORKER_MIRROR_PROTOCOL_ROUNDS_H
 

@@ -1,9 +1,11 @@
-/* Saves what a write is about to replace in the undo log, and the sectors ahead of a sequential write. */
+/* Saves the old content of sectors to the undo log before a write overwrites them, so that past
+ * states of the volume (points) can be restored. For sequential writes, it also saves the following
+ * sectors in advance. */
 #include "node/worker/mirror/protocol/impl.h"
 
 #define AHEAD_BLOCKS_MAX 32
-/* Ahead of a run of sequential writes, zero-filled space is recorded in the undo log for this many
- * times the run's length. Such records cost almost nothing. */
+/* When sequential writes advance into zero-filled space, that space is saved to the undo log in
+ * advance, up to this many times the length written so far. Saving zeros costs almost nothing. */
 #define BLANK_AHEAD_FACTOR      8
 #define BLANK_AHEAD_EXTENTS_MAX 8
 
@@ -20,9 +22,10 @@ static bool save_in_block(struct replica *r, const struct buffer *load, uint64_t
     if (unsaved == 0)
         return false;
     damaged = checksums_read(r, load, offset, r->points.block, len);
-    /* A damaged sector is saved as a tombstone, so that no rewind turns the damage into data. It
-     * gets no record if it is only being saved ahead of a write, or if this write repairs it: a
-     * repair restores the very content that the points need. */
+    /* A damaged sector is saved as a tombstone (the pattern for a lost sector), so that a rewind
+     * cannot restore its content as valid data. In two cases the sector is not saved at all. One is
+     * that the range is only being saved in advance. The other is that this write repairs the
+     * sector, and so restores exactly the content that the points need. */
     for (size_t i = 0; i < len / sector_len; i++)
         if ((damaged >> i & 1) != 0 &&
             (next == NULL || checksums_confirm(r, offset + i * sector_len, next + i * sector_len)))
@@ -114,9 +117,10 @@ static bool has_points(const struct replica *r)
     return r->cfg.points != NULL && point_log_points(r->cfg.points)->count > 0;
 }
 
-/* Reads the content that a write will replace, unless it is in the undo log already or is all
- * zeros. For a sequential write, the sectors after it are read and saved too. Otherwise a
- * database's log would wait for a sync of the undo log at every commit. */
+/* Reads the old content that a write will overwrite, unless that content is already in the undo log
+ * or is all zeros. For a sequential write, the following sectors are read too, to be saved in
+ * advance. Without that, a database that appends to its write-ahead log would wait for a sync of
+ * the undo log at every commit. */
 enum readiness points_prepare(struct replica *r, struct entry *e)
 {
     const uint64_t offset = e->message.at, end = offset + e->message.data.len;
@@ -146,8 +150,8 @@ bool points_save(struct replica *r, const struct entry *e)
         points_follow_marker(r, data);
     if (!has_points(r))
         return true;
-    /* End the current point. On the holder, points_note_write() has already ended it, with the
-     * exact time. */
+    /* This write changes the image, so record that the newest point no longer equals the present
+     * state. On the holder, points_note_write() has already done so, with the exact time. */
     if (!replica_check(r, point_log_end_current(r->cfg.points, 0)))
         return false;
     if (e->load == NULL && (from = first_unsaved(r, offset, end)) < end) {

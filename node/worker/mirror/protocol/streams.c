@@ -1,16 +1,20 @@
-/* Notices runs of sequential writes, and prepares the space ahead of those that are synced in small steps.
+/* Detects streams, which are runs of sequential writes, and speeds up those that are synced after
+ * every few writes, such as a database's write-ahead log.
  *
- * The image is allocated, but its host's file system still has to record each part that is written for the first time.
- * A sync then waits for the host's journal, which triples its cost. So ahead of a growing log, zeros are written over
- * blank space in one piece. That changes no content, and so needs no marks, records or checksums. */
+ * The image file is preallocated, but the host's file system must still update its metadata when a
+ * part of the file is first written. The next sync then waits for the host's journal, which triples
+ * its cost. To pay that cost less often, the blank space ahead of a stream is overwritten with
+ * zeros in one large write. The image's content stays the same, so the bitmaps, the undo log and
+ * the checksums need no update. */
 #include "node/worker/mirror/protocol/impl.h"
 
 #define FILL_BLOCKS 16
 /* A run of sequential writes has ended after this long without a write. */
 #define ENDED_NS NS_PER_S
 
-/* Returns whether to evict stream `a` rather than `b` from the table. Ended streams go first,
- * oldest first, and then the shortest. So scattered writes do not evict a database's log. */
+/* Returns whether to evict stream `a` rather than `b` from the table. If either stream has ended,
+ * the one that has been idle longer is evicted. Otherwise the shorter one is, so that scattered
+ * writes do not evict the long stream of a database's log. */
 static bool is_worth_less(const struct replica *r, const struct write_stream *a,
                           const struct write_stream *b)
 {

@@ -1,15 +1,20 @@
-/* Keeps the sectors that a repair has fetched in memory, until the holder's disk has proved that it stores them.
- * repair.c defines "repair", and replica.c the other terms.
+/* Keeps repaired sectors in memory until they have been read back correctly from the holder's disk.
+ * Such a sector in memory is called a substitute. repair.c defines "repair", and replica.c the
+ * other terms.
  *
- *     unchecked -- the flush ends, and the disk returns the data --> removed, and counted as repaired
- *         `------- the flush ends, and the disk does not ----------> refused, until the sector is written
+ * Once the write of a repaired sector is flushed, the sector is read back:
+ *   - If the disk returns the right data, the substitute is removed and the sector counts as
+ *     repaired.
+ *   - Otherwise the substitute is flagged as "refused", and stays until the sector is written
+ *     again.
  *
- * Reads take a substitute in the place of the disk's sector. So a read ends after one repair, whatever the
- * disk does.
+ * Reads use the substitute instead of the sector on disk. A read therefore needs only one repair,
+ * even if the disk fails to store the repaired sector.
  *
  * Invariants:
- *   - A substitute has the present content of its sector, because each write removes the substitutes that it covers.
- *   - Only a replica that serves has substitutes. */
+ *   - A substitute has the present content of its sector, because each write removes the
+ *     substitutes of the sectors that it overwrites.
+ *   - Only the replica that serves the volume has substitutes. */
 #include <string.h>
 
 #include "base/check.h"
@@ -25,7 +30,7 @@ static bool is_within(const struct substitute *s, uint64_t offset, size_t len)
     return offset <= s->offset && s->offset < offset + len;
 }
 
-/* The last substitute takes the place of the removed one. */
+/* Removes substitute `i`, and moves the last one of the array into its slot. */
 static void remove_at(struct replica *r, size_t i)
 {
     struct substitutes *all = &r->substitutes;
@@ -57,8 +62,9 @@ void substitutes_remove(struct replica *r, uint64_t offset, size_t len)
             remove_at(r, i);
 }
 
-/* Forgets the sectors that the disk has refused to store. The next read of one goes to the disk
- * again, and repeats the repair if it fails. */
+/* Drops the in-memory copies of the repaired sectors that the disk has failed to store. The next
+ * read of such a sector goes to the disk, and starts a new repair if the sector is still
+ * damaged. */
 void substitutes_remove_refused(struct replica *r)
 {
     for (size_t i = r->substitutes.count; i-- > 0;)
@@ -110,7 +116,7 @@ static void compare_with_disk(struct replica *r, const struct buffer *load)
     }
 }
 
-/* Reads back the sectors whose flush has ended, one at a time. */
+/* Verifies repaired sectors, one at a time, by reading them from the disk once they are flushed. */
 void substitutes_check(struct replica *r)
 {
     struct substitutes *all = &r->substitutes;

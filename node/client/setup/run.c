@@ -403,12 +403,13 @@ static void report_ends(struct run *r)
             say(stderr, t, "its kernel lacks these modules:%s; `shoal doctor` says what needs them",
                 m->missing_modules.text);
         if (m->phase == PHASE_READY && m->mirror_failure.text[0] != '\0')
-            say(stderr, t, "it cannot keep mirrored volumes, which `survive: true` needs: %s",
+            say(stderr, t,
+                "this machine cannot keep mirrored volumes, which `survive: true` needs: %s",
                 m->mirror_failure.text);
         if (m->phase == PHASE_READY && m->reserves_nothing)
             say(stderr, t,
-                "its file system reserves no space, so a full disk would stop its mirrored "
-                "volumes; see `shoal doctor`");
+                "this machine's file system cannot reserve space for files, so a full disk would "
+                "stop its mirrored volumes; see `shoal doctor`");
         if (m->phase == PHASE_FAILED)
             say(stderr, t, "%s", m->problem.text);
         else if (m->phase == PHASE_READY)

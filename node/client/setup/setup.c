@@ -418,8 +418,8 @@ static void judge_member(const struct setup *s, struct setup_machine *m, const j
     else if (s->only_votes && !(says(node, "Spec", "Role", "manager") &&
                                 says(node, "Spec", "Availability", "drain")))
         FAIL(m,
-             "it is a node of this cluster already; `shoal node update --voter %s` makes it a "
-             "manager that only votes",
+             "this machine is a node of this cluster already; `shoal node update --voter %s` makes "
+             "it a manager that counts for the quorum but runs no tasks",
              m->facts.daemon.node);
     else if (s->goal == SETUP_MANAGERS && !says(node, "Spec", "Role", "manager"))
         FAIL(m,

@@ -18,7 +18,8 @@ bool answer_read(const struct fields *type, const json_t *json, void *out)
     if (fields_from_answer(type, wrapped != NULL ? wrapped : unconst(json), out, &why) == 0)
         return true;
     printable_printf(stderr,
-                     "shoal: cannot read the daemon's answer: %s; use the client of its version\n",
+                     "shoal: cannot read the daemon's answer: %s; use a client of the same version "
+                     "as the daemon\n",
                      why.text);
     return false;
 }

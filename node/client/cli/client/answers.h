@@ -1,6 +1,6 @@
-/* node/client/cli/client/answers.h - Reads the API's answers into the structs of their field
- * tables, so that a misspelt name does not compile. The daemon may be older or newer than the
- * client; see base/fields/answer.h.
+/* node/client/cli/client/answers.h - Decodes the API's JSON answers into C structs. Callers then
+ * read struct members instead of JSON keys, so the compiler catches a misspelt name. The daemon may
+ * be older or newer than the client; see base/fields/answer.h.
  *
  * The caller frees *out with fields_deinit(), even after an error. A function that returns false
  * has printed the error. */
@@ -19,7 +19,8 @@ bool answer_read(const struct fields *type, const json_t *json, void *out);
 bool get_claim(struct invocation *in, const char *volume, struct volume *out);
 bool get_volume_rows(struct invocation *in, struct volume_rows *out);
 
-/* Returns the ID of the operation instance that a request started, or "". Accepts NULL. */
+/* Returns the ID in the answer to a request that started an operation, such as a volume move.
+ * Returns "" if `answer` is NULL or has no ID. */
 struct id begun_id(const json_t *answer);
 
 /* As enum_text(), but "unknown" for a value that only a newer daemon has. */

@@ -139,9 +139,9 @@ struct awaited_volume {
     bool is_missing;
 };
 
-/* Polls until `volume adopt` can restore a removed volume's data, which is kept under the name
- * a->aside. The manager must list that name, and must have dropped its record (claim) of the
- * removed volume. */
+/* Polls after the removal of a volume until `volume adopt` could bring its data back. That is
+ * possible once the manager lists the kept data under the name a->aside, and no longer lists the
+ * removed volume itself. */
 static int look_for_aside(struct waiter *w)
 {
     struct awaited_volume *a = w->ctx;
@@ -166,16 +166,16 @@ static void tell_of_aside(struct invocation *in, const char *volume, const char 
     (void)fflush(stdout);
     /* The removal has succeeded, even if this wait fails. */
     (void)wait_without_id(&(struct waiter){ .look = look_for_aside, .ctx = &a });
-    printable_printf(stderr,
-                     "shoal: the data of %s is %sset aside for a day, while the disk has room; "
-                     "`shoal volume adopt %s` "
-                     "brings it back, and `shoal volume rm %s` deletes it now\n",
-                     volume, a.is_missing ? "being " : "", aside, aside);
+    printable_printf(
+        stderr,
+        "shoal: the data of %s is %sset aside for a day, unless the disk runs low on space; `shoal "
+        "volume adopt %s` brings it back, and `shoal volume rm %s` deletes it now\n",
+        volume, a.is_missing ? "being " : "", aside, aside);
     if (a.is_missing)
-        (void)fputs(
-            "shoal: `shoal volume ls --cluster` will list it once its files are copied, unless it "
-            "has none. The copy waits for room on its node's disk\n",
-            stderr);
+        (void)fputs("shoal: `shoal volume ls --cluster` will list the set-aside data once its "
+                    "files are copied; an empty volume is not listed. If the node's disk is too "
+                    "full, copying waits for free space\n",
+                    stderr);
 }
 
 void tell_of_removal(struct invocation *in, const char *volume, const json_t *found)

@@ -18,9 +18,9 @@ int leave_with_warning(struct invocation *in, const char *query);
 int remove_volume_with_warning(struct invocation *in, const char *volume);
 int remove_node_with_warning(struct invocation *in, const char *node, const char *query);
 
-/* After a volume's removal, prints which protection it has lost and the name under which its data
- * is kept for a while. `found` is an API answer with the optional members "Protection" and
- * "SetAsideAs". */
+/* Tells the user what the removal of a volume means. `found` is an API answer with two optional
+ * members: "Protection" names the safeguards that end with the volume, such as its backups, and
+ * "SetAsideAs" is the name under which the volume's data is kept for a while. */
 void tell_of_removal(struct invocation *in, const char *volume, const json_t *found);
 
 #endif /* NODE_CLIENT_CLI_CLIENT_BOUND_VOLUMES_H */

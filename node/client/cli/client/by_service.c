@@ -62,9 +62,9 @@ static bool is_preferred(const json_t *a, const json_t *b)
                : strcmp(text_at(a, "CreatedAt"), text_at(b, "CreatedAt")) > 0;
 }
 
-/* Returns 1 if `name` is a task's ID, an ID prefix, or a task name such as "web.2"; otherwise 0 or
- * an error, like by_service_applies(). Uses the /tasks routes, because the role `deploy` may not
- * use /containers. */
+/* Looks up a task by its ID, an ID prefix, or a name such as "web.2", and writes its ID to `out`.
+ * Returns 1 if the task was found, 0 if not, or a negative error. Uses the /tasks routes, because a
+ * client with the role `deploy` may not use /containers. */
 static int find_task(struct invocation *in, const char *name, char out[PATH_MAX_LEN])
 {
     const char *dot = strchr(name, '.');
@@ -88,9 +88,9 @@ static int find_task(struct invocation *in, const char *name, char out[PATH_MAX_
     return status < 0 ? status : out[0] != '\0';
 }
 
-/* Sets *out to the log of the container `name`. For a container on another node (its inspection has
- * "Node"), that is the log of its task. A task's log includes its sidecars, whose "Id" is
- * TASK.NAME. */
+/* Finds out where to read the log of the container `name`, and updates *out. If the container is on
+ * another node (the inspect answer has "Node"), the log of its task is read instead. A sidecar has
+ * the "Id" TASK.NAME, and its output is part of the log of TASK. */
 static int locate_container(struct invocation *in, const char *name, struct log_source *out)
 {
     json_auto_t *container = NULL;

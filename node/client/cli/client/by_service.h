@@ -21,9 +21,10 @@ struct log_source {
     char name[PATH_MAX_LEN];
 };
 
-/* Resolves `name` to the object whose log is to be read. With the prefix /containers, it may also
- * name a service or a task on any node; with /services, a task. An unknown name is passed through.
- * Prints an error and returns false if no node answers. */
+/* Resolves `name` to the object whose log is to be read. If `prefix` is "/containers", `name` may
+ * also be a service, or a task on any node. If `prefix` is "/services", `name` may also be a task.
+ * An unknown name is copied to *out unchanged. Prints an error and returns false if no node
+ * answers. */
 bool by_service_locate_log(struct invocation *in, const char *prefix, const char *name,
                            struct log_source *out);
 

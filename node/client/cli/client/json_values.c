@@ -1,5 +1,5 @@
-/* Looks up JSON values by path, and encodes bytes for use in JSON. This is the pure part of
- * calls.h. */
+/* Looks up JSON values by path, and encodes bytes for use in JSON. These are the functions of
+ * calls.h that do no I/O. */
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>

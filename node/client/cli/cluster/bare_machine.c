@@ -37,7 +37,8 @@ static bool select_known(const char *cluster, struct cli_context *out)
     struct str_map saved = { 0 };
     bool is_found = false;
 
-    IGNORE(cli_context_list(&saved)); /* on failure, the cluster is saved under a second name */
+    /* If the contexts cannot be listed, the only harm is a second context for the same cluster. */
+    IGNORE(cli_context_list(&saved));
     for (size_t i = 0; i < saved.count && !is_found; i++) {
         is_found = saved.items[i].value[0] != '\0' && cli_context_select(saved.items[i].key) &&
                    cli_context_load(out) == 0 && strcmp(str_or_empty(out->cluster), cluster) == 0;
@@ -59,9 +60,9 @@ static void select_free(const char *wanted)
     }
 }
 
-/* Saves the client context `made` and makes it current. If the cluster already had a context, its
- * managers are added to `made`, except after the restore of a whole cluster: those managers are
- * gone. */
+/* Saves the client context `made` and makes it current. If the client already has a context for the
+ * same cluster, the managers listed there are added to `made`. That step is skipped after the
+ * restore of a whole cluster, because the former managers are gone. */
 static int remember(struct cli_context *made, const struct bare_cluster *cluster)
 {
     struct cli_context known = { 0 };
@@ -100,8 +101,8 @@ int bare_machine_prepare(struct invocation *in, char *url, const struct bare_clu
         status = setup_run(&setup, in->client, &made);
     if (status == EXIT_OK && cluster->id != NULL && strcmp(made.cluster, cluster->id) != 0) {
         printable_printf(stderr,
-                         "shoal: %s is a manager of another cluster; name a bare machine, or first "
-                         "run `shoal --host %s leave --force`\n",
+                         "shoal: %s is a manager of another cluster; choose a machine that is not "
+                         "in a cluster, or first run `shoal --host %s leave --force`\n",
                          url, url);
         status = EXIT_ERROR;
     }

@@ -1,4 +1,5 @@
-/* node/client/cli/cluster/bare_machine.h - Prepares a machine for a restore, and saves the context of its cluster. */
+/* node/client/cli/cluster/bare_machine.h - Sets up a new machine as a manager, so that a backup can
+ * be restored on it, and points the client at that machine's cluster. */
 #ifndef NODE_CLIENT_CLI_CLUSTER_BARE_MACHINE_H
 #define NODE_CLIENT_CLI_CLUSTER_BARE_MACHINE_H
 
@@ -6,11 +7,12 @@
 
 /* The options of `init` that apply to setting up the machine. */
 extern const struct option_def bare_machine_options[];
-/* Checks that none of bare_machine_options was given; otherwise prints an error and returns false.
- * Call it if the command names no machine to set up. */
+/* Checks that none of bare_machine_options was given, apart from --advertise-addr; otherwise prints
+ * an error and returns false. Call it if the command names no machine to set up. */
 bool bare_machine_options_are_unused(const struct invocation *in);
 
-/* How the machine gets its cluster. If the struct is zeroed, a new cluster is created. */
+/* Says how to create the cluster on the machine, for example from a backup. If the struct is
+ * zeroed, a new, empty cluster is created. */
 struct bare_cluster {
     const char *id; /* if the machine is already a manager, its cluster must have this ID */
     int (*create)(void *ctx, const char *advertise); /* returns the exit status */

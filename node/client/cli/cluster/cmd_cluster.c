@@ -56,7 +56,8 @@ static const struct option_def join_options[] = {
       .help = "availability of this node: active, pause or drain (default active)" },
     { .name = "voter",
       .kind = OPTION_FLAG,
-      .help = "join as a drained manager, which only votes; needs the managers' token" },
+      .help = "join as a manager that counts for the quorum but runs no tasks; needs the manager "
+              "token" },
     OPTIONS_END,
 };
 
@@ -243,8 +244,8 @@ static int run_join(struct invocation *in)
                      text_at(info, "Swarm.NodeID"));
     if (only_votes && info != NULL && !json_is_true(at(info, "Swarm.ControlAvailable"))) {
         printable_printf(stderr,
-                         "shoal: join: this node does not vote, because the token was for workers; "
-                         "run `shoal node promote %s` on a manager\n",
+                         "shoal: join: this node joined as a worker and does not vote, because the "
+                         "token was for workers; run `shoal node promote %s` on a manager\n",
                          text_at(info, "Swarm.NodeID"));
         return EXIT_ERROR;
     }

@@ -24,7 +24,9 @@ const struct option_def package_options[] = {
 
 static const struct option_def add_options[] = {
     { .name = "manager", .kind = OPTION_FLAG, .help = "add managers instead of workers" },
-    { .name = "voter", .kind = OPTION_FLAG, .help = "add drained managers, which only vote" },
+    { .name = "voter",
+      .kind = OPTION_FLAG,
+      .help = "add managers that count for the quorum but run no tasks" },
     { .name = "advertise-addr",
       .placeholder = "ADDR",
       .help = "interface through which other nodes reach each machine; may be an address if you "

@@ -22,7 +22,7 @@ static const struct option_def update_options[] = {
     { .name = "role", .placeholder = "ROLE", .help = "role of the node: worker or manager" },
     { .name = "voter",
       .kind = OPTION_FLAG,
-      .help = "make the node a drained manager, which only votes" },
+      .help = "make the node a manager that counts for the quorum but runs no tasks" },
     { .name = "label-add",
       .kind = OPTION_LIST,
       .placeholder = "KEY=VALUE",
@@ -245,8 +245,9 @@ static int run_update(struct invocation *in)
 
     if (args_given(&in->args, "voter") &&
         (!only_votes || args_given(&in->args, "role") || args_given(&in->args, "availability"))) {
-        (void)fputs("shoal: node update: --voter means --role manager --availability drain; for "
-                    "anything else, use only those options\n",
+        (void)fputs("shoal: node update: --voter means --role manager --availability drain, so it "
+                    "cannot be false or be combined with those options; use --role and "
+                    "--availability without --voter\n",
                     stderr);
         return EXIT_USAGE;
     }

@@ -1,12 +1,17 @@
-/* Makes the requests that let the survivor of a two-machine cluster continue alone. If it is
+/* Makes the requests that let the survivor of a two-machine cluster continue alone.
  *
- *     a manager:  recover, if there were two -> remove the other node -> fail over that node's volumes
- *     a worker:   leave -> create a cluster -> wait until the copies are volumes -> adopt them
+ * If the survivor is a manager, it makes itself the only manager, removes the other node, and fails
+ * that node's volumes over to itself.
  *
- * Each step follows from the present state, so a second run finishes an interrupted one.
+ * If the survivor is a worker, it leaves the cluster and creates a new one. It waits until its
+ * copies of the old volumes have been converted to local volumes, and then gives those the original
+ * names (`volume adopt`).
  *
- * The other machine does not fork a mirrored volume when it returns. As a worker or one of two managers, it has no
- * quorum that would let it write alone. As the only manager, it waits: node/manager/control/plan/two_machines.h. */
+ * Each step is chosen from the current state, so a second run finishes an interrupted one.
+ *
+ * If the lost machine returns, it does not write to its own copy of a mirrored volume, so the
+ * copies do not diverge. If it was a worker or one of two managers, it lacks the quorum to write
+ * alone. If it was the only manager, it waits: see node/manager/control/plan/two_machines.h. */
 #include "node/client/cli/cluster/takeover.h"
 
 #include <stdio.h>
@@ -19,7 +24,7 @@
 #include "node/client/cli/prompt.h"
 #include "node/shared/object/deletion.h"
 
-/* How long to wait for this node's first report to the manager that now runs on it. */
+/* How long to wait, after the recovery, for this node to report its state to its own manager. */
 #define REPORT_WAIT_NS (30 * NS_PER_S)
 
 struct takeover {
@@ -70,12 +75,12 @@ static int check_lost(struct invocation *in, const char *code)
     EACH_ITEM (probe, at(health, "NodeReports"))
         if (json_array_size(at(probe.value, "Report.RefusedLinks")) > 0 ||
             json_is_true(at(probe.value, "Report.RefusedByManagers")))
-            return refuse("the other machine runs, but one refuses the other, so it may have taken "
-                          "over; see `shoal doctor`");
-    return has_finding(health, code)
-               ? EXIT_OK
-               : refuse(
-                     "the other machine does not count as lost; to move its work here, drain it");
+            return refuse(
+                "the other machine is running, but one of the two machines refuses the other's "
+                "connections; the other machine may have taken over already; see `shoal doctor`");
+    return has_finding(health, code) ? EXIT_OK
+                                     : refuse("the other machine is not reported as down; to move "
+                                              "its tasks and volumes here, drain it");
 }
 
 static bool is_other(const struct takeover *t, const json_t *node)
@@ -86,13 +91,13 @@ static bool is_other(const struct takeover *t, const json_t *node)
 static bool confirm(const struct takeover *t, const char *effect)
 {
     printable_printf(stdout,
-                     "%s abandons the other of two machines, and continues with its own copies of "
-                     "the volumes.\n",
+                     "%s will give up the other machine as lost, and continue alone with its own "
+                     "copies of the volumes.\n",
                      text_at(t->info, "Name"));
     (void)puts(effect);
-    (void)puts(
-        "Data that only the other machine has will be missing.\n"
-        "Make sure that it is switched off: if it is only cut off, it may still take writes.\n");
+    (void)puts("Data that only the other machine has will be missing.\n"
+               "Make sure that the other machine is switched off: if it is only disconnected, it "
+               "may still accept writes.\n");
     return prompt_confirm(t->in, "Take over?");
 }
 
@@ -175,16 +180,18 @@ static int replace_cluster(struct takeover *t)
                       "`shoal recover` on one of them");
     EACH_ITEM (manager, at(t->info, "Swarm.RemoteManagers"))
         if (text_is(manager.value, "NodeID", text_at(t->info, "Swarm.NodeID")))
-            return refuse("this manager has not opened the cluster's state; see `shoal doctor`");
+            return refuse("this node is a manager, but has not loaded the cluster's state; see "
+                          "`shoal doctor`");
     if (check_lost(t->in, "no_manager") != EXIT_OK ||
-        !confirm(t, "It is a worker, so it stops its tasks and becomes a new cluster, without "
-                    "stacks, secrets or rewind points.\n"
-                    "If you have a backup of the cluster, or further workers, use `shoal restore` "
-                    "instead.") ||
+        !confirm(t, "This node is a worker, so it will stop its tasks and create a new cluster, "
+                    "without stacks, secrets or rewind points.\n"
+                    "If you have a backup of the cluster, or the cluster has other workers, use "
+                    "`shoal restore` instead.") ||
         exit_of(call(t->in, "POST", NULL, NULL, "/swarm/leave?force=1")) != EXIT_OK)
         return EXIT_ERROR;
     if (exit_of(call(t->in, "POST", body, NULL, "/swarm/init")) != EXIT_OK)
-        return refuse("this node has left its cluster; run `shoal init`, then repeat this command");
+        return refuse("this node has left its cluster, but could not create a new one; run `shoal "
+                      "init`, then repeat this command");
     (void)puts("this node is the manager of a new cluster");
     return EXIT_OK;
 }
@@ -210,7 +217,7 @@ static int fail_over(struct takeover *t, const char *name)
     if (await(t, look_at_mirror) != EXIT_OK)
         return EXIT_ERROR;
     if (text_is(t->seen, "NodeID", text_at(t->info, "Swarm.NodeID")))
-        return EXIT_OK; /* the volume has failed over with another volume of its task */
+        return EXIT_OK; /* already failed over, along with another volume of the same task */
     if (exit_of(call(t->in, "POST", NULL, &begun, "/volumes/%s/failover",
                      in_url(t->in, name).text)) != EXIT_OK)
         return EXIT_ERROR;
@@ -228,8 +235,8 @@ static int check_writable(struct invocation *in, const char *name)
     if (!json_is_true(at(v, "Mirror.Set.NeedsBoth")))
         return v == NULL ? EXIT_ERROR : EXIT_OK;
     printable_printf(stderr,
-                     "shoal: volume %s takes no writes with one copy; add a machine, or run `shoal "
-                     "volume mirror --min-copies 1 %s`\n",
+                     "shoal: volume %s accepts no writes, because it requires two copies and only "
+                     "one is left; add a machine, or run `shoal volume mirror --min-copies 1 %s`\n",
                      name, name);
     return EXIT_ERROR;
 }
@@ -245,7 +252,8 @@ static int look_at_copies(struct waiter *w)
     EACH_ITEM (row, t->seen) {
         if (!text_is(row.value, "State", "pending"))
             continue;
-        wait_say(w, "turning the copies into volumes, which begins after half a minute");
+        wait_say(w, "waiting for this node to convert its copies of the old cluster's data into "
+                    "volumes; that starts after about 30 seconds");
         return WAIT_AGAIN;
     }
     return EXIT_OK;
@@ -269,10 +277,10 @@ static int adopt(struct invocation *in, const json_t *rows, const char *copy)
         copies += other.how == KEPT_COPIED && strcmp(other.of, kept.of) == 0;
     }
     if (copies > 1) {
-        printable_printf(
-            stderr,
-            "shoal: volume %s has several copies; `shoal volume adopt %s` chooses this one\n",
-            kept.of, copy);
+        printable_printf(stderr,
+                         "shoal: volume %s has several copies, so you must choose one; for "
+                         "example, run `shoal volume adopt %s`\n",
+                         kept.of, copy);
         return EXIT_ERROR;
     }
     if (exit_of(call(in, "POST", body, &begun, "/volumes/%s/adopt", in_url(in, kept.of).text)) !=
@@ -310,8 +318,8 @@ static int take_volumes(struct takeover *t)
     EACH_ITEM (row, rows)
         has_all = take_volume(t, rows, row.value) == EXIT_OK && has_all;
     return has_all ? EXIT_OK
-                   : refuse("some volumes are not in service; `shoal doctor` names the causes and "
-                            "the ways out");
+                   : refuse("some volumes are not usable yet; `shoal doctor` shows why, and how to "
+                            "fix them");
 }
 
 int takeover_run(struct invocation *in)

@@ -1,7 +1,8 @@
-/* node/client/cli/images/image_archive.h - Makes an archive of images without the layers that its receiver has.
+/* node/client/cli/images/image_archive.h - Shrinks an image archive by leaving out the layers that
+ * the receiving node already has.
  *
- * Reads the formats of `docker save` and OCI, plain or compressed. What it does not understand stays
- * in the archive, for the receiver to judge. */
+ * Reads the formats of `docker save` and OCI, plain or compressed. Entries that are not recognized
+ * stay in the archive, and the receiving node validates them. */
 #ifndef NODE_CLIENT_CLI_IMAGES_IMAGE_ARCHIVE_H
 #define NODE_CLIENT_CLI_IMAGES_IMAGE_ARCHIVE_H
 

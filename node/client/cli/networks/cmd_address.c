@@ -13,8 +13,8 @@ static const struct option_def create_options[] = {
       .help = "let only nodes that match hold the address, such as node.role==worker" },
     { .name = "hook",
       .kind = OPTION_FLAG,
-      .help = "move the address with the daemon's --address-hook: for a cloud provider, or a name "
-              "in DNS" },
+      .help = "move the address by running the daemon's --address-hook script, which can tell a "
+              "cloud provider or update DNS" },
     { .include = detach_options },
     OPTIONS_END,
 };

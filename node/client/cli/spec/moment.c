@@ -189,8 +189,8 @@ static bool read_time_of_day(const char *text, wall_ns now, wall_ns *out)
 
     if (!read_date(moment_show(now).text, &today) || !take_clock(&text, &clock))
         return false;
-    /* Find the latest such time that is not in the future. Start with tomorrow, because the given
-     * zone may be a day ahead of ours. */
+    /* Find the latest occurrence of this time of day that is not in the future. Start with
+     * tomorrow's date, because the given zone may be a day ahead of ours. */
     for (int days = 1; days >= -2; days--)
         if (from_zone(today + days * DAY_NS + clock, text, out) && *out <= now)
             return true;

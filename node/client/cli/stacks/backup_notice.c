@@ -21,8 +21,8 @@ static const json_t *find_spec(const json_t *wanted)
 bool backup_notice_check(const json_t *wanted, const struct stack_status *before)
 {
     return find_spec(wanted) == NULL || before->support.backs_up ||
-           stack_report("a manager is too old for `backup` at the top of x-shoal; upgrade all "
-                        "managers first");
+           stack_report("a manager is too old for the `backup` setting in the top-level x-shoal; "
+                        "upgrade all managers first");
 }
 
 static bool differs(const json_t *spec, const char *label, const char *value)
@@ -73,10 +73,10 @@ void backup_notice_print(const json_t *wanted, const struct stack_status *before
     if (stack_label(spec, LABEL_BACKUP_REPOSITORY)[0] == '/')
         (void)puts(
             "  - the repository itself: that directory must be mounted from another machine");
-    printable_printf(stdout,
-                     "  - this command, which brings stack %s back on a bare machine:\n\n    shoal "
-                     "stack restore",
-                     name);
+    printable_printf(
+        stdout,
+        "  - this command, which brings stack %s back on a new machine:\n\n    shoal stack restore",
+        name);
     print_option("repository", stack_label(spec, LABEL_BACKUP_REPOSITORY));
     print_option("host-key", stack_label(spec, LABEL_BACKUP_HOST_KEY));
     printable_printf(stdout, " --password-file PASSWORD%s %s ssh://root@HOST\n\n",

@@ -10,7 +10,8 @@
  * for. */
 bool backup_notice_check(const json_t *wanted, const struct stack_status *before);
 
-/* If the repository or a key is new, prints what must be kept outside the cluster. */
+/* Prints what the user must keep outside the cluster in order to restore a backup. Does so only if
+ * this deploy sets or changes the backup repository, its password, credentials or host key. */
 void backup_notice_print(const json_t *wanted, const struct stack_status *before);
 
 #endif /* NODE_CLIENT_CLI_STACKS_BACKUP_NOTICE_H */

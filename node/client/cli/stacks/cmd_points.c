@@ -24,11 +24,11 @@ static const struct option_def rewind_options[] = {
       .help = "return to the data from just before the last rewind" },
     { .name = "present",
       .kind = OPTION_FLAG,
-      .help = "return to the data from before the first of several rewinds" },
+      .help = "undo a series of rewinds: return to the data from before the first one" },
     { .name = "no-undo",
       .kind = OPTION_FLAG,
-      .help = "rewind even without free disk space; the present data and the points after that "
-              "time are lost" },
+      .help = "rewind even without free disk space; the current data and all points after the "
+              "target time are lost" },
     { .name = "dry-run", .kind = OPTION_FLAG, .help = "only show what would happen" },
     { .name = "yes", .letter = 'y', .kind = OPTION_FLAG, .help = "do not ask for confirmation" },
     { .include = detach_options },
@@ -38,7 +38,8 @@ static const struct option_def rewind_options[] = {
 static const struct option_def points_options[] = {
     { .name = "free",
       .kind = OPTION_FLAG,
-      .help = "delete the points that were set aside when a label was lowered or removed" },
+      .help = "delete the points that were set aside when their retention was shortened or turned "
+              "off" },
     { .include = list_options },
     OPTIONS_END,
 };
@@ -140,9 +141,9 @@ static int free_points(struct invocation *in)
     fields_deinit(&volume_type, &claim);
     if (!is_read)
         return EXIT_ERROR;
-    /* Skip the request if the volume has no set-aside points (those kept after a limit was
-     * lowered). An older manager never has any, so it never gets this request, which it would
-     * misread. */
+    /* When a volume's retention is lowered, the surplus points are set aside for a while. If there
+     * are none, skip the request to delete them. This also protects an older manager, which would
+     * misread the request: such a manager never reports set-aside points. */
     if (!has_any) {
         printable_printf(stdout, "volume %s has no points that are set aside\n", volume);
         return EXIT_OK;
@@ -150,8 +151,9 @@ static int free_points(struct invocation *in)
     if (exit_of(call(in, "POST", body, NULL, "/volumes/%s/mirror", in_url(in, volume).text)) !=
         EXIT_OK)
         return EXIT_ERROR;
-    printable_printf(stdout, "volume %s now keeps only the points that its labels ask for\n",
-                     volume);
+    printable_printf(
+        stdout, "volume %s now keeps only the points within the retention that its labels set\n",
+        volume);
     return EXIT_OK;
 }
 
@@ -175,8 +177,8 @@ static wall_ns find_point(struct invocation *in, wall_ns asked)
     return time;
 }
 
-/* Returns whether stderr and stdout are different files. After `2>&1`, a note would become a
- * part of the extracted file. */
+/* Returns whether stderr and stdout are different files. If they are the same, as after `2>&1`, a
+ * message on stderr would corrupt the file that is being extracted to stdout. */
 static bool is_stderr_apart(void)
 {
     struct stat out, err;
@@ -244,7 +246,7 @@ static int run_diff(struct invocation *in)
         return EXIT_USAGE;
     if ((from = find_point(in, from)) == 0 || (has_to && (to = find_point(in, to)) == 0))
         return EXIT_ERROR;
-    (void)stack_report("the changes from %s to %s", moment_show_exactly(from).text,
+    (void)stack_report("showing the changes from %s to %s", moment_show_exactly(from).text,
                        has_to ? moment_show_exactly(to).text : "now");
     (void)snprintf(url, sizeof(url), "/cluster/volumes/%s/points/changes?from=%s%s%s&path=%s",
                    in_url(in, in->args.positional[0]).text, exact_time(from).text,
@@ -257,28 +259,29 @@ static int run_diff(struct invocation *in)
 const struct command point_commands[] = {
     { .name = "stack rewind",
       .usage = "STACK",
-      .help = "take the data of a stack back to a minute of the past",
+      .help = "return the data of a stack to an earlier time",
       .options = rewind_options,
       .min_args = 1,
       .max_args = 1,
       .run = run_rewind },
     { .name = "stack points",
       .usage = "STACK",
-      .help = "list the minutes to which a stack can go back, and how much changed after each",
+      .help =
+          "list the times to which a stack can be rewound, and how much data changed after each",
       .options = list_options,
       .min_args = 1,
       .max_args = 1,
       .run = list_points },
     { .name = "stack clone",
       .usage = "STACK NEW",
-      .help = "run a second, isolated stack on a copy of the data of a past minute",
+      .help = "run a second, isolated stack on a copy of a stack's data from an earlier time",
       .options = clone_options,
       .min_args = 2,
       .max_args = 2,
       .run = stack_clone_run },
     { .name = "volume rewind",
       .usage = "VOLUME",
-      .help = "take one mirrored volume back to a minute of the past",
+      .help = "return one mirrored volume to an earlier time",
       .options = rewind_options,
       .min_args = 1,
       .max_args = 1,
@@ -292,7 +295,8 @@ const struct command point_commands[] = {
       .run = run_points },
     { .name = "volume extract",
       .usage = "VOLUME PATH",
-      .help = "copy a file out of a mirrored volume's past, or a directory as a tar archive",
+      .help = "copy an earlier version of a file, or of a directory as a tar archive, out of a "
+              "mirrored volume",
       .options = extract_options,
       .min_args = 2,
       .max_args = 2,

@@ -56,8 +56,9 @@ static const struct option_def file_options[] = {
       .help = "build nothing; a service that has `build` and `image` runs that image" },
     { .name = "as-compose",
       .kind = OPTION_FLAG,
-      .help = "from now on read a running stack with `survive: true` as Compose does, and move the "
-              "files of its bind mounts into volumes; run it on the node that has those files" },
+      .help =
+          "switch a running stack that has `survive: true` from Swarm's rules to Compose's, and "
+          "move its bind-mounted files into volumes; run this on the node that has those files" },
     { .name = "prune",
       .kind = OPTION_FLAG,
       .help = "remove the stack's services that are not in the files" },
@@ -384,8 +385,9 @@ static bool has_rollback_failed(struct stack_api *api, const char *name, uint64_
     return has_failed;
 }
 
-/* Checks that a rollback to `revision` would not delete the points needed to rewind the data.
- * Managers before 0.15.0 delete points as soon as the restored labels ask for fewer. */
+/* Checks that a rollback to `revision` would not delete the points needed to rewind the data. A
+ * rollback also restores the labels that say how long points are kept. If those give a shorter
+ * time, managers before 0.15.0 delete the surplus points at once. */
 static bool check_points_stay(struct invocation *in, const struct stack_status *status,
                               uint64_t revision)
 {
@@ -398,11 +400,11 @@ static bool check_points_stay(struct invocation *in, const struct stack_status *
         json != NULL && stack_to_content(json, &older) && stack_services_read(&api, name, &present);
 
     if (is_good && (lowered = rollback_find_lowered(&present.list, &older)) != NULL)
-        is_good = stack_report(
-            "the rollback could delete the points before the data is rewound, because service %s "
-            "would keep fewer points; upgrade all managers, or run `shoal stack rewind %s --to "
-            "TIME`, then deploy the older compose file with the current labels",
-            lowered, name);
+        is_good = stack_report("the rollback could delete the points before the data is rewound, "
+                               "because service %s would keep fewer points with its older labels; "
+                               "upgrade all managers, or run `shoal stack rewind %s --to TIME`, "
+                               "then deploy the older compose file with the current labels",
+                               lowered, name);
     fields_deinit(&stack_content_type, &older);
     fields_deinit(&service_rows_type, &present);
     return is_good;
@@ -432,8 +434,8 @@ static int roll_back_by_client(struct invocation *in, const struct stack_status 
     result = roll_back_specs(in, specs);
     if (specs->has_differed)
         (void)stack_report("warning: the data was rewound before all services were rolled back, so "
-                           "their newer version may have changed it; `shoal stack rewind %s --to "
-                           "%s` discards all writes since the rewind",
+                           "the newer version of a service may have written to the rewound data; "
+                           "`shoal stack rewind %s --to %s` discards all writes since the rewind",
                            name, time.text);
     return result;
 }
@@ -463,7 +465,7 @@ static int roll_back_with_data(struct invocation *in, const struct stack_status 
     rewind_plan_print(in, plan);
     if (args_flag(&in->args, "dry-run"))
         return EXIT_OK;
-    if (!prompt_confirm(in, "Go back with the services and their data?"))
+    if (!prompt_confirm(in, "Roll back the services and rewind their data?"))
         return EXIT_ERROR;
     specs.is_dry = false;
     if (aim.has_specs)
@@ -508,8 +510,9 @@ static void warn_of_unkept(struct stack_api *api, const char *name)
     const struct str_list *unkept = &status.support.unkept_services;
 
     if (stack_status_read(api, name, &status) && unkept->count > 0)
-        (void)stack_report("warning: stack %s is too large to be kept whole, so a clone would lack "
-                           "the last version of %zu of its services, such as %s",
+        (void)stack_report("warning: the definition of stack %s is too large to keep in full after "
+                           "its removal, so a later `shoal stack clone` would lack the last "
+                           "version of %zu of its services, such as %s",
                            name, unkept->count, unkept->items[0]);
     stack_status_deinit(&status);
 }

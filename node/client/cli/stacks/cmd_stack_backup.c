@@ -1,5 +1,5 @@
-/* These commands back up a whole stack, list its backups and restore it. A manager reads the repository, so the client
- * needs only the keys. */
+/* These commands back up a whole stack, list its backups and restore it. Only a manager accesses
+ * the backup repository; the client just passes on the password and credentials. */
 #include <fcntl.h>
 #include <sodium.h>
 #include <string.h>
@@ -22,7 +22,8 @@
 static const struct option_def repository_options[] = {
     { .name = "repository",
       .placeholder = "PLACE",
-      .help = "`repository` of the stack's file (default: that of the running stack)" },
+      .help = "location of the backups, as in the Compose file (default: the running stack's "
+              "repository)" },
     { .name = "password-file",
       .placeholder = "FILE",
       .help = "file with the repository's password (default: standard input)" },
@@ -44,10 +45,10 @@ static const struct option_def restore_options[] = {
     { .include = repository_options },
     { .name = "at",
       .placeholder = "TIME",
-      .help = "take the last backup up to this time (default: the newest)" },
+      .help = "restore the last backup made at or before this time (default: the newest)" },
     { .name = "as",
       .placeholder = "NAME",
-      .help = "restore an isolated copy under this name, as `stack clone` makes one" },
+      .help = "restore an isolated copy under this name, like `stack clone`" },
     { .name = "egress", .kind = OPTION_FLAG, .help = "let the copy connect to outside servers" },
     { .name = "schedules", .kind = OPTION_FLAG, .help = "run the scheduled jobs in the copy too" },
     { .name = "timeout",
@@ -146,7 +147,8 @@ static bool read_repository(const struct invocation *in, struct catalog_request 
     if (str_is_empty(r->repository))
         return !(has_machine || args_given(a, "password-file") ||
                  args_given(a, "credentials-file")) ||
-               stack_report("give --repository, as the stack's file had it");
+               stack_report("the location of the backups is missing; give --repository with the "
+                            "value of `repository` from the stack's Compose file");
     if (args_given(a, "credentials-file") &&
         !read_credentials(args_text(a, "credentials-file", ""), &r->credentials))
         return false;
@@ -301,15 +303,15 @@ const struct command stack_backup_commands[] = {
       .run = run_backups },
     { .name = "stack trial",
       .usage = "STACK",
-      .help = "restore the last backup of a stack in isolation, wait until it is healthy, and "
-              "remove it",
+      .help = "test a stack's last backup: restore an isolated copy, wait until it is healthy, and "
+              "remove the copy",
       .options = detach_options,
       .min_args = 1,
       .max_args = 1,
       .run = run_trial },
     { .name = "stack restore",
       .usage = "[STACK] [ssh://[USER@]HOST[:PORT]]",
-      .help = "bring a stack back from a backup, in this cluster or on a bare machine",
+      .help = "bring a stack back from a backup, in this cluster or on a new machine",
       .options = restore_options,
       .max_args = 2,
       .run = run_restore },

@@ -22,17 +22,17 @@ void rewind_plan_deinit(struct rewind_plan *plan)
     str_list_clear(&plan->unchanged);
 }
 
-/* Checks a time given without a date. A time later than now is taken as yesterday's, with a
- * warning. But one at most SLIP_NS ahead is rejected, because a typo or a fast clock is more
- * likely. */
+/* Checks a time of day that was given without a date. If that time has not yet come today, it means
+ * yesterday, and a warning says so. If it is at most SLIP_NS in the future, it is rejected instead,
+ * because a typo or a fast clock is more likely. */
 static bool check_day(const char *option, const char *text, wall_ns time, wall_ns now)
 {
     const struct moment_text shown = moment_show(time);
     wall_ns next;
 
     if (moment_read(text, now + SLIP_NS, &next) && next > now)
-        return stack_report("--%s %s: that time is still ahead, as it is only %s; for the day "
-                            "before, use --%s \"%s\"",
+        return stack_report("--%s %s: that time is in the future (it is now %s); if you mean the "
+                            "day before, use --%s \"%s\"",
                             option, text, moment_show(now).text, option, shown.text);
     if (strncmp(shown.text, moment_show(now).text, strlen("2026-12-31")) != 0)
         (void)stack_report("warning: --%s %s means yesterday, %s", option, text, shown.text);
@@ -62,8 +62,8 @@ static bool fetch_past(struct invocation *in, const char *volume, struct point_s
     if (is_good && v.mirror != NULL) {
         *points = v.mirror->points;
         v.mirror->points = (struct volume_points){ 0 };
-        /* Report missing points as being fetched only if the node that holds the volume is
-         * connected to its mirror, which supplies them. */
+        /* The node that holds the volume fetches its missing points from the mirror. Clear the flag
+         * while the two are disconnected, so that no message claims that a fetch is running. */
         points->holder_lacks_past = points->holder_lacks_past && v.mirror->of_holder.is_connected;
     }
     fields_deinit(&volume_type, &v);
@@ -146,7 +146,9 @@ static bool is_of_stack(const struct volume_row *row, const struct str_list *ser
             other = row->services.items[i];
     }
     if (is_used && other != NULL)
-        (void)stack_report("warning: volume %s has also been used by service %s", row->name, other);
+        (void)stack_report(
+            "warning: volume %s has also been used by service %s, which is not part of this stack",
+            row->name, other);
     return is_used;
 }
 
@@ -219,8 +221,9 @@ static bool report_no_point(const struct rewind_target_list *targets, const stru
                                 targets->items[i].volume,
                                 moment_show(all[i].spans.items[0].since + (wall_ns)NS_PER_S).text);
     }
-    return stack_report("up to %s, the volumes have no point in common; choose a later time",
-                        moment_show(time).text);
+    return stack_report(
+        "the volumes cannot all be rewound to the same time at or before %s; choose a later time",
+        moment_show(time).text);
 }
 
 struct claim_times {
@@ -246,8 +249,8 @@ static bool fetch_times(struct invocation *in, const char *volume, struct claim_
 }
 
 /* Drops the volumes created after `time` from the plan, so that a volume added by a deploy does not
- * prevent a rewind to before that deploy. At least one volume stays, so that the error can say how
- * far back it goes. */
+ * prevent a rewind to before that deploy. The last volume is never dropped, so that the error
+ * message can name the time of its oldest point. */
 static bool leave_out_younger(struct invocation *in, struct rewind_plan *plan, wall_ns time)
 {
     const struct rewind_target_list *targets = &plan->request.targets;
@@ -260,9 +263,10 @@ static bool leave_out_younger(struct invocation *in, struct rewind_plan *plan, w
     return true;
 }
 
-/* Checks that each volume has the point that was requested (marked) at exactly `time`. An earlier
- * point cannot be used instead, because the managers translate only a mark's exact time to the
- * clock of the volume's node. */
+/* Checks that each volume still has the point for the mark at `time`. A mark is the managers'
+ * request for a point, for example before a deploy, and its time is by their clock. An earlier
+ * point cannot be used instead, because the managers can convert only the exact time of a mark to
+ * the clock of the volume's node. */
 static bool check_mark(const struct rewind_target_list *targets, const struct pasts *all,
                        wall_ns time)
 {
@@ -279,9 +283,9 @@ static bool check_mark(const struct rewind_target_list *targets, const struct pa
     return true;
 }
 
-/* Returns the rewind's target: the exact time of the marked point that `asked` names, or else the
- * latest time up to `asked` at which all volumes have a point. Returns 0 after printing an
- * error. */
+/* Returns the time to rewind to. If `asked` names a point that was saved on request, as before a
+ * deploy, the result is the exact time of that point. Otherwise it is the latest time up to `asked`
+ * at which all volumes have a point. Returns 0 after printing an error. */
 static wall_ns choose_time(const struct rewind_target_list *targets, const struct pasts *all,
                            wall_ns asked)
 {
@@ -376,11 +380,12 @@ bool rewind_plan_aim_at_present(struct invocation *in, struct rewind_plan *plan)
             return false;
         t->time = times.present;
         if (t->time == 0 && targets->count == 1)
-            return stack_report("there is no present to return to: %s is not rewound, the points "
-                                "from before its rewind have expired, or a version before 0.15.0 "
-                                "has rewound it; choose a time with --to",
-                                in->args.positional[0]);
-        if (t->time == 0 && !leave_out(plan, i, "has not left the present"))
+            return stack_report(
+                "--present has nothing to return to: either %s has not been rewound, or the points "
+                "from before its rewind have expired, or the rewind was made by a Shoal version "
+                "before 0.15.0; choose a time with --to",
+                in->args.positional[0]);
+        if (t->time == 0 && !leave_out(plan, i, "has no rewind to undo"))
             return false;
     }
     return true;
@@ -398,17 +403,17 @@ static void warn_of_eviction(struct invocation *in, const struct rewind_target *
         v.mirror != NULL &&
         points_undo_may_evict(&spans, marks_holder_time(&v.mirror->points, t->time),
                               v.mirror->set.size))
-        (void)stack_report(
-            "warning: keeping the present data of volume %s may take the disk of %s below "
-            "--disk-min-free, which deletes the earlier points; free some space there first",
-            t->volume, v.node_name);
+        (void)stack_report("warning: saving the current data of volume %s for --undo may take the "
+                           "free space on %s below --disk-min-free, and older points would then be "
+                           "deleted; free some space on that node first",
+                           t->volume, v.node_name);
     fields_deinit(&point_spans_type, &spans);
     fields_deinit(&volume_type, &v);
 }
 
-/* Warns that the rewind may lose earlier points if the mirror cannot supply them now. When the
- * volume's node rewinds to a point that it fetched from the mirror, it discards its earlier points
- * and must fetch them again. */
+/* Warns that a rewind with --no-undo may also lose points older than its target. If the volume's
+ * node got the target point from the mirror, the node discards its older points during the rewind
+ * and has to fetch them again. So the warning is printed if the mirror cannot supply them now. */
 static void warn_of_missing_mirror(struct invocation *in, const struct rewind_target *t)
 {
     struct volume v = { 0 };
@@ -417,9 +422,9 @@ static void warn_of_missing_mirror(struct invocation *in, const struct rewind_ta
         (!v.mirror->set.is_in_sync || !v.mirror->of_holder.is_connected ||
          v.mirror->points.mirror_lacks_past))
         (void)stack_report(
-            "warning: volume %s may also lose points before that time, because its mirror cannot "
-            "supply them now; to keep them, wait until `shoal volume status %s` shows that the "
-            "mirror is in sync, and that no points are being fetched",
+            "warning: volume %s may also lose points older than the target time, because its "
+            "mirror cannot supply them now; to keep them, wait until `shoal volume status %s` "
+            "shows that the mirror is in sync, and that no points are being fetched",
             t->volume, t->volume);
     fields_deinit(&volume_type, &v);
 }
@@ -433,8 +438,8 @@ void rewind_plan_print(struct invocation *in, const struct rewind_plan *plan)
                          moment_show_exactly(targets->items[i].time).text);
     for (size_t i = 0; i < plan->unchanged.count; i++)
         printable_printf(stdout, "%s, and stays as it is\n", plan->unchanged.items[i]);
-    (void)printf("the tasks of those volumes stop meanwhile, and the present data %s\n",
-                 plan->request.has_no_undo ? "and all points after that time are lost"
+    (void)printf("the tasks of the rewound volumes will restart; the current data %s\n",
+                 plan->request.has_no_undo ? "and all points after the target time are lost"
                                            : "is kept as a point");
     (void)fflush(stdout);
     for (size_t i = 0; i < targets->count; i++) {
@@ -465,7 +470,7 @@ int rewind_plan_run(struct invocation *in, const struct rewind_plan *plan, const
         return EXIT_ERROR;
     }
     result = exit_of(call(in, "POST", body, NULL, "/volumes/rewind"));
-    /* All volumes take each step together, so waiting for the first is enough. */
+    /* The managers rewind all volumes in lockstep, so it is enough to wait for the first volume. */
     if (result == EXIT_OK)
         result = operation_wait(in, SHOWS_FAILURE, detaches, "mirror:%s:rewind",
                                 plan->request.targets.items[0].volume);

@@ -6,30 +6,33 @@
 #include "node/client/cli/client/calls.h"
 #include "node/shared/object/volume_points.h"
 
-/* It starts as zeros; rewind_plan_deinit() in any case. */
+/* The volumes to rewind, each with its target time. Zero-initialize the struct, and free it with
+ * rewind_plan_deinit() even after an error. */
 struct rewind_plan {
     struct rewind_request request;
-    struct str_list unchanged; /* for each other volume of the stack, a sentence that says why */
+    /* For each volume of the stack that is not rewound, a sentence that gives the reason. */
+    struct str_list unchanged;
 };
 void rewind_plan_deinit(struct rewind_plan *plan);
 
 bool rewind_plan_add(struct rewind_plan *plan, const char *volume);
 bool rewind_plan_add_stack(struct invocation *in, struct rewind_plan *plan, const char *stack);
 
-/* Aims all volumes at the latest time up to `time` for which each has a point. A volume that did not
- * exist then is left out, unless none did. */
+/* Sets the target of all volumes to the latest time up to `time` at which each has a point. Volumes
+ * created after `time` are dropped from the plan, but at least one volume always stays. */
 bool rewind_plan_aim(struct invocation *in, struct rewind_plan *plan, wall_ns time);
-/* Aims each volume at its state before its last rewind, and leaves out those that have had none. */
+/* Plans to undo the last rewind: sets each volume's target to its state just before that rewind.
+ * Volumes that were not part of that rewind are dropped from the plan. */
 bool rewind_plan_aim_at_undo(struct invocation *in, struct rewind_plan *plan);
 /* Plans to undo all rewinds: sets each volume's target to its state before its first rewind.
  * Volumes already in that state are dropped from the plan. */
 bool rewind_plan_aim_at_present(struct invocation *in, struct rewind_plan *plan);
 
-/* Prints the plan, and warns if the rewind may cost earlier points. */
+/* Prints the plan, and warns if the rewind may cause older points to be deleted. */
 void rewind_plan_print(struct invocation *in, const struct rewind_plan *plan);
 /* rewind_plan_run() performs the rewind and returns the exit status; rewind_print_done() prints the
- * closing message. `undo` is the command to suggest for reverting the rewind, without its
- * option. */
+ * closing message. That message suggests `shoal <undo> --undo`, so `undo` is a text such as "stack
+ * rewind shop". */
 void rewind_print_done(const char *undo);
 int rewind_plan_run(struct invocation *in, const struct rewind_plan *plan, const char *undo);
 
@@ -40,11 +43,11 @@ struct pasts {
     struct volume_points *points;
     size_t count;
 };
-/* The caller owns *out, also after an error. */
+/* Fetches the points of all volumes in `plan`. The caller owns *out, even after an error. */
 bool pasts_fetch(struct invocation *in, const struct rewind_plan *plan, struct pasts *out);
 void pasts_deinit(struct pasts *all);
 
-/* Reads the time of an option; an absent one is now. */
+/* Parses the value of `option` as a time. If the option was not given, *out is the current time. */
 bool moment_of_option(const struct args *a, const char *option, wall_ns *out);
 
 #endif /* NODE_CLIENT_CLI_STACKS_REWIND_H */

@@ -86,8 +86,8 @@ static bool check_volumes_are_new(struct invocation *in, const struct stack_clon
     return is_good;
 }
 
-/* Polls until the managers know of the volume. A task that is placed earlier could start with an
- * empty volume on another node. */
+/* Polls until the managers know of the copied volume. If a task were scheduled before then, it
+ * could start with an empty volume on another node. */
 static int look_for_volume(struct waiter *w)
 {
     json_auto_t *json = wait_get(w, "/cluster/volumes");

@@ -46,8 +46,8 @@ struct compose_host stack_host_in(const char *dir)
     };
 }
 
-/* Returns the override file that Compose would choose, whatever the name of the main file, or
- * NULL. */
+/* Returns the name of the override file in the working directory, or NULL if there is none. As in
+ * Compose, the choice does not depend on the name of the main Compose file. */
 static const char *find_override(void)
 {
     static const char *const names[] = { "compose.override.yml", "compose.override.yaml",
@@ -91,8 +91,8 @@ static json_t *read_files(struct stack_api *api, const struct args *a, json_t **
          i++)
         if (request.usual_file != NULL && usual[i] != request.usual_file &&
             access(usual[i], F_OK) == 0)
-            (void)stack_report("%s hides %s; if the second is your Compose file, move the lines "
-                               "into it and remove %s",
+            (void)stack_report("%s was read instead of %s; if the second is your real Compose "
+                               "file, merge the first into it and remove %s",
                                request.usual_file, usual[i], request.usual_file);
     return stack;
 }
@@ -103,8 +103,10 @@ bool stack_read_logins(struct stack_api *api, const json_t *wanted, const struct
            stack_api_read_logins(api, wanted);
 }
 
-/* For a project read with Compose semantics, sends its bind-mounted paths to the cluster and mounts
- * them in its services. `out_writers` is NULL unless the stack is being converted. */
+/* Sends the project's bind-mounted paths to the cluster, and mounts the copies in the services of
+ * `wanted`. Applies only to a project that is read with Compose semantics. With --as-compose,
+ * *out_writers gets the running services that write to those paths; otherwise `out_writers` is
+ * NULL. */
 static bool provide_paths(struct stack_api *api, json_t *wanted, const json_t *services,
                           bool is_dry, json_t **out_writers)
 {
@@ -131,9 +133,9 @@ static bool provide_paths(struct stack_api *api, json_t *wanted, const json_t *s
         return false;
     stack_paths_apply(wanted, roots);
     if (json_object_size(services) == 0 || out_writers != NULL)
-        (void)puts("note: unlike under Compose, files outside volumes end with their task, and a "
-                   "service's "
-                   "name is a virtual IP");
+        (void)puts("note: unlike under Compose, files outside volumes are lost when a task is "
+                   "restarted or replaced, and a service's name resolves to a virtual IP instead "
+                   "of its containers' addresses");
     return true;
 }
 

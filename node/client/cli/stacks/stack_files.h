@@ -11,7 +11,8 @@
 /* Returns a compose_host that reads local files and prints warnings. Borrows `dir`. */
 struct compose_host stack_host_in(const char *dir);
 
-/* Reads the credentials for the stack's images once, if an option asks for that. `a` may be NULL. */
+/* Loads the registry credentials for the stack's images, if --with-registry-auth was given and they
+ * are not loaded yet. `a` may be NULL. */
 bool stack_read_logins(struct stack_api *api, const json_t *wanted, const struct args *a);
 
 /* Reads the stack from its files and builds its images. *out_writers lists the services that

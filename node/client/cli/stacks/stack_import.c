@@ -2,7 +2,8 @@
  *
  * Invariants:
  *   - Planning changes nothing. Docker's volumes and the project's folders are only read.
- *   - Only the ingress ports are closed during the switch. Host ports and the HTTPS proxy open earlier. */
+ *   - While the application switches from Docker to Shoal, only the stack's ingress ports are kept
+ *     closed. Host-mode ports and the HTTPS proxy accept clients before the switch is complete. */
 #include "node/client/cli/stacks/stack_import.h"
 
 #include <errno.h>
@@ -325,8 +326,8 @@ static bool bring(struct import *m)
         !stack_build(&m->api, m->stack, &(struct stack_builds){ 0 }) || !send_paths(m) ||
         !create_volumes(m))
         return false;
-    /* From now on, resend only the paths that hold settings: the application may change them until
-     * it stops. */
+    /* From now on, send only the paths with configuration files again. The application still runs
+     * under Docker, and may change those files until it is stopped. */
     EACH_FIELD (root, at(m->plan, "Roots"))
         spec_put(root.value, "Sends", json_boolean(text_is(root.value, "Use", "settings")));
     stack_say(m->name, "copying its files while it runs");
@@ -398,8 +399,8 @@ static bool start_stack(struct import *m)
         json_t *labels = spec_object(s.value, "Labels");
 
         (void)json_object_del(labels, LABEL_SURVIVE);
-        /* Label services without ports too, because the label also makes the first health check run
-         * sooner. */
+        /* Set this label even on a service that has no ports, because the label also makes the
+         * first health check run sooner. */
         (void)json_object_set_new(labels, LABEL_PORTS_CLOSED, json_string("true"));
         (void)json_array_append_new(spec_array(s.value, "TaskTemplate.Placement.Constraints"),
                                     json_sprintf("node.id==%s", text_at(m->info, "Swarm.NodeID")));
@@ -512,8 +513,8 @@ static bool deploy(struct import *m)
     json_auto_t *stack = wanted_stack(m);
     struct stack_settings patient = m->settings;
 
-    /* Drop the list of the images' volumes, so that this deploy asks the cluster for them, as later
-     * deploys will. */
+    /* Forget which volumes the images declare (VOLUME). This deploy then gets that information from
+     * the cluster, just as later deploys will. */
     spec_put(stack, "ImageVolumes", NULL);
     patient.timeout = MAX(patient.timeout, (int64_t)DEPLOY_WAIT_NS);
     return stack_deploy(&m->api, stack, &patient, NULL);
@@ -551,11 +552,10 @@ static bool report_end(const struct import *m, enum import_step end)
             "%s has not moved, and its data is unchanged; start it with `docker compose up -d`",
             m->name);
     if (end == IMPORT_NOT_MOVED_OCCUPIED)
-        return stack_report(
-            "%s has not moved, and the project stays stopped, because the stack may "
-            "still write to its files; run `shoal stack rm %s`, and once its "
-            "containers are gone, `docker compose up -d`",
-            m->name, m->name);
+        return stack_report("%s has not moved, and the Compose project stays stopped, because the "
+                            "new stack may still write to the project's files; run `shoal stack rm "
+                            "%s`, and once its containers are gone, `docker compose up -d`",
+                            m->name, m->name);
     if (end == IMPORT_MOVED_UNFINISHED)
         (void)stack_report("%s now runs on Shoal, but the last step of the import failed; "
                            "correct the cause, and run the `shoal stack deploy` command below",

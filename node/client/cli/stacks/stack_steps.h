@@ -5,8 +5,9 @@
 
 #include "node/client/stack/plan/api.h"
 
-/* Prints the plan for `wanted`, whose images exist, and follows its deploy to the end. `a` has the
- * options of `stack deploy`, or is NULL. */
+/* Deploys the stack `wanted`: prints the plan, submits it, and waits until the deploy ends. The
+ * stack's images must have been built already. `a` has the options of `stack deploy`, or is
+ * NULL. */
 bool stack_deploy(struct stack_api *api, const json_t *wanted,
                   const struct stack_settings *settings, const struct args *a);
 

@@ -110,7 +110,8 @@ const struct command operation_commands[] = {
       .run = run_wait },
     { .name = "operation cancel",
       .usage = "ID",
-      .help = "end an operation on a volume or a stack's data, and return to the state before it",
+      .help =
+          "cancel an operation on a volume or on a stack's data, and undo what it has done so far",
       .options = detach_options,
       .min_args = 1,
       .max_args = 1,

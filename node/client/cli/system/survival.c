@@ -71,7 +71,7 @@ static void add_total_loss(struct listing *t, const json_t *stack)
                      ? "its first backup has failed; see `shoal doctor`"
                  : json_is_true(at(all, "HasRepository"))
                      ? "its first backup has not ended yet"
-                     : "note: it has no backup as a whole; add `backup` to `x-shoal`");
+                     : "note: no stack backup is configured; add `backup` to `x-shoal`");
         return;
     }
     (void)snprintf(text, sizeof(text), "last backup: %s%s; last trial: %s%s",

@@ -4,8 +4,8 @@
 
 #include "node/client/cli/client/calls.h"
 
-/* Runs `shoal survival`. The exit status is 1 if a stack that is configured to survive a machine's
- * loss would not. */
+/* Runs `shoal survival`. The exit status is 1 if a stack is configured to survive the loss of a
+ * machine, but currently could not survive it. */
 int survival_run(struct invocation *in);
 
 #endif /* NODE_CLIENT_CLI_SYSTEM_SURVIVAL_H */

@@ -130,9 +130,8 @@ static int run_rebalance(struct invocation *in)
     if (result == EXIT_OK && !answer_read(&begun_moves_type, answer, &begun))
         result = EXIT_ERROR;
     else if (result == EXIT_OK && begun.moves.count == 0)
-        printable_printf(
-            stdout,
-            "no volume moves: no swap with a mirror that is ready would spread the load better\n");
+        printable_printf(stdout, "no volume moves: among the volumes whose mirror is ready, none "
+                                 "would balance the load better on its mirror's node\n");
     for (size_t i = 0; i < begun.moves.count && (result == EXIT_OK || result == EXIT_ERROR); i++) {
         const struct begun_move *m = &begun.moves.items[i];
         const int waited = operation_wait(in, SHOWS_PROGRESS, args_flag(&in->args, "detach"),
@@ -341,7 +340,7 @@ static void print_protection(const char *name, const struct volume_protection *p
 
     for (size_t i = 0; i < ARRAY_LEN(parts); i++)
         if (parts[i].origin == ORIGIN_LABELS)
-            (void)printf("the labels of its service set its %s\n", parts[i].what);
+            (void)printf("service labels configure the volume's %s\n", parts[i].what);
         else if (parts[i].origin == ORIGIN_COMMAND)
             printable_printf(stdout,
                              "a command overrides the labels for its %s; `shoal volume protect %s` "
@@ -351,7 +350,8 @@ static void print_protection(const char *name, const struct volume_protection *p
         (void)puts("its repository has backups of earlier data, so scheduled backups wait until "
                    "you run `shoal volume restore --replace` or `shoal volume backup`");
     if (!str_is_empty(p->problem))
-        printable_printf(stdout, "the labels cannot be applied: %s\n", p->problem);
+        printable_printf(stdout, "the service's labels cannot be applied to the volume: %s\n",
+                         p->problem);
 }
 
 /* --- Status */
@@ -381,8 +381,8 @@ static void print_writes(const struct volume_mirror *m)
         (void)printf("unsynced writes reach the mirror within %.0f s\n",
                      (double)m->of_holder.lag_s);
     if (m->of_holder.lag_s > 0 && m->of_holder.lag_s < m->write_delay_s)
-        (void)printf("its write delay of %.0f s is not in effect yet; if that lasts, upgrade its "
-                     "nodes to 0.15.0, and then move it\n",
+        (void)printf("its write delay of %.0f s is not in effect yet; if this persists, upgrade "
+                     "the volume's nodes to 0.15.0, and then move the volume to another node\n",
                      (double)m->write_delay_s);
     if (!str_is_empty(m->missing))
         printable_printf(stdout, "its last failover may have lost %s\n", m->missing);
@@ -403,18 +403,18 @@ static void print_points(const char *volume, const struct volume_mirror *m)
     duration_format(points_rounded_reach(points->reach), reach);
     if (points->reach != 0)
         (void)printf("at its present rate of writes, the space for its points lasts for %s%s\n",
-                     points_will_fall_short(points) ? "only about " : "all of that time",
+                     points_will_fall_short(points) ? "only about " : "the whole retention period",
                      points_will_fall_short(points) ? reach : "");
     if (points->holder_lacks_past && m->of_holder.is_connected)
         (void)puts("its holder is fetching earlier points from the mirror");
     if (points->mirror_lacks_past && m->set.is_in_sync)
         (void)puts("its mirror is fetching the earlier points");
     if (points->aside.until != 0)
-        printable_printf(
-            stdout,
-            "its points are set aside until %s, while the disk has room; the former labels bring "
-            "them back, and `shoal volume points --free %s` deletes them now\n",
-            moment_show(points->aside.until).text, volume);
+        printable_printf(stdout,
+                         "its points are set aside until %s, unless the disk runs low on space; to "
+                         "keep them, restore the previous retention labels; `shoal volume points "
+                         "--free %s` deletes them now\n",
+                         moment_show(points->aside.until).text, volume);
     if (points->rewind.step != REWIND_NONE)
         printable_printf(stdout, "it is being rewound to %s: %s\n",
                          moment_show(points->rewind.target).text,
@@ -430,17 +430,17 @@ static void print_mirror(struct invocation *in, const struct volume_mirror *m)
                                      { m->of_holder.error, "its holder has a fault" },
                                      { m->of_mirror.error, "its mirror has a fault" },
                                      { m->obstacle, "it cannot fail over" },
-                                     { m->lost_files, "it has blocks that cannot be read, in" } };
+                                     { m->lost_files,
+                                       "the volume has blocks that cannot be read, in" } };
     char age[64];
 
     if (!str_is_empty(m->set.mirror.node_id.text)) {
         print_node(in, "its mirror is on", m->set.mirror.node_id.text);
         if (m->set.is_in_sync)
-            (void)printf(
-                ", and in sync%s\n",
-                m->is_relayed
-                    ? "; neither node can dial the other, so their daemons relay the writes"
-                    : "");
+            (void)printf(", and in sync%s\n", m->is_relayed
+                                                  ? "; neither node can connect directly to the "
+                                                    "other, so their daemons relay the writes"
+                                                  : "");
         else if (m->of_holder.is_connected)
             (void)printf(", and is catching up: %.0f MB to compare\n", (double)m->remaining / 1e6);
         else
@@ -557,8 +557,8 @@ const struct command volume_copy_commands[] = {
       .max_args = 2,
       .run = run_move },
     { .name = "volume rebalance",
-      .help = "even out the load after a failover, by swapping volumes with their mirrors; their "
-              "tasks restart once",
+      .help = "even out the load after a failover, by moving volumes to the nodes of their "
+              "mirrors; their tasks restart once",
       .options = detach_options,
       .run = run_rebalance },
     { .name = "volume mirror",
@@ -599,7 +599,7 @@ const struct command volume_copy_commands[] = {
       .run = run_failover },
     { .name = "volume adopt",
       .usage = "VOLUME",
-      .help = "make data that was set aside the volume's current data; the present data is set "
+      .help = "bring back a volume's data that was set aside; the data that this replaces is set "
               "aside in turn",
       .options = adopt_options,
       .min_args = 1,

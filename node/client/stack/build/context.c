@@ -222,7 +222,8 @@ static int put_header(struct walk *w, const char *name, const struct stat *st, c
     note(w, name, strlen(name) + 1);
     note(w, numbers, strlen(numbers) + 1);
     note(w, target, strlen(target) + 1);
-    /* Hash the owner only for other users' files: the user's own UID differs between checkouts. */
+    /* Include the owner in the hash only if the file belongs to another user. Otherwise two users
+     * who deploy identical checkouts would get different fingerprints. */
     if (w->hollow != NULL && st->st_uid != getuid())
         note(w, numbers,
              (size_t)snprintf(numbers, sizeof(numbers), "%u:%u", (unsigned)st->st_uid,
@@ -479,7 +480,8 @@ static int wrap_archive(int fd, struct errmsg *f)
              : unwritable(&w);
     if (rc == 0)
         rc = put_header(&w, "files.tar", &st, "");
-    /* Ignore the failure to write the contents of files.tar: they are already in the file. */
+    /* Only the header of files.tar is written here, because its contents are already in `fd`. So
+     * ignore the error that libarchive reports when it tries to complete that entry. */
     (void)archive_write_free(w.tar);
     if (rc == 0 && (len < 0 || pwrite(fd, start, used, 0) != WRAPPING_LEN ||
                     pwrite(fd, end, sizeof(end), len) != (ssize_t)sizeof(end)))

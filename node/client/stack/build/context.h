@@ -43,8 +43,9 @@ NODISCARD int context_read(const struct context *c, int tar_fd, struct fingerpri
                            struct errmsg *f);
 
 /* Packs a bind-mounted file or folder into the empty file `tar_fd`, in the form of a build context.
- * The image built from it contains the path as PROJECT_FILES_ENTRY. No ignore rules apply, and
- * owners are kept. The folders in the array `hollow`, which may be NULL, are packed empty. */
+ * An image built from that context has the file or folder under the name PROJECT_FILES_ENTRY. No
+ * ignore rules apply, and file owners are kept. `hollow` is an array of subfolders to pack without
+ * their contents, or NULL. */
 NODISCARD int context_read_path(const char *path, const json_t *hollow, int tar_fd,
                                 struct fingerprint *out, struct errmsg *f);
 

@@ -54,7 +54,8 @@ struct path_scan {
 };
 
 /* Adds a directory entry to the scan. Unreadable entries are skipped here, and reported when the
- * path is packed. Dot files, such as Git's or a desktop's, are not used to classify the folder. */
+ * path is packed. Hidden files, such as .git or .DS_Store, are not used to decide whether the
+ * folder holds data or settings. */
 static int scan_entry(void *scan, int dir_fd, const char *name)
 {
     struct path_scan *l = scan;
@@ -199,7 +200,8 @@ static bool send_path(struct stack_api *api, const char *repository, const char 
         if (!build(api, source, root, text_at(name, "")))
             return stack_report("cannot send %s; no service was changed", text_at(root, "Path"));
         if ((digest = stack_api_digest(api, text_at(name, ""))) == NULL)
-            return stack_report("%s was sent, but is not found; deploy again. %s",
+            return stack_report("%s was sent, but the cluster cannot find the image that holds its "
+                                "files; deploy again. %s",
                                 text_at(root, "Path"), api->why);
     }
     spec_put(root, "Image",

@@ -1,5 +1,6 @@
-/* node/client/stack/build/path_images.h - Sends the paths of a project to the cluster, each as an image
- * named shoal.alt/STACK-project-files:FINGERPRINT. No service is changed here. */
+/* node/client/stack/build/path_images.h - Sends a project's bind-mounted files and folders to the
+ * cluster, each as an image named shoal.alt/STACK-project-files:FINGERPRINT. No service is changed
+ * here. */
 #ifndef NODE_CLIENT_STACK_BUILD_PATH_IMAGES_H
 #define NODE_CLIENT_STACK_BUILD_PATH_IMAGES_H
 
@@ -14,9 +15,9 @@ struct path_facts stack_path_examine(const char *path, const json_t *skipped);
  * path is unchanged, cannot be resolved, or leads outside the project directory `dir`. */
 json_t *stack_path_follow(const char *path, const char *dir);
 
-/* Sends the bind-mounted paths in `roots` (see paths.h) that have "Sends" set. Sets "Image" of each
- * to the image of its current files, and builds that image unless the cluster has it or `is_dry` is
- * set. Returns false after printing an error. */
+/* Sends the bind-mounted paths in `roots` (see paths.h) that have "Sends" set. For each such path,
+ * sets "Image" to the name of the image that holds the path's current files. That image is built,
+ * unless the cluster already has it or `is_dry` is set. Returns false after printing an error. */
 bool stack_send_paths(struct stack_api *api, const char *stack, json_t *roots, bool is_dry);
 
 #endif /* NODE_CLIENT_STACK_BUILD_PATH_IMAGES_H */

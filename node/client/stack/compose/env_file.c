@@ -100,16 +100,16 @@ static void read_raw(struct reader *r)
 static void report_differing(struct reader *r)
 {
     if (r->differing[0] != '\0')
-        compose_warn(
-            r->c, &(struct compose_value){ .origin = r->first_differing, .key = "" },
-            "quotes, variables and comments are resolved as Compose does, so these have other "
-            "values than with `docker stack deploy`: %s",
-            r->differing);
+        compose_warn(r->c, &(struct compose_value){ .origin = r->first_differing, .key = "" },
+                     "quotes, variables and comments are resolved as Compose does, so these "
+                     "variables have other values than with `docker stack deploy`: %s",
+                     r->differing);
     r->differing[0] = '\0';
 }
 
-/* Reads a value in dotenv syntax, and records the variable for a warning if the value differs from
- * the raw rest of the line. Only the name is recorded, because the value may be a password. */
+/* Reads a value in dotenv syntax. `docker stack deploy` would take the rest of the line literally;
+ * if that gives a different value, the variable is recorded for a warning. Only its name is
+ * recorded, because the value may be a password. */
 static int read_compared(struct reader *r, struct slice key)
 {
     const char *raw = compose_copy_text(r->c, r->at, strcspn(r->at, "\n"));

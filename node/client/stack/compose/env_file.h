@@ -9,7 +9,7 @@ enum compose_env_format {
     COMPOSE_ENV_DOTENV, /* Compose's: quotes, escapes, comments after values, variables, `export` */
     COMPOSE_ENV_RAW,    /* the value is the rest of the line */
     COMPOSE_ENV_STACK, /* that of `docker stack deploy`: raw; warns of values that look like DOTENV */
-    /* As DOTENV, and warns of variables to which STACK would give another value. */
+    /* Like COMPOSE_ENV_DOTENV, but warns if COMPOSE_ENV_STACK would give a different value. */
     COMPOSE_ENV_COMPOSE,
 };
 

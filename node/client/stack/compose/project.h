@@ -22,10 +22,15 @@ enum compose_reading {
 };
 
 struct compose_request {
-    const char *name;       /* NULL: COMPOSE_PROJECT_NAME, the key `name`, or the directory */
-    struct str_list files;  /* none: those of COMPOSE_FILE, or else `usual_file` */
-    const char *usual_file; /* in the working directory; may be NULL */
-    /* Read after `usual_file`, except with COMPOSE_AS_SWARM; may be NULL. */
+    /* The project's name. If NULL, it is taken from COMPOSE_PROJECT_NAME, the file's `name` key, or
+     * the name of the directory. */
+    const char *name;
+    /* The Compose files. If the list is empty, COMPOSE_FILE is used, or else `usual_file`. */
+    struct str_list files;
+    /* The default Compose file found in the working directory, such as compose.yaml, or NULL. */
+    const char *usual_file;
+    /* A file such as compose.override.yaml, or NULL. It is read after `usual_file`, except with
+     * COMPOSE_AS_SWARM. */
     const char *override_file;
     struct str_list env_files; /* none: .env next to the first file, if it exists */
     struct str_list profiles;  /* none: those of COMPOSE_PROFILES */

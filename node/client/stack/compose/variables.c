@@ -49,9 +49,9 @@ static int put_variable(struct expansion *e, const char *name, size_t len)
     const char *text = compose_lookup(e->scope, slice_of(name, len));
 
     if (text == NULL && e->scope->hides_texts && name[-1] != '{') {
-        compose_warn(
-            e->c, e->value,
-            "a variable in this value is not set and counts as empty; a dollar sign is written $$");
+        compose_warn(e->c, e->value,
+                     "a variable in this value is not set and counts as empty; a literal dollar "
+                     "sign is written $$");
         return 0;
     }
     if (text == NULL) {

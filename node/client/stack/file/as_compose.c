@@ -122,8 +122,8 @@ void stack_file_container_as_compose(struct stack_reader *r, const struct compos
         if (v->is_plain && is_respelled(v->text))
             compose_warn(
                 r->c, v,
-                "its value stays as it is written, although Compose would turn 1.10 into 1.1, "
-                "and True into true; put the value that you mean in quotes");
+                "this unquoted value stays as it is written, whereas Compose would rewrite it "
+                "(1.10 as 1.1, True as true); put the value that you mean in quotes");
     }
     protect_templates(spec_at(container, "Env"));
     /* An empty `entrypoint` clears the image's entrypoint, so `command` (Args) becomes the program
@@ -153,8 +153,9 @@ static void name_container(const struct stack_reader *r, const struct compose_va
     }
 }
 
-/* Returns whether `alias` already names a service other than `target`. That is a conflict here,
- * because the whole network sees a link's alias; under Compose, only the linking service does. */
+/* Returns whether `alias`, from a `links` entry, already names a service other than `target`.
+ * Compose allows that, because only the linking service sees the alias. In Shoal it is a conflict,
+ * because the whole network sees the alias. */
 static bool means_another(const struct stack_reader *r, const char *alias,
                           const struct compose_value *target)
 {
@@ -195,9 +196,10 @@ static void read_link(struct stack_reader *r, const struct compose_value *servic
     const char *alias = after_colon(v);
 
     if (target == NULL)
-        reader_ignore(r, v, "it names no service of an active profile");
+        reader_ignore(r, v, "the linked service does not exist, or is not in an active profile");
     else if (*alias != '\0' && means_another(r, alias, target))
-        reader_ignore(r, v, "its alias also stands for another service; use the service's name");
+        reader_ignore(r, v,
+                      "the link's alias also stands for another service; use the service's name");
     else if (*alias != '\0' && !add_link(spec_of(r, service), spec_of(r, target), alias))
         reader_ignore(r, v, "the two services have no network in common");
 }
@@ -208,13 +210,15 @@ static void read_volumes_from(struct stack_reader *r, const json_t *spec, struct
     json_t *all = spec_object(r->stack, "VolumesFrom");
 
     if (source == NULL || source == spec) {
-        reader_ignore(r, v, "it must name another service of an active profile, and no sidecar");
+        reader_ignore(r, v,
+                      "the entry must name another service that is in an active profile and is not "
+                      "a sidecar");
         return;
     }
     if (strcmp(after_colon(v), "ro") == 0)
         compose_warn(r->c, v,
-                     "the volumes are read-only, although Compose lets them be written; "
-                     "if the service writes to them, remove `:ro`");
+                     "the volumes are read-only in Shoal, whereas Compose leaves them writable "
+                     "despite `:ro`; if the service writes to them, remove `:ro`");
     if (json_object_get(all, text_at(spec, "Name")) == NULL)
         (void)json_object_set_new(all, text_at(spec, "Name"), json_object());
     (void)json_object_set_new(json_object_get(all, text_at(spec, "Name")), text_at(source, "Name"),

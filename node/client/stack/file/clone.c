@@ -1,4 +1,5 @@
-/* Converts a stack between the client's form and that of the managers, and clones it. */
+/* Converts a stack between the client's JSON form (stack.h) and the managers' struct stack_content,
+ * and makes the specs for a clone of a stack. */
 #include "node/client/stack/file/clone.h"
 
 #include "base/fields/answer.h"

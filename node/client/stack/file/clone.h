@@ -1,6 +1,6 @@
-/* node/client/stack/file/clone.h - Converts a stack between the client's form (stack.h) and the
- * managers' form, and clones a stack if the managers are too old to do so. NULL or false: the error
- * has been printed. */
+/* node/client/stack/file/clone.h - Converts a stack between the client's JSON form (stack.h) and
+ * the managers' struct stack_content. Also clones a stack, for managers that are too old to do so.
+ * A function that returns NULL or false has printed the error. */
 #ifndef NODE_CLIENT_STACK_FILE_CLONE_H
 #define NODE_CLIENT_STACK_FILE_CLONE_H
 
@@ -16,7 +16,8 @@ json_t *stack_from_content(const char *name, const json_t *content);
  * error. */
 bool stack_to_content(const json_t *stack, struct stack_content *out);
 
-/* Returns the owned clone of `stack`, and prints what is left out. */
+/* Returns a clone of `stack`, which the caller owns. Prints the parts of the original stack that
+ * the clone does not get. */
 json_t *stack_clone(const struct stack_clone *c, const json_t *stack);
 
 #endif /* NODE_CLIENT_STACK_FILE_CLONE_H */

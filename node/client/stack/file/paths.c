@@ -1,13 +1,15 @@
-/* Groups a project's bind mounts into roots (paths stored as one unit), and classifies each root
- * as read-only, data or settings. paths_apply.c rewrites the specs.
+/* Groups a project's bind mounts into roots (paths stored as one unit), and decides the use of each
+ * root: read-only, data or settings (see paths.h). paths_apply.c rewrites the specs.
  *
  * Invariants:
- *   - A root that has a volume keeps it, and keeps its use, until a setting asks for another.
- *   - The name of a volume follows from its path alone, because `stack rm` deletes the record of
- *   the roots but keeps the volumes.
- *   - Data is sent only for a new root. Settings that the client lacks stay as the cluster has them.
- *   - Where it is not clear whether a folder has data or settings, it counts as data. Updating single files of a
- *     database from a developer's copy would damage it. */
+ *   - Once a root has a volume, its volume and its use stay the same, unless the user changes the
+ *     use with `paths` in x-shoal.
+ *   - The name of a volume is derived from the path alone. A deploy must find the volume again
+ *     after `stack rm`, which deletes the record of the roots but keeps the volumes.
+ *   - The files of a data root are sent only by the deploy that adds the root.
+ *   - If a settings root is missing on the client, the cluster keeps the files that it has.
+ *   - A folder that could be either data or settings counts as data. Updating single files of a
+ *     database from a developer's copy would damage the database. */
 #include "node/client/stack/file/paths.h"
 
 #include <ctype.h>
@@ -126,12 +128,10 @@ static void warn_of_outside(const json_t *bind)
 {
     const char *path = text_at(bind, "Path");
 
-    (void)stack_report(
-        "warning: %s is outside the project, so it stays a folder of whichever node runs %s. To "
-        "let its "
-        "files survive in a mirrored volume, add `paths: {\"%s\": data}` to x-shoal; if each node "
-        "has that path, add `paths: {\"%s\": bind}`",
-        path, text_at(bind, "Service"), path, path);
+    (void)stack_report("warning: %s is outside the project, so it stays a bind mount on whichever "
+                       "node runs %s. To keep the files in a mirrored volume, add `paths: {\"%s\": "
+                       "data}` to x-shoal; if each node has that path, add `paths: {\"%s\": bind}`",
+                       path, text_at(bind, "Service"), path, path);
 }
 
 static void note_bind(struct planner *p, const char *service, const json_t *mount)
@@ -217,9 +217,10 @@ static json_t *source_of(const struct planner *p, const char *path)
 
 /* --- Symbolic links */
 
-/* Finds the bind sources that go through a symbolic link, and returns an owned map from source to
- * resolved path. A source keeps its own path, and is omitted, if it already has a volume or an
- * x-shoal `paths` setting, or overlaps a link that does. */
+/* Finds the bind sources that go through a symbolic link, and returns a map from each source to its
+ * resolved path. The caller owns the map. A link that already has a volume or an x-shoal `paths`
+ * setting must stay unresolved, so it is left out of the map. So is any source above or below such
+ * a link. */
 static json_t *find_links(const struct planner *p)
 {
     json_auto_t *own = json_object();
@@ -271,9 +272,10 @@ static bool is_shared(const struct planner *p, const json_t *links, const char *
     return false;
 }
 
-/* Replaces a bind's symbolic link with the resolved path if another bind or a volume shares those
- * files. Other links stay unresolved, so that they may point elsewhere at the next deploy. Returns
- * the replaced links, owned. */
+/* Resolves a bind source that goes through a symbolic link, if another bind or a volume covers the
+ * link's target, so that both share the same files. Other links stay unresolved, so that they may
+ * point elsewhere at the next deploy. Returns a map of the resolved links, which the caller
+ * owns. */
 static json_t *follow_links(const struct planner *p)
 {
     json_auto_t *links = find_links(p);
@@ -386,8 +388,9 @@ static void name_volume(const struct planner *p, const json_t *bind, bool is_fil
         spec_put(root, "Name", json_string(slash == NULL ? path : slash + 1));
 }
 
-/* Warns if the service now mounts a different volume at the bind's target. This can happen when the
- * Compose file has moved or the path is spelled differently. */
+/* Warns if the new volume of `root` replaces another volume that the deployed service mounts at the
+ * same target. This can happen when the Compose file has moved or the path is spelled
+ * differently. */
 static void warn_of_replaced_volume(const struct planner *p, const json_t *bind, const json_t *root)
 {
     const json_t *service = json_object_get(p->in->services, text_at(bind, "Service"));
@@ -397,8 +400,8 @@ static void warn_of_replaced_volume(const struct planner *p, const json_t *bind,
             text_is(m.value, "Target", text_at(bind, "Target")) &&
             !text_is(m.value, "Source", text_at(root, "Volume")))
             (void)stack_report("warning: %s gets a new volume for %s, and no longer sees the files "
-                               "of volume %s at %s; "
-                               "to keep using those, mount that volume instead, as an external one",
+                               "of volume %s at %s; to keep using those files, declare the old "
+                               "volume as external and mount it instead",
                                text_at(bind, "Service"), text_at(bind, "Path"),
                                text_at(m.value, "Source"), text_at(bind, "Target"));
     }
@@ -425,8 +428,8 @@ static bool sends_again(const struct planner *p, const char *source, const json_
     if (facts->kind == PATH_MISSING ||
         (facts->file_count == 0 && json_is_true(at(root, "HasFiles"))))
         return stack_report(
-            "warning: %s is %s here, so the services keep the files that were sent last", path,
-            facts->kind == PATH_MISSING ? "missing" : "empty");
+            "warning: %s is %s locally, so the services keep the files from an earlier deploy",
+            path, facts->kind == PATH_MISSING ? "missing" : "empty");
     if (text_is(root, "Use", "read-only"))
         return true;
     if (was_file != (facts->kind == PATH_FILE))
@@ -447,11 +450,11 @@ static void check_size(struct planner *p, const json_t *root, const struct path_
     const uint64_t most = text_is(root, "Use", "data") ? p->in->bytes_max : PATH_BYTES_MAX;
 
     if (json_is_true(at(root, "Sends")) && facts->bytes > most)
-        p->has_failed = !stack_report("%s has more than %d GiB, which is too much to send with a "
-                                      "deploy; move the running project in with "
-                                      "`shoal stack import`, or put that path on each node and add "
-                                      "`paths: {\"%s\": bind}` to x-shoal",
-                                      path, (int)(PATH_BYTES_MAX / GIB), path);
+        p->has_failed =
+            !stack_report("%s has more than %d GiB, which is too much to send with a deploy; "
+                          "import the running Compose project with `shoal stack import`, or put "
+                          "that path on each node and add `paths: {\"%s\": bind}` to x-shoal",
+                          path, (int)(PATH_BYTES_MAX / GIB), path);
 }
 
 static bool begins_volume(const struct planner *p, const char *source, const json_t *bind);
@@ -485,10 +488,11 @@ static bool has_appeared_as_file(const struct planner *p, const char *source, co
     facts = examine_root(p, source, /*is_new=*/false);
     if (facts.kind == PATH_FOLDER && *setting_of(p, source) == '\0' &&
         strcmp(guess_use(bind, &facts), "settings") == 0)
-        (void)stack_report("warning: %s is not sent, because it was missing at the first deploy, "
-                           "and so counts as data; to send it, add `paths: {\"%s\": settings}` to "
-                           "x-shoal; `data` instead of `settings` ends this warning",
-                           path, path);
+        (void)stack_report(
+            "warning: %s is not sent, because it was missing at the first deploy, and so counts as "
+            "application data; to send it, add `paths: {\"%s\": settings}` to x-shoal; to only "
+            "silence this warning, use `data` instead of `settings`",
+            path, path);
     return facts.kind == PATH_FILE;
 }
 
@@ -562,9 +566,11 @@ static bool is_folder_of_data(const struct planner *p, const char *source, const
     return facts.kind != PATH_FILE && strcmp(guess_use(bind, &facts), "data") == 0;
 }
 
-/* Returns whether the path gets its own volume. A path inside another volume normally belongs to
- * that volume. The exceptions are a path named in x-shoal, and a data folder inside a folder that
- * may hold settings (./data with `.:/app`). Data that is already in a volume always stays there. */
+/* Returns whether the path gets its own volume. A path inside a folder that has a volume is
+ * normally stored in that folder's volume. There are two exceptions:
+ *   - a path that is listed under `paths` in x-shoal;
+ *   - a data folder inside a folder that may hold settings, such as ./data when "." is mounted too.
+ * Neither exception moves data out of a volume that an earlier deploy created. */
 static bool begins_volume(const struct planner *p, const char *source, const json_t *bind)
 {
     const char *outer = paths_root_of(p->roots, source);
@@ -584,8 +590,9 @@ static bool begins_volume(const struct planner *p, const char *source, const jso
     return true;
 }
 
-/* Warns that a deploy does not update a text file inside a folder of data. The file stays a part
- * of the data, because another service may write to it. */
+/* Warns if `source` is a text file that is mounted read-only from inside a data folder. Such a file
+ * looks like configuration, but deploys do not update it. It is treated as data, because a service
+ * that mounts the whole folder may write to it. */
 static void warn_of_settings_in_data(const struct planner *p, const char *source,
                                      const json_t *bind)
 {
@@ -598,9 +605,10 @@ static void warn_of_settings_in_data(const struct planner *p, const char *source
         return;
     facts = p->in->examine(source, NULL);
     if (facts.kind == PATH_FILE && !facts.has_binary)
-        (void)stack_report("warning: %s is a part of the data in %s, so a deploy does not send its "
-                           "changes; to send them, add `paths: {\"%s\": settings}` to x-shoal",
-                           path, text_at(root, "Path"), path);
+        (void)stack_report(
+            "warning: %s is inside the data folder %s, so a deploy does not send your changes to "
+            "this file; to send them, add `paths: {\"%s\": settings}` to x-shoal",
+            path, text_at(root, "Path"), path);
 }
 
 /* Adds the paths that got a volume in an earlier deploy to p->roots. Such a path keeps its volume
@@ -666,15 +674,16 @@ json_t *stack_paths_describe(const json_t *root)
                *at_task = text_at(root, "SeenAt");
 
     if (text_is(root, "Use", "read-only"))
-        return json_sprintf("%s is only read, and each deploy sends its changes", path);
+        return json_sprintf("%s is mounted read-only; each deploy sends your local changes", path);
     if (text_is(root, "Use", "settings"))
-        return json_sprintf("%s has settings, in the volume %s: each deploy sends its changes, "
-                            "except to files that the "
-                            "application has changed; `shoal cp %s .` gets those",
+        return json_sprintf("%s is stored as settings in the volume %s: each deploy sends your "
+                            "local changes, but does not overwrite files that the application has "
+                            "changed; `shoal cp %s .` downloads those files",
                             path, volume, at_task);
-    return json_sprintf(
-        "%s has data, in the volume %s, which %s if it is new; `shoal cp` copies files to and from "
-        "%s",
-        path, volume, json_is_true(at(root, "Sends")) ? "is filled from here only" : "starts empty",
-        at_task);
+    return json_sprintf("%s is stored as data in the volume %s, which %s if the volume is new; "
+                        "`shoal cp` copies files to and from %s",
+                        path, volume,
+                        json_is_true(at(root, "Sends")) ? "is filled with your local files only"
+                                                        : "starts empty",
+                        at_task);
 }

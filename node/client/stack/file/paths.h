@@ -1,23 +1,31 @@
-/* node/client/stack/file/paths.h - Decides what becomes of each path that a Compose project binds into its
- * containers, and rewrites the stack's specs for it. It makes no request and touches no file.
+/* node/client/stack/file/paths.h - Decides how the cluster stores each path that a Compose project
+ * bind-mounts, and rewrites the stack's specs accordingly. It makes no request and touches no file.
  *
- * A root is a path of the project that is kept as one unit. Binds of paths below it share its files.
+ * A root is a file or folder of the project that is stored as one unit. A bind mount of a path
+ * inside a root uses that root's files. `roots` maps the absolute path of each root to an object
+ * with these members:
  *
- *     { ABSOLUTE PATH: { "Path": as the record and messages name it, such as "./data",
- *                        "Use": "read-only", "data" or "settings" (project_files.h),
- *                        "Volume": unless it is read-only, "Name": of a single file in that volume,
- *                        "Sends": true if the client's files must be packed into an image,
- *                        "Hollow": [ folders below it that are roots themselves, and are packed without contents ],
- *                        "Links": { a bind's path through a symbolic link: the path in this root that it means },
- *                        "Image": the one that the cluster has for it, if any, "Bytes", "HasFiles",
- *                        "IsNew": the cluster has no such root yet, "SeenAt": "SERVICE:TARGET" of one mount } } */
+ *   - "Path": the path as shown in labels and messages, such as "./data".
+ *   - "Use": "read-only"; "data", which is sent once and then belongs to the application; or
+ *     "settings", which are writable but updated by each deploy. See project_files.h.
+ *   - "Volume": the volume that stores the root; absent if the root is read-only.
+ *   - "Name": if the root is a single file, its name in that volume.
+ *   - "Sends": true if the client's files must be packed into an image and sent.
+ *   - "Hollow": the subfolders that are roots themselves, and so are packed without contents.
+ *   - "Links": maps each bind source that leads into this root through a symbolic link to its
+ *     resolved path.
+ *   - "Image": the image in which the cluster has the root's files, if any.
+ *   - "Bytes", "HasFiles": the root's approximate size, and whether it had files when last sent.
+ *   - "IsNew": true if the cluster does not have this root yet.
+ *   - "SeenAt": one place where the root is mounted, as "SERVICE:TARGET". */
 #ifndef NODE_CLIENT_STACK_FILE_PATHS_H
 #define NODE_CLIENT_STACK_FILE_PATHS_H
 
 #include "node/client/stack/file/stack.h"
 
 #define PATH_BYTES_MAX (16 * GIB) /* the size limit of one path sent by a deploy */
-/* A read-only path above this size is treated as data, if the caller can copy data itself. */
+/* `stack import` copies files into volumes directly. It gives a read-only path above this size a
+ * volume too, instead of packing the path into an image. */
 #define PATH_BYTES_TO_COPY GIB
 
 struct path_facts {
@@ -51,8 +59,8 @@ const char *paths_below(const char *path, const char *dir);
 /* Returns whether two paths are equal, or one is below the other. */
 bool paths_overlap(const char *a, const char *b);
 
-/* Returns the resolved path that `roots` records for the bind source, if it goes through a symbolic
- * link; otherwise `source`. The result is borrowed. */
+/* If the bind source `source` goes through a symbolic link that is recorded in `roots`, returns the
+ * resolved path. Otherwise returns `source`. The result is borrowed. */
 const char *paths_followed(const json_t *roots, const char *source);
 
 /* Decides how each bind-mounted path is stored, and returns the map of roots described above
@@ -64,9 +72,11 @@ json_t *stack_paths_decide(const struct path_planner *p);
  * container mounts, each with its current "Image", in a label of that container. */
 void stack_paths_apply(json_t *stack, const json_t *roots);
 
-/* Finds the deployed `services` that write to one of `roots` through a bind mount, and returns them
- * as an owned map by name. Call it before stack_paths_apply(). Prints an error and returns NULL if
- * a service's volume would be filled from a path other than the one it now binds. */
+/* Finds the deployed `services` that write to one of `roots` through a bind mount. Returns them as
+ * a map by name, which the caller owns. Call it before stack_paths_apply().
+ *
+ * Prints an error and returns NULL if a deployed service mounts a different host path than the
+ * Compose files now give, because its new volume would be filled with the wrong files. */
 json_t *stack_paths_find_writers(const json_t *stack, const json_t *services, const json_t *roots);
 
 /* Whether a deploy copies project files into `volume`. Call it after stack_paths_apply(). */

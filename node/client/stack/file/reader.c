@@ -234,7 +234,7 @@ static const char *reason_to_ignore(const char *key)
         { " platform ", "use a placement constraint on node.platform.arch" },
         { " ipv4_address ipv6_address link_local_ips mac_address ",
           "the cluster assigns the addresses of tasks" },
-        { " driver_opts ", "only networks and volumes have options" },
+        { " driver_opts ", "driver options apply only in the top-level `networks` and `volumes`" },
         { " restart ", "a service is not restarted with its dependencies" },
         { " volumes_from ", "it is supported only for a sidecar and its main service" },
         { " annotations blkio_config cgroup cgroup_parent cpu_count"

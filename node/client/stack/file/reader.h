@@ -81,9 +81,11 @@ bool stack_file_report_near_miss(struct stack_reader *r, struct compose_value *v
 void stack_file_settings(struct stack_reader *r, struct compose_value *service, unsigned places,
                          json_t *spec);
 
-/* In as_compose.c; only for projects read with Compose semantics. Call stack_file_imply_order() for
- * each service except sidecars before any service is read, stack_file_container_as_compose() for
- * each container, and stack_file_relate() after all services are read. */
+/* These functions of as_compose.c apply only to projects read with Compose semantics. Call them in
+ * this order:
+ *   - stack_file_imply_order() for each service except sidecars, before any service is read;
+ *   - stack_file_container_as_compose() for each container;
+ *   - stack_file_relate() after all services are read. */
 void stack_file_imply_order(struct stack_reader *r, struct compose_value *service);
 void stack_file_container_as_compose(struct stack_reader *r, const struct compose_value *service,
                                      json_t *container);

@@ -133,14 +133,16 @@ void stack_file_backups(struct stack_reader *r)
     read_map(&(struct settings){ r, LABEL_ON_SERVICE, spec }, v, LABEL_BACKUP_PREFIX);
     EACH_FIELD (label, at(spec, "Labels")) {
         if (label_is_backup_command(label.key))
-            READER_REFUSE(r, v, "%s runs in a container; move it to x-shoal of that service",
+            READER_REFUSE(r, v,
+                          "%s runs in a container, so it cannot be set for the whole stack; move "
+                          "it to the x-shoal of the service that should run it",
                           short_key(label.key));
     }
     if (!r->has_failed && (stack_label(spec, LABEL_BACKUP_REPOSITORY)[0] == '\0' ||
                            stack_label(spec, LABEL_BACKUP_PASSWORD_SECRET)[0] == '\0'))
-        READER_REFUSE(
-            r, v,
-            "needs `repository`, and `password-secret` with the key of a secret of this file");
+        READER_REFUSE(r, v,
+                      "needs `repository`, and `password-secret`, which must name an entry of this "
+                      "file's `secrets`");
     r->backup_labels = json_pack("{s:s, s:s}", LABEL_BACKUP_STACK, "true", LABEL_BACKUP_SCHEDULE,
                                  DEFAULT_SCHEDULE);
     (void)json_object_update(r->backup_labels, spec_at(spec, "Labels"));
@@ -200,7 +202,9 @@ void stack_file_own_settings(struct stack_reader *r)
         if (strcmp(v->key, "paths") == 0 && r->project->reading == COMPOSE_AS_COMPOSE)
             read_paths(r, reader_take(r, own, "paths", COMPOSE_MAP));
         else if (strcmp(v->key, "paths") == 0)
-            reader_ignore(r, v, "this stack is read as Swarm does, so each path stays a bind");
+            reader_ignore(r, v,
+                          "this stack follows Swarm's rules instead of Compose's, so each path "
+                          "stays a bind mount");
         else if (strcmp(v->key, "backup") == 0 && v->kind == COMPOSE_MAP)
             r->backup_key = reader_take(r, own, "backup", COMPOSE_MAP);
         else if (strcmp(v->key, "backup") == 0)

@@ -1,5 +1,6 @@
-/* A container's settings come from its image, overridden by the Compose files. A setting that comes
- * from neither would be lost in the import. Messages omit values, which may be passwords. */
+/* Compares a Docker container with its Compose files. Each setting of the container should come
+ * from its image or from those files; any other setting would be lost in the import. Messages omit
+ * values, which may be passwords. */
 #include "node/client/stack/import/compare.h"
 
 #include <stdio.h>
@@ -29,8 +30,8 @@ static bool is_set(const json_t *v)
 
 /* --- What must be equal */
 
-/* Compares a container's variable (`has`) with the spec's (`wanted`). The spec's is a template, in
- * which literal braces have been escaped. */
+/* Compares an environment variable of the container (`has`) with one of the spec (`wanted`).
+ * `wanted` is a template, in which literal braces have been escaped. */
 static bool is_same_variable(const char *has, const char *wanted)
 {
     static const char quoted[] = "{{\"{{\"}}";
@@ -98,8 +99,8 @@ static int check_variables(const struct import_pair *p, struct errmsg *why)
 static int refuse(const struct import_pair *p, const char *key, struct errmsg *why)
 {
     return errmsg_set(why, ERR_CONFLICT,
-                      "the container of service %s has another value of `%s` than the Compose "
-                      "files give it; " IMPORT_UP_TO_DATE,
+                      "the container of service %s has a value of `%s` that differs from the "
+                      "Compose files; " IMPORT_UP_TO_DATE,
                       text_at(p->container, "Service"), key);
 }
 
@@ -184,7 +185,7 @@ static void list_labels(const struct import_pair *p, json_t *out)
         if (strncmp(label.key, "com.docker.", strlen("com.docker.")) != 0 &&
             !json_equal(label.value, stack_get(p->spec, "Labels", label.key)) &&
             !json_equal(label.value, stack_get(image, "Labels", label.key)))
-            (void)json_array_append_new(out, json_sprintf("its value of the label %s", label.key));
+            (void)json_array_append_new(out, json_sprintf("a value for the label %s", label.key));
     }
 }
 

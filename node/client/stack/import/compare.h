@@ -1,8 +1,9 @@
-/* node/client/stack/import/compare.h - Compares a container of a Compose project with the service that its files
- * describe. It makes no request and touches no file.
+/* node/client/stack/import/compare.h - Compares a container of a Compose project with the service
+ * that the Compose files describe. It makes no request and touches no file.
  *
- * They differ after an edit without `docker compose up -d`, after `docker update`, and when the files take variables
- * from a shell that the import does not have. Mounts are left to plan.h. */
+ * The container and the service differ if the files were edited without `docker compose up -d`,
+ * after `docker update`, or if the files use shell variables that are not set during the import.
+ * Mounts are compared in plan.c. */
 #ifndef NODE_CLIENT_STACK_IMPORT_COMPARE_H
 #define NODE_CLIENT_STACK_IMPORT_COMPARE_H
 
@@ -21,7 +22,8 @@ struct import_pair {
  * command, user, working directory, host name and ports. Returns ERR_CONFLICT if they differ. */
 NODISCARD int import_compare_essentials(const struct import_pair *pair, struct errmsg *why);
 
-/* Names the other settings that the container has and the service lacks. Returns an owned array of texts. */
+/* Lists the container's non-essential settings that the service would not have. Returns an array of
+ * descriptions, which the caller owns. */
 json_t *import_compare_others(const struct import_pair *pair);
 
 #endif /* NODE_CLIENT_STACK_IMPORT_COMPARE_H */

@@ -70,9 +70,10 @@ static const char *choose_project(const json_t *all, const char *name)
     return NULL;
 }
 
-/* Makes the path `typed` absolute, and returns it owned. Compose 1 records paths as they were
- * typed, without the shell's working directory. That is inferred from `dir`, which is usually the
- * directory of the first Compose file, `first`. */
+/* Makes the path `typed` absolute; the caller owns the result. Compose v1 records paths as the user
+ * typed them, but not the directory in which they were typed. That directory is inferred from
+ * `first`, the first Compose file as typed, and `dir`, the project directory, which usually
+ * contains that file. */
 static json_t *find_typed_path(const char *typed, const char *first, const char *dir)
 {
     const char *slash = strrchr(first, '/');
@@ -205,8 +206,8 @@ static json_t *read_id_map(const json_t *container, const char *file)
     return map;
 }
 
-/* Adds the UID and GID maps. Docker's API only says whether IDs are remapped, so the maps are read
- * from the kernel. */
+/* Adds to `project` the UID and GID maps of its containers' user namespace. Docker's API only says
+ * whether IDs are remapped, so the maps are read from /proc. */
 static bool add_owners(const json_t *engine, json_t *project)
 {
     EACH_ITEM (c, at(project, "Containers")) {
@@ -224,9 +225,9 @@ static bool add_owners(const json_t *engine, json_t *project)
             if (text_is(option.value, "", "name=rootless") ||
                 (text_is(option.value, "", "name=userns") &&
                  !text_is(c.value, "HostConfig.UsernsMode", "host")))
-                return stack_report("Docker maps the owners of files, but /proc shows no container "
-                                    "of %s with that map; run this command as root, outside of any "
-                                    "container",
+                return stack_report("Docker remaps user IDs (rootless or userns-remap), but the "
+                                    "mapping for the containers of %s cannot be read from /proc; "
+                                    "run this command as root, outside of any container",
                                     text_at(project, "Name"));
         }
     }

@@ -148,9 +148,10 @@ bool import_files_measure(json_t *copies, const char *dir)
 
 /* --- Owners */
 
-/* Builds an rsync ID map in `out`: a NUL-terminated, comma-separated list of "OUTSIDE:INSIDE". It
- * covers the owners of files in `path` whose IDs `map` changes. `format` is the `find -printf`
- * format for the UID or GID, and `condition` selects the files. */
+/* Builds the value of rsync's --usermap or --groupmap in `out`: a NUL-terminated, comma-separated
+ * list of "HOST_ID:CONTAINER_ID". It has an entry for each ID that owns a file in `path` and is
+ * remapped by `map`, the user namespace's ID map. `format` is the `find -printf` format for the UID
+ * or GID, and `condition` selects the files. */
 static bool list_mapped_ids(const char *path, const char *format, const char *condition,
                             const char *map, struct buf *out)
 {
@@ -176,7 +177,9 @@ static bool list_mapped_ids(const char *path, const char *format, const char *co
     buf_put_byte(out, '\0');
     buf_deinit(&ids);
     return (is_good && buf_error(out) == 0) ||
-           stack_report("cannot list the owners of the files in %s, or they are too many", path);
+           stack_report(
+               "cannot list the owners of the files in %s, or there are too many different owners",
+               path);
 }
 
 /* Checks that files which the import does not copy stay accessible without Docker's ID mapping.
@@ -195,11 +198,11 @@ static bool check_owners(const json_t *uncopied, const json_t *owners, const cha
                               text_at(owners, member), &ids);
     for (const char *c = (const char *)ids.ptr; is_good && (c = strchr(c, ':')) != NULL;) {
         if (leading_uint(++c) != 0)
-            is_good = stack_report("Docker maps the owners of the files in %s, and Shoal does not; "
-                                   "to give the stack a "
-                                   "copy with the owners that its programs see, add `paths: "
-                                   "{\"%s\": data}` to x-shoal",
-                                   path, path);
+            is_good = stack_report(
+                "Docker remaps the user IDs of the files in %s (rootless or userns-remap), and "
+                "Shoal does not; to copy the files into a volume with the owners that the "
+                "containers expect, add `paths: {\"%s\": data}` to x-shoal",
+                path, path);
     }
     buf_deinit(&ids);
     return is_good;
@@ -247,10 +250,13 @@ static bool patch(const char *from, const char *to)
     return is_equal && run((const char *const[]){ "touch", "-r", from, to, NULL }, &output);
 }
 
-/* Updates the copy of the file `below` in place, or else removes it so that rsync copies it in
- * full. A path through a symbolic link is skipped: it could lead out of the volume, and rsync
- * replaces the link anyway. A file with several hard links is removed, because they may be separate
- * files in the source by now. */
+/* Brings the copy of one file up to date by patching it in place. `below` is the file's path under
+ * both `source` and `real_copy`. If patching fails, the copy is removed, so that rsync copies the
+ * whole file.
+ *
+ * A path through a symbolic link is skipped: it could lead out of the volume, and rsync replaces
+ * the link anyway. A copy with several hard links is removed instead of patched, because those
+ * links may have become separate files in the source. */
 static bool patch_or_remove(const char *source, const char *real_copy, const char *below)
 {
     const struct path from = path_of("%s%s", source, below), to = path_of("%s%s", real_copy, below);
@@ -309,10 +315,11 @@ static bool run_round(const json_t *copy, const char *users, const char *groups,
                                     since, is_patched ? "! -size " LARGE : "", NULL },
              &output))
         return stack_report("cannot copy %s: %s", text_at(copy, "What"), output.text);
-    /* Check the source's identity last, to also detect an unmount during the copy. */
+    /* Check that the source is still the same directory. Doing so after the copy also detects an
+     * unmount during the copy. */
     return text_is(copy, "Identity", identity_of(copy).text) ||
-           stack_report("cannot copy %s: %s was unmounted or replaced during the import; "
-                        "mount it independently of the project's containers",
+           stack_report("cannot copy %s: %s was unmounted or replaced during the import; make sure "
+                        "that it stays mounted when the project's containers stop",
                         text_at(copy, "What"), directory_of(copy).text);
 }
 

@@ -18,8 +18,9 @@ bool import_files_seem_written(const char *path, const char *since, const char *
  * that rsync is installed and that all copies fit on the disk of `dir`. */
 bool import_files_measure(json_t *copies, const char *dir);
 
-/* Checks that the stack can still access the plan's "Uncopied" files without `owners`, the UID and
- * GID mapping that Docker applied. */
+/* Checks that the stack will be able to access the files that the import does not copy (the plan's
+ * "Uncopied"). Docker ran the containers with the UID and GID mapping `owners`, which Shoal does
+ * not apply. */
 bool import_files_check_owners(const json_t *uncopied, const json_t *owners);
 
 /* Makes each volume equal to its source, apart from what changes meanwhile. *began is the time at which the

@@ -1,9 +1,10 @@
-/* Fills the volumes of a stack that is being restored, before any of its services exists.
+/* Fetches the volumes of a stack from a backup, before the restore creates any service.
  *
  * Invariants:
- *   - A restore replaces only what a failed restore or clone of the same stack has left.
- *   - A volume that has the wanted backup is not fetched again, unless its holder is lost.
- *   - The volumes of one group get one node. */
+ *   - A restore overwrites only volumes left by a failed restore or clone of the same stack.
+ *   - A volume that already contains the requested backup is not fetched again, unless the node
+ *     that has its data is lost.
+ *   - Volumes that tasks mount together form a group, and are restored to the same node. */
 #include <errno.h>
 #include <string.h>
 
@@ -161,6 +162,7 @@ int part_await_fetch(struct plan *p, struct stack *st, const struct stack_conten
         return ERR_UNAVAILABLE;
     if ((n = choose_node(p, st, wanted, part->group)) == NULL)
         return errmsg_set(why, ERR_UNAVAILABLE,
-                          "no node can run all services that mount it; see `shoal node ls`");
+                          "no node can run all services that mount the volume; see `shoal node "
+                          "ls`");
     return begin(p, st, n, part, why);
 }

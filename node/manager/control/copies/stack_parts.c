@@ -1,5 +1,6 @@
-/* Saves the volumes of a stack. The backup jobs on one node are joined into one set, because a
- * node can freeze tasks for only one set at a time. */
+/* Backs up the volumes of a stack, with one job for each volume. A job briefly freezes the tasks
+ * that use its volume. A node can do that for only one set of jobs at a time, so all of the stack's
+ * jobs on one node are joined into one set. */
 #include "node/manager/control/copies/stack_parts.h"
 
 #include <errno.h>
@@ -20,8 +21,8 @@ static int check_version(const struct node *n, struct errmsg *why)
                             "node %s is too old for backups of stacks; upgrade it", node_name(n));
 }
 
-/* Whether the stack's backup includes the volume. It omits a volume that is unbound, that no task
- * has used yet, or that `volume backup --off` has excluded. */
+/* Whether the stack's backup includes the volume. A volume is omitted if `volume unbind` has given
+ * up its data, if no task has used it yet, or if `volume backup --off` has excluded it. */
 static bool is_worth_saving(const struct volume *v)
 {
     return v->state != VOLUME_UNBOUND && (v->state != VOLUME_NEW || v->epoch > 1) &&
@@ -52,19 +53,21 @@ static int check_volume(const struct plan *p, const struct stack *st, const stru
     const struct backup_settings *own = v->backup.settings;
 
     if (v->protection.backups == ORIGIN_COMMAND)
-        return errmsg_set(
-            why, ERR_CONFLICT,
-            "a command has given it backups of its own; `shoal volume protect %s` ends that",
-            v->name);
+        return errmsg_set(why, ERR_CONFLICT,
+                          "the volume has its own backup settings, from `shoal volume backup`; "
+                          "run `shoal volume protect %s` to use the stack's settings",
+                          v->name);
     if (own == NULL || strcmp(own->repository, st->backups.settings->repository) != 0 ||
         !str_is_empty(v->protection.look_error))
         return errmsg_set(
             why, ERR_UNAVAILABLE, "%s",
-            str_or(v->protection.problem, "it does not have the stack's settings yet"));
+            str_or(v->protection.problem,
+                   "the stack's backup settings have not been applied to the volume yet"));
     if (backup_has_other_data(v) && !st->backups.saving.is_asked)
         return errmsg_set(why, ERR_CONFLICT,
-                          "its backups have other data than it has now; restore that data, or "
-                          "accept the present data with `shoal stack backup %s`",
+                          "the volume's backups were made from other data than it has now; "
+                          "restore a backup, or accept the present data with `shoal stack backup "
+                          "%s`",
                           st->name);
     if (volume_is_doing(v, ACTIVITY_MIRRORING))
         return errmsg_set(why, ERR_UNAVAILABLE, "it is being converted to a mirrored volume");
@@ -242,5 +245,6 @@ int part_check(const struct plan *p, const struct backup_job *job, const struct 
         if (id_equal(&st->backups.saving.id, whole) ||
             (st->deploy.data.phase == DATA_FETCHING && id_equal(&st->deploy.data.id, whole)))
             return check_version(n, why);
-    return errmsg_set(why, ERR_CONFLICT, "the backup or restore of its stack has ended early");
+    return errmsg_set(why, ERR_CONFLICT,
+                      "the backup or restore of the volume's stack has ended early");
 }

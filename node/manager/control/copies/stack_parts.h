@@ -1,7 +1,11 @@
-/* node/manager/control/copies/stack_parts.h - Runs the jobs that save or fetch the volumes of a whole stack. Pure.
+/* node/manager/control/copies/stack_parts.h - Runs the jobs that back up or restore the volumes of
+ * a whole stack. Pure.
  *
- * Each job is a part of the stack's backup or restore, and ends when that does. The functions that wait return as those of
- * pins.h: 1 when the work is done, 0 while it is under way, ERR_UNAVAILABLE for an obstacle that may pass. */
+ * A "part" is the job for one volume. It cannot outlast the stack's backup or restore.
+ *
+ * The functions with "await" in their names do not block. They return 1 when the work is done, 0
+ * while it is in progress, and ERR_UNAVAILABLE if it is held up by a problem that may be
+ * temporary. */
 #ifndef NODE_MANAGER_CONTROL_COPIES_STACK_PARTS_H
 #define NODE_MANAGER_CONTROL_COPIES_STACK_PARTS_H
 
@@ -19,7 +23,8 @@ void parts_pass_barrier(struct plan *p, const struct stack_saving *saving, enum 
 NODISCARD int parts_await_end(const struct plan *p, const struct stack_saving *saving,
                               struct errmsg *why);
 
-/* Fails if the backup or restore of the job's stack is over, or if its node `n` was downgraded. */
+/* Checks that a volume's job may continue. Fails if the stack backup or restore that started the
+ * job has ended, or if the job's node `n` was downgraded to a version without stack backups. */
 NODISCARD int part_check(const struct plan *p, const struct backup_job *job, const struct node *n,
                          struct errmsg *why);
 
@@ -29,8 +34,9 @@ NODISCARD int part_check(const struct plan *p, const struct backup_job *job, con
  * free, or left over from a restore or clone into the same stack. */
 NODISCARD int part_check_target(struct plan *p, const char *volume, const char *stack,
                                 struct errmsg *why);
-/* Waits for one volume of st->deploy.data.fetch to be fetched. `wanted` has the deploy's
- * services. */
+/* Starts to fetch the volume `part` from the backup, or checks the progress of that fetch. `part`
+ * is an entry of st->deploy.data.fetch. `wanted` holds the services that the restore will
+ * create. */
 NODISCARD int part_await_fetch(struct plan *p, struct stack *st, const struct stack_content *wanted,
                                struct saved_volume *part, struct errmsg *why);
 

@@ -155,10 +155,10 @@ static bool is_starting(const struct derivation *d, const struct task *t)
     return t->desired_state >= TASK_RUNNING && !is_ready(d, t) && is_reachable(d, t);
 }
 
-/* Whether a task that is not healthy yet may be reached on the network as a fallback. Compose makes
- * containers reachable whatever their health, and the health checks of two services may depend on
- * each other. This does not apply to published ports, or to a task with one of Shoal's readiness or
- * primary checks. */
+/* Whether a task that is not healthy yet may get traffic on `network` while its service has no
+ * ready task. This imitates Compose, where containers are reachable whatever their health, so that
+ * the health checks of two services may depend on each other. The fallback does not apply to
+ * published ports, or to a task with one of Shoal's readiness or primary checks. */
 static bool is_fallback(const struct derivation *d, const struct task *t, const struct id *network)
 {
     const struct network *n;

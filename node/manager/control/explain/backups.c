@@ -1,5 +1,5 @@
 /* Reports, for each volume or stack with backups, the age of its last good backup, whether later
- * backups fail, and the result of its last trial. */
+ * backups have failed, and the result of its last trial restore (a test of the backup). */
 #include <stdio.h>
 #include <string.h>
 
@@ -70,10 +70,10 @@ static void check_stack(const struct stack *st, wall_ns now, struct cluster_heal
     if (keys.text[0] != '\0')
         finding_add(out, FINDING_STACK_KEYS, &st->id, "%.700s", keys.text);
     if (!str_is_empty(b->error) || is_late)
-        finding_add_with(
-            out, FINDING_STACK_BACKUP_FAILS, &st->id, PARTICULARS(st->name),
-            "the backups of stack %s fail: %.640s", st->name,
-            str_or(backup_error_outline(b->error, outline), "the next one is a day overdue"));
+        finding_add_with(out, FINDING_STACK_BACKUP_FAILS, &st->id, PARTICULARS(st->name),
+                         "the backups of stack %s fail: %.640s", st->name,
+                         str_or(backup_error_outline(b->error, outline),
+                                "the scheduled backup is a day overdue"));
     if (!str_is_empty(b->trial.error))
         finding_add_with(out, FINDING_STACK_TRIAL_FAILED, &st->id, PARTICULARS(st->name),
                          "the trial restore of stack %s failed: %.640s", st->name,

@@ -174,9 +174,9 @@ static void add_node_errors(struct explainer *e, struct why_reason *r, const str
     }
 }
 
-/* Adds to `r` the nodes' errors about the task's volumes, and where data of those volumes is kept.
- * The task's status lacks these details, because it is not rewritten when a node reports an error
- * or lists a volume. */
+/* Adds details about the task's volumes to `r`: the errors that nodes report for them, and which
+ * nodes still keep copies of their data. The task's status lacks these details, because it is not
+ * updated when a node reports an error or a volume. */
 static void add_kept_volumes(struct explainer *e, struct why_reason *r, const struct task *t)
 {
     struct wanted_volumes all = volumes_of_task(&e->p, t);
@@ -270,8 +270,8 @@ static void explain_allocation(struct explainer *e, struct why_reason *r, const 
                  EXPLAIN_ERR(t->status.err));
 }
 
-/* Explains why task `t` has no node yet. Slots that wait for the same reason share one check of the
- * nodes. */
+/* Explains why task `t` has no node yet. If several replicas wait for the same reason, the nodes
+ * are checked only once for all of them. */
 static void explain_pending(struct explainer *e, struct why_reason *r, const struct task *t)
 {
     struct why_reason *like = NULL;

@@ -148,7 +148,8 @@ static bool describe_declared_volume(const struct service *s, const struct task 
     else
         return false;
     errmsg_set(remedy, 0,
-               "mount a named volume at that very path, or a tmpfs if its data may be lost");
+               "mount a named volume at exactly that path, or a tmpfs if its data may "
+               "be lost");
     return true;
 }
 
@@ -305,8 +306,9 @@ static void warn_of_one_directory(struct plan *p, const struct service *s,
                 : "Each replica keeps using its present directory until you merge the directories");
 }
 
-/* Warns if changing the spec from `now` to `next` lowers a volume's protection. `was` is the
- * volume's mount in `now`, and `w` its mount in `next`. */
+/* Warns if changing the spec from `now` to `next` removes a volume's mirror, or lets the volume
+ * keep fewer points (past states). `was` is the volume's mount in `now`, and `w` its mount in
+ * `next`. */
 static void warn_of_lowering(struct plan *p, const struct service_spec *now,
                              const struct service_spec *next, const struct wanted_volume *was,
                              const struct wanted_volume *w, struct str_list *out)
@@ -320,8 +322,8 @@ static void warn_of_lowering(struct plan *p, const struct service_spec *now,
     if (!volume_is_mirrored(v) || v->mirror->points.keep == 0 || v->mirror->points.oldest == 0) {
         if (ends_mirror)
             warn(p, out,
-                 "volume %s loses its mirror, unless another service asks for it, and its tasks "
-                 "restart",
+                 "volume %s loses its mirror and its tasks restart, unless another "
+                 "service still asks for the mirror",
                  w->name);
         return;
     }
@@ -331,13 +333,13 @@ static void warn_of_lowering(struct plan *p, const struct service_spec *now,
         return;
     duration_format(v->mirror->points.keep, keep);
     warn(p, out,
-         "volume %s %s, unless another service asks for them. The points are set aside for %s, "
-         "while the disk has room, and "
-         "return with the former setting; `shoal volume points --free %s` deletes them now%s",
+         "volume %s %s, unless another service asks for them. The points are set "
+         "aside for %s, while the disk has room, and come back if you restore "
+         "the former setting; `shoal volume points --free %s` deletes them now%s",
          w->name, ends_mirror ? "loses its mirror and its points" : "loses points", keep, w->name,
-         ends_mirror
-             ? ". The mirror stays for that time too, and the tasks restart when it is removed"
-             : "");
+         ends_mirror ? ". The mirror stays for that time too, and the tasks restart when the "
+                       "mirror is removed"
+                     : "");
 }
 
 static void warn_of_lowerings(struct plan *p, const struct service *s, struct str_list *out)

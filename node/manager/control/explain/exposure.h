@@ -22,20 +22,20 @@ bool exposure_is_public(const struct service_spec *spec);
  * or "dns". Returns NULL if the label is unset or "none". */
 const char *exposure_own_way_in(const struct store *s);
 
-#define TO_DECLARE_WAY_IN                                                                      \
-    "if you have a balancer, a tunnel or DNS of your own for that, say so with `shoal update " \
-    "--way-in`"
+#define TO_DECLARE_WAY_IN                                                                 \
+    "if your own load balancer, tunnel or DNS redirects clients, declare it with `shoal " \
+    "update --way-in`"
 #define EXPOSURE_NO_ADDRESS                                                                   \
-    "the cluster has no floating address, so nothing leads the clients of a lost machine to " \
-    "another; run "                                                                           \
-    "`shoal address create`, or " TO_DECLARE_WAY_IN
+    "the cluster has no floating address, so clients of a failed machine are not redirected " \
+    "to another; run `shoal address create`, or " TO_DECLARE_WAY_IN
 
 /* Appends warnings about a spec that is about to be stored: that its replicas get a directory on each node, and,
  * if the service is to survive, each thing of its own that would not.  -ENOMEM */
 NODISCARD int exposure_warn(const struct store *s, const struct service_spec *spec,
                             struct str_list *out);
-/* Appends the warnings for a rollback to the spec `previous`. There are only two kinds: it removes
- * a mirror, or it lowers a limit so that existing points are set aside. -ENOMEM */
+/* Appends the warnings for a rollback to the spec `previous`. Warns only if the rollback removes a
+ * volume's mirror, or lowers a limit on the volume's points (past states) so that existing points
+ * are set aside. -ENOMEM */
 NODISCARD int exposure_warn_of_rollback(const struct store *s, const struct service_spec *previous,
                                         struct str_list *out);
 /* Appends the warnings that are the same for all services of a stack, if this service is to survive.  -ENOMEM */

@@ -49,8 +49,8 @@
     F(FINDING_NOT_ACTIVE, "not_active", SEVERITY_ERROR, \
       "This node cannot take part in its cluster.", "correct that, and restart the daemon") \
     F(FINDING_NO_LEADER, "no_leader", SEVERITY_ERROR, "This manager has no leader.", \
-      "bring more than half of the managers back; if they are lost for good, run `shoal recover`, or " \
-      "`shoal recover --take-over` if this is the last of two machines") \
+      "bring more than half of the managers back; if they are lost for good, run `shoal " \
+      "recover`, or `shoal recover --take-over` on the survivor of a two-machine cluster") \
     F(FINDING_EXCLUDED, "no_leader", SEVERITY_ERROR, "The other managers refuse this one.", \
       "if `shoal node ls` on another manager does not list this node, it was removed: run " \
       "`shoal leave --force` here, and join again") \
@@ -88,8 +88,9 @@
       "it must reach the leader's advertised address (default port 2377/tcp); `shoal node " \
       "inspect` shows that address") \
     F(FINDING_NO_MANAGER, "no_manager", SEVERITY_ERROR, "A node has no connection to a leader.", \
-      "run `shoal doctor` on a manager, and allow TCP to the managers' port (default 2377); if the " \
-      "manager of two machines is lost for good, run `shoal recover --take-over` on the other") \
+      "run `shoal doctor` on a manager, and allow TCP to the managers' port (default 2377); " \
+      "if a two-machine cluster's manager is lost for good, run `shoal recover --take-over` " \
+      "on the worker") \
     F(FINDING_NODE_UNFIT, "node_condition", SEVERITY_ERROR, \
       "A node is up, but its link, disk or runtime fails. It gets no new tasks.", \
       "{the way out for that condition}") \
@@ -162,8 +163,9 @@
     F(FINDING_SUBNET_OVERLAP, "subnet_overlap", SEVERITY_WARNING, \
       "Another network overlaps a host's network.", TO_LEAVE_SUBNET) \
     F(FINDING_NAME_HIDDEN, "subnet_overlap", SEVERITY_WARNING, \
-      "The address of an outside name lies in a network of the container that has looked it up.", \
-      "move its services to a new network, with a `--subnet` that nothing outside uses") \
+      "A container has resolved an external host name to an address within its own network's " \
+      "subnet.", \
+      "move that network's services to a new network, with a `--subnet` not used elsewhere") \
     F(FINDING_SUBNET_IN_ROUTE, "subnet_overlap", SEVERITY_NOTE, \
       "Another network lies within a wider route of a host.", TO_LEAVE_SUBNET) \
     F(FINDING_NAME_COLLISION, "name_collision", SEVERITY_NOTE, \
@@ -279,7 +281,7 @@
       "fix the cause; `shoal operation wait {ID}` has the details") \
     F(FINDING_OPERATION_STUCK, "operation_stuck", SEVERITY_WARNING, \
       "A node keeps failing at an operation on a volume, or the operation makes no progress.", \
-      "{}`shoal operation wait {ID}` follows it") \
+      "{}`shoal operation wait {ID}` shows its progress") \
     /* Volumes */ \
     F(FINDING_VOLUME_DOWN, "volume_lost", SEVERITY_WARNING, \
       "A volume's node is down, and a copy or backup exists.", "{}bring the node back" TO_UNBIND) \
@@ -300,10 +302,10 @@
       "A stack is set to survive the loss of any machine, but would not survive it.", \
       "{REMEDY}; `shoal survival` shows the cost for each machine") \
     F(FINDING_NO_WAY_IN, "survival", SEVERITY_NOTE, \
-      "A stack is set to survive, but nothing is known to lead its clients past a lost machine.", \
-      "`shoal survival` shows the way to each port and host name") \
+      "A stack is set to survive, but its clients may not be redirected when a machine fails.", \
+      "`shoal survival` shows how clients reach each port and host name") \
     F(FINDING_PENDING_COPY, "volume_copy", SEVERITY_WARNING, \
-      "A node has a copy from a former cluster, which is not a volume yet.", \
+      "A node has data from a former cluster that has yet to become a volume.", \
       "wait until `shoal volume ls` on that node lists it, then use its data with `shoal volume adopt {VOLUME}`") \
     F(FINDING_KEPT_COPY, "volume_copy", SEVERITY_NOTE, \
       "A node keeps a copy that may be the last of a volume's data.", \
@@ -353,12 +355,13 @@
       "A mirrored volume cannot grow, because the disk of one of its nodes is too small.", \
       "free some space on {NODE}, or add a node with a larger disk") \
     F(FINDING_MIRROR_UNBALANCED, "volume_balance", SEVERITY_NOTE, \
-      "A node holds volumes that would be better held by the nodes of their mirrors, as after a failover.", \
+      "Some volumes would be better placed if holder and mirror swapped roles, as after a " \
+      "failover.", \
       "run `shoal volume rebalance`, which restarts their tasks once, or set a time for that with `shoal update --rebalance-window`") \
     F(FINDING_MAYBE_TAKEN_OVER, "volume_mirror", SEVERITY_ERROR, \
-      "A volume waits for the other of two machines, which may have newer data.", \
-      "start that machine; if it has taken over, run `shoal leave --force` here and join it; if it is lost " \
-      "for good, run `shoal recover --take-over` here") \
+      "A volume waits for a two-machine cluster's other node, which may have newer data.", \
+      "start that machine; if it has taken over, run `shoal leave --force` here and join its " \
+      "cluster; if it is lost for good, run `shoal recover --take-over` here") \
     F(FINDING_MIRROR_ON_QUORUM, "volume_mirror", SEVERITY_WARNING, \
       "A volume takes no writes while the node of its mirror is down, because the quorum needs that node.", \
       "use three managers, or put the mirror on a worker with `shoal volume mirror {VOLUME} NODE`") \
@@ -375,7 +378,7 @@
       "At its present rate of writes, a volume will not go back as far as its labels ask, because its share of the free disk is too small.", \
       "set the label " LABEL_VOLUME_REWIND_SPACE " to {SIZE}, and make sure that {NODE} has that much space; or lower " LABEL_VOLUME_REWIND) \
     F(FINDING_POINTS_NEED_UPGRADE, "volume_points", SEVERITY_WARNING, \
-      "A volume has no points, because the version of its holder has none.", \
+      "A volume has no points, because its holder's Shoal is too old.", \
       "upgrade {NODE}") \
     F(FINDING_POINTS_NEED_MOUNT, "volume_points", SEVERITY_WARNING, \
       "A volume has no points, because it has been mounted since before the upgrade from 0.13.1.", \
@@ -417,17 +420,18 @@
     F(FINDING_TWO_WRITERS, "volume_writers", SEVERITY_WARNING, \
       "An update would run two tasks on one volume.", TO_STOP_FIRST) \
     F(FINDING_STACK_NO_BACKUP, "stack_backup", SEVERITY_NOTE, \
-      "A stack that is to survive has no backup of its own.", \
+      "A stack with `survive: true` has no stack backup.", \
       "add `backup` to `x-shoal` at the top of its file") \
     F(FINDING_STACK_BACKUP_FAILS, "stack_backup", SEVERITY_WARNING, \
       "The backups of a stack fail or are overdue.", \
       "`shoal stack backup {STACK}` tries again, and shows the whole error") \
     F(FINDING_STACK_KEYS, "stack_backup_keys", SEVERITY_WARNING, \
-      "A stack's new repository or keys do not work.", \
+      "A stack's new backup repository or keys do not work.", \
       "correct them, and deploy the stack again, which shows the whole error") \
     F(FINDING_STACK_TRIAL_FAILED, "stack_trial", SEVERITY_WARNING, \
       "The backup of a stack has failed its trial restore.", \
-      "`shoal stack restore --as NAME {STACK}` makes a copy that stays, so that you can read its logs") \
+      "`shoal stack restore --as NAME {STACK}` restores a permanent copy, whose logs you can " \
+      "read") \
     F(FINDING_BACKUP_AGE, "volume_backup", SEVERITY_NOTE, "Gives the age of a backup.", \
       TO_BACK_UP) \
     F(FINDING_BACKUP_FAILS, "volume_backup", SEVERITY_WARNING, "Backups fail or are overdue.", \

@@ -154,7 +154,7 @@ static void check_kernel(struct checkup *c, const struct node *n)
 {
     const struct node_problems *problems = &n->description.problems;
 
-    if (n->spec.availability == AVAILABILITY_DRAIN) /* a drained node gets no task or copy */
+    if (n->spec.availability == AVAILABILITY_DRAIN) /* it gets no tasks or volumes */
         return;
     for (size_t i = 0; i < problems->missing_modules.count; i++) {
         const char *name = problems->missing_modules.items[i];

@@ -1,4 +1,5 @@
-/* Reports mirrored volumes that would not survive the loss of their holder, that take no writes, or whose load is uneven. */
+/* Reports mirrored volumes that would not survive the loss of their holder (the node that serves
+ * them), that cannot be written to, or that are spread unevenly over the nodes. */
 #include <string.h>
 
 #include <inttypes.h>
@@ -60,10 +61,10 @@ static void check_damage(const struct store *s, const struct volume *v, struct c
             "%.0f kB on its mirror",
             v->name, (double)m->repaired / 1e3, (double)m->mended / 1e3);
     else if (m->points.damaged > 0)
-        finding_add_with(
-            out, FINDING_MIRROR_MENDED, &v->id, PARTICULARS(v->name),
-            "points of volume %s were damaged, and were replaced by those that the other copy has",
-            v->name);
+        finding_add_with(out, FINDING_MIRROR_MENDED, &v->id, PARTICULARS(v->name),
+                         "points of volume %s were damaged, and were replaced with the points "
+                         "from the volume's other copy",
+                         v->name);
     /* While a holder that has gone back waits for a decision, its error says so. */
     if (!id_is_none(&m->went_back_on) && !m->of_holder.went_back)
         finding_add_with(out, FINDING_MIRROR_WENT_BACK, &v->id, PARTICULARS(v->name),
@@ -155,8 +156,8 @@ static void warn_of_reach(const struct volume *v, struct cluster_health *out)
     finding_add_with(out,
                      points->budget == 0 ? FINDING_POINTS_LACK_DISK : FINDING_POINTS_LACK_SPACE,
                      &v->id, PARTICULARS(size, v->node_name),
-                     "volume %s is set to keep points for %s, but at its present rate of writes "
-                     "their space lasts for about %s",
+                     "volume %s is set to keep points for %s, but at its present rate of "
+                     "writes the space for points lasts for about %s",
                      v->name, asked, reach);
 }
 
@@ -246,8 +247,8 @@ static void advise_swaps(struct plan *p, struct cluster_health *out)
             first++;
         if (first == i)
             finding_add(out, FINDING_MIRROR_UNBALANCED, &s->from->id,
-                        "node %s holds %zu of the mirrored volumes and %s holds %zu, although %s "
-                        "is the better place for volume %s",
+                        "node %s holds %zu of the mirrored volumes and %s holds %zu, although "
+                        "%s would be the better holder of volume %s",
                         node_name(s->from), pairs_held_by(all, s->from), node_name(s->to),
                         pairs_held_by(all, s->to), node_name(s->to),
                         plan_get_volume(p, &s->volumes.volumes[0])->name);

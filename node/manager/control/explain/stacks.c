@@ -15,18 +15,19 @@ static bool is_stuck(const struct store *s, const struct stack *st, wall_ns now)
     return now - st->updated_at > STUCK_NS + delay;
 }
 
-/* Reports a deploy whose work on volumes is stuck. The advice is to fix or cancel it, because
- * another deploy or a plain rollback would leave services on data that does not match them. */
+/* Reports a deploy that is stuck while it rewinds, clones or restores volumes. The advice is to fix
+ * the cause or cancel the deploy. Another deploy or a plain rollback is not advised, because it
+ * would leave the services running on data that does not match their version. */
 static void add_stuck_data(const struct stack *st, struct cluster_health *out)
 {
     const char *reason = stack_last(st)->reason;
     struct errmsg id, way_out;
 
     errmsg_set(&id, 0, "deploy:%s", st->name);
-    errmsg_set(
-        &way_out, 0,
-        "fix the cause, or return to the state before it with `shoal operation cancel deploy:%s`; ",
-        st->name);
+    errmsg_set(&way_out, 0,
+               "fix the cause, or return to the state before the deploy with `shoal "
+               "operation cancel deploy:%s`; ",
+               st->name);
     finding_add_with(out, FINDING_OPERATION_STUCK, &st->id, PARTICULARS(way_out.text, id.text),
                      "operation deploy:%s makes no progress%s%s", st->name,
                      str_is_empty(reason) ? "" : ": ", str_or_empty(reason));

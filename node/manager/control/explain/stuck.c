@@ -1,15 +1,18 @@
-/* Reports the activities of a volume that a node keeps failing at, or that make no progress.
+/* Reports operations on a volume, such as a move or a backup, that keep failing on a node or that
+ * make no progress.
  *
- * Each step, and each advance that a node reports, changes the volume's claim. So a claim that has not changed for
- * long shows that nothing advances. Nodes report nothing while they copy, so the limit grows with the size. */
+ * The managers' record of the volume (its claim) changes at each step of an operation, and whenever
+ * a node reports progress. An operation therefore counts as stuck if that record has not changed
+ * for a long time. Nodes report nothing while they copy data, so the time limit grows with the size
+ * of the volume. */
 #include "base/time/time_text.h"
 #include "node/manager/control/explain/volumes.h"
 #include "node/manager/control/volumes/obstacle.h"
 
 #define SECONDS(n) ((int64_t)(n) * (int64_t)NS_PER_S)
 
-/* How long the removal of old data may fail before it is reported. The former holder's tasks may
- * still use that data for a moment. */
+/* How long a node may fail to remove its outdated copy of a volume before that is reported. Brief
+ * failures are normal, because tasks on that node may still be using the copy. */
 #define REMOVAL_NS SECONDS(60)
 
 static int64_t silence_max(const struct volume *v)

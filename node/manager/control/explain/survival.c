@@ -29,7 +29,8 @@ FIELDS_DEFINE(total_loss, TOTAL_LOSS_FIELDS);
 FIELDS_DEFINE(stack_survival, STACK_SURVIVAL_FIELDS);
 FIELDS_DEFINE(survival, SURVIVAL_FIELDS);
 
-/* A task counts as steady after running this long. Even a task that keeps failing runs briefly. */
+/* A task must have run this long to count as working, because even a task in a crash loop runs
+ * briefly. */
 #define STEADY_AFTER (5 * (wall_ns)NS_PER_S)
 /* A volume counts as full from this usage. It is below 100 because the stored usage may lag by a
  * few percent. */
@@ -225,12 +226,13 @@ static bool is_idle(const struct plan *p, const struct service *s)
             newest = t;
     }
     if (newest != NULL && newest->status.state == TASK_COMPLETE && !exposure_is_public(&s->spec))
-        return false; /* it has done its work, and is not to be restarted */
+        return false; /* the service has finished its work, and needs no restart */
     return !(has_failed ? has_steady : has_ready);
 }
 
-/* Whether only tasks of an earlier spec run, as during an update or after one has paused. A replacement would get the
- * new spec, which may not work. */
+/* Whether all running tasks of the service have an outdated spec, for example during an update or
+ * after an update has paused. A task that replaces a lost one would get the new spec, which is not
+ * known to work. */
 static bool is_untried(const struct plan *p, const struct service *s)
 {
     bool has_outdated = false;
@@ -358,7 +360,8 @@ static void draw_verdict(struct plan *p, struct stack_survival *stack)
     stack->verdict = depends                    ? VERDICT_DEPENDS
                      : stack->unknown.count > 0 ? VERDICT_NOT_KNOWN
                                                 : VERDICT_SURVIVES;
-    /* A 0.14.0 client does not know VERDICT_NOT_KNOWN and shows only the caveat, so set one. */
+    /* A 0.14.0 client ignores VERDICT_NOT_KNOWN and shows only the `caveat` field, so put the first
+     * uncertainty there. */
     if (stack->verdict == VERDICT_NOT_KNOWN && str_is_empty(stack->caveat) &&
         str_set(&stack->caveat, stack->unknown.items[0]) < 0)
         p->err = -ENOMEM;

@@ -16,24 +16,24 @@
 FIELDS_ENUM(loss_cost, LOSS_COST_LIST);
 
 /* The worst that the loss of one node would do to one stack. */
-#define STACK_LOSS_FIELDS(X, S)                       \
-    X(S, 1, ID, ANY, node_id, "NodeID", ALWAYS)       \
-    X(S, 2, STR, ANY, node, "Node", ALWAYS)           \
-    X(S, 3, ENUM, loss_cost, cost, "Cost", ALWAYS)    \
-    X(S, 4, STR, ANY, reason, "Reason", ALWAYS)       \
-    /* how to avoid the outage or the loss of data */ \
-    X(S, 5, STR, ANY, remedy, "Remedy", OPTIONAL)     \
-    /* the loss may cost more than seconds */         \
+#define STACK_LOSS_FIELDS(X, S)                                         \
+    X(S, 1, ID, ANY, node_id, "NodeID", ALWAYS)                         \
+    X(S, 2, STR, ANY, node, "Node", ALWAYS)                             \
+    X(S, 3, ENUM, loss_cost, cost, "Cost", ALWAYS)                      \
+    X(S, 4, STR, ANY, reason, "Reason", ALWAYS)                         \
+    /* how to avoid the outage or the loss of data */                   \
+    X(S, 5, STR, ANY, remedy, "Remedy", OPTIONAL)                       \
+    /* the cost is unknown, and may be worse than a pause of seconds */ \
     X(S, 6, BOOL, ANY, is_uncertain, "Uncertain", OPTIONAL)
 FIELDS_STRUCT(stack_loss, STACK_LOSS_FIELDS);
 
-#define STACK_BACKUP_FIELDS(X, S)                                 \
-    X(S, 1, STR, ANY, volume, "Volume", ALWAYS)                   \
-    X(S, 2, TIME, ANY, backed_up_at, "BackedUpAt", OPTIONAL)      \
-    X(S, 3, TIME, ANY, tried_at, "TriedAt", OPTIONAL)             \
-    X(S, 4, BOOL, ANY, has_trial_failed, "TrialFailed", OPTIONAL) \
-    X(S, 5, TIME, ANY, oldest_point, "OldestPoint", OPTIONAL)     \
-    /* how far back the points are predicted to reach */          \
+#define STACK_BACKUP_FIELDS(X, S)                                          \
+    X(S, 1, STR, ANY, volume, "Volume", ALWAYS)                            \
+    X(S, 2, TIME, ANY, backed_up_at, "BackedUpAt", OPTIONAL)               \
+    X(S, 3, TIME, ANY, tried_at, "TriedAt", OPTIONAL)                      \
+    X(S, 4, BOOL, ANY, has_trial_failed, "TrialFailed", OPTIONAL)          \
+    X(S, 5, TIME, ANY, oldest_point, "OldestPoint", OPTIONAL)              \
+    /* how far back in time the volume is expected to be able to rewind */ \
     X(S, 6, DURATION, RANGE(0, INT64_MAX), reach, "Reach", OPTIONAL)
 FIELDS_STRUCT(stack_backup, STACK_BACKUP_FIELDS);
 

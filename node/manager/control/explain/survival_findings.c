@@ -51,8 +51,9 @@ static void check_stack(const struct store *s, const struct stack_survival *stac
                          "%s %s would not survive the loss of %s: %s", kind, stack->name,
                          worst->node, worst->reason);
     else if (!str_is_empty(stack->caveat))
-        finding_add(out, FINDING_NO_WAY_IN, subject, "%s %s may be out of reach after a loss: %s",
-                    kind, stack->name, stack->caveat);
+        finding_add(out, FINDING_NO_WAY_IN, subject,
+                    "%s %s may be unreachable after the loss of a machine: %s", kind, stack->name,
+                    stack->caveat);
 }
 
 static bool has_second_copy(const struct volume *v)

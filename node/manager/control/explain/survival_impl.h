@@ -1,4 +1,5 @@
-/* node/manager/control/explain/survival_impl.h - Declares what the files of the rehearsal share.
+/* node/manager/control/explain/survival_impl.h - Internal declarations for `shoal survival`,
+ * which simulates ("rehearses") the loss of each node.
  *
  *     survival.c          the stacks, and what does not depend on the lost node
  *     survival_loss.c     the loss of one node
@@ -11,7 +12,7 @@
 #include "node/manager/control/plan/plan.h"
 #include "node/manager/control/plan/reach.h"
 
-#define TO_HAVE_QUORUM "have three managers, and bring back those that are down"
+#define TO_HAVE_QUORUM "run at least three managers, and bring back those that are down"
 
 /* The effect of a node's loss on one part of a stack, such as a service or a volume. */
 struct verdict {

@@ -1,16 +1,19 @@
-/* Rehearses the loss of one node, and records what it would cost each stack.
+/* Simulates ("rehearses") the loss of one node, and records what it would cost each stack.
  *
  * Terms:
- *   - The lost node is the node whose loss is being rehearsed.
- *   - A node is cut off if it reaches the leader only through the lost node. The managers then take it for down too.
- *   - A service is covered if it has a ready task on a node that stays up. Its other tasks then serve, so
- *     a replacement would change nothing for its clients.
+ *   - The lost node is the node whose loss is being simulated.
+ *   - A node is cut off if it reaches the leader only through the lost node. The managers would
+ *     consider such a node down too.
+ *   - A service is covered if it has a ready task on a node that stays up. That task keeps serving
+ *     the clients, whether or not the lost tasks are replaced.
  *
- * A rehearsal follows the order of a real loss: the quorum, the volumes, the addresses, and then the tasks.
- * Without a quorum the managers change nothing, so only what runs elsewhere continues.
+ * The simulation follows the order of events in a real loss: the quorum, the volumes, the floating
+ * addresses, and then the tasks. Without a quorum the managers can change nothing, so only the
+ * tasks that already run on other nodes continue.
  *
- * Where the nodes have not reported all their links, the loss is rehearsed twice: at best and at worst. What goes
- * wrong only at worst is not known. */
+ * If the nodes have not reported all their links, the loss is simulated twice: once assuming that
+ * the unreported links work, and once assuming that they do not. A problem that appears only in the
+ * second simulation is reported as "not known". */
 #include <errno.h>
 #include <string.h>
 
@@ -113,7 +116,10 @@ static struct verdict waits_for_new_mirror(const struct volume *v)
 {
     struct errmsg allow;
 
-    errmsg_set(&allow, 0, "allow one copy with `shoal volume mirror --min-copies 1 %s`", v->name);
+    errmsg_set(&allow, 0,
+               "allow writes without a mirror with `shoal volume mirror --min-copies 1 "
+               "%s`",
+               v->name);
     return verdict_costing(COST_OUTAGE, allow.text,
                            "writes to volume %s would wait for a new mirror", v->name);
 }
@@ -125,8 +131,9 @@ static uint32_t long_delay_s(const struct volume *v)
     return volume_is_mirrored(v) && !v->mirror->cannot_delay_writes ? v->mirror->write_delay_s : 0;
 }
 
-/* Judges the loss of the volume's holder. `v` is the volume's record in the store. Its record in
- * the plan differs if it has already failed over with another volume of its group. */
+/* Judges the loss of the node that holds the volume. `v` is the volume's record in the store.
+ * Volumes that are mounted together fail over together, so the simulation may already have moved
+ * this volume in the plan. */
 static struct verdict lose_holder(struct rehearsal *r, const struct volume *v)
 {
     const struct volume *planned = plan_get_volume(&r->p, &v->id);
@@ -148,8 +155,9 @@ static struct verdict lose_holder(struct rehearsal *r, const struct volume *v)
         mirror_rehearse_failover(&r->p, planned, &why) < 0)
         return verdict_costing(COST_OUTAGE, look.text, "volume %s could not fail over: %.400s",
                                v->name, why.text);
-    /* If not all tasks fit on the mirror's node, their order decides which ones restart, and a task
-     * of another volume may even block the failover. So this counts as an outage. */
+    /* Count an outage if the mirror's node cannot run all of the volume's tasks. Which tasks would
+     * restart then depends on the order in which they are placed, and a task of another volume may
+     * even block the failover. */
     if (v->mirror->is_hindered)
         return verdict_costing(COST_OUTAGE, look.text,
                                "not all tasks of volume %s could restart: %.400s", v->name,
@@ -165,8 +173,8 @@ static struct verdict lose_holder(struct rehearsal *r, const struct volume *v)
                            mirror_name(r, v));
 }
 
-/* Judges the loss of the volume's mirror. The holder acknowledges no flush until the managers have
- * taken the mirror out of the in-sync set. */
+/* Judges the loss of the volume's mirror. Synced writes block until the managers have recorded that
+ * the mirror is no longer in sync. */
 static struct verdict lose_mirror(const struct rehearsal *r, const struct volume *v)
 {
     if (!mirror_set_waits_for_mirror(&v->mirror->set))
@@ -186,8 +194,9 @@ static void record_for_users(struct rehearsal *r, const struct volume *v, struct
         record(r, survival_user_of(&r->p, v, i), verdict);
 }
 
-/* Judges the volumes whose holder is gone and whose write delay is exactly `delay_s`. Returns the
- * next shorter delay among the volumes whose holder is gone, or -1. */
+/* Judges the volumes whose holder is lost or cut off, but only those for which long_delay_s()
+ * equals `delay_s`. Returns the next shorter delay that such a volume has, or -1 if none is
+ * left. */
 static int64_t lose_holders(struct rehearsal *r, int64_t delay_s)
 {
     struct store_iter it;
@@ -210,8 +219,8 @@ static void lose_volumes(struct rehearsal *r)
 {
     struct store_iter it;
 
-    /* Go from the longest write delay to the shortest. Among verdicts of equal cost the first is
-     * kept, and it must state the longest loss of writes. */
+    /* Judge the volumes with the longest write delay first. record() keeps the first of several
+     * verdicts of equal cost, and the report must name the volume that may lose the most writes. */
     for (int64_t delay_s = INT64_MAX; delay_s >= 0;)
         delay_s = lose_holders(r, delay_s);
     /* Lost mirrors come after lost holders, because at equal cost a failover is the better
@@ -362,7 +371,7 @@ static struct verdict try_nodes(struct rehearsal *r, const struct service *s, co
                                 const struct node *from, const struct node **node)
 {
     const enum loss_cost lasting =
-        is_tried_again(s) ? COST_DATA : COST_OUTAGE; /* the least cost that no retry can avert */
+        is_tried_again(s) ? COST_DATA : COST_OUTAGE; /* retries cannot avoid this or worse */
     struct verdict best = needs_on_node(r, s, from, *node), risk = { .cost = COST_NOTHING };
     struct task next = *t; /* a shallow copy, not to be freed */
     struct filter_results others;
@@ -388,8 +397,9 @@ static struct verdict try_nodes(struct rehearsal *r, const struct service *s, co
     }
     if (risk.cost == COST_NOTHING || best.cost >= COST_OUTAGE)
         return risk.cost > best.cost ? risk : best;
-    return verdict_not_known(
-        "depending on the load, %.400s; keep it off that node with a constraint", risk.reason.text);
+    return verdict_not_known("depending on the load, %.400s; keep the service off that node with a "
+                             "constraint",
+                             risk.reason.text);
 }
 
 /* Judges starting the service on another node. `from` runs its current task, and is NULL for the
@@ -403,7 +413,8 @@ static struct verdict start_elsewhere(struct rehearsal *r, const struct service 
 
     if (to == NULL)
         return verdict_costing(COST_OUTAGE,
-                               "add a node that suits it, or ease its constraints and reservations",
+                               "add a node that can run the service, or relax its constraints and "
+                               "reservations",
                                "service %s could run nowhere else: %.400s", s->spec.name,
                                t == NULL ? "" : str_or_empty(t->status.err));
     v = try_nodes(r, s, t, from, &to);
@@ -419,7 +430,8 @@ static struct verdict lose_service(struct rehearsal *r, const struct service *s,
     if (service_is_job(&s->spec) || is_covered(r, s))
         return (struct verdict){ .cost = COST_NOTHING };
     if (service_is_global(&s->spec))
-        return verdict_costing(COST_OUTAGE, "let a second node meet its constraints",
+        return verdict_costing(COST_OUTAGE,
+                               "make a second node match the service's placement constraints",
                                "the global service %s runs on no other node", s->spec.name);
     if (!has_quorum(r))
         return without_quorum(r, "service", s->spec.name, "would not be restarted");
@@ -431,8 +443,8 @@ static bool is_schedule(const struct rehearsal *r, const struct service *s)
     return periodic_is_wanted(&s->spec) && survival_row_of(r->all, s) != NULL;
 }
 
-/* Whether job `s` has run on the lost node. If it has never run, returns whether it could run
- * there, since any suitable node may get its data. */
+/* Whether job `s` may have left data on the lost node, because it has run there. For a job that has
+ * never run, returns whether its first run could be placed there. */
 static bool may_have_run_on_lost(const struct rehearsal *r, const struct service *s)
 {
     bool has_run = false;
@@ -454,7 +466,8 @@ static struct verdict lose_global_job(const struct rehearsal *r, const struct se
         if (!is_gone(r, &n->id) && !node_is_down(n) &&
             n->spec.availability == AVAILABILITY_ACTIVE && exposure_allows_node(&s->spec, n))
             return (struct verdict){ .cost = COST_NOTHING };
-    return verdict_costing(COST_OUTAGE, "let a second node meet its constraints",
+    return verdict_costing(COST_OUTAGE,
+                           "make a second node match the service's placement constraints",
                            "the global job %s could run on no other node", s->spec.name);
 }
 
@@ -539,8 +552,9 @@ static const struct node *find_relayed(const struct rehearsal *r, const struct s
     return NULL;
 }
 
-/* Records the effects of the loss that do not depend on where the service's tasks run. The leader
- * relays what no other node can, so traffic between containers is at risk only without a quorum. */
+/* Records the effects of the loss other than on the service's running tasks: on its scheduled runs,
+ * network shares, ports and relayed traffic. Relayed traffic is at risk only without a quorum,
+ * because the leader acts as the relay if no other node can. */
 static void lose_surroundings(struct rehearsal *r, const struct service *s)
 {
     const struct node *relayed = has_quorum(r) ? NULL : find_relayed(r, s);
@@ -550,11 +564,11 @@ static void lose_surroundings(struct rehearsal *r, const struct service *s)
     record(r, s, needs_from_lost_server(r, s));
     record(r, s, way_in_on_lost_node(r, s));
     if (relayed != NULL)
-        record(
-            r, s,
-            verdict_not_known("the containers on %s reach others through a relay, and the managers "
-                              "would have no quorum to replace it; " TO_HAVE_QUORUM,
-                              node_name(relayed)));
+        record(r, s,
+               verdict_not_known(
+                   "the containers on %s reach other nodes through a relay, and the "
+                   "managers would have no quorum to choose a new relay; " TO_HAVE_QUORUM,
+                   node_name(relayed)));
 }
 
 /* --- The loss */

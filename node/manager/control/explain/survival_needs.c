@@ -22,8 +22,9 @@ static void add(struct judgement *j, struct verdict v)
         j->worst = v;
 }
 
-/* Returns `v`, marked to say that a retry of the task may meet the same outage. The scheduler
- * avoids a node after one failure only if the node lacks an image or the source of a bind mount. */
+/* Returns `v`, with `may_repeat` set if it is an outage. Used for failures after which the
+ * scheduler may choose the same node again. A single failure makes the scheduler avoid a node only
+ * if that node lacks an image or the path of a bind mount. */
 static struct verdict repeating(struct verdict v)
 {
     v.may_repeat = v.cost == COST_OUTAGE;
@@ -45,9 +46,10 @@ static const char *shown_name(const struct source *source)
 
 /* --- On another node */
 
-/* Returns the node that reports the most complete state of `source` (such as a host path), or NULL
- * if none reports it. A job that is not running has no current node, so other nodes are compared
- * with this one instead. */
+/* Returns a node to use as the reference for what `source` (such as a host path) should contain, or
+ * NULL if no node reports the source. A node where the path has content is preferred to one where
+ * it is empty or missing. The reference is normally the node that runs the task, but a job has no
+ * such node between its runs. */
 static const struct node *find_model(const struct store *s, const struct source *source)
 {
     const struct node *best = NULL;
@@ -67,7 +69,8 @@ static struct verdict judge_path(const struct judgement *j, const struct source 
 {
     const char *service = j->s->spec.name, *to = node_name(j->to);
     const char *remedy = source->kind == SOURCE_IS_BIND
-                             ? "put it on a second node, or make it a config or a named volume"
+                             ? "copy that path to a second node, or replace the bind mount with a "
+                               "config or a named volume"
                              : "give a second node that device";
 
     if (there->state == SOURCE_MISSING && !source->is_made)
@@ -95,17 +98,19 @@ static void judge_on_node(void *judgement, const struct source *source)
                                  "named volume, a plain path, NFS or CIFS",
                                  j->s->spec.name, source->name, node_name(j->to)));
     else if (here == NULL || there == NULL)
-        add(j, verdict_not_known("%s has not said whether it has %.300s; ask again in a moment, or "
-                                 "upgrade the nodes that are older than this one",
-                                 node_name(there == NULL ? j->to : from), shown_name(source)));
+        add(j, verdict_not_known(
+                   "%s has not reported whether it has %.300s; try again in a moment, or "
+                   "upgrade the nodes that run an older Shoal",
+                   node_name(there == NULL ? j->to : from), shown_name(source)));
     else if (source->kind == SOURCE_IS_BIND)
         add(j, judge_path(j, source, here, there));
     else if (source->kind != SOURCE_IS_SERVER)
         add(j, repeating(judge_path(j, source, here, there)));
     else if (there->state == SOURCE_MISSING && here->state == SOURCE_MISSING)
-        add(j, verdict_not_known("the server %.255s of service %s does not answer by TCP; check "
-                                 "it, and the share's options",
-                                 shown_name(source), j->s->spec.name));
+        add(j,
+            verdict_not_known("the server %.255s of service %s does not answer by TCP; check that "
+                              "file server, and the mount options of its share",
+                              shown_name(source), j->s->spec.name));
     else if (there->state == SOURCE_MISSING)
         add(j, repeating(
                    verdict_costing(COST_OUTAGE, "let a second node reach that server",
@@ -132,14 +137,15 @@ static void judge_volumes_with_options(struct judgement *j)
              m->volume_options->driver_config->options.count > 0))
             continue;
         if (there == NULL || !there->has_options)
-            add(j, verdict_costing(COST_DATA, "give the volume's options in the service",
-                                   "service %s would start on %s with an empty volume %s",
-                                   j->s->spec.name, node_name(j->to), m->source));
-        else
             add(j,
-                verdict_not_known("only the nodes know where volume %s leads; give its options in "
-                                  "service %s",
-                                  m->source, j->s->spec.name));
+                verdict_costing(COST_DATA, "set the volume's driver options in the service's mount",
+                                "service %s would start on %s with an empty volume %s",
+                                j->s->spec.name, node_name(j->to), m->source));
+        else
+            add(j, verdict_not_known(
+                       "volume %s cannot be checked, because only the nodes know its driver "
+                       "options; set them in the mount of service %s",
+                       m->source, j->s->spec.name));
     }
 }
 
@@ -230,8 +236,8 @@ static void judge_server(void *judgement, const struct source *source)
                    shown_name(source), node_name(j->r->lost)));
     else if (!is_known && source->kind == SOURCE_IS_SERVER)
         add(j,
-            verdict_not_known("the nodes of service %s have not said which machine %.255s is; ask "
-                              "again in a moment, or upgrade them",
+            verdict_not_known("the nodes of service %s have not reported the address of the file "
+                              "server %.255s; try again in a moment, or upgrade those nodes",
                               j->s->spec.name, shown_name(source)));
 }
 

@@ -1,7 +1,9 @@
-/* Says how clients would reach each published port and host name of a stack after the loss of a node.
+/* Works out how clients would reach each published port and host name of a stack after the loss of
+ * a node.
  *
- * A floating address leads them to a node that is up, and its move is rehearsed. The owner's own means, such as a
- * load balancer, count on the owner's word: the label LABEL_WAY_IN. Without either, the way in is not known. */
+ * If the cluster has a floating address, its move to another node is simulated. If the user has
+ * declared a load balancer, tunnel or DNS with the label LABEL_WAY_IN, that is assumed to work,
+ * without any check. With neither, the result is "not known". */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -77,7 +79,7 @@ static void add_common_entrance(const struct describer *d, const char *name, con
             add_row(d, name, state.text);
             return;
         }
-        errmsg_set(&obstacle, 0, "the floating address %s leads to no node: %.400s", a->address,
+        errmsg_set(&obstacle, 0, "the floating address %s is not working: %.400s", a->address,
                    state.text);
     }
     add_without_address(d, name, obstacle.text);
@@ -89,9 +91,10 @@ static void add_narrow_entrance(const struct describer *d, const char *name, con
 {
     struct errmsg obstacle;
 
-    errmsg_set(&obstacle, 0,
-               "service %s %s, so nothing leads its clients to another node; " TO_DECLARE_WAY_IN,
-               d->s->spec.name, how);
+    errmsg_set(
+        &obstacle, 0,
+        "service %s %s, so its clients are not redirected when a node fails; " TO_DECLARE_WAY_IN,
+        d->s->spec.name, how);
     add_without_address(d, name, obstacle.text);
 }
 
@@ -107,7 +110,7 @@ static bool may_get_address(const struct cluster *c, const struct node *n)
 }
 
 /* Whether the service is global and has a ready task on every node that may get a floating address.
- * The tasks are counted because a paused node gets no task. */
+ * Being global is not enough, because a paused node gets no task. */
 static bool runs_everywhere(const struct describer *d, const struct service *s)
 {
     size_t nodes = 0, tasks = 0;
@@ -158,16 +161,17 @@ static bool is_of_a_node(const struct store *s, const char *address)
     return false;
 }
 
-/* Adds a port that is bound to an address that no node reports as its own; nodes report only IPv4
- * addresses. It counts as unknown even with LABEL_WAY_IN, because the address may be lost with a
- * node. */
+/* Adds to the report a port that is bound to an address of unknown ownership: no node reports the
+ * address as its own. Nodes report only IPv4 addresses, so the address may still belong to one node
+ * and be lost with it. The result is therefore "not known", even if LABEL_WAY_IN is set. */
 static void add_unowned_entrance(const struct describer *d, const char *name, const char *address)
 {
     struct errmsg obstacle;
 
     errmsg_set(&obstacle, 0,
-               "service %s has a port only on %.64s, which may be the address of one machine; "
-               "publish the port on all addresses, or on a floating address",
+               "service %s has a port only on %.64s, which may belong to a single "
+               "machine and be lost with it; publish the port on all addresses, or on "
+               "a floating address",
                d->s->spec.name, address);
     add_unknown(d, name, obstacle.text);
 }
@@ -203,7 +207,7 @@ static void describe_port(const struct describer *d, const struct port *port)
                    enum_text(&port_protocol_names, (int)port->protocol));
     (void)snprintf(how, sizeof(how), "has a port only on %.64s", address);
     if (is_loopback(address) && has_outer_entrance(d))
-        add_row(d, name, "any node, from that machine itself");
+        add_row(d, name, "any node, from localhost only");
     else if (port->publish_mode == PUBLISH_HOST &&
              !(runs_everywhere(d, d->s) && port->published_port != 0))
         add_narrow_entrance(d, name, "has a port in host mode");
@@ -271,8 +275,8 @@ void way_in_describe(struct plan *p, const struct service *s, struct stack_survi
 }
 
 /* Applies verdict `v` for the floating address `a` to the service. Clients are assumed to use the
- * first floating address that works, or the one to which a port is bound. They may not use any
- * other, so an outage of another address counts only as "not known". */
+ * first floating address that works, or the one to which a port is bound. Whether any client uses
+ * the other floating addresses is unknown, so an outage of one of those counts as "not known". */
 struct verdict way_in_by_address(const struct rehearsal *r, const struct service *s,
                                  const struct floating_address *a, struct verdict v)
 {

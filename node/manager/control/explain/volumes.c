@@ -73,9 +73,9 @@ bool claim_is_in_use(const struct store *s, const struct volume *v)
 
 struct data_facts claim_facts(const struct store *s, const struct volume *v, wall_ns now)
 {
-    /* Take the earlier of the creation times of the directory and of the volume's record, because a
-     * move gives the data a new directory. A `made_at` of 1 is no time: it only says that the
-     * volume exists. */
+    /* Estimate when the data was created. `made_at` is the creation time of its directory, but a
+     * move creates a new directory, so use the creation time of the volume's record if that is
+     * earlier. The special `made_at` value 1 means only that the volume exists. */
     const wall_ns made_at = v->made_at <= 1 ? v->created_at : MIN(v->made_at, v->created_at);
     struct data_facts facts = data_facts_of(v->size, "created", made_at, now);
     const size_t len = strlen(facts.text);
@@ -242,10 +242,10 @@ static void add_removed_data(const struct node *n, const struct node_volume *kep
     char until[TIME_TEXT_MAX];
 
     time_format((wall_ns)(((uint64_t)kept->made_at / NS_PER_S + SET_ASIDE_S) * NS_PER_S), until);
-    finding_add_with(
-        out, FINDING_REMOVED_DATA, &n->id, PARTICULARS(kept->name, kept->name),
-        "%s has set the data of a removed volume aside as %s until %s, while the disk has room",
-        node_name(n), kept->name, until);
+    finding_add_with(out, FINDING_REMOVED_DATA, &n->id, PARTICULARS(kept->name, kept->name),
+                     "%s has set aside the data of a removed volume under the name %s until "
+                     "%s, while the disk has room",
+                     node_name(n), kept->name, until);
 }
 
 static void check_pending_copies(const struct store *s, const struct node *n,
@@ -260,8 +260,9 @@ static void check_pending_copies(const struct store *s, const struct node *n,
             finding_add_with(out, FINDING_PENDING_COPY, &n->id, PARTICULARS(c->name),
                              "%s has what may be the last copy of volume %s, and %s%.600s",
                              node_name(n), kept_name_of(c->name).of,
-                             str_is_empty(c->error) ? "is turning it into a volume"
-                                                    : "cannot turn it into a volume: ",
+                             str_is_empty(c->error)
+                                 ? "is turning that copy into a usable volume"
+                                 : "cannot turn that copy into a usable volume: ",
                              str_or_empty(c->error));
     }
 }

@@ -20,9 +20,9 @@ struct tag_check {
     struct followed_tag *tag; /* NULL: this slot is free */
     const char *name;
     struct slice login; /* the encoded registry credentials; borrowed from the store */
-    /* Tells the check whether to fetch the volume paths that the image declares. This is the digest
-     * for which the paths are cached, or "" if none are. If the tag resolves to another digest, the
-     * check must fill tag_answer.volumes. NULL if no service needs the paths. */
+    /* The digest of the image whose declared volume paths are cached, or "" if nothing is cached.
+     * If the tag now resolves to another digest, the check must fetch the new image's paths into
+     * tag_answer.volumes. NULL if no service needs the paths. */
     const char *described;
 };
 

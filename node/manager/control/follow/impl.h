@@ -15,12 +15,12 @@ struct followed_tag {
     /* A service that follows this tag uses Compose semantics, and so needs the image's volumes. */
     bool needs_volumes;
     bool is_awaited;    /* an update waits only for a fresh answer from the registry */
-    wall_ns refresh_at; /* the time of the latest requested refresh that is due */
+    wall_ns refresh_at; /* the latest due time of a check requested by webhook */
 
     /* The state of the last check at the registry */
     bool is_being_checked;
     bool is_news; /* no pass has seen the check's result yet */
-    /* Admission has refused the update, so it is retried only at the regular interval. */
+    /* The update to the new image was rejected, so it is retried only at the regular interval. */
     bool is_refused;
     uint64_t index;        /* the store's index when the check began */
     wall_ns refreshed_for; /* `refresh_at` when the check began */

@@ -1,4 +1,5 @@
-/* Finds the activity that the ID of an operation names, and has copies/cancel.c end it. */
+/* Cancels an operation by its ID. Finds the work that the ID refers to, such as the move of a
+ * volume; copies/cancel.c then stops that work. */
 #include "node/manager/control/operations/cancel.h"
 
 #include <inttypes.h>
@@ -11,9 +12,10 @@
 #include "node/manager/control/stacks/backups/backups.h"
 #include "node/manager/control/stacks/stacks.h"
 
-/* Whether operation `op` refers to activity `a` of the volume. It may have the ID from
- * activity_id(), or the ID of the move or backup job as its instance. A mirror operation without an
- * instance matches any activity that changes the mirror. */
+/* Whether operation `op` refers to activity `a` of the volume. That is so if:
+ *   - op->id equals the activity's ID from activity_id(); or
+ *   - op->instance, the last part of the ID, is the ID of the move or backup job; or
+ *   - `op` is a mirror operation without an instance, and the activity changes the mirror. */
 static bool names_activity(const struct operation *op, const struct volume *v, enum activity a)
 {
     const char *instance = str_or_empty(op->instance);
@@ -37,8 +39,9 @@ enum activity operation_activity(const struct operation *op, const struct volume
     return ACTIVITY_COUNT;
 }
 
-/* Refuses to cancel an operation whose target is not a volume. Such an operation results from a
- * setting, and ends when the setting is changed back. */
+/* Refuses to cancel an operation whose target is not a volume, such as a drain. The user ends such
+ * an operation by reverting the setting that caused it, so the error names the command for that, if
+ * one exists. */
 static int refuse_other_kind(const struct operation *op, struct errmsg *why)
 {
     static const char *const commands[] = {
@@ -52,8 +55,11 @@ static int refuse_other_kind(const struct operation *op, struct errmsg *why)
 
     if ((size_t)op->kind >= ARRAY_LEN(commands) || commands[op->kind] == NULL)
         return errmsg_set(why, ERR_CONFLICT,
-                          "this kind of operation cannot be cancelled; it does not stop any task");
-    return errmsg_set(why, ERR_CONFLICT, "this kind of operation is ended by `shoal %s%s%s`",
+                          "this kind of operation cannot be cancelled, but tasks keep running "
+                          "while it is in progress");
+    return errmsg_set(why, ERR_CONFLICT,
+                      "this kind of operation cannot be cancelled directly; to end it, run "
+                      "`shoal %s%s%s`",
                       commands[op->kind], is_of_cluster ? "" : " ",
                       is_of_cluster ? "" : op->target);
 }
@@ -78,7 +84,8 @@ static int check_revision(const struct stack *st, const struct operation *op, st
     if (str_is_empty(op->instance) || parse_uint(op->instance, present, present, &named))
         return 0;
     return errmsg_set(why, ERR_CONFLICT,
-                      "operation %.200s is not in progress; the present one is deploy:%s:%" PRIu64,
+                      "operation %.200s is not in progress; the stack's current deploy is "
+                      "deploy:%s:%" PRIu64,
                       op->id, st->name, present);
 }
 
@@ -90,7 +97,9 @@ static int cancel_rewind_of_stack(struct plan *p, const struct stack *st, struct
         store_find_name(p->store, OBJECT_VOLUME, st->deploy.data.points.items[0].volume));
 
     if (v == NULL || !volume_is_doing(v, ACTIVITY_REWIND))
-        return errmsg_set(why, ERR_CONFLICT, "its rewind has just ended; see `shoal operation ls`");
+        return errmsg_set(why, ERR_CONFLICT,
+                          "the rewind of the stack's volumes has just ended; see `shoal operation "
+                          "ls`");
     return activity_cancel(p, v, ACTIVITY_REWIND, why);
 }
 
@@ -109,15 +118,16 @@ static int cancel(struct plan *p, const struct operation *op, struct errmsg *why
         return refuse_other_kind(op, why);
     if (v == NULL)
         return errmsg_set(why, ERR_NOT_FOUND,
-                          "volume %.100s has no claim; `shoal operation ls` lists the operations",
+                          "the managers have no record of volume %.100s; `shoal operation ls` "
+                          "lists the operations",
                           op->target);
     if (op->kind == OPERATION_REMOVAL)
         return removal_cancel(p, v, why);
     a = operation_activity(op, v);
     if (a == ACTIVITY_COUNT)
-        return errmsg_set(
-            why, ERR_CONFLICT,
-            "it has no work in progress that can be cancelled; see `shoal operation ls`");
+        return errmsg_set(why, ERR_CONFLICT,
+                          "this operation has no work in progress that can be cancelled; see "
+                          "`shoal operation ls`");
     return activity_cancel(p, v, a, why);
 }
 

@@ -1,4 +1,4 @@
-/* node/manager/control/operations/cancel.h - Admits the request to cancel a long operation. Pure. */
+/* node/manager/control/operations/cancel.h - Handles `shoal operation cancel`. Pure. */
 #ifndef NODE_MANAGER_CONTROL_OPERATIONS_CANCEL_H
 #define NODE_MANAGER_CONTROL_OPERATIONS_CANCEL_H
 
@@ -10,11 +10,12 @@
  * none. */
 enum activity operation_activity(const struct operation *op, const struct volume *v);
 
-/* Returns 0 if the operation ends with the transaction, and 1 if a node then has to undo it. *out_end is the state
- * that it has once it is undone.
+/* Cancels the operation `id`. Returns 0 if committing the transaction ends the operation, or 1 if a
+ * node still has to undo its work afterwards. Sets *out_end to the state that the operation will
+ * have once its work is undone.
  *   ERR_INVALID    `id` is not an operation ID
- *   ERR_NOT_FOUND  its target does not exist
- *   ERR_CONFLICT   it is not in progress, or has another way to end, which the error names */
+ *   ERR_NOT_FOUND  the operation's target does not exist
+ *   ERR_CONFLICT   it is not in progress, or must be ended another way, which the error names */
 NODISCARD int admit_operation_cancel(struct admit *a, const char *id, enum outcome_state *out_end);
 
 #endif /* NODE_MANAGER_CONTROL_OPERATIONS_CANCEL_H */

@@ -284,8 +284,8 @@ static int derive_mirror(UNUSED struct walk *w, const struct object *o, struct o
     return operation_of_mirror(op, object_volume(o));
 }
 
-/* Fills in the operation for the removal of a volume's old data from nodes. It usually takes an
- * instant, so lists show it only while a node fails at it. */
+/* Fills in the operation that removes a volume's old data from nodes. The removal is usually
+ * instant, so `operation ls` shows it only while it keeps failing on a node. */
 static int derive_removal(struct walk *w, const struct object *o, struct operation *op)
 {
     const struct volume *v = object_volume(o);
@@ -293,7 +293,7 @@ static int derive_removal(struct walk *w, const struct object *o, struct operati
     if (w->is_listing && volume_stuck_leftover(v) == NULL)
         return 0;
     return v->leftovers.count == 0
-               ? operation_say(op, OUTCOME_DONE, "no node has to set old data of volume %s aside",
+               ? operation_say(op, OUTCOME_DONE, "no old data of volume %s remains to be set aside",
                                v->name)
                : operation_say(op, OUTCOME_IN_PROGRESS, "%s", "");
 }
@@ -316,7 +316,8 @@ static int add_node_error(const struct walk *w, const struct volume *v, struct o
         operation_say(op, op->state, "%s%s%s", str_or_empty(op->message),
                       str_is_empty(op->message) ? "" : "; ", op->error) < 0)
         return -ENOMEM;
-    /* Any existing details already contain restic's error, in full for an admin. */
+    /* If the operation has details, they already contain the error from restic, the backup program
+     * (in full, if the client is an admin). Do not add it again. */
     return op->details.count > 0 ? 0 : add_detail(op, op->error, found.way_out.text);
 }
 
@@ -444,8 +445,9 @@ static int examine_drains(struct walk *w)
 /* A node that could take a copy may still be deleting an earlier one. */
 #define OBSTACLE_COUNTS_AFTER_NS (3 * (int64_t)NS_PER_S)
 
-/* Adds one unfinished item to the operation. The first failed item sets the state and message, or
- * the first waiting item if none has failed. Further failures go into the details. */
+/* Adds to the operation one piece of work that is unfinished, described by `text`. The operation
+ * takes its state and message from the first piece that has failed, or else from the first that is
+ * waiting. Further failures go into the details. */
 static int add_remainder(struct operation *op, enum outcome_state state, const char *text)
 {
     if (op->state == OUTCOME_DONE || (state == OUTCOME_FAILED && op->state != state))

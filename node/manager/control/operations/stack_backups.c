@@ -1,5 +1,5 @@
-/* Describes the backups and trials of a stack as operations. A requested backup or trial has its
- * number even before it begins. */
+/* Presents the backups and trial restores of a stack as operations. Each gets its sequence number
+ * when it is requested, so a client can refer to it before it begins. */
 #include "node/manager/control/operations/stack_backups.h"
 
 #include <errno.h>
@@ -18,8 +18,8 @@ struct series {
 
 enum turn { TURN_UNKNOWN, TURN_NEXT, TURN_RUNNING, TURN_ENDED };
 
-/* Sets the operation's number, and returns as an enum turn whether that backup or trial is next,
- * running or over.  -ENOMEM */
+/* Determines which backup or trial restore `op` refers to, and stores its number in `op`. Returns
+ * an `enum turn` that says whether it is queued, running or finished, or -ENOMEM. */
 static int find_turn(struct operation *op, struct series s)
 {
     uint64_t number = s.number + (s.is_asked && !s.is_running);
@@ -80,7 +80,9 @@ static int describe_success(struct operation *op, const struct store *s, const s
     if (rc == 0)
         rc = operation_say(
             op, OUTCOME_DONE, "stack %s is backed up, as of %s%s", st->name, time,
-            omissions.count == 0 ? "" : ", but without some data, which `shoal survival` names");
+            omissions.count == 0
+                ? ""
+                : ", but without some data; `shoal survival` lists what was left out");
     str_list_clear(&omissions);
     return rc;
 }
@@ -115,7 +117,8 @@ int operation_of_stack_trial(struct operation *op, const struct stack *st, enum 
     char outline[BACKUP_ERROR_MAX + 1];
 
     if (turn == TURN_NEXT)
-        return operation_say(op, OUTCOME_IN_PROGRESS, "waiting for a backup or for another trial");
+        return operation_say(op, OUTCOME_IN_PROGRESS,
+                             "waiting for a backup or for another trial restore to finish");
     if (turn == TURN_RUNNING)
         return operation_say(op, OUTCOME_IN_PROGRESS, "restoring the last backup as stack %s",
                              t->stack);

@@ -1,11 +1,15 @@
-/* node/manager/control/operations/stack_backups.h - Computes the records of a stack's backup and of its trial. Pure. */
+/* node/manager/control/operations/stack_backups.h - Describes a stack's backups and trial restores
+ * for `shoal operation`. Pure. */
 #ifndef NODE_MANAGER_CONTROL_OPERATIONS_STACK_BACKUPS_H
 #define NODE_MANAGER_CONTROL_OPERATIONS_STACK_BACKUPS_H
 
 #include "node/shared/object/operation.h"
 #include "node/shared/store/store.h"
 
-enum error_detail { ERROR_OUTLINE, ERROR_WHOLE /* may quote the repository or a hook */ };
+enum error_detail {
+    ERROR_OUTLINE,
+    ERROR_WHOLE /* may quote the repository or a hook */
+};
 
 /* Fill in `op` for a stack's backup or trial restore, by the same conventions as the functions in
  * operation.h. -ENOMEM */

@@ -44,8 +44,9 @@ static void check_mirror_set(struct plan *p, const struct volume *before,
 {
     const struct mirror_set *old = &before->mirror->set, *set = &after->mirror->set;
 
-    /* Skip the checks if the in-sync list is unchanged or in doubt. After a restore of the cluster
-     * the stored list may be outdated, and a node's report may replace it. */
+    /* The checks below concern changes to the list of copies that are in sync. Skip them if the
+     * list is unchanged. Also skip them if the list is "in doubt": after a restore of the cluster
+     * it may be outdated, and a node's report may replace it. */
     if (mirror_is_in_doubt(before->mirror) || fields_equal(&mirror_set_type, old, set))
         return;
     /* A changed list needs a new version. Otherwise the nodes would ignore the change, and the

@@ -112,11 +112,12 @@ void reach_describe_doubt(const struct store *s, const struct node *lost, struct
             if (is_direct(n, best.voters[i], REACH_AT_BEST) &&
                 !is_direct(n, best.voters[i], REACH_AT_WORST)) {
                 errmsg_set(out, 0,
-                           "%s has not said whether it reaches %s directly; ask again in a moment, "
-                           "or upgrade the nodes that are older than this one",
+                           "%s has not reported whether it reaches %s directly; try again in a "
+                           "moment, or upgrade the nodes that run an older Shoal",
                            node_name(n), node_name(best.voters[i]));
                 return;
             }
     errmsg_set(out, 0,
-               "it depends on which manager would lead; allow TCP to port 2377 of all managers");
+               "the result depends on which manager would become the leader; allow TCP "
+               "to port 2377 of all managers");
 }

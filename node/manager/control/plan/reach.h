@@ -1,7 +1,9 @@
-/* node/manager/control/plan/reach.h - Tells which nodes a leader would still reach after the loss of one node. Pure.
+/* node/manager/control/plan/reach.h - Computes which nodes a leader would still reach after the
+ * loss of one node. Pure.
  *
- * It follows the rules of node/transport/link: two nodes have a link if one can dial the other, or if one manager has
- * a direct link to both. The nodes report the direct ways that they have tried (observed.h). */
+ * The rules are those of node/transport/link: two nodes have a link if one can dial the other, or
+ * if a manager has direct links to both and can relay. The input is the nodes' reports of which
+ * direct connections have worked (observed.h). */
 #ifndef NODE_MANAGER_CONTROL_PLAN_REACH_H
 #define NODE_MANAGER_CONTROL_PLAN_REACH_H
 

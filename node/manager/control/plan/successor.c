@@ -1,5 +1,5 @@
-/* Looks for an active manager to take over from a drained leader. It must be fit to lead, so
- * that it does not hand the leadership back. */
+/* Looks for an active manager to take over from a drained leader. The successor must be healthy and
+ * directly reachable by all nodes, or it might hand the leadership back. */
 #include "node/manager/control/plan/successor.h"
 
 #include <string.h>

@@ -199,7 +199,9 @@ enum outcome_state floating_outcome(const struct store *s, const struct floating
     const struct node *rival = two_machines_rival(s);
 
     if (rival != NULL) {
-        errmsg_set(out, 0, "it is left to %s, which may have taken over; see `shoal doctor`",
+        errmsg_set(out, 0,
+                   "the address is not assigned here, because %s may have taken over the "
+                   "cluster; see `shoal doctor`",
                    node_name(rival));
         return OUTCOME_FAILED;
     }

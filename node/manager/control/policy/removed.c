@@ -75,9 +75,10 @@ static bool deploy_needs(const struct store *store, unsigned kind, const struct 
     return false;
 }
 
-/* Whether the stack has been removed and can be cloned from its volumes' points, but has no record
- * of its removal yet. Docker's client removes a stack without telling the managers, so they create
- * that record later. */
+/* Whether the stack has been removed and could still be cloned from past states of its volumes, but
+ * the managers have yet to save its specs for that purpose (stacks/past.c). They may do so late,
+ * because `docker stack rm` only removes the stack's objects one by one, and never tells the
+ * managers that the stack itself is gone. */
 static bool awaits_record(const struct store *store, const char *stack)
 {
     struct store_iter it;

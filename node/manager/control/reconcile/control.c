@@ -40,8 +40,8 @@
 
 #define REPORTS_MAX       65536 /* waiting for a pass */
 #define PASS_REPORTED_MAX 256   /* objects that reports change in one pass */
-/* A pass over a large service may take one planning step per this many tasks, because checking them
- * costs about as much as a step. */
+/* A reconcile pass over a large service is allowed one planning step for every TASKS_PER_STEP tasks
+ * of the service. Scanning that many tasks takes about as long as one step; see steps_for(). */
 #define TASKS_PER_STEP 32
 
 struct queued_report {
@@ -187,8 +187,8 @@ void control_doubt_unlinked(struct control *c, const struct store *s)
 {
     liveness_doubt_until(c->liveness, store_applied(s));
     c->nodes_due = 0;
-    /* Merge no node reports in the first pass. That pass notes which nodes are absent, and the
-     * effect of a report depends on that: see two_machines.h. */
+    /* Make the first pass skip the nodes' reports. That pass must first record which nodes are
+     * absent, because a report from such a node is handled differently: see two_machines.h. */
     c->reports_went_last = true;
 }
 

@@ -95,11 +95,11 @@ struct schedule {
     size_t seat_count;
     struct home *homes; /* of that service, by slot */
     size_t home_count;
-    bool is_prepared; /* misfit, may_lack, spread and blocks are set */
+    bool is_prepared; /* `misfit`, `may_lack`, `spread` and `blocks` have been computed */
     /* The version of the service's spec for which `is_prepared` holds. */
     uint64_t spec_version;
-    /* Each candidate's rating as the holder of the spec's mirrored volumes; NULL if there are
-     * none. */
+    /* For each candidate node, how well it would suit as the holder of the spec's mirrored volumes.
+     * NULL if the spec has no mirrored volumes. */
     struct pair_rating *holders;
     struct block *blocks;
     size_t block_count;
@@ -169,9 +169,9 @@ struct tying_volumes {
     struct wanted_volumes wanted; /* to be claimed on the node that the task gets */
 };
 
-/* tie.c: returns the volumes that restrict the task to certain nodes. If a node has a copy of a
- * volume that has no claim (record in the store), this may first create a claim on that node. `h`
- * may be NULL. */
+/* tie.c: returns the volumes that restrict the task to certain nodes. As a side effect, if a node
+ * has a volume of which the managers have no record (claim), this may create the record, with that
+ * node as the holder. `h` may be NULL. */
 struct tying_volumes tying_volumes_of(const struct schedule *s, struct plan *p,
                                       const struct task *t, const struct home *h);
 

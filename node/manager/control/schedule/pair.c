@@ -1,10 +1,10 @@
-/* Rates pairs of nodes for mirrored volumes.
+/* Rates pairs of nodes as the holder and the mirror of mirrored volumes.
  *
  * Terms:
- *   - The capacity of a node is its free space plus the images that it has. Equal machines have equal capacities,
- *     whatever Shoal has put on them.
- *   - The typical value is that of the middle node among those that take tasks. It is never the largest, because a
- *     volume needs two nodes. */
+ *   - The capacity of a node is its free disk space plus the space that its mirrored volumes
+ *     occupy. Identical machines thus have the same capacity, however many such volumes they have.
+ *   - The typical value of a measure, such as memory, is the median over the nodes that accept
+ *     tasks. It is at most the second largest value, because a volume needs two nodes. */
 #include "node/manager/control/schedule/pair.h"
 
 #include <errno.h>
@@ -26,10 +26,10 @@ enum measure { MEASURE_ROOM, MEASURE_CAPACITY, MEASURE_MEMORY, MEASURE_COUNT };
 struct site {
     const struct node *node;
     uint64_t measures[MEASURE_COUNT]; /* indexed by enum measure; 0 if unknown */
-    /* Bytes of volume images that are assigned to the node, but not yet reflected in its free
-     * space. */
+    /* The total size of the volume copies that are assigned to the node but not created yet. The
+     * node's reported free space does not account for them. */
     uint64_t unmade;
-    /* bytes of the group's volumes that already have a copy on this node */
+    /* The total size of the volumes being placed that already have a copy on this node. */
     uint64_t of_group;
     size_t held, copies, held_of_stack, copies_of_stack;
     bool holds_quorum, has_relayed_copy;
@@ -43,7 +43,7 @@ struct pairs {
     size_t site_count;
     uint64_t typical[MEASURE_COUNT];
     uint64_t group_bytes;
-    size_t of_stack; /* how many of the stack's volumes are outside the group */
+    size_t of_stack; /* the number of the stack's mirrored volumes, except those being placed */
 };
 
 /* --- The survey */
@@ -198,8 +198,8 @@ static bool has_under_half(const struct pairs *all, const struct site *s, enum m
     return s->measures[what] != 0 && s->measures[what] < all->typical[what] / 2;
 }
 
-/* Returns whether the node has much less disk or memory than is typical. Its disk counts as
- * small only while the typical node has more free space. */
+/* Returns whether the node has less than half of the typical disk capacity or memory. A small disk
+ * does not count while it has at least as much free space as the typical node. */
 static bool is_small(const struct pairs *all, const struct site *s)
 {
     return (s->measures[MEASURE_ROOM] < MIN(all->typical[MEASURE_ROOM], AMPLE_ROOM) &&
@@ -255,8 +255,9 @@ static uint32_t round_trip_ms(const struct node *from, const struct id *manager)
     return 0;
 }
 
-/* Returns a lower bound of the round-trip time between two nodes: the most by which `a` is farther
- * from a manager than `b` is. That manager may be one of the two. */
+/* Returns a lower bound of the round-trip time between `a` and `b`. Nodes measure only their
+ * round-trip times to managers, so this is the maximum of time(a, m) - time(b, m) over the managers
+ * m. `a` or `b` may itself be one of those managers. */
 static uint32_t farther_by_ms(const struct node *a, const struct node *b)
 {
     const struct distance_list *distant = &a->description.observed.distant;

@@ -1,14 +1,17 @@
-/* node/manager/control/schedule/pair.h - Rates two nodes as the holder and the mirror of a group of volumes. Pure.
+/* node/manager/control/schedule/pair.h - Rates two nodes as the holder and the mirror of a group of
+ * volumes. Pure.
  *
- * Every choice of a holder or a mirror uses this rating: on the first day, in a drain, for a replacement and in
- * rebalancing. What no node has reported counts against no pair, except unknown free space. */
+ * Every choice of a holder or a mirror uses this rating: the first placement, a drain, the
+ * replacement of a copy, and rebalancing. Missing information about a node does not worsen a
+ * rating, except that unknown free space does. */
 #ifndef NODE_MANAGER_CONTROL_SCHEDULE_PAIR_H
 #define NODE_MANAGER_CONTROL_SCHEDULE_PAIR_H
 
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/volumes/task_group.h"
 
-/* Describes the volumes to be placed. Leave it zeroed to rate a swap, which needs no space. */
+/* Describes the volumes to be placed. Leave it zeroed to rate a swap of roles between holder and
+ * mirror, which needs no additional space. */
 struct pair_needs {
     const struct group *group; /* the volumes; NULL if they have no records in the store yet */
     /* The space needed on a node that gets a new copy, beyond the sizes of `group`. */

@@ -431,9 +431,10 @@ static struct pair_rating rate_holder(const struct schedule *s, const struct pai
     return best;
 }
 
-/* Rates each node as the holder of the mirrored volumes that the task asks for. With `survive: true`,
- * a stack's volumes stay together and the stacks are spread, so that the loss of one machine
- * interrupts few of them. Replicas with volumes of their own are spread in any case. */
+/* Rates each node as the holder of the mirrored volumes that the task asks for. With `survive:
+ * true`, the volumes of one stack prefer the same node, and different stacks prefer different
+ * nodes, so that the loss of one machine interrupts few stacks. Replicas that each have their own
+ * volume are always spread over the nodes. */
 static void rate_holders(struct schedule *s, struct plan *p, const struct task *t)
 {
     const struct wanted_volumes wanted = volumes_of_task(p, t);

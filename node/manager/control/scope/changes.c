@@ -97,8 +97,8 @@ static int check_result(struct scope_check *sc, unsigned kind, const struct obje
     }
 }
 
-/* Returns whether the object is the record of a removed stack, which starts nothing unless an
- * admin clones it. */
+/* Returns whether the object holds the saved specs of a removed stack. Those specs need no
+ * permission check, because nothing runs from them unless an admin clones the stack. */
 static bool is_record(unsigned kind, const struct object *o)
 {
     return kind == OBJECT_STACK_CONTENT && !str_is_empty(object_stack_content(o)->removed_stack);
@@ -130,8 +130,9 @@ static int check_change(struct scope_check *sc, const struct change *c, enum spe
     return rc;
 }
 
-/* Returns whether `c` removes the job of a one-off command, and the same transaction removes the
- * command's service. The permission check on that service then covers both. */
+/* Returns whether change `c` removes a job that runs a one-off command for a service, while the
+ * same transaction removes that service. The permission check on the service then covers the job
+ * too. */
 static bool ends_with_service(const struct store *s, const struct transaction *t,
                               const struct change *c)
 {

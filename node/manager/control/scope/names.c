@@ -337,8 +337,8 @@ static int check_volume(const struct scope_check *sc, const char *source)
 }
 
 /* Checks that the grant allows the volume name `source`. For a volume that an image declares,
- * `source` is a template: it yields a plain name in the first slot, and appends the slot's number
- * in the others. Both forms are checked. */
+ * `source` is a template that expands to NAME for the first replica, and to NAME-N for each further
+ * replica N. Both forms are checked. */
 int scope_check_volume(const struct scope_check *sc, const char *source)
 {
     const size_t len = strcspn(source, "{");
@@ -423,10 +423,12 @@ static int note_own(struct survey *s, UNUSED const struct service_spec *spec,
     return read_claimed_image(s->sc, c, image) ? str_map_set(&s->own_images, image, "") : 0;
 }
 
-/* Records the image and volume names of a service outside the grant as taken, so that the grant
- * cannot use them. An image that is pinned by digest is exempt only if the grant's services run it
- * too, or this service is a clone of one. Otherwise it may be a private image that the grant must
- * not read. */
+/* Records the image and volume names of a service outside the grant as taken, so that the grant's
+ * client cannot use them.
+ *
+ * An image is not recorded if it is pinned by digest, and either one of the grant's services runs
+ * it too, or this service is a clone of one of the grant's services. A digest alone is not enough,
+ * because the image may be a private one that the client must not read. */
 static int note_other(struct survey *s, const struct service_spec *spec,
                       const struct task_container *c)
 {

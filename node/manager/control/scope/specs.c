@@ -136,10 +136,10 @@ static bool has_label(const struct service_spec *s, const char *key, const char 
     return strcmp(str_or_empty(str_map_get(&s->labels, key)), value) == 0;
 }
 
-/* Fails unless the spec keeps the backup repository and keys that an admin has deployed for the
- * stack. A stack's backup contains secrets that the grant may not use, such as the keys of
- * certificates, so the client must not redirect it. The client needs no access to the backup
- * keys. */
+/* Fails unless the spec names the same backup repository and keys that an admin has deployed for
+ * the stack. A client with a limited grant must not send backups elsewhere, because they contain
+ * secrets that it may not use, such as the private keys of certificates. To leave the settings
+ * unchanged, the client needs no permission for the secrets that hold the backup keys. */
 static int check_stack_backups(const struct scope_check *sc, const struct service_spec *s)
 {
     const struct stack *st = object_stack(store_find_name(sc->store, OBJECT_STACK, stack_of(s)));
@@ -180,7 +180,8 @@ static int check_service(struct scope_check *sc, const void *obj)
 
     if (!scope_owns_object_name(sc, OBJECT_SERVICE, str_or_empty(s->name)))
         return errmsg_set(sc->why, ERR_FORBIDDEN,
-                          "that name is not one of the stacks of grant %s; choose another",
+                          "the service's name does not belong to a stack of grant %s; choose "
+                          "another",
                           sc->grant->name);
     rc = check_backups(sc, s);
     return rc < 0 ? rc : check_hosts(sc, str_map_get(&s->labels, LABEL_HTTPS_HOSTS));
@@ -328,8 +329,9 @@ static bool is_own_sysctl(const char *key)
            key[strspn(key, SCOPE_LETTERS "_.")] == '\0';
 }
 
-/* Checks that the grant allows every image that the container uses. That includes the images with a
- * project's files, which a label names, because the container can read them too. */
+/* Checks that the grant allows every image that the container uses. Besides its main image, these
+ * are the images, named in a label, that carry files from the Compose project's directory. The
+ * container can read those too. */
 static int check_images(struct scope_check *sc, const struct task_container *c)
 {
     struct str_list images = { 0 };

@@ -1,5 +1,6 @@
-/* Admits a clone, which is a deploy whose services and data come from another stack at a past time. All that
- * can be known to fail is refused here, before anything is copied. data.c carries it out. */
+/* Validates and starts a clone: a deploy whose services and data are those of another stack at a
+ * past time. Every failure that can be foreseen is reported here, before anything is copied. data.c
+ * then copies the volumes. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -34,8 +35,8 @@ int check_stack_is_new(struct admit *a, const char *name)
 
     if (st != NULL && stack_is_deploying(st))
         return refuse(a, ERR_CONFLICT,
-                      "stack %s exists, and is being deployed; `shoal operation wait deploy:%s` "
-                      "waits for that",
+                      "stack %s exists, and is being deployed; `shoal operation wait "
+                      "deploy:%s` waits for that deploy to finish",
                       name, name);
     if (st != NULL && st->good == 0 &&
         !str_is_empty(str_or(stack_last(st)->clone_of, stack_last(st)->backup_of)) &&
@@ -110,11 +111,12 @@ static int choose_data(struct cloning *k, const char *service, unsigned kind, ch
         rc = copy_data(k, kind, kept, copy.text);
         return rc < 0 ? rc : str_set(name, copy.text);
     }
-    return live != NULL ? 0
-                        : refuse(k->a, ERR_INVALID,
-                                 "%s %.64s not found, which service %s needs for the version of "
-                                 "that time; create it again, or choose another time",
-                                 object_kind_text(kind), *name, service);
+    return live != NULL
+               ? 0
+               : refuse(k->a, ERR_INVALID,
+                        "%s %.64s not found, but service %s used it at the requested time; "
+                        "create it again, or choose another time",
+                        object_kind_text(kind), *name, service);
 }
 
 static int choose_all_data(struct cloning *k)
@@ -160,7 +162,8 @@ static int add_uncopied(const struct cloning *k, const struct volume *v, const c
                       "for the clone",
                       name);
     errmsg_set(&text, 0, "volume %s %s, so its clone %s", v->name, reason,
-               taken == NULL ? "starts empty" : "keeps what the failed clone has written");
+               taken == NULL ? "starts empty"
+                             : "keeps the data from the earlier, failed attempt to clone");
     return str_list_append(&k->answer->warnings, text.text);
 }
 
@@ -201,8 +204,9 @@ static int choose_volumes(struct cloning *k)
             rc = add_volume(k, v);
     if (rc == 0 && k->copied.targets.count == 0)
         return refuse(k->a, ERR_CONFLICT,
-                      "no volume of stack %s has a point at that time; choose a later one, or "
-                      "deploy it with `x-shoal: {survive: true}`",
+                      "no volume of stack %s has a point at that time; choose a later time, "
+                      "or record points from now on by deploying the stack with `x-shoal: "
+                      "{survive: true}`",
                       k->names.from);
     return rc;
 }

@@ -1,18 +1,23 @@
-/* Carries out the part of a deploy that concerns the data of volumes. Its points are pinned from the request
- * on, so no label, write or delay can delete them meanwhile.
+/* Carries out the part of a deploy that rewinds, copies or fetches the data of volumes. The points
+ * (past states of volumes) that the deploy needs are pinned as soon as it is requested. A pinned
+ * point is not deleted, even if labels change, new writes need its space, or it expires.
  *
- *     a rollback with data    checking -> pinned -> waiting -> rewinding
- *     a clone                 copying -> installing
- *     a restore               fetching, from a backup instead of points
+ * The phases depend on the kind of deploy:
  *
- * deploy.c changes the services of a rollback while the phase is `pinned`. They go back before the data,
- * because their newer version would migrate the older data again. The services of a clone come last.
+ *     a rollback with data  checking -> pinned -> waiting -> rewinding
+ *     a clone               copying -> installing
+ *     a restore             fetching, from a backup instead of points
+ *
+ * In a rollback, deploy.c rolls the services back during the phase `pinned`, before the data is
+ * rewound. Otherwise their newer version would migrate the rewound data again. In a clone, the
+ * services are created after the data is in place.
  *
  * Invariants:
- *   - A rollback changes no service until each holder has confirmed its point.
- *   - No volume of a clone gets its name until all are copied.
- *   - A phase fails when a node reports an error, when one obstacle after another has held it up for the deploy's
- *     timeout, or when a user cancels it. Only the rewind ends by its own rules: copies/rewind.c. */
+ *   - A rollback changes no service until each volume's node has confirmed that it has the point.
+ *   - No volume of a clone gets its final name until all volumes are copied.
+ *   - A phase fails if a node reports an error, if a user cancels it, or if it stays blocked, for
+ *     whatever reasons, for the deploy's timeout. The exception is `rewinding`, whose end is
+ *     decided by copies/rewind.c. */
 #include <errno.h>
 #include <string.h>
 
@@ -49,7 +54,8 @@ static int begin_rewind(struct plan *p, const struct stack_data *d,
     int rc;
 
     if (!volume_is_mirrored(v))
-        return errmsg_set(why, ERR_CONFLICT, "it has lost its points; see `shoal volume status`");
+        return errmsg_set(why, ERR_CONFLICT,
+                          "the volume has lost its points; see `shoal volume status`");
     rc = rewind_request(p, v, point->time, &d->id, (uint32_t)d->points.count, why);
     return rc == ERR_CONFLICT ? ERR_UNAVAILABLE : rc < 0 ? rc : 1;
 }
@@ -62,7 +68,8 @@ static int await_rewind(const struct plan *p, const struct stack_data *d, const 
 
     if (r == NULL || !id_equal(&r->id, &d->id))
         return errmsg_set(why, ERR_CONFLICT,
-                          "it was removed, unbound or rewound by another command meanwhile");
+                          "the volume was removed, unbound or rewound by another command "
+                          "meanwhile");
     errmsg_set(why, 0, "%s", str_or(r->error, enum_text(&rewind_step_names, (int)r->step)));
     if (r->step != REWIND_NONE)
         return 0;
@@ -163,7 +170,8 @@ bool data_has_turn(const struct stack_deploy *d)
 {
     if (d->data.phase == DATA_PINNED)
         return d->data.is_cancelled;
-    /* A clone or restore first removes the services of the failed one that it replaces. */
+    /* If a clone or restore replaces a failed attempt, the services of that attempt must be removed
+     * before the work on volumes begins. */
     return d->data.phase != DATA_NONE &&
            ((d->data.phase != DATA_COPYING && d->data.phase != DATA_FETCHING) ||
             d->removals.count == 0);

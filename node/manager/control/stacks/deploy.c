@@ -156,10 +156,10 @@ static void give_up_if_hopeless(const struct run *r, const struct stack_step *s,
     news->message = text->text;
 }
 
-/* Handles a failed automatic update to a tag's new image. If the service `failed` has failed only
- * because a node could not fetch the image, the image is not at fault, so the stack's services
- * retry it later instead of rejecting it. A nonzero `retry_at` means that the service's own update
- * has already postponed the image. */
+/* Schedules a retry after an automatic update to a tag's new image has failed. This applies only if
+ * the service `failed` has failed because a node could not fetch the image. The image itself may be
+ * fine then, so the stack's services try it again later instead of rejecting it. A service with a
+ * nonzero `retry_at` already has its retry scheduled. */
 static int postpone_image(struct run *r, const struct service *failed)
 {
     struct store_iter it;
@@ -284,9 +284,9 @@ static int advance_data(struct run *r)
 
 /* --- One step */
 
-/* Returns a step whose service has been removed during the deploy, or NULL. A user is probably
- * removing the stack, so the deploy must end without undoing, which would create the services
- * again. */
+/* Returns a step whose service has been removed during the deploy, or NULL. In that case a user is
+ * probably removing the stack. The deploy must then end without an automatic rollback, because a
+ * rollback would create the services again. */
 static const struct stack_step *find_vanished(const struct run *r)
 {
     for (size_t i = 0; i < r->st.deploy.steps.count; i++) {

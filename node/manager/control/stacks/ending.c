@@ -1,4 +1,5 @@
-/* Ends a deploy, and decides whether a failure undoes it. deploy.c defines the terms. */
+/* Ends a deploy, and decides whether a failed deploy is rolled back automatically ("undone"). The
+ * header of deploy.c defines the terms used here. */
 #include <errno.h>
 #include <stdio.h>
 
@@ -29,8 +30,9 @@ static int end_undone(struct run *r)
     return rc < 0 ? rc : history_end(&r->st, OUTCOME_ROLLED_BACK, r->st.deploy.failure, r->a->wall);
 }
 
-/* Returns the warning for a successful deploy, or "". It says that the data was rewound too early,
- * or repeats the first warning from the update of a changed service. */
+/* Returns the warning for a successful deploy, or "". If the data was rewound before all services
+ * were rolled back, the warning says so. Otherwise it is the first warning from the update of a
+ * changed service. */
 static struct errmsg warning_of(const struct run *r)
 {
     struct errmsg warning = { "" };
@@ -38,11 +40,11 @@ static struct errmsg warning_of(const struct run *r)
 
     time_format(stack_last(&r->st)->data_at, time);
     if (r->st.deploy.data.was_early)
-        errmsg_set(
-            &warning, 0,
-            "the data was rewound before all services were rolled back, so their newer version may "
-            "have changed it; `shoal stack rewind %s --to %s` discards all writes since the rewind",
-            r->st.name, time);
+        errmsg_set(&warning, 0,
+                   "the data was rewound before all services were rolled back, so the "
+                   "newer version of a service may have written to the rewound data; "
+                   "`shoal stack rewind %s --to %s` discards all writes since the rewind",
+                   r->st.name, time);
     for (size_t i = 0; i < r->st.deploy.steps.count && warning.text[0] == '\0'; i++) {
         const struct stack_step *step = &r->st.deploy.steps.items[i];
         const struct service *s = step->is_changed ? service_named(r->a->store, step->name) : NULL;
@@ -75,9 +77,10 @@ static bool is_step_of_import(const struct stack_content *c)
     return false;
 }
 
-/* Ends a successful deploy, and makes its revision the good revision. The requested content is
- * replaced with the specs as they are in the store, so that a rollback also restores what admission
- * has filled in, and the services that this deploy did not change. */
+/* Ends a successful deploy, and records its revision as the last good one. The revision stores the
+ * specs as they now are in the store, instead of as they were requested. A later rollback thus also
+ * restores the values that the managers have filled in, and the services that this deploy did not
+ * change. */
 static int end_done(struct run *r)
 {
     struct stack_revision *last = history_last(&r->st);
@@ -91,10 +94,10 @@ static int end_done(struct run *r)
     last->content = (struct id){ "" };
     if (rc == 0)
         rc = content_store(r->a, &live, &last->content);
-    /* Update `previous`, the default target of a rollback, except in two cases. A rollback to the
-     * good revision only repairs a failed deploy, and a deploy without changes only sets up copies
-     * of volumes. After either, a rollback must still return to the revision before the good
-     * one. */
+    /* Make the former good revision the default target of a rollback (`previous`). Keep the
+     * existing target in two cases, in which the services end up as they were in that revision:
+     *   - a rollback to the good revision, which only repairs a failed deploy;
+     *   - a deploy that changes no service, and only sets up copies of volumes. */
     if (last->cause == STACK_ROLLBACK ? last->source != r->st.good || r->st.good == 0
                                       : !has_changed_nothing(r, &live))
         r->st.previous =
@@ -142,9 +145,10 @@ static int note_failure(struct run *r, const char *text)
     return set_text(&d->failure, both, STACK_REASON_LEN_MAX);
 }
 
-/* Returns whether the failure of a step starts undoing. With --detach, the command returns once all
- * specs are sent, and the user does not expect them to be reverted later. So a detached deploy is
- * undone only if a spec has not been sent yet or was refused. */
+/* Returns whether the failure of a step triggers an automatic rollback. With --detach, the command
+ * returns once all service specs have been applied, and the user does not expect them to be
+ * reverted later. So a detached deploy is rolled back only if a spec has not been applied yet or
+ * was refused. */
 static bool may_undo(const struct stack_deploy *d, const struct stack_step *failed)
 {
     return !d->settings.keeps_failure &&

@@ -31,7 +31,8 @@ NODISCARD int request_begin(struct admit *a, const char *name, const struct stac
 
 /* --- clone.c */
 
-/* Fails unless the stack has no services, or only those of a clone or restore that has failed.  ERR_CONFLICT */
+/* Checks that a clone or restore may use the stack name. Fails with ERR_CONFLICT if that stack is
+ * being deployed, or if it has services other than those left by a failed clone or restore. */
 NODISCARD int check_stack_is_new(struct admit *a, const char *name);
 
 /* --- data.c: the part of a rollback or clone that concerns volumes */
@@ -45,12 +46,13 @@ NODISCARD int data_begin_clone(struct admit *a, struct stack *st,
 
 /* Whether the deploy must call data_advance() next, instead of working on its services. */
 bool data_has_turn(const struct stack_deploy *d);
-/* Appends the next changes of volumes and networks, and may enter the next phase. `why` says what
- * the deploy waits for. Any error but -ENOMEM means that the phase has failed and nothing was
- * appended. */
+/* Advances the deploy's work on data: appends the next changes of volumes and networks to the
+ * transaction, and may enter the next phase. `why` says what the deploy waits for. Any error but
+ * -ENOMEM means that the phase has failed and nothing was appended. */
 NODISCARD int data_advance(struct admit *a, struct stack *st, wall_ns listens_since,
                            struct errmsg *why);
-/* Appends changes that unpin points and release volume copies once no deploy needs them. */
+/* Releases the points (past states of volumes) and volume copies that were kept for a deploy, once
+ * no deploy needs them. */
 NODISCARD int data_release(struct admit *a);
 
 /* --- past.c: the services that a stack had at a time, also after its removal */
@@ -84,7 +86,7 @@ const struct stack_service *content_find(const struct stack_content *c, const ch
 
 bool stack_has_services(const struct store *s, const char *stack);
 
-/* Whether one of the content's services has used the volume. */
+/* Whether one of the services listed in `c` has used the volume. */
 bool content_has_used(const struct stack_content *c, const struct volume *v);
 
 /* Copies `spec`, referring to other objects by name instead of ID, and omitting the values that the
@@ -177,7 +179,7 @@ NODISCARD int protect_mark_point(struct admit *a, const char *stack, const struc
 /* Returns 1 while a volume's node has yet to confirm the point that protect_mark_point() has
  * requested. Lists in the revision the volumes that failed to record the point. */
 NODISCARD int protect_await_point(const struct store *s, struct stack *st);
-/* Whether any volume of the stack has a write delay. */
+/* Whether any volume of the stack may delay unsynced writes for longer than the default 1 s. */
 bool protect_has_write_delay(const struct store *s, const char *stack);
 
 /* As deploy_advance(), for a stack whose last revision is STACK_PROTECTING. */

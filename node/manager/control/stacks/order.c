@@ -19,8 +19,9 @@ static bool only_has_to_run(const struct stack_service *s, const char *dependenc
     return false;
 }
 
-/* Returns whether the service can fail at first and simply restart. A job, an update or a
- * service with limited restarts would fail the deploy if it started before its dependency. */
+/* Returns whether it is harmless to start the service before its dependency is ready, because its
+ * tasks simply restart until they work. That is not so for a job, for the update of an existing
+ * service, or for a service with limited restarts: there a failed task would fail the deploy. */
 static bool may_fail_at_first(const struct stack_step *step, const struct service_spec *spec)
 {
     const struct restart_policy *p = spec == NULL ? NULL : spec->task.restart;

@@ -1,14 +1,16 @@
-/* Tells which services a stack had at a time, for a clone.
+/* Reconstructs the services that a stack had at a past time, so that it can be cloned.
  *
  * Terms:
- *   - A state is all services of the stack at some time: a revision that is done, the last services of a stack
- *     that was removed, or the present ones.
- *   - A sighting is one spec of one service, with the time from which it applied. Sightings come from
- *     the states, and from the service's own history, which also knows each `service update`.
- *   - The record of a removed stack stores its last services, and keeps the specs of its revisions from being
- *     deleted. It lasts while a volume of the stack has points from before the removal.
+ *   - A state is the list of all the stack's services at one time. It comes from a successful
+ *     revision, from the moment of the stack's removal, or from the present.
+ *   - A sighting is one spec of one service, with the time at which it took effect. Sightings come
+ *     from the states, and from the service's own history, which also covers `service update`.
+ *   - The record of a removed stack stores its last services, and keeps the specs of its revisions
+ *     from being deleted. The record is kept while a volume of the stack has points (saved past
+ *     states of its data) from before the removal.
  *
- * The states decide which services there were, and the latest sighting up to that time decides each spec. */
+ * The states determine which services existed at the requested time. Each service gets the spec of
+ * its latest sighting up to that time. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -202,9 +204,9 @@ static int add_service(const struct reading *r, const struct stack_service *list
         return -ENOMEM;
     rc = read_spec(r->store, live, all.last.since != 0 ? &all.last : &all.next, s->spec);
     errmsg_set(&text, 0,
-               "service %s may have run another version at that time, which is no longer kept; its "
-               "clone gets the %s version that is kept",
-               listed->name, all.last.since != 0 ? "last earlier" : "oldest");
+               "service %s may have run another version at that time than those still "
+               "in its history; its clone gets the %s version in that history",
+               listed->name, all.last.since != 0 ? "closest earlier" : "oldest");
     return rc == 0 && has_gap(&all) ? str_list_append(r->warnings, text.text) : rc;
 }
 

@@ -1,4 +1,5 @@
-/* Adapts a backup's manifest to the stack name and the nodes that it is restored to. */
+/* Adapts a backup's manifest (its description of the stack) for a restore under another stack name,
+ * or on different nodes. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,8 +14,9 @@
 
 /* --- A copy under another name */
 
-/* Makes the service's trial command its health check, which is repeated until it passes or the
- * deploy times out. */
+/* Replaces the service's health check with the user's command for verifying a trial restore
+ * (LABEL_BACKUP_TRIAL_CMD). The command is thus repeated until it passes or the deploy times
+ * out. */
 static int check_by_trial_command(struct service_spec *spec, int64_t timeout)
 {
     const char *command = str_map_get(&spec->labels, LABEL_BACKUP_TRIAL_CMD);
@@ -159,7 +161,8 @@ static int warn_of_loss(const struct service_spec *spec, const char *rule,
     struct errmsg text;
 
     errmsg_set(&text, 0,
-               "service %s runs without `%.200s`, which the nodes of this cluster cannot meet",
+               "service %s is restored without its placement rule `%.200s`, which the "
+               "nodes of this cluster cannot meet",
                spec->name, rule);
     utf8_repair(text.text);
     return str_list_append(warnings, text.text);

@@ -1,5 +1,6 @@
-/* Drives this folder's state machines, and stores their decisions. Their inputs are users'
- * requests, the results of the leader's jobs, and the time. */
+/* Runs the state machines for a stack's backup settings (settings.c), backups (saving.c) and trial
+ * restores (trial.c), and stores their new state. They advance on users' requests, on the results
+ * of the leader's jobs, and as time passes. */
 #include <string.h>
 
 #include "base/err.h"
@@ -119,9 +120,9 @@ int catalog_request_complete(const struct store *s, struct catalog_request *r, s
 
     if ((r->keeps_egress || r->keeps_schedules) &&
         (str_is_empty(r->as) || strcmp(r->as, r->stack) == 0))
-        return errmsg_set(
-            why, ERR_INVALID,
-            "--egress and --schedules are for a copy; give it another name with --as");
+        return errmsg_set(why, ERR_INVALID,
+                          "--egress and --schedules apply only when a stack is restored as a "
+                          "copy; give the copy another name with --as");
     if (str_is_empty(r->repository) && r->password.len + r->credentials.len == 0 &&
         str_is_empty(r->host_key) && st != NULL && st->backups.settings != NULL)
         return catalog_request_take_keys(s, st->backups.settings, r, why);
@@ -138,12 +139,12 @@ static int refuse_without_backups(struct admit *a, const char *name, const struc
         return refuse(a, ERR_NOT_FOUND, "stack %.64s not found; `shoal stack ls` lists the stacks",
                       name);
     if (st != NULL && st->backups.new_keys.settings != NULL)
-        return refuse(
-            a, ERR_CONFLICT, "%s",
-            str_or(stack_keys_problem(st).text, "the repository is being opened; try again"));
+        return refuse(a, ERR_CONFLICT, "%s",
+                      str_or(stack_keys_problem(st).text,
+                             "the backup repository is being opened; try again in a moment"));
     return refuse(a, ERR_CONFLICT,
-                  "stack %.64s has no backups; add `backup` to `x-shoal` at the top of its file, "
-                  "and deploy it",
+                  "stack %.64s has no backups; add `backup` to `x-shoal` at the top of "
+                  "its Compose file, and deploy it",
                   name);
 }
 

@@ -98,7 +98,8 @@ struct restore {
 /* Checks and prepares a restore, and refuses one that is known to fail. Appends nothing to the
  * transaction. If an earlier request has already begun this restore, sets r->answer->revision. */
 NODISCARD int admit_restore_begin(struct admit *a, struct restore *r);
-/* Appends the restore's next transaction. The last step sets r->answer->revision. */
+/* Appends the changes for the next step of the restore. Call it once per transaction, until the
+ * last step sets r->answer->revision. */
 NODISCARD int admit_restore_step(struct admit *a, struct restore *r);
 
 #endif /* NODE_MANAGER_CONTROL_STACKS_BACKUPS_BACKUPS_H */

@@ -1,5 +1,5 @@
-/* node/manager/control/stacks/backups/impl.h - Declares what the files for the backups of stacks share. Functions that return int may
- * fail with -ENOMEM. */
+/* node/manager/control/stacks/backups/impl.h - Internal declarations for stack backups. Functions
+ * that return int may fail with -ENOMEM. */
 #ifndef NODE_MANAGER_CONTROL_STACKS_BACKUPS_IMPL_H
 #define NODE_MANAGER_CONTROL_STACKS_BACKUPS_IMPL_H
 

@@ -1,4 +1,5 @@
-/* Collects from the store all that a new cluster needs to run a stack, and names the data that a backup leaves out. */
+/* Builds the manifest of a backup: everything from the store that a new cluster needs to run the
+ * stack. Also lists the data that a backup leaves out. */
 #include <errno.h>
 #include <string.h>
 
@@ -54,7 +55,7 @@ static const char *why_mount_is_omitted(struct plan *p, const struct service *s,
     if (m->type != MOUNT_VOLUME)
         return NULL;
     if (str_is_empty(m->source))
-        return "its volume has no name";
+        return "it is an anonymous volume";
     if (driver != NULL && driver->options.count > 0)
         return "that volume has mount options";
     return !m->read_only && mount_is_per_node(p, s, m) ? "each node has its own volume of that name"
@@ -95,7 +96,9 @@ static int omit_declared(const struct store *store, const struct service *s, str
     for (size_t i = 0; paths != NULL && i < paths->count; i++)
         if (!has_mount_at(s->spec.task.container, paths->items[i].key) &&
             omit(&s->spec, paths->items[i].key,
-                 "only its image declares that volume; mount a named volume there", out) < 0)
+                 "it is an anonymous volume that the image declares; mount a named "
+                 "volume there",
+                 out) < 0)
             return -ENOMEM;
     return 0;
 }
@@ -122,14 +125,14 @@ static const char *why_volume_is_omitted(const struct plan *p, const struct serv
                    ? "no service writes to it; remove `ro` from one of its mounts"
                    : NULL;
     if (!protection_is_of_stack(&s->spec))
-        return "that service is not in the stack's file";
+        return "that service is not in the stack's Compose file";
     if (w->is_shared && !w->is_read_only)
         return "each node has its own volume of that name; with `survive: true` the replicas share "
                "one";
     if (!volume_may_be_claimed(p, w->name))
         return "that volume has mount options";
     return v != NULL && v->protection.backups == ORIGIN_COMMAND && v->backup.settings == NULL
-               ? "of `shoal volume backup --off`"
+               ? "`shoal volume backup --off` has excluded that volume"
                : NULL;
 }
 
@@ -317,7 +320,9 @@ int manifest_capture(const struct store *s, const struct stack *st, struct stack
 
     *out = (struct stack_manifest){ 0 };
     if (content == NULL)
-        return errmsg_set(why, ERR_NOT_FOUND, "the specs of the backup are gone; try again");
+        return errmsg_set(why, ERR_NOT_FOUND,
+                          "the service definitions recorded for this backup no longer exist; try "
+                          "again");
     rc = fields_copy(&stack_manifest_type,
                      &(struct stack_manifest){ .format = MANIFEST_FORMAT,
                                                .stack = st->name,

@@ -1,5 +1,6 @@
-/* Saves and restores the HTTPS proxy for a stack that has host names. A backup has the proxy's settings, but only the
- * certificates of that stack's names. */
+/* Backs up and restores the HTTPS proxy for a stack that has HTTPS host names. The backup contains
+ * the proxy's settings and the certificates for this stack's host names, but no other
+ * certificates. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,7 +1,9 @@
-/* Admits the restore of a stack from its manifest. Each step creates one thing that the cluster lacks, and the last
- * begins a deploy, which fetches the volumes: data.c. So a request that is repeated continues where the last one stopped.
+/* Validates and starts the restore of a stack from a backup's manifest. Each step creates one
+ * object that the cluster lacks, so repeating an interrupted request continues where it stopped.
+ * The last step begins a deploy, which fetches the volumes (see data.c).
  *
- * Invariant: a restore changes no network, secret, config or volume that exists, except what a failed restore has left. */
+ * Invariant: a restore changes no existing network, secret, config or volume, except those left by
+ * a failed restore. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,8 +16,8 @@
 #include "node/manager/control/copies/stack_parts.h"
 #include "node/manager/control/stacks/backups/impl.h"
 
-/* For this long after a restore, the same command counts as the retry of an interrupted client.
- * Later it counts as a new restore. */
+/* If the same restore is requested again within this time, it is treated as a retry by a client
+ * that was interrupted. A later request is treated as a new restore. */
 #define REPEATED_WITHIN_NS (3600 * (int64_t)NS_PER_S)
 
 /* --- Preparing */
@@ -81,9 +83,9 @@ static bool is_same(const struct manifest_part *part, const struct object *o)
                                                                : &object_config(o)->spec.data));
 }
 
-/* Checks a network, secret or config against an existing one of that name. A difference is an
- * error if the stack owns the part. An external part is shared with other stacks, so the
- * existing one is used, with a warning. */
+/* Compares a network, secret or config from the backup with an existing one of the same name. If
+ * they differ and the object belongs to the stack, the restore fails. If the object is external,
+ * other stacks may share it, so the existing one is used, with a warning. */
 static int check_part(struct admit *a, struct restore *r, const struct manifest_part *part)
 {
     const struct object *o = store_find_name(a->store, part->kind, *part->name);
@@ -94,15 +96,17 @@ static int check_part(struct admit *a, struct restore *r, const struct manifest_
     if (o == NULL ||
         (is_same(part, o) && (!is_own || is_of_stack(part_labels(part->kind, o), stack))))
         return 0;
-    errmsg_set(&text, 0, "%s %s exists, and differs from that in the backup; %s",
+    errmsg_set(&text, 0, "%s %s exists, and differs from the one in the backup; %s",
                object_kind_text(part->kind), *part->name,
-               is_own ? "remove it, or choose another name" : "the stack gets the existing one");
+               is_own ? "remove it, or choose another name for the stack with --as"
+                      : "the stack gets the existing one");
     return is_own ? refuse(a, ERR_CONFLICT, "%s", text.text) : warn(r, &text);
 }
 
-/* Adds the repository's password or credentials to the manifest as a secret, for the nodes that
- * fetch the volumes. The secret belongs to the stack, but no revision lists it. The deploy
- * therefore removes it when it ends, unless the stack's backups now use it. */
+/* Adds the repository's password or credentials to the manifest as a temporary secret, for the
+ * nodes that fetch the volumes. The secret has the stack's label, but is not part of any revision
+ * of the stack. It is therefore removed at the end of the deploy, unless the stack's backup
+ * settings use it by then. */
 static int add_key(struct admit *a, struct restore *r, const struct bytes *data,
                    char name[sizeof(r->password)])
 {

@@ -1,16 +1,21 @@
-/* Makes one backup of a stack.
+/* Makes one backup of a stack, in the phases below. A holder is the node that has a volume's data,
+ * and a point is a saved state of a mirrored volume.
  *
- *     waiting     until no deploy runs, and each volume can be saved
- *     preparing   the holders run the hooks, and copy the volumes that have no points
- *     freezing    until all holders have frozen the stack's tasks; each then takes its point, and thaws them
- *     uploading   the holders write their volumes to the repository
- *     recording   the leader finds those snapshots, and writes the catalog
+ *   waiting    until no deploy is running, and every volume can be backed up
+ *   preparing  the holders run the backup hooks, and copy the volumes that have no points
+ *   freezing   the holders freeze the stack's tasks; when all have done so, each holder
+ *              records a point and resumes its tasks
+ *   uploading  the holders write snapshots of their volumes to the repository
+ *   recording  the leader finds those snapshots, and adds the backup to the catalog,
+ *              which is the repository's list of stack backups
  *
  * Invariants:
- *   - The volumes and the specs of a backup are those of one instant, at which no deploy was running.
- *   - One stack at a time is freezing. A node has one freeze at a time, so two stacks could wait for each other.
- *   - A backup counts only once the catalog has it.
- *   - The schedule saves no stack whose first deploy has failed. Such a backup would become the newest one. */
+ *   - A backup captures the volumes and the specs at one instant, at which no deploy was running.
+ *   - Only one stack at a time is in the freezing phase. A node handles one freeze at a time, so
+ *     two stacks could otherwise deadlock.
+ *   - A backup is complete only once it is in the catalog.
+ *   - A stack whose first deploy has failed gets no scheduled backup, because the broken stack
+ *     would become the newest backup, which a restore uses by default. */
 #include <errno.h>
 
 #include "base/err.h"

@@ -1,9 +1,9 @@
-/* Keeps the settings of a stack's backups in line with the labels of its services.
+/* Updates a stack's backup settings from the labels of its services.
  *
  * Invariants:
- *   - A repository and its keys count only after the leader has opened that repository with them. Until then the
- *     previous settings stay in use.
- *   - Nothing changes during a deploy, whose services may yet be rolled back. */
+ *   - A new repository or new keys take effect only after the leader has opened the repository with
+ *     those keys. Until then the previous settings stay in use.
+ *   - The settings do not change during a deploy, because the deploy may still be rolled back. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -89,9 +89,9 @@ static int forget_repository(struct backup_pass *b)
     return rc;
 }
 
-/* Schedules the first backup: at once, except for a restored stack, which waits for its
- * schedule. Otherwise the restored data would at once become the newest backup, and a user who
- * has chosen the wrong time could not simply restore again. */
+/* Schedules the stack's first backup, normally for now. A restored stack instead waits for its next
+ * scheduled time. An immediate backup would make the restored data the newest backup, so a user who
+ * has restored from the wrong time could not simply restore again. */
 static void plan_first_backup(struct backup_pass *b, const struct backup_settings *wanted)
 {
     const struct backup_settings *source = b->st.deploy.data.fetch.settings;

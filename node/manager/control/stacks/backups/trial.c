@@ -1,11 +1,14 @@
-/* Tries the last backup of a stack. The leader restores it as an isolated stack, whose deploy waits until all services
- * are healthy. That stack is then removed with its volumes.
+/* Tests the last backup of a stack with a trial restore. The leader restores the backup as a
+ * temporary, isolated stack, and waits until all its services are healthy. The temporary stack is
+ * then removed with its volumes.
  *
  * Invariants:
- *   - A trial restores only a snapshot that this cluster has written, because anyone with the repository's keys can add others.
- *   - One trial at a time runs in a cluster.
- *   - Only what carries the name of a trial's stack is removed. The stack itself goes last, so a node that is
- *     down deletes its volumes when it returns. */
+ *   - A trial restores only a snapshot that this cluster has written, because anyone with the
+ *     repository's keys can add other snapshots.
+ *   - Only one trial at a time runs in a cluster.
+ *   - The cleanup removes only objects that are marked with the temporary stack's name. The stack's
+ *     own record is removed last, so that a node that is down during the cleanup still deletes the
+ *     trial's volumes when it returns. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -165,7 +168,8 @@ static int watch(struct backup_pass *b)
 
     if (last == NULL || !last->is_trial)
         return id_is_none(&t->job)
-                   ? stack_trial_end(b, "its stack was removed or deployed by a user")
+                   ? stack_trial_end(
+                         b, "the trial's temporary stack was removed or deployed by a user")
                    : 0;
     t->job = (struct id){ "" };
     if (stack_is_deploying(copy))

@@ -1,5 +1,6 @@
-/* Starts and cancels the jobs that read and write backup catalogs. The leader's jobs are derived
- * from the store, so an interrupted job is started again. */
+/* Starts and cancels the jobs that read and write backup catalogs (see catalog.h). The leader works
+ * out from the cluster's stored state which jobs should run, so it restarts any job that was
+ * interrupted. */
 #include "node/daemon/catalog/catalog.h"
 
 #include <errno.h>

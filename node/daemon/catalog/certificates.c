@@ -1,4 +1,5 @@
-/* Asks a task of the HTTPS proxy for the certificates that it has ordered for a stack's host names. */
+/* Adds the TLS certificates of a stack's host names to the stack's backup. They are read from a
+ * running task of the HTTPS proxy. */
 #include <errno.h>
 #include <string.h>
 
@@ -39,7 +40,8 @@ static void on_end(void *question, int err, const char *message, int exit_code)
     struct question *q = question;
 
     if (err < 0 || exit_code != 0)
-        q->result = errmsg_set(&q->bg->errmsg, -EIO, "the proxy's task did not print them%s%s",
+        q->result = errmsg_set(&q->bg->errmsg, -EIO,
+                               "cannot read the certificates from the HTTPS proxy%s%s",
                                err < 0 ? ": " : "", err < 0 ? str_or(message, err_text(err)) : "");
     uv_close((uv_handle_t *)&q->deadline, on_timer_closed);
 }
@@ -48,7 +50,7 @@ static void on_deadline(uv_timer_t *timer)
 {
     struct question *q = timer->data;
 
-    q->result = errmsg_set(&q->bg->errmsg, ERR_TIMEOUT, "the proxy's task did not answer");
+    q->result = errmsg_set(&q->bg->errmsg, ERR_TIMEOUT, "the HTTPS proxy did not answer");
     q->ops->close(q->process);
 }
 
@@ -87,7 +89,7 @@ static void ask(struct background_job *bg, void *question)
     if (m == NULL)
         return;
     if ((t = choose_task(manager_store(m))) == NULL || member_links(cfg->member) == NULL) {
-        background_job_on_done(bg, ERR_UNAVAILABLE, "no task of the proxy is running");
+        background_job_on_done(bg, ERR_UNAVAILABLE, "no task of the HTTPS proxy is running");
         return;
     }
     CHECK(uv_timer_init(cfg->loop, &q->deadline) == 0);
@@ -124,7 +126,7 @@ static int keep(struct catalog_job *j, struct buf *text)
     buf_put_byte(text, 0);
     if (buf_error(text) < 0)
         return errmsg_system(&j->bg.errmsg, buf_error(text),
-                             "cannot read what the proxy's task prints");
+                             "cannot read the output of the HTTPS proxy");
     text->ptr[len] = '\0';
     return str_set(&j->manifest.certificates, (const char *)text->ptr);
 }

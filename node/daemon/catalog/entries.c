@@ -159,9 +159,11 @@ void entries_expire_images(struct backup_history *catalog, const struct id *clus
     }
 }
 
-/* A volume snapshot whose backup is not in the catalog expires only if an older snapshot's backup
- * is: the newer snapshot is then left from a failed backup. Snapshots before the first cataloged
- * one stay, because they may be all that remains after a catalog was lost. */
+/* Goes through one volume's snapshots, oldest first. A snapshot may belong to a backup that the
+ * catalog does not list. There are two cases:
+ * - If it comes after a snapshot of a listed backup, it was left by a failed backup, and expires.
+ * - Otherwise it is kept: an earlier catalog may have been lost, and the snapshot may be all that
+ *   remains of its backup. */
 void entries_expire_parts(struct backup_history *volume, const struct backup_history *catalog,
                           const struct id *cluster)
 {

@@ -6,7 +6,7 @@
 #include "node/shared/object/catalog.h"
 #include "node/worker/volumes/history.h"
 
-#define TAG_TAKEN  "taken-"  /* the time of the data, in nanoseconds */
+#define TAG_TAKEN  "taken-"  /* when the data was captured, in nanoseconds */
 #define TAG_IMAGES "images-" /* on a snapshot of images: a hash of their digests */
 #define TAG_USES   "uses-"   /* on a backup: the ID of the snapshot with its images */
 

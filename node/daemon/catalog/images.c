@@ -1,6 +1,6 @@
-/* Saves and restores a stack's images that are in no registry. They are stored as one archive in a
- * separate snapshot, which is shared by all backups with the same images. The archive contains no
- * image names, so that loading it cannot move an existing tag. */
+/* Saves and restores those images of a stack that no registry has. They are stored as one archive
+ * in a separate snapshot, which is shared by all backups with the same images. The archive contains
+ * no image names, so loading it cannot make an existing tag refer to a different image. */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -166,9 +166,9 @@ static int find_or_add_archive(struct catalog_job *j, const struct str_list *nam
     if (s == NULL && ((rc = add_archive(j, names, hash.text)) < 0 || (rc = job_list(j, h)) < 0))
         return rc;
     if ((s = entries_find(h, TAG_IMAGES, hash.text)) == NULL)
-        return errmsg_set(
-            &j->bg.errmsg, -EIO,
-            "the repository does not list the images that were just written; check its server");
+        return errmsg_set(&j->bg.errmsg, -EIO,
+                          "the repository does not list the images that were just written; check "
+                          "the server that stores the repository");
     return str_set(&j->manifest.images_snapshot, s->id);
 }
 
@@ -262,8 +262,8 @@ static void resolve_tag(struct background_job *bg, void *tag)
         member_resolve_image(job_of(bg)->catalog->cfg.member, tag, "", NULL, on_resolved, bg);
 }
 
-/* Registers a loaded image and gives it its tag, by which the next deploy of the stack's file
- * finds it. The tag is not set if any node has it already. */
+/* Registers an image that was loaded from the backup, and restores its tag, so that the next deploy
+ * of the Compose file finds the image. The tag is not set if it already exists on any node. */
 static int restore_image(struct catalog_job *j, struct catalog_image *image)
 {
     struct path tag = path_of("%.*s", (int)strcspn(image->reference, "@"), image->reference);
@@ -281,9 +281,9 @@ static int restore_image(struct catalog_job *j, struct catalog_image *image)
                   : 0;
 }
 
-/* Loads the backup's images that this node lacks. A trial restore downloads the archive but does
- * not load it: the cluster has the images already, and no admin has chosen to trust those in the
- * repository. */
+/* Loads the backup's images that this node does not have. A trial restore downloads the archive but
+ * does not load it. The cluster already has the images in that case, and images from a backup
+ * repository are trusted only when an admin asks to restore them. */
 int catalog_restore_images(struct catalog_job *j)
 {
     const struct catalog_image_list *all = &j->manifest.images;

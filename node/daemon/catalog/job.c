@@ -102,7 +102,8 @@ static int run_in_directories(struct catalog_job *j)
     return rc;
 }
 
-/* Copies what the leader's job needs from the store. */
+/* Copies the inputs of a job that the leader has started, such as the repository's password, from
+ * the cluster's state into the job. Returns -ECANCELED if the stack no longer needs the job. */
 static int take_order(struct admit *a, void *job)
 {
     struct catalog_job *j = job;
@@ -131,8 +132,8 @@ struct outcome {
     struct errmsg error;
 };
 
-/* Stores the job's result in the stack. An error is prefixed with "node NAME:", which tells
- * backup_error_outline() that the details after it must be hidden. */
+/* Stores the job's result in the stack. An error gets the prefix "node NAME:". By that prefix,
+ * backup_error_outline() recognizes text that may be sensitive, and that not every role may see. */
 static int store_outcome(struct admit *a, void *outcome)
 {
     const struct outcome *o = outcome;

@@ -30,12 +30,12 @@ struct catalog_job {
     struct stack_manifest manifest;
     struct catalog_answer answer;
 
-    /* Only in a job for a client */
+    /* Set only if a client has requested the job (a listing or a restore): */
     catalog_done done;
     void *owner;
     char *author;
 
-    /* Only in a job of the leader */
+    /* Set only if the leader has started the job by itself: */
     enum catalog_work work;
     struct stack_backups record; /* the stack's backup state when the job started */
     char snapshot[65];           /* the ID of the backup that the job has saved */
@@ -53,8 +53,8 @@ static inline struct catalog_job *job_of(struct background_job *bg)
  * event loop. If the job cannot continue, fails that call and returns NULL. */
 struct manager *job_manager(struct background_job *bg);
 
-/* Runs `decide` on the loop and proposes the changes that it appends. Repeats both after a
- * conflict with another change. */
+/* Changes the cluster's state: runs `decide` on the event loop to build a transaction, and proposes
+ * that transaction through Raft. Starts over if it conflicts with a concurrent change. */
 NODISCARD int job_propose(struct catalog_job *j, int (*decide)(struct admit *a, void *arg),
                           void *arg);
 

@@ -23,13 +23,13 @@ static int read_rows(struct catalog_job *j, const char *stack, struct backup_his
             j->request.repository);
     else if (rc < 0 && strstr(j->bg.errmsg.text, "wrong password") != NULL)
         errmsg_set(&j->bg.errmsg, rc,
-                   "wrong password for repository %.400s; give the content of the stack's "
-                   "`password-secret`",
+                   "wrong password for repository %.400s; use the value of the secret that "
+                   "`password-secret` names in the stack's Compose file",
                    j->request.repository);
     else if (rc == 0)
         rc = entries_list(h, stack, &j->answer.backups);
     return rc < 0 ? ERR_INVALID
-                  : 0; /* never ERR_FORBIDDEN, which a client would blame on its own role */
+                  : 0; /* not ERR_FORBIDDEN: clients take that to mean their API role is too low */
 }
 
 int catalog_list(struct catalog_job *j)
@@ -63,8 +63,8 @@ static int warn_of_other_cluster(struct catalog_job *j, wall_ns last)
 
     time_format(last, time);
     errmsg_set(&text, 0,
-               "another cluster has backed up this stack too; if that one had the right data, "
-               "restore with `--at %.19sZ`",
+               "another cluster has backed up this stack too; to get that cluster's backup "
+               "instead, restore with `--at %.19sZ`",
                time);
     return last == 0 ? 0 : str_list_append(&j->answer.warnings, text.text);
 }
@@ -83,9 +83,10 @@ static int choose_manifest(struct catalog_job *j)
     if (rc == 0)
         rc = read_manifest(j, row->id);
     if (rc == 0 && strcmp(j->manifest.stack, row->stack) != 0)
-        return errmsg_set(
-            &j->bg.errmsg, ERR_MALFORMED,
-            "backup %.8s is not of the stack that its tag names; choose another backup", row->id);
+        return errmsg_set(&j->bg.errmsg, ERR_MALFORMED,
+                          "backup %.8s contains a different stack than the repository lists for "
+                          "it; choose another backup",
+                          row->id);
     return rc;
 }
 

@@ -1,6 +1,8 @@
-/* Writes a backup into the catalog, once the holders have saved its volumes, and removes the old backups.
+/* Adds a stack's backup to the catalog once the nodes have backed up the stack's volumes, and then
+ * removes old backups.
  *
- * Invariant: all that a backup in the catalog needs is in the repository. So its manifest is written last, and removed first. */
+ * Invariant: if the catalog lists a backup, the repository has all the data that the backup refers
+ * to. So a backup's manifest is written after its data, and is removed before its data. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -31,7 +33,8 @@ static int list_volumes_in_use(struct admit *a, void *job)
     return 0;
 }
 
-/* Tests the new keys on each volume's repository, because each has its own list of passwords. */
+/* Tests the new password and credentials on each volume's restic repository, because each
+ * repository has its own list of passwords. */
 static int test_volumes(struct catalog_job *j)
 {
     int rc = job_propose(j, list_volumes_in_use, j);
@@ -47,8 +50,8 @@ static int test_volumes(struct catalog_job *j)
     return rc;
 }
 
-/* Reads the catalog's configuration with the new keys. restic writes a lock file for that, so
- * write access is tested too. */
+/* Tests a new password and credentials by reading the catalog's configuration with them. restic
+ * writes a lock file while it reads, so this tests write access too. */
 int catalog_test_keys(struct catalog_job *j)
 {
     const bool has_backups = j->record.good_at != 0 &&
@@ -58,7 +61,7 @@ int catalog_test_keys(struct catalog_job *j)
     if (rc == -EBUSY) /* a previous leader may have left a stale lock */
         rc = 0;
     if (rc == ERR_NOT_FOUND && !has_backups && (rc = restic_init(&j->restic)) == 0)
-        /* Read it back: the keys may allow writing but not listing. */
+        /* Read the new repository, because the credentials may allow writing but not listing. */
         return RESTIC_LOOK(&j->restic, "cat", "config");
     if (rc == ERR_FORBIDDEN && j->record.settings == NULL &&
         strstr(j->bg.errmsg.text, "wrong password") != NULL)
@@ -83,7 +86,7 @@ static int find_part(struct catalog_job *j, struct saved_volume *v, struct backu
     if ((s = entries_find(h, TAG_BACKUP, j->id.text)) == NULL)
         return errmsg_set(&j->bg.errmsg, ERR_NOT_FOUND,
                           "the backup of volume %s is not in %.400s; all nodes must see the same "
-                          "repository there",
+                          "storage at that location",
                           v->name, j->request.repository);
     v->files = leading_uint(snapshot_tag(s, TAG_SIZE));
     return str_set(&v->snapshot, s->id);
@@ -212,16 +215,17 @@ static int remove_old(struct catalog_job *j, struct backup_history *catalog,
 }
 
 /* Records the new backup's ID and removes old backups. Nothing is removed if the new backup is
- * incomplete, or during a trial, because restic would move data that the trial reads. */
+ * incomplete. Nor is anything removed during a trial restore, because restic would repack data that
+ * the trial is reading. */
 static int conclude(struct catalog_job *j, struct backup_history *catalog,
                     const struct backup_history_list *volumes)
 {
     const struct snapshot_record *saved = entries_find(catalog, TAG_BACKUP, j->id.text);
 
     if (saved == NULL)
-        return errmsg_set(
-            &j->bg.errmsg, -EIO,
-            "the repository does not list the backup that was just written; check its server");
+        return errmsg_set(&j->bg.errmsg, -EIO,
+                          "the repository does not list the backup that was just written; check "
+                          "the server that stores the repository");
     (void)snprintf(j->snapshot, sizeof(j->snapshot), "%s", saved->id);
     return j->shortfall.text[0] != '\0' || !str_is_empty(j->record.trial.stack)
                ? 0
@@ -235,9 +239,10 @@ int catalog_save(struct catalog_job *j)
     int rc = RESTIC_LOOK(&j->restic, "unlock"); /* `unlock` removes only stale locks */
 
     if (rc == ERR_NOT_FOUND)
-        errmsg_prefix(&j->bg.errmsg, rc,
-                      "its earlier backups are not found; make their disk available on every "
-                      "manager, or deploy the stack with a new folder as its `repository`");
+        errmsg_prefix(
+            &j->bg.errmsg, rc,
+            "the stack's earlier backups are not found; make the disk that stores them available "
+            "on every manager, or deploy the stack with a new folder as its `repository`");
     for (size_t i = 0; rc == 0 && i < j->manifest.volumes.count; i++)
         rc = (h = LIST_ADD(&volumes.members)) == NULL
                  ? -ENOMEM

@@ -1,5 +1,5 @@
-/* node/daemon/member/member_images.h - Answers the queries of node/worker/space about the
- * cluster. */
+/* node/daemon/member/member_images.h - Tells the code that frees disk space (node/worker/space)
+ * what the cluster still needs, such as the images of services. */
 #ifndef NODE_DAEMON_MEMBER_MEMBER_IMAGES_H
 #define NODE_DAEMON_MEMBER_MEMBER_IMAGES_H
 

@@ -85,8 +85,9 @@ struct own_volumes {
     struct volume_call *listing, *measuring; /* in progress; NULL: none */
     struct str_map put_away; /* names that commands remove, until a listing has followed them */
     mono_ns measure_at;
-    /* Whether the disk may hold pending volume copies: see copier_list_pending(). Once false, this
-     * stays false, because no new ones appear while the node is a member. */
+    /* Whether the disk may hold pending copies: copies of volumes for which the managers have sent
+     * no command (see copier_list_pending()). Once false, this stays false, because no new pending
+     * copies appear while the node is in the cluster. */
     bool may_have_pending;
     bool is_open, is_outdated;
 };
@@ -96,14 +97,18 @@ struct own_images {
     uint64_t generation;                   /* runtime_image_generation() at the last listing */
     bool is_open, is_outdated;
     struct u64_list resolved; /* keys of the images found in a registry, oldest first */
-    struct omap retries;      /* reference -> struct retry, for kept images whose fetch failed */
+    /* Image reference -> struct retry, for images that this node must keep but has failed to
+     * fetch. */
+    struct omap retries;
 };
 
 /* member_observed.c */
 struct observations {
-    struct omap ways;    /* manager's ID -> struct way_to_manager */
-    struct omap sources; /* name -> struct watched_source */
-    bool is_of_manager;  /* this node was a manager when `ways` was recorded */
+    struct omap ways; /* manager's ID -> struct way_to_manager */
+    /* Name -> struct watched_source, for what services need from this host, such as a bind mount's
+     * path. */
+    struct omap sources;
+    bool is_of_manager; /* this node was a manager when `ways` was recorded */
 };
 
 /* member_last_copies.c: the nodes that this leader has lately allowed to leave */
@@ -272,7 +277,8 @@ void volumes_commanded(struct member *m, const struct copy_command_list *command
 void volumes_tick(struct member *m);
 void volumes_close(struct member *m);
 
-/* member_own_images.c: keeps m->description.images up to date, and fetches m->record.kept_images. */
+/* member_own_images.c: keeps the list of this node's images (m->description.images) up to date, and
+ * fetches the images that the leader has told it to keep (m->record.kept_images). */
 void own_images_open(struct member *m);
 void own_images_turn(struct member *m); /* call at each tick, and when m->record changes */
 void own_images_on_registry_answer(void *member, const char *image);

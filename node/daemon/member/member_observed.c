@@ -50,10 +50,12 @@ struct watched_source {
 
 /* --- Managers */
 
-/* Whether this link proves that the node could still reach the manager after another node fails.
- * Between managers any link does, because they dial each other. A worker must be able to dial a new
- * leader itself, so its link must be outgoing. The exception is its link to the current leader,
- * which stays open when another node fails. */
+/* Returns whether `link`, a direct connection to a manager, proves that this node could still reach
+ * that manager after some other node fails.
+ * - If this node is a manager, any link proves it, because managers dial each other.
+ * - A worker has to dial a new leader itself, so only a link that the worker has dialed counts.
+ * - A worker's link to the current leader always counts, since it stays open if another node
+ *   fails. */
 static bool proves_direct_way(const struct member *m, const struct link_info *link)
 {
     return link->is_outgoing || m->observations.is_of_manager ||
@@ -99,8 +101,8 @@ static void try_way(struct member *m, const struct id *manager)
     if (link_get_info(m->links, manager, &link) < 0)
         link_wish(m->links, manager);
     else if (!link.is_relayed && link.streams == 0 && link.queued == 0)
-        /* To test whether this node can dial the manager, close the unused link as an idle timeout
-         * would. The next tick then dials. */
+        /* The existing link does not show whether this node can dial the manager. The link is
+         * unused, so close it as an idle timeout would. The next tick then dials a new one. */
         link_drop(m->links, manager, ERR_CLOSED);
 }
 

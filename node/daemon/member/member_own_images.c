@@ -1,10 +1,12 @@
-/* node/daemon/member/member_own_images.c - Reports this node's images to the managers, and fetches those that
- * the leader has told it to keep.
+/* node/daemon/member/member_own_images.c - Reports this node's images to the managers, and fetches
+ * the images of which the leader has told it to keep a copy.
  *
- *     the runtime's images have changed -> list them -> report the list, if it differs
- *     the list lacks a kept image       -> fetch it [-> give it its tag] -> list again
+ * Whenever the local images change, they are listed, and the list is reported if it differs from
+ * the last one. If an image to keep is not in the list, it is fetched, and tagged if the leader
+ * asks for that. The images are then listed again.
  *
- * One image is fetched at a time. Nothing is stored: the assignment has the list to keep. */
+ * One image is fetched at a time. This module saves no state, because the managers send the list of
+ * images to keep in the node's assignment. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -52,8 +54,9 @@ static bool lists(const struct member *m, uint64_t key)
     return node_image_find(&m->description.images, key) != NULL;
 }
 
-/* Whether this node lacks an image that the leader has told it to keep, or lacks the image's tag if
- * `takes_tag` is set. A tag that names another image counts as present, so it is never moved. */
+/* Returns whether this node still has to fetch an image that the leader has told it to keep or, if
+ * `takes_tag` is set, to tag it. If the tag exists here but refers to another image, it counts as
+ * present, so that it is never overwritten. */
 static bool is_lacking(const struct member *m, const struct kept_image *kept)
 {
     return !lists(m, image_key(kept->reference)) ||
@@ -154,8 +157,8 @@ static void note_attempt(struct member *m, const char *reference, int err, const
         return;
     retry->failures++;
     retry->at = uv_hrtime() + backoff_doubling(RETRY_NS, RETRY_NS_MAX, retry->failures);
-    /* Keep the error text that was reported, because each change would cost an entry in the Raft
-     * log. */
+    /* Once a failure has been reported to the managers, do not update its text, because each update
+     * would cost an entry in the Raft log. */
     if (retry->failures > FAILURES_TO_REPORT)
         return;
     (void)snprintf(retry->reference, sizeof(retry->reference), "%s", reference);

@@ -1,12 +1,12 @@
 /* node/daemon/member/member_saver.c - Saves the file "member", and this node's certificate and root
- * CA keys, on a worker thread. They can change at any time in a running cluster, and the event loop
- * must keep answering gossip even if the disk stalls.
+ * CA keys, on a background thread. They can change at any time in a running cluster, and the event
+ * loop must keep answering other nodes even if the disk stalls.
  *
- * One save runs at a time, from a copy of the state. Requests that arrive meanwhile share the next
- * save.
+ * One save runs at a time, from a copy of the state. Requests that arrive meanwhile are combined
+ * into the next save.
  *
- * Invariant: no file goes back to an earlier state. So code that writes these files on the loop
- * first calls saver_finish(). */
+ * Invariant: a background save never overwrites a file with older contents. To ensure that, code
+ * that writes these files directly on the event loop must first call saver_finish(). */
 #include "base/check.h"
 #include "base/err.h"
 #include "base/log.h"

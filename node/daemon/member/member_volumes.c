@@ -224,8 +224,9 @@ static void on_listed(void *owner, int err, UNUSED const char *message)
     call_free(c);
 }
 
-/* Lists the pending volume copies on this disk. Call it before listing the volumes, so that a copy
- * that becomes a volume in between appears in at least one of the two lists. */
+/* Lists the pending copies on this disk: copies of volumes for which the managers have sent no
+ * command. Call it before listing the volumes, so that a copy that becomes a volume in between
+ * appears in at least one of the two lists. */
 static void find_pending(struct member *m, struct volume_call *c)
 {
     if (!m->volumes.may_have_pending)

@@ -24,17 +24,17 @@ struct import_facts {
     const json_t *roots;   /* how each bind-mounted path is stored; see paths.h */
     const char *node;      /* the host name of this machine in the cluster */
     bool survives;
-    /* Returns whether a program may have written to `path`: it has a file that has changed after the time `since`,
-     * or whose owner is not that of `compose_file`. */
+    /* Returns whether a program may have written to `path`. That is assumed if a file there has
+     * changed after the time `since`, or has a different owner than `compose_file`. */
     bool (*seems_written)(const char *path, const char *since, const char *compose_file);
 };
 
 /* Returns owned. NULL: the project cannot move as it is, and `why` says what to do. */
 json_t *import_plan_make(const struct import_facts *facts, struct errmsg *why);
 
-/* Adds to `stack` what only Docker knows: the containers' host names, and the volumes that their
- * images declare ("ImageVolumes"). Later deploys keep a service's existing host name and
- * volumes. */
+/* Adds to `stack` two facts that Docker knows but the Compose files do not state: the containers'
+ * host names, and the volumes that their images declare ("ImageVolumes"). Only the import needs to
+ * add them, because later deploys keep a service's host name and volumes. */
 void import_add_identity(json_t *stack, const json_t *project);
 
 /* Appends the plan's "Override" as YAML.  ERR_TOO_LARGE, -ENOMEM */

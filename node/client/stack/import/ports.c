@@ -65,8 +65,9 @@ static bool is_one_ipv6(const char *address)
     return strchr(address, ':') != NULL && strcmp(address, "::") != 0;
 }
 
-/* Records whether the program listens on IPv6, and warns if it does not but the port is published
- * on an IPv6 address. That worked only through Docker's proxy. */
+/* Records in `port` whether the container listens on it over IPv6. Warns if the port is published
+ * on an IPv6 address although the container listens only on IPv4. Docker's proxy translates such
+ * connections to IPv4, but after the import they will fail. */
 static void note_ipv6(const json_t *sockets, const json_t *bindings, json_t *port)
 {
     const bool has_ipv6 =
@@ -76,11 +77,10 @@ static void note_ipv6(const json_t *sockets, const json_t *bindings, json_t *por
     spec_put(port, "HasIpv6", json_boolean(has_ipv6));
     EACH_ITEM (b, has_ipv6 ? NULL : bindings) {
         if (is_one_ipv6(text_at(b.value, "HostIp")))
-            (void)stack_report(
-                "warning: %s listens on its port %lld only for IPv4, so it will not answer at %s; "
-                "let it listen on [::]",
-                text_at(port, "Service"), (long long)number_at(port, "Port"),
-                text_at(b.value, "HostIp"));
+            (void)stack_report("warning: %s listens on its port %lld only for IPv4, so it will not "
+                               "answer at %s; configure the program to listen on [::]",
+                               text_at(port, "Service"), (long long)number_at(port, "Port"),
+                               text_at(b.value, "HostIp"));
     }
 }
 
@@ -279,8 +279,9 @@ bool import_ports_await_tasks(struct import_ports p)
     return await(&(struct wait){
         .p = &p,
         .answers = answers_in_task,
-        .advice = "the program must listen on all addresses, and find its files in mounts. If it "
-                  "is only slow to start, raise --timeout" });
+        .advice =
+            "check that the program listens on all addresses, and that the files it needs are in "
+            "volumes or bind mounts. If the program is only slow to start, raise --timeout" });
 }
 
 bool import_ports_await_published(struct import_ports p)

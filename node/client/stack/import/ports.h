@@ -1,9 +1,15 @@
-/* node/client/stack/import/ports.h - Finds the ports that answer in a Compose project, and waits for them in its stack.
+/* node/client/stack/import/ports.h - Finds the ports on which a Compose project listens under
+ * Docker, and waits until the imported stack listens on the same ports.
  *
- * A port counts if its container publishes or exposes it. Programs choose their other ports at random too often.
- * The list is an array of { "Service": its name in the stack, "Port": in the container, "Protocol",
- * "HasIpv6": it listens for TCP on IPv6 }.
- * False or NULL: the error has been printed. */
+ * Only ports that a container publishes or exposes are considered, because programs often choose
+ * their other ports at random. The list of ports is a JSON array of objects with these keys:
+ *
+ *     "Service"   the service's name in the stack
+ *     "Port"      the port number inside the container
+ *     "Protocol"  such as "tcp"
+ *     "HasIpv6"   whether the container listens for TCP on IPv6
+ *
+ * A function that returns false or NULL has already printed the error. */
 #ifndef NODE_CLIENT_STACK_IMPORT_PORTS_H
 #define NODE_CLIENT_STACK_IMPORT_PORTS_H
 

@@ -1,5 +1,5 @@
-/* Checks whether containers that stay with Docker mount any path that the import copies or
- * sends. */
+/* Checks whether a Docker container that is not being imported mounts a path that the import copies
+ * into the cluster. */
 #include "node/client/stack/import/sharing.h"
 
 #include "base/err.h"
@@ -14,8 +14,9 @@ struct source {
     bool is_written;
 };
 
-/* Checks whether the container `other` mounts files of `s`, a path that the import copies. Mounting
- * a parent folder only adds a note, because monitoring tools mount the whole machine. */
+/* Fails if the running container `other` mounts `s`, a path that the import copies, or something
+ * below that path. A stopped container only causes a note. So does a mount of a parent folder,
+ * because monitoring tools commonly mount the host's whole file system. */
 static int check_source(const struct source *s, const json_t *other, json_t *notes,
                         struct errmsg *why)
 {

@@ -1,5 +1,6 @@
-/* node/client/stack/import/sharing.h - Finds the containers that stay with Docker, and use files that the stack
- * gets a copy of. After the import they would no longer see the same files. It makes no request and touches no file. */
+/* node/client/stack/import/sharing.h - Finds Docker containers that are not being imported, but
+ * share files with the imported project. The stack gets a copy of those files, so the two sides
+ * would no longer see each other's changes. This module makes no request and touches no file. */
 #ifndef NODE_CLIENT_STACK_IMPORT_SHARING_H
 #define NODE_CLIENT_STACK_IMPORT_SHARING_H
 

@@ -1,15 +1,17 @@
 /* node/client/stack/import/steps.h - Decides which step of an import comes next. Pure.
  *
- *     prepare   BRING, COPY (some rounds, with CHECK after the first), SAVE, OBSERVE     the project runs
- *     switch    STOP_PROJECT, COPY_LAST, START_STACK, PROVE                              the ports are closed
- *     finish    OPEN, DEPLOY, CONFIRM                                                    there is no way back
- *     go back   STOP_STACK, START_PROJECT, CLEAN                                         after a failure before OPEN
+ * An import replaces a Compose project that runs under Docker with a stack, in three phases:
+ * 1. Prepare, while the project still runs: BRING, several rounds of COPY (with CHECK after the
+ *    first), SAVE, OBSERVE.
+ * 2. Switch, with the published ports closed: STOP_PROJECT, COPY_LAST, START_STACK, PROVE.
+ * 3. Finish: OPEN, DEPLOY, CONFIRM. This phase cannot be rolled back.
+ * A failure before OPEN is rolled back by STOP_STACK, START_PROJECT and CLEAN, as far as needed.
  *
  * Invariants:
- *   - The ports open only after PROVE has succeeded, and the project never starts again after that. So going back
- *     loses no write that has come through them.
- *   - The project and the stack never run at once if they can write to the same files.
- *   - Once the project may have been stopped, an interruption has no effect. */
+ * - The stack's ports open only after PROVE has succeeded, and from then on the project is never
+ *   restarted. So a rollback loses nothing that clients have written through those ports.
+ * - The project and the stack never run at once if they can write to the same files.
+ * - From STOP_PROJECT on, a signal such as Ctrl-C does not abort the import. */
 #ifndef NODE_CLIENT_STACK_IMPORT_STEPS_H
 #define NODE_CLIENT_STACK_IMPORT_STEPS_H
 
@@ -28,7 +30,7 @@ enum import_step {
     IMPORT_START_STACK, /* start on this node with closed ports, and wait for health */
     IMPORT_PROVE,       /* wait until the recorded ports answer in the stack's tasks */
     IMPORT_OPEN,
-    IMPORT_DEPLOY,  /* deploy as the files ask: on any node, and with mirrors */
+    IMPORT_DEPLOY,  /* deploy normally: tasks may run on any node, and volumes get their mirrors */
     IMPORT_CONFIRM, /* wait until the published ports answer */
     IMPORT_STOP_STACK,
     IMPORT_START_PROJECT,
@@ -36,10 +38,12 @@ enum import_step {
 
     /* Final states */
     IMPORT_MOVED,
-    IMPORT_MOVED_UNFINISHED,   /* the stack has the data, but DEPLOY or CONFIRM has failed */
-    IMPORT_NOT_MOVED,          /* the project runs under Docker, as before */
-    IMPORT_NOT_MOVED_STOPPED,  /* Docker has not started the project again */
-    IMPORT_NOT_MOVED_OCCUPIED, /* the stack may still write to the project's files */
+    IMPORT_MOVED_UNFINISHED,  /* the stack has the data, but DEPLOY or CONFIRM has failed */
+    IMPORT_NOT_MOVED,         /* the project runs under Docker, as before */
+    IMPORT_NOT_MOVED_STOPPED, /* Docker has not started the project again */
+    /* The stack could not be stopped and shares files with the project, so the project stays
+     * stopped. */
+    IMPORT_NOT_MOVED_OCCUPIED,
 };
 
 /* Zero-initialize this, then set `shares_files`. */
@@ -59,8 +63,8 @@ struct import_outcome {
 
 bool import_has_ended(const struct import_steps *s);
 
-/* Returns whether a signal may abort the current step and its child processes. It may not once the
- * application may be down. */
+/* Returns whether a signal may abort the current step and its child processes. This is false from
+ * STOP_PROJECT on, because aborting then could leave the application down. */
 bool import_is_interruptible(const struct import_steps *s);
 
 /* Sets s->step to the next step, given the outcome of the current one. */

@@ -1,4 +1,5 @@
-/* Checks, stops and restarts the services whose binds become volumes. */
+/* Checks, stops and restarts the services whose bind mounts `stack deploy --as-compose` converts to
+ * volumes. */
 #include "node/client/stack/plan/convert.h"
 
 #include <unistd.h>
@@ -35,10 +36,10 @@ static bool check_task_is_here(struct stack_api *api, const char *service, const
         return false;
     (void)gethostname(own, sizeof(own) - 1);
     return text_is(node, "Description.Hostname", own) ||
-           stack_report(
-               "%s has its files on %s, and this machine is %s; run this command there. If "
-               "services write on several nodes, first move their files and tasks to one node",
-               service, text_at(node, "Description.Hostname"), own);
+           stack_report("%s has its files on %s, and this machine is %s; run this command on the "
+                        "machine that has the files. If services write on several nodes, first "
+                        "move their files and tasks to one node",
+                        service, text_at(node, "Description.Hostname"), own);
 }
 
 static bool check_writer(struct stack_api *api, const char *name, const json_t *spec)
@@ -47,10 +48,10 @@ static bool check_writer(struct stack_api *api, const char *name, const json_t *
     bool is_here = false;
 
     if (at(spec, "Mode.Replicated") == NULL)
-        return stack_report(
-            "%s writes to a path of the project, and cannot be stopped because it is not "
-            "replicated; remove it with `shoal service rm`, and run this command again",
-            name);
+        return stack_report("%s must stop while its bind-mounted files are copied, but only a "
+                            "replicated service can be scaled to 0; remove the service with `shoal "
+                            "service rm`, and run this command again",
+                            name);
     if ((tasks = list_tasks(api, name)) == NULL)
         return false;
     EACH_ITEM (t, tasks) {
@@ -60,13 +61,15 @@ static bool check_writer(struct stack_api *api, const char *name, const json_t *
             return false;
         is_here = true;
     }
-    return is_here || stack_report("%s has no task that shows which machine has its files; start "
-                                   "it with `shoal service scale`, and run this command again",
-                                   name);
+    return is_here ||
+           stack_report("%s has no task that shows which machine has its bind-mounted files; start "
+                        "the service with `shoal service scale`, and run this command again",
+                        name);
 }
 
-/* Checks that the root's volume does not exist yet. A volume is filled only once, so one left by an
- * earlier attempt would keep outdated files. */
+/* Checks that the volume that will replace `root`, a bind-mounted path of the project, does not
+ * exist yet. Files are copied into a volume only once, so a volume left by an earlier attempt would
+ * keep outdated files. */
 static bool check_volume_is_new(struct stack_api *api, const json_t *root)
 {
     const char *name = text_at(root, "Volume");
@@ -74,9 +77,9 @@ static bool check_volume_is_new(struct stack_api *api, const json_t *root)
 
     return status == HTTP_NOT_FOUND ||
            (stack_api_check(api, status, name) &&
-            stack_report("volume %s exists already, and would not get the files of %s; run `shoal "
-                         "container prune` on its node, and then "
-                         "`shoal volume rm %s`",
+            stack_report("volume %s already exists, so the files of %s would not be copied into "
+                         "it; to remove the volume, run `shoal container prune` on its node, and "
+                         "then `shoal volume rm %s`",
                          name, text_at(root, "Path"), name));
 }
 
@@ -135,8 +138,8 @@ static int look_for_end(struct waiter *w)
 bool stack_convert_stop(struct stack_api *api, const json_t *writers)
 {
     EACH_FIELD (w, writers) {
-        stack_say(w.key, "stopping, so that its files can be sent; if this command is interrupted, "
-                         "start the service with `shoal service scale`");
+        stack_say(w.key, "stopping, so that its files can be copied into volumes; if this command "
+                         "is interrupted, start the service with `shoal service scale`");
         if (!scale(api, w.key, 0))
             return false;
     }
@@ -167,10 +170,10 @@ void stack_convert_resume_others(struct stack_api *api, const json_t *writers, c
     EACH_FIELD (w, writers) {
         if (stack_get(wanted, "services", w.key) != NULL)
             continue;
-        (void)stack_report(
-            "warning: %s is not in the Compose files, so it starts again on its binds, and no "
-            "longer shares their files with the stack; `shoal service rm %s` removes it",
-            w.key, w.key);
+        (void)stack_report("warning: %s is not in the Compose files, so it restarts with its old "
+                           "bind mounts, while the rest of the stack now uses copies of those "
+                           "files; to remove the service, run `shoal service rm %s`",
+                           w.key, w.key);
         resume(api, w.key, w.value);
     }
 }

@@ -2,14 +2,15 @@
  * `stack deploy --as-compose` copies those files into volumes.
  *
  * The original files are only read, so the stack can go back to them if the deploy fails. `writers`
- * is from stack_paths_find_writers(). False: the error has been printed. */
+ * maps the names of these services to their specs; see stack_paths_find_writers(). A function that
+ * returns false has already printed the error. */
 #ifndef NODE_CLIENT_STACK_PLAN_CONVERT_H
 #define NODE_CLIENT_STACK_PLAN_CONVERT_H
 
 #include "node/client/stack/plan/api.h"
 
-/* Checks that the writers' bind-mounted files are all on this machine, and that the volumes to be
- * created for `roots` do not exist yet. */
+/* Checks that the writers' bind-mounted files are all on this machine. Also checks that the volumes
+ * that will replace `roots`, the project's bind-mounted paths, do not exist yet. */
 bool stack_convert_check(struct stack_api *api, const json_t *writers, const json_t *roots);
 
 /* Scales the writers to 0, and waits until their tasks have ended. */

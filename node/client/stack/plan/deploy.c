@@ -72,10 +72,10 @@ static int look_for_idle(struct waiter *w)
         return EXIT_ERROR;
     if (!i->status->standing.is_busy)
         return EXIT_OK;
-    wait_say(
-        w,
-        "waiting for revision %llu of the stack, which is being deployed; --replace does not wait",
-        (unsigned long long)stack_status_last(i->status));
+    wait_say(w,
+             "waiting for revision %llu of the stack, which is being deployed; use --replace to "
+             "deploy without waiting",
+             (unsigned long long)stack_status_last(i->status));
     return WAIT_AGAIN;
 }
 
@@ -230,7 +230,7 @@ static void print_answer(const struct stack_plan *plan, const json_t *answer, js
         const bool is_per_node = json_is_true(at(v.value, "PerNode"));
 
         if (stack_paths_fill(plan->wanted, name))
-            continue; /* already printed, in the plan's line for its bind-mounted path */
+            continue; /* the plan has already printed this volume, with the path that fills it */
         printable_printf(stdout, "+ volume %s (new, empty, on %s)\n", name,
                          str_or(node, is_per_node ? "each node that gets a task"
                                                   : "the node that gets its task"));
@@ -320,9 +320,11 @@ struct display {
     const char *name;
     uint64_t revision;
     bool detaches;
-    json_t *seen;         /* service -> SAID_*: what has been printed about it */
-    json_t *unplaced;     /* names of new volumes whose node is not known yet; may be NULL */
-    uint64_t deploy_hash; /* the deploy's hash when the nodes of `unplaced` were last looked up */
+    json_t *seen;     /* service -> SAID_*: what has been printed about it */
+    json_t *unplaced; /* names of new volumes whose node is not known yet; may be NULL */
+    /* Hash of the deploy's state when the nodes of the `unplaced` volumes were last looked up. It
+     * avoids repeating the lookup while the deploy makes no progress. */
+    uint64_t deploy_hash;
     bool is_undoing, has_awaited_volumes;
     mono_ns started_at, explain_at;
 };
@@ -417,8 +419,9 @@ static bool show(struct display *d, const struct stack_deploy *deploy)
     return is_sent && !d->is_undoing;
 }
 
-/* Reads the deploy's operation into *out, which the caller owns. It is used only for explanations,
- * so a failed request silently leaves *out empty. */
+/* Fetches the managers' progress record of this deploy (its operation) into *out, which the caller
+ * owns. The record only adds explanations to the output, so a failed request silently leaves *out
+ * empty. */
 static void read_operation(const struct display *d, struct operation *out)
 {
     json_auto_t *json = NULL;
@@ -491,13 +494,13 @@ static bool report_failure(const struct display *d, const struct stack_status *s
     if (!str_is_empty(status->stack.deploy.data.fetch.error))
         (void)stack_report("%s", status->stack.deploy.data.fetch.error);
     if (!str_is_empty(r->backup_of))
-        return stack_report("the restore of stack %s has failed; remove the cause and repeat the "
-                            "command, which keeps the volumes that are complete",
+        return stack_report("the restore of stack %s has failed; fix the cause and run the command "
+                            "again. Volumes that are already fully restored will be kept",
                             d->name);
     if (!str_is_empty(r->clone_of))
-        return stack_report(
-            "the clone has failed; `shoal stack clone` with the name %s replaces what it has left",
-            d->name);
+        return stack_report("the clone has failed; to replace the incomplete clone, run `shoal "
+                            "stack clone` again with the name %s",
+                            d->name);
     if (r->data_at != 0 && r->state == OUTCOME_ROLLED_BACK)
         return stack_report(
             "stack %s has the services and the data that it had before this command", d->name);
@@ -518,9 +521,9 @@ static bool report(const struct display *d, const struct stack_status *status,
         return stack_report("stack %s was removed during the deploy", d->name);
     for (size_t i = 0; i < r->without_point.count; i++)
         (void)stack_report(
-            "warning: volume %s has no point from just before this deploy or one of its jobs, "
-            "because its holder had no room or did not answer; `shoal stack points %s` lists the "
-            "points",
+            "warning: the state of volume %s could not be saved before this deploy or before one "
+            "of its jobs, because the volume's node was out of disk space or did not answer; "
+            "`shoal stack points %s` lists the times to which you can rewind",
             r->without_point.items[i], d->name);
     if (r->state == OUTCOME_DONE)
         return report_done(d, &status->stack, r);
@@ -528,7 +531,7 @@ static bool report(const struct display *d, const struct stack_status *status,
         stack_say(d->name, "the deploy awaits promotion, and the old tasks still run");
         stack_say(d->name, r->reason);
         return r->cause != STACK_ROLLBACK || r->data_at == 0 ||
-               stack_report("the data of stack %s has not gone back yet", d->name);
+               stack_report("the data of stack %s has not been rewound yet", d->name);
     }
     if (r->state == OUTCOME_REPLACED)
         return stack_report("the deploy of stack %s was replaced: %s", d->name, r->reason);

@@ -12,7 +12,7 @@
 struct stack_status {
     struct stack_support support;
     struct stack_standing standing;
-    struct stack stack; /* it has no revision if there is no history */
+    struct stack stack; /* has no revisions if the managers have recorded no deploy */
 };
 void stack_status_deinit(struct stack_status *status);
 
@@ -37,7 +37,9 @@ struct stack_submission {
     struct stack_settings settings;
     bool is_rollback;
     bool is_check, is_quiet; /* set only by stack_check() and stack_check_quietly() */
-    uint64_t rollback_to;    /* the target revision; 0: use the client's rollback record */
+    /* The revision to roll back to. 0 means the state that a client recorded when it ran a deploy
+     * itself (record.h). */
+    uint64_t rollback_to;
     const struct rewind_request *rewind; /* for a rollback that also rewinds volumes, or NULL */
     json_t *created; /* array of what the attempts have created; the caller frees it */
     /* Array of the names of new volumes whose node is not known yet. The caller frees it. */

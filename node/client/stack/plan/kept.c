@@ -1,4 +1,5 @@
-/* Gives a service the host name and volumes that Compose preserves implicitly for a container. */
+/* Keeps a service's host name and unnamed volumes the same from one deploy to the next, even though
+ * the Compose file does not specify them. Applications written for Compose rely on that. */
 #include "node/client/stack/plan/kept.h"
 
 #include <stdlib.h>
@@ -98,8 +99,8 @@ static json_t *files_of(const json_t *container)
     return entries == NULL ? json_array() : entries;
 }
 
-/* Copies a mount for `volumes_from`. As with Compose, a per-replica volume resolves to that of the
- * first replica. */
+/* Returns a copy of `mount` for a service that inherits it through `volumes_from`. If each replica
+ * has its own volume, the copy refers to the first replica's volume, as in Compose. */
 static json_t *shared_mount(const json_t *mount, bool is_read_only)
 {
     const char *source = text_at(mount, "Source"), *slot = strstr(source, IMAGE_VOLUME_OF_SLOT);
@@ -162,13 +163,13 @@ static json_t *look_up_volumes(const struct stack_cluster *cluster, const struct
 
         if (paths == NULL && cluster != NULL)
             paths = look_up(cluster, text_at(c.value, "Image"));
-        /* An image that is yet to be built gets no warning: `stack diff` has already said that
-         * it builds none. */
+        /* Do not warn about an image that has yet to be built. `stack diff` has already told the
+         * user that it does not build images. */
         if (paths == NULL && cluster != NULL && stack_get(plan->wanted, "Builds", c.key) == NULL)
-            (void)stack_report(
-                "warning: %s: cannot find out which volumes the image %s declares, so "
-                "a new one would not be kept; deploy again when the image can be read",
-                c.key, text_at(c.value, "Image"));
+            (void)stack_report("warning: %s: cannot find out which volumes the image %s declares, "
+                               "so data in a newly declared volume would be lost when a task is "
+                               "replaced; deploy again when the image can be read",
+                               c.key, text_at(c.value, "Image"));
         (void)json_array_append_new(declared, paths == NULL ? json_null() : paths);
     }
     return declared;
@@ -217,8 +218,9 @@ static int list_taken(const json_t *stack, struct str_list *out)
     return rc;
 }
 
-/* Applies image_volumes_name() to the JSON `spec`, changing only its container. `held` is the
- * deployed spec, or NULL. */
+/* Gives names to the anonymous and image-declared volumes in `spec`. This is a JSON wrapper around
+ * image_volumes_name(), and replaces only the spec's ContainerSpec. `held` is the spec that is now
+ * deployed, or NULL. */
 static int rewrite(struct image_volumes in, json_t *held, json_t *spec, struct errmsg *why)
 {
     struct service_spec now = { 0 }, next = { 0 };
@@ -252,7 +254,9 @@ static void note_new(struct stack_plan *plan, const char *owner, const json_t *m
         json_sprintf(
             "+ path %s:%s is %s, and is kept in the volume %.*s%s", owner, text_at(mount, "Target"),
             is_of_image ? "a volume of the image" : "an anonymous volume", (int)len, source,
-            source[len] == '\0' ? "" : "; further replicas add their number to that name"));
+            source[len] == '\0' ? ""
+                                : "; further replicas get their own volumes, with the replica "
+                                  "number appended to that name"));
 }
 
 static void note_left(struct stack_plan *plan, const char *owner, const json_t *mount)
@@ -261,11 +265,10 @@ static void note_left(struct stack_plan *plan, const char *owner, const json_t *
     const int len = (int)strcspn(source, "{");
 
     (void)json_array_append_new(
-        plan->notes,
-        json_sprintf(
-            "- path %s:%s is no longer a volume of the image or the files. Its data stays "
-            "in the volume %.*s; to use it, declare a volume with `name: %.*s` and mount that",
-            owner, text_at(mount, "Target"), len, source, len, source));
+        plan->notes, json_sprintf("- path %s:%s is no longer declared as a volume by the image or "
+                                  "the Compose files. Its data stays in the volume %.*s; to use "
+                                  "the data, declare a volume with `name: %.*s` and mount that",
+                                  owner, text_at(mount, "Target"), len, source, len, source));
 }
 
 /* Adds a note to the plan for each anonymous volume that a container gains or loses. `given` is the

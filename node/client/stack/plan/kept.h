@@ -1,12 +1,13 @@
-/* node/client/stack/plan/kept.h - Gives a service what Compose preserves implicitly for a
- * container: its host name, its anonymous volumes, and the volumes of its image. */
+/* node/client/stack/plan/kept.h - Keeps a service's host name, anonymous volumes and image-declared
+ * volumes the same from one deploy to the next, even though the Compose file does not name them.
+ * Applications written for Compose rely on that. */
 #ifndef NODE_CLIENT_STACK_PLAN_KEPT_H
 #define NODE_CLIENT_STACK_PLAN_KEPT_H
 
 #include "node/client/stack/plan/plan.h"
 
-/* The next functions change `spec`, a service of plan->wanted, only if its stack is read with
- * Compose semantics. */
+/* In the functions below, `spec` is a service of plan->wanted. They leave it unchanged unless the
+ * stack uses Compose semantics rather than Swarm's (see reading.h). */
 
 void stack_keep_names(const struct stack_plan *plan, json_t *spec);
 

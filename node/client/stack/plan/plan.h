@@ -11,7 +11,7 @@ struct stack_plan {
     json_t *created; /* collection -> name -> spec, without services */
     json_t *changed; /* service -> the lines of its diff; none for a new one */
     json_t *removed; /* service -> spec */
-    json_t *notes;   /* array of lines about volumes that the files do not name */
+    json_t *notes;   /* array of lines to print about anonymous and image-declared volumes */
 };
 
 /* Reads the cluster and adapts `wanted` to it: digests of images, versions of secrets and configs.

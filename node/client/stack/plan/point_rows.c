@@ -45,7 +45,8 @@ static bool covers(const struct point_span *s, wall_ns time)
     return s->since <= time && (s->until == 0 || time <= s->until);
 }
 
-/* Returns the newest point that covers `time`, or NULL. The volume's node chooses the same way. */
+/* Returns the newest point that has the volume's state at `time`, or NULL. The node that holds the
+ * volume uses the same rule to select a point. */
 static const struct point_span *find_span(const struct point_spans *all, wall_ns time)
 {
     for (size_t i = all->spans.count; i-- > 0;)
@@ -60,9 +61,12 @@ static struct point_row *add_row(struct point_rows *rows, size_t volume, wall_ns
     return &rows->items[rows->count++];
 }
 
-/* Adds the rows of one volume. A point describes the volume until the next write, so the bytes
- * changed after the point go in the row for the minute of that write. If that minute has a mark (a
- * requested point), they go in the mark's row. */
+/* Adds the rows of one volume: one for each mark (a record of why a point was requested), and one
+ * for each point.
+ *
+ * A point stays valid until the next write to the volume, which may come much later. The point's
+ * row shows how many bytes changed after the point, so the row is dated at the minute of that
+ * write. If the point has a mark in that minute, the mark's row is used instead of a new one. */
 static void add_volume(struct point_rows *rows, size_t volume, const struct point_spans *all,
                        const struct volume_points *p)
 {

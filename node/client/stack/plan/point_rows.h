@@ -7,11 +7,13 @@
 
 struct point_row {
     wall_ns time;
-    /* The time to display: `time` rounded up to a second, unless the rounded time would select a
-     * later row or point. */
+    /* The time to display. This is normally `time` rounded up to a whole second. It is the exact
+     * `time` if a user who entered the rounded time would get a later row or point. */
     wall_ns name;
-    uint64_t changed;              /* bytes written from this time to each volume's next row */
-    uint64_t most_changed;         /* the largest share of `changed` that one volume has */
+    /* Bytes written between this row and a volume's next row, summed over the volumes. */
+    uint64_t changed;
+    /* The most bytes that a single volume contributes to `changed`. */
+    uint64_t most_changed;
     size_t volume;                 /* the index of the volume with `most_changed` */
     const struct point_mark *mark; /* why the point was taken; borrowed, or NULL */
     bool is_marked;   /* the point was taken on request, but the cause is not recorded */
@@ -28,9 +30,11 @@ struct point_rows {
 NODISCARD int point_rows_make(const struct point_spans *spans, const struct volume_points *points,
                               size_t count, struct point_rows *out);
 
-/* Maps a displayed time, `name`, back to the time to request. The volume's node may store a marked
- * point under a different time, by its own clock. Only the mark's exact time finds such a point, so
- * that is returned. Any other `name` is returned unchanged. */
+/* Converts `name`, a rounded time as displayed in a row, to the time to send in a request.
+ *
+ * A mark is dated by the managers' clock, but its point by the clock of the volume's node. If the
+ * two times differ, a request finds the point only by the mark's exact time. So if `name` is the
+ * displayed time of such a mark, the exact time is returned. Otherwise `name` is returned. */
 wall_ns point_rows_exact_time(const struct point_spans *spans, const struct volume_points *points,
                               size_t count, wall_ns name);
 

@@ -74,8 +74,8 @@ static json_t *fetch_services(struct stack_api *api, const char *name)
     return services;
 }
 
-/* Chooses whether the stack's files are read as Compose or as Swarm does. Returns the stack's
- * services, owned, or NULL after printing an error. */
+/* Sets *out to the semantics, Compose's or Swarm's, with which to read the stack's files. Returns
+ * the stack's deployed services, which the caller owns, or NULL after printing an error. */
 static json_t *choose(struct stack_api *api, const json_t *outline, bool converts,
                       enum compose_reading *out)
 {
@@ -111,10 +111,11 @@ static json_t *choose_with_override(struct stack_api *api, const struct compose_
     keeps_meaning =
         !converts && json_object_size(services) > 0 && request->reading == COMPOSE_AS_SWARM;
     if (keeps_meaning && json_is_true(at(outline, "Survives")))
-        (void)stack_report("stack %s keeps its binds, host names and variables; to let `survive: "
-                           "true` cover the folders of the project and the volumes of images too, "
-                           "run `shoal stack deploy --as-compose`",
-                           text_at(outline, "Name"));
+        (void)stack_report(
+            "stack %s still handles bind mounts, host names and variables as Swarm does; to make "
+            "`survive: true` also protect bind-mounted project folders and volumes that images "
+            "declare, run `shoal stack deploy --as-compose`",
+            text_at(outline, "Name"));
     if (services == NULL || request->override_file == NULL || keeps_meaning)
         return json_incref(services);
     whole = stack_file_outline(host, request);
@@ -129,9 +130,9 @@ static json_t *choose_with_override(struct stack_api *api, const struct compose_
     }
     if (request->reading == COMPOSE_AS_COMPOSE &&
         !text_is(whole, "Name", text_at(outline, "Name"))) {
-        (void)stack_report(
-            "%s names the stack %s, which is not read as Compose does; name the files with -c",
-            request->override_file, text_at(whole, "Name"));
+        (void)stack_report("%s changes the stack's name to %s, but that stack follows Swarm's "
+                           "rules, which ignore override files; list the files to use with -c",
+                           request->override_file, text_at(whole, "Name"));
         return NULL;
     }
     return json_incref(services);

@@ -18,9 +18,11 @@ struct stack_support;
 enum compose_reading stack_reading_choose(const json_t *outline, const json_t *services,
                                           const struct stack_support *support);
 
-/* Asks the cluster how to read the files, sets request->reading, and reads them. Each file is
- * opened only once, since it may be a pipe. With `converts`, a running stack is read like a new
- * one. The caller owns the result and *out_services. NULL: the errors have been printed. */
+/* Chooses Swarm or Compose semantics from the stack's state in the cluster, stores the choice in
+ * request->reading, and reads the stack's files. Each file is opened only once, since it may be a
+ * pipe. If `converts` is set (--as-compose), a running stack is treated as a new one, so its
+ * semantics may change. The caller owns the result and *out_services. Returns NULL after printing
+ * the errors. */
 json_t *stack_reading_read(struct stack_api *api, const struct compose_host *host,
                            struct compose_request *request, bool converts, json_t **out_services);
 

@@ -18,8 +18,8 @@ bool undo_choose_volumes(struct last_rewind *volumes, size_t count)
         else if (volumes[i].can_be_undone)
             last_failed = MAX(last_failed, volumes[i].ended_at);
     }
-    /* Flag the volumes whose last rewind is older than the latest successful one. Undoing that
-     * older rewind too would discard everything written to them since. */
+    /* Flag the volumes that did not take part in the latest successful rewind. Undoing their own,
+     * older rewind would discard everything written to them since then. */
     for (size_t i = 0; i < count; i++)
         volumes[i].is_earlier = volumes[i].ended_at < last_good;
     /* A failed rewind overwrites a volume's record of the previous rewind. So if the latest rewind
@@ -29,10 +29,12 @@ bool undo_choose_volumes(struct last_rewind *volumes, size_t count)
 
 /* --- Rollbacks with data */
 
-/* The target time is that of the point taken for the deploy that replaced the target revision.
- * Deploys that were rolled back automatically are skipped: they replaced nothing, and rewinding to
- * their point would also discard the writes up to the next deploy. Undone rollbacks are skipped
- * too, because they did not change the data. */
+/* Finds the deploy that replaced the target revision. The data goes back to the point (the saved
+ * state of the volumes) that was taken just before that deploy.
+ *
+ * The search skips deploys that failed and were rolled back automatically. The target revision kept
+ * running after them, so rewinding to their point would discard its later writes. A rollback that
+ * failed and was reverted is skipped too, because it did not change the data. */
 struct rollback_aim rollback_aim_find(const struct stack *st, const struct stack_standing *standing,
                                       uint64_t asked)
 {
@@ -63,8 +65,9 @@ static bool is_lowered(const struct str_map *present, const struct str_map *olde
 {
     const struct points_wish now = points_wish_of(present), then = points_wish_of(older);
 
-    /* A `space` of 0 means no label, so the limit is the volume's size. That size is unknown here,
-     * so a change to or from 0 counts as lowering the limit. */
+    /* `space` limits the disk space for points. It is 0 if no label sets it, and the limit is then
+     * the volume's size. That size is unknown here, so any change to or from 0 is assumed to lower
+     * the limit. */
     return points_wish_keep(then) < points_wish_keep(now) || then.space < now.space ||
            (now.space == 0 && then.space != 0) ||
            (asks_for_mirror(present) && !asks_for_mirror(older));

@@ -34,9 +34,12 @@ struct rollback_aim {
 struct rollback_aim rollback_aim_find(const struct stack *st, const struct stack_standing *standing,
                                       uint64_t asked);
 
-/* Returns the name (borrowed) of a service whose labels in `older` ask for less retention, space or
- * mirroring than in `present`, or NULL. Older managers cannot protect a point from deletion, and
- * apply those labels before the rewind, so the target point could be lost. */
+/* Checks whether rolling back from `present` to `older` would make a service keep its points for
+ * less time, give them less space, or remove its mirror. Returns the name of such a service
+ * (borrowed), or NULL.
+ *
+ * This matters with managers that are too old to protect a point from deletion. They apply the
+ * lower limits before they rewind the data, which could delete the point that the rewind needs. */
 const char *rollback_find_lowered(const struct service_list *present,
                                   const struct stack_content *older);
 

@@ -36,9 +36,9 @@ void handle_swarm_recovery(struct request *r)
 
     if (s == NULL) {
         reply_status(r, MHD_HTTP_SERVICE_UNAVAILABLE,
-                     "This node is not a manager and has no copy of the cluster's state. "
-                     "If it is the last of two machines, `shoal recover --take-over` continues "
-                     "with its copies of the volumes.");
+                     "This node is not a manager and has no copy of the cluster's state. If the "
+                     "cluster had two machines and the other one is lost, run `shoal recover "
+                     "--take-over` to continue with this node's copies of the volumes.");
         return;
     }
     sum.nodes = count(s, OBJECT_NODE, &sum.last_change);

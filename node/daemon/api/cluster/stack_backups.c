@@ -1,4 +1,5 @@
-/* Serves the backups, trials and restores of whole stacks: docs/formats/stack-backups.md. */
+/* Serves the API routes for backups, trial restores and restores of whole stacks. See
+ * docs/formats/stack-backups.md. */
 #include "base/err.h"
 #include "node/daemon/api/http/server.h"
 #include "node/manager/control/stacks/backups/backups.h"

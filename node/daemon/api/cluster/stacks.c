@@ -202,10 +202,13 @@ static bool reset_warnings(struct request *r)
     return true;
 }
 
-/* Keeps the `survive` label and the backup labels when an old Shoal client deploys: see
- * stack_keep_key(). Clients before 0.14.0 ignore `survive`, and their requests look the same as a
- * 0.14.0 request for a file without it. Rollbacks are exempt because their specs come from a
- * revision. Clients other than Shoal are exempt because they write their own specs. */
+/* Prevents a deploy by an old Shoal client from dropping the services' `survive` and backup labels;
+ * see stack_keep_key().
+ *
+ * Clients before 0.14.0 ignore `survive` in the Compose file. Their requests cannot be told from
+ * that of a 0.14.0 client whose user has removed `survive`. So the labels are kept unless the
+ * request sets `knows_key`. A rollback is left alone, because its specs come from a stored
+ * revision. So are requests from other programs, which write their own specs. */
 static int keep_key(struct request *r, struct stack_request *request)
 {
     struct str_list texts = { 0 };
@@ -226,8 +229,8 @@ static int admit_request(struct request *r, struct stack_request *request, uint6
     struct admit a = { 0 };
     int rc = keep_key(r, request);
 
-    /* A deploy that rewinds volumes needs the same role as POST /volumes/rewind. It is checked
-     * first, so that no error reveals a volume. */
+    /* A deploy that rewinds volumes needs the same role as POST /volumes/rewind. Check the role
+     * first, so that an unauthorized client cannot learn from other errors which volumes exist. */
     if (request->rewind.count > 0 && !role_includes(r->role, ACCESS_ADMIN))
         return errmsg_set(&r->err, ERR_FORBIDDEN,
                           "Rewind: a rollback with data needs the role admin");

@@ -20,7 +20,8 @@ struct pruning {
     wall_ns until;
     struct service_images services;
     bool are_services_unknown;
-    json_t *built; /* the configs of the services' built images */
+    /* Configurations of the images that were built for services, to recognize their base images. */
+    json_t *built;
 
     struct str_list chosen; /* ids of images; spare names of those that containers use */
     json_t *lines;          /* of the answer, by what is chosen */

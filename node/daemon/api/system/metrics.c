@@ -448,8 +448,8 @@ static void print_backlog(struct metrics *m, const struct api_backend *b, const 
     gauge(m, "shoal_test_backlog", "Parts of the daemon and tasks that have work left.",
           tasks + backlog.agent_is_busy + backlog.leader_is_busy);
     gauge(m, "shoal_test_version_held", "Version of the node's assignment.", backlog.version_held);
-    gauge(m, "shoal_test_versions_sent", "Sum of the versions that this leader has sent.",
-          backlog.versions_sent);
+    gauge(m, "shoal_test_versions_sent",
+          "Sum of the assignment versions that this leader has sent.", backlog.versions_sent);
 }
 #endif
 

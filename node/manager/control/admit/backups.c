@@ -36,8 +36,9 @@ static bool uses_secret(const struct store *s, const struct volume *v, const str
                               id_equal(&b->job->command.credentials_id, id));
 }
 
-/* Whether the backups of the spec's stack still use the secret `name`. After the labels name new
- * secrets, a stack keeps the previous ones until the new ones have opened the repository. */
+/* Returns whether the stack to which `spec` belongs still uses the secret `name` for its backups.
+ * When a deploy changes the backup secrets, the stack keeps using the previous ones until a test
+ * shows that the new ones can open the repository. */
 static bool stack_keeps_secret(const struct store *s, const struct service_spec *spec,
                                const char *name)
 {

@@ -108,8 +108,8 @@ int admit_volume_with_points(const struct store *s, const char *name, const stru
                : 0;
 }
 
-/* Makes the rewind run without an undo. A mirror on an older version of Shoal still saves the undo
- * records, which does no harm. */
+/* Implements --no-undo: the rewind will not save the data that it overwrites. Only the holder must
+ * support this. If the mirror's node is too old, it saves that data anyway, which does no harm. */
 static int forgo_undo(struct admit *a, struct plan *p, const struct volume *seen)
 {
     struct volume *v = plan_edit_volume(p, &seen->id);

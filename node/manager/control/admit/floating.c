@@ -35,14 +35,15 @@ static int parse_address(struct admit *a, const struct floating_address *asked,
     struct ip_addr address;
 
     if (read_name(text, out))
-        return asked->has_hook
-                   ? 0
-                   : refuse(a, ERR_INVALID,
-                            "%s is a DNS name, which only a hook can move; add --hook", text);
+        return asked->has_hook ? 0
+                               : refuse(a, ERR_INVALID,
+                                        "%s is a DNS name, which can follow a node only if the "
+                                        "daemon's --address-hook program updates it; add --hook",
+                                        text);
     if (ip_parse(slice_of_str(text), &address) < 0)
         return refuse(a, ERR_INVALID,
-                      "%s is not an IP address; write one such as 192.0.2.50, without a prefix "
-                      "length, or a name in DNS",
+                      "%s is not an IP address; use an address without a prefix length, such as "
+                      "192.0.2.50, or a DNS name",
                       text);
     for (size_t i = 0; i < ARRAY_LEN(special); i++)
         if (ip_prefix_parse(slice_of_str(special[i]), &range) == 0 &&

@@ -11,9 +11,10 @@ int refuse(struct admit *a, int code, const char *format, ...) PRINTF_LIKE(3, 4)
 
 struct id admit_fresh_id(struct admit *a);
 
-/* Begin and end a plan, for a request that calls the reconcilers' functions. admit_plan_end()
- * appends the plan to the transaction unless `rc` is an error, and frees the plan. It returns `rc`,
- * or -ENOMEM. */
+/* These two let a request call the reconcilers' functions, which collect their changes to the store
+ * in a plan. admit_plan_begin() starts an empty plan. admit_plan_end() appends its changes to the
+ * request's transaction unless `rc` is an error, and frees the plan. It returns `rc`, or
+ * -ENOMEM. */
 struct plan;
 void admit_plan_begin(struct admit *a, struct plan *p);
 NODISCARD int admit_plan_end(struct admit *a, struct plan *p, int rc);

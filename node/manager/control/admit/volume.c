@@ -49,7 +49,6 @@ int admit_volume_unbind(struct admit *a, const char *name)
     return rc;
 }
 
-/* The label has an effect only on a volume that gets a claim. */
 /* Refuses a size spelled like "20 GB" or "20Gi" while the nodes run different versions. Versions
  * before 0.15 cannot parse that spelling, and would ignore the label. If all versions are equal,
  * every node runs this code and can parse it. */
@@ -68,7 +67,7 @@ static int check_spelling(struct admit *a, const struct str_map *map, const char
         if (version != NULL && !str_is_empty(own) && strcmp(own, version) != 0)
             return refuse(a, ERR_CONFLICT,
                           "%s=%.32s: the nodes have different versions, and older ones cannot read "
-                          "this size; write it as in 20G, or finish `shoal upgrade`",
+                          "this size; use a form such as 20G, or finish `shoal upgrade`",
                           key, size);
         version = str_or(own, version);
     }
@@ -96,6 +95,8 @@ int check_size_spellings(struct admit *a, const struct service_spec *spec)
     return rc < 0 ? rc : volumes_each_mount(&spec->task, check_spelling_of_mount, a);
 }
 
+/* The mirror label has an effect only on a volume that gets a claim, which is the managers' record
+ * of the node that has its data. */
 int check_mirror_labels(struct admit *a, const struct service_spec *spec)
 {
     const struct task_container *c = spec->task.container;

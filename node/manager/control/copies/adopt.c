@@ -99,7 +99,8 @@ static int check_adoption(struct plan *p, const char *name, const struct node *n
         return errmsg_prefix(why, ERR_CONFLICT, "volume %.100s", name);
     if (v != NULL && v->backup.drop_at != 0)
         return errmsg_set(why, ERR_CONFLICT,
-                          "the claim of volume %s is about to end; try again shortly", name);
+                          "volume %s is still reserved by an earlier operation; try again shortly",
+                          name);
     return check_target(p, &g, n, why);
 }
 

@@ -1,7 +1,9 @@
-/* Tests the password, credentials and host key that changed labels name, before a volume's backups use them.
+/* Tests new backup keys before a volume's backups use them. The keys are the repository's password,
+ * credentials and SSH host key, as set by the service's labels.
  *
- * The holder lists the repository with the new keys. Until that has succeeded, the volume keeps its previous keys,
- * and their secrets cannot be removed: the cluster may have the only copy of the password that works. */
+ * For the test, the volume's holder lists the repository with the new keys. Until that succeeds,
+ * the volume keeps its previous keys, and the secrets that contain them cannot be removed: the
+ * cluster may have the only copy of the working password. */
 #include <errno.h>
 #include <string.h>
 
@@ -27,8 +29,8 @@ uint64_t backup_keys_hash(const struct store *s, const struct backup_settings *s
     return fields_hash(&backup_command_type, &keys) | 1;
 }
 
-/* Copies a text of the volume's settings into the plan's arena, because those settings are freed
- * when they change. */
+/* Copies a string from the volume's backup settings into the plan's arena, so that it stays valid
+ * when those settings are replaced and freed. */
 static char *copy_text(struct plan *p, const char *text)
 {
     const size_t size = strlen(text) + 1;
@@ -91,7 +93,8 @@ void backup_keys_follow(struct plan *p, struct volume *v, struct backup_settings
     const struct backup_settings *present = v->backup.settings;
     struct keys_test *t = &v->protection.keys;
     const uint64_t keys = backup_keys_hash(p->store, wanted);
-    /* For a new repository the keys are accepted here, because earlier_backups.c tests them. */
+    /* If the repository itself is new, accept the keys without a test. earlier_backups.c tests them
+     * when it lists that repository. */
     uint64_t accepted = keys;
 
     if (present != NULL && strcmp(present->repository, wanted->repository) == 0)

@@ -198,7 +198,8 @@ int backup_begin(struct plan *p, const struct id *volume, enum backup_step step,
     struct backup_settings *settings = &job.command.settings;
     struct id hook_services[HOOK_SERVICES_MAX];
 
-    /* Stop if the plan has an error: the job that the caller has cancelled may then still exist. */
+    /* If the plan has already run out of memory, the caller may have failed to cancel the volume's
+     * previous job, so a new job must not begin. */
     if (v == NULL || p->err < 0)
         return p->err = errmsg_set(why, -ENOMEM, "out of memory");
     if (find_secret(p, settings->password, &job.command.password_id, why) < 0 ||
@@ -433,15 +434,15 @@ static bool keeps_points(const struct volume *v)
 static const char *saved_snapshot(const struct volume_backup *b)
 {
     if (!str_is_empty(b->job->error))
-        return ""; /* the list is still that of an earlier job */
+        return ""; /* a failed job has not updated the list of snapshots */
     for (size_t i = 0; i < b->snapshots.count; i++)
         if (b->snapshots.items[i].time >= b->job->taken_at)
             return b->snapshots.items[i].id;
     return "";
 }
 
-/* Adds a mark (a named entry in the volume's history of points) for the backup. No point is
- * requested, because the holder has already taken one for the backup. */
+/* Records in the volume's history that a point (a saved past state) was taken for this backup. The
+ * holder took that point when it made the backup, so no new one is requested. */
 static void mark_backup(struct plan *p, struct volume *v)
 {
     const wall_ns taken_at = v->backup.job->taken_at;

@@ -1,8 +1,11 @@
-/* Ends an activity of a volume at a user's request, and returns to the state before it.
+/* Cancels an activity of a volume, such as a move or a restore, at a user's request, and returns
+ * the volume to its earlier state.
  *
- * An activity that has not changed the data ends at once, as if it had failed. The others are undone by their
- * node: an installation and an extraction (names.c of the worker), and a rewind that writes (rewind.c). Their tasks
- * wait meanwhile. */
+ * An activity that has not changed the data yet ends at once, as if it had failed. Otherwise the
+ * node has to undo its work, and the volume's tasks wait until it has. That applies while the node:
+ * - puts restored or adopted files in place (names.c of the worker);
+ * - converts a mirrored volume's disk image back to plain files (also names.c);
+ * - writes the data of a rewind (rewind.c). */
 #include <errno.h>
 
 #include "base/err.h"
@@ -72,8 +75,9 @@ static int cancel_change_of_mirror(struct plan *p, struct volume *v, enum activi
 {
     struct volume_mirror *m = v->mirror;
 
-    /* The holder is already extracting the image into plain files. Only the holder knows whether
-     * the image still exists, so ask it to undo the work, by requesting the image's size again. */
+    /* The holder is already converting the volume's disk image to plain files, and only the holder
+     * knows whether the image still exists. Setting the wanted size back to the image's size tells
+     * the holder to undo the conversion. */
     if (a == ACTIVITY_UNMIRRORING && m->phase == MIRROR_EXTRACTING) {
         m->size = m->set.size;
         return 1;
@@ -97,7 +101,7 @@ static int cancel_change_of_mirror(struct plan *p, struct volume *v, enum activi
          * match at the next mount. */
         m->growth = a == ACTIVITY_GROWTH ? GROWTH_NONE : m->growth;
         mirror_refuse_change(p, m, WAS_CANCELLED);
-        m->phase = phase; /* another activity may need the volume unmounted */
+        m->phase = phase; /* keep the phase, since another activity may need the volume unmounted */
     }
     copy_set_error(p, &m->failure, WAS_CANCELLED);
     return 0;
@@ -127,7 +131,9 @@ int removal_cancel(struct plan *p, const struct volume *seen, struct errmsg *why
     struct volume *v;
 
     if (stuck == NULL)
-        return errmsg_set(why, ERR_CONFLICT, "no node has failed to set its old data aside");
+        return errmsg_set(
+            why, ERR_CONFLICT,
+            "nothing to cancel: no node is stuck setting aside old data of the volume");
     if ((v = plan_edit_volume(p, &seen->id)) == NULL)
         return -ENOMEM;
     v->leftovers.items[stuck - seen->leftovers.items] = v->leftovers.items[v->leftovers.count - 1];

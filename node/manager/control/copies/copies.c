@@ -134,8 +134,9 @@ static void match_command(void *ctx, const struct id *node, const struct copy_co
     /* Nodes before 0.15 drop this field. */
     as_read.may_grow = command->may_grow && m->command->may_grow;
     as_read.epoch = m->command->epoch == 0 ? 0 : command->epoch; /* nodes before 0.7 drop it */
-    /* An installation ends only when its report matches the command, and the node may have been
-     * downgraded meanwhile. So do not compare the fields that an older node might drop. */
+    /* A node's report repeats the command, without the fields that the node's version does not
+     * know. COPY_INSTALL ends only when a matching report arrives, and the node may have been
+     * downgraded since it began. So ignore the fields that an older version would omit. */
     if (command->action == COPY_INSTALL)
         as_read.set = m->command->set;
     if (command->action == COPY_INSTALL && command->backup != NULL && m->command->backup != NULL)
@@ -213,8 +214,8 @@ static void note_obstacle(struct plan *p, const struct volume *seen, const struc
     }
 }
 
-/* Records why a node cannot set aside a leftover, which is outdated data of the volume. The volume
- * stores this error for only one leftover at a time. */
+/* Records why node `n` cannot set aside (rename and keep) its outdated copy of the volume. If
+ * several such leftovers are stuck, the volume stores the error of only one. */
 static void note_leftover_obstacle(struct plan *p, const struct volume *seen, const struct node *n,
                                    const struct copy_report *r)
 {
@@ -261,7 +262,8 @@ void copies_reported(struct plan *p, const struct id *node, const struct copy_re
     if (!str_is_empty(r->error))
         errmsg_set(&why, 0, is_job ? "node %.64s: %.560s" : "node %s: %.500s",
                    n == NULL ? node->text : node_name(n), r->error);
-    /* The holder has extracted the files from its image, but cannot move them into place. */
+    /* The holder has converted the volume's disk image to plain files, but cannot move them into
+     * place. */
     if (r->command.mirror != NULL && !str_is_empty(r->obstacle) &&
         (v = plan_edit_volume(p, &seen->id)) != NULL) {
         errmsg_set(&why, 0, "node %.64s: %.500s", v->node_name, r->obstacle);

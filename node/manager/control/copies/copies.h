@@ -31,14 +31,16 @@ NODISCARD int mirror_request(struct plan *p, const struct volume *v, const struc
  * yet to undo it. */
 NODISCARD int activity_cancel(struct plan *p, const struct volume *v, enum activity a,
                               struct errmsg *why);
-/* Cancels the removal of old data that keeps failing on a node. The data stays where it is. */
+/* Stops asking a node to set aside its outdated data of the volume, after the node has failed to do
+ * so. The data stays where it is. */
 NODISCARD int removal_cancel(struct plan *p, const struct volume *v, struct errmsg *why);
 
 /* For a plan that is never stored, and in which the holder of the mirrored volume is down. Fails the volume's
  * group over if a report of its mirror would, and counts the volumes as mounted on their new holder. */
 NODISCARD int mirror_rehearse_failover(struct plan *p, const struct volume *v, struct errmsg *why);
-/* Predicts whether the holder could continue to complete flushes after losing its mirror, by
- * simulating its request to drop the mirror. Changes nothing. */
+/* Predicts whether fsync on the volume would still complete if the mirror were lost. For that, the
+ * managers must allow the holder to continue alone, so this simulates the holder's request. Changes
+ * nothing. */
 bool mirror_rehearse_going_alone(const struct volume *v);
 
 /* --- Drains */

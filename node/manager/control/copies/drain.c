@@ -78,7 +78,8 @@ struct rank {
     bool lacks_room;    /* no space for a new mirror, or writes would wait for one */
     bool awaits_reboot; /* the node is yet to be rebooted, which would move the volume again */
     bool needs_copy;    /* false on the mirror's node, which has the data already */
-    /* For a mirrored volume: the rating of the target paired with the current holder. */
+    /* For a mirrored volume: how good the placement would be with this node as the holder, and the
+     * current holder as the mirror. */
     struct pair_rating pair;
     size_t load;
 };
@@ -284,7 +285,10 @@ static enum outcome_state judge_mirror(struct plan *p, const struct volume *v, c
     if (id_equal(&m->set.mirror.node_id, &n->id))
         return judge_old(v, n, "mirror", mirror_choose_successor(p, v, text), text);
     if (m->set.is_in_sync && id_equal(&m->former.node_id, &n->id)) {
-        errmsg_set(text, 0, "waiting for the new mirror of volume %s to get its points", v->name);
+        errmsg_set(text, 0,
+                   "waiting for the new mirror of volume %s to copy the volume's points (its saved "
+                   "past states)",
+                   v->name);
         return OUTCOME_IN_PROGRESS;
     }
     if (m->set.is_in_sync || !(id_equal(&m->former.node_id, &n->id) ||

@@ -74,7 +74,8 @@ static void take_result(struct plan *p, struct volume *v)
     v->protection.looked_at = p->now.wall;
     copy_set_error(p, &v->protection.look_error,
                    has_failed ? backup_error_outline(error, outline) : "");
-    /* After a failed listing, earlier backups may still exist, so the next backup waits for a retry. */
+    /* If the listing failed, it is unknown whether the repository has earlier backups. Postpone the
+     * next backup until the listing is retried. */
     if (has_failed && b->next_at != 0)
         b->next_at = MAX(b->next_at, p->now.wall + COPY_RETRY_NS);
     if (error[0] == '\0' && b->snapshots.count > 0)
@@ -110,7 +111,8 @@ void earlier_backups_list(struct plan *p, struct volume *v)
     } else if (was_saved_or_restored(b) ||
                (own->own_epoch == v->epoch &&
                 strcmp(own->own_repository, b->settings->repository) == 0)) {
-        /* The backups in the repository are of this data, so no listing is needed. */
+        /* The repository's backups are known to belong to the volume's current data, so no listing
+         * is needed. */
         str_clear(&own->look_error);
     } else if (b->job == NULL && is_look_due(p, v) &&
                check_copies(plan_get_node(p, &v->node_id), &why) == 0 &&

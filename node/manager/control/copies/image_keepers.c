@@ -1,13 +1,15 @@
-/* Chooses the keepers of images. A keeper fetches the image unless it has it, and does not remove it as
- * unused. The choice follows from the nodes' reports and the present keepers, so a new leader continues it.
+/* Chooses the keepers of each needed image that no registry has. A keeper is a node that must store
+ * a copy: it fetches the image if necessary, and never removes it as unused. The choice depends
+ * only on the nodes' reports and the current keepers, so it survives a change of leader.
  *
  * Invariants:
- *   - For each architecture in which a node that is up has the image, there are two keepers, if two nodes
- *     can take it. A node that has failed to fetch it tries again, but does not count.
- *   - Until two keepers have the image, no node that is up and has it is released.
- *   - No node is told to fetch an image that no node can send.
- *   - A copy gets no tag, because the tag may later move on the node where a user has set it. The exception
- *     is a tag that a drain would take out of the cluster. */
+ * - An image has two keepers per architecture, provided that a live node has the image for that
+ *   architecture and two nodes can store it. A keeper whose fetch has failed keeps trying, but does
+ *   not count as one of the two.
+ * - Until two keepers have the image, every live node that has the image must keep it.
+ * - No node is told to fetch an image that no node can send.
+ * - A keeper does not tag its copy, because the user may later give the tag to another image on the
+ *   original node. The exception is a tag that would otherwise exist only on drained nodes. */
 #include "node/manager/control/copies/image_keepers.h"
 
 #include <errno.h>
@@ -22,8 +24,8 @@
 /* After this many nodes have failed to fetch an image, no further node tries, because the sending
  * node is probably at fault. */
 #define FAILED_KEEPERS_MAX 3
-/* The pause between two passes grows with the work done: by this much for each check of an image on
- * a node, and for each service. */
+/* The pause after a reconcile pass is proportional to the work that the pass did. These amounts are
+ * added for each check of one image on one node, and for each service. */
 #define PAUSE_PER_CHECK_NS   (10 * NS_PER_US)
 #define PAUSE_PER_SERVICE_NS (200 * NS_PER_US)
 
@@ -127,8 +129,8 @@ const struct node *image_next_keeper(const struct store *s, const struct needed_
                    image_failure_find(&c.failed->description.images, need->key)->message);
     else
         errmsg_set(why, 0,
-                   "no other node of its architecture is ready, undrained, has room and runs "
-                   "0.15.0 or later");
+                   "no other node can store the image (a node must be ready and not drained, and "
+                   "have the same architecture, enough disk space and Shoal 0.15.0 or later)");
     return NULL;
 }
 
@@ -184,8 +186,8 @@ static void add_keeper(struct pass *w, const struct node *n, struct needed_image
                                       .base_of = need->base_of };
 }
 
-/* Chooses the nodes that must keep the image, among those that can store the copy that node
- * `source` has, and adds them to the pass. */
+/* Chooses the image's keepers among the nodes whose architecture suits the copy on node `source`,
+ * and records them in `w`. */
 static void add_keepers(struct pass *w, struct needed_image *need, const struct node *source,
                         bool takes_tag)
 {
@@ -267,9 +269,11 @@ static void write_node(struct plan *p, const struct id *id, const struct kept_im
     *n = copy;
 }
 
-/* Writes into each node's record which images it must keep. The first manager's record also gets
- * the list of images known to be in a registry: nodes forget what registries have answered and get
- * replaced, whereas a manager cannot be removed. */
+/* Writes into each node's record which images the node must keep.
+ *
+ * The list of images known to be in a registry is saved too, because the nodes that reported them
+ * may forget them or be removed. That list goes into the first manager's record, since a node
+ * cannot be removed while it is a manager. */
 static void write_nodes(const struct pass *w)
 {
     bool has_manager = false;

@@ -16,12 +16,12 @@ bool image_keepers_may_change(const struct store_change *c);
 /* Whether the two versions of a node's record differ only in their images. Accepts NULL. */
 bool node_changed_only_images(const struct node *before, const struct node *after);
 
-/* Whether the node can keep one of an image's two copies: it is up, is not drained, and lists
- * its images. */
+/* Whether the node is eligible to keep a copy of an image: it is up, is not drained, and reports
+ * its images to the managers. */
 bool node_may_keep_images(const struct node *n);
 
-/* Whether a drain would take the image's tag out of the cluster: the tag names this image on `n`,
- * and only drained nodes have the tag. */
+/* Whether the image's tag would be lost if the drained nodes left the cluster. That is so if the
+ * tag refers to this image on `n`, and only drained nodes have the tag. */
 bool image_tag_is_leaving(const struct store *s, const struct needed_image *need,
                           const struct node *n);
 

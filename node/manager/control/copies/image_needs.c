@@ -1,5 +1,5 @@
-/* Collects the needed images from all specs in the store. A spec that cannot be read never runs, and
- * needs nothing. */
+/* Collects the needed images from all service specs in the store. A spec that cannot be parsed is
+ * skipped, because no task can run from it. */
 #include "node/manager/control/copies/image_needs.h"
 
 #include <errno.h>
@@ -82,9 +82,9 @@ static int add_service(struct omap *all, const struct service *s)
     return rc;
 }
 
-/* Takes the bases from two places. A node lists them only if it has both the built image and its
- * base. Since that node may be gone, the records of the nodes that keep the base store the relation
- * too. */
+/* Looks for the base images of `image` in two places. The first is the nodes' image reports, but a
+ * node reports a base only while it has both images, and that node may be gone. The second is the
+ * lists of images that nodes must keep, where a base's entry names an image built from it. */
 int image_needs_bases(const struct store *s, const char *image, struct str_list *out)
 {
     const uint64_t key = image_key(image);

@@ -1,7 +1,10 @@
 /* node/manager/control/copies/image_needs.h - Finds the images that the cluster needs. Pure.
  *
- * They are those of each service, its sidecars and its project's files; of its previous spec and its kept
- * revisions; of the stacks' kept revisions; and the bases from which a needed image was built. */
+ * The needed images are:
+ * - the images of each service and its sidecars, and those that carry files of its Compose project;
+ * - the same images for each service's previous spec, and for the stored revisions of services and
+ *   stacks;
+ * - the base images from which a needed image was built. */
 #ifndef NODE_MANAGER_CONTROL_COPIES_IMAGE_NEEDS_H
 #define NODE_MANAGER_CONTROL_COPIES_IMAGE_NEEDS_H
 

@@ -42,9 +42,9 @@ static bool is_address_of_cluster(const struct store *s, const char *host)
     return false;
 }
 
-/* Returns whether the registry at `host` and `port` may be a service of this cluster. A published
- * port matches whatever the host is, since any name may resolve to a node. A false match only costs
- * a second copy of an image. */
+/* Returns whether the registry at `host` and `port` may be a service of this cluster. If a service
+ * publishes `port`, the answer is yes for any `host`, since any name may resolve to a node. A false
+ * positive only makes the cluster keep a second copy of an image. */
 static bool may_be_service(const struct store *s, const char *host, uint64_t port)
 {
     struct https_host served;
@@ -130,8 +130,8 @@ bool image_suits_node(const struct node *from, const struct node *to, uint64_t k
 
 /* --- The outlook */
 
-/* The result of searching the surviving nodes for an image. Each field is one node of its kind, or
- * NULL. The target is the node that needs the image. */
+/* The result of searching the surviving nodes for an image. Each field points to one node that fits
+ * the field's description, or is NULL. "The target" is the node that needs the image. */
 struct findings {
     const struct node *source;   /* it has the image, and the target can fetch it there */
     const struct node *absent;   /* it has the image, but is down */
@@ -194,7 +194,7 @@ static enum image_standing judge_missing(const struct store *s, const struct ima
 
         errmsg_set(why, 0, "is on no other node%s",
                    is_built ? "; build it again with `shoal stack deploy --build`"
-                            : ", and no registry has answered for it; pull or load it on a node");
+                            : ", and no registry is known to have it; pull or load it on a node");
         return is_built ? IMAGE_MISSING : IMAGE_NOT_KNOWN;
     } else if (f->fetching != NULL) {
         errmsg_set(why, 0, "is only on %.64s so far; wait until %.64s has fetched it",

@@ -1,7 +1,8 @@
 /* node/manager/control/copies/image_sources.h - Finds where a node could fetch an image. Pure.
  *
- * A node asks all other nodes, and then the image's registry (node/worker/peer/images.h). Another node has
- * only the layers for its own architecture. */
+ * A node that needs an image first asks all other nodes, and then the image's registry
+ * (node/worker/peer/images.h). Unlike a registry, a node can supply the layers only for its own
+ * architecture. */
 #ifndef NODE_MANAGER_CONTROL_COPIES_IMAGE_SOURCES_H
 #define NODE_MANAGER_CONTROL_COPIES_IMAGE_SOURCES_H
 

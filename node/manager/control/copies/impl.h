@@ -140,9 +140,10 @@ void backup_keys_follow(struct plan *p, struct volume *v, struct backup_settings
 void backup_keys_forget(struct volume *v);
 
 /* backups.c */
-/* Whether the volume's data is no longer the data from which its backups were made. */
+/* Whether the volume's data has been lost or replaced since its backups were made. */
 bool backup_has_other_data(const struct volume *v);
-/* Returns `v`, followed by the other volumes of its tasks that can be backed up. */
+/* Returns a group of `v`, followed by the other volumes that the same tasks mount and that can be
+ * backed up. */
 struct group group_by_backups(struct plan *p, const struct volume *v);
 /* Copies `like`, and adds the ids of the secrets and what the volume knows. */
 NODISCARD int backup_begin(struct plan *p, const struct id *volume, enum backup_step step,

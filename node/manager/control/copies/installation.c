@@ -1,8 +1,10 @@
-/* Makes a mirrored volume large enough for the files that a restore or an adoption installs.
+/* Makes a mirrored volume large enough for the files that are installed in it by a restore, or by
+ * an adoption (`shoal volume adopt`, which brings back data that was set aside).
  *
- * The node reports the size that it needs: after the fetch if the files cannot fit, and whenever installing runs out
- * of blocks or inodes. If Shoal chooses the volume's size, the volume grows, and the node continues. Otherwise the
- * node's error names that size, and the owner sets it. */
+ * The node reports the size that it needs if the fetched files cannot fit, and again whenever it
+ * runs out of blocks or inodes while installing them. If Shoal manages the volume's size, the
+ * volume grows and the node continues. If the user has set the size, the node's error tells the
+ * user which size is needed. */
 #include <string.h>
 
 #include "base/err.h"
@@ -83,7 +85,8 @@ bool installation_may_remount(const struct plan *p, const struct volume *v)
            check_undoes(p, &v->node_id, &(struct errmsg){ "" }) == 0;
 }
 
-/* Clears the error that the volume was too small, also in the volumes that are restored with it. */
+/* Clears the "too small" error of the volume, and of the volumes that are restored together with
+ * it. */
 static void forget_obstacle(struct plan *p, struct volume *v)
 {
     struct volume *each;

@@ -1,10 +1,11 @@
-/* Decides which other copies count when a node goes.
+/* Decides whether a node that is drained, removed or leaving has the last copy of a volume or
+ * image. The table shows what must exist elsewhere for the node's copy not to be the last:
  *
- *                 the node is up                          the node is down
- *     volume      a mirror that is in sync, and up        any other copy, or a backup
- *     image       one on a node that is up, not drained   one on a node that is up
+ *              if the node is up                      if the node is down
+ *     volume   an in-sync mirror on a live node       any other copy, or a backup
+ *     image    a copy on a live, undrained node       a copy on a live node
  *
- * A node that is up can still hand its newest data over, so an older copy is not enough. */
+ * The rule is stricter for a node that is up, because its newest data can still be moved. */
 #include "node/manager/control/copies/last_copies.h"
 
 #include <stdio.h>
@@ -71,9 +72,9 @@ static bool has_last_copy_of(const struct search *q, const struct volume *v)
     if (holds ? v->state != VOLUME_BOUND || claim_is_cache(s, v)
               : !id_equal(mirror, &n->id) && !id_equal(standby, &n->id))
         return false;
-    /* A down node has the last copy only if there is no other copy and no backup. A volume with a
-     * job or move in progress is exempt: a restore or adoption that waits for a down node ends only
-     * when the node is removed, so it must not block the removal. */
+    /* A node that is down has the last copy only if no other copy and no backup exists. A volume
+     * with a backup job or a move in progress is never reported. A restore or adoption that waits
+     * for this node ends only when the node is removed, so the removal must remain possible. */
     if (node_is_down(n))
         return !is_other_member(s, n, holder) && !is_other_member(s, n, mirror) &&
                !is_other_member(s, n, standby) && v->backup.good_at == 0 &&
@@ -102,20 +103,21 @@ static void describe_volume(const struct node *n, const struct volume *v, struct
     if (node_is_down(n))
         way_out = "bring the node back and drain it";
     else if (!id_equal(&v->node_id, &n->id))
-        way_out =
-            "its holder is down or leaves; bring that node back, or run `shoal volume failover`";
+        way_out = "the volume's holder is down or leaving; bring the holder back, or run `shoal "
+                  "volume failover`";
     else if (out->is_being_copied)
-        way_out = "wait until it has moved";
+        way_out = "wait until the volume has moved";
     else if (n->spec.availability == AVAILABILITY_DRAIN)
-        way_out = "move it with `shoal volume move`";
+        way_out = "move the volume with `shoal volume move`";
     errmsg_set(&out->text, 0, "%.64s has the last copy of volume %.150s, which %.64s uses; %s",
                node_name(n), v->name, out->service, way_out);
 }
 
 /* --- Volumes without a name, such as those that an image declares */
 
-/* Returns whether the task's unnamed volumes have the service's current data: the task runs, or
- * a drain has stopped it and left them on the node. An update gives such volumes up in any case. */
+/* Returns whether the task's anonymous volumes hold the service's current data. They do while the
+ * task runs, and after a drain has stopped the task. They no longer do once the service is updated,
+ * because an update abandons anonymous volumes even without a drain. */
 static bool has_present_data(const struct node *n, const struct service *s, const struct task *t)
 {
     if (s == NULL || s->pending_delete || !service_is_to_survive(&s->spec) ||
@@ -136,8 +138,9 @@ static bool is_cache_at(const struct mount_list *mounts, const char *path)
     return false;
 }
 
-/* Returns the path of an unnamed volume of the task that is not a cache, or NULL if it has none.
- * Returns a general phrase if the path was not reported, as by an older node. */
+/* Returns the mount path of one of the task's anonymous volumes, ignoring caches, or NULL if there
+ * is none. If the node has not reported the path (older versions do not), returns a description to
+ * print in its place. */
 static const char *unnamed_path(const struct task *t)
 {
     const struct container_status *status = t->status.container;
@@ -165,13 +168,11 @@ static void find_unnamed_volumes(const struct search *q)
         if (copy.name == NULL)
             continue;
         copy.service = s->spec.name;
-        errmsg_set(
-            &copy.text, 0,
-            "%.64s has the last copy of what %.64s wrote to %.150s, in a volume without a name; "
-            "save "
-            "the files of container %.12s there if you need them, and then mount a named volume or "
-            "a tmpfs at that path",
-            node_name(q->node), copy.service, copy.name, t->id.text);
+        errmsg_set(&copy.text, 0,
+                   "%.64s has the last copy of what %.64s wrote to %.150s, in a volume without a "
+                   "name; if you need those files, copy them out of container %.12s on that node, "
+                   "and then mount a named volume or a tmpfs at that path",
+                   node_name(q->node), copy.service, copy.name, t->id.text);
         utf8_repair(copy.text.text);
         q->on_copy(q->ctx, &copy);
     }
@@ -194,7 +195,7 @@ static bool has_other_copy(const struct search *q, uint64_t key)
 static void describe_image(const struct store *s, const struct node *n,
                            const struct needed_image *need, struct last_copy *out)
 {
-    struct errmsg next = { "bring the node back, or load the image on another" };
+    struct errmsg next = { "bring the node back, or load the image on another node" };
     const struct node *keeper = node_serves_images(n) ? image_next_keeper(s, need, n, &next) : NULL;
 
     out->is_being_copied = keeper != NULL;
@@ -204,7 +205,7 @@ static void describe_image(const struct store *s, const struct node *n,
                node_name(n), out->kind == LAST_COPY_OF_TAG ? "the tag of image" : "image",
                image_short_name(need->reference).text, need->service, next.text,
                keeper == NULL && node_serves_images(n)
-                   ? "; add a node that can take it, or push it to a registry"
+                   ? "; add a suitable node, or push the image to a registry"
                    : "");
     utf8_repair(out->text.text);
 }
@@ -222,8 +223,8 @@ static void examine_image(const struct search *q, const struct needed_image *nee
     if (copy.kind == LAST_COPY_OF_TAG && !image_tag_is_leaving(s, need, n))
         return;
     describe_image(s, n, need, &copy);
-    /* Report the last copy of a tag only while it is being copied. No task needs the tag, so it
-     * must not block anything if no other node can take it. */
+    /* If only the image's tag would be lost, report it only while another node is copying the tag.
+     * No task needs the tag, so it must not block a drain or removal when no node can take it. */
     if (copy.kind == LAST_COPY_OF_IMAGE || copy.is_being_copied)
         q->on_copy(q->ctx, &copy);
 }

@@ -1,5 +1,6 @@
-/* node/manager/control/copies/last_copies.h - Finds the volumes and images that services need, and whose last
- * copy is on one node. A drain, the removal of a node and its leaving all ask this. Pure. */
+/* node/manager/control/copies/last_copies.h - Finds the volumes and images that services need, and
+ * whose last copy is on a given node. This is checked when a node is drained, is removed, or leaves
+ * the cluster. Pure. */
 #ifndef NODE_MANAGER_CONTROL_COPIES_LAST_COPIES_H
 #define NODE_MANAGER_CONTROL_COPIES_LAST_COPIES_H
 

@@ -222,16 +222,15 @@ static int request_free_points(const struct plan *p, struct volume *v,
         return errmsg_set(why, ERR_INVALID,
                           "a request with FreePoints cannot do anything else; send two requests");
     if (!volume_is_mirrored(v))
-        return errmsg_set(why, ERR_CONFLICT, "it is not mirrored, so it has no points");
+        return errmsg_set(why, ERR_CONFLICT, "the volume is not mirrored, so it has no points");
     if (volume_check_begin(p->store, v, ACTIVITY_POINTS_FREEING, why) < 0)
         return ERR_CONFLICT;
     if (v->mirror->points.aside.keep == 0)
-        return errmsg_set(
-            why, ERR_CONFLICT,
-            "none of its points are set aside; to keep fewer, lower the label " LABEL_VOLUME_REWIND
-            " first");
-    /* If a deploy still needs the points, only let them expire now. protection.c deletes them once
-     * nothing needs them. */
+        return errmsg_set(why, ERR_CONFLICT,
+                          "the volume has no set-aside points to delete; to keep fewer points, "
+                          "lower the label " LABEL_VOLUME_REWIND " first");
+    /* If a deploy still needs the points, mark them as expired instead of deleting them.
+     * protection.c deletes them once nothing needs them. */
     if (activity_meets(p->store, v, ACTIVITY_POINTS_FREEING, ACTIVITY_PIN) == ENCOUNTER_QUEUED)
         v->mirror->points.aside.until = p->now.wall;
     else
@@ -286,7 +285,8 @@ int mirror_request(struct plan *p, const struct volume *seen, const struct node 
         return -ENOMEM;
     if (r->min_copies != 0 && v->mirror->set.needs_both != (r->min_copies == 2)) {
         v->mirror->set.needs_both = r->min_copies == 2;
-        /* The nodes act on a changed in-sync list only if its version is newer. */
+        /* Nodes ignore a change to `set`, the record of which copies are in sync, unless its
+         * version rises. */
         v->mirror->set.version++;
     }
     /* Epoch 0 means that no image exists yet. Refuse now if no node can take the mirror, rather
@@ -533,14 +533,14 @@ void mirror_reconcile(struct plan *p, const struct id *volume)
         return;
     }
     rewind_reconcile(p, v);
-    /* Advance a resize or conversion, unless the nodes have yet to confirm which copies are in
-     * sync: the holder's image might then be outdated. A volume that has no image yet need not
-     * wait. */
+    /* Advance a resize, or a conversion between plain files and a disk image. Wait if the nodes
+     * have yet to confirm which copies are in sync, because the holder's image might be outdated. A
+     * volume that has no image yet need not wait. */
     if (!mirror_is_in_doubt(m) || !mirror_copy_is_made(&m->set.holder))
         step_phase(p, v);
-    /* The former mirror is deleted only once the new mirror is in sync and has the points. If the holder is lost
-     * before then, the former mirror is forgotten without being deleted, so its node keeps the data
-     * as a volume. */
+    /* After a mirror was replaced, delete the old mirror's copy only once the new mirror is in sync
+     * and has fetched the volume's points. If the holder is lost before then, stop tracking the old
+     * copy but do not delete it, so that its node keeps the data as a volume. */
     if (m->set.is_in_sync && !mirror_fetches_past(m)) {
         volume_discard_copy(p, v, m->former.id, m->former.node_id);
         m->former = (struct mirror_copy){ 0 };

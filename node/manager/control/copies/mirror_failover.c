@@ -72,10 +72,11 @@ static void forget_views(struct volume_mirror *m, bool is_exchange)
     str_clear(&m->missing);
 }
 
-/* Binds the volume to the node that the in-sync list now names as the holder. `is_whole` means that
- * the new holder has every acknowledged write; the standby copy then continues to be refreshed.
- * Otherwise the lost writes may exist only in older copies, so pending deletions of copies are
- * withdrawn. */
+/* Binds the volume to its new holder, which v->mirror->set already names.
+ *
+ * If `is_whole`, the new holder has every acknowledged write, and the standby copy is refreshed
+ * from it from now on. Otherwise some writes are missing and may survive only in old copies on
+ * other nodes, so any pending deletion of those copies is cancelled. */
 static void hand_over(struct plan *p, struct volume *v, bool is_whole)
 {
     const struct id former = v->node_id;
@@ -231,8 +232,8 @@ static bool still_flushes(const struct plan *p, const struct volume *v, const st
            v->mirror->of_mirror.is_connected && p->now.wall < holder->status.since + SHUTDOWN_NS;
 }
 
-/* Returns whether the mirror's node has only just returned from an outage, so that the holder
- * may be about to return too. */
+/* Returns whether the holder, which is down, may be about to return. That is assumed if the
+ * mirror's node has only just returned itself, since one outage may have hit both. */
 static bool may_return_too(const struct plan *p, const struct volume *v, const struct node *holder)
 {
     const struct node *mirror = plan_get_node(p, &v->mirror->set.mirror.node_id);
@@ -342,8 +343,8 @@ int mirror_force_failover(struct plan *p, const struct volume *v, struct id *out
                 "only a part of the files; bring that node back, or run `shoal node rm %.64s` and "
                 "restore a backup",
                 v->node_name, each->name, v->node_name);
-        /* Refuse the failover while another node installs a restore or an adoption: that node may
-         * already have the new data, and will become the holder. */
+        /* Refuse the failover while another node is putting restored or adopted data in place. That
+         * node may already have the new data, and will become the holder. */
         if ((volume_is_adopting(each) ||
              (volume_is_restored(each) && each->backup.job->step == BACKUP_INSTALLING)) &&
             volume_check_begin(p->store, each, ACTIVITY_FAILOVER, why) < 0)
@@ -407,7 +408,7 @@ static int check_quorum(const struct plan *p, const struct volume *v, struct err
         return 0;
     if (reach_without(p->store, holder, REACH_AT_BEST).quorum == QUORUM_UNLINKED)
         return errmsg_set(why, ERR_CONFLICT,
-                          "the other managers reach each other only through its holder %s",
+                          "the other managers reach each other only through the volume's holder %s",
                           v->node_name);
     return errmsg_set(
         why, ERR_CONFLICT,
@@ -601,9 +602,9 @@ static void follow_holder(struct plan *p, struct volume *v, const struct mirror_
     follow_file_system(m, s);
     if (s->wish != WISH_NONE)
         two_machines_doubt_mirror(p, v);
-    /* Grant no request of the holder until the nodes have confirmed the in-sync list, which may be
-     * outdated. If neither node has an image any more, they can never confirm it, so give up the
-     * mirror. */
+    /* The managers' record of which copies are in sync may be outdated, so ignore the holder's
+     * requests until the nodes have confirmed it. If both nodes have lost the volume's disk image,
+     * they can never confirm the record, so stop mirroring the volume. */
     if (mirror_is_in_doubt(m)) {
         if (s->is_lost && !m->of_mirror.is_in_doubt && m->of_mirror.room == 0)
             mirror_give_up(p, v,
@@ -620,17 +621,18 @@ static void follow_holder(struct plan *p, struct volume *v, const struct mirror_
     } else if (holds_old_data(p, v, s)) {
         m->resigns = true;
     } else if (!(s->is_behind && m->of_mirror.went_back)) {
-        /* Grant the holder's request to change the in-sync list. The exception is a holder that is behind
-         * while the mirror's disk was reset to an older state: both copies then lack writes, and a
-         * user has to choose one. */
+        /* Grant the holder's request to change which copies count as in sync. This is skipped if
+         * the holder is behind and the mirror's disk was also reset to an older state. Both copies
+         * are then missing writes, and a user has to choose one. */
         (void)mirror_set_grant(&m->set, s);
     }
 }
 
-/* Adopts an in-sync list that a node has saved and that the managers have lost, for example by a restore from
- * a backup. If that list names another holder, a failover or move has happened meanwhile, so the
- * claim moves to that holder. The other node may know an even newer list, so both nodes have to
- * report again. */
+/* Replaces the managers' in-sync list (the record of which copies are in sync) with a newer one
+ * that a node has reported. This happens when the managers have lost state, as after a restore of
+ * the cluster. If the list names another holder, the managers have missed a failover or move, so
+ * the volume is bound to that holder. The other node may know an even newer list, so both nodes
+ * have to report again. */
 static void take_newer_set(struct plan *p, struct volume *v, const struct mirror_set *s)
 {
     v->mirror->set = *s;
@@ -690,9 +692,10 @@ static void refuse_unmount(struct plan *p, struct volume_mirror *m, const char *
     copy_set_error(p, &m->failure, error);
 }
 
-/* Handles the result of converting the holder's image back to plain files. The conversion may
- * finish although a user has cancelled it, if the holder had already deleted its image or is older
- * than 0.15.0. The files are then mirrored again. */
+/* Handles the result of converting the volume's disk image back to plain files. A user's
+ * cancellation has no effect if the holder had already deleted the image, or runs a version before
+ * 0.15.0. In that case the conversion finishes, and this function starts mirroring the volume
+ * again. */
 static void end_extracting(struct plan *p, struct volume *v, const char *error)
 {
     const uint64_t size = v->mirror->size;
@@ -705,7 +708,8 @@ static void end_extracting(struct plan *p, struct volume *v, const char *error)
         return;
     }
     volume_end_mirror(p, v);
-    /* The plain volume is new. Its creation time comes with the holder's next list of volumes. */
+    /* The conversion has recreated the volume, so forget its creation time. The holder reports the
+     * new time with its next list of volumes. */
     v->made_at = 0;
     if (size == 0 || !volume_want_mirror(p, v, size))
         return;
@@ -728,15 +732,16 @@ static void take_status(struct plan *p, struct volume *v, const struct copy_repo
         take_newer_set(p, v, &s->set);
         return;
     }
-    /* After a restore or recovery of the cluster, a node may know a newer in-sync list than the
-     * managers do. That is ruled out once the node reports the same version of the in-sync list as the
-     * managers have. A mirror that has lost its image has no list to report, so the managers stop
-     * waiting for it too. */
+    /* After a restore or recovery of the cluster, a node may have a newer in-sync list than the
+     * managers, so they wait for its report. Stop waiting once the node reports the managers'
+     * version. Also stop if the node is a mirror that has lost its disk image, and so has no list
+     * to report. */
     if (s->set.version == m->set.version || (s->is_lost && !holds))
         view->is_in_doubt = false;
     view->is_connected = s->is_connected;
     view->is_whole = s->set.version != 0 && !s->is_partial;
-    /* Cap the reported allocation at the volume's size: the node is about to release any excess. */
+    /* Cap the disk space that the node reports for its copy at the volume's size, because the node
+     * is about to release any excess. */
     view->room = MIN(s->room, MAX(m->size, m->set.size));
     view->size = s->set.size;
     view->cannot_mount = s->cannot_mount;
@@ -774,8 +779,9 @@ static void take_status(struct plan *p, struct volume *v, const struct copy_repo
         follow_mirror(p, v, s);
 }
 
-/* Handles the holder's failure to make the first image. If the files did not fit into a size that Shoal has
- * chosen, the conversion begins again with a larger one. */
+/* Handles the holder's failure to convert a plain volume to the disk image that mirroring needs. If
+ * the files did not fit and Shoal manages the volume's size, the conversion is retried with a
+ * larger size. */
 static void end_conversion(struct plan *p, struct volume *v, uint64_t needed, const char *error)
 {
     const bool grows =

@@ -33,10 +33,12 @@
 #include "node/manager/control/volumes/mirror_size.h"
 #include "node/shared/store/survey.h"
 
-/* How full a volume must be before it moves off a holder whose disk has no room to grow it. The
- * move restarts the tasks, so for volumes up to 16 GiB it comes later than the replacement of a
- * mirror without room, which is due above 50 %. For larger volumes both are due above 70 % (see
- * mirror_size.c). */
+/* If a volume cannot grow because its holder's disk has no room, it moves to another node once the
+ * volume is this full.
+ *
+ * For comparison, a mirror whose disk has no room is replaced as soon as the volume should grow:
+ * above 50 % for volumes up to 16 GiB, and above 70 % for larger ones (see mirror_size.c). Leaving
+ * the holder restarts the tasks, so it waits for the higher threshold at any size. */
 #define HOLDER_LEAVES_AT_PERCENT 70
 
 /* --- Choosing */
@@ -231,9 +233,10 @@ const struct node *mirror_choose_successor(struct plan *p, const struct volume *
     return NULL;
 }
 
-/* Replaces the mirror if its node `present` is drained, and returns whether it did or soon will. Unlike an unfit
- * node, a drained node gets no time to recover. The replacement waits only until the holder has
- * mounted the volume and another node can take the mirror. */
+/* Moves the mirror to another node if `present`, its current node, is drained. Returns whether the
+ * mirror was replaced or soon will be. There is no grace period, as there is for a node with a
+ * fault. The replacement waits only until the holder has mounted the volume and another node can
+ * take the mirror. */
 static bool leave_drained_node(struct plan *p, const struct volume *v, const struct node *present)
 {
     const struct node *next = drain_moves_copies(p->store, present) && v->mirror->is_mounted
@@ -278,8 +281,9 @@ static void replace_unfit(struct plan *p, const struct volume *v, const struct n
         mirror_place_group(p, &g, next.node->id);
 }
 
-/* Chooses a node to replace a working mirror, rated as a pair with `holder`. Chooses none unless
- * dropping the current mirror is harmless and the volumes could grow on the new node. */
+/* Chooses the best new node for a mirror that still works, assuming that `holder` holds the
+ * volumes. Chooses no node unless the current mirror can safely be dropped and the volumes would
+ * have room to grow on the new node. */
 static struct choice choose_better(struct plan *p, const struct group *g, const struct volume *v,
                                    const struct node *holder)
 {
@@ -318,9 +322,9 @@ void mirror_forget_relays(struct volume_mirror *m)
     m->relayed_nodes = (struct id_list){ 0 };
 }
 
-/* Replaces a mirror that the holder reaches only through a relay. The volume remembers the replaced
- * node to avoid it later, because only an actual connection shows for certain that a relay is
- * needed. */
+/* Replaces a mirror that the holder reaches only through a relay (a third node that forwards the
+ * traffic). The old mirror's node is recorded, so that it is not chosen again: without a
+ * connection, the managers cannot tell for certain that a node needs a relay. */
 static void replace_relayed(struct plan *p, struct volume *v)
 {
     const struct id present = v->mirror->set.mirror.node_id;
@@ -397,9 +401,10 @@ bool mirror_can_swap_with(const struct plan *p, const struct volume *v, const st
            str_is_empty(v->mirror->of_mirror.error) && id_equal(&v->mirror->set.mirror.node_id, to);
 }
 
-/* Returns whether the group of `v` may leave its holder for its mirrors' node. The holder is up, so
- * this is a move rather than a failover: tasks that still run there stop cleanly, and lose no
- * unsynced writes. A drained holder is left to drain.c. */
+/* Returns whether `v` and the other volumes of its tasks may move to the node that has their
+ * mirrors. The holder is up, so this is a move rather than a failover: tasks that still run there
+ * stop cleanly, and lose no unsynced writes. Returns false for a drained holder, which drain.c
+ * handles. */
 static bool may_leave_holder(struct plan *p, const struct volume *v, struct group *out)
 {
     const struct id *to = &v->mirror->set.mirror.node_id;

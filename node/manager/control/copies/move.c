@@ -100,8 +100,8 @@ int move_request(struct plan *p, const struct volume *v, const struct node *to, 
     for (size_t i = 0; i < g.count; i++) {
         const struct volume *each = plan_get_volume(p, &g.volumes[i]);
 
-        /* Refuse if a volume of the group is not bound or is being moved. A request may replace a
-         * move in progress only for the volume that it names. */
+        /* All volumes of a task move together, so each must have its data on its holder and must
+         * not be moving already. Only a move of the requested volume was cancelled above. */
         if (each->state != VOLUME_BOUND || each->move != NULL)
             return errmsg_set(why, ERR_CONFLICT, "volume %s is %s", each->name,
                               each->move != NULL

@@ -1,15 +1,18 @@
-/* Holds points for the deploys that need them, and fills the volumes of a clone from them.
+/* Pins points for rollbacks and clones, and fills a clone's volumes from the pinned points. A point
+ * is a saved past state of a volume, and a pin keeps it from being deleted.
  *
- * A clone's volume gets its claim before anything is copied, which reserves its name:
- *
- *     copying -> installing -> left, until a deploy of its stack has succeeded -> an ordinary volume
- *        `-> removed, if the deploy ends before the volume has any data
+ * A clone's volume is recorded in the store before anything is copied, which reserves its name. The
+ * node then copies the point's files, and installs them as the volume's data. The volume becomes an
+ * ordinary one when a deploy of its stack succeeds; until then, another attempt to clone may
+ * replace it. If the deploy ends before the volume has any data, the record is removed.
  *
  * Invariants:
- *   - A pin or a command for a clone exists only while its deploy needs it, however that deploy ends.
- *   - While a volume has a pin, the limits of its points do not change: see protection.c.
- *   - No task gets a volume that is being filled.
- *   - A clone deletes no volume. It replaces only those of a failed clone, whose data gets another name. */
+ * - Pins, and commands that tell a node to fill a clone, exist only while their deploy needs them,
+ *   whether it succeeds or not.
+ * - While a volume has a pin, the time and space limits for its points stay fixed (protection.c).
+ * - No task mounts a volume that is being filled.
+ * - Cloning never deletes a volume. It replaces only volumes that a failed clone has left, and
+ *   keeps their data under another name. */
 #include "node/manager/control/copies/pins.h"
 
 #include <errno.h>
@@ -51,7 +54,8 @@ int pin_request(struct plan *p, const struct rewind_target *point, const struct 
 
     if (seen == NULL)
         return errmsg_set(why, ERR_INVALID,
-                          "it has no claim; `shoal volume ls --cluster` lists all volumes");
+                          "the managers do not track a volume of that name; `shoal volume ls "
+                          "--cluster` lists all volumes");
     if (volume_check_points(p->store, seen, why) < 0 ||
         volume_check_begin(p->store, seen, ACTIVITY_PIN, why) < 0)
         return ERR_CONFLICT;
@@ -61,7 +65,8 @@ int pin_request(struct plan *p, const struct rewind_target *point, const struct 
         return errmsg_set(why, ERR_INVALID, "it is listed twice");
     if (seen->mirror->points.pins.count == POINT_PINS_MAX)
         return errmsg_set(why, ERR_CONFLICT,
-                          "%d clones or rollbacks use its points; try again when one has ended",
+                          "%d clones or rollbacks are already using the volume's points; try again "
+                          "when one of them has finished",
                           POINT_PINS_MAX);
     if ((v = plan_edit_volume(p, &seen->id)) == NULL ||
         (pin = LIST_ADD(&v->mirror->points.pins)) == NULL)
@@ -77,7 +82,9 @@ static int check_pinned(const struct plan *p, const struct volume *v, const stru
                         struct errmsg *why)
 {
     if (find_pin(v, owner) == NULL)
-        return errmsg_set(why, ERR_CONFLICT, "it has lost its points; see `shoal volume status`");
+        return errmsg_set(
+            why, ERR_CONFLICT,
+            "the volume has lost its points (its saved past states); see `shoal volume status`");
     return volume_check_points(p->store, v, why) < 0 ? ERR_UNAVAILABLE : 0;
 }
 
@@ -174,10 +181,10 @@ int clone_await_copy(struct plan *p, const struct rewind_target *point,
         return await_action(seen, why);
     holder = plan_get_node(p, &source->node_id);
     if (!node_has(&holder->description, CAPABILITY_PINS))
-        return errmsg_set(
-            why, ERR_UNSUPPORTED,
-            "the version of Shoal on %s cannot copy a point for the managers; upgrade that node",
-            node_name(holder));
+        return errmsg_set(why, ERR_UNSUPPORTED,
+                          "the version of Shoal on %s is too old to copy the volume for this "
+                          "clone; upgrade that node",
+                          node_name(holder));
     if (seen != NULL && !clone_has_left(p->store, seen, to->stack))
         return errmsg_set(why, ERR_CONFLICT, "volume %s exists; remove it, or choose another name",
                           to->volume);
@@ -199,7 +206,7 @@ int clone_await_install(struct plan *p, const struct clone_target *to, struct er
     struct volume *v;
 
     if (holder == NULL || !id_equal(&seen->clone.owner, to->owner))
-        return errmsg_set(why, ERR_CONFLICT, "its copy %s, or the node of that copy, was removed",
+        return errmsg_set(why, ERR_CONFLICT, "the cloned volume %s or its node was removed",
                           to->volume);
     if (check_copies(holder, why) < 0)
         return ERR_UNAVAILABLE;

@@ -1,5 +1,6 @@
-/* node/manager/control/copies/pins.h - Holds points for the deploys that need them, and fills the volumes of a
- * clone from them. Pure. stacks/data.c calls these functions in the order of a deploy's phases. */
+/* node/manager/control/copies/pins.h - Keeps points (saved past states of volumes) from being
+ * deleted while a rollback or clone needs them, and fills a clone's volumes from those points.
+ * Pure. stacks/data.c calls these functions as a deploy goes through its phases. */
 #ifndef NODE_MANAGER_CONTROL_COPIES_PINS_H
 #define NODE_MANAGER_CONTROL_COPIES_PINS_H
 
@@ -10,7 +11,8 @@
 NODISCARD int pin_request(struct plan *p, const struct rewind_target *point, const struct id *owner,
                           struct errmsg *why);
 
-/* Releases the pinned points, and stops the copying for clones, of all deploys that have ended. */
+/* Cleans up after all deploys that have ended: unpins their points, and stops filling their cloned
+ * volumes. */
 void pins_release(struct plan *p);
 
 /* Handles a node's report if it is about a pinned point or a clone, and returns whether it was.
@@ -27,8 +29,8 @@ bool clone_has_left(const struct store *s, const struct volume *v, const char *s
  *   ERR_UNAVAILABLE   something is in its way that may pass
  *   other errors      it has failed */
 
-/* Waits for the holder to confirm that it has the point. A holder that is too old for pins is not
- * asked. */
+/* Waits for the volume's holder to confirm that it has the pinned point. Succeeds at once if the
+ * holder's version of Shoal does not support pins. */
 NODISCARD int pin_await_check(struct plan *p, const char *volume, const struct id *owner,
                               struct errmsg *why);
 

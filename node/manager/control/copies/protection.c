@@ -125,9 +125,10 @@ static void add_requester(struct wish *w, struct requester *a, const struct serv
     a->service = s;
 }
 
-/* Adds the stack's backup settings to `w`, the settings that the labels ask for. The volume gets
- * the repository but no schedule, because the stack starts its backups. Until the leader has tested
- * the stack's first keys, the volume's settings stay as they are. */
+/* Adds the stack's backup settings to `w`, which collects what the services' labels request for one
+ * volume. The volume gets the repository but no schedule of its own, because it is backed up
+ * together with the stack. `of_stack` is NULL until the leader has first tested the stack's
+ * password and credentials; the volume's settings then stay as they are. */
 static void add_stack_backups(struct wish *w, const struct service *s,
                               const struct backup_settings *of_stack)
 {
@@ -231,8 +232,9 @@ static void follow_backups(struct plan *p, struct volume *v, struct wish *w)
     const struct volume_backup *b = &v->backup;
     bool changes;
 
-    /* Test changed backup keys before using them. That is not needed for a volume that is backed up
-     * with its stack: the leader has already tested the stack's keys on each volume. */
+    /* Test a changed password, credentials or host key before backups use them. Skip the test for a
+     * volume that is backed up with its stack, because the leader has already run it on each of the
+     * stack's volumes. */
     if (own->backups == ORIGIN_LABELS && w->backups.service != NULL && !w->backups.is_unclear &&
         !(own->is_saved_with_stack && w->is_saved_with_stack))
         backup_keys_follow(p, v, &w->settings);
@@ -297,7 +299,7 @@ static void follow_standby(struct plan *p, struct volume *v, struct wish *w)
     }
 }
 
-/* Whether a restore or `volume adopt` is under way that writes files into the volume's image. */
+/* Whether a restore or `volume adopt` is writing files into the mirrored volume's disk image. */
 static bool is_filled(const struct volume *v)
 {
     return volume_installation(v) != NULL && v->state == VOLUME_BOUND && volume_is_mirrored(v);
@@ -319,8 +321,9 @@ static void begin_mirror(struct plan *p, struct volume *v, struct wish *w)
 {
     const struct node *holder = plan_get_node(p, &v->node_id);
 
-    /* Apply the size label during a restore or adoption too, which may be waiting for a user to
-     * raise the size. No task is placed meanwhile, so placement would not apply the label. */
+    /* Apply the label that sets the volume's size even during a restore or adoption, which may be
+     * waiting for the user to raise that size. The label is normally applied when a task is
+     * scheduled, but none is scheduled during that time. */
     if (is_filled(v) && holder != NULL && !w->mirror.is_sized_by_shoal)
         volume_follow_label(p, &w->mirror, holder);
     if (w->mirror.is_mirrored_by_service && is_at_rest(p, v) &&
@@ -353,8 +356,9 @@ static void end_mirror(struct plan *p, struct volume *v, struct wish *w)
         v->protection.mirror = ORIGIN_NONE;
     } else if (volume_is_mirrored(v) && v->mirror->size != 0 &&
                points_are_kept(&v->mirror->points)) {
-        /* Keep the image while points are kept, because plain files cannot have points. The labels
-         * ask for plain files, which have no fixed size, so let the image grow with its files. */
+        /* The labels no longer ask for a mirror, but converting the disk image to plain files would
+         * lose the points that are still kept. So keep the image for now. Let it grow
+         * automatically, because the user expects a plain volume, which has no size limit. */
         follow_mirror_label(p, v,
                             &(struct wanted_volume){ .name = v->name, .is_sized_by_shoal = true },
                             plan_get_node(p, &v->node_id));
@@ -387,9 +391,9 @@ static void follow_points(struct plan *p, struct volume *v, struct wish *w)
         errmsg_set(&w->problem, 0,
                    "only a mirrored volume can go back in time; add the label " LABEL_VOLUME_MIRROR
                    ", or remove " LABEL_VOLUME_REWIND);
-    /* Leave the limits for points unchanged while a rewind or a deploy needs the points, or while a
-     * manager is too old to support points. As the leader, that manager would drop the limits, and
-     * the points would be lost. */
+    /* Do not change the time and space limits for points while a rewind or a deploy needs the
+     * points. Nor change them while any manager is too old to support points: if that manager
+     * became the leader, it would drop the limits, and the points would be lost. */
     if (points == NULL || !volume_may_begin(p->store, v, ACTIVITY_POINTS_CHANGE) ||
         manager_lacking(p->store, CAPABILITY_POINTS) != NULL)
         return;
@@ -401,8 +405,8 @@ static void follow_points(struct plan *p, struct volume *v, struct wish *w)
         points->aside = (struct points_aside){ 0 };
 }
 
-/* Returns the holder, the mirror's node or a manager if it is too old to support a write delay, or
- * NULL. The mirror's node counts because it may become the holder at any time. */
+/* Returns a node that is too old to support a write delay for this volume, or NULL. Checks the
+ * holder, the managers, and also the mirror's node, which may become the holder at any time. */
 static const struct node *node_without_write_delay(const struct plan *p, const struct volume *v)
 {
     const struct node *nodes[] = { plan_get_node(p, &v->node_id),
@@ -414,7 +418,8 @@ static const struct node *node_without_write_delay(const struct plan *p, const s
     return manager_lacking(p->store, CAPABILITY_WRITE_DELAY);
 }
 
-/* Sets the time within which unsynced writes reach both copies. A fraction of a second is dropped. */
+/* Applies the label for the write delay: the time within which writes reach both copies if the
+ * application does not sync them. The delay is rounded down to whole seconds. */
 static void follow_write_delay(const struct plan *p, struct volume *v, struct wish *w)
 {
     const uint32_t delay_s = (uint32_t)(w->write_delay / (int64_t)NS_PER_S);
@@ -434,7 +439,7 @@ static void follow_write_delay(const struct plan *p, struct volume *v, struct wi
     if (old != NULL)
         errmsg_set(&w->problem, 0,
                    "node %s needs version 0.15.0 for " LABEL_VOLUME_WRITE_DELAY
-                   ", so the delay is 1 s; upgrade it",
+                   ", so the write delay stays at 1 s; upgrade that node",
                    node_name(old));
 }
 

@@ -6,9 +6,10 @@
 #include "node/manager/control/plan/plan.h"
 #include "node/shared/object/volume_mirror.h"
 
-/* Takes the cause. */
-#define KEYS_FAIL                                                                          \
-    "its new password or credentials do not open its repository (%.200s); go back to the " \
+/* Format of the error for new backup keys that have failed their test. Its argument is the
+ * cause. */
+#define KEYS_FAIL                                                                                 \
+    "the new password or credentials do not open the backup repository (%.200s); go back to the " \
     "previous ones, or first add the new password with `restic key add`"
 
 /* --- The labels: protection_labels.c. No error quotes a sensitive value. */
@@ -34,10 +35,10 @@ NODISCARD int protection_read_backups(struct plan *p, const struct service *s,
 /* What the labels of the volume's mounts ask for. If they disagree, sync wins. */
 enum write_mode protection_write_mode(struct plan *p, const struct volume *v);
 
-/* Whether the service keeps data in the volume, in any of its slots. */
+/* Whether any replica of the service keeps data in the volume. */
 bool protection_has_data_in(struct plan *p, const struct service *s, const struct volume *v);
 
-/* Whether the labels leave the size of the mirrored volume to Shoal. */
+/* Whether Shoal chooses the mirrored volume's size automatically, because no label fixes it. */
 bool protection_chooses_size(struct plan *p, const struct volume *v);
 
 /* --- Requests */

@@ -1,15 +1,17 @@
-/* Evens out the load after a failover, by swapping the roles of holders and mirrors. A swap copies
- * nothing, but it restarts the volume's tasks. So it begins only when a user asks for it, or within
- * the window that a user has set. policy/rebalance.c moves the tasks that have no volumes.
+/* Evens out the nodes' load after a failover, by swapping the roles of holders and mirrors. A swap
+ * copies nothing, but it restarts the volume's tasks. So it begins only when a user asks for it, or
+ * within a time window that a user has set. policy/rebalance.c moves the tasks that have no
+ * volumes.
  *
- * Terms:
- *   - A part is the volumes of one stack that have the same holder and the same mirror, with the rest
- *     of their groups. A group outside any stack is a part of its own.
+ * Volumes are swapped in units called parts. A part consists of the volumes of one stack that have
+ * the same holder and the same mirror node, plus any volumes that share a task with them. Outside a
+ * stack, the volumes that share tasks form a part.
  *
  * Invariants:
- *   - A part swaps as one move, and all parts begin in the same plan, so each stack pauses once.
- *   - A swap gives its part a better holder, or narrows the difference between the loads of two
- *     nodes. So swaps come to an end. */
+ * - The volumes of a part move together, and all parts start at the same time, so each stack is
+ *   interrupted only once.
+ * - Every swap either gives its part a more suitable holder, or reduces the difference in load
+ *   between two nodes. So volumes cannot swap back and forth forever. */
 #include "node/manager/control/copies/rebalance.h"
 
 #include <errno.h>
@@ -198,7 +200,8 @@ static int read_window(const struct str_map *labels, struct cron *out, struct er
         cron_next(out, &(struct time_zone){ 0 }, 0) == 0)
         return errmsg_set(why, ERR_INVALID,
                           "label " LABEL_MIRROR_REBALANCE_WINDOW
-                          ": must be minutes as in crontab(5), in UTC, such as \"* 3 * * sun\"");
+                          ": must be a crontab(5) schedule in UTC that matches each minute of the "
+                          "window, such as \"* 3 * * sun\" for Sundays from 03:00 to 03:59");
     return 1;
 }
 

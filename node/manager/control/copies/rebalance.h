@@ -1,12 +1,17 @@
-/* node/manager/control/copies/rebalance.h - Evens out the load of mirrored volumes, by swaps with their mirrors. Pure. */
+/* node/manager/control/copies/rebalance.h - Evens out the nodes' load by swapping the holder and
+ * the mirror of some volumes. Pure. */
 #ifndef NODE_MANAGER_CONTROL_COPIES_REBALANCE_H
 #define NODE_MANAGER_CONTROL_COPIES_REBALANCE_H
 
 #include "node/manager/control/volumes/task_group.h"
 #include "node/shared/object/answers.h"
 
-/* Why swaps are chosen. Only REBALANCE_ASKED (a user's request) accepts a node that has just
- * returned. Only REBALANCE_IN_WINDOW skips volumes whose last move failed recently. */
+/* The reason for choosing swaps:
+ * - REBALANCE_ASKED: a user's request. Only then may volumes move to a node that has just come
+ *   back.
+ * - REBALANCE_IN_WINDOW: automatic rebalancing, which skips volumes whose last move failed
+ *   recently.
+ * - REBALANCE_ADVICE: the swaps are only suggested to the user. */
 enum rebalance_cause { REBALANCE_ASKED, REBALANCE_IN_WINDOW, REBALANCE_ADVICE };
 
 struct swap {

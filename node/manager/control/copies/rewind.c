@@ -27,8 +27,9 @@
 /* The time of the oldest point advances each minute. It is stored only in steps of this size, since
  * each stored value costs a log entry. */
 #define OLDEST_STEP_NS (10 * POINTS_INTERVAL_NS)
-/* If a rewind goes to a time more than this long after the previous rewind, the user is assumed to
- * have accepted the previous rewind's result and worked on from there. */
+/* Across a series of rewinds, a volume remembers its state from before the first one (`present`). A
+ * new series begins if a rewind's target time is more than this long after the previous rewind: the
+ * user has then evidently accepted that rewind's result, and continued to work with it. */
 #define KEPT_AFTER_NS (60 * POINTS_INTERVAL_NS)
 
 static struct volume_rewind *rewind_of(const struct volume *v)
@@ -58,14 +59,14 @@ int volume_check_points(const struct store *s, const struct volume *v, struct er
         old = holder;
     if (old != NULL)
         return errmsg_set(why, ERR_CONFLICT,
-                          "the version of Shoal on %s has no points; upgrade that node first",
+                          "the version of Shoal on %s is too old to keep past states of volumes; "
+                          "upgrade that node first",
                           node_name(old));
     if (mirror_has_old_process(v->mirror))
-        return errmsg_set(
-            why, ERR_CONFLICT,
-            "it has no points, because it has been mounted since before the upgrade of %s; "
-            "`shoal volume move %s NODE` mounts it again",
-            v->node_name, v->name);
+        return errmsg_set(why, ERR_CONFLICT,
+                          "the volume has no points, because it has not been remounted since %s "
+                          "was upgraded; to remount it, run `shoal volume move %s NODE`",
+                          v->node_name, v->name);
     return 0;
 }
 
@@ -109,8 +110,9 @@ int rewind_request(struct plan *p, const struct volume *seen, wall_ns target, co
         volume_check_begin(p->store, seen, ACTIVITY_REWIND, why) < 0 ||
         check_at_rest(p, seen, why) < 0)
         return ERR_CONFLICT;
-    /* Refuse a time in the future, which would otherwise match the current point. The points that
-     * undo a rewind are exempt: they are dated by the holder's clock, which may be ahead. */
+    /* Refuse a time in the future, which would otherwise select the volume's current state. Allow
+     * it when undoing a rewind: the state saved before a rewind is dated by the holder's clock,
+     * which may be ahead of this manager's. */
     if (target <= 0 ||
         (target > p->now.wall + POINTS_INTERVAL_NS && target != seen->mirror->points.undo_to &&
          target != seen->mirror->points.present))
@@ -168,8 +170,8 @@ static void follow_check(struct plan *p, struct volume *v, const struct mirror_s
     time_format(rewind_of(v)->target, time);
     if (!s->points.has_target && s->points.lacks_past && s->is_connected)
         errmsg_set(&why, 0,
-                   "it has no point at %s yet, because its holder is still fetching points from "
-                   "the mirror; try again",
+                   "the volume has no point at %s yet, because its holder is still fetching points "
+                   "from the mirror; try again",
                    time);
     else if (!s->points.has_target)
         errmsg_set(&why, 0, POINT_IS_MISSING, time);
@@ -226,15 +228,17 @@ void rewind_follow_holder(struct plan *p, struct volume *v, const struct mirror_
     }
 }
 
-/* Cancels a rewind. The first request makes it fail, so that the volumes return to their state
- * before it. If a holder cannot do that, a second request makes the mirror do it instead. */
+/* Cancels a rewind. The first call marks the rewind as failed, which makes the holders restore the
+ * data from before the rewind. If a holder fails to restore it, a second call hands the volume over
+ * to its mirror, which restores the data instead. */
 int rewind_cancel(struct plan *p, struct volume *v, struct errmsg *why)
 {
     const struct group g = group_by_rewind(p, &rewind_of(v)->id);
 
     if (cannot_return(rewind_of(v)))
         return errmsg_set(why, ERR_CONFLICT,
-                          "the rewind has no undo, and has begun to write; wait until it ends");
+                          "the rewind was started with --no-undo and is already overwriting data, "
+                          "so it cannot be cancelled; wait until it ends");
     if (!rewind_of(v)->is_returning) {
         note_error(p, v, WAS_CANCELLED);
         return 0;
@@ -263,8 +267,9 @@ bool rewind_allows_failover(const struct volume_mirror *m)
 
 /* --- Steps */
 
-/* Records a successful rewind. All volumes that were rewound together get the same time in their
- * history marks, although the times of their undo points differ. */
+/* Records a successful rewind, and adds an entry (a mark) to the volume's history. Volumes that
+ * were rewound together get the same time in that entry, although each saved its previous state at
+ * a different moment. */
 static void note_success(struct plan *p, struct volume_points *points)
 {
     const struct volume_rewind *r = &points->rewind;
@@ -350,9 +355,9 @@ static void forget_expired_present(const struct plan *p, struct volume_points *p
         points->present = 0;
 }
 
-/* Enables the packed format for points once all live nodes support it. A node that is downgraded to
- * 0.14.0 would lose the packed points and all earlier ones. So a volume that has points from before
- * the upgrade waits until those have expired. */
+/* Enables the packed storage format for points once all live nodes support it. Downgrading a node
+ * to 0.14.0 would lose every packed point, and all points older than those. To protect the points
+ * from before the upgrade, a volume starts packing only after they have expired. */
 static void allow_packing(const struct plan *p, struct volume_points *points)
 {
     if (points->packs || points->keep == 0 ||

@@ -1,4 +1,4 @@
-/* runtime/volume/retired.h - Marks a volume that a move to another node has left behind, by the
+/* runtime/volume/retired.h - Marks a volume that a move, restore or removal has set aside, by the
  * file `retired` beside its data. The mark ends when the volume is created again or mounted. Each
  * call takes the mountpoint, and blocks. */
 #ifndef RUNTIME_VOLUME_RETIRED_H

@@ -11,7 +11,7 @@ host_unplug 1
 expect_exit 0 shoal 2 leave --force
 expect_exit 0 shoal 2 init --advertise-addr "$(address 2)"
 mirrored_db 2 --detach
-expect_match_within 60 'h2 keeps a copy of it.*shoal volume adopt data.copied-' shoal 2 service why db
+expect_match_within 60 'h2 has what may be the last copy of the volume.*shoal volume adopt data.copied-' shoal 2 service why db
 expect_match_within 60 'may be the last copy' shoal 2 doctor
 
 say "-- nor after an adoption that has failed"
@@ -21,7 +21,7 @@ mv "$files" "$files.away"
 expect_error 'empty or gone' shoal 2 recover --take-over --yes
 mv -T "$files.away" "$files"
 expect_within 60 prints_no abandoned shoal 2 volume ls --cluster
-expect_match_within 60 'h2 keeps a copy of it' shoal 2 service why db
+expect_match_within 60 'h2 has what may be the last copy of the volume' shoal 2 service why db
 
 say "-- the command finishes what was begun by hand"
 expect_exit 0 shoal 2 recover --take-over --yes

@@ -7,7 +7,7 @@ cd "$(dirname "$0")"
 . ../lib_two_machines.sh
 
 two_machines_up 2 1
-expect_error 'does not count as lost' shoal 2 recover --take-over --yes
+expect_error 'is not reported as down' shoal 2 recover --take-over --yes
 
 say "-- doctor and recover lead to the command, which asks first, and ends a pause"
 expect_exit 0 shoal 1 node update --availability pause h2

@@ -66,7 +66,7 @@ say "-- the volume gets what the service has written up to its end"
 expect_exit 0 shoal 1 service create -d --name shop_gone --label com.docker.stack.namespace=shop --stop-signal KILL \
     --constraint node.hostname==h1 --mount "type=bind,src=$PWD/data,dst=/data" web:1 sleep 1d
 expect_running 1 shop_gone 1
-expect_success 'shop_gone is not in the Compose files, so it starts again' on_machine 1 stack deploy --as-compose
+expect_success 'shop_gone is not in the Compose files, so it restarts' on_machine 1 stack deploy --as-compose
 expect_running 1 shop_gone 1
 expect_exit 0 shoal 1 service rm shop_gone
 expect_prints last tail -n 1 data/rows

@@ -106,7 +106,7 @@ expect_exit 0 dd if=/dev/zero of="$pack" bs=1k seek=300 count=1 conv=notrunc
 expect_error 'the restore of stack shop has failed' restore
 expect_absent shop_ shoal 3 service ls
 cp intact "$pack"
-expect_success 'runs without `node.hostname == h2`' restore
+expect_success 'is restored without its placement rule `node.hostname == h2`' restore
 expect_one_instant 3 shop
 expect_prints token inside 3 shop_db 'cat /run/secrets/token'
 expect_within 30 host client curl -sf -o /dev/null --noproxy '*' "http://$(address 3):8080/last"

@@ -71,7 +71,7 @@ expect_exit 0 on_h1 docker kill backup
 expect_match_within 30 'note: the container backup stays with Docker' import --dry-run
 chown 200033 key
 chmod 600 key
-expect_error 'Docker maps the owners of the files in ./key' import --dry-run
+expect_error 'Docker remaps the user IDs of the files in ./key' import --dry-run
 chmod 644 key
 
 for fault in silent inward; do

@@ -41,7 +41,7 @@ inside() { shoal "$at" exec "${STACK:-shop}_$1.1" sh -c "$2"; } # SERVICE COMMAN
 expect_app_has() { expect_match_within 90 "^$1\$" inside app 'echo $(cat /data/seed /fresh/note /etc/app.conf /etc/own.conf)'; }
 
 say "-- the plan says what becomes of each path, and a diff sends nothing"
-expect_success '^\+ path \./data has data, in the volume shop_data_dir' shoal 1 stack diff
+expect_success '^\+ path \./data is stored as data in the volume shop_data_dir' shoal 1 stack diff
 expect_match '^\+ path \./site is only read'
 expect_absent project-files shoal 1 image ls
 expect_exit 0 shoal 1 stack deploy
@@ -67,7 +67,7 @@ TOKEN=$(shoal 1 access grant pipeline --role deploy --stack shop --image web --t
 SHOAL_ACCESS_TOKEN=$TOKEN expect_exit 0 shoal 1 stack deploy
 expect_app_has 'seed more note 2 own'
 expect_prints 2 inside front 'cat /site/index.html'
-expect_match_within 30 '/etc/own.conf stays as it is, because the application has changed it' shoal 1 service logs shop_app
+expect_match_within 30 '/etc/own.conf was not updated by the deploy, because the application has changed it' shoal 1 service logs shop_app
 
 say "-- an empty volume keeps the owner that one service gives it for another"
 expect_exit 0 shoal 1 stack deploy -c - owners <<'YAML'

@@ -40,7 +40,7 @@ say "-- clients need a way in, and the owner's word is one"
 expect_match_within 60 'h1 +seconds +service front restarts' says front
 expect_success 'front +8080/tcp +not known' shoal 1 survival front
 expect_match 'it is not known whether front would survive'
-expect_match_within 30 '^note: service front may be out of reach' sh -c "'$SHOAL' --socket '$WORK/1/run/shoal.sock' doctor || true"
+expect_match_within 30 '^note: service front may be unreachable' sh -c "'$SHOAL' --socket '$WORK/1/run/shoal.sock' doctor || true"
 expect_error 'none, balancer, tunnel or dns' shoal 1 update --way-in proxy
 expect_exit 0 shoal 1 update --way-in balancer
 expect_success 'front +8080/tcp +your own balancer' shoal 1 survival front

@@ -69,7 +69,7 @@ say "-- an installation that runs out of room continues once the owner has set t
 expect_exit 0 shoal 1 service update -d --label-add shoal.volume.mirror=32M db
 echo 'No space left on device' >"$WORK/failure"
 expect_exit 0 shoal 1 volume restore -d --replace data
-expect_match_within 60 'it continues after `shoal volume mirror --size' shoal 1 volume status data
+expect_match_within 60 'to continue, enlarge the volume with `shoal volume mirror --size' shoal 1 volume status data
 expect_exit 0 shoal 1 volume status data
 rm "$WORK/failure"
 expect_exit 0 shoal 1 volume mirror -d --size "$(size_named)" data

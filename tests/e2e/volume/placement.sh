@@ -42,7 +42,7 @@ expect_match_within 60 'note: node h1 holds 2 of the mirrored volumes and h2 hol
 expect_exit 0 shoal 1 volume rebalance
 expect_prints '1 2' holders
 for volume in blog_db shop_db; do expect_exit 0 shoal 1 volume move $volume h1; done
-expect_error 'must be minutes as in crontab' shoal 1 update --rebalance-window soon
+expect_error 'must be a crontab.5. schedule' shoal 1 update --rebalance-window soon
 expect_exit 0 shoal 1 update --rebalance-window '* * * * *'
 expect_match_within 60 '^1 2$' holders
 expect_exit 0 shoal 1 update --rebalance-window ''

@@ -61,7 +61,7 @@ say "-- a byte of the holder's largest file rots"
 holder=$(holder_of blog_db 1)
 file=$(find "$(volumes_of "$holder")"/.mirrors -name 'point-*' -printf '%s %p\n' | sort -n | sed -n '$s/^[0-9]* //p')
 printf 'rotten' | dd of="$file" bs=1 seek=100000 conv=notrunc status=none
-expect_error '^shoal: volume blog_db: a file of the points is damaged' shoal 1 volume extract --at "$before" blog_db /table -o table
+expect_error '^shoal: volume blog_db: a file that stores the volume.s points is damaged' shoal 1 volume extract --at "$before" blog_db /table -o table
 expect_exit 0 shoal 1 volume verify blog_db
 expect_match 'damaged points were replaced'
 expect_prints "$good" sum_at "$before"

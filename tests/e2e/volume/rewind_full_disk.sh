@@ -65,12 +65,12 @@ write urandom rubbish 60
 third=$(mark 4)
 leave_free 80
 expect_success 'gets the data' shoal 1 volume rewind --dry-run --to "$second" blog_db
-expect_match 'warning: keeping the present data of volume blog_db may take the disk of h[12] below --disk-min-free'
+expect_match 'warning: saving the current data of volume blog_db for --undo may take the free space on h[12] below --disk-min-free'
 
 say "-- the undo does not fit at all"
 leave_free 50
 expect_error 'rewind with --no-undo, which gives up the present data' shoal 1 volume rewind --yes --to "$second" blog_db
-expect_success 'all points after that time are lost' shoal 1 volume rewind --yes --no-undo --to "$second" blog_db
+expect_success 'all points after the target time are lost' shoal 1 volume rewind --yes --no-undo --to "$second" blog_db
 expect_prints "$bad" sums
 expect_error 'nothing to undo' shoal 1 volume rewind --yes --undo blog_db
 api 1 GET /cluster/volumes/blog_db/points | holds "all(.Points[]; .Since != \"$third\")" || fail "a later point is still offered"
@@ -87,5 +87,5 @@ plan() { shoal 1 volume rewind --dry-run --no-undo --to 0s blog_db 2>&1; }
 [ "$(holder_of blog_db 1)" = 1 ] || expect_exit 0 shoal 1 volume move blog_db h1
 expect_within 60 prints_no 'may also lose' plan
 host_kill 2
-expect_match_within 60 'may also lose points before that time' plan
+expect_match_within 60 'may also lose points older than the target time' plan
 say "a full disk refuses no rewind without a way out"

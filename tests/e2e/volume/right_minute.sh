@@ -69,7 +69,7 @@ expect_match '^shoal: read volume blog_db as of 20.* XST$'
 expect_prints one cat table
 shoal 1 volume extract --at "$before" blog_db /table >table 2>note
 expect_success 'as of 20.* XST' cat note
-expect_error 'it is only .* XST; for the day before, use --to "20' shoal 1 stack rewind --yes --to "$(date -d '+20 min' +%R)" blog
+expect_error 'it is now .* XST\); if you mean the day before, use --to "20' shoal 1 stack rewind --yes --to "$(date -d '+20 min' +%R)" blog
 
 say "-- a folder at two times"
 expect_prints 'C /table' changes --from "$second" --to "$before" blog_db
@@ -82,7 +82,7 @@ expect_error 'needs --from' shoal 1 volume diff blog_db
 
 say "-- after any number of rewinds, one command returns to the present"
 store three
-expect_error 'no present to return to' shoal 1 stack rewind --yes --present blog
+expect_error 'present has nothing to return to' shoal 1 stack rewind --yes --present blog
 expect_exit 0 shoal 1 stack rewind --yes --to "$before" blog
 expect_stored two
 expect_success '`shoal stack rewind blog --present` returns' shoal 1 stack rewind --yes --to "$second" blog
@@ -91,7 +91,7 @@ expect_exit 0 shoal 1 stack rewind --yes --undo blog
 expect_stored two
 expect_exit 0 shoal 1 stack rewind --yes --present blog
 expect_stored three
-expect_error 'no present to return to' shoal 1 stack rewind --yes --present blog
+expect_error 'present has nothing to return to' shoal 1 stack rewind --yes --present blog
 expect_exit 0 shoal 1 stack rewind --yes --to "$(listed 'before a rewind' | sed -n 3p)" blog
 expect_stored one
 say "the right minute can be found"

@@ -81,7 +81,7 @@ expect_exit 0 label_is null
 
 say "-- freeing the points ends the mirror"
 expect_within 30 claim_has '.Mirror.Points.SetAside != null'
-expect_success 'keeps only the points that its labels ask for' shoal 1 volume points --free shop_data
+expect_success 'keeps only the points within the retention that its labels set' shoal 1 volume points --free shop_data
 expect_within 90 claim_has '.Mirror == null'
 expect_within 60 table_is good
 
@@ -100,7 +100,7 @@ set_table last
 expect_exit 0 shoal 1 stack rm shop
 remove shop_data
 for i in 1 2; do expect_within 60 has_no_images $i; done
-expect_match_within 30 "has set the data of a removed volume aside as $aside until" shoal 1 doctor
+expect_match_within 30 "has set aside the data of a removed volume under the name $aside until" shoal 1 doctor
 expect_exit 0 shoal 1 volume adopt "$aside"
 expect_exit 0 deploy 8
 expect_within 60 table_is last
@@ -116,7 +116,7 @@ holder=$(holder_of shop_data 1)
 expect_exit 0 shoal 1 stack rm shop
 expect_within 60 is_unused shop_data
 leave_free "$holder" 60
-expect_success 'waits for room' shoal 1 volume rm shop_data
+expect_success 'copying waits for free space' shoal 1 volume rm shop_data
 expect_within 60 grep -q 'stays there: its disk has no room' "$WORK/$holder/log"
 expect_exit 1 has_no_images "$holder"
 leave_free "$holder" 25

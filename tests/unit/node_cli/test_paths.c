@@ -175,7 +175,7 @@ TEST(test_each_path_gets_a_use_at_the_first_deploy)
         { "a path inside another shares its files",
           .file = BOTH("'./data/x/y:/a', './data/z.txt:/z:ro'", "'./data:/b'"),
           "/a=s_data_dir/x/y,data! /z=s_data_dir/z.txt,data,ro! /b=s_data_dir,data! ",
-          "./data/z.txt is a part of the data in ./data" },
+          "./data/z.txt is inside the data folder ./data" },
         { "data inside settings is a root, and does not make them data",
           .file = BOTH("'./tree:/a'", "'./tree/binary:/b'"),
           "/a=s_tree_dir,settings! /a/binary=s_tree-binary_dir,data! /b=s_tree-binary_dir,data! " },
@@ -339,10 +339,10 @@ TEST(test_a_root_is_described_by_its_use)
         const char *use;
         bool sends;
         const char *text;
-    } rows[] = { { "read-only", true, "p is only read" },
-                 { "settings", true, "p has settings, in the volume v" },
-                 { "data", true, "p has data, in the volume v, which is filled" },
-                 { "data", false, "p has data, in the volume v, which starts empty" } };
+    } rows[] = { { "read-only", true, "p is mounted read-only" },
+                 { "settings", true, "p is stored as settings in the volume v" },
+                 { "data", true, "p is stored as data in the volume v, which is filled" },
+                 { "data", false, "p is stored as data in the volume v, which starts empty" } };
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
         json_auto_t *root = json_pack("{s:s, s:s, s:s, s:b}", "Path", "p", "Volume", "v", "Use",
@@ -367,7 +367,7 @@ TEST(test_a_later_deploy_keeps_the_data_and_sends_the_settings)
           WEB("'./missing:/a'"), "/a=s_files/missing,settings! ", "no longer sees",
           .later = { PATH_FILE, 1, 1, false } },
         { "a checkout with an empty folder keeps the files", .earlier = WEB("'./certs:/a:ro'"),
-          WEB("'./certs:/a:ro'"), "/a=image,read-only ", "./certs is empty here",
+          WEB("'./certs:/a:ro'"), "/a=image,read-only ", "./certs is empty locally",
           .later = { PATH_FOLDER, 1, 0, false } },
         { "a folder that was always empty is no loss", .earlier = WEB("'./empty:/a:ro'"),
           WEB("'./empty:/a:ro'"), "/a=image,read-only! " },
@@ -382,7 +382,7 @@ TEST(test_a_later_deploy_keeps_the_data_and_sends_the_settings)
           .earlier = WEB("'./conf:/a', './c:/c:ro'"),
           WEB("'./conf:/a', './c:/c:ro'"),
           "/a=s_conf_dir,settings /c=image,read-only ",
-          "./c is missing here",
+          "./c is missing locally",
           { PATH_MISSING, 1, 0, false } },
         { "or a database has appeared in them",
           .earlier = WEB("'./conf:/a'"),

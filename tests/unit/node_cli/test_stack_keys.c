@@ -358,7 +358,7 @@ TEST(test_links_and_volumes_from)
         { WEB("links: [db, web]") DB(""), AFTER("{'s_db':false}"), COMPOSE },
         { WEB("links: [db]\n    depends_on: {db: {condition: service_healthy}}") DB(""),
           AFTER("{'s_db':true}"), COMPOSE },
-        { WEB("links: [no]"), WARNS("names no service"), COMPOSE },
+        { WEB("links: [no]"), WARNS("linked service does not exist"), COMPOSE },
         { WEB("links: ['db:web']") DB(""), WARNS("also stands for another"), COMPOSE },
         { WEB("links: ['db:c']\n    container_name: c") DB(""), WARNS("also stands for another"),
           COMPOSE },

@@ -274,7 +274,7 @@ TEST(test_an_image_is_available_only_on_evidence)
         { "a long list", "h3.images.listing=partial",
           "not known: may be on h3, which has too many images to list them" },
         { "no node has it", "s1.image=" OLD,
-          "not known: is on no other node, and no registry has answered for it" },
+          "not known: is on no other node, and no registry is known to have it" },
         { "no node has a built one", "s1.image=" BUILT, "missing: is on no other node" },
     };
 
@@ -362,7 +362,7 @@ TEST(test_a_refusal_names_the_copy_and_the_way_out)
     assert_int_equal(last_copies_check(s, node_of(s, "h1"), NULL, "remove it", &why), ERR_IN_USE);
     assert_string_equal(
         why.text, "h1 has the last copy of image " SHORT ", which s1 needs; bring the "
-                  "node back, or load the image on another. To remove it anyway, use --force");
+                  "node back, or load the image on another node. To remove it anyway, use --force");
     assert_int_equal(last_copies_check(s, node_of(s, "h2"), NULL, "leave", &why), 0);
     store_free(s);
 }

@@ -201,12 +201,12 @@ TEST(test_a_request_is_refused_with_its_reason_or_has_its_effect)
         REFUSES("v1.of_mirror.has_checksums=", "its mirror runs a versio", .verifies = true),
 
         DOES("v1.aside.keep=1h .budget=1", "v1.aside=", .frees_points = true),
-        REFUSES("", "none of its points are s", .frees_points = true),
+        REFUSES("", "the volume has no set-as", .frees_points = true),
         REFUSES("", "a request with FreePoint", .frees_points = true, .is_off = true),
         REFUSES("", "a request with FreePoint", .frees_points = true, .verifies = true),
         REFUSES("", "a request with FreePoint", .frees_points = true, .runs_fsck = true),
         REFUSES("", "a request with FreePoint", .frees_points = true, .is_forced = true),
-        REFUSES(PLAIN, "it is not mirrored, so i", .frees_points = true),
+        REFUSES(PLAIN, "the volume is not mirror", .frees_points = true),
         REFUSES("v1.rewind.step=checking", "it is being rewound; see", .frees_points = true),
     };
     size_t failures = 0;

@@ -86,7 +86,7 @@ TEST(test_doctor_warns_before_the_reach_falls_short)
     t.says[t.holder].points.reach = 23 * HOUR + 1;
     t.says[t.holder].points.needed = 700 * MIB;
     run(2);
-    assert_true(doctor_says("their space lasts for about 23h"));
+    assert_true(doctor_says("the space for points lasts for about 23h"));
     assert_int_equal(mirror_of("a")->points.needed, 700 * MIB);
 
     t.says[t.holder].points.reach = 22 * HOUR; /* too little for a log entry */

@@ -175,7 +175,7 @@ TEST(test_a_rewind_without_an_undo_needs_no_room_and_is_not_cancelled)
     assert_int_equal(
         admit_operation_cancel(world_admit(&t.l.w), "mirror:a:rewind", &(enum outcome_state){ 0 }),
         ERR_CONFLICT);
-    assert_non_null(strstr(world_error.text, "the rewind has no undo"));
+    assert_non_null(strstr(world_error.text, "the rewind was started with --no-undo"));
     t.says[t.holder].points.outcome = REWIND_WRITTEN;
     expect_end(OUTCOME_DONE, "has the data of");
     assert_int_equal(mirror_of("a")->points.undo_to, 0);
@@ -192,7 +192,7 @@ TEST(test_a_rewind_without_an_undo_never_returns)
     t.says[t.holder].points.outcome = REWIND_WRITTEN;
     answer_for(claim_of(&t.l.w, "b"));
     pass(&t.l.w, 1);
-    expect_end(OUTCOME_FAILED, "not all volumes have gone back: volume a");
+    expect_end(OUTCOME_FAILED, "not all volumes were rewound: volume a");
 }
 
 TEST(test_points_from_before_an_upgrade_expire_before_any_is_packed)

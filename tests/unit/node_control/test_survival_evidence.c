@@ -82,7 +82,7 @@ TEST(test_the_quorum_needs_a_link_between_the_other_managers)
         { "d-d", "---", "seconds: " },
         { "d-r", "dr-", "outage: the other managers reach each other only through h1" },
         { "d--", "dr-", "outage: the other managers reach each other only through h1" },
-        { "d--", "d--", "not known: h3 has not said whether it reaches h2" },
+        { "d--", "d--", "not known: h3 has not reported whether it reaches h2" },
         { "d-d", "dr-", "not known: " },
     };
 
@@ -93,7 +93,7 @@ TEST(test_the_quorum_needs_a_link_between_the_other_managers)
         report_ways(2, rows[i].third);
         expect_loss(0, rows[i].cost);
     }
-    expect_verdict("not known: h3 has not said");
+    expect_verdict("not known: h3 has not reported");
 }
 
 TEST(test_a_manager_whose_daemon_is_stopped_may_not_vote)
@@ -146,11 +146,11 @@ TEST(test_another_node_must_have_the_sources)
         { MOUNTS(BIND("/f", RO)),
           "/f",
           { SOURCE_FILE, SILENT, SILENT },
-          "not known: h3 has not said whether it has /f" },
+          "not known: h3 has not reported whether it has /f" },
         { MOUNTS(BIND("/f", RO)),
           "/f",
           { SILENT, SOURCE_FILE, SOURCE_FILE },
-          "not known: h1 has not said" },
+          "not known: h1 has not reported" },
         { MOUNTS(BIND("/f", RO)),
           "/f",
           { SOURCE_FOLDER, SOURCE_EMPTY, SOURCE_EMPTY },

@@ -24,7 +24,7 @@ static void tell_quorum(struct plan *p)
 
 TEST(test_the_quorum_at_best_and_at_worst)
 {
-#define NO_DOUBT ": it depends on "
+#define NO_DOUBT ": the result dep"
 #define UNSTEADY "holds, too few: the manager h3"
     static const struct sketch_case cases[] = {
         { "all is well", "", "holds, holds" NO_DOUBT },
@@ -37,10 +37,10 @@ TEST(test_the_quorum_at_best_and_at_worst)
         { "its log lags", "h3.log_lags", UNSTEADY },
         { "one word is enough", "h2.direct=", "holds, holds" NO_DOUBT },
         { "from either", "h3.direct=", "holds, holds" NO_DOUBT },
-        { "none is not", "h2.direct= h3.direct=", "holds, unlinked: h2 has not sai" },
-        { "they disagree", "h2.direct= h2.relayed.0=h3", "holds, unlinked: h2 has not sai" },
+        { "none is not", "h2.direct= h3.direct=", "holds, unlinked: h2 has not rep" },
+        { "they disagree", "h2.direct= h2.relayed.0=h3", "holds, unlinked: h2 has not rep" },
         { "one denies it", "h2.direct= h3.direct= h3.relayed.0=h2", "unlinked, unlinked" NO_DOUBT },
-        { "a silent worker", "h4", "holds, holds: h4 has not sai" },
+        { "a silent worker", "h4", "holds, holds: h4 has not rep" },
         { "that is down", "h4.state=down", "holds, holds" NO_DOUBT },
         { "the lost node's links do not count", "h1.direct= h2.direct.0=h3 h3.direct.0=h2",
           "holds, holds" NO_DOUBT },
@@ -253,7 +253,7 @@ TEST(test_what_a_volume_adds_to_a_loss)
           "h1 outage: h4 reaches the managers only through h1, and volum; "
           "h4 data: volume v1 has no mirror, and no backup; " },
         { "one that may be", WITH_V1 "v1.node_id=h4 h4.direct.0=h1",
-          "h1 not known: h4 has not said whether it reaches h2 directly; as; "
+          "h1 not known: h4 has not reported whether it reaches h2 directly; "
           "h4 data: volume v1 has no mirror, and no backup; " },
     };
 
@@ -265,7 +265,7 @@ TEST(test_traffic_through_a_relay_needs_a_quorum)
 #define RELAYED " h3.state=down t2.attachments.0.network_id=x1 h2.needs_relay "
     static const struct sketch_case cases[] = {
         { "without one", RELAYED,
-          "h1 not known: the containers on h2 reach others through a relay,; " },
+          "h1 not known: the containers on h2 reach other nodes through a r; " },
         { "with one", RELAYED "h3.state=ready", "" },
         { "no network", RELAYED "t2.attachments=", "" },
         { "no relay", RELAYED "h2.needs_relay=", "" },
@@ -307,7 +307,7 @@ TEST(test_what_a_service_needs_from_other_nodes)
                               o) ".volume_options.driver_config.options[type]=nfs " OPTIONS_ON(h1),
           RESTARTS },
         { "on both", ON_H1 NOT_H3 MOUNTS(s2, 0, o) OPTIONS_ON(h1) OPTIONS_ON(h2),
-          "h1 not known: only the nodes know where volume o leads; give its; " },
+          "h1 not known: volume o cannot be checked, because only the nodes; " },
         { "plain on the other", ON_H1 NOT_H3 MOUNTS(s2, 0, o) OPTIONS_ON(h1) LISTS(h2, o),
           "h1 data: service s2 would start on h2 with an empty volume ; " },
         { "a schedule runs anywhere", SCHEDULED, "" },

@@ -292,8 +292,8 @@ TEST(test_backups_and_restores)
           "a later request has overwritten its result" },
         { "restore:v:" A, ENDED(",'RestoredFrom':'" T1 "'"),
           "restore:v:" A " done - 0/0: volume v is restored on h1, as of " T1
-          "|any data that it had is set aside as volume v.diverged-*"
-          "|`shoal volume adopt v.diverged-aaaaaaaa` goes back to it" },
+          "|any previous data is set aside as volume v.diverged-*"
+          "|`shoal volume adopt v.diverged-aaaaaaaa` brings that data back" },
         { "restore:v:" A, ENDED(",'GoodAt':'" T1 "'"), UNKNOWN("restore:v:" A) },
         { "restore:v:" A, ENDED(",'LastJobError':'e'"),
           "restore:v:" A " failed - 0/0: the restore of volume v failed: e" },

@@ -300,7 +300,7 @@ int check_mounts_mirrors(const struct node *n, struct errmsg *why)
     if (n == NULL || str_is_empty(n->description.problems.mirror_failure))
         return 0;
     return errmsg_set(why, ERR_CONFLICT,
-                      "node %s cannot mount a mirrored volume: %s; install what it lacks, or use "
+                      "node %s cannot mount a mirrored volume: %s; fix that on the node, or use "
                       "another node",
                       node_name(n), n->description.problems.mirror_failure);
 }

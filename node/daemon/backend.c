@@ -134,6 +134,8 @@ static void leave(void *ctx, enum api_leave how, api_done done, void *owner)
 {
     if (how == API_LEAVE_FORCED)
         member_leave(ctx, LEAVE_FORCED, done, owner);
+    else if (how == API_LEAVE_TO_TAKE_OVER)
+        member_leave(ctx, LEAVE_TO_TAKE_OVER, done, owner);
     else
         member_leave_unless_needed(ctx, done, owner);
 }

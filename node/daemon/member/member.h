@@ -128,9 +128,16 @@ void member_restore(struct member *m, struct backup *b, const char *advertise, m
  *   ERR_TIMEOUT: it joined, and becomes a manager as soon as the other managers agree */
 void member_join(struct member *m, const struct join_params *join, member_done done, void *owner);
 
-enum member_leave_how { LEAVE_CAREFULLY, LEAVE_FORCED };
+enum member_leave_how {
+    LEAVE_CAREFULLY,
+    LEAVE_FORCED,
+    /* For the worker of two machines, whose manager is lost. The next member_init() reuses this
+     * node's keys. If the former manager returns, they prove to it that its worker has taken over. */
+    LEAVE_TO_TAKE_OVER,
+};
 /* After success, `why` is a warning or "".
- *   ERR_FORBIDDEN: a manager, and not forced; the message is Docker's. */
+ *   ERR_FORBIDDEN: a manager, and not forced; the message is Docker's.
+ *   ERR_INVALID: the cluster would lose its quorum, or has too many nodes for a takeover. */
 void member_leave(struct member *m, enum member_leave_how how, member_done done, void *owner);
 
 /* Done when the node is active again. `key` is the text that users have.

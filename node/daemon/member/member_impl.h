@@ -219,7 +219,11 @@ struct member {
     void *announced_ctx;
     bool is_closing; /* the parts are being closed */
     bool forgets;    /* and then their state is deleted */
-    int abandoned;   /* why init or join has failed; 0 */
+
+    /* Both are set from LEAVE_TO_TAKE_OVER until the new cluster exists. */
+    bool takes_over;
+    struct node_keys former_keys;
+    int abandoned; /* why init or join has failed; 0 */
     void (*on_closed)(void *ctx);
     void *closed_ctx;
     int open_timers;

@@ -95,6 +95,14 @@ static int make_cluster(struct member *m, const struct init_params *init, struct
     return rc;
 }
 
+static int reuse_former_keys(struct member *m)
+{
+    char dir[DAEMON_PATH_MAX + 64];
+
+    m->identity.keys = m->former_keys;
+    return identity_save(member_dir(m, "node", dir), &m->identity);
+}
+
 static int make_first_node(struct member *m, enum availability availability, struct node *n)
 {
     n->id = m->identity.cert.node;
@@ -138,6 +146,8 @@ static void on_cluster_made(void *owner, int err, const struct errmsg *why)
         return;
     }
     m->state = MEMBER_ACTIVE;
+    m->takes_over = false;
+    sodium_memzero(&m->former_keys, sizeof(m->former_keys));
     log_info("member", "cluster %s, node %s", m->identity.cert.cluster.text,
              m->identity.cert.node.text);
     member_serve(m);
@@ -181,6 +191,8 @@ void member_init(struct member *m, const struct init_params *init, member_done d
                                                                    .listen = init->listen,
                                                                    .data_addr = init->data_addr,
                                                                    .data_port = init->data_port });
+    if (rc == 0 && m->takes_over)
+        rc = reuse_former_keys(m);
     if (rc == 0)
         rc = member_read_data_key(m);
     m->new_cluster = calloc(1, sizeof(*m->new_cluster));

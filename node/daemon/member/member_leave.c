@@ -223,6 +223,17 @@ void member_leave(struct member *m, enum member_leave_how how, member_done done,
         done(owner, ERR_INVALID, why.text);
         return;
     }
+    if (how == LEAVE_TO_TAKE_OVER &&
+        member_list_count_others(&m->members, &m->identity.cert.node) > 1) {
+        done(owner, ERR_INVALID,
+             "a takeover is for two machines, and this cluster has more, so its manager could "
+             "return "
+             "and continue with them; start the manager, or use `shoal restore`; if the manager is "
+             "destroyed, run `shoal leave --force` and `shoal init` here, and repeat this command");
+        return;
+    }
+    m->takes_over = how == LEAVE_TO_TAKE_OVER;
+    m->former_keys = m->takes_over ? m->identity.keys : (struct node_keys){ 0 };
     m->leave = (struct leave){ .done = done, .owner = owner, .step = LEAVE_DEMOTING };
     member_depart(m, on_departed, m);
 }

@@ -109,6 +109,19 @@ bool member_list_has_other_keys(const struct member_list *l, const struct cert *
                            memcmp(row->static_key, cert->static_key, CLUSTER_KEY_LEN) != 0);
 }
 
+bool member_list_has_static_key(const struct member_list *l, const struct id *node,
+                                const uint8_t key[CLUSTER_KEY_LEN])
+{
+    const struct row *row = omap_get(&l->rows, id_slice(node));
+
+    return row != NULL && memcmp(row->static_key, key, CLUSTER_KEY_LEN) == 0;
+}
+
+size_t member_list_count_others(const struct member_list *l, const struct id *self)
+{
+    return l->rows.count - member_list_has(l, self);
+}
+
 bool member_list_has_removed(const struct member_list *l, const struct id *node)
 {
     for (size_t i = 0; i < MIN(l->removed_count, (size_t)MEMBER_LIST_REMOVED_MAX); i++)

@@ -57,6 +57,13 @@ bool member_list_has(const struct member_list *l, const struct id *node);
  * its own keys any node's id. */
 bool member_list_has_other_keys(const struct member_list *l, const struct cert *cert);
 
+/* Whether the node is listed, with this key for its links. */
+bool member_list_has_static_key(const struct member_list *l, const struct id *node,
+                                const uint8_t key[CLUSTER_KEY_LEN]);
+
+/* Returns the number of members other than `self`. */
+size_t member_list_count_others(const struct member_list *l, const struct id *self);
+
 bool member_list_has_removed(const struct member_list *l, const struct id *node);
 
 /* `role` has the role of the peer's certificate, and is lowered if the list has a lower one.

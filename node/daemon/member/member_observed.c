@@ -186,6 +186,35 @@ static bool needs_relay(const struct member *m)
     return false;
 }
 
+/* --- A takeover by the other of two machines: node/manager/control/plan/two_machines.h */
+
+/* A worker that has taken over no longer dials its former manager, so the manager dials it. */
+static void dial_only_peer(struct member *m)
+{
+    if (m->manager == NULL || member_list_count_others(&m->members, &m->identity.cert.node) != 1)
+        return;
+    for (const struct omap_node *n = omap_first(&m->members.rows); n != NULL; n = omap_next(n)) {
+        const struct id id = omap_key_id(n);
+
+        if (!link_is_up(m->links, &id))
+            link_wish(m->links, &id);
+    }
+}
+
+/* Returns the member that has answered a dial with its known key, but as a node of another cluster.
+ * Only a takeover carries a node's key into another cluster. */
+static struct id find_replacement(const struct member *m)
+{
+    for (size_t i = 0; i < LINK_REFUSALS_MAX; i++) {
+        const struct link_refusal *r = &links_refusals(m->links)[i];
+
+        if (r->reason == ERR_WRONG_CLUSTER && !r->is_by_peer &&
+            member_list_has_static_key(&m->members, &r->node, r->static_key))
+            return r->node;
+    }
+    return (struct id){ 0 };
+}
+
 /* --- Sources */
 
 static void forget_source(struct member *m, struct slice name)
@@ -269,6 +298,7 @@ void observed_update(struct member *m)
     follow_ways(m);
     follow_sources(m);
     now.needs_relay = needs_relay(m);
+    now.replaced_by = find_replacement(m);
     if (list_ways(m, &now) < 0 || list_distant(m, &now.distant) < 0 ||
         list_sources(m, &now.sources) < 0 || fields_equal(&observed_type, &now, &was)) {
         fields_deinit(&observed_type, &now);
@@ -282,6 +312,8 @@ void observed_update(struct member *m)
 void observed_tick(struct member *m)
 {
     observed_update(m);
+    if (m->links != NULL && !m->is_closing)
+        dial_only_peer(m);
     for (size_t i = 0; m->links != NULL && !m->is_closing && i < m->finder.manager_count; i++) {
         const struct id id = m->finder.managers[i];
         const struct way_to_manager *w = omap_get(&m->observations.ways, id_slice(&id));

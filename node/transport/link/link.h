@@ -193,12 +193,14 @@ bool link_is_up(const struct links *l, const struct id *node);
  * has a certificate that it does not trust. A hint for people: whoever has its address can say so. */
 bool link_is_refused(const struct links *l, const struct id *node);
 
-/* The last handshake with a node that one side refused, if no link has followed. A hint for people. */
+/* The last handshake with a node that one side refused, if no link has followed. Whoever has the
+ * node's address can cause one, so check `static_key` before acting on it. */
 #define LINK_REFUSALS_MAX 16
 struct link_refusal {
     struct id node; /* none: the slot is free */
     char host[LINK_ADDRESS_LEN];
     int reason;
+    uint8_t static_key[CLUSTER_KEY_LEN]; /* the handshake has proved that the peer owns this key */
     bool is_by_peer;
     bool has_lapsed; /* the refused certificate does not even serve for a renewal */
     mono_ns at;

@@ -5,6 +5,8 @@
  * that wants to join or renew gets an enrolment (enroll_serve.c). Frames of members go to their
  * multiplexer, once it is clear that their role may use the channel. */
 
+#include <string.h>
+
 #include "base/err.h"
 #include "base/sys/clock.h"
 #include "node/transport/link/address.h"
@@ -82,6 +84,7 @@ static void note_refusal(struct links *l, const struct conn *c, const struct id 
                                                  !cert_is_in_time(refused, clock_wall(),
                                                                   CERT_RENEWAL_GRACE_NS),
                                    .at = uv_hrtime() };
+    memcpy(slot->static_key, c->static_key, sizeof(slot->static_key));
     if (c->tunnel == NULL)
         address_format_host((const struct sockaddr *)&c->address, slot->host);
 }

@@ -65,6 +65,28 @@ TEST(test_a_worker_that_was_down_before_the_start_is_awaited_too)
     check_effects(PAIR "h2.state=down", wishes, doubt_mirror);
 }
 
+static void fence(struct plan *p)
+{
+    two_machines_fence(p, &sketch_get(p, "h2")->id);
+}
+
+TEST(test_commits_stop_once_the_worker_has_proved_its_takeover)
+{
+    static const struct sketch_case cases[] = {
+        { "the manager writes alone", "", "v1.of_mirror.is_in_doubt v1.set.needs_both .version=8" },
+        { "commits wait for the mirror already", "v1.set.is_in_sync", "v1.of_mirror.is_in_doubt" },
+        { "a second pass", "v1.of_mirror.is_in_doubt v1.set.needs_both", "" },
+        { "no proof", "h1.observed.replaced_by=", "" },
+        { "the proof is of a removed node", "h1.observed.replaced_by=h3", "" },
+        { "only the worker says so", "h1.observed.replaced_by= h2.observed.replaced_by=h2", "" },
+        { "the worker had no copy", "v1.set.mirror.key=", "" },
+        { "a plain volume", "v1.mirror=", "" },
+        { "a removed volume", "| -v1", "" },
+    };
+
+    check_effects(PAIR "v1.set.version=7 h2.state=down h1.observed.replaced_by=h2", cases, fence);
+}
+
 static void has_rival(struct plan *p)
 {
     say_whether(two_machines_rival(p->store) != NULL);
@@ -141,6 +163,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_only_the_copy_of_the_one_worker_is_doubted),
         cmocka_unit_test(test_a_worker_that_was_down_before_the_start_is_awaited_too),
+        cmocka_unit_test(test_commits_stop_once_the_worker_has_proved_its_takeover),
         cmocka_unit_test(test_addresses_are_left_only_to_a_worker_that_is_down_and_awaited),
         cmocka_unit_test(test_a_voter_hands_over_only_to_a_sound_active_manager),
         cmocka_unit_test(test_a_task_waits_for_a_stray_copy),

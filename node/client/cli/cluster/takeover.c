@@ -185,9 +185,8 @@ static int replace_cluster(struct takeover *t)
     if (check_lost(t->in, "no_manager") != EXIT_OK ||
         !confirm(t, "This node is a worker, so it will stop its tasks and create a new cluster, "
                     "without stacks, secrets or rewind points.\n"
-                    "If you have a backup of the cluster, or the cluster has other workers, use "
-                    "`shoal restore` instead.") ||
-        exit_of(call(t->in, "POST", NULL, NULL, "/swarm/leave?force=1")) != EXIT_OK)
+                    "If you have a backup of the cluster, use `shoal restore` instead.") ||
+        exit_of(call(t->in, "POST", NULL, NULL, "/swarm/leave?force=1&takeover=1")) != EXIT_OK)
         return EXIT_ERROR;
     if (exit_of(call(t->in, "POST", body, NULL, "/swarm/init")) != EXIT_OK)
         return refuse("this node has left its cluster, but could not create a new one; run `shoal "

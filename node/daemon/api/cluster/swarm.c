@@ -199,7 +199,10 @@ void handle_swarm_leave(struct request *r)
         return;
     }
     request_hold(r);
-    b->leave(b->ctx, forced ? API_LEAVE_FORCED : API_LEAVE, on_done, r);
+    if (request_flag(r, "takeover"))
+        b->leave(b->ctx, API_LEAVE_TO_TAKE_OVER, on_done, r);
+    else
+        b->leave(b->ctx, forced ? API_LEAVE_FORCED : API_LEAVE, on_done, r);
 }
 
 void handle_swarm_unlock(struct request *r)

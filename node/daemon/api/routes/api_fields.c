@@ -19,6 +19,7 @@ static const struct api_field filter_query[] = { SERVED("filters"), END };
 static const struct api_field version_query[] = { SERVED("version"), END };
 static const struct api_field window_query[] = { SERVED("h"), SERVED("w"), END };
 static const struct api_field force_query[] = { SERVED("force"), END };
+static const struct api_field leave_query[] = { SERVED("force"), SERVED("takeover"), END };
 static const struct api_field top_query[] = { SERVED("ps_args"), END };
 static const struct api_field rename_query[] = { SERVED("name"), END };
 static const struct api_field path_query[] = { SERVED("path"), END };
@@ -263,7 +264,7 @@ const struct api_fields api_fields_table[] = {
     ROW("DELETE /nodes/{id}", force_query, NULL),
     ROW("POST /nodes/{id}/update", version_query, NULL),
     ROW("POST /swarm/init", NULL, swarm_init_body),
-    ROW("POST /swarm/leave", force_query, NULL),
+    ROW("POST /swarm/leave", leave_query, NULL),
     ROW("POST /swarm/update", swarm_update_query, swarm_spec_rows),
     ROW("GET /services", service_list_query, NULL),
     ROW("POST /services/create", service_create_query, service_body),

@@ -358,6 +358,9 @@
       "Some volumes would be better placed if holder and mirror swapped roles, as after a " \
       "failover.", \
       "run `shoal volume rebalance`, which restarts their tasks once, or set a time for that with `shoal update --rebalance-window`") \
+    F(FINDING_TAKEN_OVER, "volume_mirror", SEVERITY_ERROR, \
+      "The other of two machines has taken over.", \
+      "run `shoal leave --force` here, and join that machine's cluster") \
     F(FINDING_MAYBE_TAKEN_OVER, "volume_mirror", SEVERITY_ERROR, \
       "A volume waits for a two-machine cluster's other node, which may have newer data.", \
       "start that machine; if it has taken over, run `shoal leave --force` here and join its " \

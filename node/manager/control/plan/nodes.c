@@ -404,6 +404,8 @@ bool nodes_reconcile(struct liveness *l, struct plan *p)
         }
         if (was_down_at_start && state != NODE_READY)
             two_machines_note_absence(p, &id);
+        if (state == NODE_DOWN)
+            two_machines_fence(p, &id);
     }
     return changed;
 }

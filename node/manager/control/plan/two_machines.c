@@ -90,12 +90,44 @@ void two_machines_doubt_mirror(const struct plan *p, struct volume *v)
         v->mirror->of_mirror.is_in_doubt = true;
 }
 
+bool two_machines_has_taken_over(const struct store *s, const struct node *worker)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        if (n->spec.role == ROLE_MANAGER &&
+            id_equal(&n->description.observed.replaced_by, &worker->id))
+            return true;
+    return false;
+}
+
+void two_machines_fence(struct plan *p, const struct id *node)
+{
+    struct store_iter it;
+
+    if (store_count(p->store, OBJECT_NODE) != 2 ||
+        !two_machines_has_taken_over(p->store, plan_get_node(p, node)))
+        return;
+    two_machines_doubt_copies(p, node);
+    STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, stored) {
+        const struct volume *seen = plan_get_volume(p, &stored->id);
+        struct volume *v;
+
+        if (seen == NULL || two_machines_worker(p->store, seen) == NULL ||
+            mirror_set_waits_for_mirror(&seen->mirror->set) ||
+            (v = plan_edit_volume(p, &seen->id)) == NULL)
+            continue;
+        v->mirror->set.needs_both = true;
+        v->mirror->set.version++;
+    }
+}
+
 const struct node *two_machines_rival(const struct store *s)
 {
     struct store_iter it;
 
     if (store_count(s, OBJECT_NODE) != 2)
-        return NULL; /* only faster */
+        return NULL; /* spares larger clusters the loop below */
     STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v) {
         const struct node *worker = two_machines_worker(s, v);
 

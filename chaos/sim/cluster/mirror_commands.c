@@ -116,15 +116,15 @@ static int describe_rewind(const struct sim_image *m, const struct mirror_comman
     const struct points_command *c = &command->points;
 
     out->points = (struct points_status){ .has_target = c->step != REWIND_NONE,
-                                          .has_origin = c->step == REWIND_WRITING,
+                                          .has_undo_point = c->step == REWIND_WRITING,
                                           .current = c->step >= REWIND_MARKING,
                                           .confirms_marks = true,
                                           .mark_served = c->mark_at,
                                           .mark_time = c->mark_at };
     if (c->step != REWIND_WRITING || !out->is_serving)
         return 0;
-    if (c->target != c->origin ? all->failing & FAILS_REWIND
-                               : all->failing & FAILS_RETURN && m->computer == all->holder)
+    if (c->target != c->undo_point ? all->failing & FAILS_REWIND
+                                   : all->failing & FAILS_RETURN && m->computer == all->holder)
         return -EIO;
     out->points.outcome = REWIND_WRITTEN;
     return 0;

@@ -74,7 +74,7 @@ enum {
     FAILS_ALLOCATION = 1 << 4, /* the same, on the mirror's computer */
     FAILS_UNMOUNT = 1 << 5,    /* the same */
     FAILS_REWIND = 1 << 6,     /* writing the target */
-    FAILS_RETURN = 1 << 7,     /* writing the origin, on the first holder */
+    FAILS_RETURN = 1 << 7,     /* writing the undo point, on the first holder */
     FAILS_POINT = 1 << 8,      /* confirming a pinned point never ends */
     FAILS_COMPARISON = 1 << 9, /* it never ends */
     FAILS_END = 1 << 10,

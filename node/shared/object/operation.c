@@ -321,7 +321,7 @@ static int describe_rewind(struct operation *op, const struct volume *v)
     op->ended_at = r->since;
     if (!str_is_empty(r->error))
         return operation_say(op, OUTCOME_FAILED, "%s: %s",
-                             r->has_no_undo && r->origin != 0 && r->size > 1
+                             r->has_no_undo && r->undo_point != 0 && r->size > 1
                                  ? "not all volumes were rewound"
                                  : "the data was not changed",
                              r->error);

@@ -112,9 +112,9 @@ struct points_command points_command_of(const struct volume_points *p, uint64_t 
      * that the rewind needs, even if a deploy has reserved an earlier point in `pins`. Otherwise
      * the rewind would have to wait for a clone. */
     if (r->step != REWIND_NONE)
-        command.target = r->is_returning ? r->origin : r->target;
+        command.target = r->is_returning ? r->undo_point : r->target;
     if (r->step == REWIND_WRITING) {
-        command.origin = r->origin;
+        command.undo_point = r->undo_point;
         command.has_no_undo = r->has_no_undo;
     }
     return points_are_kept(p) ? command : (struct points_command){ 0 };

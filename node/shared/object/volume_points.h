@@ -5,11 +5,11 @@
  *   - A point is a past state of a volume that its copies can reproduce. It is named by a time at which
  *     the volume had that state.
  *   - A rewind makes a point, its target, the present state of one or more volumes.
- *   - The origin of a rewind is a point of the state just before. A rewind that fails returns to its
- *     origin, and so does a user who undoes a rewind.
- *   - A rewind without an undo needs no space. It gives up the origin and all other points after its target.
+ *   - The undo point of a rewind is a point of the state just before. A rewind that fails returns to its
+ *     undo point, and so does a user who undoes a rewind.
+ *   - A rewind without an undo needs no space. It gives up the undo point and all other points after its target.
  *   - Points are set aside when the labels no longer ask for them. They stay under the former limits.
- *   - The present is the origin of the first of several rewinds that follow each other.
+ *   - The present is the undo point of the first of several rewinds that follow each other.
  *   - A mark says what a point was taken for, such as a deploy.
  *   - A pin keeps a point, whatever the labels and limits say, while a deploy needs it. */
 #ifndef NODE_SHARED_OBJECT_VOLUME_POINTS_H
@@ -34,7 +34,7 @@
     E(REWIND_CHECKING, 1, "checking")                                           \
     /* Stopping the tasks, and waiting until the volumes are unmounted. */      \
     E(REWIND_STOPPING, 2, "stopping")                                           \
-    /* Taking a point of the state before the rewind (the origin). */           \
+    /* Taking a point of the state before the rewind (the undo point). */       \
     E(REWIND_MARKING, 3, "marking")                                             \
     E(REWIND_WRITING, 4, "writing") /* the only step that changes data */
 FIELDS_ENUM(rewind_step, REWIND_STEP_LIST);
@@ -50,7 +50,7 @@ FIELDS_ENUM(rewind_step, REWIND_STEP_LIST);
     /* A point that must not be deleted, whatever `step` is: the target of the running */        \
     /* rewind, or else the earliest point that a deploy has pinned. */                           \
     X(S, 5, TIME, ANY, target, NULL, OPTIONAL)                                                   \
-    X(S, 6, TIME, ANY, origin, NULL, OPTIONAL)                                                   \
+    X(S, 6, TIME, ANY, undo_point, NULL, OPTIONAL)                                               \
     /* The point at `mark_at` precedes a job, and matters less than one before a deploy. */      \
     X(S, 7, BOOL, ANY, is_mark_minor, NULL, OPTIONAL)                                            \
     /* `budget` is only a default, which the points may exceed while the disk has room. */       \
@@ -71,7 +71,7 @@ FIELDS_ENUM(rewind_outcome, REWIND_OUTCOME_LIST);
     /* The time of a point since which the volume's data has not changed. */                     \
     X(S, 2, TIME, ANY, current, NULL, OPTIONAL)                                                  \
     X(S, 3, BOOL, ANY, has_target, NULL, OPTIONAL)                                               \
-    X(S, 4, BOOL, ANY, has_origin, NULL, OPTIONAL)                                               \
+    X(S, 4, BOOL, ANY, has_undo_point, NULL, OPTIONAL)                                           \
     /* An upper bound on the bytes that the rewind writes. */                                    \
     X(S, 5, U64, ANY, rewind_len, NULL, OPTIONAL)                                                \
     /* There is no room to save the data that the rewind overwrites. */                          \
@@ -97,23 +97,23 @@ FIELDS_ENUM(rewind_outcome, REWIND_OUTCOME_LIST);
 FIELDS_STRUCT(points_status, POINTS_STATUS_FIELDS);
 
 /* The present or last rewind of a volume. All volumes that go back together have the same ID. */
-#define VOLUME_REWIND_FIELDS(X, S)                                                            \
-    X(S, 1, ID, ANY, id, "ID", OPTIONAL)                                                      \
-    X(S, 2, U32, ANY, size, NULL, OPTIONAL) /* the number of volumes in this rewind */        \
-    X(S, 3, ENUM, rewind_step, step, "Step", OPTIONAL)                                        \
-    X(S, 4, TIME, ANY, since, "Since", OPTIONAL) /* when the step began */                    \
-    X(S, 5, TIME, ANY, target, "Target", OPTIONAL)                                            \
-    X(S, 6, TIME, ANY, origin, NULL, OPTIONAL)                                                \
-    X(S, 7, BOOL, ANY, is_done, NULL, OPTIONAL) /* this volume has finished `step` */         \
-    /* The rewind is being reverted: the volume returns to `origin`. */                       \
-    X(S, 8, BOOL, ANY, is_returning, "Returning", OPTIONAL)                                   \
-    X(S, 9, STR, LEN(REWIND_ERROR_MAX), error, "Error", OPTIONAL)                             \
-    /* The holder cannot return to `origin`, so it must hand the volume to the mirror. */     \
-    X(S, 50, BOOL, ANY, leaves_holder, NULL, OPTIONAL)                                        \
-    X(S, 11, BOOL, ANY, has_no_undo, "NoUndo", OPTIONAL)                                      \
-    /* The mirror has the point that it needs to take over during the rewind: `origin`, or */ \
-    /* `target` if `has_no_undo` is set. */                                                   \
-    X(S, 10, BOOL, ANY, mirror_has_origin, NULL, OPTIONAL)
+#define VOLUME_REWIND_FIELDS(X, S)                                                                \
+    X(S, 1, ID, ANY, id, "ID", OPTIONAL)                                                          \
+    X(S, 2, U32, ANY, size, NULL, OPTIONAL) /* the number of volumes in this rewind */            \
+    X(S, 3, ENUM, rewind_step, step, "Step", OPTIONAL)                                            \
+    X(S, 4, TIME, ANY, since, "Since", OPTIONAL) /* when the step began */                        \
+    X(S, 5, TIME, ANY, target, "Target", OPTIONAL)                                                \
+    X(S, 6, TIME, ANY, undo_point, NULL, OPTIONAL)                                                \
+    X(S, 7, BOOL, ANY, is_done, NULL, OPTIONAL) /* this volume has finished `step` */             \
+    /* The rewind is being reverted: the volume returns to `undo_point`. */                       \
+    X(S, 8, BOOL, ANY, is_returning, "Returning", OPTIONAL)                                       \
+    X(S, 9, STR, LEN(REWIND_ERROR_MAX), error, "Error", OPTIONAL)                                 \
+    /* The holder cannot return to `undo_point`, so it must hand the volume to the mirror. */     \
+    X(S, 50, BOOL, ANY, leaves_holder, NULL, OPTIONAL)                                            \
+    X(S, 11, BOOL, ANY, has_no_undo, "NoUndo", OPTIONAL)                                          \
+    /* The mirror has the point that it needs to take over during the rewind: `undo_point`, or */ \
+    /* `target` if `has_no_undo` is set. */                                                       \
+    X(S, 10, BOOL, ANY, mirror_has_undo_point, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_rewind, VOLUME_REWIND_FIELDS);
 
 /* When a volume's labels lower or remove the limits for points, the existing points are "set aside"

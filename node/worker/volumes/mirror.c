@@ -339,7 +339,7 @@ static int start_rewind(struct watch *w)
         (const char *[]){ process_companion(MIRROR_PROGRAM).text,
                           points->has_no_undo ? "rewind-without-undo" : "rewind", w->dir.text,
                           path_of("%" PRId64, points->target).text,
-                          path_of("%" PRId64, points->origin).text,
+                          path_of("%" PRId64, points->undo_point).text,
                           path_of("%" PRIu64, MIN(budget, (uint64_t)INT64_MAX)).text,
                           path_of("%" PRIu64, room).text, NULL },
         NULL, 0, &w->copy->job.errmsg);

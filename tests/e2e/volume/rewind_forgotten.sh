@@ -68,7 +68,7 @@ host_kill "$holder"
 
 say "-- the mirror takes over with the state from before the rewind"
 daemon_start 1
-# Without a pin, the origin would now be too old to keep.
+# Without a pin, the undo point would now be too old to keep.
 expect_within 30 shoal 1 service update -d --volume-rewind 1s blog_db
 keep_is() { api 1 GET /cluster/volumes/blog_db | holds ".Mirror.Points.Keep == $1"; }
 expect_within 30 keep_is 1000000000

@@ -322,7 +322,7 @@ TEST(test_a_drain_says_why_the_mirror_stays)
 #define KEEPS     " v1.points.keep=24h .kept_since=-48h .oldest=-24h .packs "
 #define STEP(s)   " v1.rewind.id=x7 .size=1 .since=-1m .target=-1h .step=" s " "
 #define ENTERS(s) " v1.rewind.since=+0s .is_done= .step=" s " "
-#define WRITING   STEP("writing") ".origin=-2m v1.is_mirror_mixed "
+#define WRITING   STEP("writing") ".undo_point=-2m v1.is_mirror_mixed "
 
 static wall_ns target;
 
@@ -338,7 +338,7 @@ static void request_rewind(struct plan *p)
 TEST(test_a_rewind_begins_only_at_rest)
 {
     static const struct sketch_case begins[] = {
-        { "the last one is forgotten", "v1.rewind.error=a .origin=-2h v1.needs_both",
+        { "the last one is forgotten", "v1.rewind.error=a .undo_point=-2h v1.needs_both",
           "v1.rewind=" STEP("checking") ".since=+0s .target=+1m" },
         { "without a mirror", ALONE, STEP("checking") ".since=+0s .target=+1m" },
     };
@@ -386,13 +386,14 @@ TEST(test_a_rewind_goes_from_step_to_step)
         { "still mounted", STEP("stopping") UNMOUNTS, "" },
         { "not yet told to unmount", STEP("stopping") "v1.is_mounted=", "" },
         { "stopped", STEP("stopping") UNMOUNTED, ENTERS("marking") },
-        { "marked", STEP("marking") ".is_done .origin=-2m",
+        { "marked", STEP("marking") ".is_done .undo_point=-2m",
           ENTERS("writing") "v1.is_mirror_mixed" },
         { "written", WRITING "v1.rewind.is_done",
           ENTERS("none") "v1.undo_to=-2m .present=-2m .rewound_at=+0s v1.marks.0.time=-1m "
                          ".holder_time=-2m "
                          ".cause=rewind .state=taken .target=-1h" },
-        { "an error before the writing", STEP("marking") ".error=a .origin=-2m", ENTERS("none") },
+        { "an error before the writing", STEP("marking") ".error=a .undo_point=-2m",
+          ENTERS("none") },
         { "an error in it", WRITING "v1.rewind.error=a", ENTERS("writing") ".is_returning" },
         { "the return goes on", WRITING "v1.rewind.error=a .is_returning", "" },
         { "and leaves nothing to undo", WRITING "v1.rewind.error=a .is_returning .is_done",
@@ -457,15 +458,18 @@ TEST(test_the_holder_s_report_ends_a_step)
         { { SERVES, .is_mounted = true }, "", { "it takes time", STEP("stopping") UNMOUNTS, "" } },
         { { SERVES, .is_mounted = true }, "a", { "the tasks still stop", STEP("stopping"), "" } },
         { { SERVES }, "a", { "an error that is no obstacle", STEP("stopping") UNMOUNTS, "" } },
-        { { SERVES }, "", { "no origin yet", STEP("marking") ".is_done", "v1.rewind.is_done=" } },
+        { { SERVES },
+          "",
+          { "no undo point yet", STEP("marking") ".is_done", "v1.rewind.is_done=" } },
         { { SERVES, .points.current = AGO(2), .points.has_target = true },
           "",
-          { "marked", STEP("marking"), "v1.rewind.is_done .origin=-2m" } },
+          { "marked", STEP("marking"), "v1.rewind.is_done .undo_point=-2m" } },
         { { SERVES, .points.current = AGO(2), .points.has_target = true,
             .points.lacks_room = true },
           "",
           { "checked again", STEP("marking"),
-            "v1.rewind.is_done .origin=-2m .error='volume v1: h1 needs 0 MB of free space to keep "
+            "v1.rewind.is_done .undo_point=-2m .error='volume v1: h1 needs 0 MB of free space to "
+            "keep "
             "the present state; free some space, or rewind with --no-undo, which gives up the "
             "present data and the points after that time'" } },
         { { SERVES }, "a", { "it writes", WRITING, "" } },
@@ -657,7 +661,9 @@ TEST(test_what_the_managers_keep_of_the_mirror_s_report)
           "",
           { "it is fit again", "v1.mirror.obstacle=a .is_hindered .is_misplaced .images.0=a",
             "v1.mirror.obstacle= .is_hindered= .is_misplaced= .images=" } },
-        { { .points.has_origin = true }, "", { "it has the origin", "", "v1.mirror_has_origin" } },
+        { { .points.has_undo_point = true },
+          "",
+          { "it has the undo point", "", "v1.mirror_has_undo_point" } },
         { { .is_partial = true }, "", { "it catches up", "", "v1.of_mirror.is_whole=" } },
         { { .was_not_flushed = true }, "", { "a hard shutdown", "", "v1.not_flushed_on=h2" } },
         { { .is_behind = true }, "", { "it has left", "", DROPPED "v1.of_mirror.is_behind" } },

@@ -32,7 +32,7 @@ static void ask_for_points(void)
     for (size_t i = 0; i < NODES; i++) {
         t.says[i].protocol = 3;
         t.says[i].points = (struct points_status){
-            .oldest = target, .current = ORIGIN, .has_target = true, .has_origin = true
+            .oldest = target, .current = ORIGIN, .has_target = true, .has_undo_point = true
         };
     }
     run(5);
@@ -255,7 +255,7 @@ TEST(test_a_container_that_keeps_the_mount_ends_the_rewind)
     expect_end(OUTCOME_FAILED, "container x uses the volume");
 }
 
-TEST(test_one_unreadable_point_returns_all_volumes_to_their_origin)
+TEST(test_one_unreadable_point_returns_all_volumes_to_their_undo_point)
 {
     begin_writing();
     t.says[t.holder].points.outcome = REWIND_UNREADABLE;
@@ -269,16 +269,16 @@ TEST(test_one_unreadable_point_returns_all_volumes_to_their_origin)
     assert_int_equal(mirror_of("a")->points.undo_to, 0);
 }
 
-TEST(test_the_mirror_takes_over_only_with_the_origin_and_repeats_the_writing)
+TEST(test_the_mirror_takes_over_only_with_the_undo_point_and_repeats_the_writing)
 {
     begin_writing();
     t.says[t.holder].points.outcome = REWIND_WRITTEN;
     answer_for(claim_of(&t.l.w, "a"));
-    t.says[t.mirror].points.has_origin = false;
+    t.says[t.mirror].points.has_undo_point = false;
     set_down(&t.l, t.holder, true);
     assert_held_by(t.holder);
     assert_int_equal(request(&t.l, REQUEST_FAILOVER, "a", NODES), ERR_CONFLICT);
-    t.says[t.mirror].points.has_origin = true;
+    t.says[t.mirror].points.has_undo_point = true;
     assert_held_by(t.mirror);
     expect_step(REWIND_WRITING);
     assert_false(rewind_of("a")->is_done);
@@ -350,15 +350,15 @@ TEST(test_the_common_time_is_one_that_every_volume_has)
     assert_int_equal(points_common_time(&all[1], 1, 500), 200);
 }
 
-/* Returns the present after a rewind from `origin` to `time`. */
-static wall_ns rewind_from(wall_ns origin, wall_ns time)
+/* Returns the present after a rewind from `undo_point` to `time`. */
+static wall_ns rewind_from(wall_ns undo_point, wall_ns time)
 {
-    t.says[t.holder].points.current = origin;
+    t.says[t.holder].points.current = undo_point;
     t.says[t.holder].points.outcome = REWIND_WRITTEN;
     assert_int_equal(ask_rewind(time), 0);
     run(20);
     expect_end(OUTCOME_DONE, "has the data of");
-    assert_int_equal(mirror_of("a")->points.undo_to, origin);
+    assert_int_equal(mirror_of("a")->points.undo_to, undo_point);
     return mirror_of("a")->points.present;
 }
 
@@ -402,10 +402,10 @@ int main(void)
                                   end),
         cmocka_unit_test(test_an_undo_that_exceeds_the_room_may_cost_earlier_points),
         cmocka_unit_test_teardown(test_a_container_that_keeps_the_mount_ends_the_rewind, end),
-        cmocka_unit_test_teardown(test_one_unreadable_point_returns_all_volumes_to_their_origin,
+        cmocka_unit_test_teardown(test_one_unreadable_point_returns_all_volumes_to_their_undo_point,
                                   end),
         cmocka_unit_test_teardown(
-            test_the_mirror_takes_over_only_with_the_origin_and_repeats_the_writing, end),
+            test_the_mirror_takes_over_only_with_the_undo_point_and_repeats_the_writing, end),
         cmocka_unit_test_teardown(
             test_a_mirror_that_has_missed_the_end_cannot_be_forced_into_service, end),
         cmocka_unit_test_teardown(test_a_rewind_that_a_recovery_cancels_has_not_succeeded, end),

@@ -75,7 +75,7 @@ static int set_up(UNUSED void **state)
     for (size_t i = 0; i < NODES; i++) {
         t.says[i].protocol = 3;
         t.says[i].points = (struct points_status){
-            .oldest = t.l.w.now.wall, .current = 1, .has_target = true, .has_origin = true
+            .oldest = t.l.w.now.wall, .current = 1, .has_target = true, .has_undo_point = true
         };
     }
     db = stack_add((struct part){ "blog_db", KEEPS("1h"), .task = DB("1", "") });

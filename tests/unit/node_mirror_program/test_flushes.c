@@ -172,7 +172,7 @@ TEST(test_a_rewind_puts_its_marker_on_disk_first_and_the_superblock_last)
 {
     struct point_files files;
     const struct point_store s = point_files_open(&files, open(".", O_RDONLY | O_CLOEXEC));
-    const struct switch_order order = { .target = write_point(&s, 1, 3), .origin = 2 };
+    const struct switch_order order = { .target = write_point(&s, 1, 3), .undo_point = 2 };
 
     open_image();
     flushes_watch();

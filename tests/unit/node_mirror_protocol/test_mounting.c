@@ -54,7 +54,7 @@ TEST(test_each_state_has_its_action)
             .command = { .fsck = 2, .unmounts = true }, .m.fsck = { 2, FSCK_CLEAN }),
         ROW("an earlier check is no request", HOLDER, ACTION_MOUNT, .status = { SERVES },
             .m.fsck = { 2, FSCK_CLEAN }),
-        ROW("nothing is mounted once a rewind has its origin", HOLDER, ACTION_NONE,
+        ROW("nothing is mounted once a rewind has its undo point", HOLDER, ACTION_NONE,
             .status = { SERVES }, .command = { .points.step = REWIND_MARKING, .fsck = 2 }),
         ROW("a rewind writes, also over damage", HOLDER, ACTION_REWIND, .status = { SERVES },
             .command.points.step = REWIND_WRITING, .m.fsck = { 1, FSCK_DAMAGED }),

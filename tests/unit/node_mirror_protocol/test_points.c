@@ -15,11 +15,11 @@ static int second_of(wall_ns time)
     return (int)((time - FIRST_TIME) / (int64_t)NS_PER_S);
 }
 
-static void write_marker(wall_ns origin)
+static void write_marker(wall_ns undo_point)
 {
     uint8_t sector[SECTOR_LEN] = { 0 };
 
-    rewind_marker_write(sector, origin, /*has_no_undo=*/false);
+    rewind_marker_write(sector, undo_point, /*has_no_undo=*/false);
     assert_int_not_equal(replica_write(pair.holder.replica, 0, slice_of(sector, sizeof(sector))),
                          0);
     replica_flush(pair.holder.replica);
@@ -69,7 +69,7 @@ static void act(char letter, int64_t number)
 }
 
 /* A word of the story is a second, a letter, and perhaps a number: w writes, r writes the marker of a rewind with
- * that origin, m asks for a mark at that second, s begins that step of a rewind, k keeps points for so many seconds,
+ * that undo point, m asks for a mark at that second, s begins that step of a rewind, k keeps points for so many seconds,
  * c1 cuts the connection and c0 mends it, b reboots the mirror, t sets the clock back by so many seconds,
  * l1 finds the mirror's disk low and l0 does not,
  * v speaks that version, n and N take the points of the mirror and the holder away, and a full stop only waits. */
@@ -146,15 +146,15 @@ TEST(test_both_copies_take_the_promised_points)
           "120-" },
         { "which a reboot does not forget", "5w 70w 130l1 131l1 132l1 133b 150.", "0-5 60-70 120-",
           NULL },
-        { "a rewind marks its origin", "5w 10s3", "0-5 5-*", NULL },
+        { "a rewind marks its undo point", "5w 10s3", "0-5 5-*", NULL },
         { "and takes no other point", "5w 10s3 20w 61.", "0-5 5-20*", NULL },
         { "nor while it writes", "5w 10s3 11s4 20w 61.", "0-5 5-20*", NULL },
         { "its result is a point at once", "10s3 11s4 20w 30s0", "0-20* 20-", NULL },
         { "also if it ends before it writes", "10s3 20w 30s0", "0-20* 20-", NULL },
         { "earlier steps change nothing", "5w 10s1 11s2 12s0 20s2 61.", "0-5 60-", NULL },
         { "no point of a half rewound image", "5r2 61.", "0-5", NULL },
-        { "except as the origin of another rewind", "5r2 10s3", "0-5 5-*", NULL },
-        { "a marker keeps its origin, and no more", "5w 70r65 71k0 80.", "60-70", NULL },
+        { "except as the undo point of another rewind", "5r2 10s3", "0-5 5-*", NULL },
+        { "a marker keeps its undo point, and no more", "5w 70r65 71k0 80.", "60-70", NULL },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
@@ -164,7 +164,7 @@ TEST(test_both_copies_take_the_promised_points)
     }
 }
 
-TEST(test_a_marker_on_disk_keeps_its_origin_after_a_restart)
+TEST(test_a_marker_on_disk_keeps_its_undo_point_after_a_restart)
 {
     tell("5r2 6k0");
     pair_restart(&pair.mirror);
@@ -177,8 +177,8 @@ TEST(test_the_status_has_what_a_rewind_needs)
 {
     static const struct {
         enum rewind_step step;
-        int target, origin;
-        bool has_target, has_origin;
+        int target, undo_point;
+        bool has_target, has_undo_point;
         size_t files; /* that the rewind reads, without the current one */
     } rows[] = {
         { REWIND_NONE, 2, 2, false, false, 0 },     { REWIND_CHECKING, 2, 30, true, false, 2 },
@@ -195,13 +195,13 @@ TEST(test_the_status_has_what_a_rewind_needs)
 
         pair.command.points.step = rows[i].step;
         pair.command.points.target = at_second(rows[i].target);
-        pair.command.points.origin = at_second(rows[i].origin);
+        pair.command.points.undo_point = at_second(rows[i].undo_point);
         pair_command();
         s = HOLDER_STATUS.points;
         assert_int_equal(second_of(s.oldest), 0);
         assert_int_equal(s.current, rows[i].step == REWIND_NONE ? 0 : at_second(120));
         assert_int_equal(s.has_target, rows[i].has_target);
-        assert_int_equal(s.has_origin, rows[i].has_origin);
+        assert_int_equal(s.has_undo_point, rows[i].has_undo_point);
         assert_int_equal(s.rewind_len, lens[rows[i].files]);
     }
 }
@@ -345,7 +345,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(test_both_copies_take_the_promised_points, pair_end),
-        cmocka_unit_test_teardown(test_a_marker_on_disk_keeps_its_origin_after_a_restart, pair_end),
+        cmocka_unit_test_teardown(test_a_marker_on_disk_keeps_its_undo_point_after_a_restart,
+                                  pair_end),
         cmocka_unit_test_teardown(test_the_status_has_what_a_rewind_needs, pair_end),
         cmocka_unit_test_teardown(test_a_mark_is_reported_with_the_holders_time_once_it_is_on_disk,
                                   pair_end),

@@ -65,7 +65,7 @@ static void forget_views(struct volume_mirror *m, bool is_exchange)
     /* If a rewind is in progress, the new holder repeats the rewind's present step, and the volume
      * stays unmounted meanwhile. */
     m->phase = m->points.rewind.step >= REWIND_MARKING ? MIRROR_UNMOUNTING : MIRROR_ON;
-    m->points.rewind.is_done = m->points.rewind.mirror_has_origin = false;
+    m->points.rewind.is_done = m->points.rewind.mirror_has_undo_point = false;
     m->points.rewind.leaves_holder = false;
     m->is_mounted = m->resigns = m->is_hindered = false;
     m->remaining = 0;
@@ -443,8 +443,8 @@ static void follow_mirror(struct plan *p, struct volume *v, const struct mirror_
         return;
     }
     note_images(p, &g, m);
-    m->points.rewind.mirror_has_origin =
-        m->points.rewind.has_no_undo ? s->points.has_target : s->points.has_origin;
+    m->points.rewind.mirror_has_undo_point =
+        m->points.rewind.has_no_undo ? s->points.has_target : s->points.has_undo_point;
     /* A failover to a node that cannot mount the volumes or run their tasks would not end the
      * outage. The reason is stored as the obstacle, so that users see it before the holder
      * fails. */

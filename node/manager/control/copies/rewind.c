@@ -6,7 +6,7 @@
  *
  * Invariants:
  *   - All volumes of a rewind take each step together, in one log entry.
- *   - From taking the undo point (`origin`) to the end, no volume is mounted. A task therefore sees either the old state or
+ *   - From taking the undo point to the end, no volume is mounted. A task therefore sees either the old state or
  *     the new state of all of them.
  *   - Once writing has begun, the rewind ends only when each holder has reported a whole state. No
  *     timeout applies, and a new holder repeats the writing.
@@ -205,11 +205,11 @@ void rewind_follow_holder(struct plan *p, struct volume *v, const struct mirror_
             note_error(p, v, error);
         break;
     case REWIND_MARKING:
-        r->origin = s->points.current;
+        r->undo_point = s->points.current;
         /* Check the target point again: after a failover, the new holder may lack it. */
-        if (r->origin != 0)
+        if (r->undo_point != 0)
             follow_check(p, v, s);
-        r->is_done = r->origin != 0;
+        r->is_done = r->undo_point != 0;
         break;
     case REWIND_WRITING:
         /* The writing is done only once its block device is detached. Until then the volume counts
@@ -261,7 +261,7 @@ bool rewind_allows_failover(const struct volume_mirror *m)
 {
     const struct volume_rewind *r = &m->points.rewind;
 
-    return r->step == REWIND_WRITING ? r->mirror_has_origin
+    return r->step == REWIND_WRITING ? r->mirror_has_undo_point
                                      : m->set.is_in_sync || !m->points.is_mirror_mixed;
 }
 
@@ -283,11 +283,11 @@ static void note_success(struct plan *p, struct volume_points *points)
         points->present = 0;
     else if (points->present == 0 || points->present < points->oldest ||
              r->target - points->rewound_at > KEPT_AFTER_NS)
-        points->present = r->origin;
-    points->undo_to = r->origin;
+        points->present = r->undo_point;
+    points->undo_to = r->undo_point;
     points->rewound_at = p->now.wall;
     if (marks_add(points, &(struct point_mark){ .time = r->since,
-                                                .holder_time = r->origin,
+                                                .holder_time = r->undo_point,
                                                 .cause = MARK_REWIND,
                                                 .state = MARK_TAKEN,
                                                 .target = r->target }) < 0)
@@ -302,7 +302,7 @@ static void enter(struct plan *p, const struct group *g, enum rewind_step step, 
         struct volume_points *points = &v->mirror->points;
         struct volume_rewind *r = &points->rewind;
 
-        PLAN_REQUIRE(p, v->name, IMPLIES(step == REWIND_WRITING, r->origin != 0));
+        PLAN_REQUIRE(p, v->name, IMPLIES(step == REWIND_WRITING, r->undo_point != 0));
         PLAN_REQUIRE(p, v->name,
                      IMPLIES(r->step == REWIND_WRITING && step == REWIND_NONE, r->is_done));
         if (r->step == REWIND_WRITING && step == REWIND_NONE && !r->is_returning)

@@ -9,7 +9,7 @@
 
 bool rewind_may_leave_holder(const struct volume *v)
 {
-    return volume_mirror_works(v) && v->mirror->points.rewind.mirror_has_origin;
+    return volume_mirror_works(v) && v->mirror->points.rewind.mirror_has_undo_point;
 }
 
 static void advise_cancel(const struct volume *v, enum activity a, struct obstacle *out)

@@ -7,14 +7,14 @@
 /* The marker begins the image, where an ext4 file system has zeros. */
 static const char magic[16] = "shoal rewinding";
 
-void rewind_marker_write(uint8_t out[REWIND_MARKER_LEN], wall_ns origin, bool has_no_undo)
+void rewind_marker_write(uint8_t out[REWIND_MARKER_LEN], wall_ns undo_point, bool has_no_undo)
 {
     memcpy(out, magic, sizeof(magic));
-    (void)be_put(out + sizeof(magic), (uint64_t)origin, 8);
+    (void)be_put(out + sizeof(magic), (uint64_t)undo_point, 8);
     out[REWIND_MARKER_LEN - 1] = has_no_undo;
 }
 
-wall_ns rewind_marker_origin(struct slice sector)
+wall_ns rewind_marker_undo_point(struct slice sector)
 {
     if (sector.len < REWIND_MARKER_LEN || memcmp(sector.ptr, magic, sizeof(magic)) != 0)
         return 0;
@@ -23,5 +23,5 @@ wall_ns rewind_marker_origin(struct slice sector)
 
 bool rewind_marker_has_no_undo(struct slice sector)
 {
-    return rewind_marker_origin(sector) != 0 && sector.ptr[REWIND_MARKER_LEN - 1] == 1;
+    return rewind_marker_undo_point(sector) != 0 && sector.ptr[REWIND_MARKER_LEN - 1] == 1;
 }

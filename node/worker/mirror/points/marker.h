@@ -8,13 +8,13 @@
 
 #define REWIND_MARKER_LEN 25
 
-/* Encodes the marker. `origin` is the time of the point to restore if the rewind is interrupted.
+/* Encodes the marker. `undo_point` is the time of the point to restore if the rewind is interrupted.
  * Normally that is the point taken just before the rewind. With `has_no_undo`, it is the rewind's
  * target. */
-void rewind_marker_write(uint8_t out[REWIND_MARKER_LEN], wall_ns origin, bool has_no_undo);
+void rewind_marker_write(uint8_t out[REWIND_MARKER_LEN], wall_ns undo_point, bool has_no_undo);
 
 /* Returns the time of the point to return to, or 0 if the sector has no marker. */
-wall_ns rewind_marker_origin(struct slice sector);
+wall_ns rewind_marker_undo_point(struct slice sector);
 bool rewind_marker_has_no_undo(struct slice sector);
 
 #endif /* NODE_WORKER_MIRROR_POINTS_MARKER_H */

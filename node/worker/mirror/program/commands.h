@@ -27,7 +27,7 @@ NODISCARD int unmount_copy(const char *dir, const char *target, const char *name
 NODISCARD int check_copy(const char *dir, enum ext4_check how, struct errmsg *why);
 
 struct rewind_order {
-    wall_ns target, origin;
+    wall_ns target, undo_point;
     uint64_t budget; /* the most bytes that the volume's points may take */
     uint64_t room;   /* free bytes on the disk, not counting its reserve */
     bool has_no_undo;

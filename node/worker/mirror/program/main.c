@@ -22,7 +22,7 @@ static int fsck(const char *dir, enum ext4_check how, struct errmsg *why)
                                 : rc;
 }
 
-/* Runs the `rewind` command. `numbers` has the arguments target, origin, budget and room of struct
+/* Runs the `rewind` command. `numbers` has the arguments target, undo point, budget and room of struct
  * rewind_order. */
 static int rewind_to(const char *dir, char **numbers, bool has_no_undo, struct errmsg *why)
 {

@@ -274,17 +274,17 @@ static int plan_switch(const char *dir, const struct rewind_order *order, struct
  * after a crash or a failover at any stage. */
 static int write_target(const char *dir, const struct rewind_order *order, struct errmsg *why)
 {
-    struct switch_order s = { .origin = order->has_no_undo ? order->target : order->origin,
+    struct switch_order s = { .undo_point = order->has_no_undo ? order->target : order->undo_point,
                               .has_no_undo = order->has_no_undo };
     struct point newest = { 0 };
     int file, rc = point_files_find(dir, order->target, &s.target, &newest, why);
 
     /* Do nothing if this rewind has already finished. Managers that were restored from a backup may
      * order it again. No point is taken during a rewind, so a point newer than the undo point
-     * (`origin`) proves that the rewind is over. */
-    if (newest.since > order->origin)
+     * (`undo_point`) proves that the rewind is over. */
+    if (newest.since > order->undo_point)
         return 0;
-    if (rc == 0 && newest.since != order->origin && !order->has_no_undo)
+    if (rc == 0 && newest.since != order->undo_point && !order->has_no_undo)
         rc = errmsg_set(why, ERR_NOT_FOUND,
                         "its holder has no point of the state before the rewind");
     /* Skip the space check when returning to the state before the rewind (the newest point),
@@ -300,7 +300,7 @@ static bool is_whole(int image)
     uint8_t first[REWIND_MARKER_LEN];
 
     return pread(image, first, sizeof(first), 0) == sizeof(first) &&
-           rewind_marker_origin(slice_of(first, sizeof(first))) == 0;
+           rewind_marker_undo_point(slice_of(first, sizeof(first))) == 0;
 }
 
 int rewind_copy(const char *dir, const struct rewind_order *order, struct errmsg *why)

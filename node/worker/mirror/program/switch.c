@@ -30,7 +30,7 @@ int switch_to_point(const char *dir, int file, const struct switch_order *order,
     uint8_t marker[MIRROR_SECTOR_LEN] = { 0 };
     int rc = past_open(&past, dir, &order->target, why);
 
-    rewind_marker_write(marker, order->origin, order->has_no_undo);
+    rewind_marker_write(marker, order->undo_point, order->has_no_undo);
     past.unused = order->unused;
     past.first_sector = superblock;
     if (rc == 0)
@@ -55,10 +55,10 @@ int switch_back_if_interrupted(const char *dir, int file, struct errmsg *why)
     /* Do nothing unless sector 0 has the marker of an unfinished rewind. A read error is left for
      * the following mount or fsck to report. */
     if (pread(file, marker, sizeof(marker), 0) != (ssize_t)sizeof(marker) ||
-        (order.origin = rewind_marker_origin(slice_of(marker, sizeof(marker)))) == 0)
+        (order.undo_point = rewind_marker_undo_point(slice_of(marker, sizeof(marker)))) == 0)
         return 0;
     order.has_no_undo = rewind_marker_has_no_undo(slice_of(marker, sizeof(marker)));
-    rc = point_files_find(dir, order.origin, &order.target, &newest, why);
+    rc = point_files_find(dir, order.undo_point, &order.target, &newest, why);
     if (rc == ERR_NOT_FOUND)
         return errmsg_set(why, rc,
                           "a rewind was interrupted, and this copy has no point of the state "

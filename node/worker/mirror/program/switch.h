@@ -12,7 +12,7 @@
 struct switch_order {
     struct point target;
     /* The time of the point to restore if the rewind is interrupted; stored in the marker. */
-    wall_ns origin;
+    wall_ns undo_point;
     bool has_no_undo;
     struct slice unused; /* a bitmap of the sectors to skip if they were zeros at `target` */
 };

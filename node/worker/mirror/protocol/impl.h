@@ -270,7 +270,7 @@ struct points {
     struct buffer *marker_load;
     /* An unfinished rewind leaves a marker in the image (points/marker.h). This is the time of the
      * point that the marker names, or 0 if there is no marker. */
-    wall_ns marker_origin;
+    wall_ns marker_undo_point;
     enum { MARKER_STAYS, MARKER_OVERWRITTEN, MARKER_SYNCING } marker;
     uint8_t *block; /* a scratch buffer of one block */
 };

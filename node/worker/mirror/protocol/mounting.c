@@ -20,7 +20,7 @@ static enum rewind_outcome rewind_outcome(const struct mounting *m,
                                           const struct points_command *command)
 {
     const bool is_same = command->step == REWIND_WRITING && command->target == m->rewound.target &&
-                         command->origin == m->rewound.origin;
+                         command->undo_point == m->rewound.undo_point;
 
     return is_same ? m->rewind_outcome : REWIND_PENDING;
 }

@@ -171,9 +171,9 @@ static void set_policy(struct replica *r)
                                    .packs = p->command.packs,
                                    .volume_size = p->volume_size };
 
-    if (p->marker_origin != 0) {
+    if (p->marker_undo_point != 0) {
         policy.keep = MAX(policy.keep, 1); /* 0 would drop all points */
-        policy.pin = policy.pin == 0 ? p->marker_origin : MIN(policy.pin, p->marker_origin);
+        policy.pin = policy.pin == 0 ? p->marker_undo_point : MIN(policy.pin, p->marker_undo_point);
         policy.is_rewinding = true;
     }
     point_log_set_policy(r->cfg.points, &policy);
@@ -193,7 +193,7 @@ static void read_marker(struct replica *r)
         if (!load_range(r, POOL_BACKGROUND, &p->marker_load, 0, r->cfg.sector_len))
             return;
         if (checksums_read(r, p->marker_load, 0, p->block, r->cfg.sector_len) == 0)
-            p->marker_origin = rewind_marker_origin(slice_of(p->block, r->cfg.sector_len));
+            p->marker_undo_point = rewind_marker_undo_point(slice_of(p->block, r->cfg.sector_len));
     }
     load_release(r, &p->marker_load);
     p->has_policy = true;
@@ -207,9 +207,9 @@ bool points_await_marker(const struct replica *r)
     return r->points.has_command && !r->points.has_policy;
 }
 
-static void set_marker_origin(struct replica *r, wall_ns origin)
+static void set_marker_undo_point(struct replica *r, wall_ns undo_point)
 {
-    r->points.marker_origin = origin;
+    r->points.marker_undo_point = undo_point;
     r->points.marker = MARKER_STAYS;
     if (r->points.has_policy)
         set_policy(r);
@@ -219,14 +219,14 @@ static void set_marker_origin(struct replica *r, wall_ns origin)
  * removal counts only after a later sync, because a power loss could bring the marker back. */
 void points_follow_marker(struct replica *r, struct slice data)
 {
-    const wall_ns origin = rewind_marker_origin(data);
+    const wall_ns undo_point = rewind_marker_undo_point(data);
 
-    if (origin != 0)
-        set_marker_origin(r, origin);
-    else if (r->points.marker_origin != 0 && r->points.marker == MARKER_STAYS)
+    if (undo_point != 0)
+        set_marker_undo_point(r, undo_point);
+    else if (r->points.marker_undo_point != 0 && r->points.marker == MARKER_STAYS)
         r->points.marker = MARKER_OVERWRITTEN;
     if (rewind_marker_has_no_undo(data))
-        (void)replica_check(r, point_log_forgo_after(r->cfg.points, origin));
+        (void)replica_check(r, point_log_forgo_after(r->cfg.points, undo_point));
 }
 
 void points_sync_begins(struct replica *r)
@@ -240,7 +240,7 @@ void points_sync_begins(struct replica *r)
 void points_sync_has_ended(struct replica *r)
 {
     if (r->points.marker == MARKER_SYNCING)
-        set_marker_origin(r, 0);
+        set_marker_undo_point(r, 0);
     if (r->cfg.points != NULL)
         (void)replica_check(r, point_log_image_synced(r->cfg.points));
 }
@@ -314,7 +314,7 @@ static bool may_take_points(const struct replica *r)
     const struct points *p = &r->points;
 
     return p->has_policy && p->command.keep != 0 && p->command.step != REWIND_WRITING &&
-           (p->marker_origin == 0 || p->command.step == REWIND_MARKING);
+           (p->marker_undo_point == 0 || p->command.step == REWIND_MARKING);
 }
 
 static bool is_mark_due(const struct replica *r, const struct mark_request *m)
@@ -440,7 +440,7 @@ static void read_clock(struct replica *r)
         p->first_after_step = 0;
     }
     if (point_clock_has_lasting_step(&p->clock, r->now, p->follows_wall_clock ? 0 : patience) &&
-        p->command.step == REWIND_NONE && p->marker_origin == 0 && r->disk_error == 0)
+        p->command.step == REWIND_NONE && p->marker_undo_point == 0 && r->disk_error == 0)
         follow_step(r);
     p->is_beginning = p->follows_wall_clock = false;
 }
@@ -550,7 +550,7 @@ struct points_status points_status(const struct replica *r)
     if (command->step == REWIND_NONE)
         return s;
     s.current = current != NULL && current->is_confirmed ? current->since : 0;
-    s.has_origin = points_find(all, command->origin) != NULL;
+    s.has_undo_point = points_find(all, command->undo_point) != NULL;
     target = points_find(all, command->target);
     s.has_target = target != NULL;
     for (; command->step == REWIND_CHECKING && target != NULL && target < all->items + all->count;

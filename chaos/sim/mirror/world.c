@@ -54,7 +54,7 @@ static void check_members(struct mirror_world *w)
         if (is_member && !h->has_gone_back && !h->disk.state.is_behind)
             world_demand(
                 w, world_is_current(w, &h->disk.files.image),
-                "a member of the in-sync set lacks an acknowledged write, or has a forked one");
+                "a member of the in-sync list lacks an acknowledged write, or has a forked one");
     }
 }
 

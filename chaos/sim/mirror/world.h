@@ -5,7 +5,7 @@
  * Disks run low, and a copy gives up points as for a rewind without an undo.
  *
  * Each write puts a new number into its sectors. The rules:
- *   - At all times, the disk of each member of the in-sync set is a state that a crash could leave: each sector
+ *   - At all times, the disk of each member of the in-sync list is a state that a crash could leave: each sector
  *     is as at the last acknowledged flush, or from a later write. A copy that has gone back, or has recorded
  *     that it is behind, need not be, but it is never mounted.
  *   - A former holder acknowledges only what its successor began with, and its later writes appear nowhere.

@@ -44,7 +44,7 @@ static int test_volumes(struct catalog_job *j)
 
         rc = job_open_repository(j, j->manifest.volumes.items[i].name, &r);
         if (rc == 0)
-            rc = RESTIC_LOOK(&r, "cat", "config", "--no-lock");
+            rc = RESTIC_PROBE(&r, "cat", "config", "--no-lock");
         restic_close(&r);
     }
     return rc;
@@ -56,13 +56,13 @@ int catalog_test_keys(struct catalog_job *j)
 {
     const bool has_backups = j->record.good_at != 0 &&
                              strcmp(j->record.settings->repository, j->request.repository) == 0;
-    int rc = RESTIC_LOOK(&j->restic, "cat", "config");
+    int rc = RESTIC_PROBE(&j->restic, "cat", "config");
 
     if (rc == -EBUSY) /* a previous leader may have left a stale lock */
         rc = 0;
     if (rc == ERR_NOT_FOUND && !has_backups && (rc = restic_init(&j->restic)) == 0)
         /* Read the new repository, because the credentials may allow writing but not listing. */
-        return RESTIC_LOOK(&j->restic, "cat", "config");
+        return RESTIC_PROBE(&j->restic, "cat", "config");
     if (rc == ERR_FORBIDDEN && j->record.settings == NULL &&
         strstr(j->bg.errmsg.text, "wrong password") != NULL)
         return errmsg_prefix(&j->bg.errmsg, rc,
@@ -236,7 +236,7 @@ int catalog_save(struct catalog_job *j)
 {
     struct backup_history catalog = { 0 }, *h;
     struct set_history volumes = { 0 };
-    int rc = RESTIC_LOOK(&j->restic, "unlock"); /* `unlock` removes only stale locks */
+    int rc = RESTIC_PROBE(&j->restic, "unlock"); /* `unlock` removes only stale locks */
 
     if (rc == ERR_NOT_FOUND)
         errmsg_prefix(

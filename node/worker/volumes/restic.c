@@ -377,7 +377,7 @@ int restic_run(const struct restic *r, const char *const *args)
 }
 
 /* A disk that spins up, or a busy machine, is no reason to fail a backup to a directory. */
-int restic_look(const struct restic *r, const char *const *args)
+int restic_probe(const struct restic *r, const char *const *args)
 {
     return perform(
         &(struct run){ .restic = r, .args = args, .is_look = r->kind != REPOSITORY_DIRECTORY },
@@ -386,16 +386,16 @@ int restic_look(const struct restic *r, const char *const *args)
 
 int restic_reach(const struct restic *r)
 {
-    return r->kind == REPOSITORY_DIRECTORY ? 0 : RESTIC_LOOK(r, "cat", "config", "--no-lock");
+    return r->kind == REPOSITORY_DIRECTORY ? 0 : RESTIC_PROBE(r, "cat", "config", "--no-lock");
 }
 
 /* Asks for repository version 1. restic before 0.14 lacks that option, but always creates version
  * 1, so retry without the option if it is rejected. */
 int restic_init(const struct restic *r)
 {
-    const int rc = RESTIC_LOOK(r, "init", "--repository-version", "1");
+    const int rc = RESTIC_PROBE(r, "init", "--repository-version", "1");
 
-    return rc < 0 && strstr(r->job->errmsg.text, "unknown flag") != NULL ? RESTIC_LOOK(r, "init")
+    return rc < 0 && strstr(r->job->errmsg.text, "unknown flag") != NULL ? RESTIC_PROBE(r, "init")
                                                                          : rc;
 }
 

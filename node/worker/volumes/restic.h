@@ -39,9 +39,9 @@ NODISCARD int restic_run(const struct restic *r, const char *const *args);
 
 /* The same for a short command, the first of a job. It ends as soon as a server refuses it, and after a short time
  * if none answers: restic itself would try for 15 minutes. */
-NODISCARD int restic_look(const struct restic *r, const char *const *args);
-#define RESTIC_LOOK(r, ...) restic_look(r, (const char *const[]){ __VA_ARGS__, NULL })
-/* Checks that a remote repository is reachable, by a read-only command through restic_look(). */
+NODISCARD int restic_probe(const struct restic *r, const char *const *args);
+#define RESTIC_PROBE(r, ...) restic_probe(r, (const char *const[]){ __VA_ARGS__, NULL })
+/* Checks that a remote repository is reachable, by a read-only command through restic_probe(). */
 NODISCARD int restic_reach(const struct restic *r);
 
 /* Creates the repository, in the format that every version of restic reads. */

@@ -96,7 +96,7 @@ const char *restic_output_complaint(struct restic_output *o, mono_ns now)
 bool restic_output_is_hopeless(const struct restic_output *o, mono_ns elapsed)
 {
     return o->retry_cause != RESTIC_OTHER ||
-           elapsed >= (o->retry[0] != '\0' ? RESTIC_LOOK_FAILING_NS : RESTIC_LOOK_NS);
+           elapsed >= (o->retry[0] != '\0' ? RESTIC_PROBE_FAILING_NS : RESTIC_PROBE_NS);
 }
 
 enum restic_cause restic_output_end(struct restic_output *o, int exit_code, const char **out_words)

@@ -10,10 +10,10 @@
 #include "base/slice.h"
 #include "base/units.h"
 
-#define RESTIC_WORDS_LEN       400
-#define RESTIC_LOOK_NS         (90 * NS_PER_S)  /* for the first look at a repository */
-#define RESTIC_LOOK_FAILING_NS (20 * NS_PER_S)  /* the same, if restic reports errors */
-#define RESTIC_COMPLAINT_NS    (180 * NS_PER_S) /* twice its longest pause between two tries */
+#define RESTIC_WORDS_LEN        400
+#define RESTIC_PROBE_NS         (90 * NS_PER_S)  /* for the first look at a repository */
+#define RESTIC_PROBE_FAILING_NS (20 * NS_PER_S)  /* the same, if restic reports errors */
+#define RESTIC_COMPLAINT_NS     (180 * NS_PER_S) /* twice its longest pause between two tries */
 
 enum restic_cause {
     RESTIC_OTHER,

@@ -45,7 +45,7 @@ static bool is_testing(const struct plan *p, const struct volume *v)
 {
     const struct backup_job *job = v->backup.job;
 
-    return job != NULL && id_equal(&job->id, &v->protection.look) &&
+    return job != NULL && id_equal(&job->id, &v->protection.listing_id) &&
            backup_keys_hash(p->store, &job->command.settings) == v->protection.keys.wanted;
 }
 
@@ -77,7 +77,7 @@ static bool await_test(struct plan *p, struct volume *v, const struct backup_set
         backup_begin(p, &v->id, BACKUP_LISTING, &v->node_id,
                      &(struct backup_command){ .settings = *wanted }, &why) == 0 &&
         v->backup.job != NULL)
-        v->protection.look = v->backup.job->id;
+        v->protection.listing_id = v->backup.job->id;
     return false;
 }
 

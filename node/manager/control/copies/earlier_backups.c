@@ -7,7 +7,7 @@
  * as if its data were missing, until a user restores it or backs it up.
  *
  * Terms:
- *   - A listing (`protection.look`) is the job that searches the repository for earlier backups.
+ *   - A listing (`protection.listing_id`) is the job that searches the repository for earlier backups.
  *   - A volume owns the backups in a repository if its present data was saved there or restored. */
 #include <errno.h>
 #include <string.h>
@@ -15,14 +15,14 @@
 #include "node/manager/control/copies/backups.h"
 #include "node/manager/control/copies/impl.h"
 
-static bool is_looking(const struct volume *v)
+static bool is_listing(const struct volume *v)
 {
-    return v->backup.job != NULL && id_equal(&v->backup.job->id, &v->protection.look);
+    return v->backup.job != NULL && id_equal(&v->backup.job->id, &v->protection.listing_id);
 }
 
 void earlier_backups_drop_listing(struct volume *v)
 {
-    if (is_looking(v))
+    if (is_listing(v))
         backup_drop_job(v);
 }
 
@@ -54,8 +54,8 @@ void earlier_backups_configure(struct plan *p, struct volume *v, const struct ba
         note_owner(p, v, old != NULL ? old->repository : s->repository);
     earlier_backups_drop_listing(v);
     backup_configure(p, v, s);
-    v->protection.looked_at = 0;
-    str_clear(&v->protection.look_error);
+    v->protection.listed_at = 0;
+    str_clear(&v->protection.listing_error);
     /* The schedule may have been suspended because the old repository had earlier backups. Lift the
      * suspension; a listing of the new repository decides again. */
     if (changes_repository) {
@@ -71,8 +71,8 @@ static void take_result(struct plan *p, struct volume *v)
     bool has_failed = error[0] != '\0' && !backup_error_is_no_repository(error);
     char outline[BACKUP_ERROR_MAX + 1];
 
-    v->protection.looked_at = p->now.wall;
-    copy_set_error(p, &v->protection.look_error,
+    v->protection.listed_at = p->now.wall;
+    copy_set_error(p, &v->protection.listing_error,
                    has_failed ? backup_error_outline(error, outline) : "");
     /* If the listing failed, it is unknown whether the repository has earlier backups. Postpone the
      * next backup until the listing is retried. */
@@ -85,13 +85,13 @@ static void take_result(struct plan *p, struct volume *v)
 
 /* Whether to list the repository now, to look for earlier backups. That is due when backups are
  * first configured, before each scheduled backup, and some time after a failed listing. */
-static bool is_look_due(struct plan *p, const struct volume *v)
+static bool is_listing_due(struct plan *p, const struct volume *v)
 {
     const struct volume_protection *own = &v->protection;
 
-    return own->looked_at == 0 ||
-           (v->backup.next_at > own->looked_at && plan_is_due(p, v->backup.next_at)) ||
-           (!str_is_empty(own->look_error) && plan_is_due(p, own->looked_at + COPY_RETRY_NS));
+    return own->listed_at == 0 ||
+           (v->backup.next_at > own->listed_at && plan_is_due(p, v->backup.next_at)) ||
+           (!str_is_empty(own->listing_error) && plan_is_due(p, own->listed_at + COPY_RETRY_NS));
 }
 
 void earlier_backups_list(struct plan *p, struct volume *v)
@@ -100,7 +100,7 @@ void earlier_backups_list(struct plan *p, struct volume *v)
     struct volume_backup *b = &v->backup;
     struct errmsg why;
 
-    if (is_looking(v) && b->job->is_done)
+    if (is_listing(v) && b->job->is_done)
         take_result(p, v);
     note_owner(p, v, b->settings->repository);
     if (own->awaits_restore) {
@@ -113,12 +113,12 @@ void earlier_backups_list(struct plan *p, struct volume *v)
                 strcmp(own->own_repository, b->settings->repository) == 0)) {
         /* The repository's backups are known to belong to the volume's current data, so no listing
          * is needed. */
-        str_clear(&own->look_error);
-    } else if (b->job == NULL && is_look_due(p, v) &&
+        str_clear(&own->listing_error);
+    } else if (b->job == NULL && is_listing_due(p, v) &&
                check_copies(plan_get_node(p, &v->node_id), &why) == 0 &&
                backup_begin(p, &v->id, BACKUP_LISTING, &v->node_id,
                             &(struct backup_command){ .settings = *b->settings }, &why) == 0 &&
                b->job != NULL) {
-        own->look = b->job->id;
+        own->listing_id = b->job->id;
     }
 }

@@ -248,7 +248,7 @@ static void follow_backups(struct plan *p, struct volume *v, struct wish *w)
     own->is_saved_with_stack = own->backups == ORIGIN_LABELS && w->is_saved_with_stack;
     if (own->backups != ORIGIN_LABELS) {
         own->awaits_restore = false;
-        str_clear(&own->look_error);
+        str_clear(&own->listing_error);
         return;
     }
     if (changes)
@@ -271,7 +271,7 @@ static bool is_at_rest(const struct plan *p, const struct volume *v)
 static bool may_get_restored(const struct volume *v)
 {
     return v->protection.awaits_restore ||
-           (v->backup.job != NULL && id_equal(&v->backup.job->id, &v->protection.look));
+           (v->backup.job != NULL && id_equal(&v->backup.job->id, &v->protection.listing_id));
 }
 
 static void follow_standby(struct plan *p, struct volume *v, struct wish *w)
@@ -489,11 +489,11 @@ void protection_reconcile(struct plan *p)
         follow_write_delay(p, v, &w);
         end_mirror(p, v, &w);
         /* Only one problem is stored. An unreadable repository is the most serious, so it wins. */
-        if (!str_is_empty(v->protection.look_error))
+        if (!str_is_empty(v->protection.listing_error))
             errmsg_set(
                 &w.problem, 0,
                 "its repository cannot be read (%.200s); `shoal volume backups %s` shows why",
-                v->protection.look_error, v->name);
+                v->protection.listing_error, v->name);
         if (!str_is_empty(v->protection.keys.error))
             errmsg_set(&w.problem, 0, KEYS_FAIL, v->protection.keys.error);
         copy_set_error(p, &v->protection.problem, w.problem.text);

@@ -58,7 +58,7 @@ static int check_volume(const struct plan *p, const struct stack *st, const stru
                           "run `shoal volume protect %s` to use the stack's settings",
                           v->name);
     if (own == NULL || strcmp(own->repository, st->backups.settings->repository) != 0 ||
-        !str_is_empty(v->protection.look_error))
+        !str_is_empty(v->protection.listing_error))
         return errmsg_set(
             why, ERR_UNAVAILABLE, "%s",
             str_or(v->protection.problem,

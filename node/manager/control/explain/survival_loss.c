@@ -137,29 +137,29 @@ static uint32_t long_delay_s(const struct volume *v)
 static struct verdict lose_holder(struct rehearsal *r, const struct volume *v)
 {
     const struct volume *planned = plan_get_volume(&r->p, &v->id);
-    struct errmsg look, why;
+    struct errmsg see_status, why;
 
-    errmsg_set(&look, 0, "`shoal volume status %s` has the details", v->name);
+    errmsg_set(&see_status, 0, "`shoal volume status %s` has the details", v->name);
     if (!volume_is_mirrored(v))
-        return verdict_costing(COST_DATA, v->mirror == NULL ? TO_MIRROR : look.text,
+        return verdict_costing(COST_DATA, v->mirror == NULL ? TO_MIRROR : see_status.text,
                                "volume %s has no mirror%s", v->name,
                                v->standby != NULL ? ", so only its last standby copy would be left"
                                : v->backup.good_at != 0 ? ", so only its last backup would be left"
                                                         : ", and no backup");
     if (!v->mirror->set.is_in_sync)
-        return verdict_costing(COST_DATA, look.text, "the mirror of volume %s is not in sync",
+        return verdict_costing(COST_DATA, see_status.text, "the mirror of volume %s is not in sync",
                                v->name);
     if (!has_quorum(r))
         return without_quorum(r, "volume", v->name, "could not fail over");
     if (id_equal(&planned->node_id, &v->node_id) &&
         mirror_rehearse_failover(&r->p, planned, &why) < 0)
-        return verdict_costing(COST_OUTAGE, look.text, "volume %s could not fail over: %.400s",
-                               v->name, why.text);
+        return verdict_costing(COST_OUTAGE, see_status.text,
+                               "volume %s could not fail over: %.400s", v->name, why.text);
     /* Count an outage if the mirror's node cannot run all of the volume's tasks. Which tasks would
      * restart then depends on the order in which they are placed, and a task of another volume may
      * even block the failover. */
     if (v->mirror->is_hindered)
-        return verdict_costing(COST_OUTAGE, look.text,
+        return verdict_costing(COST_OUTAGE, see_status.text,
                                "not all tasks of volume %s could restart: %.400s", v->name,
                                str_or_empty(v->mirror->obstacle));
     if (!mirror_rehearse_going_alone(plan_get_volume(&r->p, &v->id)))

@@ -662,19 +662,19 @@ static bool is_worth_moving(const struct schedule *s, const struct home *h,
  * merely tried first, in the same way as a home. `h` is passed by value because it is changed
  * here. */
 static struct choice choose_from(struct schedule *s, struct plan *p, const struct task *t,
-                                 struct home h, const struct tying_volumes *tie)
+                                 struct home h, const struct tying_volumes *tying)
 {
-    const struct volume *v = tie->volume != NULL ? tie->volume : tie->cache;
+    const struct volume *v = tying->volume != NULL ? tying->volume : tying->cache;
     struct choice c = { .how = MOVES, .refusal = FILTER_READY };
 
-    if (tie->volume == NULL)
+    if (tying->volume == NULL)
         c.candidate = best_of_all(s, p, t, h.shunned);
-    else if (tie->apart != NULL || v->state == VOLUME_MISSING)
+    else if (tying->apart != NULL || v->state == VOLUME_MISSING)
         return c;
     if (v != NULL) {
         h.candidate = schedule_candidate(s, &v->node_id);
         h.has_volume = true;
-        h.move_has_failed = v == tie->volume && !id_is_none(&v->last_move.node_id) &&
+        h.move_has_failed = v == tying->volume && !id_is_none(&v->last_move.node_id) &&
                             !str_is_empty(v->last_move.error);
     }
     if (h.candidate == NULL || is_worth_moving(s, &h, c.candidate))
@@ -686,7 +686,7 @@ static struct choice choose_from(struct schedule *s, struct plan *p, const struc
 }
 
 static struct choice choose(struct schedule *s, struct plan *p, const struct task *t,
-                            struct home *home, const struct tying_volumes *tie)
+                            struct home *home, const struct tying_volumes *tying)
 {
     bool was_kept = home != NULL && home->is_kept;
     struct choice c = { .how = MOVES };
@@ -699,8 +699,8 @@ static struct choice choose(struct schedule *s, struct plan *p, const struct tas
     }
     home_set_kept(s, home, /*is_kept=*/false);
     mark_replaced(s, t, MARK);
-    c = choose_from(s, p, t, home == NULL ? (struct home){ .slot = t->slot } : *home, tie);
-    if (c.candidate == NULL && tie->volume == NULL && s->has_standby_room &&
+    c = choose_from(s, p, t, home == NULL ? (struct home){ .slot = t->slot } : *home, tying);
+    if (c.candidate == NULL && tying->volume == NULL && s->has_standby_room &&
         (t->job_iteration != NULL || (home != NULL && !id_is_none(&home->predecessor_id))))
         c.candidate = best_with_standby_room(s, p, t);
     mark_replaced(s, t, UNMARK);
@@ -820,7 +820,7 @@ static void decide(struct schedule *s, struct plan *p, const struct task *t)
 {
     struct home *home;
     struct choice c;
-    struct tying_volumes tie;
+    struct tying_volumes tying;
 
     if (task_wait_for_move(p, t))
         return;
@@ -828,26 +828,27 @@ static void decide(struct schedule *s, struct plan *p, const struct task *t)
     if (schedule_hold_for_stray(p, t))
         return;
     home = home_of(s, t);
-    tie = tying_volumes_of(s, p, t, home);
-    c = choose(s, p, t, home, &tie);
-    if (c.candidate == NULL && tie.volume != NULL) {
-        schedule_set_tied(p, t, tie.volume, tie.apart, c.refusal);
+    tying = tying_volumes_of(s, p, t, home);
+    c = choose(s, p, t, home, &tying);
+    if (c.candidate == NULL && tying.volume != NULL) {
+        schedule_set_tied(p, t, tying.volume, tying.apart, c.refusal);
     } else if (c.candidate == NULL) {
         refuse_everywhere(s, p, t);
     } else if (c.how == WAITS || c.how == STOPS_FIRST) {
         wait_at_home(p, t, home, &c);
     } else {
-        for (size_t i = 0; i < tie.wanted.count; i++) {
+        for (size_t i = 0; i < tying.wanted.count; i++) {
             const struct wanted_volume sized =
-                mirror_size_at_first(p, &tie.wanted.items[i], c.candidate->node);
+                mirror_size_at_first(p, &tying.wanted.items[i], c.candidate->node);
 
             volume_follow_label(p, &sized, c.candidate->node);
         }
-        if (tie.wanted.count > 0 && task_wait_for_move(p, t))
+        if (tying.wanted.count > 0 && task_wait_for_move(p, t))
             return;
         place(s, p, &t->id, c.candidate);
-        for (size_t i = 0; i < tie.wanted.count; i++)
-            (void)volume_claim_for(p, &t->id, &tie.wanted.items[i]); /* p->err says if it failed */
+        for (size_t i = 0; i < tying.wanted.count; i++)
+            (void)volume_claim_for(p, &t->id,
+                                   &tying.wanted.items[i]); /* p->err says if it failed */
     }
 }
 

@@ -57,14 +57,14 @@ static const struct node *find_copy(const struct schedule *s, const char *name,
     return best;
 }
 
-static void add_claim(struct tying_volumes *tie, const struct volume *v, bool is_cache)
+static void add_claim(struct tying_volumes *tying, const struct volume *v, bool is_cache)
 {
     if (is_cache)
-        tie->cache = v;
-    else if (tie->volume != NULL && !id_equal(&tie->volume->node_id, &v->node_id))
-        tie->apart = v;
-    else if (tie->volume == NULL || v->state == VOLUME_MISSING)
-        tie->volume = v;
+        tying->cache = v;
+    else if (tying->volume != NULL && !id_equal(&tying->volume->node_id, &v->node_id))
+        tying->apart = v;
+    else if (tying->volume == NULL || v->state == VOLUME_MISSING)
+        tying->volume = v;
 }
 
 /* One volume of a task that is being placed. */
@@ -80,9 +80,9 @@ struct question {
 
 enum bond { PREFERS, NEEDS };
 
-/* Restricts the task to `node`, which has a copy of a volume that has no record in the store. `tie`
+/* Restricts the task to `node`, which has a copy of a volume that has no record in the store. `tying`
  * needs a struct volume, so this makes a temporary one without an ID. */
-static void add_copy(const struct question *q, struct tying_volumes *tie, const struct id *node,
+static void add_copy(const struct question *q, struct tying_volumes *tying, const struct id *node,
                      enum bond how)
 {
     const struct node *n = plan_get_node(q->p, node);
@@ -96,47 +96,48 @@ static void add_copy(const struct question *q, struct tying_volumes *tie, const 
                           .node_id = *node,
                           .node_name = unconst(n == NULL ? "its former node" : node_name(n)),
                           .state = VOLUME_BOUND };
-    add_claim(tie, v, how == PREFERS || q->w->is_cache || q->w->is_read_only);
+    add_claim(tying, v, how == PREFERS || q->w->is_cache || q->w->is_read_only);
 }
 
-static void follow(const struct question *q, struct tying_volumes *tie, const struct volume *v)
+static void follow(const struct question *q, struct tying_volumes *tying, const struct volume *v)
 {
-    tie->wanted.items[tie->wanted.count++] = *q->w;
+    tying->wanted.items[tying->wanted.count++] = *q->w;
     if (v != NULL && v->state != VOLUME_UNBOUND)
-        add_claim(tie, v, volume_is_cache(q->p, q->t, q->w));
+        add_claim(tying, v, volume_is_cache(q->p, q->t, q->w));
 }
 
 /* Handles a volume that has no claim yet. A node may have data of that name anyway, from before
  * an upgrade or because a user has put it there, and the task then goes to that node. If no node
  * has a copy, the task prefers the node of another task that mounts the name, so that the two
  * tasks share the volume. */
-static void tie_unclaimed(const struct question *q, struct tying_volumes *tie)
+static void tie_unclaimed(const struct question *q, struct tying_volumes *tying)
 {
-    const struct node *n = q->own != NULL ? q->own : find_copy(q->s, q->w->name, tie->volume);
+    const struct node *n = q->own != NULL ? q->own : find_copy(q->s, q->w->name, tying->volume);
     const struct task *other = n != NULL ? NULL : volume_other_user(q->p, q->t, q->w->name);
     struct volume *v = NULL;
 
     if (other != NULL)
-        add_copy(q, tie, &other->node_id, PREFERS);
+        add_copy(q, tying, &other->node_id, PREFERS);
     if (n != NULL && !wanted_chooses_holder(q->w))
-        add_copy(q, tie, &n->id, PREFERS);
+        add_copy(q, tying, &n->id, PREFERS);
     else if (n != NULL)
         v = volume_create(q->p, q->w->name, n);
     if (v != NULL)
         v->state = VOLUME_BOUND;
     if (wanted_chooses_holder(q->w))
-        follow(q, tie, v);
+        follow(q, tying, v);
 }
 
 /* Handles a volume whose claim is unbound. Unbinding has abandoned only the former holder's
  * data, so a slot with its own copy on another node stays with that copy. */
-static void tie_unbound(const struct question *q, struct tying_volumes *tie, const struct volume *v)
+static void tie_unbound(const struct question *q, struct tying_volumes *tying,
+                        const struct volume *v)
 {
     if (!wanted_chooses_holder(q->w))
         return;
     if (q->own != NULL && strcmp(node_name(q->own), v->node_name) != 0)
-        add_copy(q, tie, &q->own->id, NEEDS);
-    follow(q, tie, v);
+        add_copy(q, tying, &q->own->id, NEEDS);
+    follow(q, tying, v);
 }
 
 /* Returns whether the service is meant to have a separate volume of this name: it has never used
@@ -165,32 +166,34 @@ static bool has_a_service(const struct plan *p, const struct volume *v)
 /* Handles a volume that has a holder. The task normally follows the claim. But a slot that has
  * written to its own copy on another node stays with that copy, or it would suddenly see other
  * data. A service whose placement excludes the holder uses a separate copy. */
-static void tie_claimed(const struct question *q, struct tying_volumes *tie, const struct volume *v)
+static void tie_claimed(const struct question *q, struct tying_volumes *tying,
+                        const struct volume *v)
 {
     bool keeps_own = q->had_own && !q->w->is_read_only && !id_equal(&v->node_id, &q->old->node_id);
     bool is_apart = is_pinned_apart(q, v);
-    const struct node *copy = is_apart ? find_copy(q->s, v->name, tie->volume) : NULL;
+    const struct node *copy = is_apart ? find_copy(q->s, v->name, tying->volume) : NULL;
 
     if (keeps_own && (q->own != NULL || copy == NULL))
-        add_copy(q, tie, &q->old->node_id, NEEDS);
+        add_copy(q, tying, &q->old->node_id, NEEDS);
     else if (copy != NULL && !(q->w->is_read_only && q->own != NULL))
         /* Use the separate copy. The condition leaves out a task that only reads and has its own
          * copy, because such a task stays on its predecessor's node without being tied. */
-        add_copy(q, tie, &copy->id, NEEDS);
+        add_copy(q, tying, &copy->id, NEEDS);
     else if (!is_apart || (copy == NULL && !has_a_service(q->p, v)))
-        follow(q, tie, v);
+        follow(q, tying, v);
 }
 
 /* Handles a name that several replicas mount, each on its own node. If the volume was claimed
  * while the service had one replica, the slot that had the claim keeps it. The other slots are
  * not tied. */
-static void tie_shared(const struct question *q, struct tying_volumes *tie, const struct volume *v)
+static void tie_shared(const struct question *q, struct tying_volumes *tying,
+                       const struct volume *v)
 {
     const struct task_volume *had =
         q->old == NULL ? NULL : task_volume_find(&q->old->volumes, q->w->name);
 
     if (v != NULL && had != NULL && volume_serves(v, task_acts_as(q->p->store, q->t)))
-        follow(q, tie, v);
+        follow(q, tying, v);
 }
 
 struct tying_volumes tying_volumes_of(const struct schedule *s, struct plan *p,
@@ -199,7 +202,7 @@ struct tying_volumes tying_volumes_of(const struct schedule *s, struct plan *p,
     struct wanted_volumes all = volumes_of_task(p, t);
     const struct task *old =
         h == NULL || all.count == 0 ? NULL : plan_get_task(p, &h->predecessor_id);
-    struct tying_volumes tie = { .wanted.items = all.items };
+    struct tying_volumes tying = { .wanted.items = all.items };
 
     for (size_t i = 0; i < all.count; i++) {
         const struct wanted_volume w = all.items[i];
@@ -211,13 +214,13 @@ struct tying_volumes tying_volumes_of(const struct schedule *s, struct plan *p,
         if (old != NULL && q.had_own)
             q.own = plan_get_node(p, &old->node_id);
         if (w.is_shared)
-            tie_shared(&q, &tie, v);
+            tie_shared(&q, &tying, v);
         else if (v != NULL && v->state == VOLUME_UNBOUND)
-            tie_unbound(&q, &tie, v);
+            tie_unbound(&q, &tying, v);
         else if (v != NULL)
-            tie_claimed(&q, &tie, v);
+            tie_claimed(&q, &tying, v);
         else if (volume_may_be_claimed(p, w.name))
-            tie_unclaimed(&q, &tie);
+            tie_unclaimed(&q, &tying);
     }
-    return tie;
+    return tying;
 }

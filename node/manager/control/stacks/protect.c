@@ -228,9 +228,9 @@ static void judge_mirror(struct plan *p, const struct requester *a, wall_ns sinc
     fields_deinit(&operation_type, &op);
 }
 
-static bool is_looking(const struct volume *v)
+static bool is_listing(const struct volume *v)
 {
-    return v->backup.job != NULL && id_equal(&v->backup.job->id, &v->protection.look);
+    return v->backup.job != NULL && id_equal(&v->backup.job->id, &v->protection.listing_id);
 }
 
 /* Without a standby copy, a volume that awaits a restore is as the manual describes it. */
@@ -238,7 +238,7 @@ static void judge_standby(const struct volume *v, struct stack_volume *out)
 {
     const struct volume_standby *s = v->standby;
 
-    if (v->protection.standby == ORIGIN_COMMAND || v->protection.awaits_restore || is_looking(v))
+    if (v->protection.standby == ORIGIN_COMMAND || v->protection.awaits_restore || is_listing(v))
         return;
     if (s == NULL)
         note_absence(v, str_or(v->protection.problem, "it has no standby copy"), out);
@@ -256,9 +256,9 @@ static void judge_backups(const struct volume *v, struct stack_volume *out)
 {
     if (v->protection.backups == ORIGIN_COMMAND)
         return;
-    if (is_looking(v) || (v->protection.keys.wanted != 0 && str_is_empty(v->protection.keys.error)))
+    if (is_listing(v) || (v->protection.keys.wanted != 0 && str_is_empty(v->protection.keys.error)))
         note(out, VOLUME_PENDING, 3 * STAGE, "its repository is being read");
-    else if (v->backup.settings == NULL || !str_is_empty(v->protection.look_error) ||
+    else if (v->backup.settings == NULL || !str_is_empty(v->protection.listing_error) ||
              v->protection.keys.wanted != 0)
         note(out, VOLUME_UNPROTECTED, 0,
              str_or(v->protection.problem, "its backup labels have not been applied"));
@@ -354,9 +354,9 @@ static void forget_failures(struct plan *p, const struct requester *a)
     }
     if (a->wants_backups)
         str_clear(&v->protection.keys.error);
-    if (a->wants_backups && !str_is_empty(v->protection.look_error)) {
-        v->protection.looked_at = 0;
-        str_clear(&v->protection.look_error);
+    if (a->wants_backups && !str_is_empty(v->protection.listing_error)) {
+        v->protection.listed_at = 0;
+        str_clear(&v->protection.listing_error);
     }
 }
 

@@ -31,9 +31,10 @@ static const char *find_word(const char *words, const char *prefix)
     return NULL;
 }
 
-/* Sets *out to the server of a network share, named "PORT HOST". The mount options in `words`
- * override the default `port` and the host in `device`. `device` is "SERVER:/export" or
- * "//SERVER/share", with an IPv6 address in brackets. */
+/* Sets *out to the server of a network share; the source's name has the form "PORT HOST". The host
+ * is taken from `device`, which is "SERVER:/export" or "//SERVER/share", with an IPv6 address in
+ * brackets. `words` holds the comma-separated mount options, which can override both that host and
+ * the default `port`. */
 static void name_server(const char *words, const char *device, const char *port, struct source *out)
 {
     const char *given = str_or(find_word(words, "addr="), find_word(words, "ip="));

@@ -40,15 +40,15 @@ FIELDS_ENUM(stack_part_kind, STACK_PART_KIND_LIST);
     X(S, 2, STR, LEN(1, 255), name, "Name", REQUIRED)
 FIELDS_STRUCT(stack_part, STACK_PART_FIELDS);
 
-#define STACK_SERVICE_FIELDS(X, S)                                                           \
-    X(S, 1, STR, LEN(1, OBJECT_NAME_LEN_MAX), name, "Name", REQUIRED)                        \
-    /* The desired spec. If absent, the service is left unchanged. */                        \
-    X(S, 2, OPT, service_spec, spec, "Spec", OPTIONAL)                                       \
-    X(S, 3, LIST_STR, COUNT(STACK_SERVICES_MAX), after, "After", OPTIONAL)                   \
-    /* The services in `after` that only have to be running, not healthy. */                 \
-    X(S, 4, LIST_STR, COUNT(STACK_SERVICES_MAX), after_start, "AfterStart", OPTIONAL)        \
-    /* The number and creation time of the service's revision with this spec; 0: unknown. */ \
-    X(S, 60, U64, ANY, revision, NULL, OPTIONAL)                                             \
+#define STACK_SERVICE_FIELDS(X, S)                                                               \
+    X(S, 1, STR, LEN(1, OBJECT_NAME_LEN_MAX), name, "Name", REQUIRED)                            \
+    /* The desired spec. If absent, the service is left unchanged. */                            \
+    X(S, 2, OPT, service_spec, spec, "Spec", OPTIONAL)                                           \
+    X(S, 3, LIST_STR, COUNT(STACK_SERVICES_MAX), after, "After", OPTIONAL)                       \
+    /* The services in `after` that only have to be running, not healthy. */                     \
+    X(S, 4, LIST_STR, COUNT(STACK_SERVICES_MAX), after_start, "AfterStart", OPTIONAL)            \
+    /* The number and creation time of the service revision that has this spec; 0 if unknown. */ \
+    X(S, 60, U64, ANY, revision, NULL, OPTIONAL)                                                 \
     X(S, 61, TIME, ANY, since, NULL, OPTIONAL)
 FIELDS_STRUCT(stack_service, STACK_SERVICE_FIELDS);
 
@@ -125,7 +125,8 @@ FIELDS_ENUM(data_phase, DATA_PHASE_LIST);
 /* The state of a deploy's work on volume data. A rollback rewinds the volumes to `points`, a clone
  * copies the volumes as of `points`, and a restore downloads the volumes in `fetch`. */
 #define STACK_DATA_FIELDS(X, S)                                                                   \
-    /* Identifies this work: it is used as point_pin.owner and as volume_rewind.id. */            \
+    /* Identifies this rollback, clone or restore. The volumes refer to it in point_pin.owner */  \
+    /* and volume_rewind.id. */                                                                   \
     X(S, 1, ID, ANY, id, NULL, OPTIONAL)                                                          \
     X(S, 2, ENUM, data_phase, phase, "Phase", OPTIONAL)                                           \
     X(S, 3, LIST, OF(rewind_target, REWIND_VOLUMES_MAX), points, "Volumes", OPTIONAL)             \

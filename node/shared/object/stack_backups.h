@@ -26,8 +26,8 @@
     X(S, 9, ID, ANY, node_id, NULL, OPTIONAL)
 FIELDS_STRUCT(saved_volume, SAVED_VOLUME_FIELDS);
 
-/* New backup settings from the labels. They are pending until a test shows that their password
- * and credentials open the repository. */
+/* Backup settings that were changed in the labels, but are not in use yet. They take effect once a
+ * test shows that their keys (password and credentials) open the repository. */
 #define STACK_KEYS_FIELDS(X, S)                                      \
     X(S, 1, OPT, backup_settings, settings, NULL, OPTIONAL)          \
     X(S, 2, U64, ANY, hash, NULL, OPTIONAL) /* backup_keys_hash() */ \

@@ -18,7 +18,7 @@ struct cloning {
     struct stack_content *out;
     struct str_list *warnings;
     const char *service; /* the name of the service that is being cloned */
-    /* All replicas of `service` mount a volume under the same name. */
+    /* The replicas of `service` share a volume: its name is the same for all of them. */
     bool shares_volume;
     int err; /* the first error */
 };
@@ -149,15 +149,15 @@ static void confine(struct cloning *k, struct task_container *c)
     }
     str_list_clear(&c->capability_add);
     c->capability_add = harmless;
-    errmsg_set(&text, 0, "the clone of %s gets no devices of the host, and no privileges over it",
+    errmsg_set(&text, 0, "the clone of %s gets no devices and no privileges on the host",
                k->service);
     if (is_privileged)
         warn(k, &text);
 }
 
-/* Returns the volume name `source` with each {{.Service.Name}} replaced by `name`. A cloned volume
- * is named after the original volume, so the template must not expand to the cloned service's
- * name. */
+/* Returns the volume name `source` with each {{.Service.Name}} replaced by `name`, the name of the
+ * original service. The name of a cloned volume is derived from that of the original volume. If the
+ * template were left in place, it would expand to the cloned service's name instead. */
 static struct clone_name with_service_name(const char *source, const char *name)
 {
     static const char field[] = ".Service.Name";

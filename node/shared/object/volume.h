@@ -38,19 +38,20 @@ FIELDS_ENUM(protection_origin, PROTECTION_ORIGIN_LIST);
 FIELDS_STRUCT(keys_test, KEYS_TEST_FIELDS);
 
 /* What the labels of its services have done to a volume: docs/formats/volume-protection.md. */
-#define VOLUME_PROTECTION_FIELDS(X, S)                                                        \
-    X(S, 1, ENUM, protection_origin, backups, "Backups", OPTIONAL)                            \
-    X(S, 2, ENUM, protection_origin, standby, "Standby", OPTIONAL)                            \
-    X(S, 3, ENUM, protection_origin, mirror, "Mirror", OPTIONAL)                              \
-    X(S, 4, STR, LEN(BACKUP_ERROR_MAX), problem, "Problem", OPTIONAL)                         \
-    X(S, 5, BOOL, ANY, awaits_restore, "AwaitsRestore", OPTIONAL)                             \
-    X(S, 6, ID, ANY, listing_id, NULL, OPTIONAL) /* the job that looks for earlier backups */ \
-    X(S, 7, TIME, ANY, listed_at, NULL, OPTIONAL)                                             \
-    X(S, 8, STR, LEN(BACKUP_ERROR_MAX), listing_error, NULL, OPTIONAL)                        \
-    /* the data of that epoch was saved to this repository, or restored */                    \
-    X(S, 9, STR, LEN(1024), own_repository, NULL, SENSITIVE(OPTIONAL))                        \
-    X(S, 11, STRUCT, keys_test, keys, NULL, OPTIONAL)                                         \
-    X(S, 12, BOOL, ANY, is_saved_with_stack, "SavedWithStack", OPTIONAL)                      \
+#define VOLUME_PROTECTION_FIELDS(X, S)                                                          \
+    X(S, 1, ENUM, protection_origin, backups, "Backups", OPTIONAL)                              \
+    X(S, 2, ENUM, protection_origin, standby, "Standby", OPTIONAL)                              \
+    X(S, 3, ENUM, protection_origin, mirror, "Mirror", OPTIONAL)                                \
+    X(S, 4, STR, LEN(BACKUP_ERROR_MAX), problem, "Problem", OPTIONAL)                           \
+    X(S, 5, BOOL, ANY, awaits_restore, "AwaitsRestore", OPTIONAL)                               \
+    X(S, 6, ID, ANY, listing_id, NULL, OPTIONAL) /* the job that looks for earlier backups */   \
+    X(S, 7, TIME, ANY, listed_at, NULL, OPTIONAL)                                               \
+    X(S, 8, STR, LEN(BACKUP_ERROR_MAX), listing_error, NULL, OPTIONAL)                          \
+    /* The repository known to hold this volume's own backups: the volume was saved to it or */ \
+    /* restored from it. Valid only while the volume's epoch equals `own_epoch`. */             \
+    X(S, 9, STR, LEN(1024), own_repository, NULL, SENSITIVE(OPTIONAL))                          \
+    X(S, 11, STRUCT, keys_test, keys, NULL, OPTIONAL)                                           \
+    X(S, 12, BOOL, ANY, is_saved_with_stack, "SavedWithStack", OPTIONAL)                        \
     X(S, 10, U64, ANY, own_epoch, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_protection, VOLUME_PROTECTION_FIELDS);
 
@@ -102,7 +103,9 @@ FIELDS_STRUCT(pending_copy, PENDING_COPY_FIELDS);
 
 #define NODE_VOLUMES_FIELDS(X, S)                                                             \
     X(S, 1, LIST, OF(node_volume, NODE_VOLUMES_MAX), list, NULL, OPTIONAL) /* by name */      \
-    X(S, 2, BOOL, ANY, is_complete, NULL, OPTIONAL) /* what the list lacks is not there */    \
+    /* `list` has all of the node's volumes, so a volume that is not listed does not exist */ \
+    /* there. */                                                                              \
+    X(S, 2, BOOL, ANY, is_complete, NULL, OPTIONAL)                                           \
     X(S, 4, LIST, OF(pending_copy, COPY_COMMANDS_MAX), pending, NULL, OPTIONAL)               \
     /* Set by the managers if the list may be outdated, because the node sent it before an */ \
     /* outage or a restore. */                                                                \

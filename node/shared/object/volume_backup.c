@@ -83,8 +83,8 @@ char *backup_error_outline(const char *error, char out[BACKUP_ERROR_MAX + 1])
     return out;
 }
 
-/* Nodes report only restic's error text, so this function searches the text. restic prints "Is
- * there a repository" after any error, so the other known causes are ruled out first. */
+/* Nodes report only restic's error text, so this function searches the text. restic also prints "Is
+ * there a repository" after unrelated errors, so the other known causes are ruled out first. */
 bool backup_error_is_no_repository(const char *error)
 {
     for (size_t i = 0; i < ARRAY_LEN(causes); i++)

@@ -101,9 +101,9 @@ static void visit_mirror(const struct visit *at, const struct volume_mirror *m)
     wanted.unmounts = m->phase == MIRROR_UNMOUNTING ||
                       (volume_swaps(at->v) && at->v->move->copy.phase >= PHASE_FINAL_SYNC);
     wanted.syncs_writes = m->syncs_writes && !m->cannot_sync_writes;
-    /* Let the node delay writes as configured, except during a restore. A restore saves a rewind
-     * point without giving the node time to flush, and that point must include the latest
-     * writes. */
+    /* Pass on the write delay, the time for which unsynced writes may stay in memory, unless the
+     * volume is being restored. A restore first saves a rewind point without waiting for a flush,
+     * so delayed writes would be missing from that point. */
     if (!m->cannot_delay_writes && !volume_is_restored(at->v))
         wanted.write_delay_s = m->write_delay_s;
     wanted.precopies = m->is_precopying;

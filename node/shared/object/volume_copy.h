@@ -162,10 +162,12 @@ FIELDS_STRUCT(volume_clone, VOLUME_CLONE_FIELDS);
     X(S, 6, DURATION, RANGE(0, INT64_MAX), max_pause, NULL, OPTIONAL) /* of frozen tasks */       \
     X(S, 7, BOOL, ANY, discards, NULL, OPTIONAL)                                                  \
     X(S, 8, STRUCT, volume_set, set, NULL, OPTIONAL)                                              \
-    /* The name of an existing local volume whose data is installed in place of a copy. */        \
+    /* If set, the node installs the data of the existing local volume with this name, instead */ \
+    /* of data that it has received. */                                                           \
     X(S, 12, STR, LEN(253), source, NULL, OPTIONAL)                                               \
-    /* The volume's `epoch`, which rises whenever another copy becomes the current data, or 0. */ \
-    /* With COPY_KEEP, a nonzero value means that the managers have a record of this copy. */     \
+    /* The volume's epoch, a number that rises whenever another copy becomes the current data; */ \
+    /* may be 0. In a COPY_KEEP command, a nonzero epoch tells the node that the managers know */ \
+    /* of this copy. */                                                                           \
     X(S, 13, U64, ANY, epoch, NULL, OPTIONAL)                                                     \
     /* The managers may enlarge the volume if the files do not fit; see struct installation. */   \
     X(S, 50, BOOL, ANY, may_grow, NULL, OPTIONAL)                                                 \

@@ -200,8 +200,9 @@ FIELDS_ENUM(mirror_growth, MIRROR_GROWTH_LIST);
     X(S, 11, BOOL, ANY, cannot_mount, NULL, OPTIONAL)                                            \
     X(S, 12, BOOL, ANY, syncs_writes, "SyncWrites", OPTIONAL) /* these two: when last mounted */ \
     X(S, 13, U32, ANY, lag_s, "LagSeconds", OPTIONAL)                                            \
-    /* Shows that this copy has no set-aside points left. Once its oldest point is newer than */ \
-    /* `points.aside.since`, this field is set to that time; until then it is 0. */              \
+    /* Tells the managers that this copy no longer has points that were kept under earlier */    \
+    /* limits (see struct points_aside). Set to `points.aside.since` once all of the copy's */   \
+    /* points are newer than that time; 0 until then. */                                         \
     X(S, 14, TIME, ANY, lacks_points_before, NULL, OPTIONAL)                                     \
     X(S, 8, BOOL, ANY, has_checksums, "Checksums", OPTIONAL)
 FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
@@ -262,7 +263,8 @@ FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
     /* blocks on its disk. */                                                                      \
     X(S, 51, ID, ANY, unmended_on, "UnmendedOn", OPTIONAL)                                         \
     X(S, 46, TIME, ANY, relayed_since, NULL, OPTIONAL)                                             \
-    /* Nodes that lost the mirror because this holder had no direct connection to them. */         \
+    /* Nodes from which the mirror was moved away, because the current holder could not connect */ \
+    /* to them directly. */                                                                        \
     X(S, 47, LIST_ID, COUNT(MIRROR_RELAYED_MAX), relayed_nodes, NULL, OPTIONAL)                    \
     X(S, 19, LIST_STR, COUNT(MIRROR_IMAGES_MAX), images, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_mirror, VOLUME_MIRROR_FIELDS);
@@ -347,8 +349,8 @@ void mirror_view_follow_generation(struct mirror_view *view, const struct mirror
  * nothing changed. */
 bool mirror_set_drop(struct mirror_set *s);
 
-/* Applies the holder's request to add the mirror to the in-sync list, to drop it, or to restart.
- * Returns false if nothing changed. */
+/* Applies the holder's request, for example to add the mirror to the list of in-sync copies or to
+ * drop the mirror from that list. Returns false if nothing changed. */
 bool mirror_set_grant(struct mirror_set *s, const struct mirror_status *holder);
 
 /* The copies exchange their roles. False: the mirror is not in sync, and the set is unchanged. */

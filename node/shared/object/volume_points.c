@@ -1,5 +1,5 @@
-/* Defines the types of points and rewinds, applies the limits of points, and finds a time that several
- * volumes can go back to. */
+/* Defines the types for points (saved past states of a volume) and rewinds. Also applies the limits
+ * on the age and size of points, and finds a time to which several volumes can all be rewound. */
 #include "node/shared/object/volume_points.h"
 
 FIELDS_ENUM_DEFINE(rewind_step, REWIND_STEP_LIST);
@@ -108,9 +108,10 @@ struct points_command points_command_of(const struct volume_points *p, uint64_t 
     for (size_t i = 0; i < p->pins.count; i++)
         if (command.target == 0 || p->pins.items[i].time < command.target)
             command.target = p->pins.items[i].time;
-    /* `target` can protect only one point from deletion. While a rewind runs, protect the point
-     * that the rewind needs, even if a deploy has reserved an earlier point in `pins`. Otherwise
-     * the rewind would have to wait for a clone. */
+    /* `command.target` can protect only one point from deletion. A running rewind takes priority
+     * over the points that deploys have reserved in `pins`, even if those are earlier. Otherwise
+     * the rewind would have to wait until such a deploy, for example a stack clone, has
+     * finished. */
     if (r->step != REWIND_NONE)
         command.target = r->is_returning ? r->undo_point : r->target;
     if (r->step == REWIND_WRITING) {

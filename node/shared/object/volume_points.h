@@ -40,22 +40,23 @@
 FIELDS_ENUM(rewind_step, REWIND_STEP_LIST);
 
 /* What both copies are told. It owns no memory. A node without CAPABILITY_POINTS skips it. */
-#define POINTS_COMMAND_FIELDS(X, S)                                                              \
-    X(S, 1, DURATION, RANGE(0, INT64_MAX), keep, NULL, OPTIONAL) /* 0: no points */              \
-    X(S, 2, U64, ANY, budget, NULL, OPTIONAL)                    /* bytes */                     \
-    /* Asks the holder to save a point at this time. That point is kept when older points are */ \
-    /* thinned out. */                                                                           \
-    X(S, 3, TIME, ANY, mark_at, NULL, OPTIONAL)                                                  \
-    X(S, 4, ENUM, rewind_step, step, NULL, OPTIONAL)                                             \
-    /* A point that must not be deleted, whatever `step` is: the target of the running */        \
-    /* rewind, or else the earliest point that a deploy has pinned. */                           \
-    X(S, 5, TIME, ANY, target, NULL, OPTIONAL)                                                   \
-    X(S, 6, TIME, ANY, undo_point, NULL, OPTIONAL)                                               \
-    /* The point at `mark_at` precedes a job, and matters less than one before a deploy. */      \
-    X(S, 7, BOOL, ANY, is_mark_minor, NULL, OPTIONAL)                                            \
-    /* `budget` is only a default, which the points may exceed while the disk has room. */       \
-    X(S, 8, BOOL, ANY, follows_disk, NULL, OPTIONAL)                                             \
-    X(S, 9, BOOL, ANY, has_no_undo, NULL, OPTIONAL)                                              \
+#define POINTS_COMMAND_FIELDS(X, S)                                                                \
+    X(S, 1, DURATION, RANGE(0, INT64_MAX), keep, NULL, OPTIONAL) /* 0: no points */                \
+    X(S, 2, U64, ANY, budget, NULL, OPTIONAL)                    /* bytes */                       \
+    /* Asks the holder to save a point at this time. That point is kept when older points are */   \
+    /* thinned out. */                                                                             \
+    X(S, 3, TIME, ANY, mark_at, NULL, OPTIONAL)                                                    \
+    X(S, 4, ENUM, rewind_step, step, NULL, OPTIONAL)                                               \
+    /* A point that must not be deleted, whatever `step` is: the target of the running */          \
+    /* rewind, or else the earliest point that a deploy has pinned. */                             \
+    X(S, 5, TIME, ANY, target, NULL, OPTIONAL)                                                     \
+    X(S, 6, TIME, ANY, undo_point, NULL, OPTIONAL)                                                 \
+    /* The point at `mark_at` is requested before a job runs. When space is short, such a point */ \
+    /* is less protected than one requested before a deploy. */                                    \
+    X(S, 7, BOOL, ANY, is_mark_minor, NULL, OPTIONAL)                                              \
+    /* `budget` is only a default, which the points may exceed while the disk has room. */         \
+    X(S, 8, BOOL, ANY, follows_disk, NULL, OPTIONAL)                                               \
+    X(S, 9, BOOL, ANY, has_no_undo, NULL, OPTIONAL)                                                \
     X(S, 10, BOOL, ANY, packs, NULL, OPTIONAL) /* compress the data of new points */
 FIELDS_STRUCT(points_command, POINTS_COMMAND_FIELDS);
 
@@ -68,7 +69,7 @@ FIELDS_ENUM(rewind_outcome, REWIND_OUTCOME_LIST);
 /* A node's report on its copy's points. Fields 2 to 7 are set only during a rewind. */
 #define POINTS_STATUS_FIELDS(X, S)                                                               \
     X(S, 1, TIME, ANY, oldest, NULL, OPTIONAL)                                                   \
-    /* The time of a point since which the volume's data has not changed. */                     \
+    /* The time of the point that equals the volume's present data, if there is such a point. */ \
     X(S, 2, TIME, ANY, current, NULL, OPTIONAL)                                                  \
     X(S, 3, BOOL, ANY, has_target, NULL, OPTIONAL)                                               \
     X(S, 4, BOOL, ANY, has_undo_point, NULL, OPTIONAL)                                           \
@@ -79,8 +80,8 @@ FIELDS_ENUM(rewind_outcome, REWIND_OUTCOME_LIST);
     X(S, 7, ENUM, rewind_outcome, outcome, NULL, OPTIONAL)                                       \
     /* The last points_command.mark_at for which the holder has saved a point to disk. */        \
     X(S, 8, TIME, ANY, mark_served, NULL, OPTIONAL)                                              \
-    /* The time, by the holder's clock, under which the point for `mark_served` can be found; */ \
-    /* 0: the disk had no room for that point. */                                                \
+    /* The time of the point that was saved for the request `mark_served`, by the holder's */    \
+    /* clock; 0 if the disk had no room for the point. */                                        \
     X(S, 9, TIME, ANY, mark_time, NULL, OPTIONAL)                                                \
     /* This copy has yet to fetch earlier points from the other copy. */                         \
     X(S, 10, BOOL, ANY, lacks_past, NULL, OPTIONAL)                                              \
@@ -148,11 +149,11 @@ FIELDS_STRUCT(point_pin, POINT_PIN_FIELDS);
     E(MARK_REWIND, 4, "rewind")
 FIELDS_ENUM(mark_cause, MARK_CAUSE_LIST);
 
-#define MARK_STATE_LIST(E)                                                                     \
-    /* The point was requested. A mark stays in this state if the holder is too old to send */ \
-    /* confirmations. */                                                                       \
-    E(MARK_ASKED, 0, "asked")                                                                  \
-    E(MARK_TAKEN, 1, "taken")                                                                  \
+#define MARK_STATE_LIST(E)                                                                       \
+    /* The point was requested, and is not confirmed yet. This state is final if the holder's */ \
+    /* version is too old to send confirmations. */                                              \
+    E(MARK_ASKED, 0, "asked")                                                                    \
+    E(MARK_TAKEN, 1, "taken")                                                                    \
     E(MARK_MISSED, 2, "missed") /* the holder had no room, or did not answer in time */
 FIELDS_ENUM(mark_state, MARK_STATE_LIST);
 

@@ -193,8 +193,9 @@ bool link_is_up(const struct links *l, const struct id *node);
  * has a certificate that it does not trust. A hint for people: whoever has its address can say so. */
 bool link_is_refused(const struct links *l, const struct id *node);
 
-/* The last handshake with a node that one side refused, if no link has followed. Whoever has the
- * node's address can cause one, so check `static_key` before acting on it. */
+/* Records the last refused handshake with a node, whichever side refused it, until a link to that
+ * node is established. Anyone who controls the node's address can cause a refusal, so check
+ * `static_key` before acting on this record. */
 #define LINK_REFUSALS_MAX 16
 struct link_refusal {
     struct id node; /* none: the slot is free */

@@ -32,7 +32,8 @@ bool image_has_built_name(const struct image_info *image);
  * digest, but was neither pulled from a registry nor built by a deploy. It exists because a user
  * has tagged it, or because a build has fetched it from another node. */
 bool image_may_be_base(const struct image_info *image);
-/* Whether any build stage of the image with the config `built` started FROM the image `base_id`. */
+/* Returns whether an image was built FROM the image `base_id`, in any of its build stages. `built`
+ * is the config of the built image. */
 bool image_is_built_from(const json_t *built, const char *base_id, const json_t *base_config);
 
 #endif /* NODE_WORKER_AGENT_IMAGE_REPORT_H */

@@ -46,7 +46,7 @@ FIELDS_ENUM(mirror_packet_kind, MIRROR_PACKET_KIND_LIST);
     /* With MIRROR_COMMAND: the host's disk is low on space. */ \
     X(S, 4, BOOL, ANY, is_disk_low, NULL, OPTIONAL)             \
     X(S, 5, STR, LEN(64), release, NULL,                        \
-      OPTIONAL) /* in a status: the process's release; since 0.15.0 */
+      OPTIONAL) /* in a status: the sender's version; sent since 0.15.0 */
 FIELDS_STRUCT(mirror_packet, MIRROR_PACKET_FIELDS);
 
 /* Starts `shoal-mirror VERB` for the copy in `dir`, with its open image and its socket. */

@@ -29,8 +29,8 @@
 #define GROWTH_MIN 2048
 #define RESIZE     _IOW('f', 16, uint64_t)
 #define OPTIONS    "errors=remount-ro,noinit_itable"
-/* The limit on a volume's dirty data in the page cache. One syncfs() may still have to send twice
- * as much to the mirror. */
+/* The limit on a volume's dirty data in the page cache. Despite this limit, a single syncfs() may
+ * have to send twice this amount to the mirror. */
 #define DIRTY_BYTES "16777216"
 /* The journal's commit interval is this margin plus the volume's write delay, the time for which
  * unsynced writes may stay in memory. A delay of 1 s gives ext4's default of 5 s. */

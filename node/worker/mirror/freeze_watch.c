@@ -1,9 +1,9 @@
 /* Finds a thread that is in the middle of freezing a mirrored volume, by reading each thread's
  * current system call from /proc.
  *
- * The host file system that stores the volume's image may be thawed only while such a freeze is in
- * progress, never after it has completed. No other kernel interface tells these two states
- * apart. */
+ * To break the deadlock described in freeze_watch.h, Shoal thaws the host file system that stores
+ * the volume's image. That is allowed only while the freeze of the volume is still in progress,
+ * never after it has completed. Only /proc tells these two states apart. */
 #include "node/worker/mirror/freeze_watch.h"
 
 #include <linux/fs.h>

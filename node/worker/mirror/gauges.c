@@ -32,8 +32,8 @@ void gauges_follow(struct gauges *g, const char *target)
     g->counters = open(path_of("/sys/block/%s/stat", g->device.text).text, O_RDONLY | O_CLOEXEC);
 }
 
-/* FAN_REPORT_FID keeps events from opening files on the volume. FAN_MARK_FILESYSTEM catches writes
- * through any of its mounts. */
+/* With FAN_REPORT_FID, the kernel does not open a file on the volume for each event. With
+ * FAN_MARK_FILESYSTEM, it reports writes through any mount of the volume. */
 void gauges_watch_writes(struct gauges *g, const char *target)
 {
     if (g->writes < 0)

@@ -284,8 +284,9 @@ void mirror_image_uncache(const struct mirror_image *m, uint64_t offset, size_t 
                             POSIX_FADV_DONTNEED); /* a hint */
 }
 
-/* Backs up data that is about to be overwritten to the file `replaced`. Errors, such as a full
- * disk, are ignored, because the two copies must become equal regardless. */
+/* Saves a copy of `data`, which is about to be overwritten in the image, in the file `replaced`.
+ * Errors, such as a full disk, are ignored, because they must not keep the volume's two copies from
+ * becoming equal. */
 void mirror_image_keep(const struct mirror_image *m, uint64_t offset, struct slice data)
 {
     int fd = openat(m->dir_fd, "replaced", O_WRONLY | O_CREAT | O_DSYNC | O_CLOEXEC, 0600);

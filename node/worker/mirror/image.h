@@ -21,12 +21,12 @@
 
 #define MIRROR_MARKS_LEN (MIRROR_SIZE_MAX / MIRROR_EXTENT_LEN / 8)
 
-#define MIRROR_HEADER_FIELDS(X, S)                                                              \
-    X(S, 1, FIXED, SIZE(MIRROR_KEY_LEN), secret, NULL, SECRET(REQUIRED))                        \
-    X(S, 2, STRUCT, replica_state, state, NULL, OPTIONAL)                                       \
-    /* True if every write to the image was recorded in the copy's points, if it has any. */    \
-    /* An older release, which keeps no points, does not know this field. It therefore drops */ \
-    /* the field from the header before it writes to the image. */                              \
+#define MIRROR_HEADER_FIELDS(X, S)                                                                 \
+    X(S, 1, FIXED, SIZE(MIRROR_KEY_LEN), secret, NULL, SECRET(REQUIRED))                           \
+    X(S, 2, STRUCT, replica_state, state, NULL, OPTIONAL)                                          \
+    /* True if the copy's points, if it has any, have recorded every write to the image. An */     \
+    /* older release writes without recording. It also drops this unknown field from the header */ \
+    /* before its first write, which reveals that the points can no longer be trusted. */          \
     X(S, 3, BOOL, ANY, has_recorded_writes, NULL, OPTIONAL)
 FIELDS_STRUCT(mirror_header, MIRROR_HEADER_FIELDS);
 
@@ -58,9 +58,9 @@ void mirror_image_close(struct mirror_image *m);
  * may differ from the other copy; it must be MIRROR_MARKS_LEN zeroed bytes. */
 NODISCARD int mirror_image_load(struct mirror_image *m, uint8_t *out_marks);
 
-/* Opens or creates the file `checksums`, and reads the dirty bits into `out_dirty`, which must be
- * MIRROR_MARKS_LEN zeroed bytes. Call it after mirror_image_load(). If the disk has no room for the
- * file, `checksums_fd` is -1. */
+/* Opens or creates the file `checksums`. `out_dirty` receives the bitmap of extents whose checksums
+ * may be outdated; it must be MIRROR_MARKS_LEN zeroed bytes. Call this after mirror_image_load().
+ * If the disk has no room for the file, `checksums_fd` is -1. */
 NODISCARD int mirror_image_open_checksums(struct mirror_image *m, const char *dir,
                                           uint8_t *out_dirty);
 

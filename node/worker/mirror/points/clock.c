@@ -29,8 +29,9 @@ void point_clock_advance(struct point_clock *c, wall_ns wall, mono_ns now)
         c->differs = true;
     }
     time = (int64_t)now + c->offset;
-    /* Never go backwards here; advance by 2 ns instead. That keeps the start times of points
-     * distinct, given that a point starts 1 ns after the last write before it. */
+    /* If the new time is earlier than the last one, advance the clock by 2 ns instead of going
+     * backwards. A point starts 1 ns after the last write before it, so 2 ns are enough to give
+     * each point a different start time. */
     c->now = time >= c->now ? time : c->now + 2;
 }
 

@@ -21,9 +21,9 @@ struct point_clock {
 
 void point_clock_advance(struct point_clock *c, wall_ns wall, mono_ns now);
 
-/* Returns whether a jump of the wall clock should be adopted now. A jump is adopted once the new
- * setting has lasted for `patience`, or as long as the previous setting did. A jump that reverts
- * the previous jump is adopted at once. */
+/* Returns whether a jump of the wall clock should be adopted now. The wall clock must have kept its
+ * new setting for `patience`, or for as long as it had kept the previous setting, whichever is
+ * shorter. A jump that reverts the previous jump is adopted at once. */
 bool point_clock_has_lasting_step(const struct point_clock *c, mono_ns now, mono_ns patience);
 
 /* Adopts the wall clock's time after a step. Returns whether this reverts the previous step. */

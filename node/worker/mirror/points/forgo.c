@@ -65,11 +65,12 @@ bool forgo_may_return(const struct point_log *l, const struct point *p)
                               (l->syncs.first_file != 0 && l->syncs.first_file <= p->number));
 }
 
-/* Drops the oldest point if a rewind has discarded it, and returns whether it was dropped.
+/* Drops the oldest point if a rewind without an undo has discarded it, and returns whether it was
+ * dropped.
  *
- * This happens when the rewind's target was fetched from the other copy. The chains of the older
- * local points then bypass the target, so the rewind discards those points too. They can be fetched
- * again, because the other copy still has them. */
+ * Such a rewind normally keeps the points older than its target. But if the target was fetched from
+ * the other copy, the `next` links of older local points skip the target, so those points are
+ * discarded too. They can be fetched again, because the other copy still has them. */
 bool forgo_drop_oldest(struct point_log *l)
 {
     const uint64_t number = l->all.items[0].number;

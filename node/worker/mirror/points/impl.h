@@ -51,8 +51,8 @@ struct job {
 struct seen_sectors {
     uint8_t *bits;
     uint64_t count;
-    /* If the bitmap has exactly the sectors that one file has records of, the number of that file;
-     * otherwise 0. */
+    /* The number of the file whose recorded sectors are exactly those in the bitmap, or 0. Another
+     * merge into that file can then reuse the bitmap. */
     uint64_t of_file;
 };
 
@@ -83,9 +83,8 @@ struct growth {
 
 struct fetching {
     uint64_t lacking; /* the number of the point just after the gap being filled; 0: no gap */
-    /* A request names a point that both copies should have (`shared` in struct point_request). This
-     * is the lowest point number to use for that, because the other copy could not send the records
-     * up to an earlier point. */
+    /* The lowest point number that the next request may name as common to both copies (`shared` in
+     * struct point_request). It is raised when the other copy rejects the point that was named. */
     uint64_t least_shared;
     /* Set if the other copy has sent a point that this copy already has. The next request then asks
      * for the point before that one. All zeros otherwise. */
@@ -127,8 +126,8 @@ struct point_log {
     uint64_t first_unsynced; /* the oldest file that has changed since a sync began; 0: none */
     bool has_unsynced_names, has_unsynced_removals;
     struct files_syncs syncs;
-    /* The number of the point that was the newest when a sync of the image began: for the last sync
-     * that has begun, and for the last sync that has completed. */
+    /* `newest_in_image_sync` is the number of the newest point at the start of the latest sync of
+     * the image. It is copied to `newest_on_image` when that sync completes. */
     uint64_t newest_in_image_sync, newest_on_image;
 
     mono_ns now;       /* the time passed to the last point_log_step() or point_log_take() */

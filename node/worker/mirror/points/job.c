@@ -100,8 +100,8 @@ void job_give_up(struct point_log *l)
 
 /* --- Reading */
 
-/* Handles a damaged file that the job has found. The job is cancelled here because, during a
- * rewind, log_drop_damaged() keeps the file and would leave the job running. */
+/* Handles a damaged file that the job has found. Cancels the job explicitly, because
+ * log_drop_damaged() neither drops the file nor cancels the job while a rewind is running. */
 static void note_damage(struct point_log *l, uint64_t number)
 {
     job_cancel(l);

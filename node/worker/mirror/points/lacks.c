@@ -14,8 +14,8 @@
 
 #define WAITS_PER_INTERVAL 6
 #define RELAPSES_MAX       10u
-/* If disk space runs short within this time after a fetch, the fetch may be the cause, and the
- * shortage is counted in `relapses`. The unit is the interval between points. */
+/* A shortage of disk space counts as a relapse, that is, as probably caused by a fetch, if it
+ * occurs within RELAPSE_INTERVALS * `cfg.interval` after the fetch. */
 #define RELAPSE_INTERVALS 10
 /* After more than this many consecutive fetches that each led to a shortage of space, the copy is
  * considered to have no room for its missing points. Draining a node then no longer waits for those

@@ -145,9 +145,9 @@ void log_sync_removals(struct point_log *l)
     l->has_unsynced_removals = false;
 }
 
-/* Drops the oldest point. The deletion is synced, unless a later confirmed point is already on
- * disk. Without either, a crash could bring the file back, and recovery would mistake it for the
- * newest point. */
+/* Drops the oldest point. A crash can bring a deleted file back, and recovery could then mistake it
+ * for the newest point. To prevent that, the deletion is synced, unless a later confirmed point is
+ * already on disk. */
 void log_drop_oldest(struct point_log *l)
 {
     const bool has_successor =
@@ -184,7 +184,8 @@ void log_drop_all(struct point_log *l)
 }
 
 /* Drops a damaged file and all earlier points, which depend on it. They are then fetched from the
- * other copy. Nothing is dropped during a rewind, which may need only the later points. */
+ * other copy. During a rewind the damage is only counted: the rewind can still succeed if it reads
+ * only later points. */
 void log_drop_damaged(struct point_log *l, uint64_t number)
 {
     l->damage_count++;
@@ -423,9 +424,9 @@ uint64_t writer_unsaved(const struct point_log *l, const struct record_writer *w
     return ~(saved >> (sector % POINT_RECORD_SECTORS)) & mask_of(count);
 }
 
-/* Pads the file, so that the next records do not change its size: syncing a file that has grown
- * also waits for the journal of the host's file system. Padding is optional, so errors are
- * ignored. */
+/* Appends padding to the file, so that the next records do not change its size. That makes syncs
+ * faster, because syncing a file that has grown must also wait for the journal of the host's file
+ * system. Padding is optional, so errors are ignored. */
 void writer_pad(struct point_log *l, struct record_writer *w, const struct point *p)
 {
     const struct point_store *s = &l->cfg.store;

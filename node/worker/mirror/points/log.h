@@ -36,8 +36,9 @@ struct point_policy {
     uint64_t budget; /* the bytes that the points may use */
     /* Points from this time on are neither dropped nor merged away; 0: no such time. */
     wall_ns pin;
-    /* A rewind has partly rewritten the image, and needs the points to finish or to roll back. So
-     * if the points cannot be kept, the copy fails instead of dropping them. */
+    /* Set while a rewind has partly rewritten the image, and needs the points to finish or to roll
+     * back. An error that would normally make the log drop its points then stops the copy
+     * instead. */
     bool is_rewinding;
     bool packs; /* records in new files omit their runs of zeros; see zero_runs.h */
     uint64_t volume_size;
@@ -87,8 +88,9 @@ int64_t point_log_interval(const struct point_log *l);
 
 /* Takes a point of the image's present state. Returns false if there is no room for the point. */
 bool point_log_take(struct point_log *l, wall_ns since, uint64_t epoch, mono_ns now);
-/* point_log_mark() flags the current point as explicitly requested. point_log_end_current() records
- * that the image had that point's state up to `until`. Both do nothing if no point is current. */
+/* These two functions act on the point that point_log_current() returns, and do nothing if there is
+ * none. point_log_mark() flags the point as explicitly requested. point_log_end_current() records
+ * that the image kept the point's state up to the time `until`. */
 NODISCARD int point_log_mark(struct point_log *l, enum point_purpose purpose);
 NODISCARD int point_log_end_current(struct point_log *l, wall_ns until);
 /* Adds `step` to the times of a point that was taken while the clock was wrong. */

@@ -314,9 +314,9 @@ int point_reader_next_in_file(struct point_reader *r, struct point_record *out)
     return rc == 0 ? ERR_CORRUPT : rc;
 }
 
-/* Moves the reader to the next file of the chain. Meanwhile, that file may have been deleted and
- * its number reused for another point. A number is reused only when no header has it as `next`, so
- * rereading the previous file's header afterwards detects this. */
+/* Moves the reader to the next file of the chain. Since the reader read the `next` link, that file
+ * may have been deleted and its number reused for another point. To detect this, the link is read
+ * again after the move: a number is reused only once no header links to it. */
 static int enter_next_file(struct point_reader *r)
 {
     const struct point left = r->point;

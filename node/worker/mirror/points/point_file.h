@@ -68,8 +68,9 @@ struct point {
     bool is_given_up;     /* a rewind without an undo has discarded this point */
     /* The other copy need not be asked again for points just before this one. */
     bool is_compared;
-    /* If the point before this one was removed to stay within the space budget, this is that budget
-     * in bytes; otherwise 0. The removed point is fetched again only if the budget grows. */
+    /* The space budget, in bytes, at the time when the point before this one was removed for
+     * exceeding it; 0 if that has not happened. The removed point is fetched again from the other
+     * copy only if the budget grows. */
     uint64_t crowded_at;
     /* The point's age. Periods in which the wall clock may have jumped are not counted. */
     int64_t age;

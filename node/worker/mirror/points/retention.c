@@ -10,18 +10,19 @@
  *
  * Merging never removes a "precious" point: one taken before a rewind or one of the last deploys.
  *
- * A point's age is the sum of the time spans between the points from it on. A span in which the
- * wall clock may have jumped counts as zero, so a jump of the clock never makes a point expire. */
+ * A point's age is computed by adding up the time spans between consecutive points, starting at
+ * that point. A span in which the wall clock may have jumped counts as zero, so a jump of the clock
+ * never makes a point expire. */
 #include "node/worker/mirror/points/impl.h"
 
 #define PRECIOUS_DEPLOYS 5
 #define AGE_MAX          (INT64_MAX / 4)
-/* The interval between points is normally a minute. Predictions of the needed space normally start
- * once the points span PREDICTION_SPAN_MIN intervals. The retention rules are applied
- * REVIEWS_PER_INTERVAL times in each interval. */
+/* The next two constants refer to the interval between points, normally a minute. The needed space
+ * is normally predicted only once the points cover PREDICTION_SPAN_MIN intervals. The retention
+ * rules are applied REVIEWS_PER_INTERVAL times in each interval. */
 #define PREDICTION_SPAN_MIN  10
 #define REVIEWS_PER_INTERVAL 60
-/* A file may be merged only 1/READERS_PER_INTERVAL of an interval after it was closed. That gives a
+/* After a file is closed, it is not merged for `cfg.interval` / READERS_PER_INTERVAL. That gives a
  * reader in another process time to finish reading it. */
 #define READERS_PER_INTERVAL 16
 
@@ -33,8 +34,8 @@ static const struct tier {
     double worth; /* the weight of such a point when space is short; an ordinary point has 1 */
 } tiers[] = { { 360, 60, 8 }, { 60, 10, 3 } };
 #define WORTH_OF_MARK 16.0
-/* The points of the last hour (LAST_HOUR intervals) all stay if they fit into half of the budget.
- * To that end, WORTH_OF_LAST_HOUR outweighs every other factor in merit_of_merging(). */
+/* All points of the last hour (LAST_HOUR intervals) are kept if they fit into half of the budget.
+ * To achieve that, merit_of_merging() gives them a weight so high that they are merged last. */
 #define LAST_HOUR          61
 #define WORTH_OF_LAST_HOUR 1e6
 
@@ -127,7 +128,7 @@ struct space {
      * points that are kept to undo a rewind. */
     uint64_t used, counted, limit;
     /* An upper bound on what `counted` would be if all points were merged. It is computed from the
-     * file sizes alone, without reading the files (survey.c). */
+     * file sizes alone; survey.c gets a better figure by reading the files. */
     uint64_t least_at_most;
 };
 
@@ -263,8 +264,9 @@ static bool is_ripe(const struct point_log *l, const struct point *p)
            p[1].age >= l->cfg.interval / READERS_PER_INTERVAL;
 }
 
-/* Returns the oldest point that tier `t` does not keep, or NULL. The points between two kept points
- * are returned only when both kept points are older than `t->age`. */
+/* Returns the oldest point that should be merged away under the thinning rule `t`, or NULL. The
+ * points between two kept points are thinned out only once both kept points are older than `t->age`
+ * intervals. */
 static const struct point *find_surplus(const struct point_log *l, const struct tier *t)
 {
     const struct point *items = l->all.items, *first = NULL;
@@ -304,8 +306,8 @@ static double merit_of_merging(const struct point_log *l, const struct point *p)
     return freed * (double)(p->age + l->cfg.interval) / (gap * gap * worth);
 }
 
-/* Returns the best point to merge now, or NULL. Sets `*out_waits` if another point can be merged
- * soon. */
+/* Returns the best point to merge now, or NULL. Sets `*out_waits` if merging some other point would
+ * free space, but is not safe yet (see is_ripe()). */
 static const struct point *find_victim(const struct point_log *l, bool *out_waits)
 {
     const struct point *best = NULL;
@@ -330,8 +332,9 @@ static const struct point *find_victim(const struct point_log *l, bool *out_wait
     return best != NULL && unripe_len / 8 > MIN(best->len, best[-1].len) ? NULL : best;
 }
 
-/* Returns whether dropping the oldest point is worthwhile: it is not precious, and its size per
- * minute of history is at least half of the average over all points. */
+/* Returns whether dropping the oldest point is worthwhile. The point must not be protected by
+ * `is_precious`, and must use at least half as many bytes per minute of history as the points do on
+ * average. */
 static bool is_oldest_costly(const struct point_log *l, const struct space *s)
 {
     const struct point *p = l->all.items;
@@ -376,9 +379,9 @@ static void merge_for_space(struct point_log *l, const struct space *s, const st
     merge_begin(l, victim);
 }
 
-/* Returns a point with `lacks_past` that can be removed by a merge, or NULL, and passes that flag
- * on to the next point. The flag means that points are missing just before this one. Such points
- * are normally not merged, but a copy that was often disconnected has many of them.
+/* Returns a point that directly follows a gap of missing points (`lacks_past`) and can be merged
+ * away, or NULL. Sets `lacks_past` on the next point, so that the gap is remembered. Points after a
+ * gap are normally not merged, but a copy that was often disconnected has too many of them to keep.
  *
  * The most recently fetched point is chosen only if disk space is low. Otherwise it would be
  * removed and fetched again endlessly. */
@@ -397,12 +400,12 @@ static const struct point *find_lacking_victim(struct point_log *l)
     return NULL;
 }
 
-/* Frees space by merging or dropping one point.
+/* Frees space by merging or dropping one point. Merging is normally preferred.
  *
- * Merging is preferred, unless the write load is steady and the points would fill over three
- * quarters of the budget even if all were merged. Merging would then end in one large point, which
- * would soon have to be dropped, and the whole history with it. So the oldest point is dropped
- * instead. */
+ * The oldest point is dropped instead if the write load is steady, and the points would fill over
+ * three quarters of the budget even if all were merged. In that case, repeated merging would leave
+ * a single large point. That point would soon have to be dropped too, which would lose the whole
+ * history at once. */
 static bool relieve_pressure(struct point_log *l, const struct space *s)
 {
     const uint64_t least = least_len(l, s);

@@ -58,8 +58,8 @@ static struct point_sync begin_records_sync(struct point_log *l)
     const struct point *newest = newest_point(l);
     struct files_syncs *s = &l->syncs;
 
-    /* Pad the newest file only if it has grown by a small amount since the last sync. Padding pays
-     * off only if it has room for the records of several future syncs. */
+    /* Pad the newest file (see writer_pad()) only if it is growing slowly. Padding saves time only
+     * if it takes several syncs to fill it with records. */
     if (newest != NULL && newest->number == s->newest && newest->len > s->newest_len &&
         newest->len - s->newest_len <= l->cfg.padding_len / 4)
         writer_pad(l, &l->writer, newest);

@@ -122,9 +122,9 @@ void point_fetch_add(struct point_log *l, const struct point_record *r)
         point_fetch_end(l, POINT_NONE, NULL);
 }
 
-/* Called when the other copy cannot send records up to point number `tried`. The next request
- * offers a later point as the common one. If there is none, `tried` is offered again after a
- * growing delay, because the other copy may not have taken it yet. */
+/* Called when a request named point number `tried` as common to both copies, and the other copy
+ * rejected it. The next request names a later point. If there is no later point, `tried` is named
+ * again after a growing delay, because the other copy may simply not have taken that point yet. */
 static void try_next_shared(struct point_log *l, uint64_t tried)
 {
     struct fetching *f = &l->fetching;
@@ -207,17 +207,17 @@ static bool leads_to(const struct point_log *l, const struct point *p, const str
     return p == goal;
 }
 
-/* Finds the requested point, and prepares to send the records from that point up to `shared`. If
- * this copy has the points `request->before` and `request->after`, their positions in the list
- * limit the search. For one that it does not have, the point's time is used instead. */
+/* Finds the newest point between `request->after` and `request->before`, and prepares to send the
+ * records from that point up to `shared`. If this copy has the point that a bound names, candidates
+ * are compared with the bound by position in the list. Otherwise they are compared by time. */
 static enum point_answer send_up_to(struct point_log *l, const struct point *shared,
                                     const struct point_request *request, struct point *out)
 {
     const struct point *before = point_log_find_name(l, request->before),
                        *after = point_log_find_name(l, request->after), *p = NULL;
 
-    /* Refuse `shared` if it is earlier than `before`, or if a crash has left it unconfirmed: it may
-     * then lack some writes. */
+    /* `shared` cannot serve as the common point if it is earlier than `before`. Nor can it if a
+     * crash has left it unconfirmed, because such a point may lack some writes. */
     if ((before != NULL && before > shared) ||
         (!shared->is_confirmed &&
          (l->first_unconfirmed == 0 || shared->number < l->first_unconfirmed)))

@@ -29,7 +29,7 @@ struct point_request {
 enum point_answer {
     POINT_SENT = 0,
     POINT_NONE = 1, /* the sender has no such point */
-    /* The sender's records do not lead to the request's `shared`. Retry with a later point. */
+    /* The sender cannot use the request's `shared` as a common point. Retry with a later one. */
     POINT_NOT_SHARED = 2,
     POINT_FAILED = 3, /* the sender's files have changed meanwhile, or cannot be read */
     POINT_PAUSED = 4, /* more records follow on request */

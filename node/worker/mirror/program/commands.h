@@ -43,12 +43,13 @@ NODISCARD int rewind_copy(const char *dir, const struct rewind_order *order, str
 NODISCARD int shut_down_copy(const char *dir, const char *target, const char *namespace,
                              struct errmsg *why);
 
-/* Finds out which of the volume's files contain the lost sectors. `sectors` lists the sector
- * numbers, each followed by a comma.
+/* Finds out which of the volume's files contain lost sectors, which are damaged in both copies.
+ * `sectors` lists the sector numbers, each followed by a comma. Sectors that appear to be unused
+ * are left out only if `is_final` is set.
  *
- * The result goes to the file MIRROR_LOST_FILES in `dir`. Its first line repeats `sectors`. Then
- * comes '!' if `is_final` is set or '?' if not, followed by the file names. Sectors that appear to
- * be unused are left out only if `is_final` is set. */
+ * The result goes to the file MIRROR_LOST_FILES in `dir`. Its first line repeats `sectors`. The
+ * second has a status character, followed by the file names. The character is '!' if `is_final` is
+ * set or all files were identified, and '?' otherwise. */
 NODISCARD int name_losses(const char *dir, const char *sectors, bool is_final, struct errmsg *why);
 
 /* Serves the image as it was at `time` as a FUSE file, until that is unmounted (point_view.h). */

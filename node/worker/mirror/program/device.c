@@ -29,7 +29,8 @@ struct open_read {
     struct replica_read read;
 };
 
-/* A FUSE write or flush that is answered once the replica has flushed write `number`. */
+/* A pending FUSE write or flush. It is answered once the replica has flushed the write with the
+ * sequence number `number`. */
 struct open_write {
     fuse_req_t request;
     uint64_t number;

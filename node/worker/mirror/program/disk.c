@@ -266,7 +266,7 @@ static void collect_from_kernel(struct list *ended)
     do {
         count = syscall(SYS_io_getevents, disk.aio, 0, BATCH, events, &(struct timespec){ 0 });
         for (long i = 0; i < count; i++) {
-            /* NOLINTNEXTLINE(performance-no-int-to-ptr): the kernel returns the number that it was given */
+            /* NOLINTNEXTLINE(performance-no-int-to-ptr): `data` is the submitted pointer */
             struct disk_request *q = (struct disk_request *)(uintptr_t)events[i].data;
             const int64_t done = events[i].res;
             const bool is_whole = done == (int64_t)q->len;

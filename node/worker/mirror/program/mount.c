@@ -269,9 +269,11 @@ static int plan_switch(const char *dir, const struct rewind_order *order, struct
 }
 
 /* Writes the target point's content over the image. It writes through the FUSE file, so the mirror
- * receives the writes, and the old data is saved for an undo. Those new undo records do not alter
- * the target, because only the first record of each sector is used. So the rewind can be repeated
- * after a crash or a failover at any stage. */
+ * receives the writes, and the old data is saved for an undo.
+ *
+ * The rewind can be repeated after a crash or a failover at any stage. The undo records that an
+ * interrupted attempt has added do not change the target's content, because reading a point uses
+ * only the first record of each sector. */
 static int write_target(const char *dir, const struct rewind_order *order, struct errmsg *why)
 {
     struct switch_order s = { .undo_point = order->has_no_undo ? order->target : order->undo_point,

@@ -32,8 +32,8 @@
 /* The delay before a redial grows by this much with each attempt, up to a second. */
 #define REDIAL_NS (20 * NS_PER_MS)
 #define NONCE_LEN 16
-/* If the holder had opened the connection that was lost, the mirror gives it this long to reconnect
- * before the mirror dials itself. */
+/* After the loss of a connection that the holder had opened, the mirror waits this long for the
+ * holder to reconnect. Then the mirror dials the holder. */
 #define MIRROR_WAIT_NS NS_PER_S
 /* While the daemons relay the connection, a direct one is retried at doubling intervals, up to this
  * maximum. */

@@ -50,8 +50,8 @@ void past_close(struct past *p)
     free(p->reader.buffer);
 }
 
-/* Returns whether the record's sector is to be copied. Either way the sector is marked as done, so
- * later records of it are ignored. */
+/* Returns whether `sector` must be copied from the record `r`, and marks the sector as done. A
+ * sector is skipped if an earlier record has covered it, or if it was both unused and all zeros. */
 static bool claim(struct past *p, const struct point_record *r, uint64_t sector)
 {
     if (past_has(p, sector))

@@ -7,8 +7,9 @@
 #include "base/attr.h"
 #include "base/buf.h"
 
-/* Appends the contents of /proc/PID/NAME; `name` is, for example, "net/tcp".
- *   -ENOENT: no such file or process, or not Linux; ERR_TOO_LARGE */
+/* Appends the contents of /proc/PID/NAME to `out`; `name` is, for example, "net/tcp". Returns
+ * -ENOENT if the file or process does not exist or the system is not Linux, and ERR_TOO_LARGE if
+ * the contents do not fit. */
 NODISCARD int proc_file_read(int64_t pid, const char *name, struct buf *out);
 
 #endif /* BASE_SYS_PROC_FILE_H */

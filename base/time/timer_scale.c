@@ -1,4 +1,5 @@
-/* base/time/timer_scale.c - Stores the percentage to which tests shorten this process's timers. */
+/* base/time/timer_scale.c - Stores the timer scale, a percentage that tests set to make this
+ * process's timers expire sooner. */
 #include "base/time/timer_scale.h"
 
 #include <stdio.h>

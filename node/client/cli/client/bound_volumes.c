@@ -139,9 +139,9 @@ struct awaited_volume {
     bool is_missing;
 };
 
-/* Polls after the removal of a volume until `volume adopt` could bring its data back. That is
- * possible once the manager lists the kept data under the name a->aside, and no longer lists the
- * removed volume itself. */
+/* Polls until the data of a removed volume can be recovered with `volume adopt`. The data is kept
+ * for a while as another volume, named a->aside. Recovery is possible once the manager lists that
+ * volume and no longer lists the removed one. */
 static int look_for_aside(struct waiter *w)
 {
     struct awaited_volume *a = w->ctx;

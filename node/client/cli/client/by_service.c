@@ -89,8 +89,9 @@ static int find_task(struct invocation *in, const char *name, char out[PATH_MAX_
 }
 
 /* Finds out where to read the log of the container `name`, and updates *out. If the container is on
- * another node (the inspect answer has "Node"), the log of its task is read instead. A sidecar has
- * the "Id" TASK.NAME, and its output is part of the log of TASK. */
+ * another node (the inspect answer has "Node"), the log of its task is read instead. That log
+ * includes the output of the task's sidecars (its additional containers), whose "Id" has the form
+ * TASK.NAME. */
 static int locate_container(struct invocation *in, const char *name, struct log_source *out)
 {
     json_auto_t *container = NULL;

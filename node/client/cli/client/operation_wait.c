@@ -105,8 +105,8 @@ static void show(struct waiter *w, const struct followed *f, const json_t *recor
     if (f->shown < (status == EXIT_ERROR ? SHOWS_FAILURE
                     : status == EXIT_OK  ? SHOWS_RESULT
                                          : SHOWS_PROGRESS)) {
-        /* The verbosity is too low for a status line. The details, which say what is blocking the
-         * operation, are still printed if the level is SHOWS_RESULT or the operation has an
+        /* The caller has asked for too little output to get a status line. Still print what is
+         * blocking the operation, if the caller asked for SHOWS_RESULT or the operation has an
          * error. */
         if (f->shown == SHOWS_RESULT || at(record, "Error") != NULL)
             show_details(f, record, stderr);

@@ -1,5 +1,6 @@
-/* Sets up the target machine of a restore as a manager. The client usually still has a context
- * (saved connection settings) for the lost cluster. */
+/* Sets up a machine as a manager, so that a backup can be restored on it, and saves a client
+ * context (connection settings) for that machine. The client usually still has the context of the
+ * lost cluster too. */
 #include "node/client/cli/cluster/bare_machine.h"
 
 #include <stdio.h>

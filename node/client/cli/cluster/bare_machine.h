@@ -7,8 +7,8 @@
 
 /* The options of `init` that apply to setting up the machine. */
 extern const struct option_def bare_machine_options[];
-/* Checks that none of bare_machine_options was given, apart from --advertise-addr; otherwise prints
- * an error and returns false. Call it if the command names no machine to set up. */
+/* For a command that was given no machine to set up: prints an error and returns false if the user
+ * passed any of bare_machine_options other than --advertise-addr. */
 bool bare_machine_options_are_unused(const struct invocation *in);
 
 /* Says how to create the cluster on the machine, for example from a backup. If the struct is

@@ -246,7 +246,7 @@ static int run_update(struct invocation *in)
     if (args_given(&in->args, "voter") &&
         (!only_votes || args_given(&in->args, "role") || args_given(&in->args, "availability"))) {
         (void)fputs("shoal: node update: --voter means --role manager --availability drain, so it "
-                    "cannot be false or be combined with those options; use --role and "
+                    "cannot be combined with those options or set to false; use --role and "
                     "--availability without --voter\n",
                     stderr);
         return EXIT_USAGE;

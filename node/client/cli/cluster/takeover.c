@@ -24,7 +24,8 @@
 #include "node/client/cli/prompt.h"
 #include "node/shared/object/deletion.h"
 
-/* How long to wait, after the recovery, for this node to report its state to its own manager. */
+/* How long to wait, after the recovery, until this node's state has been reported to the manager,
+ * which now runs on this same node. */
 #define REPORT_WAIT_NS (30 * NS_PER_S)
 
 struct takeover {
@@ -65,7 +66,8 @@ static bool has_finding(const json_t *health, const char *code)
     return false;
 }
 
-/* Checks that the other machine is lost: the health report must have the finding `code`. */
+/* Checks that the other machine is lost. The cluster's health report must list a problem with the
+ * given `code`, such as "node_down". */
 static int check_lost(struct invocation *in, const char *code)
 {
     json_auto_t *health = get_json(in, "/health/cluster");

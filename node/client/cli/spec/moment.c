@@ -56,7 +56,8 @@ static bool from_own_zone(wall_ns reading, const char *name, wall_ns *out)
     return false;
 }
 
-/* Parses a number of `len_min` to 2 digits, at most `max`, and advances *at past it. */
+/* Parses a number that has at least `len_min` digits and at most two, and advances *at past it.
+ * Fails if the number exceeds `max`. */
 static bool take_number(const char **at, uint64_t max, size_t len_min, wall_ns *out)
 {
     const size_t len = MIN(strspn(*at, DIGITS), (size_t)2);

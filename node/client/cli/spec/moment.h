@@ -25,9 +25,8 @@ struct moment_text moment_show_exactly(wall_ns time); /* with decimals, if it ha
 /* Formats the exact time as one command-line argument: "2026-12-31T14:06:00.25+01:00" */
 struct moment_text moment_as_argument(wall_ns time);
 
-/* moment_localize() rewrites the timestamps in a message from a node in the user's time zone. The
- * node cannot do that, because it does not know the zone. A result that does not fit in `text` is
- * truncated. */
+/* moment_localize() takes a message from a node and converts its timestamps to the user's time
+ * zone, which the node does not know. A result that does not fit in `text` is truncated. */
 struct moment_message {
     char text[4096];
 };

@@ -30,9 +30,9 @@ static bool differs(const json_t *spec, const char *label, const char *value)
     return strcmp(stack_label(spec, label), str_or_empty(value)) != 0;
 }
 
-/* Returns whether `spec` has a different backup repository or keys than `old`. The API hides the
- * repository from non-admins, who cannot change it either, so an empty old->repository counts as
- * unchanged. */
+/* Returns whether `spec` has a different backup repository or keys than `old`. An empty
+ * old->repository counts as unchanged: the API hides the repository from users who are not admins,
+ * and those users cannot change it. */
 static bool has_new_keys(const json_t *spec, const struct backup_settings *old)
 {
     return old == NULL || differs(spec, LABEL_BACKUP_PASSWORD_SECRET, old->password) ||

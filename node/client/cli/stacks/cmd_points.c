@@ -141,9 +141,9 @@ static int free_points(struct invocation *in)
     fields_deinit(&volume_type, &claim);
     if (!is_read)
         return EXIT_ERROR;
-    /* When a volume's retention is lowered, the surplus points are set aside for a while. If there
-     * are none, skip the request to delete them. This also protects an older manager, which would
-     * misread the request: such a manager never reports set-aside points. */
+    /* When a volume's retention period is shortened, the points that are now too old are set aside
+     * for a while. Send the request to delete them only if there are any. An older manager would
+     * misread the request, but never gets it, because it reports no such points. */
     if (!has_any) {
         printable_printf(stdout, "volume %s has no points that are set aside\n", volume);
         return EXIT_OK;

@@ -385,9 +385,9 @@ static bool has_rollback_failed(struct stack_api *api, const char *name, uint64_
     return has_failed;
 }
 
-/* Checks that a rollback to `revision` would not delete the points needed to rewind the data. A
- * rollback also restores the labels that say how long points are kept. If those give a shorter
- * time, managers before 0.15.0 delete the surplus points at once. */
+/* Checks that a rollback to `revision` would not delete the points needed to rewind the data. The
+ * rollback restores that revision's labels, which may set a shorter retention period for points.
+ * Managers before 0.15.0 would then delete the older points at once. */
 static bool check_points_stay(struct invocation *in, const struct stack_status *status,
                               uint64_t revision)
 {
@@ -422,7 +422,8 @@ static int roll_back_by_client(struct invocation *in, const struct stack_status 
     int result;
 
     printable_printf(
-        stdout, "if this command is interrupted, `shoal stack rewind %s --to %s` completes it\n",
+        stdout,
+        "if this command is interrupted, `shoal stack rewind %s --to %s` completes the rollback\n",
         name, time.text);
     is_complete = roll_back_specs(in, specs) == EXIT_OK;
     if (!is_complete && !has_rollback_failed(&(struct stack_api){ .client = in->client }, name,

@@ -251,8 +251,9 @@ static void print_overview(const struct catalog_row_list *all)
         (void)json_object_set_new(seen, first->stack, json_true());
         for (size_t k = i; k < all->count; k++)
             count += strcmp(all->items[k].stack, first->stack) == 0;
-        printable_printf(stdout, "the repository has %zu backup%s of stack %s, back to %s\n", count,
-                         count == 1 ? "" : "s", first->stack, moment_show(first->time).text);
+        printable_printf(stdout,
+                         "the repository has %zu backup%s of stack %s; the oldest is from %s\n",
+                         count, count == 1 ? "" : "s", first->stack, moment_show(first->time).text);
     }
 }
 

@@ -62,8 +62,9 @@ static bool fetch_past(struct invocation *in, const char *volume, struct point_s
     if (is_good && v.mirror != NULL) {
         *points = v.mirror->points;
         v.mirror->points = (struct volume_points){ 0 };
-        /* The node that holds the volume fetches its missing points from the mirror. Clear the flag
-         * while the two are disconnected, so that no message claims that a fetch is running. */
+        /* `holder_lacks_past` means that the volume's node has yet to fetch earlier points from the
+         * mirror, and messages describe that as a running fetch. No fetch can run while the mirror
+         * is disconnected, so clear the flag in that case. */
         points->holder_lacks_past = points->holder_lacks_past && v.mirror->of_holder.is_connected;
     }
     fields_deinit(&volume_type, &v);
@@ -249,8 +250,8 @@ static bool fetch_times(struct invocation *in, const char *volume, struct claim_
 }
 
 /* Drops the volumes created after `time` from the plan, so that a volume added by a deploy does not
- * prevent a rewind to before that deploy. The last volume is never dropped, so that the error
- * message can name the time of its oldest point. */
+ * prevent a rewind to before that deploy. If all volumes are too new, one stays in the plan, so
+ * that the resulting error can tell the user how far back that volume can go. */
 static bool leave_out_younger(struct invocation *in, struct rewind_plan *plan, wall_ns time)
 {
     const struct rewind_target_list *targets = &plan->request.targets;
@@ -263,10 +264,12 @@ static bool leave_out_younger(struct invocation *in, struct rewind_plan *plan, w
     return true;
 }
 
-/* Checks that each volume still has the point for the mark at `time`. A mark is the managers'
- * request for a point, for example before a deploy, and its time is by their clock. An earlier
- * point cannot be used instead, because the managers can convert only the exact time of a mark to
- * the clock of the volume's node. */
+/* Checks that each volume still has the point that the managers requested at `time`, for example
+ * before a deploy. Such a request is called a mark.
+ *
+ * If that point is gone, there is no fallback to an earlier one. `time` comes from the managers'
+ * clock, while points are dated by the clock of the volume's node, and the managers can convert
+ * between the two only for the exact time of a mark. */
 static bool check_mark(const struct rewind_target_list *targets, const struct pasts *all,
                        wall_ns time)
 {
@@ -336,9 +339,10 @@ static bool leave_out_earlier_rewinds(struct invocation *in, struct rewind_plan 
         all[i] = times.last;
     }
     if (is_good && !undo_choose_volumes(all, targets->count))
-        is_good = stack_report("cannot tell which volumes to undo, because the last rewind has "
-                               "failed without changing any; run `shoal volume rewind --undo` for "
-                               "each volume that the previous rewind changed");
+        is_good =
+            stack_report("cannot tell which volumes to undo, because the last rewind has failed "
+                         "without changing any volume; to undo the rewind before the failed one, "
+                         "run `shoal volume rewind --undo` for each volume that it changed");
     for (size_t i = targets->count; i-- > 0 && is_good;)
         if (all[i].is_earlier)
             is_good = leave_out(plan, i, "was not part of the last rewind");
@@ -411,9 +415,10 @@ static void warn_of_eviction(struct invocation *in, const struct rewind_target *
     fields_deinit(&volume_type, &v);
 }
 
-/* Warns that a rewind with --no-undo may also lose points older than its target. If the volume's
- * node got the target point from the mirror, the node discards its older points during the rewind
- * and has to fetch them again. So the warning is printed if the mirror cannot supply them now. */
+/* Warns that a rewind with --no-undo may also lose points older than its target, if the mirror
+ * cannot supply points right now. The loss can happen if the volume's node had fetched the target
+ * point from the mirror. The rewind then discards the node's older points, and the node has to
+ * fetch them from the mirror again. */
 static void warn_of_missing_mirror(struct invocation *in, const struct rewind_target *t)
 {
     struct volume v = { 0 };
@@ -434,7 +439,7 @@ void rewind_plan_print(struct invocation *in, const struct rewind_plan *plan)
     const struct rewind_target_list *targets = &plan->request.targets;
 
     for (size_t i = 0; i < targets->count; i++)
-        printable_printf(stdout, "volume %s gets the data of %s\n", targets->items[i].volume,
+        printable_printf(stdout, "volume %s gets the data from %s\n", targets->items[i].volume,
                          moment_show_exactly(targets->items[i].time).text);
     for (size_t i = 0; i < plan->unchanged.count; i++)
         printable_printf(stdout, "%s, and stays as it is\n", plan->unchanged.items[i]);

@@ -16,7 +16,7 @@
 
 static void print_copy(const char *volume, const char *source, wall_ns time)
 {
-    printable_printf(stdout, "volume %s gets the files of %s from %s\n", volume, source,
+    printable_printf(stdout, "volume %s gets the files of %s as of %s\n", volume, source,
                      moment_show(time).text);
     (void)fflush(stdout);
 }
@@ -39,7 +39,7 @@ static json_t *read_specs(struct stack_api *api, const char *stack,
     if (chosen != 0)
         (void)stack_report(
             "warning: a node is older than 0.15.0, so the clone has the services of revision %llu, "
-            "without what `service update` has changed since",
+            "without any later changes made by `shoal service update`",
             (unsigned long long)chosen);
     return chosen == 0 ? stack_api_fetch(api, stack) : stack_revision_read(api, stack, chosen);
 }

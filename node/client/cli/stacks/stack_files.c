@@ -91,8 +91,8 @@ static json_t *read_files(struct stack_api *api, const struct args *a, json_t **
          i++)
         if (request.usual_file != NULL && usual[i] != request.usual_file &&
             access(usual[i], F_OK) == 0)
-            (void)stack_report("%s was read instead of %s; if the second is your real Compose "
-                               "file, merge the first into it and remove %s",
+            (void)stack_report("%s was read instead of %s; if that is the wrong Compose file, move "
+                               "its settings to the other one and remove %s",
                                request.usual_file, usual[i], request.usual_file);
     return stack;
 }

@@ -326,8 +326,9 @@ static bool bring(struct import *m)
         !stack_build(&m->api, m->stack, &(struct stack_builds){ 0 }) || !send_paths(m) ||
         !create_volumes(m))
         return false;
-    /* From now on, send only the paths with configuration files again. The application still runs
-     * under Docker, and may change those files until it is stopped. */
+    /* All bind-mounted paths have now been handled once. Mark only those with configuration files
+     * to be sent again later: the application still runs under Docker, and may change those files
+     * until it is stopped. */
     EACH_FIELD (root, at(m->plan, "Roots"))
         spec_put(root.value, "Sends", json_boolean(text_is(root.value, "Use", "settings")));
     stack_say(m->name, "copying its files while it runs");

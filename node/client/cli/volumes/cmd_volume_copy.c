@@ -70,8 +70,8 @@ static const struct option_def adopt_options[] = {
     OPTIONS_END,
 };
 
-/* Flags from the status of a mirrored volume. They show whether the leader, which may be an older
- * version, understood a request about the mirror. */
+/* Flags from the status of a mirrored volume. An older leader may not understand a request about
+ * the mirror, so the client reads these flags to see whether its request took effect. */
 struct mirror_flags {
     bool syncs_writes, is_verifying, has_checksums, knows_fsck;
 };
@@ -130,8 +130,9 @@ static int run_rebalance(struct invocation *in)
     if (result == EXIT_OK && !answer_read(&begun_moves_type, answer, &begun))
         result = EXIT_ERROR;
     else if (result == EXIT_OK && begun.moves.count == 0)
-        printable_printf(stdout, "no volume moves: among the volumes whose mirror is ready, none "
-                                 "would balance the load better on its mirror's node\n");
+        printable_printf(
+            stdout, "no volume moves are planned: moving a volume to its mirror's node would not "
+                    "even out the load; only volumes whose mirror is ready were considered\n");
     for (size_t i = 0; i < begun.moves.count && (result == EXIT_OK || result == EXIT_ERROR); i++) {
         const struct begun_move *m = &begun.moves.items[i];
         const int waited = operation_wait(in, SHOWS_PROGRESS, args_flag(&in->args, "detach"),
@@ -397,7 +398,7 @@ static void print_points(const char *volume, const struct volume_mirror *m)
     if (points->oldest != 0)
         (void)printf("it can go back to about %s, and keeps its past for %s%s\n",
                      moment_show_exactly(points->oldest).text, asked,
-                     points->is_short ? " if it has the space" : "");
+                     points->is_short ? " if there is enough disk space" : "");
     else if (points->keep != 0)
         (void)printf("it is set to keep points for %s, but has none now\n", asked);
     duration_format(points_rounded_reach(points->reach), reach);
@@ -412,8 +413,8 @@ static void print_points(const char *volume, const struct volume_mirror *m)
     if (points->aside.until != 0)
         printable_printf(stdout,
                          "its points are set aside until %s, unless the disk runs low on space; to "
-                         "keep them, restore the previous retention labels; `shoal volume points "
-                         "--free %s` deletes them now\n",
+                         "keep them, change the labels back to the previous retention period; "
+                         "`shoal volume points --free %s` deletes them now\n",
                          moment_show(points->aside.until).text, volume);
     if (points->rewind.step != REWIND_NONE)
         printable_printf(stdout, "it is being rewound to %s: %s\n",
@@ -442,7 +443,8 @@ static void print_mirror(struct invocation *in, const struct volume_mirror *m)
                                                     "other, so their daemons relay the writes"
                                                   : "");
         else if (m->of_holder.is_connected)
-            (void)printf(", and is catching up: %.0f MB to compare\n", (double)m->remaining / 1e6);
+            (void)printf(", and is catching up: %.0f MB left to compare with the holder's copy\n",
+                         (double)m->remaining / 1e6);
         else
             (void)printf(", and is not connected; it fell behind %s\n",
                          ago(exact_time(m->alone_since).text, age, sizeof(age)));

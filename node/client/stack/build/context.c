@@ -480,8 +480,8 @@ static int wrap_archive(int fd, struct errmsg *f)
              : unwritable(&w);
     if (rc == 0)
         rc = put_header(&w, "files.tar", &st, "");
-    /* Only the header of files.tar is written here, because its contents are already in `fd`. So
-     * ignore the error that libarchive reports when it tries to complete that entry. */
+    /* Closing the archive fails, because files.tar has a header but no contents. Ignore that error:
+     * the contents are already in `fd`, and only the header is needed. */
     (void)archive_write_free(w.tar);
     if (rc == 0 && (len < 0 || pwrite(fd, start, used, 0) != WRAPPING_LEN ||
                     pwrite(fd, end, sizeof(end), len) != (ssize_t)sizeof(end)))

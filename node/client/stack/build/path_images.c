@@ -186,10 +186,10 @@ static bool send_path(struct stack_api *api, const char *repository, const char 
     struct errmsg why;
 
     if (context_read_path(source, at(root, "Hollow"), -1, &fingerprint, &why) < 0)
-        return stack_report("%s; deploy as a user who may read it", why.text);
+        return stack_report("%s; deploy as a user who has permission to read that path", why.text);
     name = json_sprintf("%s:%s", repository, fingerprint.text);
-    /* If the files are unchanged, look up the recorded image, whose name includes its digest. A
-     * lookup by tag would fail on a node that fetched the image instead of building it. */
+    /* If the files are unchanged since the last deploy, look up that deploy's image by its digest.
+     * A lookup by tag would fail on a node that fetched the image instead of building it. */
     if (stack_is_same_tag(text_at(root, "Image"), text_at(name, "")))
         digest = stack_api_own_digest(api, text_at(root, "Image"));
     if (digest != NULL)

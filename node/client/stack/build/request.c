@@ -96,14 +96,16 @@ bool build_request_quietly(struct stack_api *api, int tar_fd, const char *image)
 
 bool build_share(struct stack_api *api, const char *image, const json_t *digest)
 {
-    /* No retries, because "unavailable" is an expected answer. */
+    /* Make the request only once. A 503 (unavailable) answer is expected here, and should not cause
+     * a retry. */
     struct stack_api once = { .client = api->client };
     json_auto_t *pinned = json_sprintf("%s@%s", image, text_at(digest, ""));
     int status = stack_api_try(&once, "POST", "images", text_at(pinned, ""), "/share", NULL, NULL);
 
     if (status >= 400)
         (void)stack_report("warning: %s may be on one node only: %s", image,
-                           status == HTTP_NOT_FOUND ? "this manager is too old to copy it"
-                                                    : once.why);
+                           status == HTTP_NOT_FOUND
+                               ? "this manager is too old to copy the image to other nodes"
+                               : once.why);
     return status >= 0;
 }

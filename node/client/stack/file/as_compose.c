@@ -81,8 +81,9 @@ static json_t *quote_braces(const char *text)
     return json_sprintf("%s%s", text_at(quoted, ""), text);
 }
 
-/* Escapes the braces in variables that are not valid templates. Swarm treats every value as a
- * template, so braces that it cannot expand must be meant for the application. */
+/* Escapes the braces in environment variables whose values are not valid Swarm templates. Every
+ * value is expanded as a template, such as {{.Task.Slot}}. If a value is not a valid one, its
+ * braces must be meant for the application. */
 static void protect_templates(json_t *variables)
 {
     EACH_ITEM (v, variables) {

@@ -68,8 +68,8 @@ static json_t *relative_to(const char *dir, const char *path)
     return json_sprintf("%s%s", str_or(text_at(up, ""), "."), path + (len > 1 ? len : 0));
 }
 
-/* Returns the part of a volume name that stands for `path` (owned): "db-data_" for "./db/data". A
- * hash is added if another path could give the same result. */
+/* Converts `path` to a form that can be part of a volume name: "./db/data" becomes "db-data_". A
+ * hash is added if another path could give the same result. The caller owns the result. */
 static json_t *words_of(const char *path)
 {
     const char *below = paths_below(path, ".");
@@ -99,8 +99,9 @@ static void record_container(struct planner *p, const json_t *container)
             if (text_is(m.value, "Target", text_at(e.value, "Target")))
                 spec_put(e.value, "Volume", json_string(text_at(m.value, "Source")));
         }
-        /* After a deploy that has failed halfway, the services may disagree about a path. An
-         * entry with a volume wins, so that no volume is forgotten. */
+        /* After a deploy that has failed halfway, the labels of two services may have different
+         * entries for the same path. Prefer the entry that names a volume, so that the volume is
+         * not forgotten. */
         if (at(earlier, "Volume") == NULL)
             (void)json_object_set(p->record, text_at(e.value, "Path"), e.value);
     }
@@ -217,10 +218,11 @@ static json_t *source_of(const struct planner *p, const char *path)
 
 /* --- Symbolic links */
 
-/* Finds the bind sources that go through a symbolic link, and returns a map from each source to its
- * resolved path. The caller owns the map. A link that already has a volume or an x-shoal `paths`
- * setting must stay unresolved, so it is left out of the map. So is any source above or below such
- * a link. */
+/* Finds the bind-mounted paths that go through a symbolic link, and returns a map from each such
+ * path to its resolved form. The caller owns the map.
+ *
+ * A path must stay unresolved if it already has a volume, or is listed under `paths` in x-shoal.
+ * The map omits those paths, as well as their parents and subpaths. */
 static json_t *find_links(const struct planner *p)
 {
     json_auto_t *own = json_object();
@@ -272,10 +274,10 @@ static bool is_shared(const struct planner *p, const json_t *links, const char *
     return false;
 }
 
-/* Resolves a bind source that goes through a symbolic link, if another bind or a volume covers the
- * link's target, so that both share the same files. Other links stay unresolved, so that they may
- * point elsewhere at the next deploy. Returns a map of the resolved links, which the caller
- * owns. */
+/* Makes mounts that reach the same files through a symbolic link share one copy of those files. A
+ * bind-mounted link is replaced by its target if the target overlaps another bind mount, or a path
+ * that already has a volume. Other links stay unresolved, so that they may point elsewhere at the
+ * next deploy. Returns a map of the replaced links, which the caller owns. */
 static json_t *follow_links(const struct planner *p)
 {
     json_auto_t *links = find_links(p);
@@ -434,7 +436,7 @@ static bool sends_again(const struct planner *p, const char *source, const json_
         return true;
     if (was_file != (facts->kind == PATH_FILE))
         return stack_report("warning: %s is not sent, because it was a %s when it was first "
-                            "deployed; give it another name",
+                            "deployed; to send it, rename it and update the Compose file",
                             path, was_file ? "file" : "folder");
     if (facts->has_binary && *setting_of(p, source) == '\0')
         return stack_report("warning: %s is not sent, because it now has binary files, which may "
@@ -612,7 +614,7 @@ static void warn_of_settings_in_data(const struct planner *p, const char *source
 }
 
 /* Adds the paths that got a volume in an earlier deploy to p->roots. Such a path keeps its volume
- * as long as any bind overlaps it, even a bind of its parent or a subfolder. */
+ * as long as the Compose files mount the path itself, a folder above it, or something inside it. */
 static void add_recorded_roots(struct planner *p)
 {
     EACH_FIELD (held, p->record) {

@@ -24,8 +24,8 @@
 #include "node/client/stack/file/stack.h"
 
 #define PATH_BYTES_MAX (16 * GIB) /* the size limit of one path sent by a deploy */
-/* `stack import` copies files into volumes directly. It gives a read-only path above this size a
- * volume too, instead of packing the path into an image. */
+/* If a read-only path is larger than this, `stack import` copies it directly into a volume, as it
+ * does with data, instead of packing it into an image. */
 #define PATH_BYTES_TO_COPY GIB
 
 struct path_facts {

@@ -1,4 +1,4 @@
-/* Prints the errors and warnings of stacks. The other files of this folder are pure. */
+/* Prints the errors and warnings of the stack commands. No other file in this folder does I/O. */
 #include <stdarg.h>
 #include <stdio.h>
 

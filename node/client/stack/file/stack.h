@@ -61,7 +61,8 @@ void stack_drop_autoscaled(json_t *spec);
 json_t *stack_get_sidecars(const json_t *spec);
 void stack_put_sidecars(json_t *spec, json_t *sidecars);
 
-/* Checks `spec` and rewrites it as the API would return it.  ERR_INVALID, -ENOMEM */
+/* Validates `spec` and rewrites it in the form in which the API would return it. Fails with
+ * ERR_INVALID or -ENOMEM. */
 NODISCARD int stack_normalize(const struct fields *type, json_t *spec, struct errmsg *why);
 
 /* Prints "shoal: " and a line to standard error; control characters are escaped. Returns false. */

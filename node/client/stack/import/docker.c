@@ -70,10 +70,10 @@ static const char *choose_project(const json_t *all, const char *name)
     return NULL;
 }
 
-/* Makes the path `typed` absolute; the caller owns the result. Compose v1 records paths as the user
- * typed them, but not the directory in which they were typed. That directory is inferred from
- * `first`, the first Compose file as typed, and `dir`, the project directory, which usually
- * contains that file. */
+/* Makes the relative path `typed` absolute; the caller owns the result. Compose v1 records paths as
+ * they were given on its command line, but does not record its working directory. To infer that
+ * directory, assume that `first`, the relative path of the first Compose file, leads into the
+ * project directory `dir`. */
 static json_t *find_typed_path(const char *typed, const char *first, const char *dir)
 {
     const char *slash = strrchr(first, '/');
@@ -149,7 +149,8 @@ static bool add_origins(struct client *docker, json_t *container)
             return false;
         spec_put(m.value, "Options", json_incref(spec_at(volume, "Options")));
     }
-    /* A missing image is an error only if the stack needs it, and is reported when it is copied. */
+    /* Ignore a missing image here. If the stack needs the image, the step that copies images will
+     * report the error. */
     if (client_try(docker, "GET", path_of("/images/%.100s/json", text_at(container, "Image")).text,
                    NULL, &image, why, sizeof(why)) == 200)
         spec_put(container, "ImageConfig", json_incref(spec_object(image, "Config")));

@@ -182,9 +182,9 @@ static bool list_mapped_ids(const char *path, const char *format, const char *co
                path);
 }
 
-/* Checks that files which the import does not copy stay accessible without Docker's ID mapping.
- * Accepts files owned by the container's root user, who may use any file, and world-readable files
- * in a read-only mount. */
+/* Checks that the containers can still access a path that the import does not copy, once Docker no
+ * longer remaps user IDs. Files that belong to the container's root user are fine, because root may
+ * use any file. So are world-readable files in a read-only mount. */
 static bool check_owners(const json_t *uncopied, const json_t *owners, const char *member,
                          const char *format)
 {

@@ -266,7 +266,8 @@ static const json_t *copy_into(const struct planner *p, const char *volume)
     return NULL;
 }
 
-/* Plans the copy of the container's mount `has` into `volume`. Takes ownership of `what`. */
+/* Adds a copy to the plan: from `has`, a mount of a Docker container, into `volume`. `what`
+ * describes the mount in messages; this function takes ownership of it. */
 static int copy_volume(const struct planner *p, const json_t *has, json_t *what, const char *volume,
                        bool is_external)
 {
@@ -295,10 +296,9 @@ static int copy_unnamed_volume(const struct planner *p, const char *key, const j
     json_auto_t *name = NULL;
 
     if (number > MAX(slots, 1)) {
-        note(p, json_sprintf(
-                    "the anonymous volumes of the extra containers of %s at %s are not copied, "
-                    "because the stack has fewer volumes for that path than Docker has containers",
-                    key, target));
+        note(p, json_sprintf("some anonymous volumes of %s at %s are not copied: Docker has one "
+                             "for each container, and the stack has fewer",
+                             key, target));
         return 0;
     }
     name = slot == NULL ? json_string(volume)
@@ -339,15 +339,15 @@ static int check_device(const struct planner *p, const json_t *has, const json_t
     if (*device == '\0' && *wanted != '\0')
         return errmsg_set(p->why, ERR_CONFLICT,
                           "the Compose files mount volume %s from %.200s, but Docker created the "
-                          "volume without those options, and stores the files in its own "
+                          "volume without a `device` option, and stores the files in its own "
                           "directory; remove the volume's `driver_opts`",
                           name, wanted);
     /* A relative `device` is not compared, because Compose gave Docker its absolute form. */
     if (*device != '\0' && (*wanted == '\0' || (*wanted != '.' && !is_same_target(device, wanted))))
         return errmsg_set(p->why, ERR_CONFLICT,
                           "Docker mounts volume %s from %.200s, but the Compose files do not say "
-                          "so; in place of `external`, give it `name: %s` and the `driver_opts` "
-                          "that `docker volume inspect %s` shows as Options",
+                          "so; in the definition of the volume, replace `external` with `name: %s` "
+                          "and the `driver_opts` that `docker volume inspect %s` shows as Options",
                           name, device, name, name);
     return 0;
 }
@@ -402,9 +402,9 @@ static const char *writable_since(const struct planner *p, const char *path)
     return oldest;
 }
 
-/* Reclassifies a bind-mounted path from settings to data if the application seems to have written
- * to it. Deploys overwrite settings, so a later deploy from a checkout would otherwise replace or
- * remove the application's own files, such as its keys. */
+/* Treats a bind-mounted path as data instead of settings (see paths.h) if the application seems to
+ * have written to it. Each deploy updates settings from the user's local files, which could replace
+ * or remove files that the application created, such as its keys. */
 static void protect_written_settings(const struct planner *p, const char *source, json_t *root)
 {
     const char *since = writable_since(p, source), *path = text_at(root, "Path");
@@ -442,9 +442,9 @@ static void plan_root(const struct planner *p, const char *source, json_t *root)
         spec_put(root, "Sends", json_false());
 }
 
-/* Plans the bind mounts of the container spec `moved` that stack_paths_apply() did not replace.
- * Their files stay on this node, so the service must run here, unless the mounts are of system
- * paths. */
+/* Plans the bind mounts that remain in the container spec `moved` after stack_paths_apply(). Their
+ * files are not copied, so the service is constrained to this node. A mount of a system path causes
+ * no such constraint. */
 static void plan_remaining_binds(const struct planner *p, const char *service, const json_t *moved)
 {
     EACH_ITEM (m, at(moved, "Mounts")) {
@@ -473,8 +473,8 @@ static const char *last_part(const char *path)
     return strrchr(path, '/') == NULL ? path : strrchr(path, '/') + 1;
 }
 
-/* Returns whether `bind` is one of the service's secrets or configs, which Compose mounts as
- * read-only binds. The service's lists include those of its sidecars. */
+/* Returns whether the bind mount `bind` is really a secret or config of the service or of one of
+ * its sidecars. Compose implements secrets and configs as read-only bind mounts. */
 static bool delivers_file(const json_t *service, const json_t *bind)
 {
     static const char *const lists[] = { STACK_CONTAINER ".Secrets", STACK_CONTAINER ".Configs" };

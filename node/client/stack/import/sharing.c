@@ -14,9 +14,10 @@ struct source {
     bool is_written;
 };
 
-/* Fails if the running container `other` mounts `s`, a path that the import copies, or something
- * below that path. A stopped container only causes a note. So does a mount of a parent folder,
- * because monitoring tools commonly mount the host's whole file system. */
+/* Checks whether the container `other` uses `s`, a path that the import copies. Fails if the
+ * container is running and mounts that path or something inside it. If the container is stopped,
+ * only adds a line to `notes`. The same applies if it mounts a parent folder, because monitoring
+ * tools commonly mount the host's whole file system. */
 static int check_source(const struct source *s, const json_t *other, json_t *notes,
                         struct errmsg *why)
 {

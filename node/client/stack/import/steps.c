@@ -17,9 +17,10 @@ bool import_is_interruptible(const struct import_steps *s)
     return s->step < IMPORT_STOP_PROJECT;
 }
 
-/* Chooses the step that follows a round of copying. After ROUNDS_MIN rounds, another one runs only
- * if the last round was slow, yet took at most half as long as the one before. Waiting for a quick
- * round would not work: a large file that keeps changing is copied again in every round. */
+/* Chooses the step that follows a round of copying. After ROUNDS_MIN rounds, copying continues only
+ * while the rounds are still slow but getting shorter: the last one took at most half as long as
+ * the one before. The rounds may never become quick, because a large file that keeps changing is
+ * copied again in each. */
 static enum import_step after_round(struct import_steps *s, mono_ns took)
 {
     const bool is_worth_another = took >= QUICK_ROUND_NS && took <= s->last_round / 2;

@@ -37,8 +37,8 @@ struct stack_submission {
     struct stack_settings settings;
     bool is_rollback;
     bool is_check, is_quiet; /* set only by stack_check() and stack_check_quietly() */
-    /* The revision to roll back to. 0 means the state that a client recorded when it ran a deploy
-     * itself (record.h). */
+    /* The revision to roll back to. 0 applies to a deploy that a client ran instead of the
+     * managers, and means the state that the client saved before that deploy (record.h). */
     uint64_t rollback_to;
     const struct rewind_request *rewind; /* for a rollback that also rewinds volumes, or NULL */
     json_t *created; /* array of what the attempts have created; the caller frees it */

@@ -40,9 +40,9 @@ static json_t *containers_of(const json_t *spec)
 
 /* --- Names */
 
-/* Adds the network alias STACK-SERVICE-1. That is Compose's name for the container, so other
- * services may be configured to use it. A service with the default host name needs no alias: the
- * name already resolves to its first replica. */
+/* Gives a single-replica service the network alias STACK-SERVICE-1. That is Compose's name for the
+ * container, so other services may be configured to use it. No alias is needed if the service has
+ * the default host name, because the replica's host name is then STACK-SERVICE-1 already. */
 static void add_numbered_alias(const struct stack_plan *plan, json_t *spec)
 {
     const char *stack = stack_label(spec, STACK_LABEL), *name = text_at(spec, "Name");
@@ -183,8 +183,9 @@ static bool is_unnamed_in_files(const struct stack_plan *plan, const json_t *mou
            stack_get(plan->wanted, "DeclaredVolumes", source) == NULL;
 }
 
-/* Appends the image's `declared` volume paths to `out`. If those are unknown, appends the paths of
- * the anonymous volumes in `held`, the deployed container, so that it keeps them. */
+/* Appends to `out` the paths that the image declares as volumes (`declared`). If those are unknown,
+ * appends the paths at which the currently deployed container `held` has anonymous volumes, so that
+ * the deploy does not drop those volumes. */
 static int list_paths(const struct stack_plan *plan, const json_t *declared, const json_t *held,
                       struct str_list *out)
 {

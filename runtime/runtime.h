@@ -472,9 +472,9 @@ struct distribution_info {
     const char *digest, *media_type;
     uint64_t size;
     const char *const *platforms;
-    /* The normalized volume paths that the image declares; NULL: unknown. For a multi-platform
-     * index, finding them takes extra requests, which are made only if the reference has a
-     * digest. */
+    /* The normalized paths of the volumes that the image declares, or NULL if they are unknown. For
+     * a multi-platform image, finding the paths takes extra requests to the registry, so it is done
+     * only if the image reference includes a digest. */
     const struct str_list *volumes;
     uint64_t namer; /* as in image_info; set by images_resolve() */
 };

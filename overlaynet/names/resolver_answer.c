@@ -127,10 +127,10 @@ static void choose_backends(struct choice *c, const struct name_entry *e)
             choose_starting(c, o->backend);
 }
 
-/* Returns whether a name should resolve to the task that sent the query. It does if it is a name of
- * the task's own service and that service has no usable backend yet, because the task's health
- * check may need the name. This does not apply to a service that sends all connections to one
- * primary task, whose name must resolve only to that primary. */
+/* Returns whether a name should resolve to the task that sent the query. This is the case when a
+ * task looks up its own service while the service has no usable backend yet, because the task's
+ * health check may need the name. The exception is a service that sends all connections to one
+ * primary task: its name must resolve only to the primary. */
 static bool means_asker(const struct choice *c, const struct name_entry *e,
                         const struct backend *asker)
 {

@@ -40,8 +40,8 @@ FIELDS_ENUM(container_propagation, CONTAINER_PROPAGATION_ENUM);
     X(ORIGIN_INHERITED, 2, "inherited") /* --volumes-from */
 FIELDS_ENUM(container_mount_origin, CONTAINER_MOUNT_ORIGIN_ENUM);
 
-/* Whether the files of a mount's `fill_image` are copied into its volume never, only once, or also
- * when they change. See runtime/volume/sent_files.h. */
+/* When the files of a mount's `fill_image` are copied into its volume: never (NONE), only the first
+ * time (ONCE), or also whenever they change (UPDATE). See runtime/volume/sent_files.h. */
 #define CONTAINER_FILL_ENUM(X)        \
     X(CONTAINER_FILL_NONE, 0, "none") \
     X(CONTAINER_FILL_ONCE, 1, "once") \

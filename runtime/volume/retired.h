@@ -1,6 +1,6 @@
-/* runtime/volume/retired.h - Marks a volume that a move, restore or removal has set aside, by the
- * file `retired` beside its data. The mark ends when the volume is created again or mounted. Each
- * call takes the mountpoint, and blocks. */
+/* runtime/volume/retired.h - Flags a volume as retired, which means that a move, restore or removal
+ * has set it aside. The flag is a file named `retired` beside the volume's data. It is removed when
+ * the volume is created again or mounted. All functions take the volume's mountpoint, and block. */
 #ifndef RUNTIME_VOLUME_RETIRED_H
 #define RUNTIME_VOLUME_RETIRED_H
 

@@ -37,8 +37,8 @@ struct walk {
     const struct sent_files *s;
     bool is_first;    /* the application has not used the volume yet */
     bool is_pristine; /* no entry visited so far was changed by the application */
-    /* If true, files whose source is owned by the UID `sender` get the container's user as their
-     * owner in the volume. */
+    /* If true, source files that belong to the UID `sender` are given to the container's user when
+     * they are copied into the volume. */
     bool gives_away;
     uid_t sender;
     unsigned depth;
@@ -340,8 +340,8 @@ static int remove_unsent(const struct level *l, const char *name)
     if (is_sent || sent_digest(l->to, name).text[0] == '\0')
         return 0;
     if (!l->w->is_pristine)
-        return report_kept(l->w, "files removed from the project are not deleted from a volume "
-                                 "that the application writes to");
+        return report_kept(l->w, "it was removed from the project, but a deploy deletes no files "
+                                 "from a volume that the application writes to");
     return unlinkat(l->to, name, 0) < 0 && errno != ENOENT ? -errno : 0;
 }
 
@@ -368,9 +368,10 @@ static int record_version(int volume, const char *version)
 }
 
 /* Prepares a volume for which the deploy has sent no files. The volume gets the owner and mode of
- * the image's folder at the mount point, so that the application can write to it. A volume that
- * users other than root can already write to is left unchanged, because it has its permissions from
- * an empty folder that was copied into it. */
+ * the image's folder at the mount point, so that the application can write to it.
+ *
+ * Does nothing if the volume's owner or group is not root, or if its mode lets others write. Such a
+ * volume has already taken its permissions from an empty folder that was copied into it. */
 static int start_empty(struct walk *w, int volume)
 {
     struct stat st;

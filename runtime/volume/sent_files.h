@@ -16,12 +16,14 @@ struct sent_files {
     /* The source directory; -1 if there are no files, and the volume starts empty. */
     int from_dir;
     const char *from_name; /* the name of the file or folder in `from_dir` */
-    /* The file's name in the volume; "": the folder's contents go to the top of the volume. */
+    /* The name that a single file gets in the volume. If it is "", `from_name` is a folder, whose
+     * contents are copied to the volume's root. */
     const char *to_name;
     const char *version; /* changes whenever the sent files change */
     /* Also update files copied earlier. If false, only an empty volume is filled. */
     bool updates;
-    /* The container's user. It becomes the files' owner if it could not write to them otherwise. */
+    /* The user that the container runs as. The copied files are given to this user if the user
+     * could not write to them otherwise. */
     uid_t uid;
     gid_t gid;
     /* The image's directory at the volume's mount point, or -1. A volume that starts empty takes

@@ -131,8 +131,9 @@ static void follow_mount(struct write_back *w)
     limit_dirty_data(w);
 }
 
-/* Flushes the volume once, and slows its writers meanwhile if `throttles`. A lock on the copy's
- * directory excludes mounting and unmounting. Returns false if nothing is mounted. */
+/* Flushes the volume once. If `throttles` is set, programs that write to the volume are slowed down
+ * during the flush. Holds a lock on the copy's directory, so that the volume is not mounted or
+ * unmounted meanwhile. Returns false if nothing is mounted. */
 static bool run_round(struct write_back *w, bool throttles)
 {
     struct round round = { .has_throttled = throttles };

@@ -26,8 +26,8 @@ struct images_config {
     bool (*is_manager)(void *ctx, const struct id *node);
     /* Called when a registry has resolved a tag. `image` is NAME@DIGEST, valid during the call. */
     void (*on_registry_answer)(void *ctx, const char *image);
-    /* Called when this node is asked to look up an image name among its local images. Such a lookup
-     * comes before a service starts to use the image. */
+    /* Called before this node looks up an image name among its local images, for itself or for
+     * another node. Such a lookup is a sign that a service may be about to use the image. */
     void (*on_name_asked)(void *ctx);
     void *ctx;
 };

@@ -47,8 +47,8 @@ static void on_set_aside(void *reply, int err, const char *message, const struct
     peer_reply(reply, 0, &a);
 }
 
-/* Removes a volume, but keeps its data under another name for a day, in case the user meant a
- * volume of the same name on another node. */
+/* Removes a volume, but keeps its data under another name for a day. Different nodes can have
+ * volumes of the same name, so the user may have removed the wrong one. */
 static void set_aside(const struct peer_call *call, const char *volume)
 {
     char key[] = LABEL_VOLUME_EXPIRES, expires[24];

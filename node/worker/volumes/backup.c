@@ -106,8 +106,9 @@ static int await_secret(struct background_job *bg, const struct id *id, struct s
     return rc;
 }
 
-/* Lists the repository's newest snapshots in the job's report. After a backup of a single volume,
- * it first removes the expired snapshots. For backups of a whole stack, the leader does that. */
+/* Puts a list of the repository's newest snapshots into the job's report. After a backup of a
+ * single volume, the expired snapshots are removed first. The expired snapshots of a whole stack's
+ * backups are removed by the leader instead. */
 static int list(struct copy *c, const struct restic *r)
 {
     struct volume_backup newest = { 0 };

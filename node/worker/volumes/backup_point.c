@@ -73,11 +73,10 @@ static int await_point(struct copy *c, const char *dir, wall_ns time)
         if (clock_wall_exact() > time)
             rc = point_files_find(dir, time, &found, &newest, &(struct errmsg){ "" });
     }
-    return rc < 0
-               ? errmsg_set(
-                     &c->job.errmsg, -EIO,
-                     "cannot save the volume's state for the backup; check the space on its disk")
-               : 0;
+    return rc < 0 ? errmsg_set(&c->job.errmsg, -EIO,
+                               "cannot save the volume's state for the backup; check that the "
+                               "volume's node has free disk space")
+                  : 0;
 }
 
 static int take_point(struct copy *c, const char *dir, wall_ns time)

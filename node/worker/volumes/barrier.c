@@ -39,9 +39,9 @@ int barrier_await(struct copy *c, enum barrier barrier)
 
     if (!backup_is_part(c->report.command.backup))
         return 0;
-    /* The leader can have declared the barrier passed before this job arrives only if it counted a
-     * report that this node sent before its daemon restarted. The other nodes may have thawed their
-     * tasks since then, so the backup must fail. */
+    /* Normally the leader cannot release a barrier before this job has reached it. If it has, it
+     * was acting on a report that this node sent before its daemon restarted. The other nodes may
+     * have resumed their tasks since then, so the backup must fail. */
     if (background_job_call(&c->job, arrive, &barrier) == 1)
         return errmsg_set(&c->job.errmsg, -ECANCELED,
                           "the volumes were not frozen together, because this node's daemon "

@@ -27,7 +27,8 @@ struct changes {
     uint64_t count, bytes;
     /* `bytes` with each file rounded up to 4 KiB, plus 4 KiB per directory. */
     uint64_t block_bytes;
-    /* Inodes used by all entries, changed or not; each of n hard links counts 1/n. */
+    /* The number of inodes that the whole tree uses, including unchanged files. If a file has n
+     * hard links, each link adds 1/n. */
     double inodes;
 };
 

@@ -571,9 +571,9 @@ static int note_pending(void *arg, UNUSED int dir_fd, const char *entry)
     return c == NULL ? 0 : str_set(&added->error, c->obstacle);
 }
 
-/* Scans MIRRORS_DIR before COPIES_DIR. During the scan, a mirrored volume's files may be extracted
- * from its image in MIRRORS_DIR into COPIES_DIR. In the opposite order, both scans could miss
- * them. */
+/* MIRRORS_DIR must be scanned before COPIES_DIR, because a mirrored volume's data may move from the
+ * first directory to the second meanwhile, when its files are extracted from its image. In the
+ * opposite order, both scans could miss that data. */
 int copier_list_pending(struct copier *c, const char *state_dir, struct pending_copy_list *out)
 {
     struct pending_search s = { c, path_of("%s/" VOLUMES_DIR "/" MIRRORS_DIR, state_dir), out };

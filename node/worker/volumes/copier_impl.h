@@ -27,9 +27,12 @@ struct copier {
     struct list copies;
     struct list readings; /* struct point_reading */
     uv_timer_t timer;
-    mono_ns expired_at;              /* when the last search for expired volumes began */
-    struct oldest_removed gives_way; /* the removed volume that expires early if the disk is full */
-    /* Expired volumes that wait for the leader to say whether they are still needed. */
+    mono_ns expired_at; /* when the last search for expired volumes began */
+    /* The oldest of the removed volumes whose data is still kept. It is deleted early if the disk
+     * is full. */
+    struct oldest_removed gives_way;
+    /* Expired volumes that are not deleted until the leader has said whether they are still
+     * needed. */
     struct str_list expired;
     /* Pending callbacks: runtime calls, `readings`, and the closing of the timer. */
     size_t calls;
@@ -82,7 +85,8 @@ struct copy {
     struct process_child server, mounter, loss_finder, write_back;
     bool remounts_sync; /* the last remount asked for synchronous writes */
     mono_ns find_losses_at;
-    mono_ns restart_at; /* the earliest restart of the copy's process after a disk error */
+    /* After a disk error, the process that serves this copy is not restarted before this time. */
+    mono_ns restart_at;
     struct mounting mounting;
     /* The volume is being converted to a mirrored one, and its files have been copied into the new
      * image once. Only the changes since `baseline` remain to be copied. */
@@ -174,8 +178,8 @@ int run_backup(struct background_job *bg); /* backup.c */
 int run_hook(struct background_job *bg);   /* hook.c */
 int run_point(struct background_job *bg);  /* points.c */
 
-/* In names.c. Keeps a complete copy that the managers' commands no longer mention, by turning it
- * into a volume. */
+/* Turns a complete copy into a volume of its own when the managers no longer send a command for it,
+ * so that its data is kept. Defined in names.c. */
 int keep_without_command(struct background_job *bg);
 /* In backup.c. Whether the copy in `dir` came from a backup repository or from a point. */
 bool copy_is_fetched(const char *dir);

@@ -32,11 +32,13 @@ NODISCARD int data_dir_recover(struct background_job *bg, const char *data_dir);
 NODISCARD int data_dir_check_exchange(struct background_job *bg, const char *from,
                                       const char *data_dir);
 
-/* Both functions are for a mirrored volume that is mounted on `data_dir`, and whose files are to be
- * replaced by those in `from`. data_dir_check_image() returns -ENOSPC if the new files certainly do
- * not fit. data_dir_refuse_as_too_small() is for a caller that knows this already, and always
- * returns -ENOSPC. With that error, both store the required size in the copy's `needed_size`, and
- * name it in the error message. */
+/* Both functions are called when the files in `from` are to replace those of the mirrored volume
+ * that is mounted on `data_dir`.
+ *
+ * data_dir_refuse_as_too_small() reports that the files do not fit: it stores the required size in
+ * the copy's `needed_size`, names that size in the error message, and returns -ENOSPC.
+ * data_dir_check_image() measures the files first, and reports that error only if they certainly do
+ * not fit. Otherwise it returns 0. */
 NODISCARD int data_dir_check_image(struct background_job *bg, const char *from,
                                    const char *data_dir);
 NODISCARD int data_dir_refuse_as_too_small(struct background_job *bg, const char *from,

@@ -9,8 +9,8 @@
 #include "base/byte_order.h"
 #include "base/sys/file.h"
 
-/* Sizes are rounded up to this unit. One unit is added, enough for a small file system's
- * journal. */
+/* Image sizes are rounded up to a multiple of GRAIN. The estimate also includes one extra GRAIN,
+ * which is enough for the journal of a small file system. */
 #define GRAIN               (32 * (uint64_t)MIB)
 #define GROUP_LEN           (128 * (uint64_t)MIB)
 #define BYTES_PER_INODE     8192

@@ -482,8 +482,8 @@ static void refresh(struct watch *w)
         fs = ext4_examine(w->data_dir.text);
         mounting_note_delay(&w->copy->mounting, fs.write_delay_s, w->command, clock_wall_exact());
     } else {
-        IGNORE(process_child_poll(&w->copy->write_back,
-                                  &(struct errmsg){ "" })); /* exits after an unmount */
+        /* Reap the write-back process, which exits after an unmount. */
+        IGNORE(process_child_poll(&w->copy->write_back, &(struct errmsg){ "" }));
     }
     rc = ask(w);
     /* A device that dies causes errors too. They count only if the device is still attached after them. */

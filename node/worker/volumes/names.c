@@ -167,16 +167,18 @@ static int retire(void *job)
     struct path data_dir = copy_data_dir(copy_of(bg), command->volume);
     int rc;
 
-    /* The volume was mirrored, and its disk image may still be mounted here. Refuse in that case,
-     * because the coming unmount would interrupt the copying of the files. After the unmount, the
-     * image's files are saved as a volume with another name. */
+    /* Refuse if the volume used to be mirrored and its disk image is still mounted here. The image
+     * is about to be unmounted, which would interrupt setting its files aside. The files are not
+     * lost: after the unmount, they are saved as a volume with another name. */
     if (mirrored_is_set(data_dir.text) && dir_is_mount_point(data_dir.text))
         return errmsg_set(&bg->errmsg, ERR_IN_USE,
-                          "the volume's former mirrored copy is still mounted on this node");
+                          "the volume was mirrored before, and its disk image is still mounted on "
+                          "this node");
     rc = names_set_aside(bg, data_dir.text, command->action);
     if (rc == 0)
         rc = remove_if_empty(bg, command->volume);
-    /* If the command is repeated, the volume may already have new data. Keep it, and succeed. */
+    /* -ENOTEMPTY means that this command has run before, and the volume has got new data since.
+     * Keep the new data, and report success. */
     return rc == -ENOTEMPTY ? 0 : rc;
 }
 
@@ -529,10 +531,10 @@ static int give_source_back(struct background_job *bg)
                                                                 .arg = bg });
 }
 
-/* Reverts COPY_INSTALL, by putting the volume's former data back. If the installation has changed
- * the volume, this requires the volume to be mounted and unused. If it has not, neither is
- * required, because an unmounted or busy volume may be the very reason why the installation was
- * cancelled. */
+/* Reverts COPY_INSTALL, by putting the volume's former data back. The volume must be mounted and
+ * unused only if COPY_INSTALL has already changed it. Otherwise the revert must succeed regardless,
+ * because COPY_INSTALL may have been cancelled precisely because the volume was unmounted or
+ * busy. */
 static int undo(struct background_job *bg)
 {
     const struct copy *c = copy_of(bg);

@@ -60,9 +60,9 @@ static struct sharing share(struct copy *c)
     return s;
 }
 
-/* Without `follows_disk`, the result is the budget that the managers have set. With `follows_disk`,
- * the managers' budget (the volume's size) is only a minimum, and the result is the volume's share
- * of the disk if that share is larger. */
+/* If `follows_disk` is false, returns the budget that the managers have set. If it is true, returns
+ * the larger of that budget (which is then the volume's size) and the volume's share of the
+ * disk. */
 uint64_t mirror_points_budget(struct copy *c, const struct points_command *points)
 {
     const uint64_t budget = points->follows_disk ? share(c).budget : 0;

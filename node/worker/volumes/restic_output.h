@@ -10,10 +10,14 @@
 #include "base/slice.h"
 #include "base/units.h"
 
-#define RESTIC_WORDS_LEN        400
-#define RESTIC_PROBE_NS         (90 * NS_PER_S)  /* for the first look at a repository */
-#define RESTIC_PROBE_FAILING_NS (20 * NS_PER_S)  /* the same, if restic reports errors */
-#define RESTIC_COMPLAINT_NS     (180 * NS_PER_S) /* twice its longest pause between two tries */
+#define RESTIC_WORDS_LEN 400
+/* The time limit for the first restic command, which tests whether a repository is reachable. */
+#define RESTIC_PROBE_NS (90 * NS_PER_S)
+/* The shorter limit that applies to that command once restic reports that it is retrying. */
+#define RESTIC_PROBE_FAILING_NS (20 * NS_PER_S)
+/* How long the error behind restic's last retry is still reported. This is twice restic's longest
+ * pause between two attempts. */
+#define RESTIC_COMPLAINT_NS (180 * NS_PER_S)
 
 enum restic_cause {
     RESTIC_OTHER,

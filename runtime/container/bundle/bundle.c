@@ -154,10 +154,10 @@ static int fill_volume(const struct container *c, const struct container_mount *
     return rc;
 }
 
-/* Gives the volume the owner of `image_fd`, the image's empty folder at the mount point, but only
- * if the volume is empty and owned by root. So if another container has already changed the
- * volume's owner, that change is kept. Docker Compose keeps it too, because Compose creates all
- * containers before it starts any. */
+/* Changes the volume's owner to that of `image_fd`, the image's empty folder at the mount point,
+ * provided that the volume is empty and owned by root. An owner that another container has already
+ * set is thus kept. This matches Docker Compose, which creates all containers, and so sets up their
+ * volumes, before any container can run and change the owner. */
 static int take_first_owner(int image_fd, const char *volume, struct errmsg *f)
 {
     const int fd = open(volume, O_RDONLY | O_DIRECTORY | O_CLOEXEC);

@@ -26,9 +26,9 @@ struct reports {
     unsigned count;
 };
 
-/* Notes in the container's log that a file was not updated. That is where a user will look after
- * deploying a changed configuration file to no effect. Writing to the log directly is safe, because
- * conmon has not opened it yet. */
+/* Notes in the container's log that a file was not updated. Users look in that log when a changed
+ * configuration file has no effect after a deploy. Writing to the log directly is safe, because
+ * conmon, which normally writes it, has not opened it yet. */
 static void on_kept(void *reports, const char *path, const char *reason)
 {
     struct reports *r = reports;

@@ -11,15 +11,19 @@ struct past {
     struct point from;
     unsigned restarts;
     uint64_t size;
-    uint8_t *copied;  /* a bit for each sector that is done */
+    /* A bit for each sector that past_copy() need not copy again. */
+    uint8_t *copied;
     uint64_t written; /* bytes copied so far */
-    uint64_t zeros;   /* how many of those bytes came from records of zeros */
+    /* How many of the `written` bytes are in sectors that the undo log records as all zeros. */
+    uint64_t zeros;
 
     /* The caller may set these after past_open(). */
     uint64_t written_max;
     uint8_t *first_sector; /* if not NULL, sector 0 is copied here instead of to the target file */
-    struct slice unused;   /* a bitmap of the sectors to skip if they were zeros at the point */
-    bool skips_zeros;      /* do not write zeros, because the target file reads as zeros already */
+    /* A bitmap of the sectors that the file system did not use at the point. Such a sector is not
+     * copied if it was also all zeros then. */
+    struct slice unused;
+    bool skips_zeros; /* do not write zeros, because the target file reads as zeros already */
 };
 
 NODISCARD int past_open(struct past *p, const char *dir, const struct point *from,

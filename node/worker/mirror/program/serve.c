@@ -208,8 +208,8 @@ static void read_client(struct client *c)
     fields_deinit(&mirror_packet_type, &packet);
 }
 
-/* Sends the status to the daemon if it has asked, which it does once a second. In between, sends
- * MIRROR_CHANGED for changes that cannot wait that long. */
+/* Answers the daemon's request for the status, which arrives once a second. If an urgent change
+ * happens between two requests, notifies the daemon with MIRROR_CHANGED. */
 static void inform(struct client *c)
 {
     struct mirror_status s = replica_status(server.replica);

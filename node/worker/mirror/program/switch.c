@@ -37,11 +37,13 @@ int switch_to_point(const char *dir, int file, const struct switch_order *order,
         rc = write_first_sector(file, marker, why);
     if (rc == 0)
         rc = past_copy(&past, file, why);
-    /* Overwriting sector 0 with the rewind marker has saved the superblock in the undo log. So
-     * past_copy() must have found a superblock, unless it was damaged. */
+    /* Sector 0 holds the ext4 superblock. When the marker was written over it above, its old
+     * content was saved in the undo log. So past_copy() finds sector 0 in that log, unless the
+     * sector was damaged. */
     if (rc == 0 && !past_has(&past, 0))
         rc = errmsg_set(why, ERR_CORRUPT,
-                        "the superblock of that point is damaged; choose an earlier time");
+                        "the volume's file system has a damaged superblock at the chosen point; "
+                        "choose an earlier time");
     return rc < 0 ? rc : write_first_sector(file, superblock, why);
 }
 

@@ -11,19 +11,23 @@
 
 struct switch_order {
     struct point target;
-    /* The time of the point to restore if the rewind is interrupted; stored in the marker. */
+    /* The time of the point to restore if the rewind is interrupted. It is stored in the marker
+     * that replaces sector 0 of the image while the rewind is unfinished. */
     wall_ns undo_point;
     bool has_no_undo;
-    struct slice unused; /* a bitmap of the sectors to skip if they were zeros at `target` */
+    /* A bitmap of the sectors that the file system did not use at `target`. Such a sector is not
+     * restored if it was also all zeros then. */
+    struct slice unused;
 };
 
-/* Writes the point `order->target` over `file`, the FUSE file of the copy in `dir`. ERR_NOT_FOUND,
- * ERR_CORRUPT: a needed point is missing or damaged. */
+/* Rewinds the copy in `dir` to the point `order->target`, by writing the old data to `file`, the
+ * copy's image as served through FUSE. Returns ERR_NOT_FOUND if a needed point is missing, or
+ * ERR_CORRUPT if one is damaged. */
 NODISCARD int switch_to_point(const char *dir, int file, const struct switch_order *order,
                               struct errmsg *why);
 
-/* If a rewind was interrupted, restores the state before it, or completes it if it has no undo.
- * Otherwise does nothing. */
+/* Recovers from an interrupted rewind, if there was one. Normally this restores the state from
+ * before the rewind. A rewind that cannot be undone (`has_no_undo`) is completed instead. */
 NODISCARD int switch_back_if_interrupted(const char *dir, int file, struct errmsg *why);
 
 #endif /* NODE_WORKER_MIRROR_PROGRAM_SWITCH_H */

@@ -21,8 +21,9 @@
 #include "node/worker/mirror/program/device.h"
 #include "node/worker/mirror/program/past.h"
 
-/* The interval at which new undo records are copied to the temporary file, even if nothing reads
- * the view. The records may soon be deleted to keep the points within their space budget. */
+/* How often old sector contents that were added to the undo log are copied to the temporary file.
+ * This is done even while no program reads the point, because the undo log may soon delete them to
+ * stay within its space budget. */
 #define FOLLOW_MS 1000
 
 static struct {

@@ -24,8 +24,9 @@
 #include "base/check.h"
 #include "node/worker/mirror/protocol/impl.h"
 
-/* Stored as the checksum of a lost sector whose real checksum may be outdated. An outdated checksum
- * could match old data on the mirror, which would then be accepted as a repair. */
+/* A placeholder checksum for a lost sector (one that is damaged and could not be repaired). It is
+ * stored if the sector's real checksum may be outdated, because an outdated checksum could match
+ * old data on the mirror, and a repair would then accept that data. */
 #define CHECKSUM_UNKNOWN UINT32_MAX
 
 static size_t extent_sectors(const struct replica *r)
@@ -277,9 +278,9 @@ uint64_t checksums_blank_run(struct replica *r, uint64_t extent, uint64_t most)
 
 /* --- In the background */
 
-/* Computes the checksums of an extent. Returns false while the extent is being read, and once the
- * disk has failed. A sector that cannot be read gets the checksum of its tombstone, which no data
- * matches. */
+/* Computes the checksums of an extent. Returns false if the extent is still being read, or if the
+ * disk has failed. For an unreadable sector, the checksum is computed over the tombstone pattern
+ * that replaces it, so whatever is read from that sector later counts as damaged. */
 static bool sum_extent(struct replica *r, uint64_t extent)
 {
     const uint64_t start = extent * extent_len(r);
@@ -340,9 +341,9 @@ static void record_clean_extents(struct replica *r)
     struct replica_state state = r->cfg.state;
     bool has_cleared = false;
 
-    /* On a mirror that has not caught up, mark the dirty extents for comparison before their dirty
-     * bits are cleared. The holder may reconnect with a disk that was rolled back, and would then
-     * not know that those extents were written. */
+    /* A mirror that has not caught up must remember which extents were recently written, so copy
+     * the dirty bits to BITMAP_MARKS before clearing them. Those extents then get compared even if
+     * the holder's disk is rolled back and loses its own record of the writes. */
     if (!replica_is_holder(r) && r->session.stage != STAGE_CAUGHT_UP && !replica_mark_dirty(r))
         return;
     for (size_t i = 0; i < bitmap_used(r); i++) {

@@ -177,9 +177,9 @@ static void send_differing_block(struct replica *r, struct compared_extent *x)
     }
 }
 
-/* Handles the result of an extent's second comparison, which follows the sending of its differing
- * blocks. Sent blocks that still differ are counted as `unmended` instead of `mended`, and are not
- * sent again. */
+/* After the differing blocks of an extent were sent to the mirror, the extent is compared a second
+ * time. This function handles the result: blocks that still differ are moved from the count
+ * `mended` to `unmended`. They are not sent again. */
 static void count_unmended(struct replica *r, const struct compared_extent *x, uint64_t differing)
 {
     const uint64_t len = (uint64_t)__builtin_popcountll(differing & x->sent) * block_len(r);
@@ -363,8 +363,8 @@ void compare_step(struct replica *r)
          * every flush must wait for the mirror. */
         s->stage = STAGE_CAUGHT_UP;
         r->has_mirror_left = false;
-        /* Take a point now, because the mirror can fetch missing points only backwards from a point
-         * that both copies have. */
+        /* Take a point now, so that both copies have one in common. The mirror needs such a point
+         * to fetch the older ones that it has missed, which it does from newest to oldest. */
         if (past_is_exchanged(r))
             points_take_now(r);
         points_send_current(r);

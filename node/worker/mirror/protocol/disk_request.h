@@ -42,7 +42,8 @@ struct disk_request {
         const struct replica_state *state;
     };
 
-    /* The driver may use the members below until it reports the request's completion. */
+    /* The members below are for the code that performs the I/O. It may use them until it reports
+     * the request's completion. */
     struct list link;
     int result;
 };

@@ -78,8 +78,9 @@ static void begin_save(struct replica *r)
     queue_submit(r, &g->save);
 }
 
-/* Marks a running background save of the state as superseded, so that its generation is never
- * announced. Call it before saving another state. */
+/* Call this before saving a newer state. If an older state is still being saved in the background,
+ * flags that save as superseded, so that the generation in the older state is never announced to
+ * the peer. */
 void generation_outdate_save(struct replica *r)
 {
     struct generations *g = &r->generations;
@@ -115,8 +116,9 @@ void generation_change_set(struct replica *r, struct replica_state *next, bool h
 {
     struct generations *g = &r->generations;
 
-    /* Ask the peer again whether this copy was rolled back. The new in-sync list may name another
-     * peer, or be far newer than the list under which the peer was last asked. */
+    /* Repeat the inquiry that checks with the peer whether this copy's disk was rolled back. The
+     * last answer may no longer hold: the new in-sync list may name another peer, or much may have
+     * happened since the previous list. */
     g->has_inquired = false;
     g->inquiry_ends_at = 0;
     g->has_refused_holder = false;
@@ -133,9 +135,9 @@ void generation_change_set(struct replica *r, struct replica_state *next, bool h
 bool generation_may_serve(const struct replica *r, const struct mirror_set *s)
 {
     const struct generations *g = &r->generations;
-    /* A process that has just started may be on a rolled-back disk, where an old epoch would look
-     * new. So it serves only the epoch that it has itself requested from the managers, after
-     * checking with its peer. */
+    /* A process that has just started cannot tell whether its disk was rolled back. If it was, an
+     * epoch that is already over would look new. So the process first checks with its peer, then
+     * asks the managers for a new epoch, and serves only the epoch that they grant in reply. */
     const bool is_granted = g->wished_restart_in != 0 && s->version == g->wished_restart_in + 1;
     const bool is_first_epoch = r->cfg.state.set.epoch == 0 && s->epoch == 1;
 

@@ -32,16 +32,18 @@
 #include "base/check.h"
 #include "node/worker/mirror/protocol/impl.h"
 
-/* When one copy has finished a flush, the other copy's disk counts as hung if it makes no progress
- * for this long. MIRROR_LAG_NS must be less than HOLDER_LAG_NS. A hung mirror is then disconnected
- * first, so holder_wish() knows that a longer stall is caused by the holder's own disk. */
+/* How long the mirror's disk and the holder's disk, respectively, may make no progress on a flush
+ * that the other disk has finished. After that, the disk counts as hung. MIRROR_LAG_NS must be the
+ * shorter time: a hung mirror is then disconnected first, so holder_wish() can blame any longer
+ * stall on the holder's own disk. */
 #define MIRROR_LAG_NS (5 * NS_PER_S)
 #define HOLDER_LAG_NS (8 * NS_PER_S)
 
 /* --- Flushes */
 
-/* Records in `open_flushes` the last write that the newest flush covers. If that list is full, the
- * new flush replaces the last entry, whose writes then have to wait for the new flush. */
+/* Adds the newest flush to `open_flushes`, with the number of the last write that it covers. If the
+ * list is full, the last entry is overwritten. The writes of that entry are then acknowledged only
+ * when the new flush succeeds. */
 static void note_open_flush(struct replica *r)
 {
     struct open_flushes *open = &r->open_flushes;
@@ -354,7 +356,7 @@ void holder_step(struct replica *r)
         watch_disks(r);
     acknowledge(r);
     backlog_step(r);
-    /* One flush serves all writes of this step. */
+    /* Request a single flush for all applied writes that wait for one. */
     if (r->is_serving && r->covered < MIN(r->to_flush, r->applied))
         (void)holder_request_flush(r);
     if (is_connected(r))

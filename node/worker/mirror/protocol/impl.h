@@ -9,8 +9,9 @@
 #include "node/worker/mirror/protocol/queue.h"
 
 #define SILENCE_NS (2 * NS_PER_S) /* a peer that is silent for this long is disconnected */
-/* The interval between sweeps. A sweep clears the bits in both bitmaps (enum replica_bitmap) for
- * extents that are no longer being written. That happens one or two sweeps after the last write. */
+/* The interval between sweeps. A sweep is a periodic pass over both bitmaps (enum replica_bitmap)
+ * that clears the bits of extents that are no longer being written. An extent's bits are cleared by
+ * the first or second sweep after its last write. */
 #define SWEEP_NS (30 * NS_PER_S)
 /* Background work pauses for this long after each extent. */
 #define EXTENT_PAUSE_NS   (40 * NS_PER_MS)
@@ -98,18 +99,23 @@ struct compared_extent {
     uint64_t extent;
     enum { EXTENT_NEEDS_HASHES, EXTENT_AWAITS_ANSWER, EXTENT_DIFFERS, EXTENT_IS_DONE } state;
     struct buffer *load;
-    uint64_t differing;  /* blocks that have yet to be sent */
-    uint64_t undecided;  /* differing blocks that are not damaged at the mirror */
+    uint64_t differing; /* blocks that have yet to be sent */
+    /* Blocks that differ although the mirror's version passes its checksums, so that either version
+     * may be the correct one. */
+    uint64_t undecided;
     uint64_t unrepaired; /* blocks whose repair has failed */
     uint64_t sent;       /* blocks that a full comparison has sent */
-    uint64_t sent_flush; /* the flush that covers `sent`; 0: some blocks have yet to be sent */
+    /* The number of the flush that makes the `sent` blocks durable, or 0 until all differing blocks
+     * have been sent. */
+    uint64_t sent_flush;
 };
 
 /* The holder's progress through the extents of `to_compare`. */
 struct comparison {
     struct compared_extent window[COMPARE_WINDOW];
     size_t count;
-    uint64_t next; /* the first extent after the window */
+    /* The next extent to consider for `window`, which holds the extents being compared. */
+    uint64_t next;
     /* The extent at which the comparison stops. Extents that the volume gains meanwhile start as
      * zeros, and need no comparison. */
     uint64_t end;
@@ -124,10 +130,12 @@ struct comparison {
 /* The state of the transfer of missing points between the two copies (past.c). */
 struct past_exchange {
     uint64_t asked; /* the number of this copy's last request */
-    bool is_paused; /* the peer has paused its answer to `asked`, and waits for MESSAGE_MORE */
+    /* The peer has paused the transfer that this copy requested, and waits for MESSAGE_MORE. */
+    bool is_paused;
 
     uint64_t answered; /* the number of the peer's last request */
-    size_t credit;     /* bytes that may yet be sent for the peer's request */
+    /* How many more bytes this copy may send before it must pause the transfer. */
+    size_t credit;
     bool is_sending;
     struct point sent;
 
@@ -151,28 +159,30 @@ struct session {
     mono_ns sweep_at;
     uint64_t common;        /* the last flush that both replicas have on disk */
     uint64_t peer_progress; /* the mirror's count of completed disk requests, from its last ping */
-    /* The count of completed requests of whichever disk was behind at the last step. */
+    /* How many requests the slower disk had completed at the last step. The slower disk is the one,
+     * on the holder or on the mirror, that has finished fewer flushes. */
     uint64_t slower_progress;
     /* When the slower disk last made progress, or both disks were last at the same flush. */
     mono_ns moved_at;
     struct comparison comparison;
     enum { FETCH_NONE, FETCH_SENT, FETCH_ANSWERED } fetch;
     uint64_t fetched_damage; /* the sectors that the mirror has reported as damaged */
-    /* When the block was requested from the mirror, the mirror's version of it was known to be up
-     * to date. */
+    /* True if the block that a repair is fetching was known to be up to date on the mirror when it
+     * was requested. If false, the fetched sectors must match the local checksums. */
     bool is_fetched_equal;
     uint64_t overwritten; /* the sectors of the fetched block that were written since the fetch */
     size_t retried_losses;
-    /* This copy's number for the point that the mirror has reported as its present state. */
+    /* On connecting, the mirror names the point that its image still equals. This is the number of
+     * that point in the holder's own undo log. */
     uint64_t point_of_mirror;
     struct past_exchange past;
 
     /* Used only by the mirror: the newest FLUSH that waits for a sync, and the FLUSH whose sync is
      * running. */
     struct message requested, syncing;
-    /* A message has arrived from the holder since the mirror sent MESSAGE_READY. If the mirror's
-     * disk was rolled back, the holder's first message says so (MESSAGE_BEHIND), so the mirror
-     * would know by now. */
+    /* True once the holder has sent any message after the mirror's MESSAGE_READY. The mirror then
+     * knows whether its disk was rolled back, because in that case the holder's first message is
+     * MESSAGE_BEHIND. */
     bool has_heard_holder;
 };
 
@@ -191,16 +201,18 @@ struct checksums {
 
 /* The counters that detect a disk that was rolled back to an older state (generation.c). */
 struct generations {
-    uint64_t heard;    /* the newest shared generation of the peer */
-    uint64_t least;    /* this copy's next generation must be higher than this value */
-    uint64_t reported; /* the generation that the status reports while the copy is in use */
-    bool has_changed;  /* the image has changed on disk since the generation was last raised */
-    bool is_trusted;   /* this process knows that its image has not gone back in time */
-    /* Since the in-sync list last changed, this copy has asked its peer whether this copy was
-     * rolled back, and the peer has answered or the request has timed out. */
+    uint64_t heard; /* the newest shared generation of the peer */
+    uint64_t least; /* this copy's next generation must be higher than this value */
+    /* The generation shown to the managers while this copy is serving or connected. It is updated
+     * only at intervals, so it may be lower than the actual generation. */
+    uint64_t reported;
+    bool has_changed; /* the image has changed on disk since the generation was last raised */
+    bool is_trusted;  /* this process knows that its image has not gone back in time */
+    /* True once this copy has asked its peer whether this copy's disk was rolled back, and has got
+     * an answer or timed out. It is reset when the in-sync list changes. */
     bool has_inquired;
     bool has_refused_holder;
-    /* The version of the in-sync list under which this holder asked for a new epoch. */
+    /* The version that the in-sync list had when this holder asked the managers for a new epoch. */
     uint64_t wished_restart_in;
     mono_ns inquiry_ends_at, save_at, report_at;
     struct operation save; /* the asynchronous request that writes `saving` to disk */
@@ -215,11 +227,11 @@ struct repair {
     bool has_reader; /* an application's read needs this repair, not just a comparison */
     uint64_t block, failed_block;
     uint64_t failed_sectors; /* a bit for each sector of `failed_block` that is still damaged */
-    /* The last time during this repair at which blocks could be fetched from the mirror, or the
-     * start of the repair if they never could. 0 until the repair's first step. */
+    /* When the running repair last had a usable connection to the mirror. The repair's first step
+     * initializes it to the current time; before that it is 0. */
     mono_ns connected_at;
-    /* The last time at which the mirror was connected, or the start of this epoch if it has not
-     * connected since. 0 until the epoch's first step. */
+    /* When the mirror was last connected. The first step of an epoch initializes it to the current
+     * time; before that it is 0. */
     mono_ns mirror_seen_at;
     mono_ns failed_until;
     uint64_t repaired;   /* bytes */
@@ -265,11 +277,12 @@ struct points {
          * once that point is on disk. */
         uint64_t point;
     } served;
-    uint32_t damaged; /* damaged files of points that the last comparison has found */
+    /* The number of damaged point files that the last full comparison has found. */
+    uint32_t damaged;
     bool has_taken_undo_point, has_command, has_policy;
     struct buffer *marker_load;
-    /* An unfinished rewind leaves a marker in the image (points/marker.h). This is the time of the
-     * point that the marker names, or 0 if there is no marker. */
+    /* The time of the point to restore if a rewind is interrupted, or 0 if no rewind is unfinished.
+     * It comes from the marker that a rewind writes to the image (points/marker.h). */
     wall_ns marker_undo_point;
     enum { MARKER_STAYS, MARKER_OVERWRITTEN, MARKER_SYNCING } marker;
     uint8_t *block; /* a scratch buffer of one block */
@@ -279,7 +292,8 @@ struct points {
 struct streams {
     struct write_stream {
         uint64_t end;
-        /* The bytes written since the last point, and since the last sync began. */
+        /* How many bytes this run has written since the last point (`len`), and since the last sync
+         * began (`unsynced_len`). */
         uint64_t len, unsynced_len;
         uint64_t filled_end;
         mono_ns written_at;
@@ -302,7 +316,8 @@ struct entry {
     struct buffer *load;
     uint64_t stream_len; /* the length of the sequential run that this write continues */
     bool has_checksums;
-    bool has_asked; /* all that the entry needs has been requested from the disk */
+    /* All disk requests that the entry needs have been issued. */
+    bool has_asked;
 };
 
 enum readiness {
@@ -343,7 +358,8 @@ struct replica {
     struct mirror_losses losses;
     struct mirror_scrub scrub;
     mono_ns now, wake_at;
-    /* The time of the application's last request; on the mirror, of the last flush. */
+    /* When the volume was last used. On the holder, this is the time of the application's last
+     * request. On the mirror, it is the time of the last flush. */
     mono_ns used_at;
     int disk_error;
     bool is_serving, is_syncing, is_departing, is_closing;
@@ -360,7 +376,9 @@ struct replica {
     uint64_t accepted, applied, to_flush, covered, acknowledged;
     struct open_flushes open_flushes;
     uint64_t first_flush; /* the number of this epoch's first flush */
-    uint64_t pace_flush;  /* the last flush that was forced by writing `cfg.sync_every` bytes */
+    /* The holder forces a flush after every `cfg.sync_every` bytes of writes. This is the number of
+     * the last such flush. */
+    uint64_t pace_flush;
     size_t paced_len;     /* bytes written since `pace_flush` */
     bool has_written;     /* a write was applied since the last flush was requested */
     bool has_mirror_left; /* the mirror has sent MESSAGE_LEAVE, and has not caught up since */

@@ -181,10 +181,10 @@ bool mirror_apply(struct replica *r, struct entry *e)
 
 /* --- Steps */
 
-/* Tells the holder which extents to compare: those whose mark says that the copies may differ
- * there, and the dirty extents, which were written in about the last minute. The holder normally
- * has its own record of the recent writes. But that record is lost if the holder's disk was reset
- * to a snapshot so recent that the reset goes undetected. */
+/* Tells the holder which extents to compare: those in BITMAP_MARKS, which may differ between the
+ * copies, and those in BITMAP_DIRTY, which were written in about the last minute. The dirty extents
+ * matter if the holder's disk was reset to a very recent snapshot. Such a reset can go undetected,
+ * and it erases the holder's own record of the latest writes. */
 static void send_marks(struct replica *r)
 {
     const uint8_t *marks = r->cfg.bitmaps[BITMAP_MARKS], *dirty = r->cfg.bitmaps[BITMAP_DIRTY];

@@ -7,8 +7,8 @@
 /* How long the status keeps showing a peak of the write-back lag, which is the time that writes
  * stay unflushed. The status should change rarely, because each change costs a Raft log entry. */
 #define LAG_COUNTS_NS (30 * NS_PER_S)
-/* When the managers request a point (a saved state of the volume), writes are flushed within 1 s.
- * The configured write delay applies again this long after the time of that point. */
+/* When the managers request a point (a saved state of the volume), the write delay is temporarily
+ * lowered to 1 s. This is how long it stays lowered after the point's time. */
 #define AFTER_POINT_NS (5 * (int64_t)NS_PER_S)
 
 static bool is_fsck_due(const struct mounting *m, const struct mirror_command *command)
@@ -104,8 +104,9 @@ static void end_mount(struct mounting *m, bool has_succeeded)
 
 static void end_fsck(struct mounting *m, enum fsck_outcome outcome)
 {
-    /* If the kernel had found an error, the tasks were restarted because of it. So report a repair,
-     * even if e2fsck only had to clear the error flag. */
+    /* If the kernel had found a file system error, the volume's tasks were restarted for this
+     * check. To explain that restart, report a repair even if e2fsck only had to clear the error
+     * flag. */
     m->fsck =
         (struct fsck_result){ m->running_for,
                               m->has_errors && outcome == FSCK_CLEAN ? FSCK_REPAIRED : outcome };

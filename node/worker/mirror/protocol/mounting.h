@@ -59,9 +59,9 @@ enum mount_action mounting_decide(const struct mounting *m, const struct mirror_
 void mounting_begin(struct mounting *m, enum mount_action action,
                     const struct mirror_command *command, wall_ns now);
 
-/* Records the outcome of the running action, if there is one. For actions other than fsck, pass
- * FSCK_CLEAN for success and FSCK_FAILED for failure, or FSCK_DAMAGED for a rewind that cannot read
- * its target point. */
+/* Records the outcome of the running action, if there is one. Actions other than fsck use the same
+ * enum: FSCK_CLEAN means success, FSCK_FAILED means failure, and FSCK_DAMAGED means that a rewind
+ * could not read its target point. */
 void mounting_end(struct mounting *m, enum fsck_outcome outcome);
 
 /* Records the mount's actual write delay, `delay_s`, and computes the delay that it should have. */

@@ -224,9 +224,9 @@ bool past_end_check(struct replica *r)
 
 /* --- Events */
 
-/* Returns whether the message is one for past_receive(). A MESSAGE_CHECK that arrives at the mirror
- * is not: it is queued with the holder's other messages, so that the mirror first takes the point
- * that the holder announced before the check. */
+/* Returns whether past_receive() should handle the message. On the mirror, this excludes
+ * MESSAGE_CHECK, which must wait its turn in the backlog: the holder announces a point just before
+ * the check, and the mirror has to take that point first. */
 bool past_is_message(const struct replica *r, const struct message *m)
 {
     return (m->kind >= MESSAGE_ASK && m->kind <= MESSAGE_MORE) ||

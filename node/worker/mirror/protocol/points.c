@@ -27,8 +27,8 @@
 /* A point that is requested for a future time is taken after this long at the latest. The managers
  * ask only a few seconds ahead, but the holder's clock may be behind theirs. */
 #define MARK_WAIT_NS (15 * NS_PER_S)
-/* When the wall clock jumps, the clock that timestamps points waits before it follows. This is the
- * length of that wait, as a multiple of the interval between regular points. */
+/* Points are timestamped by a clock of their own, which adopts a jump of the wall clock only if the
+ * jump lasts. This is how long it must last, in intervals between regular points. */
 #define CLOCK_PATIENCE 5
 
 /* The data of MESSAGE_POINT is the epoch and these flags. */
@@ -80,11 +80,12 @@ static bool is_named_by(const struct point *p, const struct message *m)
     return p != NULL && (uint64_t)p->since == m->at && p->epoch == be_get(m->data.ptr, 8);
 }
 
-/* Handles the message in which a connecting mirror names its current point, that is, the point
- * since which it has seen no write. points_connected() later tells the mirror when that point ended
- * on the holder. Otherwise the mirror could use the point only for the instant at which it was
- * taken, even if the volume then stayed unchanged for days. Returns false for a malformed
- * message. */
+/* Handles the message in which a connecting mirror names its current point: the point that its
+ * image still equals. Returns false if the message is malformed.
+ *
+ * A point is valid from when it is taken until the next write. A mirror that was disconnected does
+ * not know when that write came, so points_connected() later tells it. Otherwise the mirror could
+ * use the point only for its first instant, even if the volume stayed unchanged for days. */
 bool points_answer_mirror(struct replica *r, const struct message *m)
 {
     const struct point_list *all = r->cfg.points == NULL ? NULL : point_log_points(r->cfg.points);
@@ -180,8 +181,8 @@ static void set_policy(struct replica *r)
 }
 
 /* Checks once whether the image's first sector has the marker of an unfinished rewind. The undo log
- * gets its retention policy only afterwards, so it cannot drop the point that is needed to undo
- * that rewind. */
+ * is allowed to delete old points only after this check. Otherwise it might delete the point that
+ * is needed to undo the rewind. */
 static void read_marker(struct replica *r)
 {
     struct points *p = &r->points;
@@ -288,15 +289,17 @@ static wall_ns next_full_interval(const struct replica *r, wall_ns time)
 }
 
 /* Takes a point of the volume's present state. The point begins at `time`, or just after the last
- * write if that is later. After the clock was set back, an older point may already begin at `time`.
- * To keep the two apart, `time` is lowered by a nanosecond for each backward jump of the clock. */
+ * write if that is later.
+ *
+ * If the clock was set back, the same time can occur twice. So that two points do not get the same
+ * start time, one nanosecond is subtracted from `time` for each backward jump so far. */
 static void take(struct replica *r, wall_ns time, const enum point_purpose *purpose)
 {
     struct point_log *log = r->cfg.points;
     struct points *p = &r->points;
 
-    /* Schedule the next call for the next full minute. If nothing is written until then, that call
-     * announces the same point again, in case the mirror had no room for it the first time. */
+    /* The next point is due at the next full minute. If nothing has been written by then, this
+     * point is announced again instead, in case the mirror had no room for it the first time. */
     p->due_at = next_full_interval(r, p->clock.now);
     if (point_log_current(log) == NULL) {
         if (!point_log_take(log, MAX(time - p->steps_back, p->written_at + 1),
@@ -425,8 +428,8 @@ static void follow_step(struct replica *r)
 }
 
 /* Advances the clock that timestamps points. During a rewind, this clock ignores jumps of the wall
- * clock: following one may change the times of points, and the rewind finds its undo point by
- * time. */
+ * clock. Adopting a jump could change the timestamps of existing points, and the rewind identifies
+ * its undo point (the state before the rewind) by timestamp. */
 static void read_clock(struct replica *r)
 {
     struct points *p = &r->points;

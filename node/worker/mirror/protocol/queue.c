@@ -346,10 +346,10 @@ static bool has_overdue_request(const struct replica *r)
            r->now - CONTAINER_OF(oldest, const struct operation, link)->began_at >= REQUEST_NS;
 }
 
-/* Returns whether the disk hangs. It does if any request has been running for REQUEST_NS. It also
- * does if a read or a bitmap save has been running for `patience`, and no request has completed in
- * that time. `patience` does not apply to writes and syncs: holder.c detects that those have
- * stalled by comparing their progress with the mirror's. */
+/* Returns whether the disk is hung, which is assumed in two cases. The first is that any request
+ * has been running for REQUEST_NS. The second is that a read or a bitmap save has been running for
+ * `patience`, during which no request has completed. The second case leaves out writes and syncs,
+ * because holder.c detects their stalls by comparing the two copies' progress. */
 bool queue_hangs(const struct replica *r, mono_ns patience)
 {
     const struct queue *q = &r->queue;

@@ -191,10 +191,10 @@ static bool load_block(struct replica *r)
     return load_range(r, POOL_BACKGROUND, &r->repair.load, r->repair.block, block_len(r));
 }
 
-/* Repairs the damaged sectors with the intact ones that the mirror has sent. Does nothing until the
- * local block has been read and its bitmap bits are on disk. The repairs are written ahead of the
- * application's writes that wait in the backlog, because those have newer data and must be applied
- * last. */
+/* Overwrites the block's damaged sectors with the intact ones that the mirror has sent. Does
+ * nothing until the local block has been read, and the bitmaps on disk record that its extent is
+ * being written. The repair bypasses the backlog: the application's writes that wait there have
+ * newer data, so they must be applied after the repair. */
 static void use_answer(struct replica *r)
 {
     const uint64_t block = r->repair.block;
@@ -223,8 +223,8 @@ static void use_answer(struct replica *r)
         finish(r, damaged);
 }
 
-/* Tries again to repair the lost sectors, once per connection. A sector may have been given up only
- * because no mirror was connected. */
+/* Tries again to repair the sectors that are listed as lost, once per connection. Their earlier
+ * repair may have failed only because no mirror was connected. */
 static void retry_losses(struct replica *r)
 {
     struct session *s = &r->session;

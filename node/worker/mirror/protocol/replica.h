@@ -20,9 +20,10 @@
 
 /* The state that a copy keeps on disk, besides its image, checksums and bitmaps.
  *
- * After a downgrade, a release that knows only fields 1 and 2 writes to the image without updating
- * the checksums. But it first saves this state without the other fields, which resets
- * `summed_extents`. A newer release therefore does not trust the outdated checksums. */
+ * It is safe to downgrade to a release that knows only fields 1 and 2, although such a release
+ * writes to the image without updating the checksums. Before it writes, it saves this state without
+ * the other fields, which resets `summed_extents` to 0. After the next upgrade, the outdated
+ * checksums are therefore not trusted. */
 #define REPLICA_STATE_FIELDS(X, S)                                                      \
     X(S, 1, STRUCT, mirror_set, set, NULL, OPTIONAL)                                    \
     X(S, 2, BOOL, ANY, is_partial, NULL, OPTIONAL)                                      \
@@ -60,7 +61,8 @@ struct replica_io {
     int (*save_checksums)(void *ctx); /* makes all written checksums durable */
     int (*save_state)(void *ctx, const struct replica_state *state);
     int (*save_bits)(void *ctx, enum replica_bitmap which, size_t offset, struct slice bits);
-    /* Backs up data that is about to be overwritten but may be the correct version. */
+    /* Backs up a block of the mirror before a comparison overwrites it with the holder's version,
+     * if it is unknown which of the two versions is correct. */
     void (*keep)(void *ctx, uint64_t offset, struct slice data);
 
     void (*send)(void *ctx, const uint8_t head[REPLICA_HEAD_LEN], struct slice data);
@@ -113,7 +115,8 @@ void replica_free(struct replica *r);
 void replica_command(struct replica *r, const struct mirror_command *command);
 void replica_end_request(struct replica *r, struct disk_request *request, int err);
 mono_ns replica_step(struct replica *r, mono_ns now); /* returns the time of the next step */
-/* Returns whether a read since the last replica_step() has created work for another step. */
+/* Returns whether replica_step() must run again, because a replica_read() since the last step has
+ * left work for it. */
 bool replica_needs_step(const struct replica *r);
 struct mirror_status replica_status(const struct replica *r);
 
@@ -180,9 +183,9 @@ bool replica_misses_holder(const struct replica *r);
 void replica_greet(struct replica *r, unsigned protocol, const uint8_t salt[REPLICA_SALT_LEN],
                    uint8_t out_hello[REPLICA_HELLO_LEN]);
 
-/* Handles a holder's hello on a new connection. Returns true if that connection replaces the
- * present one, from the next step on. Otherwise the caller must send `out_refusal` on the new
- * connection and close it. */
+/* Handles the hello, the holder's first message on a new connection. Returns true if the connection
+ * is accepted; it replaces any existing connection from the next replica_step() on. If the result
+ * is false, the caller must send `out_refusal` on the new connection and close it. */
 bool replica_accept(struct replica *r, unsigned protocol, const uint8_t hello[REPLICA_HELLO_LEN],
                     uint8_t out_refusal[REPLICA_HEAD_LEN]);
 

@@ -4,8 +4,9 @@
 #include "node/worker/mirror/protocol/impl.h"
 
 #define AHEAD_BLOCKS_MAX 32
-/* When sequential writes advance into zero-filled space, that space is saved to the undo log in
- * advance, up to this many times the length written so far. Saving zeros costs almost nothing. */
+/* When a run of sequential writes advances into zero-filled space, the zeros ahead of it are saved
+ * to the undo log in advance, which costs almost nothing. The length saved is at most the length of
+ * the run times this factor. */
 #define BLANK_AHEAD_FACTOR      8
 #define BLANK_AHEAD_EXTENTS_MAX 8
 
@@ -49,9 +50,9 @@ static bool save_range(struct replica *r, const struct buffer *load, uint64_t of
     return has_saved;
 }
 
-/* Returns how many bytes of the range go into its first undo record. Records are limited to half of
- * what the format allows: a rewind writes them from unaligned memory, and FUSE would split a longer
- * write in the middle of a sector. */
+/* Returns how many bytes of the range go into its first undo record. A record gets at most half the
+ * length that the format allows. The reason is that a rewind writes each record back through FUSE
+ * from unaligned memory, and FUSE would split a longer write in the middle of a sector. */
 static size_t first_record_len(const struct replica *r, uint64_t offset, uint64_t len)
 {
     const size_t record_len = POINT_RECORD_SECTORS / 2 * r->cfg.sector_len;
@@ -75,8 +76,9 @@ static uint64_t first_unsaved(const struct replica *r, uint64_t offset, uint64_t
     return end;
 }
 
-/* Returns whether the checksums show that the range is all zeros. One sector in 2^32 has the
- * checksum of zeros by chance, so at least a block's worth of sectors is tested. */
+/* Returns whether the checksums show that the range is all zeros. A sector with data has a 1 in
+ * 2^32 chance of having the same checksum as a sector of zeros. To make such a mistake less likely,
+ * a short range is extended to the length of a block for this test. */
 static bool is_surely_blank(struct replica *r, uint64_t offset, uint64_t end)
 {
     const uint64_t len = MAX(end - offset, block_len(r));

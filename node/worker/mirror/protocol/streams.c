@@ -77,8 +77,9 @@ void streams_sync_has_begun(struct replica *r)
     }
 }
 
-/* Writes the zeros ahead of a stream. The range has been read first, because checksums do not prove
- * that it is all zeros. Reading space that was never written costs no disk I/O. */
+/* Writes zeros over the blank range ahead of a stream, once a read has confirmed that the range is
+ * all zeros. Checksums alone would not prove that. The read is cheap, because space that was never
+ * written needs no disk I/O. */
 void streams_step(struct replica *r)
 {
     struct buffer *fill = r->streams.fill;

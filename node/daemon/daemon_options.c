@@ -129,7 +129,7 @@ static const struct option_def settings[] = {
       .kind = OPTION_TEXT,
       .placeholder = "IP",
       .help = "address at which clients reach this node, for the address hook (default: a public "
-              "one of an interface)" },
+              "address of this host)" },
     { .name = "oci-runtime",
       .kind = OPTION_TEXT,
       .placeholder = "NAME",

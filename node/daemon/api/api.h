@@ -118,7 +118,8 @@ struct api_backend {
     void (*leave)(void *ctx, enum api_leave how, api_done done, void *owner);
     /* ERR_UNAUTHENTICATED: a wrong key. NULL: nodes of this program never lock. */
     void (*unlock)(void *ctx, const char *key, api_done done, void *owner);
-    /* Returns the manager's history of notices, or NULL. The callback may be NULL too. */
+    /* Returns the manager's history of notices (node/manager/history/history.h), or NULL. This
+     * function pointer may itself be NULL. */
     const struct history *(*history)(void *ctx);
     const struct readings *(*readings)(void *ctx);   /* may be NULL, or return NULL */
     void (*backlog)(void *ctx, struct backlog *out); /* may be NULL */

@@ -89,8 +89,10 @@ void catalog_ask(struct catalog *c, enum catalog_use use, const struct catalog_r
     j->done = done;
     j->owner = owner;
     rc = c->job_count >= JOBS_MAX
-             ? errmsg_set(&why, ERR_UNAVAILABLE,
-                          "this manager is working on %d repositories; try again later", JOBS_MAX)
+             ? errmsg_set(
+                   &why, ERR_UNAVAILABLE,
+                   "this manager is already running %d backup or restore jobs; try again later",
+                   JOBS_MAX)
              : fields_copy(&catalog_request_type, request, &j->request);
     if (rc == 0)
         rc = str_set(&j->author, author);
@@ -127,8 +129,8 @@ static bool may_start(const struct catalog *c, const struct store *s, struct cat
     return c->job_count < LEADER_JOBS_MAX;
 }
 
-/* Starts the job that the stack needs for `work`, if any. If the job cannot start, the next tick
- * tries again. */
+/* Starts a job of the kind `work` (a test of the backup credentials, a backup, or a trial restore)
+ * if the stack needs one. If the job cannot start, the next tick tries again. */
 static void follow_order(struct catalog *c, const struct store *s, const struct stack *st,
                          enum catalog_work work)
 {

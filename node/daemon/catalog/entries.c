@@ -82,8 +82,8 @@ static struct errmsg names_of(const struct catalog_row_list *all)
 }
 
 /* Times are compared in whole seconds, so that a time copied from a listing finds its backup. A
- * backup with a future date comes from a wrong clock; by default it is chosen only if the stack
- * has no other. */
+ * backup that is dated in the future was made with a wrong clock. If the request names no time,
+ * such a backup is chosen only if the stack has no other. */
 int entries_choose(const struct catalog_row_list *all, const struct catalog_request *r, wall_ns now,
                    const struct catalog_row **out, struct errmsg *why)
 {
@@ -159,11 +159,12 @@ void entries_expire_images(struct backup_history *catalog, const struct id *clus
     }
 }
 
-/* Goes through one volume's snapshots, oldest first. A snapshot may belong to a backup that the
- * catalog does not list. There are two cases:
- * - If it comes after a snapshot of a listed backup, it was left by a failed backup, and expires.
- * - Otherwise it is kept: an earlier catalog may have been lost, and the snapshot may be all that
- *   remains of its backup. */
+/* Goes through one volume's restic snapshots, oldest first. A snapshot may be tagged with a stack
+ * backup that the catalog does not list.
+ *
+ * If such a snapshot is newer than a snapshot of a listed backup, a failed backup has left it
+ * behind, so it expires. If it is older than all of those, it is kept: it may belong to an earlier
+ * catalog that was lost, and be all that remains of its backup. */
 void entries_expire_parts(struct backup_history *volume, const struct backup_history *catalog,
                           const struct id *cluster)
 {

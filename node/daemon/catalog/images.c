@@ -17,7 +17,8 @@
 #define ARCHIVE       "images.tar"
 #define INDEX_LEN_MAX (4 * MIB)
 
-/* The arguments and results of the calls about one image. */
+/* The state for saving or restoring one image. It carries arguments and results between the job's
+ * thread and the functions that run on the event loop. */
 struct image_call {
     struct background_job *bg;
     struct catalog_image *image;
@@ -83,8 +84,9 @@ static void open_index(struct background_job *bg, void *call)
                       call);
 }
 
-/* Reads the index of a multi-platform image. A spec may name the index by its digest, but the
- * archive has only the manifest for this node's platform. */
+/* Reads the index of a multi-platform image, to save it separately. A restore needs the index
+ * because a spec may refer to the image by the index's digest, and the archive of images contains
+ * only the manifest for this node's platform. */
 static int read_index(struct image_call *c)
 {
     uint8_t piece[4096];
@@ -281,8 +283,10 @@ static int restore_image(struct catalog_job *j, struct catalog_image *image)
                   : 0;
 }
 
-/* Loads the backup's images that this node does not have. A trial restore downloads the archive but
- * does not load it. The cluster already has the images in that case, and images from a backup
+/* Loads the backup's images that this node does not have.
+ *
+ * A trial restore (a test of the backup) only downloads the archive, without loading it. A trial
+ * does not need the images, because the cluster still has them. Besides, images from a backup
  * repository are trusted only when an admin asks to restore them. */
 int catalog_restore_images(struct catalog_job *j)
 {

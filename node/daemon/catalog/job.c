@@ -132,8 +132,9 @@ struct outcome {
     struct errmsg error;
 };
 
-/* Stores the job's result in the stack. An error gets the prefix "node NAME:". By that prefix,
- * backup_error_outline() recognizes text that may be sensitive, and that not every role may see. */
+/* Stores the job's result in the stack's record. An error may contain sensitive text, so it gets
+ * the prefix "node NAME:". That prefix makes backup_error_outline() hide the details from clients
+ * whose role may not see them. */
 static int store_outcome(struct admit *a, void *outcome)
 {
     const struct outcome *o = outcome;

@@ -85,9 +85,9 @@ struct own_volumes {
     struct volume_call *listing, *measuring; /* in progress; NULL: none */
     struct str_map put_away; /* names that commands remove, until a listing has followed them */
     mono_ns measure_at;
-    /* Whether the disk may hold pending copies: copies of volumes for which the managers have sent
-     * no command (see copier_list_pending()). Once false, this stays false, because no new pending
-     * copies appear while the node is in the cluster. */
+    /* Whether the disk may hold pending copies: copies of volumes that the current managers have
+     * not asked for, such as those left from a former cluster (see copier_list_pending()). Once
+     * false, this stays false, because no new ones appear while the node is in the cluster. */
     bool may_have_pending;
     bool is_open, is_outdated;
 };
@@ -96,7 +96,7 @@ struct own_images {
     struct image_call *listing, *fetching; /* in progress; NULL: none */
     uint64_t generation;                   /* runtime_image_generation() at the last listing */
     bool is_open, is_outdated;
-    struct u64_list resolved; /* keys of the images found in a registry, oldest first */
+    struct u64_list resolved; /* image_key() of each image found in a registry, oldest first */
     /* Image reference -> struct retry, for images that this node must keep but has failed to
      * fetch. */
     struct omap retries;
@@ -220,10 +220,11 @@ struct member {
     bool is_closing; /* the parts are being closed */
     bool forgets;    /* and then their state is deleted */
 
-    /* Both are set from LEAVE_TO_TAKE_OVER until the new cluster exists. */
+    /* These two fields are set when the node leaves with LEAVE_TO_TAKE_OVER, and stay set until it
+     * has created its new cluster. */
     bool takes_over;
     struct node_keys former_keys;
-    int abandoned; /* why init or join has failed; 0 */
+    int abandoned; /* the error with which init or join has failed, or 0 */
     void (*on_closed)(void *ctx);
     void *closed_ctx;
     int open_timers;

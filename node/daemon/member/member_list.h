@@ -57,7 +57,7 @@ bool member_list_has(const struct member_list *l, const struct id *node);
  * its own keys any node's id. */
 bool member_list_has_other_keys(const struct member_list *l, const struct cert *cert);
 
-/* Whether the node is listed, with this key for its links. */
+/* Whether the node is in the list, and `key` is its public key for connections between nodes. */
 bool member_list_has_static_key(const struct member_list *l, const struct id *node,
                                 const uint8_t key[CLUSTER_KEY_LEN]);
 

@@ -188,7 +188,9 @@ static bool needs_relay(const struct member *m)
 
 /* --- A takeover by the other of two machines: node/manager/control/plan/two_machines.h */
 
-/* A worker that has taken over no longer dials its former manager, so the manager dials it. */
+/* On the manager of a two-node cluster, connects to the other node, to find out whether that node
+ * has started its own cluster with `shoal recover --take-over`. A node that has done so no longer
+ * connects to its former manager by itself. */
 static void dial_only_peer(struct member *m)
 {
     if (m->manager == NULL || member_list_count_others(&m->members, &m->identity.cert.node) != 1)
@@ -201,8 +203,9 @@ static void dial_only_peer(struct member *m)
     }
 }
 
-/* Returns the member that has answered a dial with its known key, but as a node of another cluster.
- * Only a takeover carries a node's key into another cluster. */
+/* Returns the ID of the member that has taken over with a new cluster, or an empty ID. Such a
+ * member answers a connection with the key that this node knows for it, but belongs to another
+ * cluster. This is proof, because a node keeps its key across clusters only in a takeover. */
 static struct id find_replacement(const struct member *m)
 {
     for (size_t i = 0; i < LINK_REFUSALS_MAX; i++) {

@@ -54,9 +54,9 @@ static bool lists(const struct member *m, uint64_t key)
     return node_image_find(&m->description.images, key) != NULL;
 }
 
-/* Returns whether this node still has to fetch an image that the leader has told it to keep or, if
- * `takes_tag` is set, to tag it. If the tag exists here but refers to another image, it counts as
- * present, so that it is never overwritten. */
+/* Returns whether an image that the leader has told this node to keep is missing here. If
+ * `takes_tag` is set, a missing tag counts too. A tag that exists here but refers to another image
+ * is not considered missing, so that it is never overwritten. */
 static bool is_lacking(const struct member *m, const struct kept_image *kept)
 {
     return !lists(m, image_key(kept->reference)) ||
@@ -190,8 +190,8 @@ static void on_tagged(void *owner, int err, const char *message,
     on_fetched(owner, err, message);
 }
 
-/* Tags the fetched image. Unlike a tag set by a user, this one has no timestamp. So if another node
- * has the same tag on a different image, that node's tag takes precedence. */
+/* Tags the fetched image. When nodes have the same tag on different images, the most recently set
+ * tag wins. This tag gets no timestamp, so that it never wins over a tag that a user has set. */
 static void tag(struct member *m, struct image_call *c)
 {
     const char *digest = strchr(c->reference, '@');

@@ -224,9 +224,10 @@ static void on_listed(void *owner, int err, UNUSED const char *message)
     call_free(c);
 }
 
-/* Lists the pending copies on this disk: copies of volumes for which the managers have sent no
- * command. Call it before listing the volumes, so that a copy that becomes a volume in between
- * appears in at least one of the two lists. */
+/* Lists the pending copies on this disk: copies of volumes that the managers have not asked for,
+ * such as those left from a former cluster. The node later turns such a copy into an ordinary
+ * volume. Call this before listing the volumes, so that a copy that is converted between the two
+ * listings appears in at least one of them. */
 static void find_pending(struct member *m, struct volume_call *c)
 {
     if (!m->volumes.may_have_pending)

@@ -61,12 +61,13 @@ static struct point_row *add_row(struct point_rows *rows, size_t volume, wall_ns
     return &rows->items[rows->count++];
 }
 
-/* Adds the rows of one volume: one for each mark (a record of why a point was requested), and one
- * for each point.
+/* Adds the rows of one volume: one for each point (a saved past state), and one for each mark (a
+ * record of why a point was requested).
  *
- * A point stays valid until the next write to the volume, which may come much later. The point's
- * row shows how many bytes changed after the point, so the row is dated at the minute of that
- * write. If the point has a mark in that minute, the mark's row is used instead of a new one. */
+ * A point represents the volume from when it was taken until the next write, which may be hours
+ * later. Its row shows how many bytes changed after the point. So that this amount appears at the
+ * time when the data changed, the row is dated at the minute of that next write. If one of the
+ * point's marks already has a row in that minute, the amount goes into the mark's row instead. */
 static void add_volume(struct point_rows *rows, size_t volume, const struct point_spans *all,
                        const struct volume_points *p)
 {

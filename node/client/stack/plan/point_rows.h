@@ -7,8 +7,8 @@
 
 struct point_row {
     wall_ns time;
-    /* The time to display. This is normally `time` rounded up to a whole second. It is the exact
-     * `time` if a user who entered the rounded time would get a later row or point. */
+    /* The time to display, which a user may then pass to a command. It is `time` rounded up to a
+     * whole second. If the rounded time would select a later row or point, it is not rounded. */
     wall_ns name;
     /* Bytes written between this row and a volume's next row, summed over the volumes. */
     uint64_t changed;
@@ -30,11 +30,13 @@ struct point_rows {
 NODISCARD int point_rows_make(const struct point_spans *spans, const struct volume_points *points,
                               size_t count, struct point_rows *out);
 
-/* Converts `name`, a rounded time as displayed in a row, to the time to send in a request.
+/* Converts `name`, a rounded time that a user has copied from a row, to the time to send in a
+ * request.
  *
- * A mark is dated by the managers' clock, but its point by the clock of the volume's node. If the
- * two times differ, a request finds the point only by the mark's exact time. So if `name` is the
- * displayed time of such a mark, the exact time is returned. Otherwise `name` is returned. */
+ * A mark (the record of why a point was requested) is dated by the managers' clock, whereas the
+ * point itself is dated by the clock of the volume's node. If these dates differ, a request must
+ * carry the mark's exact time to find the point. So this function returns the exact time if `name`
+ * refers to such a mark. In all other cases it returns `name` unchanged. */
 wall_ns point_rows_exact_time(const struct point_spans *spans, const struct volume_points *points,
                               size_t count, wall_ns name);
 

@@ -22,8 +22,9 @@ bool undo_choose_volumes(struct last_rewind *volumes, size_t count)
      * older rewind would discard everything written to them since then. */
     for (size_t i = 0; i < count; i++)
         volumes[i].is_earlier = volumes[i].ended_at < last_good;
-    /* A failed rewind overwrites a volume's record of the previous rewind. So if the latest rewind
-     * failed, it is unknown which volumes to undo, unless there is only one. */
+    /* Each volume records only its latest rewind, even a failed one. After a failure, the records
+     * therefore no longer show which volumes took part in the last successful rewind. That does not
+     * matter if there is only one volume. */
     return count <= 1 || last_failed <= last_good;
 }
 

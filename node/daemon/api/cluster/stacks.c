@@ -205,10 +205,13 @@ static bool reset_warnings(struct request *r)
 /* Prevents a deploy by an old Shoal client from dropping the services' `survive` and backup labels;
  * see stack_keep_key().
  *
- * Clients before 0.14.0 ignore `survive` in the Compose file. Their requests cannot be told from
- * that of a 0.14.0 client whose user has removed `survive`. So the labels are kept unless the
- * request sets `knows_key`. A rollback is left alone, because its specs come from a stored
- * revision. So are requests from other programs, which write their own specs. */
+ * Clients before 0.14.0 ignore `survive` in the Compose file, and send specs without these labels.
+ * A 0.14.0 client sends the same specs if its user has removed `survive` on purpose. Since the two
+ * cases look alike, the labels are kept unless the client sets `knows_key` to say that it
+ * understands `survive`.
+ *
+ * Two kinds of request are never changed: rollbacks, whose specs come from a stored revision, and
+ * requests from programs other than the Shoal client, which write their own specs. */
 static int keep_key(struct request *r, struct stack_request *request)
 {
     struct str_list texts = { 0 };

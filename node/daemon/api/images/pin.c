@@ -32,7 +32,8 @@ struct pin {
     size_t platform_count;
     char names[PLATFORMS_MAX][2][33]; /* architecture and os, for `platforms` */
     char image[256];                  /* the name being resolved, for a warning */
-    /* Index of the next container whose image's declared volumes must be looked up. */
+    /* Each container's image is inspected in turn for the volumes that it declares. This is the
+     * index of the next container to inspect. */
     unsigned next_described;
     /* The volume paths that each container's image declares: NUL-terminated strings, ended by
      * "". */
@@ -386,9 +387,11 @@ static int name_volumes(struct request *r, const struct pin *p, const struct ser
     return rc;
 }
 
-/* For a service with Compose semantics, looks up the volumes that its images declare, and gives
- * them names. Returns false if the request has been answered, or if its handler will be called
- * again after a lookup. */
+/* Mounts a named volume at each path that the service's images declare as a VOLUME, so that the
+ * data outlasts a task. Applies only to services with Compose semantics.
+ *
+ * Returns false if the caller must stop: either an error reply has been sent, or an image lookup
+ * has begun, after which the request's handler is called again. */
 static bool keep_volumes(struct request *r, struct pin *p, const struct service *now,
                          struct service_spec *spec)
 {

@@ -11,10 +11,11 @@ int refuse(struct admit *a, int code, const char *format, ...) PRINTF_LIKE(3, 4)
 
 struct id admit_fresh_id(struct admit *a);
 
-/* These two let a request call the reconcilers' functions, which collect their changes to the store
- * in a plan. admit_plan_begin() starts an empty plan. admit_plan_end() appends its changes to the
- * request's transaction unless `rc` is an error, and frees the plan. It returns `rc`, or
- * -ENOMEM. */
+/* A request's handler uses these two functions to call code that collects its changes in a plan (a
+ * set of pending changes to the store).
+ *
+ * admit_plan_begin() starts an empty plan. admit_plan_end() appends the plan's changes to the
+ * request's transaction unless `rc` is an error, frees the plan, and returns `rc` or -ENOMEM. */
 struct plan;
 void admit_plan_begin(struct admit *a, struct plan *p);
 NODISCARD int admit_plan_end(struct admit *a, struct plan *p, int rc);

@@ -375,10 +375,12 @@ static struct ip_prefix subnet_avoiding(struct allocator *a, struct plan *p,
     return found;
 }
 
-/* Chooses a subnet for network `n`, if possible outside the /16 that contains each host's address.
- * A host's private network usually has more subnets in that /16. They are reached by the default
- * route, so the routing table does not reveal them. If no such subnet is free, accept the risk of
- * an overlap rather than fail; `shoal doctor` reports overlaps. */
+/* Chooses a subnet for network `n`, if possible outside the /16 around each host's address. The
+ * hosts' private network often has more subnets in that /16, which are reached by the default route
+ * and so do not appear in the routing table.
+ *
+ * If no subnet outside those ranges is free, risks an overlap rather than fail. `shoal doctor`
+ * reports overlaps. */
 static struct ip_prefix choose_subnet(struct allocator *a, struct plan *p, const struct network *n)
 {
     struct ip_prefix found = subnet_avoiding(a, p, n, 16);

@@ -25,8 +25,8 @@ struct host_overlap {
 /* The worst one. */
 struct host_overlap host_overlap_find(const struct node *node, const struct network *network);
 
-/* Lists the host networks of all nodes. An address is widened to a prefix of `address_bits` bits.
- * The caller frees *out. -ENOMEM */
+/* Lists the networks that the nodes' hosts use. A single host address is listed as the subnet
+ * around it, with the prefix length `address_bits`. The caller frees *out. May return -ENOMEM. */
 NODISCARD int host_networks_list(const struct store *s, uint8_t address_bits,
                                  struct ip_prefix **out, size_t *out_count);
 

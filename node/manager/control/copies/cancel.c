@@ -76,8 +76,8 @@ static int cancel_change_of_mirror(struct plan *p, struct volume *v, enum activi
     struct volume_mirror *m = v->mirror;
 
     /* The holder is already converting the volume's disk image to plain files, and only the holder
-     * knows whether the image still exists. Setting the wanted size back to the image's size tells
-     * the holder to undo the conversion. */
+     * knows whether the image still exists. So ask the holder to undo the conversion. That request
+     * is made by changing the wanted size from 0 (no mirror) back to the image's size. */
     if (a == ACTIVITY_UNMIRRORING && m->phase == MIRROR_EXTRACTING) {
         m->size = m->set.size;
         return 1;
@@ -133,7 +133,7 @@ int removal_cancel(struct plan *p, const struct volume *seen, struct errmsg *why
     if (stuck == NULL)
         return errmsg_set(
             why, ERR_CONFLICT,
-            "nothing to cancel: no node is stuck setting aside old data of the volume");
+            "nothing to cancel: no node is failing to set aside its old copy of the volume");
     if ((v = plan_edit_volume(p, &seen->id)) == NULL)
         return -ENOMEM;
     v->leftovers.items[stuck - seen->leftovers.items] = v->leftovers.items[v->leftovers.count - 1];

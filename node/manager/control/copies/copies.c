@@ -134,9 +134,9 @@ static void match_command(void *ctx, const struct id *node, const struct copy_co
     /* Nodes before 0.15 drop this field. */
     as_read.may_grow = command->may_grow && m->command->may_grow;
     as_read.epoch = m->command->epoch == 0 ? 0 : command->epoch; /* nodes before 0.7 drop it */
-    /* A node's report repeats the command, without the fields that the node's version does not
-     * know. COPY_INSTALL ends only when a matching report arrives, and the node may have been
-     * downgraded since it began. So ignore the fields that an older version would omit. */
+    /* A report is matched to its command by the copy of the command that it contains. An older node
+     * omits the fields that it does not know from that copy. Ignore those fields for COPY_INSTALL,
+     * which would otherwise never end if the node was downgraded after it began. */
     if (command->action == COPY_INSTALL)
         as_read.set = m->command->set;
     if (command->action == COPY_INSTALL && command->backup != NULL && m->command->backup != NULL)
@@ -214,8 +214,8 @@ static void note_obstacle(struct plan *p, const struct volume *seen, const struc
     }
 }
 
-/* Records why node `n` cannot set aside (rename and keep) its outdated copy of the volume. If
- * several such leftovers are stuck, the volume stores the error of only one. */
+/* Records why node `n` cannot set aside (rename and keep) its outdated copy of the volume. If this
+ * fails for several outdated copies, only one of the errors is stored. */
 static void note_leftover_obstacle(struct plan *p, const struct volume *seen, const struct node *n,
                                    const struct copy_report *r)
 {

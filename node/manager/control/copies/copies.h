@@ -38,9 +38,9 @@ NODISCARD int removal_cancel(struct plan *p, const struct volume *v, struct errm
 /* For a plan that is never stored, and in which the holder of the mirrored volume is down. Fails the volume's
  * group over if a report of its mirror would, and counts the volumes as mounted on their new holder. */
 NODISCARD int mirror_rehearse_failover(struct plan *p, const struct volume *v, struct errmsg *why);
-/* Predicts whether fsync on the volume would still complete if the mirror were lost. For that, the
- * managers must allow the holder to continue alone, so this simulates the holder's request. Changes
- * nothing. */
+/* Predicts whether fsync on the volume would still complete if the mirror were lost. The holder
+ * would then ask the managers for permission to continue without the mirror, so this function
+ * checks whether they would grant it. Changes nothing. */
 bool mirror_rehearse_going_alone(const struct volume *v);
 
 /* --- Drains */

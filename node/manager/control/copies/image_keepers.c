@@ -186,8 +186,8 @@ static void add_keeper(struct pass *w, const struct node *n, struct needed_image
                                       .base_of = need->base_of };
 }
 
-/* Chooses the image's keepers among the nodes whose architecture suits the copy on node `source`,
- * and records them in `w`. */
+/* Chooses the nodes that must keep the image, and records them in `w`. Node `source` has the image;
+ * only nodes whose architecture can run that copy are considered. */
 static void add_keepers(struct pass *w, struct needed_image *need, const struct node *source,
                         bool takes_tag)
 {
@@ -271,9 +271,9 @@ static void write_node(struct plan *p, const struct id *id, const struct kept_im
 
 /* Writes into each node's record which images the node must keep.
  *
- * The list of images known to be in a registry is saved too, because the nodes that reported them
- * may forget them or be removed. That list goes into the first manager's record, since a node
- * cannot be removed while it is a manager. */
+ * Also stores the list of images that are known to be in a registry. That knowledge comes from the
+ * nodes' reports, and would otherwise be lost when a node forgets it or is removed. The list is
+ * kept in the first manager's record, because a manager cannot be removed from the cluster. */
 static void write_nodes(const struct pass *w)
 {
     bool has_manager = false;

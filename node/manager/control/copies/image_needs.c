@@ -82,9 +82,10 @@ static int add_service(struct omap *all, const struct service *s)
     return rc;
 }
 
-/* Looks for the base images of `image` in two places. The first is the nodes' image reports, but a
- * node reports a base only while it has both images, and that node may be gone. The second is the
- * lists of images that nodes must keep, where a base's entry names an image built from it. */
+/* Looks for the base images of `image` in the nodes' image reports. These are not enough, because a
+ * node reports a base only while it has both the base and `image`, and that node may be gone. So
+ * this function also searches the lists of images that nodes must keep, in which the entry of a
+ * base image names an image that was built from it. */
 int image_needs_bases(const struct store *s, const char *image, struct str_list *out)
 {
     const uint64_t key = image_key(image);

@@ -9,12 +9,12 @@
 #include "base/errmsg.h"
 #include "node/shared/store/store.h"
 
-/* Whether a registry is known to have the image, which is named as in a spec. A registry on a
+/* Whether a registry is known to have `image`, a reference from a service's spec. A registry on a
  * loopback address or on a node does not count, because it is lost with its machine. */
 bool image_is_in_registry(const struct store *s, const char *image);
 
-/* Whether the node lists the image with this key. For a node that is too old to list its images:
- * whether it runs a task with the image. */
+/* Whether the node reports an image whose image_key() is `key`. A node that is too old to report
+ * its images is assumed to have those of its running tasks. */
 bool node_has_image(const struct store *s, const struct node *n, uint64_t key);
 
 /* Whether other nodes can fetch images from this node's daemon. */

@@ -104,14 +104,14 @@ NODISCARD int check_undoes(const struct plan *p, const struct id *node, struct e
 struct installation installation_begin(struct plan *p, const struct volume *v,
                                        const struct id *node);
 void installation_note_need(struct plan *p, const struct volume *v, const struct copy_report *r);
-/* Whether a mirrored volume that was too small for the files of a restore or adoption has grown to
- * the needed size, or is about to. */
+/* Whether a mirrored volume has grown, or is about to grow, to hold the files that a restore or
+ * `volume adopt` could not fit into it. */
 bool installation_gets_room(const struct volume *v);
 /* Checks that the volume is large enough for the files of its restore or adoption. Returns 1 if it
  * is, 0 if it is about to grow, or ERR_CONFLICT if it cannot grow. */
 NODISCARD int installation_check_room(const struct volume *v, struct errmsg *why);
-/* Whether the volume may be unmounted to grow during its restore or adoption. The holder installs
- * no files meanwhile. */
+/* Whether the volume may be unmounted for a resize in the middle of a restore or `volume adopt`.
+ * The holder writes no files into the volume during the resize. */
 bool installation_may_remount(const struct plan *p, const struct volume *v);
 void installation_reconcile(struct plan *p, const struct volume *v);
 
@@ -133,9 +133,10 @@ void earlier_backups_configure(struct plan *p, struct volume *v, const struct ba
 void earlier_backups_list(struct plan *p, struct volume *v);
 void earlier_backups_drop_listing(struct volume *v);
 
-/* backup_keys.c: tests a changed password, credentials or host key before backups use them. Until
- * the new keys have opened the repository, backup_keys_follow() puts the previous keys into
- * `wanted`, which borrows the strings. `v` must be as for earlier_backups.c above. */
+/* backup_keys.c: tests new backup keys (a password, credentials or host key) before backups use
+ * them. Until the test succeeds, backup_keys_follow() replaces the keys in `wanted` with the
+ * previous ones, as borrowed strings. `v` must be the plan's editable copy of a volume whose
+ * backups are configured by labels. */
 void backup_keys_follow(struct plan *p, struct volume *v, struct backup_settings *wanted);
 void backup_keys_forget(struct volume *v);
 

@@ -19,12 +19,11 @@ int check_undoes(const struct plan *p, const struct id *node, struct errmsg *why
 
     if (n == NULL || node_has(&n->description, CAPABILITY_UNDO))
         n = manager_lacking(p->store, CAPABILITY_UNDO);
-    return n == NULL
-               ? 0
-               : errmsg_set(
-                     why, ERR_CONFLICT,
-                     "node %s needs version 0.15.0 to undo a restore or adoption; upgrade it first",
-                     node_name(n));
+    return n == NULL ? 0
+                     : errmsg_set(why, ERR_CONFLICT,
+                                  "node %s needs version 0.15.0 to undo a restore or a `volume "
+                                  "adopt`; upgrade it first",
+                                  node_name(n));
 }
 
 struct installation installation_begin(struct plan *p, const struct volume *v,
@@ -106,8 +105,9 @@ static void forget_obstacle(struct plan *p, struct volume *v)
     str_clear(&v->backup.job->obstacle);
 }
 
-/* Withdraws the cancellation of a restore or adoption if its node was downgraded to a version that
- * cannot undo it. That node finishes the installation instead. */
+/* Handles a node that was downgraded after a user cancelled its restore or adoption. If the node's
+ * version cannot undo the work, the cancellation is dropped, and the node finishes installing the
+ * files. */
 static void follow_version(const struct plan *p, struct volume *v)
 {
     const bool adopts = volume_is_adopting(v);

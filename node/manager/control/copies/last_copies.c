@@ -72,9 +72,11 @@ static bool has_last_copy_of(const struct search *q, const struct volume *v)
     if (holds ? v->state != VOLUME_BOUND || claim_is_cache(s, v)
               : !id_equal(mirror, &n->id) && !id_equal(standby, &n->id))
         return false;
-    /* A node that is down has the last copy only if no other copy and no backup exists. A volume
-     * with a backup job or a move in progress is never reported. A restore or adoption that waits
-     * for this node ends only when the node is removed, so the removal must remain possible. */
+    /* A node that is down has the last copy only if no other copy and no backup exists.
+     *
+     * Skip a volume that has a backup job or a move in progress, because reporting it would block
+     * the node's removal. If a restore or adoption is waiting for this node, removing the node is
+     * the only way to end that wait. */
     if (node_is_down(n))
         return !is_other_member(s, n, holder) && !is_other_member(s, n, mirror) &&
                !is_other_member(s, n, standby) && v->backup.good_at == 0 &&
@@ -115,9 +117,9 @@ static void describe_volume(const struct node *n, const struct volume *v, struct
 
 /* --- Volumes without a name, such as those that an image declares */
 
-/* Returns whether the task's anonymous volumes hold the service's current data. They do while the
- * task runs, and after a drain has stopped the task. They no longer do once the service is updated,
- * because an update abandons anonymous volumes even without a drain. */
+/* Returns whether the task's anonymous volumes hold the service's current data. That is true while
+ * the task runs, and also after a drain has stopped the task. It is false once the service has been
+ * updated, because an update always starts with new anonymous volumes. */
 static bool has_present_data(const struct node *n, const struct service *s, const struct task *t)
 {
     if (s == NULL || s->pending_delete || !service_is_to_survive(&s->spec) ||
@@ -287,7 +289,7 @@ int last_copies_check(const struct store *s, const struct node *n, const struct 
     if (rc < 0 || t.count == 0)
         return rc;
     if (t.count > 1)
-        (void)snprintf(more, sizeof(more), " The node has %zu last copies in all.", t.count);
+        (void)snprintf(more, sizeof(more), " In all, %zu volumes or images are at risk.", t.count);
     errmsg_set(why, 0, "%.500s.%s To %.30s anyway, use --force", t.first.text, more, action);
     utf8_repair(why->text);
     return ERR_IN_USE;

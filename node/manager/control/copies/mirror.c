@@ -213,8 +213,9 @@ static int request_verification(struct volume *v, const struct mirror_request *r
     return 0;
 }
 
-/* Handles a request to delete the points that are set aside, that is, kept for a while after the
- * volume's limits for points were lowered. */
+/* Handles `shoal volume points --free`. When a user lowers the time or space limit for a volume's
+ * points (saved past states), the excess points are set aside for a while instead of being deleted.
+ * This request deletes them early. */
 static int request_free_points(const struct plan *p, struct volume *v,
                                const struct mirror_request *r, struct errmsg *why)
 {

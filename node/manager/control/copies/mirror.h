@@ -69,8 +69,9 @@ NODISCARD int mirror_force_failover(struct plan *p, const struct volume *v, stru
 
 /* points.c */
 void points_follow_copy(struct volume_mirror *m, const struct mirror_status *s, bool holds);
-/* Whether one copy is fetching earlier points from the other. mirror_has_more_past(): the holder
- * fetches from the mirror. mirror_fetches_past(): the mirror fetches from the holder. */
+/* These two functions return whether one copy of the volume is still fetching older points (saved
+ * past states) from the other. The first is true if the holder fetches from the mirror, and the
+ * second if the mirror fetches from the holder. */
 bool mirror_has_more_past(const struct volume_mirror *m);
 bool mirror_fetches_past(const struct volume_mirror *m);
 

@@ -72,11 +72,11 @@ static void forget_views(struct volume_mirror *m, bool is_exchange)
     str_clear(&m->missing);
 }
 
-/* Binds the volume to its new holder, which v->mirror->set already names.
+/* Makes the node that v->mirror->set names as the holder the volume's node.
  *
- * If `is_whole`, the new holder has every acknowledged write, and the standby copy is refreshed
- * from it from now on. Otherwise some writes are missing and may survive only in old copies on
- * other nodes, so any pending deletion of those copies is cancelled. */
+ * `is_whole` means that the new holder has every acknowledged write. The standby copy, if any, is
+ * then refreshed from the new holder. If `is_whole` is false, the missing writes may survive only
+ * in old copies on other nodes, so any pending deletion of those copies is cancelled. */
 static void hand_over(struct plan *p, struct volume *v, bool is_whole)
 {
     const struct id former = v->node_id;
@@ -113,8 +113,9 @@ int mirror_check_swap(const struct volume *v, struct errmsg *why)
     if (m->phase != MIRROR_ON)
         return errmsg_set(why, ERR_CONFLICT, "the mirror of volume %s is being changed; try again",
                           v->name);
-    /* Before the tasks stop, the move can wait for the mirror to catch up and fetch the points. Afterwards, waiting
-     * would prolong the outage, so the move fails and the tasks restart at the source. */
+    /* While the tasks still run, the move can wait for the mirror to catch up and to fetch the
+     * volume's points. Once the tasks are being stopped, waiting would prolong their outage. If the
+     * mirror is behind then, the move fails and the tasks restart on their old node. */
     if (is_on_target && m->set.is_in_sync)
         return v->move->copy.phase >= PHASE_STOPPING || !mirror_fetches_past(m);
     return v->move->copy.phase < PHASE_STOPPING
@@ -692,10 +693,12 @@ static void refuse_unmount(struct plan *p, struct volume_mirror *m, const char *
     copy_set_error(p, &m->failure, error);
 }
 
-/* Handles the result of converting the volume's disk image back to plain files. A user's
- * cancellation has no effect if the holder had already deleted the image, or runs a version before
- * 0.15.0. In that case the conversion finishes, and this function starts mirroring the volume
- * again. */
+/* Handles the result of converting the volume's disk image back to plain files, which ends its
+ * mirroring.
+ *
+ * The conversion may finish even though a user has cancelled it: the holder may already have
+ * deleted the image, or may run a version before 0.15.0. This function then honors the cancellation
+ * by starting to mirror the volume again. */
 static void end_extracting(struct plan *p, struct volume *v, const char *error)
 {
     const uint64_t size = v->mirror->size;
@@ -726,8 +729,8 @@ static void take_status(struct plan *p, struct volume *v, const struct copy_repo
     bool holds = id_equal(&r->command.copy_id, &m->set.holder.id);
     struct mirror_view *view = holds ? &m->of_holder : &m->of_mirror;
 
-    /* The managers issue every version of the in-sync list. So a node can know a newer version only if the
-     * managers have lost state. */
+    /* Only the managers create new versions of the in-sync list (the record of which copies are in
+     * sync). So a node can have a newer version only if the managers have lost state. */
     if (view->is_in_doubt && s->set.version > m->set.version) {
         take_newer_set(p, v, &s->set);
         return;

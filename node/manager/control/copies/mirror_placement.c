@@ -36,9 +36,9 @@
 /* If a volume cannot grow because its holder's disk has no room, it moves to another node once the
  * volume is this full.
  *
- * For comparison, a mirror whose disk has no room is replaced as soon as the volume should grow:
- * above 50 % for volumes up to 16 GiB, and above 70 % for larger ones (see mirror_size.c). Leaving
- * the holder restarts the tasks, so it waits for the higher threshold at any size. */
+ * A volume normally grows when it is over 50 % full, or over 70 % if it is larger than 16 GiB (see
+ * mirror_size.c). A mirror whose disk has no room is replaced at that moment. Changing the holder
+ * is more disruptive, because it restarts the tasks, so even a small volume waits until 70 %. */
 #define HOLDER_LEAVES_AT_PERCENT 70
 
 /* --- Choosing */
@@ -281,8 +281,8 @@ static void replace_unfit(struct plan *p, const struct volume *v, const struct n
         mirror_place_group(p, &g, next.node->id);
 }
 
-/* Chooses the best new node for a mirror that still works, assuming that `holder` holds the
- * volumes. Chooses no node unless the current mirror can safely be dropped and the volumes would
+/* Chooses a better node for a mirror that still works, assuming that `holder` holds the volumes.
+ * The result has a node only if the current mirror can safely be dropped, and the volumes would
  * have room to grow on the new node. */
 static struct choice choose_better(struct plan *p, const struct group *g, const struct volume *v,
                                    const struct node *holder)
@@ -323,8 +323,8 @@ void mirror_forget_relays(struct volume_mirror *m)
 }
 
 /* Replaces a mirror that the holder reaches only through a relay (a third node that forwards the
- * traffic). The old mirror's node is recorded, so that it is not chosen again: without a
- * connection, the managers cannot tell for certain that a node needs a relay. */
+ * traffic). The old mirror's node is remembered, so that it is not chosen again. Once the holder
+ * has disconnected from that node, nothing else would reliably show that it needs a relay. */
 static void replace_relayed(struct plan *p, struct volume *v)
 {
     const struct id present = v->mirror->set.mirror.node_id;

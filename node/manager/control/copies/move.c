@@ -101,7 +101,8 @@ int move_request(struct plan *p, const struct volume *v, const struct node *to, 
         const struct volume *each = plan_get_volume(p, &g.volumes[i]);
 
         /* All volumes of a task move together, so each must have its data on its holder and must
-         * not be moving already. Only a move of the requested volume was cancelled above. */
+         * not be moving already. The code above cancels an earlier move only for the requested
+         * volume, so one of the other volumes may still be moving. */
         if (each->state != VOLUME_BOUND || each->move != NULL)
             return errmsg_set(why, ERR_CONFLICT, "volume %s is %s", each->name,
                               each->move != NULL

@@ -213,8 +213,8 @@ int clone_await_install(struct plan *p, const struct clone_target *to, struct er
     if (seen->clone.action != COPY_POINT)
         return await_action(seen, why);
     if (volume_has_tasks(p, seen))
-        return errmsg_set(why, ERR_UNAVAILABLE, "a task of the failed clone still uses %s",
-                          to->volume);
+        return errmsg_set(why, ERR_UNAVAILABLE,
+                          "a task of an earlier, failed clone still uses volume %s", to->volume);
     if ((v = plan_edit_volume(p, &seen->id)) == NULL)
         return -ENOMEM;
     set_action(v, COPY_INSTALL);

@@ -7,7 +7,8 @@
 #include "node/manager/control/plan/plan.h"
 
 /* Pins a point, so that the volume keeps it until a deploy (a clone or a rollback) no longer needs
- * it. `owner` is the ID in that deploy's `data`. ERR_CONFLICT, ERR_INVALID, -ENOMEM */
+ * it. `owner` identifies the deploy, and is the stack's deploy.data.id. Fails with ERR_CONFLICT,
+ * ERR_INVALID or -ENOMEM. */
 NODISCARD int pin_request(struct plan *p, const struct rewind_target *point, const struct id *owner,
                           struct errmsg *why);
 

@@ -125,10 +125,12 @@ static void add_requester(struct wish *w, struct requester *a, const struct serv
     a->service = s;
 }
 
-/* Adds the stack's backup settings to `w`, which collects what the services' labels request for one
- * volume. The volume gets the repository but no schedule of its own, because it is backed up
- * together with the stack. `of_stack` is NULL until the leader has first tested the stack's
- * password and credentials; the volume's settings then stay as they are. */
+/* Adds the stack's backup settings, `of_stack`, to `w`, which collects what the services' labels
+ * request for one volume. The volume gets the repository but no schedule of its own, because it is
+ * backed up together with the stack.
+ *
+ * `of_stack` is NULL if the leader has not yet tested the stack's password and credentials. In that
+ * case the volume keeps its current settings. */
 static void add_stack_backups(struct wish *w, const struct service *s,
                               const struct backup_settings *of_stack)
 {
@@ -366,7 +368,7 @@ static void end_mirror(struct plan *p, struct volume *v, struct wish *w)
                               &w->problem) == 0) {
         v->protection.mirror = ORIGIN_NONE;
     } else {
-        errmsg_prefix(&w->problem, 0, "its mirror cannot be removed");
+        errmsg_prefix(&w->problem, 0, "the volume's mirror cannot be removed");
     }
 }
 

@@ -27,9 +27,12 @@
 /* The time of the oldest point advances each minute. It is stored only in steps of this size, since
  * each stored value costs a log entry. */
 #define OLDEST_STEP_NS (10 * POINTS_INTERVAL_NS)
-/* Across a series of rewinds, a volume remembers its state from before the first one (`present`). A
- * new series begins if a rewind's target time is more than this long after the previous rewind: the
- * user has then evidently accepted that rewind's result, and continued to work with it. */
+/* A user may rewind several times in search of the right moment. The volume remembers its state
+ * from before the first of those rewinds (the field `present`), so that the user can return to it.
+ *
+ * If a rewind goes to a time more than this long after the previous rewind was done, the user has
+ * evidently continued to work with the previous result. The rewind then counts as the first of a
+ * new search, and replaces `present`. */
 #define KEPT_AFTER_NS (60 * POINTS_INTERVAL_NS)
 
 static struct volume_rewind *rewind_of(const struct volume *v)
@@ -248,8 +251,8 @@ int rewind_cancel(struct plan *p, struct volume *v, struct errmsg *why)
             continue;
         if (!rewind_may_leave_holder(v))
             return errmsg_set(why, ERR_CONFLICT,
-                              "the rewind is being undone already, and no mirror of volume %.100s "
-                              "can take over; %.400s",
+                              "the rewind is already being undone, and volume %.100s has no mirror "
+                              "that could finish that in place of the holder; %.400s",
                               v->name,
                               activity_obstacle(p->store, v, ACTIVITY_REWIND).way_out.text);
         rewind_of(v)->leaves_holder = v->mirror->resigns = true;
@@ -267,9 +270,9 @@ bool rewind_allows_failover(const struct volume_mirror *m)
 
 /* --- Steps */
 
-/* Records a successful rewind, and adds an entry (a mark) to the volume's history. Volumes that
- * were rewound together get the same time in that entry, although each saved its previous state at
- * a different moment. */
+/* Records a successful rewind, and adds an entry (a mark) to the volume's history. The entry's time
+ * is the same for all volumes that were rewound together. The moment at which this volume saved its
+ * state for an undo differs between them, and is stored in `holder_time`. */
 static void note_success(struct plan *p, struct volume_points *points)
 {
     const struct volume_rewind *r = &points->rewind;
@@ -355,9 +358,11 @@ static void forget_expired_present(const struct plan *p, struct volume_points *p
         points->present = 0;
 }
 
-/* Enables the packed storage format for points once all live nodes support it. Downgrading a node
- * to 0.14.0 would lose every packed point, and all points older than those. To protect the points
- * from before the upgrade, a volume starts packing only after they have expired. */
+/* Enables the packed storage format for points once all live nodes support it.
+ *
+ * A node that is downgraded to 0.14.0 loses every packed point, and with it all older points. So a
+ * volume starts packing only after its points from before the upgrade have expired, and a downgrade
+ * cannot lose those. */
 static void allow_packing(const struct plan *p, struct volume_points *points)
 {
     if (points->packs || points->keep == 0 ||

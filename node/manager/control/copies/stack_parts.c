@@ -64,13 +64,14 @@ static int check_volume(const struct plan *p, const struct stack *st, const stru
             str_or(v->protection.problem,
                    "the stack's backup settings have not been applied to the volume yet"));
     if (backup_has_other_data(v) && !st->backups.saving.is_asked)
-        return errmsg_set(why, ERR_CONFLICT,
-                          "the volume's backups were made from other data than it has now; "
-                          "restore a backup, or accept the present data with `shoal stack backup "
-                          "%s`",
-                          st->name);
+        return errmsg_set(
+            why, ERR_CONFLICT,
+            "the volume's data was lost or replaced after its backups were made; restore a backup, "
+            "or back up the current data with `shoal stack backup %s`",
+            st->name);
     if (volume_is_doing(v, ACTIVITY_MIRRORING))
-        return errmsg_set(why, ERR_UNAVAILABLE, "it is being converted to a mirrored volume");
+        return errmsg_set(why, ERR_UNAVAILABLE,
+                          "the volume is being converted to a mirrored volume");
     if (volume_check_begin(p->store, v, ACTIVITY_BACKUP, why) < 0 ||
         backup_check_source(p, v, why) < 0)
         return ERR_UNAVAILABLE;
@@ -175,8 +176,8 @@ static const struct backup_job *job_of(const struct plan *p, const struct saved_
                : NULL;
 }
 
-/* Fails if the backup of any volume has failed. The message names the volume at its end, because
- * backup_error_outline() recognizes a node's error by its prefix. */
+/* Fails if the backup of any volume has failed. The volume's name is appended to the node's error
+ * rather than put in front, because backup_error_outline() needs the text to begin with "node". */
 static int check_results(const struct plan *p, const struct stack_saving *saving,
                          struct errmsg *why)
 {

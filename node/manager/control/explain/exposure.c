@@ -333,12 +333,12 @@ static void warn_of_lowering(struct plan *p, const struct service_spec *now,
         return;
     duration_format(v->mirror->points.keep, keep);
     warn(p, out,
-         "volume %s %s, unless another service asks for them. The points are set "
-         "aside for %s, while the disk has room, and come back if you restore "
-         "the former setting; `shoal volume points --free %s` deletes them now%s",
+         "volume %s %s with this change, unless another service's labels keep them. The points are "
+         "set aside for %s, or until the disk is full, and you get them back if you revert the "
+         "change; `shoal volume points --free %s` deletes them now%s",
          w->name, ends_mirror ? "loses its mirror and its points" : "loses points", keep, w->name,
-         ends_mirror ? ". The mirror stays for that time too, and the tasks restart when the "
-                       "mirror is removed"
+         ends_mirror ? ". The mirror stays until the points are gone, and the tasks restart when "
+                       "the mirror is removed"
                      : "");
 }
 

@@ -106,8 +106,8 @@
       "A node has failed its test of mounting a mirrored volume, and is given no mirrored volumes.", \
       "install what it lacks; the node repeats the test each minute") \
     F(FINDING_RESERVES_NOTHING, "kernel_support", SEVERITY_NOTE, \
-      "The file system of a node's state directory, such as ZFS, reserves no space for a file. A full disk then stops its mirrored volumes.", \
-      "put the state directory on ext4 or XFS, for example on a zvol; or keep its pool from filling up") \
+      "The file system of a node's state directory, such as ZFS, cannot preallocate space. Mirrored volumes stop working if that disk fills up.", \
+      "put the state directory on ext4 or XFS, for example on a zvol; or keep the disk or ZFS pool from filling up") \
     F(FINDING_SHUT_OUT, "no_manager", SEVERITY_ERROR, \
       "A worker reaches a manager, but one refuses the other.", "{set the clocks, or join again}") \
     F(FINDING_LINK_REFUSED, "link_refused", SEVERITY_WARNING, \
@@ -305,7 +305,7 @@
       "A stack is set to survive, but its clients may not be redirected when a machine fails.", \
       "`shoal survival` shows how clients reach each port and host name") \
     F(FINDING_PENDING_COPY, "volume_copy", SEVERITY_WARNING, \
-      "A node has data from a former cluster that has yet to become a volume.", \
+      "A node has data from a former cluster, and has not yet converted that data to a volume.", \
       "wait until `shoal volume ls` on that node lists it, then use its data with `shoal volume adopt {VOLUME}`") \
     F(FINDING_KEPT_COPY, "volume_copy", SEVERITY_NOTE, \
       "A node keeps a copy that may be the last of a volume's data.", \
@@ -359,7 +359,7 @@
       "failover.", \
       "run `shoal volume rebalance`, which restarts their tasks once, or set a time for that with `shoal update --rebalance-window`") \
     F(FINDING_TAKEN_OVER, "volume_mirror", SEVERITY_ERROR, \
-      "The other of two machines has taken over.", \
+      "The other node of this two-machine cluster has taken over, and now runs its own cluster.", \
       "run `shoal leave --force` here, and join that machine's cluster") \
     F(FINDING_MAYBE_TAKEN_OVER, "volume_mirror", SEVERITY_ERROR, \
       "A volume waits for a two-machine cluster's other node, which may have newer data.", \
@@ -393,7 +393,7 @@
       "Blocks of one copy were damaged or differed, and were replaced from the other copy.", \
       "check the disks and the memory of both nodes; `shoal volume verify {VOLUME}` reads both copies") \
     F(FINDING_MIRROR_UNREPAIRED, "volume_mirror", SEVERITY_ERROR, \
-      "The disk of one copy does not store blocks that were repaired from the other copy.", \
+      "Damaged blocks in one copy of a volume were rewritten from the other copy, but the disk failed to store them.", \
       "move that copy away with `shoal volume move` or `shoal volume mirror {VOLUME} NODE`, and replace the disk") \
     F(FINDING_MIRROR_UNDECIDED, "volume_mirror", SEVERITY_ERROR, \
       "Blocks of the two copies differed, and no checksum showed which was right.", \

@@ -154,7 +154,7 @@ static void check_kernel(struct checkup *c, const struct node *n)
 {
     const struct node_problems *problems = &n->description.problems;
 
-    if (n->spec.availability == AVAILABILITY_DRAIN) /* it gets no tasks or volumes */
+    if (n->spec.availability == AVAILABILITY_DRAIN) /* a drained node gets no tasks or volumes */
         return;
     for (size_t i = 0; i < problems->missing_modules.count; i++) {
         const char *name = problems->missing_modules.items[i];
@@ -170,8 +170,8 @@ static void check_kernel(struct checkup *c, const struct node *n)
                     problems->mirror_failure);
     if (problems->reserves_nothing)
         finding_add(c->out, FINDING_RESERVES_NOTHING, &n->id,
-                    "node %s: the file system of its state directory reserves no space for "
-                    "mirrored volumes",
+                    "node %s: the file system of its state directory cannot preallocate disk space "
+                    "for mirrored volumes",
                     node_name(n));
 }
 

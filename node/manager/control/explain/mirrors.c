@@ -140,9 +140,10 @@ static void check_points_aside(const struct volume *v, struct cluster_health *ou
 
     time_format(aside->until - aside->until % (wall_ns)NS_PER_S, until);
     if (aside->keep != 0)
-        finding_add_with(out, FINDING_POINTS_ASIDE, &v->id, PARTICULARS(v->name),
-                         "the points of volume %s are set aside until %s, while the disk has room",
-                         v->name, until);
+        finding_add_with(
+            out, FINDING_POINTS_ASIDE, &v->id, PARTICULARS(v->name),
+            "the points of volume %s are set aside until %s, or until the disk is full", v->name,
+            until);
 }
 
 static void warn_of_reach(const struct volume *v, struct cluster_health *out)
@@ -214,7 +215,8 @@ void health_check_mirror(const struct store *s, const struct volume *v, struct c
     describe_lag(m, store_node(s, &m->set.mirror.node_id), &lag);
     if (worker != NULL && two_machines_has_taken_over(s, worker))
         finding_add(out, FINDING_TAKEN_OVER, &v->id,
-                    "volume %s takes no commits here, because %s has taken over as a new cluster",
+                    "volume %s accepts no synced writes here, because %s has taken over and now "
+                    "runs its own cluster",
                     v->name, node_name(worker));
     else if (mirror_is_in_doubt(m) && worker != NULL && node_is_down(worker))
         finding_add(out, FINDING_MAYBE_TAKEN_OVER, &v->id,
@@ -251,8 +253,8 @@ static void advise_swaps(struct plan *p, struct cluster_health *out)
             first++;
         if (first == i)
             finding_add(out, FINDING_MIRROR_UNBALANCED, &s->from->id,
-                        "node %s holds %zu of the mirrored volumes and %s holds %zu, although "
-                        "%s would be the better holder of volume %s",
+                        "node %s holds %zu of the mirrored volumes and %s holds %zu; %s would be a "
+                        "better holder of volume %s",
                         node_name(s->from), pairs_held_by(all, s->from), node_name(s->to),
                         pairs_held_by(all, s->to), node_name(s->to),
                         plan_get_volume(p, &s->volumes.volumes[0])->name);

@@ -78,8 +78,8 @@ struct verdict needs_from_lost_server(struct rehearsal *r, const struct service 
 /* --- survival_way_in.c */
 
 void way_in_describe(struct plan *p, const struct service *s, struct stack_survival *stack);
-/* Returns how the node's loss affects the service's clients, given its effect `v` on the floating
- * address `a`. */
+/* Returns how the node's loss affects the service's clients. `v` says how that loss affects the
+ * floating address `a`. */
 struct verdict way_in_by_address(const struct rehearsal *r, const struct service *s,
                                  const struct floating_address *a, struct verdict v);
 /* Judges whether the service has a port that is open only on an address of the lost node. */

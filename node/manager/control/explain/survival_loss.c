@@ -155,9 +155,9 @@ static struct verdict lose_holder(struct rehearsal *r, const struct volume *v)
         mirror_rehearse_failover(&r->p, planned, &why) < 0)
         return verdict_costing(COST_OUTAGE, see_status.text,
                                "volume %s could not fail over: %.400s", v->name, why.text);
-    /* Count an outage if the mirror's node cannot run all of the volume's tasks. Which tasks would
-     * restart then depends on the order in which they are placed, and a task of another volume may
-     * even block the failover. */
+    /* Count an outage if the mirror's node cannot run all of the volume's tasks. The exact result
+     * cannot be predicted: the order of scheduling decides which tasks restart, and a task that
+     * uses another volume may even block the failover. */
     if (v->mirror->is_hindered)
         return verdict_costing(COST_OUTAGE, see_status.text,
                                "not all tasks of volume %s could restart: %.400s", v->name,
@@ -290,8 +290,9 @@ static bool has_reservations(const struct service *s)
     return s->spec.task.resources != NULL && s->spec.task.resources->reservations != NULL;
 }
 
-/* Stops the task, and creates a pending replacement in its slot. A service that still has a ready
- * task elsewhere is skipped, unless it reserves resources that other services might need. */
+/* Simulates replacing the task: stops it, and creates a pending task in its slot. This is
+ * unnecessary if the service still has a ready task elsewhere. It is done anyway if the service
+ * reserves resources, because its new task may leave too little for other services. */
 static void replace(struct rehearsal *r, const struct service *s, const struct task *old)
 {
     struct task *t;
@@ -370,8 +371,8 @@ static bool is_tried_again(const struct service *s)
 static struct verdict try_nodes(struct rehearsal *r, const struct service *s, const struct task *t,
                                 const struct node *from, const struct node **node)
 {
-    const enum loss_cost lasting =
-        is_tried_again(s) ? COST_DATA : COST_OUTAGE; /* retries cannot avoid this or worse */
+    /* The lowest cost that retrying the task on another node cannot avoid. */
+    const enum loss_cost lasting = is_tried_again(s) ? COST_DATA : COST_OUTAGE;
     struct verdict best = needs_on_node(r, s, from, *node), risk = { .cost = COST_NOTHING };
     struct task next = *t; /* a shallow copy, not to be freed */
     struct filter_results others;
@@ -552,9 +553,9 @@ static const struct node *find_relayed(const struct rehearsal *r, const struct s
     return NULL;
 }
 
-/* Records the effects of the loss other than on the service's running tasks: on its scheduled runs,
- * network shares, ports and relayed traffic. Relayed traffic is at risk only without a quorum,
- * because the leader acts as the relay if no other node can. */
+/* Records how the node's loss affects the service's scheduled runs, network shares, ports and
+ * relayed traffic (traffic that a third node forwards). Relayed traffic is at risk only if the
+ * managers lose their quorum, because otherwise the leader can act as the relay. */
 static void lose_surroundings(struct rehearsal *r, const struct service *s)
 {
     const struct node *relayed = has_quorum(r) ? NULL : find_relayed(r, s);

@@ -22,9 +22,9 @@ static void add(struct judgement *j, struct verdict v)
         j->worst = v;
 }
 
-/* Returns `v`, with `may_repeat` set if it is an outage. Used for failures after which the
- * scheduler may choose the same node again. A single failure makes the scheduler avoid a node only
- * if that node lacks an image or the path of a bind mount. */
+/* Returns `v`, with `may_repeat` set if it is an outage. This marks a failure that a retry may hit
+ * again, because the scheduler may choose the same node. After one failure, the scheduler avoids a
+ * node only if the cause was a missing image or a missing path for a bind mount. */
 static struct verdict repeating(struct verdict v)
 {
     v.may_repeat = v.cost == COST_OUTAGE;
@@ -46,10 +46,10 @@ static const char *shown_name(const struct source *source)
 
 /* --- On another node */
 
-/* Returns a node to use as the reference for what `source` (such as a host path) should contain, or
- * NULL if no node reports the source. A node where the path has content is preferred to one where
- * it is empty or missing. The reference is normally the node that runs the task, but a job has no
- * such node between its runs. */
+/* Returns a node whose report shows what `source` (such as a host path) should contain, so that
+ * other nodes can be compared with it. This is needed for a job between its runs, when no node runs
+ * its task. Prefers a node where the path has content to one where it is empty or missing. Returns
+ * NULL if no node reports the source. */
 static const struct node *find_model(const struct store *s, const struct source *source)
 {
     const struct node *best = NULL;

@@ -245,7 +245,7 @@ static void describe_host_name(const struct describer *d, const char *name)
         add_row(d, name, "not known");
         survival_note_unknown(
             d->p, d->stack,
-            "the HTTPS proxy does not run on two nodes; `shoal service why " HTTPS_PROXY
+            "the HTTPS proxy runs on fewer than two nodes; `shoal service why " HTTPS_PROXY
             "` has the cause");
     } else if (runs_everywhere(d, proxy)) {
         add_common_entrance(d, name, "");

@@ -1,6 +1,6 @@
 /* node/shared/object/answers.h - Declares the bodies of API requests and responses about stacks and
- * volumes, other than stored objects: docs/formats/stack.md. A response that is a JSON array is
- * decoded as if it were the member "Items" of an object. */
+ * volumes; see docs/formats/stack.md. Stored objects have their own headers. A response that is a
+ * bare JSON array is declared here as a struct with one list field, "Items". */
 #ifndef NODE_SHARED_OBJECT_ANSWERS_H
 #define NODE_SHARED_OBJECT_ANSWERS_H
 

@@ -19,7 +19,7 @@
     X(S, 3, BOOL, ANY, has_standby, NULL, OPTIONAL)                                           \
     X(S, 4, BOOL, ANY, has_backups, NULL, OPTIONAL)                                           \
     X(S, 7, BOOL, ANY, has_mirror, NULL, OPTIONAL)                                            \
-    /* For a mirrored volume: the ID of this node's block image. */                           \
+    /* For a mirrored volume: the ID of the disk image that stores it on this node. */        \
     X(S, 8, ID, ANY, image, NULL, OPTIONAL)                                                   \
     /* This may be the last copy: the volume is being moved, or the managers have recorded */ \
     /* another node as its holder. */                                                         \
@@ -37,9 +37,10 @@ FIELDS_STRUCT(volume_needs, VOLUME_NEEDS_FIELDS);
 typedef void (*volume_needs_found)(void *owner, const struct volume_needs *needs);
 
 enum deletion_cause {
-    DELETION_UNWANTED, /* the managers' commands to this node do not mention the data */
-    DELETION_NAMED,    /* by a user */
-    DELETION_PRUNED,   /* a user has asked to remove all unused volumes */
+    /* The managers no longer tell this node to keep the data. */
+    DELETION_UNWANTED,
+    DELETION_NAMED,  /* by a user */
+    DELETION_PRUNED, /* a user has asked to remove all unused volumes */
     /* Old data has been kept for the full SET_ASIDE_S. */
     DELETION_EXPIRED,
     DELETION_COMMANDED, /* the managers have a copy discarded or overwritten */
@@ -79,8 +80,8 @@ struct removed_name {
 };
 struct removed_name removed_name_of(const char *volume, const struct id *id);
 
-/* As removed_name_of(), with the ID of the holder's block image; "" if the volume is not
- * mirrored. */
+/* Returns the name under which the data of a mirrored volume is kept after its removal. The ID in
+ * the name is that of the volume's disk image. Returns "" if the volume is not mirrored. */
 struct removed_name removed_name_of_image(const struct volume_needs *needs, const char *volume);
 
 #endif /* NODE_SHARED_OBJECT_DELETION_H */

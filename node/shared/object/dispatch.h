@@ -95,11 +95,14 @@ FIELDS_STRUCT(peer, PEER_FIELDS);
     X(S, 1, ID, ANY, id, NULL, REQUIRED)                                                           \
     X(S, 2, LIST, OF(gossip_secret, OBJECT_LIST_MAX), gossip_keys, NULL, OPTIONAL)                 \
     X(S, 3, LIST, OF(ca_root, OBJECT_LIST_MAX), roots, NULL,                                       \
-      OPTIONAL)                                    /* without their secret keys */                 \
-    X(S, 4, ENUM, node_role, role, NULL, OPTIONAL) /* desired, of the node that receives this */   \
+      OPTIONAL) /* without their secret keys */                                                    \
+    /* The role that the receiving node should have. */                                            \
+    X(S, 4, ENUM, node_role, role, NULL, OPTIONAL)                                                 \
     X(S, 5, U32, RANGE(0, 65535), data_port, NULL, OPTIONAL)                                       \
-    X(S, 6, U64, ANY, raft_id, NULL, OPTIONAL)  /* of that node; 0 = no manager */                 \
-    X(S, 7, BOOL, ANY, stopped, NULL, OPTIONAL) /* the cluster knows that its daemon stops */      \
+    /* The receiving node's Raft ID; 0 if it is not a manager. */                                  \
+    X(S, 6, U64, ANY, raft_id, NULL, OPTIONAL)                                                     \
+    /* The managers have recorded that the receiving node's daemon is stopping. */                 \
+    X(S, 7, BOOL, ANY, stopped, NULL, OPTIONAL)                                                    \
     /* The leader's answers to this node's requests for IP addresses for standalone containers; */ \
     /* see claim.h. */                                                                             \
     X(S, 20, LIST, OF(claim, CLAIMS_MAX), claims, NULL, OPTIONAL)                                  \

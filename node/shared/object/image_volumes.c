@@ -145,9 +145,9 @@ static int name_mount(const struct naming *n, struct mount *m)
                           : choose_name(n, m->target, &m->source);
 }
 
-/* Mounts a named volume at `path`. If the service has `survive: false`, a new volume is labelled as
- * a cache. Such a volume has no mirror, so without the label it would tie the service to one
- * node. */
+/* Mounts a named volume at `path`. If the service has `survive: false`, a new volume gets no
+ * mirror, which would tie the service to the volume's node. To avoid that, the volume is labelled
+ * as a cache, whose data may be left behind. */
 static int add_mount(const struct naming *n, const char *path)
 {
     const char *survives = str_or_empty(str_map_get(&n->spec->labels, LABEL_SURVIVE));

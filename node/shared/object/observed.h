@@ -37,15 +37,16 @@ FIELDS_STRUCT(source_report, SOURCE_REPORT_FIELDS);
     X(S, 2, U32, ANY, round_trip_ms, NULL, OPTIONAL)
 FIELDS_STRUCT(distance, DISTANCE_FIELDS);
 
-#define OBSERVED_FIELDS(X, S)                                                                  \
-    /* The managers that the node reaches directly, and those that need a relay. */            \
-    X(S, 1, LIST_ID, COUNT(OBSERVED_MANAGERS_MAX), direct, NULL, OPTIONAL)                     \
-    X(S, 2, LIST_ID, COUNT(OBSERVED_MANAGERS_MAX), relayed, NULL, OPTIONAL)                    \
-    /* Some of the node's container traffic has to pass through a relay. */                    \
-    X(S, 3, BOOL, ANY, needs_relay, NULL, OPTIONAL)                                            \
-    X(S, 4, LIST, OF(source_report, SOURCES_MAX), sources, NULL, OPTIONAL)                     \
-    X(S, 5, LIST, OF(distance, OBSERVED_MANAGERS_MAX), distant, NULL, OPTIONAL) /* managers */ \
-    /* A member that has proved to this node that it has taken over, as a new cluster. */      \
+#define OBSERVED_FIELDS(X, S)                                                                   \
+    /* The managers that the node reaches directly, and those that need a relay. */             \
+    X(S, 1, LIST_ID, COUNT(OBSERVED_MANAGERS_MAX), direct, NULL, OPTIONAL)                      \
+    X(S, 2, LIST_ID, COUNT(OBSERVED_MANAGERS_MAX), relayed, NULL, OPTIONAL)                     \
+    /* Some of the node's container traffic has to pass through a relay. */                     \
+    X(S, 3, BOOL, ANY, needs_relay, NULL, OPTIONAL)                                             \
+    X(S, 4, LIST, OF(source_report, SOURCES_MAX), sources, NULL, OPTIONAL)                      \
+    X(S, 5, LIST, OF(distance, OBSERVED_MANAGERS_MAX), distant, NULL, OPTIONAL) /* managers */  \
+    /* Another node that has taken over by forming a new cluster, and has proved that to the */ \
+    /* reporting node. */                                                                       \
     X(S, 6, ID, ANY, replaced_by, NULL, OPTIONAL)
 FIELDS_STRUCT(observed, OBSERVED_FIELDS);
 

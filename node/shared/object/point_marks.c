@@ -83,9 +83,10 @@ wall_ns marks_holder_time(const struct volume_points *p, wall_ns time)
 
 /* --- Confirmations */
 
-/* The holder receives only the latest request for a point, `mark_at`. When the holder confirms that
- * point, the confirmation also covers the requests made up to MARK_WAIT_NS earlier. This is safe
- * because the deploys or restores that made those requests are still waiting. */
+/* Several deploys or restores may each request a rewind point, but the volume's holder receives
+ * only the latest request, `mark_at`. Its point also serves the requests made up to MARK_WAIT_NS
+ * earlier. This is safe because those deploys or restores are still waiting, and have not changed
+ * the data. */
 bool mark_is_awaited(const struct volume_points *p, const struct point_mark *mark)
 {
     return p->confirms_marks && p->mark_at != 0 && mark->state == MARK_ASKED &&
@@ -117,9 +118,10 @@ static void settle(struct volume_points *p, wall_ns holder_time)
 
 void marks_follow_holder(struct volume_points *p, const struct points_status *s, wall_ns now)
 {
-    /* If the holder has only now become able to confirm points, cancel a request whose time has
-     * passed. The deploy or restore that made the request did not wait for a confirmation, so it
-     * may already have changed the data that the point was meant to save. */
+    /* Older versions of Shoal do not confirm points. When the holder first reports that it does,
+     * cancel any overdue request for a point. The deploy or restore that made the request did not
+     * wait for a confirmation, so it may already have changed the data that the point was meant to
+     * save. */
     if (s->confirms_marks && !p->confirms_marks && p->mark_at < now)
         p->mark_at = 0;
     p->confirms_marks = s->confirms_marks;

@@ -244,7 +244,7 @@ static void add_removed_data(const struct node *n, const struct node_volume *kep
     time_format((wall_ns)(((uint64_t)kept->made_at / NS_PER_S + SET_ASIDE_S) * NS_PER_S), until);
     finding_add_with(out, FINDING_REMOVED_DATA, &n->id, PARTICULARS(kept->name, kept->name),
                      "%s has set aside the data of a removed volume under the name %s until "
-                     "%s, while the disk has room",
+                     "%s, but deletes it sooner if disk space runs low",
                      node_name(n), kept->name, until);
 }
 

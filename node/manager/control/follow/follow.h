@@ -20,9 +20,9 @@ struct tag_check {
     struct followed_tag *tag; /* NULL: this slot is free */
     const char *name;
     struct slice login; /* the encoded registry credentials; borrowed from the store */
-    /* The digest of the image whose declared volume paths are cached, or "" if nothing is cached.
-     * If the tag now resolves to another digest, the check must fetch the new image's paths into
-     * tag_answer.volumes. NULL if no service needs the paths. */
+    /* The digest of the image whose VOLUME paths the follower has cached, or "" if it has cached
+     * none. If the registry now returns another digest for the tag, the check must also read the
+     * new image's VOLUME paths into tag_answer.volumes. NULL if no service needs the paths. */
     const char *described;
 };
 

@@ -12,10 +12,12 @@ struct followed_tag {
     mono_ns interval;      /* their shortest check interval; 0 if there is no such service */
     struct id service;     /* the service that supplies the registry login */
     uint64_t spec_version; /* the version of the spec that has the login */
-    /* A service that follows this tag uses Compose semantics, and so needs the image's volumes. */
+    /* A service that follows this tag was deployed by Docker Compose's rules. It gets a named
+     * volume for each VOLUME path of the image, so the check must read those paths. */
     bool needs_volumes;
-    bool is_awaited;    /* an update waits only for a fresh answer from the registry */
-    wall_ns refresh_at; /* the latest due time of a check requested by webhook */
+    bool is_awaited; /* an update waits only for a fresh answer from the registry */
+    /* The latest time for which a webhook has requested a check. */
+    wall_ns refresh_at;
 
     /* The state of the last check at the registry */
     bool is_being_checked;

@@ -55,8 +55,8 @@ static int refuse_other_kind(const struct operation *op, struct errmsg *why)
 
     if ((size_t)op->kind >= ARRAY_LEN(commands) || commands[op->kind] == NULL)
         return errmsg_set(why, ERR_CONFLICT,
-                          "this kind of operation cannot be cancelled, but tasks keep running "
-                          "while it is in progress");
+                          "this kind of operation cannot be cancelled; wait for it to finish "
+                          "(your services keep running meanwhile)");
     return errmsg_set(why, ERR_CONFLICT,
                       "this kind of operation cannot be cancelled directly; to end it, run "
                       "`shoal %s%s%s`",

@@ -445,9 +445,9 @@ static int examine_drains(struct walk *w)
 /* A node that could take a copy may still be deleting an earlier one. */
 #define OBSTACLE_COUNTS_AFTER_NS (3 * (int64_t)NS_PER_S)
 
-/* Adds to the operation one piece of work that is unfinished, described by `text`. The operation
- * takes its state and message from the first piece that has failed, or else from the first that is
- * waiting. Further failures go into the details. */
+/* Records in `op` one thing that keeps the operation from finishing, described by `text`. When
+ * there are several, the operation shows the state and text of the first failure, or, if nothing
+ * has failed, of the first one recorded. Further failures are appended to op->details. */
 static int add_remainder(struct operation *op, enum outcome_state state, const char *text)
 {
     if (op->state == OUTCOME_DONE || (state == OUTCOME_FAILED && op->state != state))

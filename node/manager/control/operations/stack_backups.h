@@ -8,11 +8,12 @@
 
 enum error_detail {
     ERROR_OUTLINE,
-    ERROR_WHOLE /* may quote the repository or a hook */
+    /* The full error, which may include output from the repository or from a backup hook. */
+    ERROR_WHOLE
 };
 
-/* Fill in `op` for a stack's backup or trial restore, by the same conventions as the functions in
- * operation.h. -ENOMEM */
+/* These two functions fill in the state and message of a stack's backup or trial restore. `op` must
+ * have been initialized by operation_init(). -ENOMEM */
 NODISCARD int operation_of_stack_backup(struct operation *op, const struct store *s,
                                         const struct stack *st, enum error_detail detail);
 NODISCARD int operation_of_stack_trial(struct operation *op, const struct stack *st,

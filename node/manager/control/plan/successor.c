@@ -20,8 +20,8 @@ const struct node *successor_of(const struct store *s, const struct id *leader)
     const struct maintenance *m = object_maintenance(store_first(s, OBJECT_MAINTENANCE, &it));
     const struct node *self = store_node(s, leader);
 
-    /* Choose no successor during an upgrade or a reboot, which transfers the leadership by
-     * itself. */
+    /* Choose no successor while the cluster's nodes are being upgraded or rebooted, because those
+     * procedures move the leadership themselves. */
     if (self == NULL || self->spec.availability != AVAILABILITY_DRAIN ||
         (m != NULL && m->state == MAINTENANCE_RUNNING))
         return NULL;

@@ -1,7 +1,8 @@
-/* node/manager/control/plan/successor.h - Chooses the manager that relieves a drained leader. Pure.
+/* node/manager/control/plan/successor.h - Chooses the manager that takes over the leadership when
+ * the leader's node is drained. Pure.
  *
- * A drained manager may be a small machine that is there only to vote, and lacks the memory for
- * the programs that a leader runs. */
+ * A drained manager should not lead: it may be a small machine that is there only to vote, and that
+ * lacks the memory for the programs that a leader runs. */
 #ifndef NODE_MANAGER_CONTROL_PLAN_SUCCESSOR_H
 #define NODE_MANAGER_CONTROL_PLAN_SUCCESSOR_H
 

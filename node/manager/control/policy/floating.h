@@ -20,8 +20,9 @@ enum outcome_state floating_outcome(const struct store *s, const struct floating
 bool floating_has_spare(const struct store *s, const struct floating_address *a,
                         struct errmsg *why);
 
-/* Returns the node that would take over the address, or NULL with the reason in `why`. `p` must be
- * a plan that is never stored, and in which the address's holder is down. */
+/* Simulates the loss of the node that holds the address. Returns the node that would take over, or
+ * NULL with the reason in `why`. The caller must have marked the holder as down in `p`, and must
+ * never commit that plan. */
 const struct node *floating_rehearse_move(const struct plan *p, const struct floating_address *a,
                                           struct errmsg *why);
 

@@ -75,10 +75,12 @@ static bool deploy_needs(const struct store *store, unsigned kind, const struct 
     return false;
 }
 
-/* Whether the stack has been removed and could still be cloned from past states of its volumes, but
- * the managers have yet to save its specs for that purpose (stacks/past.c). They may do so late,
- * because `docker stack rm` only removes the stack's objects one by one, and never tells the
- * managers that the stack itself is gone. */
+/* Returns whether the stack has been removed, and the managers have yet to save its specs
+ * (stacks/past.c). The specs are needed if the stack's volumes have rewind points, because the
+ * stack can then still be cloned.
+ *
+ * Saving can lag behind the removal, because `docker stack rm` removes the stack's objects one by
+ * one, and never tells the managers that the stack itself is gone. */
 static bool awaits_record(const struct store *store, const char *stack)
 {
     struct store_iter it;

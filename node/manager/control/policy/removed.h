@@ -23,8 +23,8 @@ bool rollback_needs(const struct store *store, unsigned kind, const struct id *i
  * The string is borrowed. */
 const char *data_stack(unsigned kind, const struct object *o);
 
-/* Whether a clone of a removed stack would need this secret or config: the stack can still be
- * cloned, and this is its latest object of that name. */
+/* Whether this secret or config must be kept so that its removed stack can still be cloned. If
+ * several removed objects had the same name, only the latest is needed. */
 bool clone_needs(const struct store *store, unsigned kind, const struct object *o);
 
 /* Brings back what the service uses, under its former name if that is free. Accepts NULL. */

@@ -40,8 +40,9 @@
 
 #define REPORTS_MAX       65536 /* waiting for a pass */
 #define PASS_REPORTED_MAX 256   /* objects that reports change in one pass */
-/* A reconcile pass over a large service is allowed one planning step for every TASKS_PER_STEP tasks
- * of the service. Scanning that many tasks takes about as long as one step; see steps_for(). */
+/* Scales the limit on planning steps in a reconcile pass with the size of the service: one step for
+ * every TASKS_PER_STEP tasks. Each pass scans all the service's tasks, and scanning this many takes
+ * about as long as one step. See steps_for(). */
 #define TASKS_PER_STEP 32
 
 struct queued_report {

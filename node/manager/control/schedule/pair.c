@@ -29,7 +29,7 @@ struct site {
     /* The total size of the volume copies that are assigned to the node but not created yet. The
      * node's reported free space does not account for them. */
     uint64_t unmade;
-    /* The total size of the volumes being placed that already have a copy on this node. */
+    /* How many bytes of the volumes being placed are already stored on this node. */
     uint64_t of_group;
     size_t held, copies, held_of_stack, copies_of_stack;
     bool holds_quorum, has_relayed_copy;
@@ -71,8 +71,9 @@ const char *volume_stack(struct plan *p, const struct volume *v)
     }
     if (v->services.count > 0)
         return "";
-    /* Search the services' specs. The volume's record lists no service until the first task has a
-     * node, and that task waits for the mirror to be placed. */
+    /* No service is recorded in the volume yet, so search the services' specs. A service is
+     * recorded only once its first task has a node, which happens after the mirror has been
+     * placed. */
     STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s) {
         const struct wanted_volumes wanted =
             stack_of(&s->spec)[0] == '\0' ? (struct wanted_volumes){ 0 } : volumes_of_slot(p, s, 1);
@@ -198,8 +199,8 @@ static bool has_under_half(const struct pairs *all, const struct site *s, enum m
     return s->measures[what] != 0 && s->measures[what] < all->typical[what] / 2;
 }
 
-/* Returns whether the node has less than half of the typical disk capacity or memory. A small disk
- * does not count while it has at least as much free space as the typical node. */
+/* Returns whether the node has less than half of the typical disk capacity or memory. The disk's
+ * capacity is ignored while the node has at least as much free space as the typical node. */
 static bool is_small(const struct pairs *all, const struct site *s)
 {
     return (s->measures[MEASURE_ROOM] < MIN(all->typical[MEASURE_ROOM], AMPLE_ROOM) &&
@@ -231,8 +232,8 @@ static bool has_used_relay(const struct pairs *all, const struct site *a, const 
     return false;
 }
 
-/* Whether the two nodes need a relay to reach each other. Nodes report only their links to
- * managers, so for two workers the hint is whether their containers' traffic is relayed. */
+/* Whether the two nodes need a relay to reach each other. Nodes do not report their links to
+ * workers, so two workers are assumed to need a relay if both report relayed container traffic. */
 static bool needs_relay(const struct pairs *all, const struct site *a, const struct site *b)
 {
     const struct observed *x = &a->node->description.observed, *y = &b->node->description.observed;

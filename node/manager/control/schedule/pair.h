@@ -14,7 +14,8 @@
  * mirror, which needs no additional space. */
 struct pair_needs {
     const struct group *group; /* the volumes; NULL if they have no records in the store yet */
-    /* The space needed on a node that gets a new copy, beyond the sizes of `group`. */
+    /* The free space that a node needs for a new copy, in addition to the size of the volumes in
+     * `group`. */
     uint64_t bytes;
     /* Prefer the nodes of this stack's other volumes; NULL or "": no preference. */
     const char *stack;
@@ -25,9 +26,9 @@ struct pair_needs {
  * fields. */
 struct pair_rating {
     bool holder_lacks_room;
-    /* The holder's loss would end the quorum, so nothing could fail over. */
+    /* Without the holder's node the managers would have no quorum, and could not fail over. */
     bool holder_holds_quorum;
-    /* Whether each node's disk has room. The two are compared as one criterion. */
+    /* Whether each node's disk has room. pair_compare() considers these two fields together. */
     enum disk_room holder_room, mirror_room;
     bool is_hindered;         /* the tasks could not start on the mirror's node after a failover */
     bool is_relayed;          /* neither node can dial the other */

@@ -80,8 +80,8 @@ struct question {
 
 enum bond { PREFERS, NEEDS };
 
-/* Restricts the task to `node`, which has a copy of a volume that has no record in the store. `tying`
- * needs a struct volume, so this makes a temporary one without an ID. */
+/* Ties the task to `node`, because that node has data of a volume that the store has no record of.
+ * The entries of `tying` are volume records, so this creates a temporary record without an ID. */
 static void add_copy(const struct question *q, struct tying_volumes *tying, const struct id *node,
                      enum bond how)
 {

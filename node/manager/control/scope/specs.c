@@ -136,10 +136,10 @@ static bool has_label(const struct service_spec *s, const char *key, const char 
     return strcmp(str_or_empty(str_map_get(&s->labels, key)), value) == 0;
 }
 
-/* Fails unless the spec names the same backup repository and keys that an admin has deployed for
- * the stack. A client with a limited grant must not send backups elsewhere, because they contain
- * secrets that it may not use, such as the private keys of certificates. To leave the settings
- * unchanged, the client needs no permission for the secrets that hold the backup keys. */
+/* Fails unless the spec keeps the backup repository and keys that an admin has deployed for the
+ * stack. Backups contain secrets, such as the private keys of certificates, so a client with a
+ * limited grant must not redirect them to a repository of its own. A spec that keeps the settings
+ * is accepted even if the grant does not cover the secrets that hold the backup keys. */
 static int check_stack_backups(const struct scope_check *sc, const struct service_spec *s)
 {
     const struct stack *st = object_stack(store_find_name(sc->store, OBJECT_STACK, stack_of(s)));
@@ -152,7 +152,7 @@ static int check_stack_backups(const struct scope_check *sc, const struct servic
         return 0;
     return errmsg_set(sc->why, ERR_FORBIDDEN,
                       "only an admin may choose the repository and the keys of a stack's backups; "
-                      "have an admin deploy this file once");
+                      "have an admin deploy the stack with these backup settings first");
 }
 
 static int check_backups(const struct scope_check *sc, const struct service_spec *s)
@@ -211,8 +211,8 @@ static int check_dns_name(const struct scope_check *sc, const char *name)
 }
 
 /* Returns the container's host name if it must be checked against the grant, or NULL. The default
- * host name is harmless: it derives from the service's name and has no dot, and the resolver would
- * prefer a service of the same name. */
+ * host name needs no check, because it cannot divert traffic: it derives from the service's name,
+ * it has no dot, and if a service has the same name, DNS resolves the name to that service. */
 static const char *hostname_of(const struct service_spec *s)
 {
     const char *name = s->task.container == NULL ? NULL : s->task.container->hostname;

@@ -27,7 +27,8 @@ struct cloning {
     struct clone_answer *answer;
 };
 
-/* The name of a failed clone may be reused, unless a user has repaired that stack since. */
+/* The name of a failed clone may be reused, which replaces that clone. Once a user has repaired the
+ * clone's services, it counts as an existing stack instead. */
 int check_stack_is_new(struct admit *a, const char *name)
 {
     const struct stack *st = stack_named(a->store, name);
@@ -68,8 +69,8 @@ static int choose_networks(struct cloning *k)
 
 /* --- Secrets and configs */
 
-/* Copies the secret or config `kept` under the name `name`. The copy belongs to the clone, and is
- * removed with it. It may exist already, left by an earlier attempt that failed. */
+/* Gives the clone a copy, called `name`, of the removed secret or config `kept`. The copy is
+ * removed with the clone. An earlier, failed attempt to clone may already have created it. */
 static int copy_data(struct cloning *k, unsigned kind, const struct object *kept, char *name)
 {
     const struct object *left = store_find_name(k->a->store, kind, name);
@@ -146,9 +147,10 @@ static bool has_failed_before(const struct store *s, const char *stack)
     return false;
 }
 
-/* Warns that the clone does not copy volume `v`. Fails if a volume called `name` exists already,
- * because the clone would then mount an earlier stack's data. A volume left by a failed attempt at
- * this clone is accepted, so that it does not block the next attempt. */
+/* Handles a volume `v` whose data cannot be copied into the clone, by adding a warning. `name` is
+ * the volume's name in the clone. Fails if a volume of that name exists, because the clone would
+ * mount an earlier stack's data. A volume left by a failed attempt at this clone is accepted, so
+ * that the user can try again. */
 static int add_uncopied(const struct cloning *k, const struct volume *v, const char *name,
                         const char *reason)
 {

@@ -156,10 +156,10 @@ static void give_up_if_hopeless(const struct run *r, const struct stack_step *s,
     news->message = text->text;
 }
 
-/* Schedules a retry after an automatic update to a tag's new image has failed. This applies only if
- * the service `failed` has failed because a node could not fetch the image. The image itself may be
- * fine then, so the stack's services try it again later instead of rejecting it. A service with a
- * nonzero `retry_at` already has its retry scheduled. */
+/* Called when the automatic update of service `failed` to a tag's new image has failed. If the
+ * cause was that a node could not fetch the image, the image itself may be fine. In that case,
+ * schedules a retry for each service of the stack that has tried the image, unless it has one
+ * already (`retry_at`). */
 static int postpone_image(struct run *r, const struct service *failed)
 {
     struct store_iter it;

@@ -94,10 +94,10 @@ static int end_done(struct run *r)
     last->content = (struct id){ "" };
     if (rc == 0)
         rc = content_store(r->a, &live, &last->content);
-    /* Make the former good revision the default target of a rollback (`previous`). Keep the
-     * existing target in two cases, in which the services end up as they were in that revision:
-     *   - a rollback to the good revision, which only repairs a failed deploy;
-     *   - a deploy that changes no service, and only sets up copies of volumes. */
+    /* Update `previous`, the default target of a rollback, to the revision that was the last
+     * successful one before this deploy. Skip this if the services are the same as in that
+     * revision, because rolling back to it would change nothing. That happens after a rollback that
+     * only repairs a failed deploy, and after a deploy that only sets up copies of volumes. */
     if (last->cause == STACK_ROLLBACK ? last->source != r->st.good || r->st.good == 0
                                       : !has_changed_nothing(r, &live))
         r->st.previous =

@@ -177,7 +177,8 @@ NODISCARD int protect_begin(struct admit *a, struct stack *st);
  * if any of them keeps points. */
 NODISCARD int protect_mark_point(struct admit *a, const char *stack, const struct point_mark *mark);
 /* Returns 1 while a volume's node has yet to confirm the point that protect_mark_point() has
- * requested. Lists in the revision the volumes that failed to record the point. */
+ * requested. Volumes that failed to record the point are added to `without_point` in the stack's
+ * last revision. */
 NODISCARD int protect_await_point(const struct store *s, struct stack *st);
 /* Whether any volume of the stack may delay unsynced writes for longer than the default 1 s. */
 bool protect_has_write_delay(const struct store *s, const char *stack);

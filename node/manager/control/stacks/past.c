@@ -48,8 +48,8 @@ static void add_state(struct states *all, wall_ns at, const struct stack_content
         all->items[all->count++] = (struct state){ at, c };
 }
 
-/* Adds to `all` the states saved in the record of a removed stack. `record` may be NULL, as may the
- * stack in add_revisions(). */
+/* Adds to `all` the past lists of services that were saved when the stack was removed. Does nothing
+ * if `record` is NULL. */
 static void add_record(const struct store *s, const struct stack_content *record,
                        struct states *all)
 {
@@ -78,8 +78,8 @@ static int capture_present(const struct store *s, const char *name, const struct
                       : content_capture(s, st, &stack_content_of(s, st, st->good)->services, out);
 }
 
-/* Whether one of the states in `all` holds the spec of the service `listed`, with the same
- * `revision` and `since`. */
+/* Whether one of the stack's past states in `all` already has the same version of the spec of
+ * service `listed`. A version is identified by `revision` and `since`. */
 static bool has_spec_of(const struct states *all, const struct stack_service *listed)
 {
     for (size_t i = 0; i < all->count; i++) {
@@ -113,7 +113,8 @@ struct sighting {
 struct sightings {
     wall_ns time;
     struct sighting last, next;
-    wall_ns unkept_since; /* the start time of the last spec that was too large to keep */
+    /* When the latest spec that was too large to store took effect; 0 if there is none. */
+    wall_ns unkept_since;
 };
 
 static void consider(struct sightings *all, struct sighting s)
@@ -204,8 +205,8 @@ static int add_service(const struct reading *r, const struct stack_service *list
         return -ENOMEM;
     rc = read_spec(r->store, live, all.last.since != 0 ? &all.last : &all.next, s->spec);
     errmsg_set(&text, 0,
-               "service %s may have run another version at that time than those still "
-               "in its history; its clone gets the %s version in that history",
+               "the history of service %s may lack the version that ran at the requested "
+               "time; its clone gets the %s version in that history",
                listed->name, all.last.since != 0 ? "closest earlier" : "oldest");
     return rc == 0 && has_gap(&all) ? str_list_append(r->warnings, text.text) : rc;
 }
@@ -227,8 +228,8 @@ int past_read(const struct store *s, const char *stack, wall_ns time, struct sta
     add_state(&r.states, INT64_MAX, &present);
     while (then + 1 < r.states.count && r.states.items[then + 1].at <= time)
         then++;
-    /* Search the next state too, for services that other commands have added between the two
-     * states. */
+    /* Add the services of the stack's last state before `time`. Also search the state after it,
+     * because a service that was created outside a deploy is first listed there. */
     for (size_t k = then; k < r.states.count && k <= then + 1; k++)
         for (size_t i = 0; rc == 0 && i < r.states.items[k].content->services.count; i++)
             rc = add_service(&r, &r.states.items[k].content->services.items[i],

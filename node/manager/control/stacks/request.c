@@ -277,8 +277,8 @@ int admit_stack_cancel(struct admit *a, const struct stack *st)
     struct stack next = *st; /* borrows */
 
     if (st->deploy.data.phase == DATA_NONE || st->deploy.data.phase == DATA_REWINDING)
-        return refuse(a, ERR_CONFLICT, "stack %s is not waiting for a copy or a rewind of its data",
-                      st->name);
+        return refuse(a, ERR_CONFLICT,
+                      "stack %s has no pending copy or rewind of its data to cancel", st->name);
     next.deploy.data.is_cancelled = true;
     return history_write(a, st, &next);
 }

@@ -27,9 +27,9 @@ static inline bool follows_tag(const struct run *r)
     return strcmp(str_or_empty(stack_last(&r->st)->author), FOLLOW_AUTHOR) == 0;
 }
 
-/* Returns whether the deploy sets up the mirrors and other copies of its volumes. A rollback or
- * undo does not, because it is urgent. An automatic image update does not, because converting a
- * volume stops its tasks at a time when no user expects it. */
+/* Returns whether the deploy sets up the mirrors and other copies of its volumes. A rollback,
+ * manual or automatic, skips this work because it is urgent. An automatic image update skips it
+ * too, because adding a mirror would stop the volume's tasks when no user expects that. */
 static inline bool protects(const struct run *r)
 {
     return !restores(r) && !follows_tag(r);
@@ -48,9 +48,10 @@ NODISCARD int deploy_fail(struct run *r, struct stack_step *s, const char *text)
 NODISCARD int deploy_fail_refused(struct run *r, struct stack_step *s, int err);
 /* Fails the deploy because its copy or rewind of volumes has failed.
  *
- * If data.can_undo is set, the deploy is a rollback that has not changed any data. The rollback is
- * then undone, so that the services match the data again. The revision's `point_at` is cleared too,
- * so that clients do not offer a rewind to that time. */
+ * If data.can_undo is set, a rollback has failed before it rewound any data. The services then
+ * return to their versions from before the rollback, which match the unchanged data. The time of
+ * the revision's rewind point (`point_at`) is cleared, so that clients do not offer a rewind to
+ * it. */
 NODISCARD int deploy_fail_data(struct run *r, const char *text);
 
 /* --- sending.c */
@@ -60,10 +61,10 @@ NODISCARD int deploy_remove_services(struct run *r);
  * Returns NULL only if the stored deploy is damaged. */
 const struct service_spec *deploy_spec_of(const struct run *r, const struct stack_step *s);
 size_t deploy_specs_per_entry(const struct stack *st);
-/* Starts the steps whose dependencies are ready, as many as fit into one Raft log entry. A step may
- * need a port or host name that another service still has. If no other spec can be sent, that port
- * or name is removed from the other service.
- * Returns 1 if a service was changed or a step has failed, and otherwise 0 or an error. */
+/* Starts the steps whose dependencies are ready, as many as fit into one Raft log entry. A step
+ * that needs a port or host name of another service is put off. Once no other step can start, the
+ * other service is updated to release that port or name. Returns 1 if a service was changed or a
+ * step has failed, and otherwise 0 or an error. */
 NODISCARD int deploy_start_next(struct run *r);
 
 #endif /* NODE_MANAGER_CONTROL_STACKS_RUN_H */

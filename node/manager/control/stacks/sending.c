@@ -10,7 +10,8 @@
 #include "node/shared/object/image_volumes.h"
 #include "node/shared/object/labels.h"
 
-/* How long a step waits for a port to become free. Then its spec is sent, and may be refused. */
+/* How long a deploy waits for another service to release a port that a new spec needs. After this
+ * time the spec is submitted anyway, and may be refused. */
 #define HANDOVER_NS (30 * (int64_t)NS_PER_S)
 /* Before a deploy changes services, it asks each volume to save its state as a point for a later
  * rewind. The point is scheduled this far ahead, so that the request reaches the volume's node in
@@ -25,7 +26,7 @@
  * Each entry also contains the whole stack object, so with only one spec per entry the cost of a
  * deploy would be quadratic in the number of services. */
 #define STEPS_PER_SPEC 32
-/* No further spec is added to an entry that has this many bytes of services. */
+/* Once the services in a Raft log entry take this many bytes, no more specs are added to it. */
 #define SPECS_LEN_MAX (256 * KIB)
 
 int deploy_remove_services(struct run *r)

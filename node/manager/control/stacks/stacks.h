@@ -71,16 +71,16 @@ NODISCARD int admit_stack_remove(struct admit *a, const char *name);
 
 /* --- The key `survive` of a Compose file, which the client turns into a label of each service */
 
-/* Restores the settings that a spec lacks because its client may have ignored the Compose file's
- * `x-shoal` section. Adds back the `survive` label and the stack's backup labels, with a warning
- * for each, unless the spec sets such labels itself. A service that was deployed with Compose
- * semantics (its files were interpreted as by Docker Compose, not Swarm) keeps them.
- * ERR_INVALID: the spec replaces a volume with a host directory, or drops a setting that the
- * service got from Compose semantics */
+/* Protects a service against an older client that ignores `x-shoal` in the Compose file. If `spec`
+ * lacks the stack's `survive` label or backup labels, adds them back with a warning. If the service
+ * was deployed by Docker Compose's rules instead of Swarm's, it stays under those rules.
+ *
+ * Fails with ERR_INVALID if the spec replaces a volume with a host directory, or drops a setting
+ * that the service got from Compose's rules. */
 NODISCARD int stack_keep_key(const struct store *s, struct service_spec *spec,
                              struct str_list *warnings, struct errmsg *why);
-/* Whether the last successful deploy by the managers gave the service the `survive` label, Compose
- * semantics, or the labels for stack backups. */
+/* Whether the stack's last successful revision gave this service any of the settings that
+ * stack_keep_key() preserves: `survive`, stack backups, or Docker Compose's rules. */
 bool stack_has_deployed_key(const struct store *s, const struct service_spec *spec);
 
 /* --- Reading. Results are borrowed; NULL: none. */

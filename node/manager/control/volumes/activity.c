@@ -150,16 +150,17 @@ const struct installation *volume_installation(const struct volume *v)
     return volume_is_adopting(v) ? &v->move->installation : NULL;
 }
 
-/* Returns the node that installs the volume's restore, or NULL if there is none or it was removed. */
+/* Returns the node that is putting restored files into the volume. Returns NULL if no restore is at
+ * that stage, or if the node has been removed. */
 static const struct node *installing_node(const struct store *s, const struct volume *v)
 {
     return has_job(v, BACKUP_INSTALLING) ? store_node(s, &v->backup.job->node_id) : NULL;
 }
 
-/* Whether the activity in progress is too far along for a new activity to displace it. A move or
- * restore reaches that stage when a node begins to install the data, because the old data may
- * already be replaced. A change of a mirrored volume reaches it when the tasks begin to stop,
- * because the remaining steps rely on whether the volume is mounted. */
+/* Whether the activity `present` is too far along for a new activity to interrupt it. A move or
+ * restore is too far along once a node begins to install the data, because the old data may already
+ * be replaced. Work on a mirrored volume, such as a conversion, is too far along once the tasks
+ * begin to stop, because its remaining steps rely on knowing whether the volume is mounted. */
 static bool has_gone_too_far(const struct store *s, const struct volume *v, enum activity present)
 {
     if (present <= ACTIVITY_ADOPTION)

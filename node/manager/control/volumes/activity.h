@@ -37,14 +37,15 @@ enum activity {
      * one of those above. So the table in activity.c has a row for each, but no column. */
     /* A move that the managers begin on their own, for example to drain a node. */
     ACTIVITY_UNASKED_MOVE = ACTIVITY_LASTING_COUNT,
-    /* Any work that needs the data to stay in place, such as deleting another copy. */
+    /* Stands for any work that is safe only while the volume's data is not being moved or replaced,
+     * such as deleting an old copy. */
     ACTIVITY_AT_REST,
-    /* Mirroring or enlarging the volume while a task is scheduled, because its labels ask for
-     * it. */
+    /* Giving the volume the mirror or the larger size that its labels ask for. This happens when a
+     * task that mounts the volume is being scheduled. */
     ACTIVITY_LABELLED_SIZE,
     ACTIVITY_STANDBY_CHANGE,
     ACTIVITY_POINTS_CHANGE, /* a change of how long points are kept */
-    /* Deleting the old points that were kept after the limits for points had been lowered. */
+    /* Deleting the rewind points that were set aside when a user lowered the limits for points. */
     ACTIVITY_POINTS_FREEING,
     ACTIVITY_UNBINDING,
     ACTIVITY_COUNT
@@ -73,8 +74,8 @@ struct activity_id {
 /* Returns the operation ID that users see for an activity in progress. */
 struct activity_id activity_id(const struct volume *v, enum activity a);
 
-/* Returns the state of installing new files into the volume, if it is being restored in place or is
- * adopting another volume's data. Otherwise returns NULL. */
+/* A restore or an adoption ends by replacing the volume's files. Returns the state of that step, or
+ * NULL if the volume is neither being restored in place nor adopting another volume's data. */
 const struct installation *volume_installation(const struct volume *v);
 
 /* Returns what happens to a new activity while another is in progress. If the latter has gone too

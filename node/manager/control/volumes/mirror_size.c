@@ -8,15 +8,16 @@
 #define GRAIN          (64 * (uint64_t)MIB) /* every size and step is a multiple of this */
 #define EMPTY_SIZE_MIN (128 * (uint64_t)MIB)
 #define EMPTY_SIZE_MAX (2 * (uint64_t)GIB)
-/* A volume in use is sized at 1/USED_SHARE of the node's free space, and an empty one at
- * 1/EMPTY_SHARE. The size of an empty volume is raised to IMPORT_ROOM, but never above 1/USED_SHARE
- * of the free space. This keeps a bulk import from filling the volume during the seconds that the
- * volume needs to grow. */
+/* A new, empty volume gets 1/EMPTY_SHARE of its node's free space. Once data is written to it
+ * (USED_AT_PERCENT), it grows to 1/USED_SHARE of the free space.
+ *
+ * Growing takes some seconds, in which a bulk import could fill a small volume. So an empty volume
+ * gets at least IMPORT_ROOM, or 1/USED_SHARE of the free space if that is less. */
 #define USED_SHARE  16
 #define EMPTY_SHARE 64
 #define IMPORT_ROOM (512 * (uint64_t)MIB)
-/* A volume counts as in use when it is fuller than this. The low value leaves room for the writes
- * that arrive while it grows. */
+/* A new volume grows to 1/USED_SHARE of the free space once it is fuller than this. The threshold
+ * is low, to leave room for the writes that arrive while the volume grows. */
 #define USED_AT_PERCENT 15
 /* Up to this size, a volume grows by doubling. A larger volume grows by this many bytes or by a
  * quarter of its size, whichever is more. */

@@ -141,7 +141,8 @@ static int refuse_without_backups(struct admit *a, const char *name, const struc
     if (st != NULL && st->backups.new_keys.settings != NULL)
         return refuse(a, ERR_CONFLICT, "%s",
                       str_or(stack_keys_problem(st).text,
-                             "the backup repository is being opened; try again in a moment"));
+                             "Shoal is still testing its access to the backup repository; "
+                             "try again in a moment"));
     return refuse(a, ERR_CONFLICT,
                   "stack %.64s has no backups; add `backup` to `x-shoal` at the top of "
                   "its Compose file, and deploy it",

@@ -48,8 +48,8 @@ struct catalog_result {
     enum catalog_work work;
     struct id id;
     const char *error; /* "": none */
-    /* The ID of the backup's snapshot, or "" if no backup was saved. It can be set together with
-     * `error`. */
+    /* The ID of the backup's snapshot, or "" if no backup was saved. A job may have saved a backup
+     * even though it reports an error. */
     const char *snapshot;
 };
 /* Records the result of a catalog job in the stack. Does nothing if the stack no longer waits for
@@ -91,7 +91,8 @@ struct restore {
     struct catalog_answer *answer; /* its revision is set once the deploy has begun */
     /* A random key, used if the restore has to create the HTTPS proxy. */
     char proxy_key[2 * HTTPS_KEY_LEN + 1];
-    /* The names of the secrets that hold the request's keys; set by admit_restore_begin(). */
+    /* The names of the temporary secrets that hold the repository's password and credentials; set
+     * by admit_restore_begin(). */
     char password[48], credentials[48];
 };
 

@@ -51,7 +51,7 @@ static const char *why_mount_is_omitted(struct plan *p, const struct service *s,
     if (mount_is_cache(m))
         return NULL;
     if (m->type == MOUNT_BIND)
-        return is_path_of_system(m->source) ? NULL : "it is a path of the host";
+        return is_path_of_system(m->source) ? NULL : "it is a bind mount from the host";
     if (m->type != MOUNT_VOLUME)
         return NULL;
     if (str_is_empty(m->source))
@@ -122,7 +122,8 @@ static const char *why_volume_is_omitted(const struct plan *p, const struct serv
         return NULL;
     if (w->is_read_only && v == NULL)
         return is_on_any_node(p->store, w->name)
-                   ? "no service writes to it; remove `ro` from one of its mounts"
+                   ? "no service writes to that volume; to include it, remove `ro` "
+                     "from one of its mounts"
                    : NULL;
     if (!protection_is_of_stack(&s->spec))
         return "that service is not in the stack's Compose file";

@@ -79,7 +79,8 @@ int proxy_capture(const struct store *s, struct stack_manifest *m, struct errmsg
 
 /* --- Restoring */
 
-/* Sets the variable to `first` followed by `second`. Both may point into its present value. */
+/* Sets the environment variable `name` to the concatenation of `first` and `second`. Either string
+ * may point into the variable's current value. */
 static int set_variable(struct str_list *env, const char *name, const char *first,
                         const char *second)
 {

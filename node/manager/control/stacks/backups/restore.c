@@ -27,9 +27,10 @@ static int warn(struct restore *r, const struct errmsg *text)
     return str_list_append(&r->answer->warnings, text->text);
 }
 
-/* If the request repeats a restore that has already begun, returns that restore's revision, and
- * otherwise NULL. The two need not use the same backup: a request without a time selects the newest
- * backup, and the restored stack may have made a new one meanwhile. */
+/* If the request is a retry of a restore that has already begun, returns the stack revision that
+ * the restore created. Otherwise returns NULL. The retry may have selected a different backup than
+ * the first request: the default is the newest backup, and the restored stack may have made a new
+ * one since. */
 static const struct stack_revision *find_begun(const struct admit *a, const struct restore *r)
 {
     const struct stack *st = stack_named(a->store, r->answer->stack);
@@ -99,7 +100,7 @@ static int check_part(struct admit *a, struct restore *r, const struct manifest_
     errmsg_set(&text, 0, "%s %s exists, and differs from the one in the backup; %s",
                object_kind_text(part->kind), *part->name,
                is_own ? "remove it, or choose another name for the stack with --as"
-                      : "the stack gets the existing one");
+                      : "the restored stack uses the existing one");
     return is_own ? refuse(a, ERR_CONFLICT, "%s", text.text) : warn(r, &text);
 }
 
@@ -182,7 +183,8 @@ static int warn_of_other_repository(struct restore *r)
     if (place == NULL || strcmp(place, r->request->repository) == 0)
         return 0;
     errmsg_set(&text, 0,
-               "the next backups go to %.400s, until you deploy a file with another `repository`",
+               "new backups go to %.400s, not where you restored from; to change that, "
+               "edit `repository` and deploy",
                place);
     utf8_repair(text.text);
     return warn(r, &text);
@@ -225,7 +227,7 @@ int admit_restore_begin(struct admit *a, struct restore *r)
         r->answer->time = begun->data_at;
         return begun->state == OUTCOME_DONE
                    ? warn(r, &(struct errmsg){ "an earlier command has restored this stack, so its "
-                                               "data stays as it is now" })
+                                               "data was not restored again" })
                    : 0;
     }
     r->answer->time = r->manifest->taken_at;

@@ -165,7 +165,8 @@ static void follow_schedule(struct backup_pass *b)
     const bool is_settled = b->st.good != 0 && !stack_is_busy(&b->st) &&
                             stack_last(&b->st)->protection != STACK_PROTECTING;
 
-    if (next != 0 && next < all->next_at) /* `next_at` was set by a clock that was ahead */
+    /* The stored time is later than the schedule allows if a clock that was ahead has set it. */
+    if (next != 0 && next < all->next_at)
         all->next_at = next;
     if (!all->is_asked && !(is_settled && all->next_at != 0 && backups_are_due(b, all->next_at)))
         return;

@@ -89,9 +89,9 @@ static int forget_repository(struct backup_pass *b)
     return rc;
 }
 
-/* Schedules the stack's first backup, normally for now. A restored stack instead waits for its next
- * scheduled time. An immediate backup would make the restored data the newest backup, so a user who
- * has restored from the wrong time could not simply restore again. */
+/* Schedules the stack's first backup. Normally it starts at once, but a restored stack waits for
+ * its next scheduled time. The user may have restored an old backup by mistake. An immediate backup
+ * would make that old data the newest backup, which the next restore would choose by default. */
 static void plan_first_backup(struct backup_pass *b, const struct backup_settings *wanted)
 {
     const struct backup_settings *source = b->st.deploy.data.fetch.settings;

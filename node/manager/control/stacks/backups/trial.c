@@ -169,7 +169,7 @@ static int watch(struct backup_pass *b)
     if (last == NULL || !last->is_trial)
         return id_is_none(&t->job)
                    ? stack_trial_end(
-                         b, "the trial's temporary stack was removed or deployed by a user")
+                         b, "a user removed or redeployed the trial restore's temporary stack")
                    : 0;
     t->job = (struct id){ "" };
     if (stack_is_deploying(copy))

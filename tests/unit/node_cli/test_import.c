@@ -316,7 +316,7 @@ TEST(test_files_that_do_not_describe_what_runs_are_refused)
         { "one that the files mount from elsewhere", WITH_DB(NFS), MOUNTED(":/old"), NULL,
           "Docker mounts volume db from :/old" },
         { "options that came after the volume", WITH_DB(NFS), VOLUME("db", "/db"), NULL,
-          "Docker created the volume without those options" },
+          "Docker created the volume without a `device` option" },
         { "a volume that is gone", WEB(""), VOLUME("s_db", "/db"), NULL,
           "a mount at /db that differs" },
         { "a mount that the container lacks", WEB("volumes: ['db:/db']"), "", NULL,

@@ -315,7 +315,7 @@ TEST(test_doctor_names_the_small_disk_and_the_node_that_carries_everything)
 {
     static const struct sketch_case cases[] = {
         { "one note for a node", MORE,
-          "node h1 holds 4 of the mirrored volumes and h2 holds 0, although h2 is the better "
+          "node h1 holds 4 of the mirrored volumes and h2 holds 0; h2 would be a better "
           "holder "
           "of volume v1" },
         { "not while the other has just returned", "h2.since=-1m", "" },

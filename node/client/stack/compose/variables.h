@@ -9,8 +9,8 @@
 struct compose_scope {
     const struct compose_scope *outer; /* wins over `variables`; may be NULL */
     struct compose_value *variables;   /* a mapping */
-    /* Keep the text after a stray dollar sign out of messages, because it may be part of a
-     * password. */
+    /* If true, an error about a stray dollar sign does not quote the text that follows the sign.
+     * That text may be part of a password. */
     bool hides_texts;
 };
 

@@ -81,9 +81,9 @@ static json_t *quote_braces(const char *text)
     return json_sprintf("%s%s", text_at(quoted, ""), text);
 }
 
-/* Escapes the braces in environment variables whose values are not valid Swarm templates. Every
- * value is expanded as a template, such as {{.Task.Slot}}. If a value is not a valid one, its
- * braces must be meant for the application. */
+/* Escapes braces that are meant for the application. Shoal expands the value of every environment
+ * variable as a Swarm template, such as {{.Task.Slot}}. If a value is not a valid template, its
+ * braces are escaped, so that the application gets the value unchanged. */
 static void protect_templates(json_t *variables)
 {
     EACH_ITEM (v, variables) {
@@ -145,8 +145,8 @@ static void name_container(const struct stack_reader *r, const struct compose_va
 
     if (name == NULL || name->kind != COMPOSE_TEXT)
         return;
-    /* Add container_name as a network alias. A sidecar gets none; its container_name does not
-     * resolve under Compose either. */
+    /* Add container_name as a network alias. A sidecar gets no alias, because its container_name
+     * cannot be looked up in DNS under Compose either. */
     name->is_used = true;
     EACH_ITEM (network, name->text[0] == '\0' ? NULL : at(spec_of(r, service), NETWORKS)) {
         if (!text_is(network.value, "Target", "host"))
@@ -200,7 +200,8 @@ static void read_link(struct stack_reader *r, const struct compose_value *servic
         reader_ignore(r, v, "the linked service does not exist, or is not in an active profile");
     else if (*alias != '\0' && means_another(r, alias, target))
         reader_ignore(r, v,
-                      "the link's alias also stands for another service; use the service's name");
+                      "the link's alias also stands for another service; connect to the linked "
+                      "service by its own name");
     else if (*alias != '\0' && !add_link(spec_of(r, service), spec_of(r, target), alias))
         reader_ignore(r, v, "the two services have no network in common");
 }

@@ -218,8 +218,8 @@ static void read_references(struct stack_reader *r, struct compose_value *servic
         if (r->project->reading == COMPOSE_AS_COMPOSE && compose_get(v, "mode") == NULL &&
             is_script(defined))
             compose_warn(r->c, v,
-                         "%.100s is a script, but gets the mode 0444; to run it, add `mode: 0o555` "
-                         "beside its `source`",
+                         "%.100s is a script, but is not executable (mode 0444); to run it, add "
+                         "`mode: 0o555` to this entry, next to `source`",
                          key);
         reader_replace(
             list, "File.Name",

@@ -89,9 +89,9 @@ static void read_network(struct stack_reader *r, struct compose_value *v, json_t
     check_name(r, v, spec);
 }
 
-/* Returns whether the volume has a label that does not begin with LABEL_PREFIX. Such labels are
- * lost if the volume is mirrored. Shoal's own labels still work, because the managers read them
- * from the services' specs. */
+/* Returns whether the volume has a label other than Shoal's own, which begin with LABEL_PREFIX. A
+ * mirrored volume loses such foreign labels. Shoal's own labels still take effect, because the
+ * managers read them from the services' specs. */
 static bool has_foreign_label(const struct compose_value *volume)
 {
     COMPOSE_EACH (label, compose_get(volume, "labels")) {
@@ -114,9 +114,9 @@ static void read_volume(struct stack_reader *r, struct compose_value *v, json_t 
     reader_rows(r, v, rows, spec);
     if (r->survives && r->project->reading == COMPOSE_AS_COMPOSE && device == NULL &&
         has_foreign_label(v))
-        compose_warn(
-            r->c, compose_get(v, "labels"),
-            "a mirrored volume does not get these labels, so tools must find it by its name");
+        compose_warn(r->c, compose_get(v, "labels"),
+                     "a mirrored volume does not get these labels, so a tool that selects volumes "
+                     "by label will miss it; select the volume by name");
     if (device != NULL &&
         strchr("/{", device->text[0]) == NULL && /* not empty, absolute or a template */
         strstr(compose_get_text(options, "o"), "bind") != NULL)
@@ -124,8 +124,8 @@ static void read_volume(struct stack_reader *r, struct compose_value *v, json_t 
                  json_string(reader_path(r, device, device->text)));
 }
 
-/* Makes a secret or config empty. Empty data is not allowed, so this uses a template that expands
- * to nothing. */
+/* Makes a secret or config appear as an empty file. The API refuses empty data, so the data is set
+ * to a template that expands to nothing. */
 static void make_empty(json_t *spec)
 {
     spec_put(spec, "Templating.Name", json_string("golang"));

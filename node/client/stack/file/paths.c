@@ -27,8 +27,9 @@
 struct planner {
     const struct path_planner *in;
     const char *dir;
-    json_t *record; /* path -> its root, as recorded in the labels of the deployed services */
-    json_t *binds;  /* absolute path -> { "Path", "IsWritten", "Service", "Target" } */
+    /* Maps each path to its root from earlier deploys. Read from the deployed services' labels. */
+    json_t *record;
+    json_t *binds; /* absolute path -> { "Path", "IsWritten", "Service", "Target" } */
     json_t *roots;
     bool has_failed;
 };
@@ -152,8 +153,9 @@ static void note_bind(struct planner *p, const char *service, const json_t *moun
             is_of_project ? relative_to(p->dir, source) : json_string(str_or(written, source)),
             "Service", service, "Target", text_at(mount, "Target"), "IsOfProject", is_of_project);
         if (json_object_set_new(p->binds, source, bind) < 0) {
-            p->has_failed =
-                !stack_report("the path of a mount of %s is not UTF-8; rename it", service);
+            p->has_failed = !stack_report(
+                "service %s mounts a path that is not valid UTF-8; rename that file or folder",
+                service);
             return;
         }
     }
@@ -274,10 +276,12 @@ static bool is_shared(const struct planner *p, const json_t *links, const char *
     return false;
 }
 
-/* Makes mounts that reach the same files through a symbolic link share one copy of those files. A
- * bind-mounted link is replaced by its target if the target overlaps another bind mount, or a path
- * that already has a volume. Other links stay unresolved, so that they may point elsewhere at the
- * next deploy. Returns a map of the replaced links, which the caller owns. */
+/* Makes two mounts share one copy of their files if a symbolic link leads from one to the other.
+ * For example, if ./current links to ./v2 and both are mounted, ./current is replaced by ./v2.
+ *
+ * A link is replaced only if its target overlaps another bind mount or a path that already has a
+ * volume. Other links stay unresolved, so that they may point elsewhere at the next deploy. Returns
+ * a map of the replaced links, which the caller owns. */
 static json_t *follow_links(const struct planner *p)
 {
     json_auto_t *links = find_links(p);
@@ -371,8 +375,8 @@ static const char *guess_use(const json_t *bind, const struct path_facts *facts)
     return "settings";
 }
 
-/* Chooses the name of the volume for `root`. A folder gets its own volume. Bind-mounted files from
- * the same folder share a volume, because each volume's mirror has a cost. */
+/* Chooses the name of the volume for `root`. A folder gets its own volume. Single files from the
+ * same folder share one volume, to keep the number of mirrors low. */
 static void name_volume(const struct planner *p, const json_t *bind, bool is_file, json_t *root)
 {
     const char *path = text_at(bind, "Path"), *slash = strrchr(path, '/');
@@ -390,9 +394,9 @@ static void name_volume(const struct planner *p, const json_t *bind, bool is_fil
         spec_put(root, "Name", json_string(slash == NULL ? path : slash + 1));
 }
 
-/* Warns if the new volume of `root` replaces another volume that the deployed service mounts at the
- * same target. This can happen when the Compose file has moved or the path is spelled
- * differently. */
+/* Warns if a service is about to lose sight of its files: the deployed service mounts one volume at
+ * the bind's target, and `root` gets a different, new volume. This can happen when the Compose file
+ * has moved or the path is spelled differently. */
 static void warn_of_replaced_volume(const struct planner *p, const json_t *bind, const json_t *root)
 {
     const json_t *service = json_object_get(p->in->services, text_at(bind, "Service"));
@@ -435,9 +439,10 @@ static bool sends_again(const struct planner *p, const char *source, const json_
     if (text_is(root, "Use", "read-only"))
         return true;
     if (was_file != (facts->kind == PATH_FILE))
-        return stack_report("warning: %s is not sent, because it was a %s when it was first "
-                            "deployed; to send it, rename it and update the Compose file",
-                            path, was_file ? "file" : "folder");
+        return stack_report(
+            "warning: %s is not sent, because its type has changed: it was a %s when it was first "
+            "deployed; to send it, rename it and update the Compose file",
+            path, was_file ? "file" : "folder");
     if (facts->has_binary && *setting_of(p, source) == '\0')
         return stack_report("warning: %s is not sent, because it now has binary files, which may "
                             "be an application's "
@@ -461,8 +466,8 @@ static void check_size(struct planner *p, const json_t *root, const struct path_
 
 static bool begins_volume(const struct planner *p, const char *source, const json_t *bind);
 
-/* Examines the path `source`. Skips subpaths that have their own volumes, because their files say
- * nothing about how the rest is used. */
+/* Returns the kind, size and other facts of the local path `source`. Subpaths with their own
+ * volumes are skipped, because their files do not show whether `source` holds data or settings. */
 static struct path_facts examine_root(const struct planner *p, const char *source, bool is_new)
 {
     json_auto_t *inner = json_object();
@@ -682,10 +687,11 @@ json_t *stack_paths_describe(const json_t *root)
                             "local changes, but does not overwrite files that the application has "
                             "changed; `shoal cp %s .` downloads those files",
                             path, volume, at_task);
-    return json_sprintf("%s is stored as data in the volume %s, which %s if the volume is new; "
-                        "`shoal cp` copies files to and from %s",
-                        path, volume,
-                        json_is_true(at(root, "Sends")) ? "is filled with your local files only"
-                                                        : "starts empty",
-                        at_task);
+    return json_sprintf(
+        "%s is stored as data in the volume %s, which %s when the volume is created; "
+        "`shoal cp` copies files to and from %s",
+        path, volume,
+        json_is_true(at(root, "Sends")) ? "is filled with your local files just once,"
+                                        : "starts empty",
+        at_task);
 }

@@ -47,14 +47,16 @@ struct path_planner {
     /* Returns the facts about a local path. The keys of `skipped`, which may be NULL, are absolute
      * paths to leave out. */
     struct path_facts (*examine)(const char *path, const json_t *skipped);
-    /* The size limit of a root: PATH_BYTES_MAX, unless the caller copies the data itself. */
+    /* The size limit of a root. A deploy passes PATH_BYTES_MAX. A caller that copies the data
+     * itself, without sending an image, may pass another limit. */
     uint64_t bytes_max;
     /* Resolves the symbolic links in `path`, and returns the result (owned). Returns NULL if there
      * are no links or the result is outside `dir`. This callback is optional. */
     json_t *(*follow)(const char *path, const char *dir);
 };
 
-/* Returns the part of `path` below `dir`, borrowed: "" if the two are equal, and NULL if it lies elsewhere. */
+/* Returns the part of `path` that follows the directory `dir`; the result is borrowed. Returns ""
+ * if the two paths are equal, and NULL if `path` is outside `dir`. */
 const char *paths_below(const char *path, const char *dir);
 /* Returns whether two paths are equal, or one is below the other. */
 bool paths_overlap(const char *a, const char *b);
@@ -64,12 +66,13 @@ bool paths_overlap(const char *a, const char *b);
 const char *paths_followed(const json_t *roots, const char *source);
 
 /* Decides how each bind-mounted path is stored, and returns the map of roots described above
- * (owned). Warns of each path that stays a bind mount although its data would be lost with the
- * machine. Returns NULL after printing errors. */
+ * (owned). Some paths stay bind mounts. Prints a warning if the loss of a machine would lose the
+ * data of such a path. Returns NULL after printing errors. */
 json_t *stack_paths_decide(const struct path_planner *p);
 
-/* Replaces the stack's bind mounts of `roots` with volume mounts. Also records the roots that a
- * container mounts, each with its current "Image", in a label of that container. */
+/* Rewrites the stack's specs to use `roots` instead of bind mounts. A root that has a volume
+ * becomes a volume mount. Each container also gets a label that lists the roots it mounts, with the
+ * current "Image" of each. */
 void stack_paths_apply(json_t *stack, const json_t *roots);
 
 /* Finds the deployed `services` that write to one of `roots` through a bind mount. Returns them as

@@ -12,8 +12,8 @@ struct rewrite {
     json_t *mounts, *entries; /* its new mounts, and the entries of its LABEL_FILES */
 };
 
-/* Records the project path `root` in the container's label, and mounts its volume, if it has one,
- * at `target`. `below` is the subpath of `root` to mount. */
+/* Adds `root`, a file or folder of the project, to the container's LABEL_FILES. If `root` has a
+ * volume, also mounts that volume at `target`. `below` is the subpath of `root` to mount. */
 static void mount_root(const struct rewrite *w, const json_t *root, const char *below,
                        const char *target, bool is_read_only)
 {
@@ -49,8 +49,9 @@ static bool is_mounted_over(const struct rewrite *w, const char *target)
     return false;
 }
 
-/* Mounts the subpaths of a bind-mounted folder that have their own volumes, so that the container
- * still sees what other containers write there. */
+/* Adds a mount for each subpath of `bind` that has its own volume. For example, a container that
+ * mounts "." also needs the volume of ./data. Otherwise it would not see what other containers
+ * write to ./data. */
 static void mount_inner_roots(const struct rewrite *w, const json_t *bind)
 {
     const struct slice outer = stack_mount_target(bind);

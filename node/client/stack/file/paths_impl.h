@@ -4,8 +4,9 @@
 
 #include <jansson.h>
 
-/* Returns the key (an absolute path, borrowed) of the entry in `roots` that contains `source`.
- * Returns NULL if there is none, so that `source` stays a bind mount. */
+/* Finds the entry of `roots` (see paths.h) that contains the path `source`, and returns its key: an
+ * absolute path, borrowed. NULL means that no entry contains `source`, which then stays a bind
+ * mount. */
 const char *paths_root_of(const json_t *roots, const char *source);
 
 #endif /* NODE_CLIENT_STACK_FILE_PATHS_IMPL_H */

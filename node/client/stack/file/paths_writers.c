@@ -29,8 +29,9 @@ static bool gets_volume(const json_t *roots, const json_t *bind)
     return root != NULL && at(json_object_get(roots, root), "Volume") != NULL;
 }
 
-/* Finds the item of `wanted_binds` that has the same target as `bind` and becomes a volume. Returns
- * its source path, or NULL. */
+/* Looks in `wanted_binds`, the bind mounts in the Compose files, for one with the same target as
+ * the deployed mount `bind`. If that mount is about to become a volume, returns its source path.
+ * Otherwise returns NULL. */
 static const char *source_for(const json_t *roots, const json_t *wanted_binds, const json_t *bind)
 {
     EACH_ITEM (wanted, wanted_binds) {
@@ -57,10 +58,10 @@ json_t *stack_paths_find_writers(const json_t *stack, const json_t *services, co
             if (gets_volume(roots, bind.value)) {
                 (void)json_object_set(writers, s.key, s.value);
             } else if (other != NULL) {
-                (void)stack_report(
-                    "%s keeps its files in %s, but the volume would be filled from %s; run this "
-                    "command in the folder from which the stack was deployed",
-                    s.key, text_at(bind.value, "Source"), other);
+                (void)stack_report("%s keeps its files in %s, but the volume that replaces this "
+                                   "bind mount would be filled from %s; run this "
+                                   "command in the folder from which the stack was deployed",
+                                   s.key, text_at(bind.value, "Source"), other);
                 return NULL;
             }
         }

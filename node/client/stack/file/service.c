@@ -130,8 +130,8 @@ static void read_restart(struct stack_reader *r, struct compose_value *service, 
     } else if (v == NULL || strcmp(v->text, "no") == 0) {
         if (v != NULL || must_complete(r, service))
             spec_put(spec, RESTART ".Condition", json_string("none"));
-        /* Without `restart`, Compose never restarts a container. Use on-failure anyway, so that the
-         * task is replaced if its machine is lost. */
+        /* If the service has no `restart` key, Compose never restarts its container. Shoal uses
+         * on-failure instead, so that the task is replaced if its machine is lost. */
         else if (r->project->reading == COMPOSE_AS_COMPOSE && !stack_is_job(spec))
             spec_put(spec, RESTART ".Condition", json_string("on-failure"));
     } else if (strcmp(v->text, "always") == 0 || strcmp(v->text, "unless-stopped") == 0) {

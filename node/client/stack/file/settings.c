@@ -141,8 +141,8 @@ void stack_file_backups(struct stack_reader *r)
     if (!r->has_failed && (stack_label(spec, LABEL_BACKUP_REPOSITORY)[0] == '\0' ||
                            stack_label(spec, LABEL_BACKUP_PASSWORD_SECRET)[0] == '\0'))
         READER_REFUSE(r, v,
-                      "needs `repository`, and `password-secret`, which must name an entry of this "
-                      "file's `secrets`");
+                      "needs both `repository` and `password-secret`; `password-secret` must name "
+                      "an entry of this file's `secrets`");
     r->backup_labels = json_pack("{s:s, s:s}", LABEL_BACKUP_STACK, "true", LABEL_BACKUP_SCHEDULE,
                                  DEFAULT_SCHEDULE);
     (void)json_object_update(r->backup_labels, spec_at(spec, "Labels"));
@@ -210,10 +210,9 @@ void stack_file_own_settings(struct stack_reader *r)
         else if (strcmp(v->key, "backup") == 0)
             reader_ignore(r, v, "it must be a mapping with `repository` and `password-secret`");
         else if (strcmp(v->key, "survive") != 0)
-            reader_ignore(
-                r, v,
-                "at the top level, x-shoal has only the settings `survive`, `backup` and `paths`; "
-                "write `survive: true`");
+            reader_ignore(r, v,
+                          "at the top level, x-shoal has only the settings `survive`, `backup` and "
+                          "`paths`; for example, write `survive: true`");
         else if (v->kind == COMPOSE_NULL)
             reader_ignore(r, v, "it has no value; " RIGHT_FORM);
     }
@@ -239,9 +238,9 @@ static bool mentions_survival(const struct compose_value *v)
     return does;
 }
 
-/* Returns whether the key looks like a misspelling of `x-shoal` or `survive`. Keys such as x-shell
- * or x-shoal-defaults may just hold YAML anchors, so a loosely similar key counts only if its value
- * mentions survival. */
+/* Returns whether the key looks like a misspelling of `x-shoal` or `survive`. A loosely similar
+ * key, such as x-shell or x-shoal-defaults, may just hold YAML anchors. Such a key counts as a
+ * misspelling only if its value has a word like "survive". */
 static bool is_near_miss(const struct compose_value *v)
 {
     const size_t own_len = strlen(OWN_KEY);

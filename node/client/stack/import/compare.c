@@ -76,7 +76,7 @@ static int check_variables(const struct import_pair *p, struct errmsg *why)
         if (strchr(text, '=') != NULL && !is_in_container(c, text))
             return errmsg_set(why, ERR_CONFLICT,
                               "the Compose files give service %s a value of %.*s that differs from "
-                              "its container's; %s" IMPORT_UP_TO_DATE,
+                              "the value in its Docker container; %s" IMPORT_UP_TO_DATE,
                               text_at(c, "Service"), (int)strcspn(text, "="), text,
                               strspn(strchr(text, '=') + 1, "0123456789") > 0
                                   ? "if the value is an unquoted number, quote it; then "
@@ -115,8 +115,8 @@ static int check_process(const struct import_pair *p, struct errmsg *why)
         { "working_dir", "WorkingDir", "Dir" },
     };
     const json_t *image = at(p->container, "ImageConfig"), *config = at(p->container, "Config");
-    /* If the entrypoint is empty, Docker's Cmd corresponds to the spec's Command instead of its
-     * Args. */
+    /* When a service sets an empty `entrypoint`, its `command` is stored in the spec's Command
+     * instead of Args. In that case, Docker's Cmd must be compared with Command. */
     const bool runs_command = !is_set(at(config, "Entrypoint")) && !is_set(at(p->spec, "Args")) &&
                               json_equal(at(config, "Cmd"), at(p->spec, "Command"));
 

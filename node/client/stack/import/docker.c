@@ -71,9 +71,9 @@ static const char *choose_project(const json_t *all, const char *name)
 }
 
 /* Makes the relative path `typed` absolute; the caller owns the result. Compose v1 records paths as
- * they were given on its command line, but does not record its working directory. To infer that
- * directory, assume that `first`, the relative path of the first Compose file, leads into the
- * project directory `dir`. */
+ * the user typed them, but not the directory in which the user ran it. That directory is inferred
+ * from `first`, the typed path of the first Compose file, by assuming that the file is in the
+ * project directory `dir`. For example, "app/compose.yaml" and /srv/app give /srv. */
 static json_t *find_typed_path(const char *typed, const char *first, const char *dir)
 {
     const char *slash = strrchr(first, '/');

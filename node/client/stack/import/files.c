@@ -32,10 +32,12 @@
 #define LIST_MAX    (64 * MIB)
 #define BLOCK_BYTES (64 * KIB)
 
-/* Runs one round of copying from $1 to $2. $3 and $4 are rsync's user and group maps, $5 is the
- * time of the previous round, and $6 is an extra `find` condition for changed files; each may be
- * "". rsync's status 24 (a file vanished) is not an error. If $1 is a link to a file, it is
- * followed, as the bind mount did. */
+/* A shell script that runs one round of copying from $1 to $2. The other arguments may be "". $3
+ * and $4 are rsync's user and group maps. $5 is the time of the previous round. $6 is an extra
+ * `find` condition that narrows the search for files changed since then.
+ *
+ * rsync's status 24 (a file vanished) is not an error. If $1 is a symbolic link to a file, the
+ * script copies that file, because Docker's bind mount followed the link too. */
 static const char round_script[] =
     "from=$1 to=$2 users=$3 groups=$4\n"
     "copy() {\n"
@@ -149,9 +151,9 @@ bool import_files_measure(json_t *copies, const char *dir)
 /* --- Owners */
 
 /* Builds the value of rsync's --usermap or --groupmap in `out`: a NUL-terminated, comma-separated
- * list of "HOST_ID:CONTAINER_ID". It has an entry for each ID that owns a file in `path` and is
- * remapped by `map`, the user namespace's ID map. `format` is the `find -printf` format for the UID
- * or GID, and `condition` selects the files. */
+ * list of "HOST_ID:CONTAINER_ID". The list covers the owners of the files in `path`. `map` is the
+ * ID map of the containers' user namespace; owners that it does not remap are left out. `format` is
+ * the `find -printf` format for the UID or GID, and `condition` selects the files. */
 static bool list_mapped_ids(const char *path, const char *format, const char *condition,
                             const char *map, struct buf *out)
 {
@@ -182,9 +184,10 @@ static bool list_mapped_ids(const char *path, const char *format, const char *co
                path);
 }
 
-/* Checks that the containers can still access a path that the import does not copy, once Docker no
- * longer remaps user IDs. Files that belong to the container's root user are fine, because root may
- * use any file. So are world-readable files in a read-only mount. */
+/* Checks that the containers can still access the path `uncopied` after the import. Docker has
+ * remapped their user IDs, but Shoal will not, and files that are not copied keep their remapped
+ * owners. Two kinds of files are fine: those of the container's root user, because root may use any
+ * file, and world-readable files in a read-only mount. */
 static bool check_owners(const json_t *uncopied, const json_t *owners, const char *member,
                          const char *format)
 {
@@ -308,7 +311,8 @@ static bool run_round(const json_t *copy, const char *users, const char *groups,
     const bool is_patched = is_stopped && *since != '\0' && patch_large_files(from, to.text, since);
     struct errmsg output;
 
-    /* Skip the flush in the last round: no round follows it, and flushing a busy disk would
+    /* Flush the source first, so that later writes update the files' times and the next round
+     * notices them. The last round (`is_stopped`) needs no flush, and flushing a busy disk would
      * lengthen the downtime. */
     if ((!is_stopped && !run((const char *const[]){ "sync", "-f", from, NULL }, &output)) ||
         !run((const char *const[]){ "sh", "-c", round_script, "sh", from, to.text, users, groups,

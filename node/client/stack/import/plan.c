@@ -26,7 +26,7 @@
 struct planner {
     const struct import_facts *f;
     json_t *plan;
-    /* The stack with everything that a deploy adds to its specs, but still with its bind mounts. */
+    /* The stack as a deploy would complete it, except that its bind mounts are not yet replaced. */
     const json_t *bound;
     const json_t *moved; /* `bound` after stack_paths_apply() has replaced the bind mounts */
     json_t *specs;       /* Compose service name -> container spec, for services with a container */
@@ -139,15 +139,14 @@ static int compare_with_files(const struct planner *p, const json_t *c, const js
     json_int_t running = 0;
 
     EACH_ITEM (what, dropped)
-        note(p,
-             json_sprintf(
-                 "the container of %s has %s, which the stack does not get from the Compose files",
-                 key, text_at(what.value, "")));
+        note(p, json_sprintf("the container of %s has %s, which will be dropped because it is not "
+                             "in the Compose files",
+                             key, text_at(what.value, "")));
     EACH_ITEM (other, at(p->f->project, "Containers"))
         running += text_is(other.value, "Service", key) && docker_is_running(other.value);
     if (running > (replicas == NULL ? 1 : json_integer_value(replicas)))
         note(p, json_sprintf("%s has %lld containers, but the Compose files ask for fewer; set "
-                             "`deploy.replicas` to keep them",
+                             "`deploy.replicas` to keep that number",
                              key, (long long)running));
     return import_compare_essentials(&pair, p->why);
 }
@@ -214,8 +213,9 @@ static void keep_name(const struct planner *p, const json_t *c, const json_t *se
                                     json_string(name));
 }
 
-/* Returns whether the service can keep its container's host name, which programs such as RabbitMQ
- * use to find their data. That needs a single replica, since a spec has one host name for all. */
+/* Returns whether the service can keep the host name of its Docker container. Programs such as
+ * RabbitMQ find their data by the host name. Only a service with one replica can keep it, because a
+ * spec gives all replicas the same host name. */
 static bool can_keep_host_name(const json_t *service)
 {
     return !has_replicas(service) && at(service, "Mode.Global") == NULL;
@@ -286,7 +286,7 @@ static int copy_volume(const struct planner *p, const json_t *has, json_t *what,
 }
 
 /* Plans the copy of the anonymous volume `has`. Each replica has its own anonymous volume. `number`
- * counts the service's containers from 1. */
+ * says which of the service's containers mounts `has`; the first is 1. */
 static int copy_unnamed_volume(const struct planner *p, const char *key, const json_t *has,
                                const char *volume, json_int_t number)
 {
@@ -296,9 +296,10 @@ static int copy_unnamed_volume(const struct planner *p, const char *key, const j
     json_auto_t *name = NULL;
 
     if (number > MAX(slots, 1)) {
-        note(p, json_sprintf("some anonymous volumes of %s at %s are not copied: Docker has one "
-                             "for each container, and the stack has fewer",
-                             key, target));
+        note(p, json_sprintf(
+                    "some anonymous volumes of %s at %s are not copied: each Docker container has "
+                    "its own volume, but the stack will have fewer volumes at that path",
+                    key, target));
         return 0;
     }
     name = slot == NULL ? json_string(volume)
@@ -403,8 +404,8 @@ static const char *writable_since(const struct planner *p, const char *path)
 }
 
 /* Treats a bind-mounted path as data instead of settings (see paths.h) if the application seems to
- * have written to it. Each deploy updates settings from the user's local files, which could replace
- * or remove files that the application created, such as its keys. */
+ * have written to it. Otherwise each deploy would update the path from the user's local files. Such
+ * an update could replace or remove files that the application created, such as its keys. */
 static void protect_written_settings(const struct planner *p, const char *source, json_t *root)
 {
     const char *since = writable_since(p, source), *path = text_at(root, "Path");
@@ -463,8 +464,8 @@ static void plan_remaining_binds(const struct planner *p, const char *service, c
 static int refuse_mount(const struct planner *p, const char *service, const char *target)
 {
     return errmsg_set(p->why, ERR_CONFLICT,
-                      "the Compose files give service %s a mount at %s that differs from its "
-                      "container's; " IMPORT_UP_TO_DATE,
+                      "the Compose files give service %s a mount at %s that differs from the mount "
+                      "in its Docker container; " IMPORT_UP_TO_DATE,
                       service, target);
 }
 
@@ -632,9 +633,9 @@ static int plan_container(const struct planner *p, json_t *c, json_int_t number,
     return rc;
 }
 
-/* Checks whether the stack shares files with containers that are not imported and keep running
- * under Docker. Those include the project's own containers whose service is in no active
- * profile. */
+/* Checks whether the stack shares files with containers that stay under Docker. These are the
+ * containers outside the project, and those of the project's services that no active profile
+ * enables. */
 static int check_other_users(const struct planner *p)
 {
     json_auto_t *others = json_array(), *notes = json_array();

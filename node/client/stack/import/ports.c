@@ -157,8 +157,8 @@ static bool find_ingress_address(const json_t *service, const json_t *task, cons
     return false;
 }
 
-/* Returns whether any task of the service listens on the port. One is enough, because replicas may
- * elect a single listener. */
+/* Returns whether any task of the service listens on the port. One task is enough, because in some
+ * applications only an elected replica listens. */
 static bool answers_in_task(const struct import_ports *p, const json_t *service, const json_t *port)
 {
     json_auto_t *tasks =

@@ -119,8 +119,8 @@ static const struct option_def settings[] = {
     { .name = "address-hook",
       .kind = OPTION_TEXT,
       .placeholder = "PATH",
-      .help = "program that points a floating address or DNS name at this node, through your "
-              "provider" },
+      .help =
+          "program that makes your provider point a floating address or DNS name at this node" },
     { .name = "address-hook-timeout",
       .placeholder = "DURATION",
       .help = "longest time that the provider may take to route an address (default " HOOK_TIMEOUT

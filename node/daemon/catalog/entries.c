@@ -11,7 +11,8 @@
 #include "base/time/time_text.h"
 
 #define WEEK_NS (7 * 86400 * (int64_t)NS_PER_S)
-/* The clock of the node that has saved a backup may be this far ahead. */
+/* How far in the future a backup's time may lie, to allow for differences between the nodes'
+ * clocks. */
 #define SKEW_NS (600 * (int64_t)NS_PER_S)
 
 static bool has_tag(const struct snapshot_record *s, const char *prefix, const char *value)
@@ -108,8 +109,8 @@ int entries_choose(const struct catalog_row_list *all, const struct catalog_requ
     }
     if (first == NULL)
         return errmsg_set(why, ERR_NOT_FOUND,
-                          "the repository has no backup of stack %s, only of: %s", r->stack,
-                          names_of(all).text + 2);
+                          "the repository has no backup of stack %s; it has backups of: %s",
+                          r->stack, names_of(all).text + 2);
     if (*out == NULL && r->time == 0)
         *out = last;
     time_format(first->time, time);
@@ -159,12 +160,14 @@ void entries_expire_images(struct backup_history *catalog, const struct id *clus
     }
 }
 
-/* Goes through one volume's restic snapshots, oldest first. A snapshot may be tagged with a stack
- * backup that the catalog does not list.
+/* Marks the unneeded restic snapshots of one volume as expired, going from oldest to newest. A
+ * snapshot's tag names the stack backup that it is part of.
  *
- * If such a snapshot is newer than a snapshot of a listed backup, a failed backup has left it
- * behind, so it expires. If it is older than all of those, it is kept: it may belong to an earlier
- * catalog that was lost, and be all that remains of its backup. */
+ * If the catalog does not list that backup, there are two cases:
+ * - An earlier snapshot belongs to a listed backup. Then this snapshot is left over from a failed
+ *   backup, and expires.
+ * - No earlier snapshot does. Then this snapshot is kept: it may belong to an earlier catalog that
+ *   was lost, and be all that remains of its backup. */
 void entries_expire_parts(struct backup_history *volume, const struct backup_history *catalog,
                           const struct id *cluster)
 {

@@ -1,5 +1,6 @@
-/* node/daemon/catalog/entries.h - Decides from the tags of a catalog's snapshots which backup a restore takes, and which
- * snapshots no backup needs any more. Pure. */
+/* node/daemon/catalog/entries.h - Decides which backup to restore, and which restic snapshots are
+ * no longer needed. Both decisions use the snapshots' tags in the catalog, the repository that
+ * lists a stack's backups. Pure. */
 #ifndef NODE_DAEMON_CATALOG_ENTRIES_H
 #define NODE_DAEMON_CATALOG_ENTRIES_H
 

@@ -84,9 +84,9 @@ static void open_index(struct background_job *bg, void *call)
                       call);
 }
 
-/* Reads the index of a multi-platform image, to save it separately. A restore needs the index
- * because a spec may refer to the image by the index's digest, and the archive of images contains
- * only the manifest for this node's platform. */
+/* Reads the index of a multi-platform image. The index is saved separately, because the archive of
+ * images contains only the manifest for this node's platform. A restore needs the index if a spec
+ * refers to the image by the index's digest. */
 static int read_index(struct image_call *c)
 {
     uint8_t piece[4096];

@@ -102,8 +102,8 @@ static int run_in_directories(struct catalog_job *j)
     return rc;
 }
 
-/* Copies the inputs of a job that the leader has started, such as the repository's password, from
- * the cluster's state into the job. Returns -ECANCELED if the stack no longer needs the job. */
+/* Prepares a job that the leader has started: copies the repository's password and the job's other
+ * inputs from the cluster's state. Returns -ECANCELED if the stack no longer needs the job. */
 static int take_order(struct admit *a, void *job)
 {
     struct catalog_job *j = job;

@@ -1,5 +1,5 @@
-/* Lists the backups in a catalog, and prepares a restore up to the start of its deploy. The
- * leader then carries out the deploy. */
+/* Lists the backups in a catalog, and prepares the restore of a stack. A restore is carried out as
+ * a deploy: this file starts the deploy, and the leader does the rest. */
 #include <sodium.h>
 #include <string.h>
 
@@ -16,11 +16,11 @@ static int read_rows(struct catalog_job *j, const char *stack, struct backup_his
     if (rc == 0)
         rc = job_list(j, h);
     if (rc == ERR_NOT_FOUND)
-        errmsg_set(
-            &j->bg.errmsg, rc,
-            "%.400s has no backups of stacks, which would be in its folder " CATALOG_NAME
-            "; check the address. `shoal volume restore` reads the backups of single volumes",
-            j->request.repository);
+        errmsg_set(&j->bg.errmsg, rc,
+                   "%.400s has no backups of stacks (looked in its folder " CATALOG_NAME
+                   "); check the address. To restore the backup of a single volume, use `shoal "
+                   "volume restore`",
+                   j->request.repository);
     else if (rc < 0 && strstr(j->bg.errmsg.text, "wrong password") != NULL)
         errmsg_set(&j->bg.errmsg, rc,
                    "wrong password for repository %.400s; use the value of the secret that "
@@ -84,8 +84,8 @@ static int choose_manifest(struct catalog_job *j)
         rc = read_manifest(j, row->id);
     if (rc == 0 && strcmp(j->manifest.stack, row->stack) != 0)
         return errmsg_set(&j->bg.errmsg, ERR_MALFORMED,
-                          "backup %.8s contains a different stack than the repository lists for "
-                          "it; choose another backup",
+                          "backup %.8s is listed under one stack, but contains a different stack; "
+                          "choose another backup",
                           row->id);
     return rc;
 }

@@ -155,8 +155,9 @@ static bool is_of_stack(const struct snapshot_record *s, const struct catalog_jo
     return strcmp(snapshot_tag(s, TAG_STACK), j->manifest.stack) == 0;
 }
 
-/* Marks as expired the stack's backups that the retention rules do not keep. Only backups older
- * than the one just saved can expire. The last backup that passed a trial restore never expires. */
+/* Applies the retention rules to the stack's backups, and marks the surplus ones as expired. Only
+ * backups older than the one just saved can expire. The last backup that passed a trial restore
+ * never expires. */
 static int mark_expired(struct catalog_job *j, struct backup_history *catalog, wall_ns saved_at)
 {
     /* This stack's snapshots, as shallow copies of those in `catalog`. */

@@ -131,9 +131,9 @@ void member_join(struct member *m, const struct join_params *join, member_done d
 enum member_leave_how {
     LEAVE_CAREFULLY,
     LEAVE_FORCED,
-    /* The manager of a two-machine cluster is lost, and its worker leaves to start a new cluster.
-     * The next member_init() reuses this node's keys. If the former manager returns, it recognizes
-     * those keys, and so learns that its worker has taken over. */
+    /* Used when a two-machine cluster has lost its manager: the worker leaves in order to start a
+     * new cluster. The next member_init() reuses this node's keys. If the former manager returns,
+     * it recognizes those keys, and so learns that its worker has taken over. */
     LEAVE_TO_TAKE_OVER,
 };
 /* After success, `why` is a warning or "".

@@ -70,9 +70,9 @@ static void take(struct member *m, const struct cert *cert, const struct trust *
     saver_request(m, SAVE_WITH_IDENTITY);
 }
 
-/* Starts using this node's certificate and root CA keys on its links (the connections to other
- * nodes), now that they are on disk. If the root CA keys have changed, each link verifies its peer
- * again, and nodes that join or renew a certificate are sent the new keys. */
+/* Called after saving this node's certificate and root CA keys. Starts using them for connections
+ * to other nodes. If the root CA keys have changed, each connection verifies its peer again. From
+ * then on, a node that joins or renews its certificate receives the new keys. */
 void cert_on_saved(struct member *m, int err)
 {
     const struct cert *cert = &m->identity.cert;

@@ -97,16 +97,16 @@ struct own_images {
     uint64_t generation;                   /* runtime_image_generation() at the last listing */
     bool is_open, is_outdated;
     struct u64_list resolved; /* image_key() of each image found in a registry, oldest first */
-    /* Image reference -> struct retry, for images that this node must keep but has failed to
-     * fetch. */
+    /* Tracks the failed fetches of images that this node must keep. Maps an image reference to a
+     * struct retry. */
     struct omap retries;
 };
 
 /* member_observed.c */
 struct observations {
     struct omap ways; /* manager's ID -> struct way_to_manager */
-    /* Name -> struct watched_source, for what services need from this host, such as a bind mount's
-     * path. */
+    /* The resources that services need from this host, such as the paths of bind mounts. Maps a
+     * resource's name to a struct watched_source. */
     struct omap sources;
     bool is_of_manager; /* this node was a manager when `ways` was recorded */
 };

@@ -226,8 +226,8 @@ void member_leave(struct member *m, enum member_leave_how how, member_done done,
     if (how == LEAVE_TO_TAKE_OVER &&
         member_list_count_others(&m->members, &m->identity.cert.node) > 1) {
         done(owner, ERR_INVALID,
-             "--take-over is for two machines only, but this cluster has more: its manager could "
-             "return and keep running with the other nodes. Start the manager, or use `shoal "
+             "--take-over is for two machines only, but this cluster has more. If its manager "
+             "returned, two clusters would be running. Start the manager, or use `shoal "
              "restore`. If the manager is destroyed, run `shoal leave --force` and `shoal init` "
              "here, and then repeat this command");
         return;

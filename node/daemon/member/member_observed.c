@@ -17,8 +17,8 @@
 #include "node/worker/host/source_check.h"
 
 #define DIAL_EVERY_NS timer_scaled(300 * NS_PER_S)
-/* How long to wait before a link counts as relayed: a new link may use a relay only because its
- * peer was still starting. */
+/* A link to a manager is reported as relayed only after this delay. A new link may go through a
+ * relay node merely because the manager was still starting. */
 #define RELAY_SETTLES_NS   (4 * NS_PER_S)
 #define DISTANCE_PERIOD_NS (3600 * NS_PER_S)
 /* How long to ignore the round trips of a new link, which is busy at first. */
@@ -35,8 +35,9 @@ enum way { WAY_UNKNOWN, WAY_DIRECT, WAY_RELAYED };
 struct way_to_manager {
     enum way way;
     mono_ns due_at;
-    /* The minimum round trip in the current and the previous period; 0: no sample. A minimum is
-     * not distorted by brief load. */
+    /* `shortest` holds the minimum round-trip time of the current measuring period and of the
+     * previous one; 0 means no sample. The minimum is used because brief load does not distort
+     * it. */
     mono_ns shortest[2], period_ends_at;
     uint32_t reported_ms;
 };
@@ -203,9 +204,10 @@ static void dial_only_peer(struct member *m)
     }
 }
 
-/* Returns the ID of the member that has taken over with a new cluster, or an empty ID. Such a
- * member answers a connection with the key that this node knows for it, but belongs to another
- * cluster. This is proof, because a node keeps its key across clusters only in a takeover. */
+/* Returns the ID of the member that has started its own cluster with `shoal recover --take-over`,
+ * or an empty ID. Such a member still presents its known key, but now belongs to another cluster.
+ * Only a takeover can cause this, because a node otherwise gets a new key when it changes
+ * clusters. */
 static struct id find_replacement(const struct member *m)
 {
     for (size_t i = 0; i < LINK_REFUSALS_MAX; i++) {

@@ -54,9 +54,9 @@ static bool lists(const struct member *m, uint64_t key)
     return node_image_find(&m->description.images, key) != NULL;
 }
 
-/* Returns whether an image that the leader has told this node to keep is missing here. If
- * `takes_tag` is set, a missing tag counts too. A tag that exists here but refers to another image
- * is not considered missing, so that it is never overwritten. */
+/* Returns whether this node lacks an image that the leader has told it to keep. If `takes_tag` is
+ * set, also returns true when only the tag is missing. A tag that refers to another image counts as
+ * present, because it must not be overwritten. */
 static bool is_lacking(const struct member *m, const struct kept_image *kept)
 {
     return !lists(m, image_key(kept->reference)) ||
@@ -146,8 +146,7 @@ static void list(struct member *m)
 /* --- Fetching */
 
 /* Records an attempt to fetch an image, and delays the next attempt. Even a successful fetch counts
- * as a failure until the image appears in a listing, so that no image is fetched in a tight
- * loop. */
+ * as a failure until the runtime lists the image. This prevents a tight loop of fetches. */
 static void note_attempt(struct member *m, const char *reference, int err, const char *message)
 {
     struct retry *retry =

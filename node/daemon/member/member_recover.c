@@ -125,8 +125,8 @@ static int demote_others(struct member *m, struct transaction *t)
     return rc;
 }
 
-/* Marks every mirrored volume as in doubt. This manager may have missed the last changes to the
- * cluster's state, so its record of which copies are in sync may be outdated. */
+/* Flags each mirrored volume's list of in-sync copies as possibly outdated ("in doubt"), because
+ * this manager may have missed the last changes to the cluster's state. */
 static int doubt_mirrors(struct member *m, struct transaction *t)
 {
     struct store_iter it;

@@ -225,9 +225,10 @@ static void on_listed(void *owner, int err, UNUSED const char *message)
 }
 
 /* Lists the pending copies on this disk: copies of volumes that the managers have not asked for,
- * such as those left from a former cluster. The node later turns such a copy into an ordinary
- * volume. Call this before listing the volumes, so that a copy that is converted between the two
- * listings appears in at least one of them. */
+ * such as those left from a former cluster.
+ *
+ * The node may turn a pending copy into an ordinary volume at any time. Call this before listing
+ * the volumes; in the opposite order, both lists could miss that copy. */
 static void find_pending(struct member *m, struct volume_call *c)
 {
     if (!m->volumes.may_have_pending)

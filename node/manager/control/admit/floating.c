@@ -37,8 +37,8 @@ static int parse_address(struct admit *a, const struct floating_address *asked,
     if (read_name(text, out))
         return asked->has_hook ? 0
                                : refuse(a, ERR_INVALID,
-                                        "%s is a DNS name, which can follow a node only if the "
-                                        "daemon's --address-hook program updates it; add --hook",
+                                        "%s is a DNS name, and only the daemon's --address-hook "
+                                        "program can point a name at a node; add --hook",
                                         text);
     if (ip_parse(slice_of_str(text), &address) < 0)
         return refuse(a, ERR_INVALID,

@@ -1,5 +1,5 @@
-/* node/manager/control/admit/impl.h - Declares the checks shared by all files that admit users'
- * requests, including requests for stacks, operations and maintenance. */
+/* node/manager/control/admit/impl.h - Declares the checks shared by the files that validate and
+ * accept users' requests. The code for stacks, operations and maintenance uses these checks too. */
 #ifndef NODE_MANAGER_CONTROL_ADMIT_IMPL_H
 #define NODE_MANAGER_CONTROL_ADMIT_IMPL_H
 
@@ -11,11 +11,12 @@ int refuse(struct admit *a, int code, const char *format, ...) PRINTF_LIKE(3, 4)
 
 struct id admit_fresh_id(struct admit *a);
 
-/* A request's handler uses these two functions to call code that collects its changes in a plan (a
- * set of pending changes to the store).
+/* Some code collects its changes to the store in a plan instead of a transaction. A request's
+ * handler wraps calls to such code in these two functions.
  *
- * admit_plan_begin() starts an empty plan. admit_plan_end() appends the plan's changes to the
- * request's transaction unless `rc` is an error, frees the plan, and returns `rc` or -ENOMEM. */
+ * admit_plan_begin() starts an empty plan. admit_plan_end() frees the plan, and returns `rc` or
+ * -ENOMEM. If `rc` is not an error, it first appends the plan's changes to the request's
+ * transaction. */
 struct plan;
 void admit_plan_begin(struct admit *a, struct plan *p);
 NODISCARD int admit_plan_end(struct admit *a, struct plan *p, int rc);

@@ -95,8 +95,8 @@ int check_size_spellings(struct admit *a, const struct service_spec *spec)
     return rc < 0 ? rc : volumes_each_mount(&spec->task, check_spelling_of_mount, a);
 }
 
-/* Refuses the mirror label on a mount that cannot be mirrored. A volume can be mirrored only if the
- * managers track which node has its data. They do not for an anonymous volume, for example. */
+/* Refuses the mirror label on a mount that cannot be mirrored, such as an anonymous volume. A
+ * volume can be mirrored only if the managers track which node has its data. */
 int check_mirror_labels(struct admit *a, const struct service_spec *spec)
 {
     const struct task_container *c = spec->task.container;

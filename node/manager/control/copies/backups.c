@@ -198,8 +198,8 @@ int backup_begin(struct plan *p, const struct id *volume, enum backup_step step,
     struct backup_settings *settings = &job.command.settings;
     struct id hook_services[HOOK_SERVICES_MAX];
 
-    /* If the plan has already run out of memory, the caller may have failed to cancel the volume's
-     * previous job, so a new job must not begin. */
+    /* Do not begin a job after an allocation in the plan has failed. The failure may have kept the
+     * caller from cancelling the volume's previous job. */
     if (v == NULL || p->err < 0)
         return p->err = errmsg_set(why, -ENOMEM, "out of memory");
     if (find_secret(p, settings->password, &job.command.password_id, why) < 0 ||
@@ -685,8 +685,8 @@ bool backup_follow_schedule(struct plan *p, const struct volume *v)
 {
     if (v->backup.drop_at != 0)
         return drop_claim_of_job(p, v);
-    /* Begin the scheduled backup when it is due. If a move or a rewind blocks it, delay the attempt
-     * by up to GIVE_WAY_NS, so that it does not fail at once. */
+    /* Begin the scheduled backup when it is due. A backup would fail during a move or a rewind of
+     * the volume, so wait up to GIVE_WAY_NS for that activity to end. */
     if (v->backup.job == NULL && v->backup.next_at != 0 &&
         plan_is_due(p, v->backup.next_at +
                            (volume_may_begin(p->store, v, ACTIVITY_BACKUP) ? 0 : GIVE_WAY_NS)) &&

@@ -75,9 +75,9 @@ static int cancel_change_of_mirror(struct plan *p, struct volume *v, enum activi
 {
     struct volume_mirror *m = v->mirror;
 
-    /* The holder is already converting the volume's disk image to plain files, and only the holder
-     * knows whether the image still exists. So ask the holder to undo the conversion. That request
-     * is made by changing the wanted size from 0 (no mirror) back to the image's size. */
+    /* The holder is already converting the volume's disk image to plain files. Only the holder
+     * knows whether the image still exists, so the holder must undo the conversion. To request
+     * that, change the wanted size from 0 (no mirror) back to the image's size. */
     if (a == ACTIVITY_UNMIRRORING && m->phase == MIRROR_EXTRACTING) {
         m->size = m->set.size;
         return 1;
@@ -88,8 +88,8 @@ static int cancel_change_of_mirror(struct plan *p, struct volume *v, enum activi
     }
     if (a == ACTIVITY_VERIFICATION) {
         m->is_verifying = false;
-        /* Clear the earlier result, or it would be mistaken for that of the cancelled
-         * verification. */
+        /* Clear the previous verification's result, so that the cancelled verification does not
+         * appear to have finished. */
         m->verified_at = 0;
     } else if (a == ACTIVITY_FSCK) {
         m->fsck = (struct fsck_result){ .number = m->fsck_due, .outcome = FSCK_FAILED };
@@ -131,9 +131,9 @@ int removal_cancel(struct plan *p, const struct volume *seen, struct errmsg *why
     struct volume *v;
 
     if (stuck == NULL)
-        return errmsg_set(
-            why, ERR_CONFLICT,
-            "nothing to cancel: no node is failing to set aside its old copy of the volume");
+        return errmsg_set(why, ERR_CONFLICT,
+                          "nothing to cancel: the removal of a volume's old copy can be cancelled "
+                          "only while it is stuck");
     if ((v = plan_edit_volume(p, &seen->id)) == NULL)
         return -ENOMEM;
     v->leftovers.items[stuck - seen->leftovers.items] = v->leftovers.items[v->leftovers.count - 1];

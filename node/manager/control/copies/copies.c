@@ -134,9 +134,9 @@ static void match_command(void *ctx, const struct id *node, const struct copy_co
     /* Nodes before 0.15 drop this field. */
     as_read.may_grow = command->may_grow && m->command->may_grow;
     as_read.epoch = m->command->epoch == 0 ? 0 : command->epoch; /* nodes before 0.7 drop it */
-    /* A report is matched to its command by the copy of the command that it contains. An older node
-     * omits the fields that it does not know from that copy. Ignore those fields for COPY_INSTALL,
-     * which would otherwise never end if the node was downgraded after it began. */
+    /* Each report echoes its command, and is matched by that echo. An older node omits the fields
+     * that it does not know. Ignore those fields for COPY_INSTALL. Otherwise, downgrading a node
+     * during an installation would leave the command unfinished forever. */
     if (command->action == COPY_INSTALL)
         as_read.set = m->command->set;
     if (command->action == COPY_INSTALL && command->backup != NULL && m->command->backup != NULL)
@@ -262,8 +262,8 @@ void copies_reported(struct plan *p, const struct id *node, const struct copy_re
     if (!str_is_empty(r->error))
         errmsg_set(&why, 0, is_job ? "node %.64s: %.560s" : "node %s: %.500s",
                    n == NULL ? node->text : node_name(n), r->error);
-    /* The holder has converted the volume's disk image to plain files, but cannot move them into
-     * place. */
+    /* This case handles a holder that has converted the volume's disk image to plain files, but
+     * cannot move the files into place. */
     if (r->command.mirror != NULL && !str_is_empty(r->obstacle) &&
         (v = plan_edit_volume(p, &seen->id)) != NULL) {
         errmsg_set(&why, 0, "node %.64s: %.500s", v->node_name, r->obstacle);

@@ -41,8 +41,8 @@ static const struct node_step *reboot_step_of(const struct store *s, const struc
 
 /* --- Volumes that the node holds */
 
-/* Whether the volume is used as a cache. Its claim (its record in the store) does not say, so this
- * looks at the newest task that has mounted the volume on the holder. */
+/* Returns whether the volume is used as a cache. The volume's record in the store lacks this
+ * information, so it is taken from the newest task that has mounted the volume on the holder. */
 bool claim_is_cache(const struct store *s, const struct volume *v)
 {
     const struct task *last = NULL;

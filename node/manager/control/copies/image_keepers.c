@@ -24,8 +24,8 @@
 /* After this many nodes have failed to fetch an image, no further node tries, because the sending
  * node is probably at fault. */
 #define FAILED_KEEPERS_MAX 3
-/* The pause after a reconcile pass is proportional to the work that the pass did. These amounts are
- * added for each check of one image on one node, and for each service. */
+/* The pause between two reconcile passes grows with the work of the first. It is PAUSE_PER_CHECK_NS
+ * for each image on each node, plus PAUSE_PER_SERVICE_NS for each service. */
 #define PAUSE_PER_CHECK_NS   (10 * NS_PER_US)
 #define PAUSE_PER_SERVICE_NS (200 * NS_PER_US)
 
@@ -77,7 +77,8 @@ static bool ranks_before(const struct keeper *a, const struct keeper *b)
 {
     if (b->node == NULL || a->claim != b->claim)
         return b->node == NULL || a->claim < b->claim;
-    /* Free space fluctuates, so it must not displace a keeper that is already chosen. */
+    /* Compare free space only between new candidates. It fluctuates, and would otherwise cause
+     * existing keepers to be replaced. */
     if (a->claim != COULD_FETCH_IT)
         return false;
     if (a->node->spec.availability != b->node->spec.availability)
@@ -235,8 +236,8 @@ static void keep_image(struct pass *w, struct needed_image *need)
             w->plan->err = -ENOMEM;
         return;
     }
-    /* A single node needs no keepers, because a node never removes an image's last copy by
-     * itself. */
+    /* A cluster of one node needs no keepers, because a node never removes the last copy of an
+     * image automatically. */
     if (store_count(s, OBJECT_NODE) == 1)
         return;
     STORE_EACH (&it, s, OBJECT_NODE, struct node, n)

@@ -1,4 +1,4 @@
-/* Reads a file of a process's folder in /proc. */
+/* Reads a file under /proc/PID. */
 #include "base/sys/proc_file.h"
 
 #include <fcntl.h>

@@ -1,4 +1,4 @@
-/* base/sys/proc_file.h - Reads what Linux shows of a process in /proc. */
+/* base/sys/proc_file.h - Reads the files under /proc/PID, in which Linux describes a process. */
 #ifndef BASE_SYS_PROC_FILE_H
 #define BASE_SYS_PROC_FILE_H
 

@@ -12,8 +12,9 @@
 #include "node/shared/object/volume.h"
 #include "node/shared/object/volume_mirror.h"
 
-/* Decodes `json` into *out, a struct described by `type`. An array is decoded as the member "Items"
- * of an object. If `json` is NULL (the request failed), zeroes *out and returns false. */
+/* Decodes `json` into *out, a struct described by `type`. If `json` is an array, it is decoded as
+ * if it were {"Items": [...]}. If `json` is NULL (the request failed), zeroes *out and returns
+ * false. */
 bool answer_read(const struct fields *type, const json_t *json, void *out);
 
 bool get_claim(struct invocation *in, const char *volume, struct volume *out);
@@ -23,7 +24,8 @@ bool get_volume_rows(struct invocation *in, struct volume_rows *out);
  * Returns "" if `answer` is NULL or has no ID. */
 struct id begun_id(const json_t *answer);
 
-/* As enum_text(), but "unknown" for a value that only a newer daemon has. */
+/* Like enum_text(), but returns "unknown" for an unrecognized value, which a newer daemon may
+ * send. */
 const char *answer_text(const struct enum_names *names, int value);
 
 /* A time in the API's RFC 3339 format. The text is empty if the time is 0. */

@@ -139,9 +139,9 @@ struct awaited_volume {
     bool is_missing;
 };
 
-/* Polls until the data of a removed volume can be recovered with `volume adopt`. The data is kept
- * for a while as another volume, named a->aside. Recovery is possible once the manager lists that
- * volume and no longer lists the removed one. */
+/* Polls until `volume adopt` can recover the data of a removed volume. After the removal, the node
+ * keeps the data for a while in a new volume, named a->aside. The wait ends when the manager lists
+ * the new volume and no longer lists the removed one. */
 static int look_for_aside(struct waiter *w)
 {
     struct awaited_volume *a = w->ctx;
@@ -168,8 +168,8 @@ static void tell_of_aside(struct invocation *in, const char *volume, const char 
     (void)wait_without_id(&(struct waiter){ .look = look_for_aside, .ctx = &a });
     printable_printf(
         stderr,
-        "shoal: the data of %s is %sset aside for a day, unless the disk runs low on space; `shoal "
-        "volume adopt %s` brings it back, and `shoal volume rm %s` deletes it now\n",
+        "shoal: the data of %s is %sset aside for a day (it is deleted sooner if disk space runs "
+        "low); `shoal volume adopt %s` brings it back, and `shoal volume rm %s` deletes it now\n",
         volume, a.is_missing ? "being " : "", aside, aside);
     if (a.is_missing)
         (void)fputs("shoal: `shoal volume ls --cluster` will list the set-aside data once its "

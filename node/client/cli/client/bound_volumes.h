@@ -18,8 +18,8 @@ int leave_with_warning(struct invocation *in, const char *query);
 int remove_volume_with_warning(struct invocation *in, const char *volume);
 int remove_node_with_warning(struct invocation *in, const char *node, const char *query);
 
-/* Tells the user what the removal of a volume means. `found` is an API answer with two optional
- * members: "Protection" names the safeguards that end with the volume, such as its backups, and
+/* Prints the consequences of removing a volume. `found` is an API answer with two optional members.
+ * "Protection" names the safeguards that stop when the volume is removed, such as its backups.
  * "SetAsideAs" is the name under which the volume's data is kept for a while. */
 void tell_of_removal(struct invocation *in, const char *volume, const json_t *found);
 

@@ -89,9 +89,9 @@ static int find_task(struct invocation *in, const char *name, char out[PATH_MAX_
 }
 
 /* Finds out where to read the log of the container `name`, and updates *out. If the container is on
- * another node (the inspect answer has "Node"), the log of its task is read instead. That log
- * includes the output of the task's sidecars (its additional containers), whose "Id" has the form
- * TASK.NAME. */
+ * another node (the inspect answer has "Node"), the log of its task is read instead. This also
+ * works for a sidecar, an additional container of a task: the sidecar's "Id" has the form
+ * TASK.NAME, and the task's log includes the sidecar's output. */
 static int locate_container(struct invocation *in, const char *name, struct log_source *out)
 {
     json_auto_t *container = NULL;

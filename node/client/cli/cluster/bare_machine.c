@@ -1,6 +1,6 @@
 /* Sets up a machine as a manager, so that a backup can be restored on it, and saves a client
- * context (connection settings) for that machine. The client usually still has the context of the
- * lost cluster too. */
+ * context (connection settings) for that machine. The cluster that made the backup may be gone, but
+ * the client usually still has a saved context for it. */
 #include "node/client/cli/cluster/bare_machine.h"
 
 #include <stdio.h>
@@ -38,7 +38,8 @@ static bool select_known(const char *cluster, struct cli_context *out)
     struct str_map saved = { 0 };
     bool is_found = false;
 
-    /* If the contexts cannot be listed, the only harm is a second context for the same cluster. */
+    /* Ignore a failure to list the contexts. At worst, the caller then saves a second context for
+     * the same cluster. */
     IGNORE(cli_context_list(&saved));
     for (size_t i = 0; i < saved.count && !is_found; i++) {
         is_found = saved.items[i].value[0] != '\0' && cli_context_select(saved.items[i].key) &&

@@ -7,8 +7,9 @@
 
 /* The options of `init` that apply to setting up the machine. */
 extern const struct option_def bare_machine_options[];
-/* For a command that was given no machine to set up: prints an error and returns false if the user
- * passed any of bare_machine_options other than --advertise-addr. */
+/* Checks the options of a command whose arguments name no machine to set up. Of
+ * bare_machine_options, only --advertise-addr is then allowed. Prints an error and returns false if
+ * the user passed another one. */
 bool bare_machine_options_are_unused(const struct invocation *in);
 
 /* Says how to create the cluster on the machine, for example from a backup. If the struct is

@@ -216,7 +216,7 @@ static int restore(struct invocation *in, int fd, const uint8_t key[BACKUP_KEY_L
         return status;
     if (!u.is_done)
         return refuse_file(in, "not restored, because the target machine is already a manager of "
-                               "the cluster in this backup");
+                               "the cluster that was backed up");
     (void)printf(
         "Restored. Add nodes with `shoal %s`, and remove lost ones with `shoal node rm`.\n",
         machine == NULL ? "token" : "node add");

@@ -14,8 +14,8 @@ static const struct option_def recover_options[] = {
     { .name = "yes", .letter = 'y', .kind = OPTION_FLAG, .help = "do not ask for confirmation" },
     { .name = "take-over",
       .kind = OPTION_FLAG,
-      .help = "if one of two machines is lost, continue alone on this one (manager or worker), "
-              "with its copies of the volumes" },
+      .help = "after losing one of two machines, run this manager or worker alone, using its own "
+              "copies of the volumes" },
     OPTIONS_END,
 };
 
@@ -44,8 +44,8 @@ static void print_state(const struct state_summary *s, const char *self)
         "Changes that only those managers had are lost. If one of them still runs, `shoal recover` "
         "there\nshows its log index; recover the manager with the highest index.\n");
     if (s->nodes == 2)
-        (void)puts("`shoal recover --take-over` also removes the lost machine, and switches its "
-                   "volumes to the copies on this machine.\n");
+        (void)puts("`shoal recover --take-over` also removes the lost machine, and replaces the "
+                   "lost volumes with their copies on this machine.\n");
 }
 
 static int recover_manager(struct invocation *in)

@@ -24,8 +24,8 @@
 #include "node/client/cli/prompt.h"
 #include "node/shared/object/deletion.h"
 
-/* How long to wait, after the recovery, until this node's state has been reported to the manager,
- * which now runs on this same node. */
+/* After the recovery, this node is its own manager. This is how long to wait for the manager to
+ * receive the node's status report. */
 #define REPORT_WAIT_NS (30 * NS_PER_S)
 
 struct takeover {
@@ -66,8 +66,8 @@ static bool has_finding(const json_t *health, const char *code)
     return false;
 }
 
-/* Checks that the other machine is lost. The cluster's health report must list a problem with the
- * given `code`, such as "node_down". */
+/* Checks that the other machine is lost, by looking for the problem `code` (such as "node_down") in
+ * the cluster's health report. */
 static int check_lost(struct invocation *in, const char *code)
 {
     json_auto_t *health = get_json(in, "/health/cluster");
@@ -93,8 +93,8 @@ static bool is_other(const struct takeover *t, const json_t *node)
 static bool confirm(const struct takeover *t, const char *effect)
 {
     printable_printf(stdout,
-                     "%s will give up the other machine as lost, and continue alone with its own "
-                     "copies of the volumes.\n",
+                     "%s will treat the other machine as permanently lost, and continue alone with "
+                     "its own copies of the volumes.\n",
                      text_at(t->info, "Name"));
     (void)puts(effect);
     (void)puts("Data that only the other machine has will be missing.\n"
@@ -260,8 +260,9 @@ static int look_at_copies(struct waiter *w)
     return EXIT_OK;
 }
 
-/* Restores a volume from `copy`, this node's leftover copy of its data. Does nothing if the volume
- * exists, or if it has several copies, because only the user can choose among them. */
+/* Restores a volume of the old cluster from `copy`, a local volume that contains its data. Does
+ * nothing if the volume already exists. Fails if this node has several copies of the volume,
+ * because only the user can choose among them. */
 static int adopt(struct invocation *in, const json_t *rows, const char *copy)
 {
     const struct kept_name kept = kept_name_of(copy);
@@ -334,16 +335,16 @@ int takeover_run(struct invocation *in)
         return EXIT_ERROR;
     if (text_is(info, "Swarm.LocalNodeState", "inactive"))
         return refuse("this node is in no cluster; run `shoal init`, then repeat this command");
-    /* Refuse unless the node is active. A locked manager would be mistaken for a worker and made to
-     * leave the cluster, which would delete the cluster's state. */
+    /* Refuse unless the node is active. Otherwise the code below would mistake a locked manager for
+     * a worker and make it leave the cluster. Leaving would delete the cluster's state. */
     if (!text_is(info, "Swarm.LocalNodeState", "active"))
         return refuse("this node is locked, has failed or is still starting; see `shoal doctor`");
     status = is_manager ? keep_cluster(&t) : replace_cluster(&t);
     if (status == EXIT_OK) {
         status = take_volumes(&t);
         (void)printf(
-            "\nThis machine has taken over.%s\nIf the other one returns, run `shoal leave --force` "
-            "there, and let it join again.\n",
+            "\nThis machine has taken over.%s\nIf the lost machine returns, run `shoal leave "
+            "--force` there, and then join it to this cluster.\n",
             is_manager ? "" : " Create your secrets and addresses, and deploy your stacks again.");
     }
     json_decref(t.seen);

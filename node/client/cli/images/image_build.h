@@ -1,4 +1,5 @@
-/* node/client/cli/images/image_build.h - Sends a build context to a node and shows the build, for `shoal image build`. */
+/* node/client/cli/images/image_build.h - Implements `shoal image build`: sends a build context to a
+ * node and prints the build's output. */
 #ifndef NODE_CLIENT_CLI_IMAGES_IMAGE_BUILD_H
 #define NODE_CLIENT_CLI_IMAGES_IMAGE_BUILD_H
 

@@ -1,4 +1,5 @@
-/* node/client/cli/images/image_send.h - Sends images of this machine to a node, for `shoal image send`. */
+/* node/client/cli/images/image_send.h - Implements `shoal image send`, which uploads local
+ * container images to a node. */
 #ifndef NODE_CLIENT_CLI_IMAGES_IMAGE_SEND_H
 #define NODE_CLIENT_CLI_IMAGES_IMAGE_SEND_H
 

@@ -1,5 +1,5 @@
-/* node/client/cli/networks/certificates.h - Shows the certificates that the HTTPS proxies serve, from the "NodeReports" of
- * GET /health/cluster. */
+/* node/client/cli/networks/certificates.h - Shows the certificates that the HTTPS proxies serve.
+ * The data comes from "NodeReports" in the answer to GET /health/cluster. */
 #ifndef NODE_CLIENT_CLI_NETWORKS_CERTIFICATES_H
 #define NODE_CLIENT_CLI_NETWORKS_CERTIFICATES_H
 

@@ -1,4 +1,5 @@
-/* node/client/cli/services/service_why.h - Prints what keeps a service from running as its spec says. */
+/* node/client/cli/services/service_why.h - Implements `shoal service why`, which explains why a
+ * service is not running as specified. */
 #ifndef NODE_CLIENT_CLI_SERVICES_SERVICE_WHY_H
 #define NODE_CLIENT_CLI_SERVICES_SERVICE_WHY_H
 

@@ -19,9 +19,10 @@ bool spec_seccomp_mode(const char *word, json_t *container);
 /* False: `text` is not a JSON object. */
 bool spec_seccomp_profile(const char *text, json_t *container);
 
-/* Turns the labels that spec_access_fold_*() stored in `spec` back into the fields Privileged,
- * Devices and HostIP, so that command-line options can edit those fields. Call it before
- * spec_options_apply(), and call both spec_access_fold_*() functions afterwards. */
+/* A service spec stores the settings Privileged, Devices and HostIP as labels. This function
+ * converts those labels to JSON fields, so that command-line options can edit them. Call it before
+ * spec_options_apply(). Afterwards, call both spec_access_fold_*() functions to convert the fields
+ * back to labels. */
 void spec_access_unfold(const struct args *a, json_t *spec);
 
 #endif /* NODE_CLIENT_CLI_SPEC_ACCESS_H */

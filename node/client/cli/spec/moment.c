@@ -1,6 +1,7 @@
-/* Reads and prints a past time in the user's time zone.
+/* Parses and prints past times in the user's time zone.
  *
- * A "reading" is a local date and time without a zone, stored as if it were UTC. */
+ * In this file, a "reading" is what a wall clock shows: a date and time without a zone. It is
+ * stored as if it were UTC. */
 #include "node/client/cli/spec/moment.h"
 
 #include <stdio.h>
@@ -209,8 +210,8 @@ static bool read_compact(const char *t, wall_ns *out)
     return time_parse(slice_of_str(text), out) == 0 && *out > 0;
 }
 
-/* Parses "Thu Dec 31 14:06:00 CET 2026", as `date` prints it. The day may also precede the month,
- * and the year the zone, as in PostgreSQL's output and mail headers. */
+/* Parses "Thu Dec 31 14:06:00 CET 2026", as `date` prints it. Also accepts the orders "31 Dec" and
+ * "2026 CET", which occur in PostgreSQL's output and in mail headers. */
 static bool read_with_names(const char *text, wall_ns *out)
 {
     static const char months[] = "Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec ";
@@ -267,8 +268,8 @@ static bool read_age(const char *text, int64_t *out)
     return false;
 }
 
-/* Strips the spaces around a time, which it has if it was copied from a table. Returns an empty
- * text if the input is too long to be a time. */
+/* Strips leading and trailing spaces, because a time pasted from a table may have them. Returns an
+ * empty text if the input is too long to be a time. */
 static struct moment_text trimmed(const char *text)
 {
     const char *start = text + strspn(text, SPACES);
@@ -318,8 +319,8 @@ struct moment_text moment_for_api(const char *text, wall_ns now)
     wall_ns time;
     int64_t age;
 
-    /* Keep a relative time such as "2h ago" relative, because the node's clock may differ from
-     * ours. */
+    /* Send an age such as "2h ago" as a duration rather than a timestamp, because the node's clock
+     * may differ from ours. */
     if (parse_real(text, 0, 9e9, &seconds) || !moment_read(text, now, &time))
         (void)snprintf(result.text, sizeof(result.text), "%s", text);
     else if (read_age(trimmed(text).text, &age))

@@ -9,11 +9,12 @@
 #define MOMENT_FORMS \
     "a time such as 14:06, \"2026-12-31 14:06\" or 2026-12-31T14:06:00Z, or an age such as 10m"
 
-/* Parses a time in one of MOMENT_FORMS. Also accepts what logs add: fractional seconds, am or pm,
- * and a UTC offset or zone name. A time without a date means its latest occurrence up to `now`. */
+/* Parses a time in one of MOMENT_FORMS. As in log timestamps, the time may also have fractional
+ * seconds, am or pm, and a UTC offset or zone name. A time without a date means its latest
+ * occurrence at or before `now`. */
 bool moment_read(const char *given, wall_ns now, wall_ns *out);
 
-/* Whether the text, which moment_read() accepts, is a time without a date. */
+/* Returns whether `given` is a time without a date. `given` must be valid for moment_read(). */
 bool moment_is_time_of_day(const char *given);
 
 /* "2026-12-31 14:06:00 CET" */
@@ -21,7 +22,8 @@ struct moment_text {
     char text[64];
 };
 struct moment_text moment_show(wall_ns time);
-struct moment_text moment_show_exactly(wall_ns time); /* with decimals, if it has any */
+/* Like moment_show(), but includes fractional seconds if the time has any. */
+struct moment_text moment_show_exactly(wall_ns time);
 /* Formats the exact time as one command-line argument: "2026-12-31T14:06:00.25+01:00" */
 struct moment_text moment_as_argument(wall_ns time);
 

@@ -7,8 +7,9 @@
 #include "base/text/encoding.h"
 #include "node/client/cli/output/printable.h"
 
-/* Returns the spec of any service that has the stack's backup labels; they are the same in all
- * services. Returns NULL if the Compose files configure no stack backup. */
+/* Returns the spec of a service that has the stack's backup labels. Any such service will do,
+ * because the labels are the same on all of them. Returns NULL if the Compose files configure no
+ * stack backup. */
 static const json_t *find_spec(const json_t *wanted)
 {
     EACH_FIELD (service, at(wanted, "services")) {
@@ -64,12 +65,14 @@ void backup_notice_print(const json_t *wanted, const struct stack_status *before
     printable_printf(stdout,
                      "\nKeep these outside the cluster and the project's folder, such as in a "
                      "password manager:\n"
-                     "  - PASSWORD, a file with the content of the secret %s; without it no backup "
-                     "can be read\n",
+                     "  - a file with the content of the secret %s (PASSWORD in the command "
+                     "below); without it no backup can be read\n",
                      stack_label(spec, LABEL_BACKUP_PASSWORD_SECRET));
     if (credentials[0] != '\0')
-        printable_printf(stdout, "  - CREDENTIALS, a file with the content of the secret %s\n",
-                         credentials);
+        printable_printf(
+            stdout,
+            "  - a file with the content of the secret %s (CREDENTIALS in the command below)\n",
+            credentials);
     if (stack_label(spec, LABEL_BACKUP_REPOSITORY)[0] == '/')
         (void)puts(
             "  - the repository itself: that directory must be mounted from another machine");

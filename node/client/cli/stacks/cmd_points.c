@@ -38,8 +38,8 @@ static const struct option_def rewind_options[] = {
 static const struct option_def points_options[] = {
     { .name = "free",
       .kind = OPTION_FLAG,
-      .help = "delete the points that were set aside when their retention was shortened or turned "
-              "off" },
+      .help =
+          "delete the old points that remain set aside after you shorten or disable retention" },
     { .include = list_options },
     OPTIONS_END,
 };
@@ -142,8 +142,9 @@ static int free_points(struct invocation *in)
     if (!is_read)
         return EXIT_ERROR;
     /* When a volume's retention period is shortened, the points that are now too old are set aside
-     * for a while. Send the request to delete them only if there are any. An older manager would
-     * misread the request, but never gets it, because it reports no such points. */
+     * for a while. Request their deletion only if the manager reports such points. This also
+     * protects older managers: they would misread the request, but they never report such
+     * points. */
     if (!has_any) {
         printable_printf(stdout, "volume %s has no points that are set aside\n", volume);
         return EXIT_OK;
@@ -151,9 +152,9 @@ static int free_points(struct invocation *in)
     if (exit_of(call(in, "POST", body, NULL, "/volumes/%s/mirror", in_url(in, volume).text)) !=
         EXIT_OK)
         return EXIT_ERROR;
-    printable_printf(
-        stdout, "volume %s now keeps only the points within the retention that its labels set\n",
-        volume);
+    printable_printf(stdout,
+                     "volume %s now keeps only the points within its configured retention period\n",
+                     volume);
     return EXIT_OK;
 }
 
@@ -164,7 +165,8 @@ static int run_points(struct invocation *in)
 
 /* --- Looking */
 
-/* Returns the latest time up to `asked` at which the volume has a point, or 0 after an error. */
+/* Returns the time of the volume's newest point (saved state) at or before `asked`, or 0 after an
+ * error. */
 static wall_ns find_point(struct invocation *in, wall_ns asked)
 {
     struct rewind_plan plan = { 0 };
@@ -274,7 +276,7 @@ const struct command point_commands[] = {
       .run = list_points },
     { .name = "stack clone",
       .usage = "STACK NEW",
-      .help = "run a second, isolated stack on a copy of a stack's data from an earlier time",
+      .help = "run an isolated copy of a stack, with its data from an earlier time",
       .options = clone_options,
       .min_args = 2,
       .max_args = 2,
@@ -288,15 +290,15 @@ const struct command point_commands[] = {
       .run = run_rewind },
     { .name = "volume points",
       .usage = "VOLUME",
-      .help = "list the times to which a mirrored volume can go back",
+      .help = "list the times to which a mirrored volume can be rewound",
       .options = points_options,
       .min_args = 1,
       .max_args = 1,
       .run = run_points },
     { .name = "volume extract",
       .usage = "VOLUME PATH",
-      .help = "copy an earlier version of a file, or of a directory as a tar archive, out of a "
-              "mirrored volume",
+      .help = "copy an earlier version of a file or directory from a mirrored volume; a directory "
+              "becomes a tar archive",
       .options = extract_options,
       .min_args = 2,
       .max_args = 2,

@@ -322,7 +322,8 @@ struct rollback {
     /* The rewind that the managers perform along with the rollback, or NULL. */
     const struct rewind_request *rewind;
     bool is_dry;
-    bool has_differed; /* output: the stack differed from that revision */
+    /* Set by the rollback: true if the stack differed from the target revision. */
+    bool has_differed;
 };
 
 static enum attempt try_rollback(struct stack_api *api, struct stack_plan *plan,
@@ -372,7 +373,8 @@ static int roll_back_specs(struct invocation *in, struct rollback *r)
     return exit_after(last, &api, &s);
 }
 
-/* Returns whether the stack's last revision is a failed rollback newer than revision `earlier`. */
+/* Returns whether a rollback has failed since revision number `earlier`. Only the stack's last
+ * revision is examined. */
 static bool has_rollback_failed(struct stack_api *api, const char *name, uint64_t earlier)
 {
     struct stack_status status;
@@ -400,7 +402,7 @@ static bool check_points_stay(struct invocation *in, const struct stack_status *
         json != NULL && stack_to_content(json, &older) && stack_services_read(&api, name, &present);
 
     if (is_good && (lowered = rollback_find_lowered(&present.list, &older)) != NULL)
-        is_good = stack_report("the rollback could delete the points before the data is rewound, "
+        is_good = stack_report("the rollback could delete the points needed to rewind the data, "
                                "because service %s would keep fewer points with its older labels; "
                                "upgrade all managers, or run `shoal stack rewind %s --to TIME`, "
                                "then deploy the older compose file with the current labels",
@@ -410,8 +412,9 @@ static bool check_points_stay(struct invocation *in, const struct stack_status *
     return is_good;
 }
 
-/* Rolls back the specs and then rewinds the volumes, for managers too old to do both themselves.
- * Newer managers do this in node/manager/control/stacks/data.c. */
+/* Rolls back the service specs and then rewinds the volumes, in separate requests. Used when the
+ * managers are too old to combine the two steps. Newer managers combine them in
+ * node/manager/control/stacks/data.c. */
 static int roll_back_by_client(struct invocation *in, const struct stack_status *status,
                                struct rollback *specs, const struct rewind_plan *plan,
                                const char *undo)
@@ -455,8 +458,8 @@ static int roll_back_with_data(struct invocation *in, const struct stack_status 
         return EXIT_ERROR;
     if (aim.time == 0) {
         (void)stack_report(
-            "no point was saved before the deploy that would be reverted; run `shoal "
-            "stack rollback` without --with-data, then `shoal stack rewind --to TIME`");
+            "no point was saved before the deploy that you are rolling back; run `shoal stack "
+            "rollback` without --with-data, then `shoal stack rewind --to TIME`");
         return EXIT_ERROR;
     }
     if (!rewind_plan_aim(in, plan, aim.time))

@@ -49,8 +49,12 @@ static const struct option_def restore_options[] = {
     { .name = "as",
       .placeholder = "NAME",
       .help = "restore an isolated copy under this name, like `stack clone`" },
-    { .name = "egress", .kind = OPTION_FLAG, .help = "let the copy connect to outside servers" },
-    { .name = "schedules", .kind = OPTION_FLAG, .help = "run the scheduled jobs in the copy too" },
+    { .name = "egress",
+      .kind = OPTION_FLAG,
+      .help = "with --as: let the copy connect to outside servers" },
+    { .name = "schedules",
+      .kind = OPTION_FLAG,
+      .help = "with --as: run the copy's scheduled jobs" },
     { .name = "timeout",
       .kind = OPTION_DURATION,
       .placeholder = "TIME",
@@ -169,8 +173,9 @@ static bool read_restore(const struct args *a, struct catalog_request *r)
     return !args_given(a, "at") || moment_of_option(a, "at", &r->time);
 }
 
-/* Posts `r` to `path` and decodes the answer. If the command names a new machine, sets that up
- * first. Returns the exit status. The caller owns *out, also after an error. */
+/* Posts `r` to `path` and decodes the answer. If the command line names a new machine, first sets
+ * that machine up as a manager. Returns the exit status. The caller must free *out, even after an
+ * error. */
 static int ask(struct invocation *in, const char *path, const struct catalog_request *r,
                struct catalog_answer *out)
 {
@@ -237,7 +242,8 @@ static int run_backups(struct invocation *in)
 
 /* --- Restoring */
 
-/* Prints one line for each stack, so that the user sees what else there is to restore. */
+/* Prints one line for each stack in the backup repository, so that the user sees which other stacks
+ * can be restored. */
 static void print_overview(const struct catalog_row_list *all)
 {
     json_auto_t *seen = json_object();

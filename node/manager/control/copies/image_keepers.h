@@ -6,9 +6,10 @@
 #include "node/manager/control/copies/image_needs.h"
 #include "node/manager/control/plan/plan.h"
 
-/* Writes into the plan which images each node must keep. It reads only the store, so call it again
- * after any change for which image_keepers_may_change() is true. Returns the minimum pause before
- * the next call, which grows with the work done. */
+/* Writes into the plan which images each node must keep. The result depends only on the store,
+ * so call this function again when image_keepers_may_change() is true for a change to the store.
+ * Returns the minimum pause before the next call. The more work this call did, the longer the
+ * pause. */
 mono_ns image_keepers_reconcile(struct plan *p);
 
 bool image_keepers_may_change(const struct store_change *c);

@@ -82,9 +82,9 @@ static int add_service(struct omap *all, const struct service *s)
     return rc;
 }
 
-/* Looks for the base images of `image` in the nodes' image reports. These are not enough, because a
- * node reports a base only while it has both the base and `image`, and that node may be gone. So
- * this function also searches the lists of images that nodes must keep, in which the entry of a
+/* Looks for the base images of `image` in two places. The first is the nodes' image reports. A
+ * node reports a base only while it has both the base and `image`, and that node may be gone.
+ * The second place is therefore the lists of images that nodes must keep. In those lists, each
  * base image names an image that was built from it. */
 int image_needs_bases(const struct store *s, const char *image, struct str_list *out)
 {

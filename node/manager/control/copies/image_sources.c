@@ -79,8 +79,8 @@ static bool is_registry_outside(const struct store *s, const char *image)
     part = host_of(ref.registry);
     (void)snprintf(host, sizeof(host), "%.*s", (int)part.len, (const char *)part.ptr);
     port = strchr((const char *)part.ptr + part.len, ':');
-    /* A registry is matched against the nodes' names only if it has a port. Otherwise docker.io
-     * would match a node named "docker". */
+    /* Compare the registry's host with the nodes' names only if the registry's address includes
+     * a port. Otherwise docker.io would match a node named "docker". */
     if (port != NULL)
         STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
             if (is_named(n, host))
@@ -184,7 +184,9 @@ static enum image_standing judge_missing(const struct store *s, const struct ima
     const uint64_t key = image_key(q->image);
 
     if (f->cut_off != NULL) {
-        errmsg_set(why, 0, "is on %.64s, which %.64s could not reach; push it to a registry",
+        errmsg_set(why, 0,
+                   "is on %.64s, but %.64s would be unable to reach that node; push the image to a "
+                   "registry",
                    node_name(f->cut_off), node_name(q->target));
     } else if (f->unsuited != NULL) {
         errmsg_set(why, 0, "is on %.64s only for another architecture; push it to a registry",
@@ -205,8 +207,8 @@ static enum image_standing judge_missing(const struct store *s, const struct ima
                    image_failure_find(&f->failing->description.images, key)->message);
     } else {
         errmsg_set(why, 0,
-                   "is only on %.64s; push it to a registry, or wait until another node of that "
-                   "architecture is ready and has room for a copy",
+                   "is only on %.64s; push it to a registry, or wait until another node with the "
+                   "same architecture is ready and has room for a copy",
                    node_name(q->lost));
     }
     return IMAGE_MISSING;

@@ -38,7 +38,8 @@ enum image_standing { IMAGE_AVAILABLE, IMAGE_MISSING, IMAGE_NOT_KNOWN };
 struct image_outlook {
     enum image_standing standing;
     bool is_being_copied; /* the image is missing, but a node that is up is fetching it */
-    struct errmsg why;    /* the cause, and the remedy if the image is not known to be available */
+    /* The reason for `standing`. Includes a remedy, except for IMAGE_AVAILABLE. */
+    struct errmsg why;
 };
 
 struct image_outlook image_outlook(const struct store *s, const struct image_question *q);

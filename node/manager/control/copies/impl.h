@@ -60,8 +60,8 @@ NODISCARD int check_set(struct plan *p, const struct volume *v, const struct vol
 struct group group_by_move(struct plan *p, const struct id *move_id);
 /* Returns a volume of the group for editing; NULL after the last, or if memory is short. */
 struct volume *group_edit(struct plan *p, const struct group *g, size_t index);
-/* Fails unless each volume of the group may begin the activity. The error names the volume, unless
- * it is the group's first. */
+/* Checks that the activity `wanted` may begin on every volume of the group. An error about any
+ * volume but the first includes that volume's name. */
 NODISCARD int group_check_begin(const struct plan *p, const struct group *g, enum activity wanted,
                                 struct errmsg *why);
 int64_t group_max_pause(const struct plan *p, const struct group *g);
@@ -134,17 +134,17 @@ void earlier_backups_list(struct plan *p, struct volume *v);
 void earlier_backups_drop_listing(struct volume *v);
 
 /* backup_keys.c: tests new backup keys (a password, credentials or host key) before backups use
- * them. Until the test succeeds, backup_keys_follow() replaces the keys in `wanted` with the
- * previous ones, as borrowed strings. `v` must be the plan's editable copy of a volume whose
- * backups are configured by labels. */
+ * them. Until the test succeeds, backup_keys_follow() puts the previous keys back into `wanted`.
+ * `wanted` only borrows those strings. `v` must come from plan_edit_volume(), and its backups
+ * must be configured by labels. */
 void backup_keys_follow(struct plan *p, struct volume *v, struct backup_settings *wanted);
 void backup_keys_forget(struct volume *v);
 
 /* backups.c */
 /* Whether the volume's data has been lost or replaced since its backups were made. */
 bool backup_has_other_data(const struct volume *v);
-/* Returns a group of `v`, followed by the other volumes that the same tasks mount and that can be
- * backed up. */
+/* Returns a group that starts with `v`. The other members are the volumes that share tasks with
+ * `v` and can be backed up. */
 struct group group_by_backups(struct plan *p, const struct volume *v);
 /* Copies `like`, and adds the ids of the secrets and what the volume knows. */
 NODISCARD int backup_begin(struct plan *p, const struct id *volume, enum backup_step step,

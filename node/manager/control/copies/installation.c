@@ -138,8 +138,8 @@ void installation_reconcile(struct plan *p, const struct volume *seen)
     if (!installation_gets_room(v))
         return;
     forget_obstacle(p, v);
-    /* Ask for a size with room to spare or, if the nodes have refused that, for just the needed
-     * size. A failure is recorded in p->err. */
+    /* Ask for a size with room to spare. If the nodes have already refused such a size, ask for
+     * exactly the needed size. The result can be ignored, because p->err records a failure. */
     if (v->mirror->size < needed && !mirror_is_in_doubt(v->mirror))
         (void)volume_want_mirror(
             p, v, v->mirror->refused_size > needed ? needed : mirror_size_to_hold(p, v, needed));

@@ -39,8 +39,8 @@ static bool stays_up(const struct search *q, const struct id *node)
 
 /* --- Volumes */
 
-/* Returns whether the holder's machine has rejoined under a new node ID: another node lists a
- * volume with the same name and creation time. */
+/* Returns whether the holder's machine has rejoined under a new node ID. This is assumed if
+ * another node lists a volume with the same name and creation time. */
 static bool has_returned(const struct store *s, const struct volume *v)
 {
     struct store_iter it;
@@ -151,7 +151,7 @@ static const char *unnamed_path(const struct task *t)
         if (!is_cache_at(&t->spec.container->mounts, status->volumes.items[i].key))
             return status->volumes.items[i].key;
     return status->sidecar_has_volumes || (status->has_volumes && status->volumes.count == 0)
-               ? "a path that its image declares"
+               ? "a VOLUME path of its image"
                : NULL;
 }
 
@@ -225,8 +225,8 @@ static void examine_image(const struct search *q, const struct needed_image *nee
     if (copy.kind == LAST_COPY_OF_TAG && !image_tag_is_leaving(s, need, n))
         return;
     describe_image(s, n, need, &copy);
-    /* If only the image's tag would be lost, report it only while another node is copying the tag.
-     * No task needs the tag, so it must not block a drain or removal when no node can take it. */
+    /* No task needs an image's tag, so a tag that no other node can take must not block a drain
+     * or removal. Report the last copy of a tag only while another node is copying it. */
     if (copy.kind == LAST_COPY_OF_IMAGE || copy.is_being_copied)
         q->on_copy(q->ctx, &copy);
 }

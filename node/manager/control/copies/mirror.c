@@ -227,9 +227,10 @@ static int request_free_points(const struct plan *p, struct volume *v,
     if (volume_check_begin(p->store, v, ACTIVITY_POINTS_FREEING, why) < 0)
         return ERR_CONFLICT;
     if (v->mirror->points.aside.keep == 0)
-        return errmsg_set(why, ERR_CONFLICT,
-                          "the volume has no set-aside points to delete; to keep fewer points, "
-                          "lower the label " LABEL_VOLUME_REWIND " first");
+        return errmsg_set(
+            why, ERR_CONFLICT,
+            "the volume has no set-aside points to delete; points are set aside when you reduce "
+            "how long they are kept, so lower the label " LABEL_VOLUME_REWIND " first");
     /* If a deploy still needs the points, mark them as expired instead of deleting them.
      * protection.c deletes them once nothing needs them. */
     if (activity_meets(p->store, v, ACTIVITY_POINTS_FREEING, ACTIVITY_PIN) == ENCOUNTER_QUEUED)
@@ -286,8 +287,8 @@ int mirror_request(struct plan *p, const struct volume *seen, const struct node 
         return -ENOMEM;
     if (r->min_copies != 0 && v->mirror->set.needs_both != (r->min_copies == 2)) {
         v->mirror->set.needs_both = r->min_copies == 2;
-        /* Nodes ignore a change to `set`, the record of which copies are in sync, unless its
-         * version rises. */
+        /* `set` records which copies are in sync. Raise its version, or the nodes would ignore
+         * the change. */
         v->mirror->set.version++;
     }
     /* Epoch 0 means that no image exists yet. Refuse now if no node can take the mirror, rather
@@ -539,9 +540,9 @@ void mirror_reconcile(struct plan *p, const struct id *volume)
      * volume that has no image yet need not wait. */
     if (!mirror_is_in_doubt(m) || !mirror_copy_is_made(&m->set.holder))
         step_phase(p, v);
-    /* After a mirror was replaced, delete the old mirror's copy only once the new mirror is in sync
-     * and has fetched the volume's points. If the holder is lost before then, stop tracking the old
-     * copy but do not delete it, so that its node keeps the data as a volume. */
+    /* `former` is the copy on the previous mirror's node. Delete it only once the new mirror is
+     * in sync and has fetched the volume's points. If the holder is lost before then, forget
+     * `former` without deleting it. Its node then keeps the data as a volume. */
     if (m->set.is_in_sync && !mirror_fetches_past(m)) {
         volume_discard_copy(p, v, m->former.id, m->former.node_id);
         m->former = (struct mirror_copy){ 0 };

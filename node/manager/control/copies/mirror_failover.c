@@ -72,11 +72,11 @@ static void forget_views(struct volume_mirror *m, bool is_exchange)
     str_clear(&m->missing);
 }
 
-/* Makes the node that v->mirror->set names as the holder the volume's node.
+/* Assigns the volume to its new holder, which v->mirror->set already names.
  *
- * `is_whole` means that the new holder has every acknowledged write. The standby copy, if any, is
- * then refreshed from the new holder. If `is_whole` is false, the missing writes may survive only
- * in old copies on other nodes, so any pending deletion of those copies is cancelled. */
+ * `is_whole` means that the new holder has every acknowledged write. The standby copy, if any,
+ * is then refreshed from the new holder. If `is_whole` is false, the missing writes may survive
+ * only in old copies on other nodes, so any pending deletion of those copies is cancelled. */
 static void hand_over(struct plan *p, struct volume *v, bool is_whole)
 {
     const struct id former = v->node_id;
@@ -233,8 +233,8 @@ static bool still_flushes(const struct plan *p, const struct volume *v, const st
            v->mirror->of_mirror.is_connected && p->now.wall < holder->status.since + SHUTDOWN_NS;
 }
 
-/* Returns whether the holder, which is down, may be about to return. That is assumed if the
- * mirror's node has only just returned itself, since one outage may have hit both. */
+/* Returns whether the holder is down but may be about to return. This is assumed if the mirror's
+ * node has only just returned, because the same outage may have hit both nodes. */
 static bool may_return_too(const struct plan *p, const struct volume *v, const struct node *holder)
 {
     const struct node *mirror = plan_get_node(p, &v->mirror->set.mirror.node_id);
@@ -603,9 +603,10 @@ static void follow_holder(struct plan *p, struct volume *v, const struct mirror_
     follow_file_system(m, s);
     if (s->wish != WISH_NONE)
         two_machines_doubt_mirror(p, v);
-    /* The managers' record of which copies are in sync may be outdated, so ignore the holder's
-     * requests until the nodes have confirmed it. If both nodes have lost the volume's disk image,
-     * they can never confirm the record, so stop mirroring the volume. */
+    /* After a restore of the cluster, for example, the managers' record of which copies are in
+     * sync may be outdated. Ignore the holder's requests until the nodes have confirmed that
+     * record. If both nodes have lost the volume's disk image, they can never confirm the
+     * record, so stop mirroring the volume. */
     if (mirror_is_in_doubt(m)) {
         if (s->is_lost && !m->of_mirror.is_in_doubt && m->of_mirror.room == 0)
             mirror_give_up(p, v,
@@ -743,8 +744,8 @@ static void take_status(struct plan *p, struct volume *v, const struct copy_repo
         view->is_in_doubt = false;
     view->is_connected = s->is_connected;
     view->is_whole = s->set.version != 0 && !s->is_partial;
-    /* Cap the disk space that the node reports for its copy at the volume's size, because the node
-     * is about to release any excess. */
+    /* `room` is the disk space that the node's copy occupies. Count no more than the volume's
+     * size, because the node is about to release any excess. */
     view->room = MIN(s->room, MAX(m->size, m->set.size));
     view->size = s->set.size;
     view->cannot_mount = s->cannot_mount;
@@ -791,7 +792,7 @@ static void end_conversion(struct plan *p, struct volume *v, uint64_t needed, co
         needed > v->mirror->size && needed <= MIRROR_SIZE_MAX && protection_chooses_size(p, v);
 
     mirror_give_up(p, v, error);
-    /* A failure is recorded in p->err. */
+    /* The result of volume_want_mirror() can be ignored, because p->err records a failure. */
     if (grows)
         (void)volume_want_mirror(p, v, mirror_size_to_hold(p, v, needed));
 }

@@ -233,10 +233,10 @@ const struct node *mirror_choose_successor(struct plan *p, const struct volume *
     return NULL;
 }
 
-/* Moves the mirror to another node if `present`, its current node, is drained. Returns whether the
- * mirror was replaced or soon will be. There is no grace period, as there is for a node with a
- * fault. The replacement waits only until the holder has mounted the volume and another node can
- * take the mirror. */
+/* Moves the mirror to another node if `present`, its current node, is drained. Returns whether
+ * the mirror was replaced or soon will be. Unlike a faulty node, a drained node gets no grace
+ * period. The replacement waits only until the holder has mounted the volume and another node
+ * can take the mirror. */
 static bool leave_drained_node(struct plan *p, const struct volume *v, const struct node *present)
 {
     const struct node *next = drain_moves_copies(p->store, present) && v->mirror->is_mounted
@@ -281,9 +281,9 @@ static void replace_unfit(struct plan *p, const struct volume *v, const struct n
         mirror_place_group(p, &g, next.node->id);
 }
 
-/* Chooses a better node for a mirror that still works, assuming that `holder` holds the volumes.
- * The result has a node only if the current mirror can safely be dropped, and the volumes would
- * have room to grow on the new node. */
+/* Looks for a better node for the mirrors of group `g`, which still work. Nodes are rated as
+ * partners of `holder`. A node is returned only if the current mirrors can safely be dropped and
+ * the volumes would have room to grow on that node. */
 static struct choice choose_better(struct plan *p, const struct group *g, const struct volume *v,
                                    const struct node *holder)
 {
@@ -435,8 +435,9 @@ static void leave_unfit_holder(struct plan *p, const struct volume *v)
         swap(p, &g, v);
 }
 
-/* Swaps holder and mirror if the holder's disk is too full for the volume to grow. The full node
- * becomes the mirror and is then replaced, so the swap helps only if a third node has room. */
+/* Swaps holder and mirror if the holder's disk is too full for the volume to grow. After the
+ * swap, the mirror is on the full node and has to move as well. So the swap helps only if a
+ * third node has room. */
 static void leave_cramped_holder(struct plan *p, const struct volume *v)
 {
     const struct node *holder = plan_get_node(p, &v->node_id),

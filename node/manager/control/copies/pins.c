@@ -54,7 +54,7 @@ int pin_request(struct plan *p, const struct rewind_target *point, const struct 
 
     if (seen == NULL)
         return errmsg_set(why, ERR_INVALID,
-                          "the managers do not track a volume of that name; `shoal volume ls "
+                          "the cluster has no record of a volume with that name; `shoal volume ls "
                           "--cluster` lists all volumes");
     if (volume_check_points(p->store, seen, why) < 0 ||
         volume_check_begin(p->store, seen, ACTIVITY_PIN, why) < 0)
@@ -76,8 +76,8 @@ int pin_request(struct plan *p, const struct rewind_target *point, const struct 
     return 0;
 }
 
-/* Fails unless the volume still keeps a point pinned for the deploy `owner`, and its holder can
- * read the points. */
+/* Checks that the volume still has a point pinned for the deploy `owner`, and that the volume's
+ * holder can read points. */
 static int check_pinned(const struct plan *p, const struct volume *v, const struct id *owner,
                         struct errmsg *why)
 {
@@ -139,7 +139,8 @@ static void set_action(struct volume *v, enum copy_action action)
     str_clear(&v->clone.error);
 }
 
-/* Makes `n` the holder of the new volume. Returns NULL if memory is short. */
+/* Records node `n` as the holder of the clone's volume `name`, and returns that volume. Returns
+ * NULL if out of memory. */
 static struct volume *claim_on(struct plan *p, const char *name, const struct node *n)
 {
     const struct volume *seen = volume_named(p, name);

@@ -39,12 +39,12 @@ struct clone_target {
     const char *stack, *volume;
     const struct id *owner;
 };
-/* Waits for the point's holder to copy the point's files. That node becomes the holder of the new
- * volume. */
+/* Waits for the source volume's holder to copy the files of `point`. That node also becomes the
+ * holder of the new volume. */
 NODISCARD int clone_await_copy(struct plan *p, const struct rewind_target *point,
                                const struct clone_target *to, struct errmsg *why);
-/* Waits until the copy is installed as the new volume's data. Data that a failed clone has left
- * there is renamed. */
+/* Waits until the copied files have become the new volume's data. If an earlier, failed clone
+ * has left data in that volume, the old data is kept under another name. */
 NODISCARD int clone_await_install(struct plan *p, const struct clone_target *to,
                                   struct errmsg *why);
 

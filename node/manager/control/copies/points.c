@@ -1,5 +1,6 @@
-/* Records what the two copies of a volume report about their points, and decides when a copy must
- * be kept so that no points are lost. */
+/* Records what a volume's holder and mirror report about their points (saved past states). Also
+ * tells whether one of them is still fetching points from the other. If so, dropping the other
+ * copy would lose points. */
 #include "node/manager/control/copies/mirror.h"
 #include "node/shared/object/points_wish.h"
 

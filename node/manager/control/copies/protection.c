@@ -42,7 +42,8 @@ struct wish {
     bool has_mirror_label;
     struct wanted_volume mirror; /* the mount that asks for the largest size */
     struct points_wish points;
-    int64_t write_delay; /* the shortest delay that a label asks for, or 0 */
+    /* the shortest write delay among the labels, or 0; see follow_write_delay() */
+    int64_t write_delay;
     struct errmsg problem;
 };
 
@@ -125,12 +126,12 @@ static void add_requester(struct wish *w, struct requester *a, const struct serv
     a->service = s;
 }
 
-/* Adds the stack's backup settings, `of_stack`, to `w`, which collects what the services' labels
- * request for one volume. The volume gets the repository but no schedule of its own, because it is
- * backed up together with the stack.
+/* `w` collects what the services' labels request for one volume. This function adds the stack's
+ * backup settings, `of_stack`, to it. The volume gets the repository but no schedule of its own,
+ * because it is backed up together with the stack.
  *
- * `of_stack` is NULL if the leader has not yet tested the stack's password and credentials. In that
- * case the volume keeps its current settings. */
+ * `of_stack` is NULL if the leader has not yet tested the stack's password and credentials. In
+ * that case the volume keeps its current settings. */
 static void add_stack_backups(struct wish *w, const struct service *s,
                               const struct backup_settings *of_stack)
 {
@@ -323,9 +324,9 @@ static void begin_mirror(struct plan *p, struct volume *v, struct wish *w)
 {
     const struct node *holder = plan_get_node(p, &v->node_id);
 
-    /* Apply the label that sets the volume's size even during a restore or adoption, which may be
-     * waiting for the user to raise that size. The label is normally applied when a task is
-     * scheduled, but none is scheduled during that time. */
+    /* A restore or `volume adopt` may be waiting for the user to raise the size in the volume's
+     * label, so apply that label here. It is normally applied when a task is scheduled, but no
+     * task is scheduled during those operations. */
     if (is_filled(v) && holder != NULL && !w->mirror.is_sized_by_shoal)
         volume_follow_label(p, &w->mirror, holder);
     if (w->mirror.is_mirrored_by_service && is_at_rest(p, v) &&
@@ -372,8 +373,9 @@ static void end_mirror(struct plan *p, struct volume *v, struct wish *w)
     }
 }
 
-/* Returns whether holder and mirror have both deleted the points that were set aside when a limit
- * was lowered. They do so when their disks are full. */
+/* When a user lowers the time or space limit for points, the excess points are set aside for a
+ * while. A node deletes them early if its disk is full. Returns whether both the holder and the
+ * mirror have done so. */
 static bool has_dropped_points_aside(const struct volume_mirror *m)
 {
     const wall_ns since = m->points.aside.since;

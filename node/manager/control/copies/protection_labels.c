@@ -151,9 +151,9 @@ static int check_volumes(struct plan *p, const struct service *s, struct errmsg 
                             "options; mount such a volume, or remove the labels");
 }
 
-/* Whether the spec has a label for mirrors, backups or the like that requires the service to mount
- * a volume. The labels that back up a whole stack do not require one, because they are set on every
- * service of the stack. */
+/* Whether the spec's protection labels (for mirrors, backups and the like) require the service
+ * to mount a volume. The labels for backing up a whole stack do not, because every service of
+ * the stack has them. */
 static bool needs_volumes(const struct service_spec *spec)
 {
     for (const struct label_def *d = label_defs; d->key != NULL; d++)

@@ -117,8 +117,8 @@ static bool is_worth_swapping(const struct pairs *all, const struct node *holder
     return order != 0 ? order < 0 : present.held > swapped.held + count;
 }
 
-/* Returns whether the node has been up for the rebalance delay. A node that has only just
- * returned may be lost again. */
+/* Returns whether the node has been up for at least the time in LABEL_REBALANCE_DELAY. A node
+ * that has only just returned may be lost again. */
 static bool is_steady(struct plan *p, const struct node *n)
 {
     return plan_is_due(p, n->status.since + label_number(&store_the_cluster(p->store)->spec.labels,

@@ -28,11 +28,12 @@
  * each stored value costs a log entry. */
 #define OLDEST_STEP_NS (10 * POINTS_INTERVAL_NS)
 /* A user may rewind several times in search of the right moment. The volume remembers its state
- * from before the first of those rewinds (the field `present`), so that the user can return to it.
+ * from before the first of those rewinds (the field `present`), so that the user can return to
+ * it.
  *
- * If a rewind goes to a time more than this long after the previous rewind was done, the user has
- * evidently continued to work with the previous result. The rewind then counts as the first of a
- * new search, and replaces `present`. */
+ * Suppose that the previous rewind finished at time T. If a new rewind's target is later than T
+ * + KEPT_AFTER_NS, the user has evidently kept working with the previous result. The new rewind
+ * then counts as the first of a new search, and replaces `present`. */
 #define KEPT_AFTER_NS (60 * POINTS_INTERVAL_NS)
 
 static struct volume_rewind *rewind_of(const struct volume *v)
@@ -252,7 +253,7 @@ int rewind_cancel(struct plan *p, struct volume *v, struct errmsg *why)
         if (!rewind_may_leave_holder(v))
             return errmsg_set(why, ERR_CONFLICT,
                               "the rewind is already being undone, and volume %.100s has no mirror "
-                              "that could finish that in place of the holder; %.400s",
+                              "that could take over from the holder and finish the undo; %.400s",
                               v->name,
                               activity_obstacle(p->store, v, ACTIVITY_REWIND).way_out.text);
         rewind_of(v)->leaves_holder = v->mirror->resigns = true;
@@ -270,9 +271,9 @@ bool rewind_allows_failover(const struct volume_mirror *m)
 
 /* --- Steps */
 
-/* Records a successful rewind, and adds an entry (a mark) to the volume's history. The entry's time
- * is the same for all volumes that were rewound together. The moment at which this volume saved its
- * state for an undo differs between them, and is stored in `holder_time`. */
+/* Records a successful rewind, and adds an entry (a mark) to the volume's history. The entry has
+ * two times. `time` is the same for all volumes that were rewound together. `holder_time` is
+ * when this particular volume saved its state for an undo. */
 static void note_success(struct plan *p, struct volume_points *points)
 {
     const struct volume_rewind *r = &points->rewind;
@@ -339,8 +340,8 @@ static bool has_finished(struct plan *p, const struct volume *v, struct errmsg *
                : r->is_done;
 }
 
-/* Stops waiting for the holder to confirm a requested point if the holder is down or takes too
- * long. */
+/* After asking the holder to save a point, the managers wait for a confirmation. This function
+ * ends that wait if the holder is down or takes too long. */
 static void limit_wait_for_marks(struct plan *p, struct volume *v)
 {
     struct volume_points *points = &v->mirror->points;
@@ -360,9 +361,9 @@ static void forget_expired_present(const struct plan *p, struct volume_points *p
 
 /* Enables the packed storage format for points once all live nodes support it.
  *
- * A node that is downgraded to 0.14.0 loses every packed point, and with it all older points. So a
- * volume starts packing only after its points from before the upgrade have expired, and a downgrade
- * cannot lose those. */
+ * A node that is downgraded to 0.14.0 loses every packed point, and with it all older points. So
+ * a volume starts packing only after its points from before the upgrade have expired. That way,
+ * a downgrade never loses a point that the old version saved. */
 static void allow_packing(const struct plan *p, struct volume_points *points)
 {
     if (points->packs || points->keep == 0 ||

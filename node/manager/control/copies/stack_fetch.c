@@ -45,8 +45,9 @@ static bool may_run_on(const struct stack_content *wanted, const struct str_list
     return true;
 }
 
-/* Rates node `n` as the place to restore a group of volumes. Returns the free bytes that would
- * remain, but at least 1. Returns 0 if the node cannot take the group. */
+/* Rates node `n` as the place to restore a group of volumes. Returns 0 if the node cannot take
+ * the group. Otherwise returns the free bytes that would remain after the restore, with a
+ * minimum of 1. */
 static uint64_t rate_node(const struct saved_volume_list *all, const struct stack_content *wanted,
                           uint32_t group, const struct node *n)
 {

@@ -17,8 +17,10 @@ static int check_version(const struct node *n, struct errmsg *why)
 {
     return n == NULL || node_has(&n->description, CAPABILITY_STACK_BACKUPS)
                ? 0
-               : errmsg_set(why, ERR_CONFLICT,
-                            "node %s is too old for backups of stacks; upgrade it", node_name(n));
+               : errmsg_set(
+                     why, ERR_CONFLICT,
+                     "node %s runs a version that is too old for backups of stacks; upgrade it",
+                     node_name(n));
 }
 
 /* Whether the stack's backup includes the volume. A volume is omitted if `volume unbind` has given
@@ -223,9 +225,9 @@ void parts_pass_barrier(struct plan *p, const struct stack_saving *saving, enum 
     }
 }
 
-/* Returns 1 once the backup jobs of all volumes have ended, 0 before, or ERR_CONFLICT if one has
- * failed. A job that is gone without a result counts as ended. If it has saved nothing, the backup
- * fails later, when the leader looks for its snapshot. */
+/* Returns 0 while any volume's backup job is running, 1 once all have ended, or ERR_CONFLICT if
+ * one has failed. A job that has disappeared without a result counts as ended. If that job saved
+ * nothing, the stack's backup fails later, when the leader looks for the job's snapshot. */
 int parts_await_end(const struct plan *p, const struct stack_saving *saving, struct errmsg *why)
 {
     if (check_results(p, saving, why) < 0)
@@ -247,5 +249,5 @@ int part_check(const struct plan *p, const struct backup_job *job, const struct 
             (st->deploy.data.phase == DATA_FETCHING && id_equal(&st->deploy.data.id, whole)))
             return check_version(n, why);
     return errmsg_set(why, ERR_CONFLICT,
-                      "the backup or restore of the volume's stack has ended early");
+                      "the stack's backup or restore ended before this volume was finished");
 }

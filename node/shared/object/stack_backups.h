@@ -1,8 +1,9 @@
-/* node/shared/object/stack_backups.h - These types record the backups of a whole stack, and its
- * restore: docs/formats/stack-backups.md. They need CAPABILITY_STACK_BACKUPS.
+/* node/shared/object/stack_backups.h - Records for backing up and restoring a whole stack:
+ * docs/formats/stack-backups.md. They need CAPABILITY_STACK_BACKUPS.
  *
- * The catalog is the repository that stores everything in a backup except the volumes' files.
- * The leader reads and writes it. */
+ * The volumes' files are backed up separately. The rest of a stack's backup, such as the
+ * services' specs, goes into a repository called the catalog. The leader reads and writes the
+ * catalog. */
 #ifndef NODE_SHARED_OBJECT_STACK_BACKUPS_H
 #define NODE_SHARED_OBJECT_STACK_BACKUPS_H
 
@@ -48,38 +49,38 @@ FIELDS_STRUCT(stack_keys, STACK_KEYS_FIELDS);
 FIELDS_ENUM(saving_phase, SAVING_PHASE_LIST);
 
 /* The backup in progress. */
-#define STACK_SAVING_FIELDS(X, S)                                                               \
-    X(S, 1, ID, ANY, id, NULL, OPTIONAL)                                                        \
-    X(S, 2, ENUM, saving_phase, phase, "Phase", OPTIONAL)                                       \
-    X(S, 3, TIME, ANY, since, "Since", OPTIONAL) /* when the phase began */                     \
-    /* A user requested this backup. Unlike a scheduled backup, it runs even if the volume's */ \
-    /* data is unrelated to its earlier backups, as when the volume was recreated empty. */     \
-    X(S, 4, BOOL, ANY, is_asked, NULL, OPTIONAL)                                                \
-    X(S, 5, STR, LEN(BACKUP_ERROR_MAX), obstacle, "Obstacle", OPTIONAL)                         \
-    X(S, 6, LIST, OF(saved_volume, SAVED_VOLUMES_MAX), volumes, NULL, OPTIONAL)                 \
-    /* The stack's change counter, `sequence`, at the time when `volumes` was filled in. */     \
-    X(S, 7, U64, ANY, sequence, NULL, OPTIONAL)                                                 \
-    X(S, 8, TIME, ANY, taken_at, NULL, OPTIONAL) /* when the volumes were frozen */             \
-    /* The ID of the stack_content that holds the services' specs as of `taken_at`. */          \
+#define STACK_SAVING_FIELDS(X, S)                                                                 \
+    X(S, 1, ID, ANY, id, NULL, OPTIONAL)                                                          \
+    X(S, 2, ENUM, saving_phase, phase, "Phase", OPTIONAL)                                         \
+    X(S, 3, TIME, ANY, since, "Since", OPTIONAL) /* when the phase began */                       \
+    /* A user requested this backup. A scheduled backup is refused if a volume's data was lost */ \
+    /* or replaced since its earlier backups. A requested backup runs anyway. */                  \
+    X(S, 4, BOOL, ANY, is_asked, NULL, OPTIONAL)                                                  \
+    X(S, 5, STR, LEN(BACKUP_ERROR_MAX), obstacle, "Obstacle", OPTIONAL)                           \
+    X(S, 6, LIST, OF(saved_volume, SAVED_VOLUMES_MAX), volumes, NULL, OPTIONAL)                   \
+    /* The stack's change counter, `sequence`, at the time when `volumes` was filled in. */       \
+    X(S, 7, U64, ANY, sequence, NULL, OPTIONAL)                                                   \
+    X(S, 8, TIME, ANY, taken_at, NULL, OPTIONAL) /* when the volumes were frozen */               \
+    /* The ID of the stack_content that holds the services' specs as of `taken_at`. */            \
     X(S, 9, ID, ANY, content, NULL, OPTIONAL)
 FIELDS_STRUCT(stack_saving, STACK_SAVING_FIELDS);
 
 /* The state of trial restores. A trial tests the last backup by restoring it as a temporary
  * stack. */
-#define STACK_TRIAL_FIELDS(X, S)                                                        \
-    /* The sequence number of the running trial, or else of the last one. */            \
-    X(S, 1, U64, ANY, number, "Number", OPTIONAL)                                       \
-    X(S, 2, BOOL, ANY, is_asked, NULL, OPTIONAL) /* a user has requested another run */ \
-    /* The temporary stack; "": no trial is in progress. */                             \
-    X(S, 3, STR, LEN(OBJECT_NAME_LEN_MAX), stack, "Stack", OPTIONAL)                    \
-    /* The leader's restore job; set until the temporary stack exists. */               \
-    X(S, 4, ID, ANY, job, NULL, OPTIONAL)                                               \
-    X(S, 5, STR, LEN(64), snapshot, NULL, OPTIONAL)                                     \
-    X(S, 6, TIME, ANY, ended_at, "EndedAt", OPTIONAL)                                   \
-    X(S, 7, STR, LEN(BACKUP_ERROR_MAX), error, "Error", SENSITIVE(OPTIONAL))            \
-    /* The last snapshot that passed a trial. */                                        \
-    X(S, 8, STR, LEN(64), proven, "PassedBackup", OPTIONAL)                             \
-    /* When the next trial is due; 0: as soon as there is a backup. */                  \
+#define STACK_TRIAL_FIELDS(X, S)                                                              \
+    /* The sequence number of the running trial, or else of the last one. */                  \
+    X(S, 1, U64, ANY, number, "Number", OPTIONAL)                                             \
+    X(S, 2, BOOL, ANY, is_asked, NULL, OPTIONAL) /* a user has requested another run */       \
+    /* The name of the temporary stack. Empty if no trial is in progress. */                  \
+    X(S, 3, STR, LEN(OBJECT_NAME_LEN_MAX), stack, "Stack", OPTIONAL)                          \
+    /* The leader's job that restores the backup. Cleared once the temporary stack exists. */ \
+    X(S, 4, ID, ANY, job, NULL, OPTIONAL)                                                     \
+    X(S, 5, STR, LEN(64), snapshot, NULL, OPTIONAL)                                           \
+    X(S, 6, TIME, ANY, ended_at, "EndedAt", OPTIONAL)                                         \
+    X(S, 7, STR, LEN(BACKUP_ERROR_MAX), error, "Error", SENSITIVE(OPTIONAL))                  \
+    /* The last snapshot that passed a trial. */                                              \
+    X(S, 8, STR, LEN(64), proven, "PassedBackup", OPTIONAL)                                   \
+    /* When the next trial is due. If 0, it is due as soon as a backup exists. */             \
     X(S, 9, TIME, ANY, next_at, "NextAt", OPTIONAL)
 FIELDS_STRUCT(stack_trial, STACK_TRIAL_FIELDS);
 

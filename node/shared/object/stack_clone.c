@@ -1,7 +1,7 @@
 /* Derives the specs of a clone from those of a stack. The clone's data contains the original's
- * passwords and addresses, so it could send mail and call other servers as if it were the original.
- * It therefore gets its own internal networks, and keeps only those Shoal labels that control how a
- * container runs. */
+ * passwords and addresses, so the clone could send mail and call other servers as if it were the
+ * original. The clone therefore gets its own internal networks, and keeps only those Shoal
+ * labels that control how a container runs. */
 #include "node/shared/object/stack_clone.h"
 
 #include <errno.h>
@@ -18,7 +18,7 @@ struct cloning {
     struct stack_content *out;
     struct str_list *warnings;
     const char *service; /* the name of the service that is being cloned */
-    /* The replicas of `service` share a volume: its name is the same for all of them. */
+    /* Whether `service` mounts a volume whose name is the same for all replicas. */
     bool shares_volume;
     int err; /* the first error */
 };
@@ -134,7 +134,7 @@ static void confine(struct cloning *k, struct task_container *c)
             continue;
         }
         errmsg_set(&text, 0,
-                   "the clone of %s does not get %s mounted, because that mount could let the "
+                   "the clone of %s does not mount %s, because that mount could let the "
                    "clone affect the host",
                    k->service, m.source);
         warn(k, &text);
@@ -155,9 +155,9 @@ static void confine(struct cloning *k, struct task_container *c)
         warn(k, &text);
 }
 
-/* Returns the volume name `source` with each {{.Service.Name}} replaced by `name`, the name of the
- * original service. The name of a cloned volume is derived from that of the original volume. If the
- * template were left in place, it would expand to the cloned service's name instead. */
+/* Expands each {{.Service.Name}} in the volume name `source` to `name`, the name of the original
+ * service. This must happen before cloning, because a cloned volume is named after the original
+ * volume. Later, the template would expand to the cloned service's name. */
 static struct clone_name with_service_name(const char *source, const char *name)
 {
     static const char field[] = ".Service.Name";
@@ -188,7 +188,7 @@ static void clone_mount(struct cloning *k, struct mount *m)
         (m->type == MOUNT_VOLUME && driver != NULL && driver->options.count > 0)) {
         errmsg_set(
             &text, 0,
-            "the clone of %s gets %s read-only, because that data belongs to the original stack",
+            "the clone of %s mounts %s read-only, because that data belongs to the original stack",
             k->service, m->source);
         if (!m->read_only)
             warn(k, &text);
@@ -244,8 +244,8 @@ static void add_network(struct cloning *k, const char *name)
         part->kind = STACK_NETWORK;
 }
 
-/* Attaches the service to the clone's networks. Its original name becomes an alias there, because
- * the other services may have that name in their settings. */
+/* Attaches the cloned service to the clone's networks. The original service's name becomes a
+ * network alias, because the other services may be configured to connect to that name. */
 static void clone_networks(struct cloning *k, struct service_spec *spec)
 {
     struct network_target_list *networks = &spec->task.networks;

@@ -18,10 +18,9 @@ struct clone_name {
 struct clone_name stack_clone_name(const struct stack_clone *c, const char *name);
 
 /* Builds the specs of the clone's services. `out->parts` lists only the networks that the clone
- * needs, because the clone shares the original's secrets and configs. `warnings` gets sentences
- * about the jobs, mounts and privileges that the clone does not get. The caller owns *out, also
- * after an error.
- * ERR_INVALID: a service has invalid sidecars; -ENOMEM */
+ * needs, because the clone shares the original's secrets and configs. Messages about the jobs,
+ * mounts and privileges that were left out are appended to `warnings`. The caller owns *out,
+ * also after an error. ERR_INVALID: a service has invalid sidecars; -ENOMEM */
 NODISCARD int stack_clone_content(const struct stack_clone *c, const struct stack_content *original,
                                   struct stack_content *out, struct str_list *warnings,
                                   struct errmsg *why);

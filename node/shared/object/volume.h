@@ -29,29 +29,30 @@ FIELDS_ENUM(protection_origin, PROTECTION_ORIGIN_LIST);
 
 /* Tracks the test of whether changed backup keys (password and credentials) open the repository.
  * `accepted` and `wanted` are values of backup_keys_hash(). */
-#define KEYS_TEST_FIELDS(X, S)                                        \
-    X(S, 1, U64, ANY, accepted, NULL, OPTIONAL)                       \
-    /* The hash of the keys to test; 0: the keys have not changed. */ \
-    X(S, 2, U64, ANY, wanted, NULL, OPTIONAL)                         \
-    X(S, 3, TIME, ANY, failed_at, NULL, OPTIONAL)                     \
+#define KEYS_TEST_FIELDS(X, S)                                                                \
+    X(S, 1, U64, ANY, accepted, NULL, OPTIONAL)                                               \
+    /* The hash of the new keys that have to be tested, or 0 if the keys have not changed. */ \
+    X(S, 2, U64, ANY, wanted, NULL, OPTIONAL)                                                 \
+    X(S, 3, TIME, ANY, failed_at, NULL, OPTIONAL)                                             \
     X(S, 4, STR, LEN(BACKUP_ERROR_MAX), error, NULL, OPTIONAL)
 FIELDS_STRUCT(keys_test, KEYS_TEST_FIELDS);
 
 /* What the labels of its services have done to a volume: docs/formats/volume-protection.md. */
-#define VOLUME_PROTECTION_FIELDS(X, S)                                                          \
-    X(S, 1, ENUM, protection_origin, backups, "Backups", OPTIONAL)                              \
-    X(S, 2, ENUM, protection_origin, standby, "Standby", OPTIONAL)                              \
-    X(S, 3, ENUM, protection_origin, mirror, "Mirror", OPTIONAL)                                \
-    X(S, 4, STR, LEN(BACKUP_ERROR_MAX), problem, "Problem", OPTIONAL)                           \
-    X(S, 5, BOOL, ANY, awaits_restore, "AwaitsRestore", OPTIONAL)                               \
-    X(S, 6, ID, ANY, listing_id, NULL, OPTIONAL) /* the job that looks for earlier backups */   \
-    X(S, 7, TIME, ANY, listed_at, NULL, OPTIONAL)                                               \
-    X(S, 8, STR, LEN(BACKUP_ERROR_MAX), listing_error, NULL, OPTIONAL)                          \
-    /* The repository known to hold this volume's own backups: the volume was saved to it or */ \
-    /* restored from it. Valid only while the volume's epoch equals `own_epoch`. */             \
-    X(S, 9, STR, LEN(1024), own_repository, NULL, SENSITIVE(OPTIONAL))                          \
-    X(S, 11, STRUCT, keys_test, keys, NULL, OPTIONAL)                                           \
-    X(S, 12, BOOL, ANY, is_saved_with_stack, "SavedWithStack", OPTIONAL)                        \
+#define VOLUME_PROTECTION_FIELDS(X, S)                                                            \
+    X(S, 1, ENUM, protection_origin, backups, "Backups", OPTIONAL)                                \
+    X(S, 2, ENUM, protection_origin, standby, "Standby", OPTIONAL)                                \
+    X(S, 3, ENUM, protection_origin, mirror, "Mirror", OPTIONAL)                                  \
+    X(S, 4, STR, LEN(BACKUP_ERROR_MAX), problem, "Problem", OPTIONAL)                             \
+    X(S, 5, BOOL, ANY, awaits_restore, "AwaitsRestore", OPTIONAL)                                 \
+    X(S, 6, ID, ANY, listing_id, NULL, OPTIONAL) /* the job that looks for earlier backups */     \
+    X(S, 7, TIME, ANY, listed_at, NULL, OPTIONAL)                                                 \
+    X(S, 8, STR, LEN(BACKUP_ERROR_MAX), listing_error, NULL, OPTIONAL)                            \
+    /* The repository that this volume was saved to or restored from, so the backups there are */ \
+    /* known to be its own. Valid only while the volume's epoch equals `own_epoch`. The epoch */  \
+    /* rises when another copy becomes the volume's current data. */                              \
+    X(S, 9, STR, LEN(1024), own_repository, NULL, SENSITIVE(OPTIONAL))                            \
+    X(S, 11, STRUCT, keys_test, keys, NULL, OPTIONAL)                                             \
+    X(S, 12, BOOL, ANY, is_saved_with_stack, "SavedWithStack", OPTIONAL)                          \
     X(S, 10, U64, ANY, own_epoch, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_protection, VOLUME_PROTECTION_FIELDS);
 
@@ -93,8 +94,9 @@ FIELDS_STRUCT(volume, VOLUME_FIELDS);
       OPTIONAL) /* or Compose project, by its label */
 FIELDS_STRUCT(node_volume, NODE_VOLUME_FIELDS);
 
-/* An orphaned copy of a volume: no manager has asked for it since the node joined or started. The
- * node has yet to turn it into an ordinary local volume. */
+/* A copy of a volume that is waiting for its node to turn it into an ordinary local volume. This
+ * happens to orphaned copies: those that no manager has mentioned in a command since the node
+ * joined or started. */
 #define PENDING_COPY_FIELDS(X, S)                                                        \
     X(S, 1, STR, LEN(1, VOLUME_NAME_LEN_MAX), name, NULL, REQUIRED) /* NAME.copied-ID */ \
     /* Why the last attempt to turn the copy into a volume failed. */                    \
@@ -107,8 +109,8 @@ FIELDS_STRUCT(pending_copy, PENDING_COPY_FIELDS);
     /* there. */                                                                              \
     X(S, 2, BOOL, ANY, is_complete, NULL, OPTIONAL)                                           \
     X(S, 4, LIST, OF(pending_copy, COPY_COMMANDS_MAX), pending, NULL, OPTIONAL)               \
-    /* Set by the managers if the list may be outdated, because the node sent it before an */ \
-    /* outage or a restore. */                                                                \
+    /* The managers set this if `list` may be outdated: the node sent the list before an */   \
+    /* outage, or before the cluster was restored. */                                         \
     X(S, 3, BOOL, ANY, is_stale, NULL, OPTIONAL)
 FIELDS_STRUCT(node_volumes, NODE_VOLUMES_FIELDS);
 

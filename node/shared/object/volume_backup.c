@@ -83,8 +83,9 @@ char *backup_error_outline(const char *error, char out[BACKUP_ERROR_MAX + 1])
     return out;
 }
 
-/* Nodes report only restic's error text, so this function searches the text. restic also prints "Is
- * there a repository" after unrelated errors, so the other known causes are ruled out first. */
+/* Nodes report only restic's error text, so this function searches that text. The phrase "Is
+ * there a repository" alone proves nothing, because restic also prints it after unrelated
+ * errors. So the other known causes are ruled out first. */
 bool backup_error_is_no_repository(const char *error)
 {
     for (size_t i = 0; i < ARRAY_LEN(causes); i++)

@@ -55,26 +55,26 @@ FIELDS_STRUCT(trial_task, TRIAL_TASK_FIELDS);
 
 /* The nodes that back up a stack's volumes synchronize at two barriers, so that all volumes are
  * frozen at the same instant. */
-#define BARRIER_LIST(E)                                                        \
-    E(BARRIER_NONE, 0, "none")                                                 \
-    /* The backup hook has run, and the node is ready for the short freeze. */ \
-    E(BARRIER_READY, 1, "ready")                                               \
+#define BARRIER_LIST(E)                                                                            \
+    E(BARRIER_NONE, 0, "none")                                                                     \
+    /* The backup hook (the user's command) has run, and the node is ready to freeze the tasks. */ \
+    E(BARRIER_READY, 1, "ready")                                                                   \
     E(BARRIER_FROZEN, 2, "frozen")
 FIELDS_ENUM(barrier, BARRIER_LIST);
 
 /* Links one volume's job to the backup or restore of a whole stack. Needs
  * CAPABILITY_STACK_BACKUPS. */
-#define BACKUP_PART_FIELDS(X, S)                                                                \
-    /* The ID of the stack's backup or restore; none: the job is independent. */                \
-    X(S, 1, ID, ANY, of, NULL, OPTIONAL)                                                        \
-    /* The last barrier that all nodes have reached, so that this node may continue past it. */ \
-    /* Changing only this field does not restart the job. */                                    \
-    X(S, 2, ENUM, barrier, passed, NULL, OPTIONAL)                                              \
-    /* For a fetch: the volume's name in the repository. */                                     \
-    X(S, 3, STR, LEN(253), source, NULL, OPTIONAL)                                              \
-    /* For a fetch: the time of the backup. */                                                  \
-    X(S, 4, TIME, ANY, taken_at, NULL, OPTIONAL)                                                \
-    /* For a fetch: the stack that receives the volume. */                                      \
+#define BACKUP_PART_FIELDS(X, S)                                                                 \
+    /* The ID of the stack's backup or restore. Unset if the job is not part of one. */          \
+    X(S, 1, ID, ANY, of, NULL, OPTIONAL)                                                         \
+    /* The last barrier that all nodes have reached. This node may continue past it. If a new */ \
+    /* command differs only in this field, the node does not restart the job. */                 \
+    X(S, 2, ENUM, barrier, passed, NULL, OPTIONAL)                                               \
+    /* In a restore: the volume's name in the repository. */                                     \
+    X(S, 3, STR, LEN(253), source, NULL, OPTIONAL)                                               \
+    /* In a restore: the time of the backup. */                                                  \
+    X(S, 4, TIME, ANY, taken_at, NULL, OPTIONAL)                                                 \
+    /* In a restore: the stack that receives the volume. */                                      \
     X(S, 5, STR, LEN(OBJECT_NAME_LEN_MAX), stack, NULL, OPTIONAL)
 FIELDS_STRUCT(backup_part, BACKUP_PART_FIELDS);
 
@@ -113,8 +113,9 @@ static inline bool backup_is_part(const struct backup_command *c)
     E(BACKUP_TRYING, 6, "trying")
 FIELDS_ENUM(backup_step, BACKUP_STEP_LIST);
 
-/* The state of the step that puts new files into a volume, during an in-place restore or the
- * adoption of existing data. Needs CAPABILITY_UNDO. */
+/* The state of an installation, the step that puts new files into a volume. It is part of an
+ * in-place restore, and of `shoal volume adopt`, which brings back data that was set aside.
+ * Needs CAPABILITY_UNDO. */
 #define INSTALLATION_FIELDS(X, S)                                               \
     /* The volume may be enlarged, because its size is chosen automatically. */ \
     X(S, 1, BOOL, ANY, may_grow, NULL, OPTIONAL)                                \

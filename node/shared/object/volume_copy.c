@@ -54,8 +54,9 @@ static void visit_copy(const struct visit *at, const struct volume_copy *c, enum
     at->each(at->ctx, &at->v->node_id, &command);
 }
 
-/* Adds the settings of `i` to the command for a restore or adoption on `node`, and passes the
- * command to the visitor. If the installation was cancelled, the command becomes COPY_UNINSTALL. */
+/* Completes `command`, which tells `node` to put restored or adopted files into the volume, and
+ * passes it to at->each(). `i` is the state of that installation. If the installation was
+ * cancelled, the command becomes COPY_UNINSTALL. */
 static void visit_installation(const struct visit *at, const struct id *node,
                                const struct installation *i, struct copy_command command)
 {
@@ -101,9 +102,9 @@ static void visit_mirror(const struct visit *at, const struct volume_mirror *m)
     wanted.unmounts = m->phase == MIRROR_UNMOUNTING ||
                       (volume_swaps(at->v) && at->v->move->copy.phase >= PHASE_FINAL_SYNC);
     wanted.syncs_writes = m->syncs_writes && !m->cannot_sync_writes;
-    /* Pass on the write delay, the time for which unsynced writes may stay in memory, unless the
-     * volume is being restored. A restore first saves a rewind point without waiting for a flush,
-     * so delayed writes would be missing from that point. */
+    /* The write delay is the time for which unsynced writes may stay in memory. Leave it out of
+     * the command while the volume is being restored. A restore first saves a rewind point
+     * without waiting for a flush, so delayed writes would be missing from that point. */
     if (!m->cannot_delay_writes && !volume_is_restored(at->v))
         wanted.write_delay_s = m->write_delay_s;
     wanted.precopies = m->is_precopying;

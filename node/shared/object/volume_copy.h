@@ -35,7 +35,8 @@ FIELDS_ENUM(copy_phase, COPY_PHASE_LIST);
     E(COPY_UNINSTALL, 6, "uninstall")                                                        \
     E(COPY_RETIRE, 7, "retire")   /* rename the data, and keep it for a day */               \
     E(COPY_DIVERGE, 8, "diverge") /* rename the data, and keep it indefinitely */            \
-    E(COPY_SAVE, 16, "save")      /* save, list and fetch use a backup repository */         \
+    /* These three actions work on a backup repository. */                                   \
+    E(COPY_SAVE, 16, "save")                                                                 \
     E(COPY_LIST, 17, "list")                                                                 \
     E(COPY_FETCH, 18, "fetch")                                                               \
     /* Keep a copy of a mirrored volume, as its holder or as its mirror. */                  \
@@ -117,8 +118,8 @@ FIELDS_STRUCT(volume_standby, VOLUME_STANDBY_FIELDS);
     X(S, 4, BOOL, ANY, discards, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_leftover, VOLUME_LEFTOVER_FIELDS);
 
-/* Why a node keeps failing to rename or delete a leftover: volume data that is no longer needed
- * there. */
+/* A leftover is volume data that is no longer needed on a node. This record says why the node
+ * keeps failing to rename or delete a leftover. */
 #define LEFTOVER_OBSTACLE_FIELDS(X, S)        \
     X(S, 1, ID, ANY, copy_id, NULL, OPTIONAL) \
     X(S, 2, STR, LEN(COPY_ERROR_MAX), error, NULL, OPTIONAL)
@@ -134,47 +135,48 @@ FIELDS_STRUCT(point_source, POINT_SOURCE_FIELDS);
 
 /* Tracks a volume that is being filled from a point (stack clone) or from a backup (stack
  * restore). The volume keeps this record until a clone or restore has succeeded. */
-#define VOLUME_CLONE_FIELDS(X, S)                                \
-    /* The ID of the copy; none: this record is unused. */       \
-    X(S, 1, ID, ANY, id, NULL, OPTIONAL)                         \
-    /* The stack_data.id of the deploy that fills the volume. */ \
-    X(S, 2, ID, ANY, owner, NULL, OPTIONAL)                      \
-    X(S, 3, STRUCT, point_source, point, "Point", OPTIONAL)      \
-    /* The current step: copying, installing, or none. */        \
-    X(S, 4, ENUM, copy_action, action, NULL, OPTIONAL)           \
-    /* The node has finished `action`. */                        \
-    X(S, 5, BOOL, ANY, is_done, NULL, OPTIONAL)                  \
-    /* The total size of the volume's files, in bytes. */        \
-    X(S, 7, U64, ANY, files, NULL, OPTIONAL)                     \
-    X(S, 8, U64, ANY, size, NULL, OPTIONAL)                      \
+#define VOLUME_CLONE_FIELDS(X, S)                                                               \
+    /* The `copy_id` of the commands that fill the volume. If it is unset, the volume has no */ \
+    /* unfinished clone or restore. */                                                          \
+    X(S, 1, ID, ANY, id, NULL, OPTIONAL)                                                        \
+    /* The stack_data.id of the deploy that fills the volume. */                                \
+    X(S, 2, ID, ANY, owner, NULL, OPTIONAL)                                                     \
+    X(S, 3, STRUCT, point_source, point, "Point", OPTIONAL)                                     \
+    /* The current step: copying, installing, or none. */                                       \
+    X(S, 4, ENUM, copy_action, action, NULL, OPTIONAL)                                          \
+    /* The node has finished `action`. */                                                       \
+    X(S, 5, BOOL, ANY, is_done, NULL, OPTIONAL)                                                 \
+    /* The total size of the volume's files, in bytes. */                                       \
+    X(S, 7, U64, ANY, files, NULL, OPTIONAL)                                                    \
+    X(S, 8, U64, ANY, size, NULL, OPTIONAL)                                                     \
     X(S, 6, STR, LEN(COPY_ERROR_MAX), error, "Error", OPTIONAL)
 FIELDS_STRUCT(volume_clone, VOLUME_CLONE_FIELDS);
 
 /* A node has at most one command for each copy. It deletes a complete copy only after one that `discards`.
  * Versions before 0.6 skip that tag, so it comes with an action that harms nothing and is reported: to
  * receive from no peer. */
-#define COPY_COMMAND_FIELDS(X, S)                                                                 \
-    X(S, 1, ID, ANY, copy_id, NULL, REQUIRED)                                                     \
-    X(S, 2, STR, LEN(1, 253), volume, NULL, REQUIRED)                                             \
-    X(S, 3, ENUM, copy_action, action, NULL, OPTIONAL)                                            \
-    X(S, 4, U64, ANY, step, NULL, OPTIONAL)                                                       \
-    X(S, 5, ID, ANY, peer, NULL, OPTIONAL)                                                        \
-    X(S, 6, DURATION, RANGE(0, INT64_MAX), max_pause, NULL, OPTIONAL) /* of frozen tasks */       \
-    X(S, 7, BOOL, ANY, discards, NULL, OPTIONAL)                                                  \
-    X(S, 8, STRUCT, volume_set, set, NULL, OPTIONAL)                                              \
-    /* If set, the node installs the data of the existing local volume with this name, instead */ \
-    /* of data that it has received. */                                                           \
-    X(S, 12, STR, LEN(253), source, NULL, OPTIONAL)                                               \
-    /* The volume's epoch, a number that rises whenever another copy becomes the current data; */ \
-    /* may be 0. In a COPY_KEEP command, a nonzero epoch tells the node that the managers know */ \
-    /* of this copy. */                                                                           \
-    X(S, 13, U64, ANY, epoch, NULL, OPTIONAL)                                                     \
-    /* The managers may enlarge the volume if the files do not fit; see struct installation. */   \
-    X(S, 50, BOOL, ANY, may_grow, NULL, OPTIONAL)                                                 \
-    /* COPY_UNINSTALL does not remove the volume, even if it is empty. */                         \
-    X(S, 51, BOOL, ANY, keeps_empty, NULL, OPTIONAL)                                              \
-    X(S, 24, OPT, mirror_command, mirror, NULL, OPTIONAL)                                         \
-    X(S, 60, STRUCT, point_source, point, NULL, OPTIONAL)                                         \
+#define COPY_COMMAND_FIELDS(X, S)                                                                \
+    X(S, 1, ID, ANY, copy_id, NULL, REQUIRED)                                                    \
+    X(S, 2, STR, LEN(1, 253), volume, NULL, REQUIRED)                                            \
+    X(S, 3, ENUM, copy_action, action, NULL, OPTIONAL)                                           \
+    X(S, 4, U64, ANY, step, NULL, OPTIONAL)                                                      \
+    X(S, 5, ID, ANY, peer, NULL, OPTIONAL)                                                       \
+    X(S, 6, DURATION, RANGE(0, INT64_MAX), max_pause, NULL, OPTIONAL) /* of frozen tasks */      \
+    X(S, 7, BOOL, ANY, discards, NULL, OPTIONAL)                                                 \
+    X(S, 8, STRUCT, volume_set, set, NULL, OPTIONAL)                                             \
+    /* The name of an existing volume on the node. If it is set, the node installs that */       \
+    /* volume's data instead of data that it has received. */                                    \
+    X(S, 12, STR, LEN(253), source, NULL, OPTIONAL)                                              \
+    /* The volume's epoch, or 0. The epoch rises whenever another copy becomes the volume's */   \
+    /* current data. In a COPY_KEEP command, a nonzero epoch tells the node that the managers */ \
+    /* know of the node's copy. */                                                               \
+    X(S, 13, U64, ANY, epoch, NULL, OPTIONAL)                                                    \
+    /* The managers may enlarge the volume if the files do not fit; see struct installation. */  \
+    X(S, 50, BOOL, ANY, may_grow, NULL, OPTIONAL)                                                \
+    /* Tells COPY_UNINSTALL to keep the volume even if the volume ends up empty. */              \
+    X(S, 51, BOOL, ANY, keeps_empty, NULL, OPTIONAL)                                             \
+    X(S, 24, OPT, mirror_command, mirror, NULL, OPTIONAL)                                        \
+    X(S, 60, STRUCT, point_source, point, NULL, OPTIONAL)                                        \
     X(S, 40, OPT, backup_command, backup, NULL, OPTIONAL)
 FIELDS_STRUCT(copy_command, COPY_COMMAND_FIELDS);
 

@@ -41,8 +41,8 @@ FIELDS_DEFINE(mirror_request, MIRROR_REQUEST_FIELDS);
 void mirror_doubt(struct volume_mirror *m)
 {
     m->of_holder.is_in_doubt = true;
-    /* The mirror's node must also confirm the managers' record of which copies are in sync, but
-     * only if that node is known to have created its copy. */
+    /* Also wait for the mirror's node to confirm which copies are in sync. Skip that if the node
+     * is not known to have created its copy yet. */
     m->of_mirror.is_in_doubt = mirror_copy_is_made(&m->set.mirror);
     /* A pending conversion to plain files (size 0) is cancelled, and the requested size does not
      * stay below a size that the images have reached. */
@@ -167,13 +167,13 @@ bool mirror_set_grant(struct mirror_set *s, const struct mirror_status *holder)
     if (holder->set.version != s->version || holder->wish == WISH_NONE)
         return false;
     if (holder->wish == WISH_RESIGN) {
-        /* The holder asks to give up the volume. That takes a failover, which needs a mirror in the
-         * in-sync list.
+        /* The holder asks to give up the volume. That takes a failover, which needs a mirror in
+         * the in-sync list.
          *
-         * The list changes here only if the holder reports that it lacks writes. This happens when
-         * a mirror was promoted after it had stopped replicating, and has not served the volume
-         * since. The former holder, which is now the mirror, then has every write. Add that copy to
-         * the list, so that it can take the volume back. */
+         * The list changes here only if the holder reports that it lacks writes. In that
+         * scenario, a mirror stopped replicating, and was then promoted to holder. It has not
+         * served the volume yet. The former holder, which is now the mirror, then has every
+         * write. Add that copy to the list, so that it can take the volume back. */
         if (!holder->is_behind || s->is_in_sync)
             return false;
         s->is_in_sync = true;

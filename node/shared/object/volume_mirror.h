@@ -72,41 +72,41 @@ FIELDS_STRUCT(fsck_result, FSCK_RESULT_FIELDS);
 
 /* A node without CAPABILITY_ONLINE_MIRRORS must get none of the tags from 9 on: its report would lack them, and
  * so not match the command. */
-#define MIRROR_COMMAND_FIELDS(X, S)                                                               \
-    X(S, 1, STRUCT, mirror_set, set, NULL, OPTIONAL)                                              \
-    X(S, 2, LIST_STR, COUNT_LEN(8, 64), addresses, NULL, OPTIONAL) /* of the mirror */            \
-    X(S, 3, U64, RANGE(0, MIRROR_SIZE_MAX), room, NULL, OPTIONAL)  /* bytes to allocate */        \
-    /* Requests a full comparison of the two copies, by its sequence number; 0: none. */          \
-    X(S, 4, U64, ANY, comparison, NULL, OPTIONAL)                                                 \
-    X(S, 5, BOOL, ANY, unmounts, NULL, OPTIONAL)                                                  \
-    X(S, 8, BOOL, ANY, knows_of_lost_flush, NULL, OPTIONAL) /* of this copy */                    \
-    /* A user is waiting for the comparison. */                                                   \
-    X(S, 7, BOOL, ANY, is_comparison_urgent, NULL, OPTIONAL)                                      \
-    X(S, 9, BOOL, ANY, precopies, NULL, OPTIONAL) /* fills the first image while the tasks run */ \
-    /* Grow the file system to `set.size`. */                                                     \
-    X(S, 10, BOOL, ANY, grows, NULL, OPTIONAL)                                                    \
-    /* Requests a file system check, by its sequence number; 0: none. */                          \
-    X(S, 11, U64, ANY, fsck, NULL, OPTIONAL)                                                      \
-    /* Allow repairs that may drop files. */                                                      \
-    X(S, 12, BOOL, ANY, is_fsck_forced, NULL, OPTIONAL)                                           \
-    X(S, 13, BOOL, ANY, syncs_writes, NULL, OPTIONAL) /* each write waits for both disks */       \
-    /* The volume's write delay in seconds; 0 means the default of 1 s. Needs */                  \
-    /* CAPABILITY_WRITE_DELAY. */                                                                 \
-    X(S, 15, U32, ANY, write_delay_s, NULL, OPTIONAL)                                             \
-    X(S, 14, STRUCT, points_command, points, NULL, OPTIONAL)                                      \
+#define MIRROR_COMMAND_FIELDS(X, S)                                                                \
+    X(S, 1, STRUCT, mirror_set, set, NULL, OPTIONAL)                                               \
+    X(S, 2, LIST_STR, COUNT_LEN(8, 64), addresses, NULL, OPTIONAL) /* of the mirror */             \
+    X(S, 3, U64, RANGE(0, MIRROR_SIZE_MAX), room, NULL, OPTIONAL)  /* bytes to allocate */         \
+    /* If nonzero, requests a full comparison of the two copies. The value numbers the request. */ \
+    X(S, 4, U64, ANY, comparison, NULL, OPTIONAL)                                                  \
+    X(S, 5, BOOL, ANY, unmounts, NULL, OPTIONAL)                                                   \
+    X(S, 8, BOOL, ANY, knows_of_lost_flush, NULL, OPTIONAL) /* of this copy */                     \
+    /* A user is waiting for the comparison. */                                                    \
+    X(S, 7, BOOL, ANY, is_comparison_urgent, NULL, OPTIONAL)                                       \
+    X(S, 9, BOOL, ANY, precopies, NULL, OPTIONAL) /* fills the first image while the tasks run */  \
+    /* Grow the file system to `set.size`. */                                                      \
+    X(S, 10, BOOL, ANY, grows, NULL, OPTIONAL)                                                     \
+    /* If nonzero, requests a file system check. The value numbers the request. */                 \
+    X(S, 11, U64, ANY, fsck, NULL, OPTIONAL)                                                       \
+    /* Allow the file system check to make repairs that may delete files. */                       \
+    X(S, 12, BOOL, ANY, is_fsck_forced, NULL, OPTIONAL)                                            \
+    X(S, 13, BOOL, ANY, syncs_writes, NULL, OPTIONAL) /* each write waits for both disks */        \
+    /* How many seconds unsynced writes may take to reach both copies. 0 means the default of 1 */ \
+    /* s. Needs CAPABILITY_WRITE_DELAY. */                                                         \
+    X(S, 15, U32, ANY, write_delay_s, NULL, OPTIONAL)                                              \
+    X(S, 14, STRUCT, points_command, points, NULL, OPTIONAL)                                       \
     X(S, 6, LIST_STR, COUNT(MIRROR_IMAGES_MAX), images, NULL, OPTIONAL) /* to fetch in advance */
 FIELDS_STRUCT(mirror_command, MIRROR_COMMAND_FIELDS);
 
 /* The progress of a full comparison. */
-#define MIRROR_SCRUB_FIELDS(X, S)                                                               \
-    X(S, 1, U64, ANY, number, NULL, OPTIONAL)                                                   \
-    X(S, 2, U64, ANY, next_extent, NULL, OPTIONAL)                                              \
-    /* Bytes that differed, and were repaired by sending them to the mirror. */                 \
-    X(S, 3, U64, ANY, mended, NULL, OPTIONAL)                                                   \
-    /* Bytes that still differed after they were sent; not counted in `mended`. */              \
-    X(S, 5, U64, ANY, unmended, NULL, OPTIONAL)                                                 \
-    /* Bytes that differed, and were overwritten with the holder's data although no checksum */ \
-    /* showed which copy was right. */                                                          \
+#define MIRROR_SCRUB_FIELDS(X, S)                                                                  \
+    X(S, 1, U64, ANY, number, NULL, OPTIONAL)                                                      \
+    X(S, 2, U64, ANY, next_extent, NULL, OPTIONAL)                                                 \
+    /* Bytes that differed, and were repaired by sending them to the mirror. */                    \
+    X(S, 3, U64, ANY, mended, NULL, OPTIONAL)                                                      \
+    /* Bytes that still differed after they were sent; not counted in `mended`. */                 \
+    X(S, 5, U64, ANY, unmended, NULL, OPTIONAL)                                                    \
+    /* Bytes that differed where no checksum showed which copy was right. The holder's data was */ \
+    /* used for them. */                                                                           \
     X(S, 4, U64, ANY, undecided, NULL, OPTIONAL)
 FIELDS_STRUCT(mirror_scrub, MIRROR_SCRUB_FIELDS);
 
@@ -159,8 +159,7 @@ bool mirror_losses_are_none(const struct mirror_losses *l);
     X(S, 30, STRUCT, fsck_result, fsck, NULL, OPTIONAL)                                            \
     X(S, 31, U32, RANGE(0, 100), used_percent, NULL, OPTIONAL) /* of its blocks or inodes */       \
     X(S, 32, BOOL, ANY, syncs_writes, NULL, OPTIONAL)                                              \
-    /* Bytes of damaged blocks that the holder's disk failed to store even when they were */       \
-    /* rewritten. */                                                                               \
+    /* Bytes on the holder's disk that were damaged, and stayed damaged after being rewritten. */  \
     X(S, 50, U64, ANY, unrepaired, NULL, OPTIONAL)                                                 \
     X(S, 51, U64, ANY, unmended, NULL, OPTIONAL) /* as in mirror_scrub */                          \
     /* The two copies have no direct connection, so the daemons relay their traffic. */            \
@@ -187,23 +186,23 @@ FIELDS_ENUM(mirror_phase, MIRROR_PHASE_LIST);
 FIELDS_ENUM(mirror_growth, MIRROR_GROWTH_LIST);
 
 /* What the managers keep of a node's reports. */
-#define MIRROR_VIEW_FIELDS(X, S)                                                                 \
-    X(S, 1, STR, LEN(COPY_ERROR_MAX), error, "Error", OPTIONAL)                                  \
-    X(S, 2, BOOL, ANY, is_connected, "Connected", OPTIONAL)                                      \
-    X(S, 3, BOOL, ANY, is_whole, "Whole", OPTIONAL) /* a state that a crash could have left */   \
-    X(S, 4, BOOL, ANY, is_in_doubt, "InDoubt", OPTIONAL) /* it may know a newer set */           \
-    X(S, 5, U64, ANY, room, NULL, OPTIONAL)                                                      \
-    X(S, 6, U64, ANY, generation, NULL, OPTIONAL)       /* the copy has had this one */          \
-    X(S, 7, BOOL, ANY, went_back, "WentBack", OPTIONAL) /* it is older than it has been */       \
-    X(S, 9, BOOL, ANY, is_behind, NULL, OPTIONAL)                                                \
-    X(S, 10, U64, ANY, size, NULL, OPTIONAL) /* in the set that it has saved */                  \
-    X(S, 11, BOOL, ANY, cannot_mount, NULL, OPTIONAL)                                            \
-    X(S, 12, BOOL, ANY, syncs_writes, "SyncWrites", OPTIONAL) /* these two: when last mounted */ \
-    X(S, 13, U32, ANY, lag_s, "LagSeconds", OPTIONAL)                                            \
-    /* Tells the managers that this copy no longer has points that were kept under earlier */    \
-    /* limits (see struct points_aside). Set to `points.aside.since` once all of the copy's */   \
-    /* points are newer than that time; 0 until then. */                                         \
-    X(S, 14, TIME, ANY, lacks_points_before, NULL, OPTIONAL)                                     \
+#define MIRROR_VIEW_FIELDS(X, S)                                                                  \
+    X(S, 1, STR, LEN(COPY_ERROR_MAX), error, "Error", OPTIONAL)                                   \
+    X(S, 2, BOOL, ANY, is_connected, "Connected", OPTIONAL)                                       \
+    X(S, 3, BOOL, ANY, is_whole, "Whole", OPTIONAL) /* a state that a crash could have left */    \
+    X(S, 4, BOOL, ANY, is_in_doubt, "InDoubt", OPTIONAL) /* it may know a newer set */            \
+    X(S, 5, U64, ANY, room, NULL, OPTIONAL)                                                       \
+    X(S, 6, U64, ANY, generation, NULL, OPTIONAL)       /* the copy has had this one */           \
+    X(S, 7, BOOL, ANY, went_back, "WentBack", OPTIONAL) /* it is older than it has been */        \
+    X(S, 9, BOOL, ANY, is_behind, NULL, OPTIONAL)                                                 \
+    X(S, 10, U64, ANY, size, NULL, OPTIONAL) /* in the set that it has saved */                   \
+    X(S, 11, BOOL, ANY, cannot_mount, NULL, OPTIONAL)                                             \
+    X(S, 12, BOOL, ANY, syncs_writes, "SyncWrites", OPTIONAL) /* these two: when last mounted */  \
+    X(S, 13, U32, ANY, lag_s, "LagSeconds", OPTIONAL)                                             \
+    /* Shows whether this copy has deleted its set-aside points (see struct points_aside). The */ \
+    /* value is `points.aside.since` if all of the copy's points are newer than that time, and */ \
+    /* 0 otherwise. */                                                                            \
+    X(S, 14, TIME, ANY, lacks_points_before, NULL, OPTIONAL)                                      \
     X(S, 8, BOOL, ANY, has_checksums, "Checksums", OPTIONAL)
 FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
 
@@ -263,8 +262,8 @@ FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
     /* blocks on its disk. */                                                                      \
     X(S, 51, ID, ANY, unmended_on, "UnmendedOn", OPTIONAL)                                         \
     X(S, 46, TIME, ANY, relayed_since, NULL, OPTIONAL)                                             \
-    /* Nodes from which the mirror was moved away, because the current holder could not connect */ \
-    /* to them directly. */                                                                        \
+    /* Nodes that used to have the mirror. Each was replaced because the current holder could */   \
+    /* not connect to it directly. */                                                              \
     X(S, 47, LIST_ID, COUNT(MIRROR_RELAYED_MAX), relayed_nodes, NULL, OPTIONAL)                    \
     X(S, 19, LIST_STR, COUNT(MIRROR_IMAGES_MAX), images, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_mirror, VOLUME_MIRROR_FIELDS);
@@ -294,8 +293,9 @@ FIELDS_STRUCT(mirror_request, MIRROR_REQUEST_FIELDS);
     "both now have the holder's data"
 
 /* A printf format. Its arguments are the volume's name, and "holder" or "mirror". */
-#define MIRROR_UNREPAIRED                                                                  \
-    "volume %s has blocks that the disk of its %s does not store correctly, even after a " \
+#define MIRROR_UNREPAIRED                                                                         \
+    "volume %s has damaged blocks: the disk of its %s does not store them correctly, even after " \
+    "a "                                                                                          \
     "rewrite; only the other copy has those blocks intact"
 
 /* Returns which copy, "holder" or "mirror", has damaged blocks that rewriting did not repair, or
@@ -345,8 +345,8 @@ bool mirror_copy_is_made(const struct mirror_copy *c);
 /* Records the generation that a copy reports, and sets `went_back` if it has reported a higher one. */
 void mirror_view_follow_generation(struct mirror_view *view, const struct mirror_status *s);
 
-/* Removes the mirror from the in-sync list, when it is known to lack writes. Returns false if
- * nothing changed. */
+/* Removes the mirror from the list of in-sync copies. Call it when the mirror is known to lack
+ * writes. Returns false if nothing changed. */
 bool mirror_set_drop(struct mirror_set *s);
 
 /* Applies the holder's request, for example to add the mirror to the list of in-sync copies or to

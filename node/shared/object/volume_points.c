@@ -59,7 +59,8 @@ bool points_undo_may_evict(const struct point_spans *volume, wall_ns time, uint6
     return false;
 }
 
-/* Returns the bytes that points with these limits may take. */
+/* Returns how many bytes a volume's points may use, given the retention period `keep` and the
+ * space limit `budget`. */
 static uint64_t space_of(int64_t keep, uint64_t budget, uint64_t volume_size)
 {
     if (keep == 0)

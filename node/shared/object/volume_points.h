@@ -28,14 +28,14 @@
 /* A printf format. Its argument is the requested time, as text. */
 #define POINT_IS_MISSING "it has no point at %s; `shoal volume points` lists the available times"
 
-#define REWIND_STEP_LIST(E)                                                     \
-    E(REWIND_NONE, 0, "none")                                                   \
-    /* Checking that each holder has the target point and enough disk space. */ \
-    E(REWIND_CHECKING, 1, "checking")                                           \
-    /* Stopping the tasks, and waiting until the volumes are unmounted. */      \
-    E(REWIND_STOPPING, 2, "stopping")                                           \
-    /* Taking a point of the state before the rewind (the undo point). */       \
-    E(REWIND_MARKING, 3, "marking")                                             \
+#define REWIND_STEP_LIST(E)                                                                       \
+    E(REWIND_NONE, 0, "none")                                                                     \
+    /* Checking that each holder has the target point and enough disk space. */                   \
+    E(REWIND_CHECKING, 1, "checking")                                                             \
+    /* Stopping the tasks, and waiting until the volumes are unmounted. */                        \
+    E(REWIND_STOPPING, 2, "stopping")                                                             \
+    /* Saving the current state as a point (the undo point), so that the rewind can be undone. */ \
+    E(REWIND_MARKING, 3, "marking")                                                               \
     E(REWIND_WRITING, 4, "writing") /* the only step that changes data */
 FIELDS_ENUM(rewind_step, REWIND_STEP_LIST);
 
@@ -47,12 +47,12 @@ FIELDS_ENUM(rewind_step, REWIND_STEP_LIST);
     /* thinned out. */                                                                             \
     X(S, 3, TIME, ANY, mark_at, NULL, OPTIONAL)                                                    \
     X(S, 4, ENUM, rewind_step, step, NULL, OPTIONAL)                                               \
-    /* A point that must not be deleted, whatever `step` is: the target of the running */          \
-    /* rewind, or else the earliest point that a deploy has pinned. */                             \
+    /* The time of a point that must not be deleted. During a rewind, this is the rewind's */      \
+    /* target. Otherwise it is the earliest point that a deploy has reserved (pinned). */          \
     X(S, 5, TIME, ANY, target, NULL, OPTIONAL)                                                     \
     X(S, 6, TIME, ANY, undo_point, NULL, OPTIONAL)                                                 \
-    /* The point at `mark_at` is requested before a job runs. When space is short, such a point */ \
-    /* is less protected than one requested before a deploy. */                                    \
+    /* Set if the point at `mark_at` was requested because a job is about to run. When space is */ \
+    /* short, such a point has a lower priority than one saved before a deploy. */                 \
     X(S, 7, BOOL, ANY, is_mark_minor, NULL, OPTIONAL)                                              \
     /* `budget` is only a default, which the points may exceed while the disk has room. */         \
     X(S, 8, BOOL, ANY, follows_disk, NULL, OPTIONAL)                                               \
@@ -66,54 +66,55 @@ FIELDS_STRUCT(points_command, POINTS_COMMAND_FIELDS);
     E(REWIND_UNREADABLE, 2, "unreadable") /* the target's files are missing or damaged */
 FIELDS_ENUM(rewind_outcome, REWIND_OUTCOME_LIST);
 
-/* A node's report on its copy's points. Fields 2 to 7 are set only during a rewind. */
-#define POINTS_STATUS_FIELDS(X, S)                                                               \
-    X(S, 1, TIME, ANY, oldest, NULL, OPTIONAL)                                                   \
-    /* The time of the point that equals the volume's present data, if there is such a point. */ \
-    X(S, 2, TIME, ANY, current, NULL, OPTIONAL)                                                  \
-    X(S, 3, BOOL, ANY, has_target, NULL, OPTIONAL)                                               \
-    X(S, 4, BOOL, ANY, has_undo_point, NULL, OPTIONAL)                                           \
-    /* An upper bound on the bytes that the rewind writes. */                                    \
-    X(S, 5, U64, ANY, rewind_len, NULL, OPTIONAL)                                                \
-    /* There is no room to save the data that the rewind overwrites. */                          \
-    X(S, 6, BOOL, ANY, lacks_room, NULL, OPTIONAL)                                               \
-    X(S, 7, ENUM, rewind_outcome, outcome, NULL, OPTIONAL)                                       \
-    /* The last points_command.mark_at for which the holder has saved a point to disk. */        \
-    X(S, 8, TIME, ANY, mark_served, NULL, OPTIONAL)                                              \
-    /* The time of the point that was saved for the request `mark_served`, by the holder's */    \
-    /* clock; 0 if the disk had no room for the point. */                                        \
-    X(S, 9, TIME, ANY, mark_time, NULL, OPTIONAL)                                                \
-    /* This copy has yet to fetch earlier points from the other copy. */                         \
-    X(S, 10, BOOL, ANY, lacks_past, NULL, OPTIONAL)                                              \
-    /* The number of damaged point files, summed over both copies. */                            \
-    X(S, 11, U32, ANY, damaged, NULL, OPTIONAL)                                                  \
-    X(S, 12, U64, ANY, used, NULL, OPTIONAL) /* bytes */                                         \
-    /* A prediction of how far back the points will reach within their space limit. */           \
-    X(S, 13, DURATION, RANGE(0, INT64_MAX), reach, NULL, OPTIONAL)                               \
-    /* The predicted bytes needed to keep points for the whole `keep` period. */                 \
-    X(S, 14, U64, ANY, needed, NULL, OPTIONAL)                                                   \
-    /* The process that serves this copy is new enough to report `mark_served`. The daemon's */  \
-    /* version does not tell, because the process keeps running through an upgrade. */           \
+/* A node's report on the points (saved past states) in its copy of a volume. The fields with
+ * tags 2 to 7 are set only during a rewind. */
+#define POINTS_STATUS_FIELDS(X, S)                                                                 \
+    X(S, 1, TIME, ANY, oldest, NULL, OPTIONAL)                                                     \
+    /* The time of the point that equals the volume's present data, if there is such a point. */   \
+    X(S, 2, TIME, ANY, current, NULL, OPTIONAL)                                                    \
+    X(S, 3, BOOL, ANY, has_target, NULL, OPTIONAL)                                                 \
+    X(S, 4, BOOL, ANY, has_undo_point, NULL, OPTIONAL)                                             \
+    /* An upper bound on the bytes that the rewind writes. */                                      \
+    X(S, 5, U64, ANY, rewind_len, NULL, OPTIONAL)                                                  \
+    /* There is no room to save the data that the rewind overwrites. */                            \
+    X(S, 6, BOOL, ANY, lacks_room, NULL, OPTIONAL)                                                 \
+    X(S, 7, ENUM, rewind_outcome, outcome, NULL, OPTIONAL)                                         \
+    /* The `mark_at` of the last request to save a point that the holder has carried out. */       \
+    X(S, 8, TIME, ANY, mark_served, NULL, OPTIONAL)                                                \
+    /* When the holder saved the point for that request, by its own clock. 0 if the disk had no */ \
+    /* room for the point. */                                                                      \
+    X(S, 9, TIME, ANY, mark_time, NULL, OPTIONAL)                                                  \
+    /* This copy has yet to fetch earlier points from the other copy. */                           \
+    X(S, 10, BOOL, ANY, lacks_past, NULL, OPTIONAL)                                                \
+    /* The number of damaged point files, summed over both copies. */                              \
+    X(S, 11, U32, ANY, damaged, NULL, OPTIONAL)                                                    \
+    X(S, 12, U64, ANY, used, NULL, OPTIONAL) /* bytes */                                           \
+    /* A prediction of how far back the points will reach within their space limit. */             \
+    X(S, 13, DURATION, RANGE(0, INT64_MAX), reach, NULL, OPTIONAL)                                 \
+    /* The predicted bytes needed to keep points for the whole `keep` period. */                   \
+    X(S, 14, U64, ANY, needed, NULL, OPTIONAL)                                                     \
+    /* The process that serves this copy is new enough to report `mark_served`. That process */    \
+    /* keeps running through an upgrade, so it may be older than the node's daemon. */             \
     X(S, 15, BOOL, ANY, confirms_marks, NULL, OPTIONAL)
 FIELDS_STRUCT(points_status, POINTS_STATUS_FIELDS);
 
 /* The present or last rewind of a volume. All volumes that go back together have the same ID. */
-#define VOLUME_REWIND_FIELDS(X, S)                                                                \
-    X(S, 1, ID, ANY, id, "ID", OPTIONAL)                                                          \
-    X(S, 2, U32, ANY, size, NULL, OPTIONAL) /* the number of volumes in this rewind */            \
-    X(S, 3, ENUM, rewind_step, step, "Step", OPTIONAL)                                            \
-    X(S, 4, TIME, ANY, since, "Since", OPTIONAL) /* when the step began */                        \
-    X(S, 5, TIME, ANY, target, "Target", OPTIONAL)                                                \
-    X(S, 6, TIME, ANY, undo_point, NULL, OPTIONAL)                                                \
-    X(S, 7, BOOL, ANY, is_done, NULL, OPTIONAL) /* this volume has finished `step` */             \
-    /* The rewind is being reverted: the volume returns to `undo_point`. */                       \
-    X(S, 8, BOOL, ANY, is_returning, "Returning", OPTIONAL)                                       \
-    X(S, 9, STR, LEN(REWIND_ERROR_MAX), error, "Error", OPTIONAL)                                 \
-    /* The holder cannot return to `undo_point`, so it must hand the volume to the mirror. */     \
-    X(S, 50, BOOL, ANY, leaves_holder, NULL, OPTIONAL)                                            \
-    X(S, 11, BOOL, ANY, has_no_undo, "NoUndo", OPTIONAL)                                          \
-    /* The mirror has the point that it needs to take over during the rewind: `undo_point`, or */ \
-    /* `target` if `has_no_undo` is set. */                                                       \
+#define VOLUME_REWIND_FIELDS(X, S)                                                               \
+    X(S, 1, ID, ANY, id, "ID", OPTIONAL)                                                         \
+    X(S, 2, U32, ANY, size, NULL, OPTIONAL) /* the number of volumes in this rewind */           \
+    X(S, 3, ENUM, rewind_step, step, "Step", OPTIONAL)                                           \
+    X(S, 4, TIME, ANY, since, "Since", OPTIONAL) /* when the step began */                       \
+    X(S, 5, TIME, ANY, target, "Target", OPTIONAL)                                               \
+    X(S, 6, TIME, ANY, undo_point, NULL, OPTIONAL)                                               \
+    X(S, 7, BOOL, ANY, is_done, NULL, OPTIONAL) /* this volume has finished `step` */            \
+    /* The rewind is being reverted: the volume returns to `undo_point`. */                      \
+    X(S, 8, BOOL, ANY, is_returning, "Returning", OPTIONAL)                                      \
+    X(S, 9, STR, LEN(REWIND_ERROR_MAX), error, "Error", OPTIONAL)                                \
+    /* The holder cannot return to `undo_point`, so it must hand the volume to the mirror. */    \
+    X(S, 50, BOOL, ANY, leaves_holder, NULL, OPTIONAL)                                           \
+    X(S, 11, BOOL, ANY, has_no_undo, "NoUndo", OPTIONAL)                                         \
+    /* The mirror could take over during the rewind, because it has the necessary point. That */ \
+    /* point is `undo_point`, or `target` if `has_no_undo` is set. */                            \
     X(S, 10, BOOL, ANY, mirror_has_undo_point, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_rewind, VOLUME_REWIND_FIELDS);
 
@@ -149,18 +150,18 @@ FIELDS_STRUCT(point_pin, POINT_PIN_FIELDS);
     E(MARK_REWIND, 4, "rewind")
 FIELDS_ENUM(mark_cause, MARK_CAUSE_LIST);
 
-#define MARK_STATE_LIST(E)                                                                       \
-    /* The point was requested, and is not confirmed yet. This state is final if the holder's */ \
-    /* version is too old to send confirmations. */                                              \
-    E(MARK_ASKED, 0, "asked")                                                                    \
-    E(MARK_TAKEN, 1, "taken")                                                                    \
+#define MARK_STATE_LIST(E)                                                                  \
+    /* The holder was asked to save the point, and has not confirmed it. If the holder's */ \
+    /* version is too old to send confirmations, the state never changes. */                \
+    E(MARK_ASKED, 0, "asked")                                                               \
+    E(MARK_TAKEN, 1, "taken")                                                               \
     E(MARK_MISSED, 2, "missed") /* the holder had no room, or did not answer in time */
 FIELDS_ENUM(mark_state, MARK_STATE_LIST);
 
 #define POINT_MARK_FIELDS(X, S)                                               \
     /* The time for which the point was requested, by the managers' clock. */ \
     X(S, 1, TIME, ANY, time, "Time", ALWAYS)                                  \
-    /* The point's time by the holder's clock; 0: equal to `time`. */         \
+    /* The point's time by the holder's clock. If it is 0, use `time`. */     \
     X(S, 2, TIME, ANY, holder_time, "HolderTime", OPTIONAL)                   \
     X(S, 3, ENUM, mark_cause, cause, "Cause", ALWAYS)                         \
     X(S, 4, ENUM, mark_state, state, "State", ALWAYS)                         \
@@ -177,9 +178,9 @@ FIELDS_STRUCT(point_mark, POINT_MARK_FIELDS);
     /* Points from before this time are not expected to exist, because until then the volume */    \
     /* kept points for a shorter period, or not at all. */                                         \
     X(S, 3, TIME, ANY, kept_since, NULL, OPTIONAL)                                                 \
-    /* The holder's oldest point; this value may lag behind. */                                    \
+    /* The time of the holder's oldest point. It is updated only now and then. */                  \
     X(S, 4, TIME, ANY, oldest, "Oldest", OPTIONAL)                                                 \
-    /* The points do not reach back as far as `keep` asks. */                                      \
+    /* The points cover less time than the retention period, `keep`. */                            \
     X(S, 5, BOOL, ANY, is_short, "Short", OPTIONAL)                                                \
     X(S, 6, TIME, ANY, mark_at, NULL, OPTIONAL)                                                    \
     X(S, 7, STRUCT, volume_rewind, rewind, "Rewind", OPTIONAL)                                     \
@@ -193,7 +194,7 @@ FIELDS_STRUCT(point_mark, POINT_MARK_FIELDS);
     X(S, 23, DURATION, RANGE(0, INT64_MAX), reach, "Reach", OPTIONAL)                              \
     X(S, 24, U64, ANY, needed, "Needed", OPTIONAL)                                                 \
     X(S, 30, LIST, OF(point_mark, POINT_MARKS_MAX), marks, "Marks", OPTIONAL) /* oldest first */   \
-    /* The holder confirms the points that it takes on request. */                                 \
+    /* The holder is new enough to confirm that it has saved a requested point. */                 \
     X(S, 31, BOOL, ANY, confirms_marks, NULL, OPTIONAL)                                            \
     /* The point saved before the first of a series of rewinds. It lets the user undo the whole */ \
     /* series; 0: none. */                                                                         \
@@ -235,13 +236,13 @@ FIELDS_STRUCT(rewind_request, REWIND_REQUEST_FIELDS);
 FIELDS_STRUCT(point_span, POINT_SPAN_FIELDS);
 
 /* The answer to GET /volumes/NAME/points. */
-#define POINT_SPANS_FIELDS(X, S)                                                               \
-    X(S, 1, LIST, OF(point_span, 65536), spans, "Points", ALWAYS)                              \
-    X(S, 2, TIME, ANY, now, "Now", ALWAYS) /* by the holder's clock */                         \
-    /* The disk space, in bytes, used by all points except the newest. */                      \
-    X(S, 3, U64, ANY, size, "Size", ALWAYS)                                                    \
-    /* The free bytes on the holder's disk, less the space that must stay free. At least 1, */ \
-    /* because 0 means unknown. */                                                             \
+#define POINT_SPANS_FIELDS(X, S)                                                            \
+    X(S, 1, LIST, OF(point_span, 65536), spans, "Points", ALWAYS)                           \
+    X(S, 2, TIME, ANY, now, "Now", ALWAYS) /* by the holder's clock */                      \
+    /* The disk space, in bytes, used by all points except the newest. */                   \
+    X(S, 3, U64, ANY, size, "Size", ALWAYS)                                                 \
+    /* The free bytes on the holder's disk, minus the space that must stay free. 0 means */ \
+    /* unknown, so a full disk is reported as 1. */                                         \
     X(S, 4, U64, ANY, room, "Room", OPTIONAL)
 FIELDS_STRUCT(point_spans, POINT_SPANS_FIELDS);
 

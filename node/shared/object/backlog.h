@@ -1,5 +1,6 @@
-/* node/shared/object/backlog.h - Describes the work that a daemon has yet to do for the cluster's present
- * state. Test builds show it in GET /metrics, so that a test can wait until a cluster has settled. */
+/* node/shared/object/backlog.h - Describes the work that a daemon must still do to catch up with
+ * the cluster's state. Test builds show this backlog in GET /metrics, so that a test can wait until
+ * a cluster has settled. */
 #ifndef NODE_SHARED_OBJECT_BACKLOG_H
 #define NODE_SHARED_OBJECT_BACKLOG_H
 
@@ -9,9 +10,9 @@
 /* A daemon's pending work.
  *
  * The leader sends each node numbered versions of its assignment (what the node should run).
- * `version_held` is the version that this node has, and cannot exceed the last one sent to it. So
- * all nodes are up to date when the sum of their `version_held` equals the leader's
- * `versions_sent`. */
+ * `version_held` is the last version that this node has received. To check that all nodes are up to
+ * date, add up their `version_held` and compare the sum with the leader's `versions_sent`.
+ * Comparing sums is enough, because no node can be ahead of what it was sent. */
 struct backlog {
     bool agent_is_busy;
     uint64_t version_held;

@@ -74,7 +74,8 @@ enum capability {
     /* Supports stacks with Docker Compose's semantics, and the mounts in project_files.h. */
     CAPABILITY_COMPOSE,
     CAPABILITY_WRITE_DELAY, /* stores and applies a mirrored volume's `write_delay_s` */
-    /* Supports struct point_pin, struct stack_data and the command COPY_POINT. */
+    /* Supports pinning a point against deletion (struct point_pin), deploys that rewind or clone
+     * volumes (struct stack_data), and the command COPY_POINT. */
     CAPABILITY_PINS,
     /* Supports compressed data in rewind points, and rewinds that cannot be undone. */
     CAPABILITY_LEAN_POINTS,

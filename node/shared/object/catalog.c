@@ -49,7 +49,7 @@ int stack_manifest_read(struct slice bytes, struct stack_manifest *out, struct e
         return rc;
     if (rc == 0 && out->format != MANIFEST_FORMAT)
         return errmsg_set(why, ERR_UNSUPPORTED,
-                          "a later version of Shoal has made this backup; upgrade first");
+                          "this backup was made by a later version of Shoal; upgrade first");
     return fault == NULL
                ? 0
                : errmsg_set(why, ERR_MALFORMED,
@@ -70,7 +70,7 @@ int catalog_request_check(const struct catalog_request *r, struct errmsg *why)
                           "leave that option out");
     if ((kind == REPOSITORY_SFTP) == str_is_empty(r->host_key))
         return errmsg_set(why, ERR_INVALID,
-                          "an SFTP repository needs --host-key, which `ssh-keyscan HOST` prints "
-                          "after the host's name; for other repositories, leave that option out");
+                          "an SFTP repository needs --host-key (a line from `ssh-keyscan HOST`, "
+                          "without the host name); for other repositories, leave that option out");
     return 0;
 }

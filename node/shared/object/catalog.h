@@ -13,8 +13,8 @@
 #define CATALOG_NAME     "_stacks"
 #define MANIFEST_FORMAT  1
 #define MANIFEST_LEN_MAX (256 * MIB)
-/* Limits the HTTPS certificates in a backup. They must all fit into the one environment variable
- * that passes them to the proxy. */
+/* The maximum total size of the HTTPS certificates in a backup. They are passed to the proxy in a
+ * single environment variable, and must fit into it. */
 #define SAVED_CERTIFICATES_LEN_MAX (120 * 1024)
 
 #define CATALOG_IMAGE_FIELDS(X, S)                                             \
@@ -43,9 +43,9 @@ FIELDS_STRUCT(catalog_image, CATALOG_IMAGE_FIELDS);
     X(S, 13, LIST_STR, COUNT(STACK_PARTS_MAX), omissions, "Omissions", OPTIONAL) /* sentences */
 FIELDS_STRUCT(stack_manifest, STACK_MANIFEST_FIELDS);
 
-/* Decodes a manifest, and makes the checks that the field table cannot express. The caller owns
- * *out, also after an error.
- *   ERR_MALFORMED, ERR_UNSUPPORTED (a later format), -ENOMEM */
+/* Decodes a manifest and validates it, including the rules that STACK_MANIFEST_FIELDS cannot
+ * express. The caller owns *out, also after an error.
+ * ERR_MALFORMED, ERR_UNSUPPORTED (a later format), -ENOMEM */
 NODISCARD int stack_manifest_read(struct slice bytes, struct stack_manifest *out,
                                   struct errmsg *why);
 

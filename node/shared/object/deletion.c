@@ -107,12 +107,13 @@ static const char *refusal_of_volume(const struct deletion *d)
     if (need.is_superseded && d->cause == DELETION_PRUNED &&
         kept_name_of(d->volume).how == KEPT_DIVERGED)
         return "it is needed to undo a restore";
-    /* This is the data of a volume that a user removed, kept so that the removal can be undone.
-     * Once it expires it may be deleted, even if no newer copy exists. */
+    /* The data of a removed volume is kept only so that the removal can be undone. Once that data
+     * expires it may be deleted, even if no newer copy exists. */
     if (kept_name_of(d->volume).how == KEPT_REMOVED && !need.may_be_last)
         return d->cause == DELETION_EXPIRED ? NULL : "it is needed to undo a removal";
-    /* A prune may delete an ordinary volume as soon as it is unused. Old data kept under a name
-     * such as NAME.moved-ID is always unused, so it may be deleted only if a newer copy exists. */
+    /* A prune may delete an ordinary volume as soon as it is unused. That test is too weak for data
+     * that was set aside (such as NAME.moved-ID), which is always unused. Such data may be deleted
+     * only if a newer copy exists. */
     return need.may_be_last || (needs_newer && !need.is_superseded)
                ? "it may be the last copy of its data"
                : NULL;

@@ -13,18 +13,18 @@
 #define SET_ASIDE_S (UINT64_C(24) * 3600)
 
 /* What a volume of one node is to the cluster. */
-#define VOLUME_NEED_FIELDS(X, S)                                                              \
-    X(S, 1, STR, LEN(1, VOLUME_NAME_LEN_MAX), name, NULL, REQUIRED)                           \
-    X(S, 2, BOOL, ANY, has_service, NULL, OPTIONAL)                                           \
-    X(S, 3, BOOL, ANY, has_standby, NULL, OPTIONAL)                                           \
-    X(S, 4, BOOL, ANY, has_backups, NULL, OPTIONAL)                                           \
-    X(S, 7, BOOL, ANY, has_mirror, NULL, OPTIONAL)                                            \
-    /* For a mirrored volume: the ID of the disk image that stores it on this node. */        \
-    X(S, 8, ID, ANY, image, NULL, OPTIONAL)                                                   \
-    /* This may be the last copy: the volume is being moved, or the managers have recorded */ \
-    /* another node as its holder. */                                                         \
-    X(S, 5, BOOL, ANY, may_be_last, NULL, OPTIONAL)                                           \
-    /* This is old data, and a newer copy is in use on the volume's holder. */                \
+#define VOLUME_NEED_FIELDS(X, S)                                                                 \
+    X(S, 1, STR, LEN(1, VOLUME_NAME_LEN_MAX), name, NULL, REQUIRED)                              \
+    X(S, 2, BOOL, ANY, has_service, NULL, OPTIONAL)                                              \
+    X(S, 3, BOOL, ANY, has_standby, NULL, OPTIONAL)                                              \
+    X(S, 4, BOOL, ANY, has_backups, NULL, OPTIONAL)                                              \
+    X(S, 7, BOOL, ANY, has_mirror, NULL, OPTIONAL)                                               \
+    /* For a mirrored volume: the ID of the disk image that stores it on this node. */           \
+    X(S, 8, ID, ANY, image, NULL, OPTIONAL)                                                      \
+    /* This node's data may be the last copy. Set while the volume is being moved, and if the */ \
+    /* managers have recorded another node as its holder. */                                     \
+    X(S, 5, BOOL, ANY, may_be_last, NULL, OPTIONAL)                                              \
+    /* This is old data, and a newer copy is in use on the volume's holder. */                   \
     X(S, 6, BOOL, ANY, is_superseded, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_need, VOLUME_NEED_FIELDS);
 
@@ -73,8 +73,8 @@ struct kept_name {
 };
 struct kept_name kept_name_of(const char *volume);
 
-/* The name NAME.removed-ID, under which a removed volume's data is kept. removed_name_of() returns
- * "" if `id` is none. */
+/* Holds the name NAME.removed-ID, under which a removed volume's data is kept. removed_name_of()
+ * returns "" if `id` is empty. */
 struct removed_name {
     char text[VOLUME_NAME_LEN_MAX + 1];
 };

@@ -4,7 +4,7 @@
 
 #include <stdbool.h>
 
-/* Whether this is a name that a deploy generates for an image that it builds. */
+/* Returns whether `image` is an automatic name, given to an image built during a deploy. */
 bool image_name_is_built(const char *image);
 
 /* An image name shortened for messages: no Docker Hub prefix, and only 12 digits of the digest. */

@@ -145,9 +145,9 @@ static int name_mount(const struct naming *n, struct mount *m)
                           : choose_name(n, m->target, &m->source);
 }
 
-/* Mounts a named volume at `path`. If the service has `survive: false`, a new volume gets no
- * mirror, which would tie the service to the volume's node. To avoid that, the volume is labelled
- * as a cache, whose data may be left behind. */
+/* Mounts a named volume at `path`. If the service has `survive: false`, a new volume is labelled as
+ * a cache, which lets a task move to another node without the data. Such a volume has no mirror, so
+ * without the label the service could run only on the volume's node. */
 static int add_mount(const struct naming *n, const char *path)
 {
     const char *survives = str_or_empty(str_map_get(&n->spec->labels, LABEL_SURVIVE));
@@ -195,9 +195,9 @@ static bool has_several_slots(const struct service_spec *spec)
     return (count != NULL && *count > 1) || str_map_get(&spec->labels, LABEL_AUTOSCALE_MAX) != NULL;
 }
 
-/* If Shoal generated the name of the mount's volume, appends a template for the task's slot number.
- * Each replica then gets its own volume, because programs do not expect to share an anonymous
- * volume. */
+/* Gives each replica its own volume, by appending a template for the task's slot number to the
+ * volume's name. Only names that Shoal generated are changed. They stand for anonymous volumes,
+ * which programs do not expect to share. */
 static int divide_among_slots(const struct naming *n, struct mount *m)
 {
     char name[NAME_MAX_LEN + sizeof(IMAGE_VOLUME_OF_SLOT)];

@@ -38,8 +38,8 @@ static inline bool service_is_read_as_compose(const struct service_spec *spec)
     return str_map_get(&spec->labels, LABEL_STACK_READING) != NULL;
 }
 
-/* Gives `spec` a named volume for each anonymous volume, and for each volume that only its image
- * declares. Does nothing unless the service has Compose semantics.
+/* Adds named volumes to `spec` in place of its anonymous volumes, and at its images' VOLUME paths
+ * that have no mount. Does nothing unless the service has Compose semantics.
  * ERR_INVALID, -ENOMEM */
 NODISCARD int image_volumes_name(const struct image_volumes *in, struct service_spec *spec,
                                  struct errmsg *why);

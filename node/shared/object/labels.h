@@ -225,8 +225,8 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
     X(LABEL_REBALANCE_DELAY, LABEL_ON_CLUSTER, "2m", "rebalance-delay", "TIME", \
       "time that a node must be ready before tasks move to it", LABEL_IS_DELAY) \
     X(LABEL_MIRROR_REBALANCE_WINDOW, LABEL_ON_CLUSTER, "", "rebalance-window", "CRON", \
-      "times at which volumes may move to their mirrors' nodes " \
-      "to even out the load, such as \"* 3 * * sun\"", \
+      "times, such as \"* 3 * * sun\", when volumes may move to their mirrors' nodes " \
+      "to even out the load", \
       LABEL_IS_TEXT("five fields as in crontab(5), in UTC")) \
     X(LABEL_MIRROR_REPLACE_DELAY, LABEL_ON_CLUSTER, "10m", "mirror-replace-delay", "TIME", \
       "time that a volume's mirror may be down or unfit before another node gets it", LABEL_IS_DELAY) \
@@ -340,8 +340,8 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
       "time after which a trial restore has failed", \
       LABEL_IS_DELAY, LABEL_NEEDS(PROTECTION)) \
     X(LABEL_BACKUP_STACK, LABEL_ON_SERVICE, "", "", "", \
-      "the service's backup labels come from the top-level `x-shoal` key, " \
-      "and apply to the whole stack", \
+      "records that the service is backed up with its whole stack, " \
+      "as set in top-level `x-shoal`", \
       LABEL_IS_CHOICE("true", "true"), .is_written_by_shoal = true, \
       LABEL_NEEDS(PROTECTION) | UINT64_C(1) << CAPABILITY_STACK_BACKUPS) \
     X(LABEL_STANDBY_EVERY, LABEL_ON_SERVICE, "", "standby-every", "TIME", \
@@ -382,7 +382,7 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
       "run further containers in each task", LABEL_IS_TEXT("a JSON array"), LABEL_NEEDS(SIDECARS), \
       .own_option = "sidecar", .is_sensitive = true) \
     X(LABEL_FILES, LABEL_ON_CONTAINER | LABEL_ON_SIDECAR, "", "", "", \
-      "the paths of a Compose project that the container mounts, and the images that have their files", \
+      "lists the container's mounts of Compose project files, and the image that stores each", \
       LABEL_IS_TEXT("a JSON array"), LABEL_NEEDS(COMPOSE), .is_written_by_shoal = true) \
     X(LABEL_PRIVILEGED, LABEL_ON_CONTAINER | LABEL_ON_SIDECAR, "false", "", "", \
       "grant all capabilities and devices; a node needs --allow-privileged", LABEL_IS_FLAG, \

@@ -1,8 +1,8 @@
-/* node/shared/object/node_images.h - A node reports which images it has, and the leader tells it which to
- * keep: docs/formats/images.md. Pure.
+/* node/shared/object/node_images.h - Declares a node's report of its images, and the leader's list
+ * of the images that the node must keep: docs/formats/images.md. Pure.
  *
- * Images are known by keys, which are hashes of their digests and names. So a report is short, and a
- * worker learns only the names of the images that it has to fetch. */
+ * An image is identified by keys, which are hashes of its digests and names. Hashes keep a report
+ * short. They also mean that a worker learns an image's name only if it has to fetch that image. */
 #ifndef NODE_SHARED_OBJECT_NODE_IMAGES_H
 #define NODE_SHARED_OBJECT_NODE_IMAGES_H
 
@@ -17,7 +17,8 @@
 #define REGISTRY_KEYS_MAX     4096
 #define KEPT_IMAGE_LEN_MAX    1024
 
-/* Returns the key of an image reference: the hash of its digest, or else of its full name or ID. */
+/* Returns the key of an image reference. The key is a hash of the digest. If the reference has no
+ * digest, its full name or ID is hashed instead. */
 uint64_t image_key(const char *image);
 /* Returns the hash of the image's repository and tag, ignoring any digest. Returns 0 if `image` has
  * only a digest. */
@@ -76,12 +77,12 @@ const struct image_failure *image_failure_find(const struct node_images *all, ui
 
 /* --- What the leader decides */
 
-#define KEPT_IMAGE_FIELDS(X, S)                                                                  \
-    X(S, 1, STR, LEN(1, KEPT_IMAGE_LEN_MAX), reference, NULL, REQUIRED)                          \
-    /* The node must also tag the image as in `reference`, unless it already has that tag. In */ \
-    /* this way, a tag that exists only on a drained node is not lost. */                        \
-    X(S, 2, BOOL, ANY, takes_tag, NULL, OPTIONAL)                                                \
-    /* For a base image: the key of the image that was built from it. */                         \
+#define KEPT_IMAGE_FIELDS(X, S)                                                                   \
+    X(S, 1, STR, LEN(1, KEPT_IMAGE_LEN_MAX), reference, NULL, REQUIRED)                           \
+    /* The node must also give the image the tag in `reference`, unless that tag exists on the */ \
+    /* node already. This preserves a tag that only a drained node has. */                        \
+    X(S, 2, BOOL, ANY, takes_tag, NULL, OPTIONAL)                                                 \
+    /* For a base image: the key of the image that was built from it. */                          \
     X(S, 3, U64, ANY, base_of, NULL, OPTIONAL)
 FIELDS_STRUCT(kept_image, KEPT_IMAGE_FIELDS);
 

@@ -45,8 +45,8 @@ FIELDS_STRUCT(distance, DISTANCE_FIELDS);
     X(S, 3, BOOL, ANY, needs_relay, NULL, OPTIONAL)                                             \
     X(S, 4, LIST, OF(source_report, SOURCES_MAX), sources, NULL, OPTIONAL)                      \
     X(S, 5, LIST, OF(distance, OBSERVED_MANAGERS_MAX), distant, NULL, OPTIONAL) /* managers */  \
-    /* Another node that has taken over by forming a new cluster, and has proved that to the */ \
-    /* reporting node. */                                                                       \
+    /* The node that has replaced this cluster with its own, by `shoal recover --take-over`. */ \
+    /* Set only after the reporting node has verified that node's key. */                       \
     X(S, 6, ID, ANY, replaced_by, NULL, OPTIONAL)
 FIELDS_STRUCT(observed, OBSERVED_FIELDS);
 

@@ -289,8 +289,8 @@ static int describe_fsck(struct operation *op, const struct volume *v)
                              v->name);
     case FSCK_DAMAGED:
     case FSCK_FAILED:
-        /* The holder's own error message is better, because it names the log of the check. But it
-         * may arrive in a later report than FSCK_DAMAGED, so use a generic message until then. */
+        /* Use a generic message if the holder has reported FSCK_DAMAGED, but its error text has not
+         * arrived yet. The holder's text is preferred, because it names the log of the check. */
         if (m->fsck.outcome == FSCK_DAMAGED && str_is_empty(m->failure) &&
             str_is_empty(m->of_holder.error))
             return operation_say(

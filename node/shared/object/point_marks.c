@@ -84,9 +84,9 @@ wall_ns marks_holder_time(const struct volume_points *p, wall_ns time)
 /* --- Confirmations */
 
 /* Several deploys or restores may each request a rewind point, but the volume's holder receives
- * only the latest request, `mark_at`. Its point also serves the requests made up to MARK_WAIT_NS
- * earlier. This is safe because those deploys or restores are still waiting, and have not changed
- * the data. */
+ * only the latest request, `mark_at`. The point taken for that request also satisfies the requests
+ * made up to MARK_WAIT_NS earlier. This is safe because the earlier deploys or restores are still
+ * waiting, and have not changed the data. */
 bool mark_is_awaited(const struct volume_points *p, const struct point_mark *mark)
 {
     return p->confirms_marks && p->mark_at != 0 && mark->state == MARK_ASKED &&
@@ -101,8 +101,9 @@ bool marks_are_awaited(const struct volume_points *p)
     return false;
 }
 
-/* Sets every mark that awaits confirmation to MARK_TAKEN, or to MARK_MISSED if `holder_time` is 0.
- * Also clears the request, so that a holder that starts later does not take the point again. */
+/* Ends the wait for a requested point. The waiting marks become MARK_TAKEN, or MARK_MISSED if
+ * `holder_time` is 0. The request is cleared too; otherwise a restarted or new holder would take
+ * the point again. */
 static void settle(struct volume_points *p, wall_ns holder_time)
 {
     for (size_t i = 0; i < p->marks.count; i++) {
@@ -118,10 +119,9 @@ static void settle(struct volume_points *p, wall_ns holder_time)
 
 void marks_follow_holder(struct volume_points *p, const struct points_status *s, wall_ns now)
 {
-    /* Older versions of Shoal do not confirm points. When the holder first reports that it does,
-     * cancel any overdue request for a point. The deploy or restore that made the request did not
-     * wait for a confirmation, so it may already have changed the data that the point was meant to
-     * save. */
+    /* Handle a holder that was just upgraded from a version that does not confirm points: cancel
+     * any overdue request for a point. The deploy or restore that made the request did not wait for
+     * a confirmation. It may already have changed the data, so the point would come too late. */
     if (s->confirms_marks && !p->confirms_marks && p->mark_at < now)
         p->mark_at = 0;
     p->confirms_marks = s->confirms_marks;

@@ -28,8 +28,8 @@ int64_t points_wish_keep(struct points_wish w);
  * label sets it, this is a soft limit, which the points may exceed while the disk has room. */
 uint64_t points_wish_space(struct points_wish w, uint64_t volume_size);
 
-/* Whether rewind points are predicted to run out of space before they cover the period that the
- * volume's labels ask for. */
+/* Returns whether a lack of space is predicted to make the volume's history of points shorter than
+ * its labels request. */
 static inline bool points_will_fall_short(const struct volume_points *p)
 {
     return p->reach != 0 && p->reach < p->keep;

@@ -26,7 +26,7 @@ static int read_one(json_t *json, struct project_file_list *list, struct errmsg 
     if (rc == -ENOMEM)
         return rc;
     if (rc == 0 && f->use == FILES_READ_ONLY && str_is_empty(f->image))
-        rc = errmsg_set(err, ERR_INVALID, "must have an Image, because it is read-only");
+        rc = errmsg_set(err, ERR_INVALID, "a read-only entry must have an Image");
     if (rc == 0 && !is_plain_name(str_or_empty(f->name)))
         rc = errmsg_set(err, ERR_INVALID, "Name: must be the name of a file, without a folder");
     return rc < 0 ? errmsg_prefix(err, ERR_INVALID, "entry %zu", list->count) : 0;

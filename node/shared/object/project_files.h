@@ -16,15 +16,16 @@
 /* The name of the packed file or folder in the root directory of its image. */
 #define PROJECT_FILES_ENTRY "files"
 
-/* How a path reaches the container. FILES_DATA and FILES_SETTINGS need a volume mounted at the
- * same target. */
-#define PROJECT_FILE_USE_LIST(E)                                                                \
-    /* The image that holds the files is mounted directly. */                                   \
-    E(FILES_READ_ONLY, 0, "read-only")                                                          \
-    /* The files are copied into the volume once. Without an image, the volume starts empty. */ \
-    E(FILES_DATA, 1, "data")                                                                    \
-    /* The files are copied into the volume. Later deploys update those that the */             \
-    /* application has not changed. */                                                          \
+/* How a project's file or folder is provided to the container. With FILES_DATA and FILES_SETTINGS,
+ * the spec must also mount a volume at the entry's `target`. */
+#define PROJECT_FILE_USE_LIST(E)                                                                   \
+    /* The image that holds the files is mounted directly. */                                      \
+    E(FILES_READ_ONLY, 0, "read-only")                                                             \
+    /* The files are copied from their image into the volume once. If the entry names no image, */ \
+    /* the volume starts empty. */                                                                 \
+    E(FILES_DATA, 1, "data")                                                                       \
+    /* The files are copied into the volume. Later deploys update those that the */                \
+    /* application has not changed. */                                                             \
     E(FILES_SETTINGS, 2, "settings")
 FIELDS_ENUM(project_file_use, PROJECT_FILE_USE_LIST);
 

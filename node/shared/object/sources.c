@@ -31,10 +31,11 @@ static const char *find_word(const char *words, const char *prefix)
     return NULL;
 }
 
-/* Sets *out to the server of a network share; the source's name has the form "PORT HOST". The host
- * is taken from `device`, which is "SERVER:/export" or "//SERVER/share", with an IPv6 address in
- * brackets. `words` holds the comma-separated mount options, which can override both that host and
- * the default `port`. */
+/* Sets *out to the file server of a network share, named in the form "PORT HOST".
+ *
+ * `device` supplies the host. It is "SERVER:/export" or "//SERVER/share", with an IPv6 address in
+ * brackets. `port` is the default port. The comma-separated mount options in `words` can override
+ * both. */
 static void name_server(const char *words, const char *device, const char *port, struct source *out)
 {
     const char *given = str_or(find_word(words, "addr="), find_word(words, "ip="));
@@ -49,9 +50,9 @@ static void name_server(const char *words, const char *device, const char *port,
                    port, (int)MIN(strcspn(host, ends), 255), host);
 }
 
-/* Sets *out to a source with the given kind and path. If nodes cannot check whether the path
- * exists, the kind becomes SOURCE_IS_OTHER. An example is a path with a template, which may expand
- * differently for each task. */
+/* Sets *out to a host resource with the given kind and path. The kind becomes SOURCE_IS_OTHER if
+ * nodes cannot check whether the path exists. For example, they cannot check a path with a
+ * template, which may expand differently for each task. */
 static void name_path(enum source_kind kind, const char *path, struct source *out)
 {
     const bool is_plain =

@@ -57,9 +57,10 @@ FIELDS_STRUCT(stack_service, STACK_SERVICE_FIELDS);
     X(S, 2, ID, ANY, content, NULL, OPTIONAL)
 FIELDS_STRUCT(kept_revision, KEPT_REVISION_FIELDS);
 
-/* The services and other objects (`parts`) of one revision of a stack. This type also records a
- * removed stack: `removed_stack` is then its name, `services` its last services, and `kept` its
- * revisions. */
+/* The services and other objects (`parts`) of one revision of a stack.
+ *
+ * The same type serves as the record of a removed stack. In that case, `removed_stack` is the
+ * stack's name, `services` lists its last services, and `kept` lists its revisions. */
 #define STACK_CONTENT_FIELDS(X, S)                                                     \
     OBJECT_HEAD_FIELDS(X, S)                                                           \
     X(S, 5, LIST, OF(stack_service, STACK_SERVICES_MAX), services, "Services", ALWAYS) \
@@ -180,8 +181,8 @@ FIELDS_ENUM(stack_protection, STACK_PROTECTION_LIST);
     X(S, 6, U64, ANY, source, "RollbackTo", OPTIONAL)                                             \
     X(S, 7, ENUM, outcome_state, state, "State", ALWAYS)                                          \
     X(S, 8, STR, LEN(STACK_REASON_LEN_MAX), reason, "Reason", OPTIONAL)                           \
-    /* The ID of a stack_content. During the deploy it holds the desired specs, and afterwards */ \
-    /* the specs that resulted. */                                                                \
+    /* The ID of this revision's stack_content. That object holds the desired specs during the */ \
+    /* deploy, and the resulting specs afterwards. */                                             \
     X(S, 9, ID, ANY, content, NULL, OPTIONAL)                                                     \
     X(S, 10, STR, LEN(64), token, NULL, OPTIONAL)                                                 \
     /* When the stack's volumes saved a rewind point, before any service was updated. */          \
@@ -215,8 +216,8 @@ const struct stack_revision *stack_last(const struct stack *st);
 const struct stack_revision *stack_revision(const struct stack *st, uint64_t number);
 
 bool stack_is_deploying(const struct stack *st);
-/* Whether the stack is being restored from a backup, and whether it is a trial restore. Both
- * accept NULL. */
+/* stack_is_being_restored() returns whether a restore of the stack is in progress. stack_is_trial()
+ * returns whether the stack was created to test a backup. Both accept NULL. */
 bool stack_is_being_restored(const struct stack *st);
 bool stack_is_trial(const struct stack *st);
 

@@ -26,8 +26,8 @@
  * image, because a separate lock file could not be created on a full disk. */
 #define LOCK_FILE "image"
 #define STALL_S   1 /* after a stall this long, check for a frozen file system */
-/* The volume's limit on dirty data is renewed this often. The kernel stores it as a share of the
- * host's limit, which changes with the free memory. */
+/* How often the volume's limit on dirty data is set again. The limit drifts, because the kernel
+ * stores it as a fraction of the host's limit, and the host's limit depends on the free memory. */
 #define LIMIT_LASTS_NS (10 * NS_PER_S)
 /* If the kernel cannot limit the volume's dirty data, this process measures that data itself. It
  * does so CHECK_MS after fanotify reports a write, or every BLIND_CHECK_NS without fanotify. */
@@ -99,9 +99,9 @@ uint32_t write_back_delay(const char *dir)
 
 /* --- Rounds */
 
-/* Runs syncfs() on the volume, and returns whether it succeeded. The volume is opened each time, so
- * that this process does not keep it alive after an unmount. If nothing was written, this causes no
- * disk or network I/O. */
+/* Runs syncfs() on the volume, and returns whether it succeeded. If nothing was written, syncfs()
+ * causes no disk or network I/O. The volume is reopened each time, because an open descriptor would
+ * keep its file system in use after an unmount. */
 static bool flush(const char *target)
 {
     const int root = open(target, O_RDONLY | O_CLOEXEC);

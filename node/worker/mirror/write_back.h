@@ -15,12 +15,12 @@
  * in `dir` has a write-back process already. The calling process must exit afterwards. */
 NODISCARD int write_back_run(const char *dir, const char *target, struct errmsg *why);
 
-/* Returns the time before which all writes are flushed, or MONO_NEVER if the copy in `dir` has no
- * write-back process. It never blocks on the volume. */
+/* Returns a time T such that every write made before T has been flushed. Returns MONO_NEVER if the
+ * copy in `dir` has no write-back process. Never blocks on the volume. */
 mono_ns write_back_progress(const char *dir);
 
-/* Returns the write delay, in seconds, that the write-back process of the copy in `dir` applies. A
- * process that still runs Shoal 0.14.0 always applies 1 second. */
+/* Returns the write delay in effect for the copy in `dir`, in seconds. If the copy's write-back
+ * process still runs Shoal 0.14.0, the delay is always 1 second. */
 uint32_t write_back_delay(const char *dir);
 
 #endif /* NODE_WORKER_MIRROR_WRITE_BACK_H */

@@ -213,8 +213,8 @@ static bool is_better(const struct resolution *r, const struct id *node,
     return is_source(a) || (a->origin == IMAGE_FROM_PEER && id_cmp(node, &r->images->cfg.self) < 0);
 }
 
-/* Moves the list of the image's declared volumes from `from` to `to`, unless `to` has one. Both
- * describe the same image, but a node that runs an older version does not send the list. */
+/* Moves the list of VOLUME paths between two answers about the same image, if `to` lacks that list.
+ * Answers from nodes with an older version lack it. */
 static void move_volumes(struct image_answer *from, struct image_answer *to)
 {
     if (to->knows_volumes)
@@ -267,8 +267,8 @@ static void on_own_answer(void *owner, int err, const struct image_answer *answe
     advance(r);
 }
 
-/* Reports that a registry has resolved a tag. Skips references with a digest, for which the runtime
- * may have answered without asking a registry. */
+/* Calls `on_registry_answer` after a registry has resolved a tag. Does nothing if the reference
+ * already had a digest, because the runtime may then have answered without asking a registry. */
 static void note_resolved(const struct resolution *r, const char *digest)
 {
     char pinned[sizeof(r->present)];

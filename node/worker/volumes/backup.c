@@ -242,12 +242,13 @@ static int save(struct copy *c, const struct restic *r)
     int rc = RESTIC_PROBE(r, "unlock");
 
     if (rc == ERR_NOT_FOUND && c->report.command.backup->must_exist)
-        return errmsg_prefix(&c->job.errmsg, rc,
-                             "its earlier backups are not found; make their disk available, or "
-                             "%s",
-                             backup_is_part(c->report.command.backup)
-                                 ? "deploy the stack with a new folder as its `repository`"
-                                 : "run `shoal volume backup --off` and set up backups again");
+        return errmsg_prefix(
+            &c->job.errmsg, rc,
+            "the volume's earlier backups are not found; make the backup disk available, or "
+            "%s",
+            backup_is_part(c->report.command.backup)
+                ? "deploy the stack with `repository` set to a new folder"
+                : "run `shoal volume backup --off` and set up backups again");
     if (rc == ERR_NOT_FOUND)
         rc = restic_init(r);
     if (rc == 0) {

@@ -107,9 +107,9 @@ int mirror_mount_for_backup(struct copy *c, struct point_view *view)
     const struct path data = path_of("%s/data", c->dir.text);
     struct set_members all = { 0 };
     struct search search = { .volumes = &all.volumes };
-    /* Volumes that are backed up together must be saved as of the same instant, so a point is
-     * normally used only if all of them keep points. A stack's backup does not need that condition,
-     * because it freezes the tasks to get a common instant. */
+    /* Volumes that are backed up together must be saved as of the same instant. The backup of a
+     * whole stack ensures this by freezing the tasks. Any other backup can read from points only if
+     * every one of its volumes keeps points. */
     const bool freezes = backup_is_part(c->report.command.backup);
     int rc = copy_is_in_set(c) && !freezes ? set_find_all(c, &all) : 0;
 

@@ -7,8 +7,8 @@
 
 #define READY_POLL_MS  20
 #define FROZEN_POLL_MS 5
-/* The longest wait at a barrier while tasks are frozen, so that a lost node cannot keep the tasks
- * of the other nodes frozen. */
+/* The longest wait at a barrier while tasks are frozen. Without a limit, the loss of one node would
+ * leave the tasks on the other nodes frozen. */
 #define FROZEN_WAIT_NS (10 * NS_PER_S)
 
 void barrier_follow(struct copy *c)
@@ -39,9 +39,9 @@ int barrier_await(struct copy *c, enum barrier barrier)
 
     if (!backup_is_part(c->report.command.backup))
         return 0;
-    /* Normally the leader cannot release a barrier before this job has reached it. If it has, it
-     * was acting on a report that this node sent before its daemon restarted. The other nodes may
-     * have resumed their tasks since then, so the backup must fail. */
+    /* Fail the backup if the leader has released this barrier before the job reached it. That
+     * happens when this node reported reaching the barrier, and its daemon then restarted. The
+     * other nodes may have resumed their tasks in the meantime. */
     if (background_job_call(&c->job, arrive, &barrier) == 1)
         return errmsg_set(&c->job.errmsg, -ECANCELED,
                           "the volumes were not frozen together, because this node's daemon "

@@ -42,8 +42,8 @@
 #define COPIES_DIR VOLUMES_DIR "/.copies"
 #define TICK_MS    1000
 #define RETRY_NS   timer_scaled(30 * NS_PER_S)
-/* The delay before cleaning up a mirrored copy for which the managers send no command. Managers
- * that were restored from a backup need time to find out about the copy. */
+/* How long to wait before cleaning up a copy of a mirrored volume that no command mentions. If the
+ * managers were restored from a backup, they need this time to learn that the copy exists. */
 #define ORPHAN_NS      (30 * NS_PER_S)
 #define EXPIRE_TICK_NS timer_scaled(600 * NS_PER_S)
 /* The timer's period while the copier is idle; short enough to notice a full disk soon. */
@@ -203,8 +203,8 @@ static void on_command_done(struct background_job *bg, int err)
     copy_ended(c);
 }
 
-/* Finds the mirrored volume that the command of `c` applies to, and returns the copy that serves
- * that volume (the holder's copy). Returns NULL if this node is not the holder. */
+/* Returns this node's replica of the mirrored volume on which the job `c` works. Returns NULL if
+ * this node is not the volume's holder. */
 static const struct copy *image_of(const struct copy *c)
 {
     EACH_COPY(c->copier, copy)
@@ -306,7 +306,8 @@ static void on_swept(struct background_job *bg, int err)
     if (err < 0)
         log_warn("volumes", "the copy in %s cannot be turned into a volume, and stays there: %s",
                  c->dir.text, str_or(bg->errmsg.text, err_text(err)));
-    /* Keep the error for the node's report. If that fails, the log still has it. */
+    /* Store the error for the node's report. A failure to store it is ignored, because the error
+     * was logged above. */
     if (err < 0 && !c->is_wanted)
         IGNORE(copy_error_set(&c->obstacle, str_or(bg->errmsg.text, err_text(err))));
     c->is_swept = err == 0;
@@ -427,8 +428,8 @@ static void remove_left(struct copier *c, const struct deletion *d)
     runtime_volume_remove(c->cfg.runtime, d->volume, on_call_done, c);
 }
 
-/* Returns whether the disk is full. The flag in the node's description can be seconds old, so it is
- * verified against the disk: no data must be deleted if a user has just freed space. */
+/* Returns whether the disk is full. The flag in the node's description can be seconds old, so the
+ * disk is checked again. This avoids deleting data just after a user has freed space. */
 static bool is_disk_full(const struct copier *c)
 {
     return c->cfg.description != NULL && c->cfg.description->problems.disk_full &&
@@ -571,9 +572,9 @@ static int note_pending(void *arg, UNUSED int dir_fd, const char *entry)
     return c == NULL ? 0 : str_set(&added->error, c->obstacle);
 }
 
-/* MIRRORS_DIR must be scanned before COPIES_DIR, because a mirrored volume's data may move from the
- * first directory to the second meanwhile, when its files are extracted from its image. In the
- * opposite order, both scans could miss that data. */
+/* Scans MIRRORS_DIR before COPIES_DIR. When files are extracted from a mirrored volume's image, the
+ * data moves from MIRRORS_DIR to COPIES_DIR. In the opposite order, both scans could miss data that
+ * moves between them. */
 int copier_list_pending(struct copier *c, const char *state_dir, struct pending_copy_list *out)
 {
     struct pending_search s = { c, path_of("%s/" VOLUMES_DIR "/" MIRRORS_DIR, state_dir), out };

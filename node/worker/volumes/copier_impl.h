@@ -31,8 +31,7 @@ struct copier {
     /* The oldest of the removed volumes whose data is still kept. It is deleted early if the disk
      * is full. */
     struct oldest_removed gives_way;
-    /* Expired volumes that are not deleted until the leader has said whether they are still
-     * needed. */
+    /* The expired volumes that await the leader's confirmation that they may be deleted. */
     struct str_list expired;
     /* Pending callbacks: runtime calls, `readings`, and the closing of the timer. */
     size_t calls;
@@ -60,8 +59,8 @@ struct copy {
     char *obstacle;             /* why the last attempt failed and must be retried */
     /* The size to grow to, if the job has found the mirrored volume too small. */
     uint64_t needed_size;
-    /* If the command replaces the data of a mirrored volume: the ID of that volume's copy on this
-     * node. Unset if the volume is a plain directory. */
+    /* Set if the command replaces the data of a mirrored volume. Identifies the disk image that
+     * stores the volume on this node. Empty if the volume is a plain directory. */
     struct id image;
     bool is_wanted, is_busy, is_swept;
     mono_ns retry_at, sweep_at;
@@ -97,8 +96,8 @@ struct copy {
     /* The free space in bytes that the volume needs in order to grow. Points are dropped to provide
      * it. */
     uint64_t awaited_room;
-    /* When to try relaying the replication traffic through the two daemons, because this node
-     * cannot connect to the mirror directly; 0 while the mirror is reachable. */
+    /* If this node cannot connect to the mirror directly: the time at which to try relaying the
+     * replication traffic through the two nodes' daemons. 0 while the mirror is reachable. */
     mono_ns relay_at;
     bool was_relayed;
     bool may_serve;
@@ -137,9 +136,9 @@ NODISCARD int copy_start(struct copy *c, int (*run)(struct background_job *bg),
                          void (*done)(struct background_job *bg, int err));
 void copy_ended(struct copy *c); /* a job's `done` callback must call this last */
 void copier_report(struct copier *c);
-/* `image` is the mounted copy of a mirrored volume. copy_is_being_filled() returns whether a job is
- * replacing its files, in which case it must stay mounted. copy_resume_filling() retries that job
- * after the volume has been remounted or has grown. */
+/* In both functions, `image` is the mounted replica of a mirrored volume. copy_is_being_filled()
+ * returns whether a job is replacing the volume's files; the volume must then stay mounted.
+ * copy_resume_filling() retries that job after the volume has been remounted or has grown. */
 bool copy_is_being_filled(const struct copy *image);
 void copy_resume_filling(const struct copy *image);
 void copier_call_ended(struct copier *c); /* decrements `calls`; may free the copier */
@@ -178,8 +177,8 @@ int run_backup(struct background_job *bg); /* backup.c */
 int run_hook(struct background_job *bg);   /* hook.c */
 int run_point(struct background_job *bg);  /* points.c */
 
-/* Turns a complete copy into a volume of its own when the managers no longer send a command for it,
- * so that its data is kept. Defined in names.c. */
+/* Preserves a complete copy of a volume that the managers' commands no longer mention, by turning
+ * it into a separate volume. Defined in names.c. */
 int keep_without_command(struct background_job *bg);
 /* In backup.c. Whether the copy in `dir` came from a backup repository or from a point. */
 bool copy_is_fetched(const char *dir);

@@ -17,7 +17,7 @@
 #include "base/check.h"
 #include "node/worker/mirror/protocol/impl.h"
 
-/* A repair waits for a disconnected mirror until this long after the mirror was last seen. */
+/* How long a repair waits for a disconnected mirror, counted from when the mirror was last seen. */
 #define REBOOT_NS (300 * NS_PER_S)
 
 static bool can_fetch(const struct replica *r)
@@ -87,8 +87,9 @@ static uint64_t sectors_in(const struct replica *r, uint64_t block, uint64_t off
     return sectors;
 }
 
-/* Verifies `load` block by block, and copies in the repaired sectors that are held in memory. At a
- * damaged block, starts a repair and returns -EAGAIN. */
+/* Verifies the data in the read buffer `load`, block by block. Sectors that were repaired earlier
+ * are taken from their copies in memory. If a block is damaged, starts a repair and returns
+ * -EAGAIN. */
 static int mend_load(struct replica *r, struct buffer *load)
 {
     for (size_t at = 0, part; at < load->len; at += part) {
@@ -192,9 +193,11 @@ static bool load_block(struct replica *r)
 }
 
 /* Overwrites the block's damaged sectors with the intact ones that the mirror has sent. Does
- * nothing until the local block has been read, and the bitmaps on disk record that its extent is
- * being written. The repair bypasses the backlog: the application's writes that wait there have
- * newer data, so they must be applied after the repair. */
+ * nothing until two conditions hold: the local block has been read, and the bitmaps on disk record
+ * the coming write.
+ *
+ * The repair goes ahead of the application's queued writes. Those have newer data, so the repair
+ * must not overwrite them. */
 static void use_answer(struct replica *r)
 {
     const uint64_t block = r->repair.block;
@@ -247,10 +250,11 @@ static bool mirror_may_connect(const struct replica *r)
     return r->now - p->connected_at < SILENCE_NS || r->now - p->mirror_seen_at < REBOOT_NS;
 }
 
-/* Asks the mirror for the damaged block, and applies the answer. Repaired sectors are kept in a
- * table in memory until the disk returns them correctly (substitutes.c), so the request is delayed
- * until that table has room. If the table is full of sectors that the disk has failed to store, the
- * disk counts as failed. */
+/* Asks the mirror for the damaged block, and applies the answer.
+ *
+ * The request waits for room in the table of substitutes.c, which keeps repaired sectors in memory
+ * until they have been read back correctly. If that table is full of sectors that the disk could
+ * not store, the disk counts as failed. */
 static void fetch(struct replica *r)
 {
     struct session *s = &r->session;

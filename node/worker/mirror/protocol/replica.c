@@ -47,8 +47,8 @@ static uint8_t *take_bytes(uint8_t **at, size_t len)
     return *at - len;
 }
 
-/* Allocates all the memory that the replica will ever need at once. Most of its pages are touched
- * only when the volume is busy. */
+/* Creates a replica. A single allocation provides all the memory that it will ever need. Most of
+ * that memory is touched only when the volume is busy. */
 int replica_new(const struct replica_config *cfg, struct replica **out)
 {
     const size_t backlog_len = cfg->queue_depth * sizeof(struct entry);
@@ -278,9 +278,9 @@ static enum mirror_wish wish(const struct replica *r)
     return r->disk_error < 0 || state->is_behind || state->went_back ? WISH_RESIGN : WISH_RESTART;
 }
 
-/* Returns whether the status shows this copy as connected. The managers assume that a connected
- * mirror is current unless it reports otherwise. So the mirror reports a connection only once the
- * holder has told it whether it is behind. */
+/* Returns whether to report this copy as connected. A mirror first waits to learn from the holder
+ * whether its data is outdated. If it reported the connection earlier, the managers would assume
+ * that its data is current. */
 static bool reports_connection(const struct replica *r)
 {
     return is_connected(r) && (replica_is_holder(r) || r->session.has_heard_holder);
@@ -380,9 +380,9 @@ void replica_greet(struct replica *r, unsigned protocol, const uint8_t salt[REPL
 {
     begin_session(r, protocol, salt);
     memset(r->to_compare, 0, bitmap_used(r));
-    /* A holder that is not serving yet connects only to learn its peer's state. The peer includes
-     * that state when it refuses a connection, so provoke a refusal by sending the impossible epoch
-     * UINT64_MAX. */
+    /* A holder that is not serving yet connects only to learn its peer's state. The peer sends its
+     * state whenever it refuses a connection. Such a holder therefore sends the impossible epoch
+     * UINT64_MAX, in order to be refused. */
     memcpy(be_put(out_hello, r->is_serving ? r->cfg.state.set.epoch : UINT64_MAX, 8), salt,
            REPLICA_SALT_LEN);
 }

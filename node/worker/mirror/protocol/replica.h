@@ -20,10 +20,10 @@
 
 /* The state that a copy keeps on disk, besides its image, checksums and bitmaps.
  *
- * It is safe to downgrade to a release that knows only fields 1 and 2, although such a release
- * writes to the image without updating the checksums. Before it writes, it saves this state without
- * the other fields, which resets `summed_extents` to 0. After the next upgrade, the outdated
- * checksums are therefore not trusted. */
+ * Old releases know only fields 1 and 2, and write to the image without updating the checksums. A
+ * downgrade is still safe. Before its first write, the old release saves this state without the
+ * other fields, and so resets `summed_extents` to 0. After the next upgrade, the outdated checksums
+ * are therefore ignored. */
 #define REPLICA_STATE_FIELDS(X, S)                                                      \
     X(S, 1, STRUCT, mirror_set, set, NULL, OPTIONAL)                                    \
     X(S, 2, BOOL, ANY, is_partial, NULL, OPTIONAL)                                      \
@@ -42,8 +42,9 @@ FIELDS_STRUCT(replica_state, REPLICA_STATE_FIELDS);
 
 #define REPLICA_ALL_SUMMED UINT64_MAX
 
-/* The I/O callbacks that the driver, the code that runs a replica, must provide. Those that return
- * int return 0 or a negative errno. No callback takes ownership of its arguments. */
+/* The I/O callbacks of a replica. They are provided by the driver (the code that runs the replica).
+ * Those that return int return 0 or a negative errno. No callback takes ownership of its
+ * arguments. */
 struct replica_io {
     /* Starts a disk request, which the driver borrows until it calls replica_end_request(). */
     void (*submit)(void *ctx, struct disk_request *request);
@@ -61,8 +62,8 @@ struct replica_io {
     int (*save_checksums)(void *ctx); /* makes all written checksums durable */
     int (*save_state)(void *ctx, const struct replica_state *state);
     int (*save_bits)(void *ctx, enum replica_bitmap which, size_t offset, struct slice bits);
-    /* Backs up a block of the mirror before a comparison overwrites it with the holder's version,
-     * if it is unknown which of the two versions is correct. */
+    /* Backs up a block of the mirror before it is overwritten with the holder's version. Called
+     * when a comparison finds that the two versions differ, and cannot tell which is correct. */
     void (*keep)(void *ctx, uint64_t offset, struct slice data);
 
     void (*send)(void *ctx, const uint8_t head[REPLICA_HEAD_LEN], struct slice data);
@@ -71,8 +72,8 @@ struct replica_io {
     void (*disconnect)(void *ctx);
     void (*detach)(void *ctx); /* fails all pending flushes, and stops serving the mounted volume */
     wall_ns (*wall_time)(void *ctx); /* needed only with points */
-    /* Lets the driver reclaim unused memory, any part of which may then read as zeros. May be
-     * NULL. */
+    /* Tells the driver that `memory` is unused and may be reclaimed. Afterwards, any part of it may
+     * read as zeros. This callback may be NULL. */
     void (*release)(void *ctx, struct slice memory);
 };
 
@@ -83,13 +84,15 @@ struct replica_config {
     size_t sector_len;    /* the unit of reads, writes and checksums; a multiple of 4 */
     size_t block_sectors; /* the unit of comparison; at most 64, and REPLICA_DATA_LEN_MAX bytes */
     size_t extent_blocks; /* the unit of the bitmaps; at most 64 */
-    /* A flush is forced after this many written bytes, so at most twice as many are unsynced. */
+    /* A flush is forced each time this many bytes have been written. At most 2 * `sync_every` bytes
+     * are ever unsynced. */
     size_t sync_every;
     /* The maximum length of one read or write, and of the data of a message. */
     size_t write_len_max;
     size_t queue_depth; /* how many writes or messages can wait for the disk */
-    /* The size in bytes of each of three pools: for waiting writes, for the content that they
-     * replace, and for reads. It must be at least an extent, and at least 4 * `write_len_max`. */
+    /* The size in bytes of each buffer pool. There are three pools: one for queued writes, one for
+     * the old data that those writes replace, and one for reads. The size must be at least an
+     * extent, and at least 4 * `write_len_max`. */
     size_t queue_len;
     /* If a sync would cover only one write, submit the two as a single synchronous write. */
     bool joins_syncs;
@@ -110,8 +113,9 @@ NODISCARD int replica_new(const struct replica_config *cfg, struct replica **out
 /* Accepts NULL. The disk must have finished with all requests. */
 void replica_free(struct replica *r);
 
-/* Applies a command from the managers. Its in-sync list (`set`), which assigns the roles, is
- * ignored unless it is newer than the saved list and names this copy's key. */
+/* Applies a command from the managers. The command's `set` says which copy is the holder and which
+ * the mirror. It is applied only if it is newer than the saved `set` and contains this copy's
+ * key. */
 void replica_command(struct replica *r, const struct mirror_command *command);
 void replica_end_request(struct replica *r, struct disk_request *request, int err);
 mono_ns replica_step(struct replica *r, mono_ns now); /* returns the time of the next step */

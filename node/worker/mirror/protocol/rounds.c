@@ -12,16 +12,17 @@
 /* The minimum pause between rounds. Without it, a process that waits for the lock to mount or
  * unmount the volume might starve. */
 #define PAUSE_NS (2 * NS_PER_MS)
-/* If the kernel cannot limit a volume's dirty data, Shoal throttles the writers at this amount. It
- * is half of the limit that newer kernels are told to enforce, because Shoal checks only at
- * intervals, and the amount keeps growing between checks. */
+/* The amount of dirty data at which Shoal itself throttles a volume's writers, on kernels that
+ * cannot enforce a limit. Newer kernels are given a limit twice as high. This one is lower because
+ * Shoal checks only at intervals, and the dirty data keeps growing between checks. */
 #define DIRTY_MAX       (8 * MIB)
 #define IGNORES_HOST_NS (5 * NS_PER_S)
 
 mono_ns rounds_due(const struct rounds *r, uint32_t delay_s)
 {
-    /* A write delay above 1 s is meant for slow disks, on which a round takes long. So start a
-     * round after three quarters of the delay, which leaves it a quarter in which to finish. */
+    /* `delay_s` is the time within which each write must be flushed. A value above 1 s is meant for
+     * slow disks, so start the flush after three quarters of that time. The last quarter is left
+     * for the flush to finish. */
     const mono_ns period = delay_s > 1   ? delay_s * NS_PER_S / 4 * 3
                            : r->was_idle ? IDLE_PERIOD_NS
                                          : BUSY_PERIOD_NS;

@@ -4,9 +4,8 @@
 #include "node/worker/mirror/protocol/impl.h"
 
 #define AHEAD_BLOCKS_MAX 32
-/* When a run of sequential writes advances into zero-filled space, the zeros ahead of it are saved
- * to the undo log in advance, which costs almost nothing. The length saved is at most the length of
- * the run times this factor. */
+/* Limits how much blank space is saved to the undo log ahead of a run of sequential writes, as a
+ * multiple of the run's length. Saving zeros in advance costs almost nothing. */
 #define BLANK_AHEAD_FACTOR      8
 #define BLANK_AHEAD_EXTENTS_MAX 8
 
@@ -24,9 +23,9 @@ static bool save_in_block(struct replica *r, const struct buffer *load, uint64_t
         return false;
     damaged = checksums_read(r, load, offset, r->points.block, len);
     /* A damaged sector is saved as a tombstone (the pattern for a lost sector), so that a rewind
-     * cannot restore its content as valid data. In two cases the sector is not saved at all. One is
-     * that the range is only being saved in advance. The other is that this write repairs the
-     * sector, and so restores exactly the content that the points need. */
+     * cannot restore its content as valid data. The loop below skips a damaged sector in two cases:
+     * - The sector is only being saved in advance, and no write is replacing it yet.
+     * - The write repairs the sector, and so restores exactly the content that the points need. */
     for (size_t i = 0; i < len / sector_len; i++)
         if ((damaged >> i & 1) != 0 &&
             (next == NULL || checksums_confirm(r, offset + i * sector_len, next + i * sector_len)))
@@ -50,9 +49,9 @@ static bool save_range(struct replica *r, const struct buffer *load, uint64_t of
     return has_saved;
 }
 
-/* Returns how many bytes of the range go into its first undo record. A record gets at most half the
- * length that the format allows. The reason is that a rewind writes each record back through FUSE
- * from unaligned memory, and FUSE would split a longer write in the middle of a sector. */
+/* Returns how many bytes of the range go into its first undo record. Records are limited to half of
+ * the format's maximum length, because a rewind writes each record back through FUSE. The record's
+ * buffer is unaligned, and FUSE would split a longer write in the middle of a sector. */
 static size_t first_record_len(const struct replica *r, uint64_t offset, uint64_t len)
 {
     const size_t record_len = POINT_RECORD_SECTORS / 2 * r->cfg.sector_len;
@@ -77,8 +76,8 @@ static uint64_t first_unsaved(const struct replica *r, uint64_t offset, uint64_t
 }
 
 /* Returns whether the checksums show that the range is all zeros. A sector with data has a 1 in
- * 2^32 chance of having the same checksum as a sector of zeros. To make such a mistake less likely,
- * a short range is extended to the length of a block for this test. */
+ * 2^32 chance of having the checksum of zeros. To make a false match less likely, at least a
+ * block's worth of sectors is tested, even if the range is shorter. */
 static bool is_surely_blank(struct replica *r, uint64_t offset, uint64_t end)
 {
     const uint64_t len = MAX(end - offset, block_len(r));

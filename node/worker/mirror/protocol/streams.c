@@ -9,7 +9,7 @@
 #include "node/worker/mirror/protocol/impl.h"
 
 #define FILL_BLOCKS 16
-/* A run of sequential writes has ended after this long without a write. */
+/* A run of sequential writes is considered finished after this long without a write. */
 #define ENDED_NS NS_PER_S
 
 /* Returns whether to evict stream `a` rather than `b` from the table. If either stream has ended,
@@ -44,8 +44,9 @@ uint64_t streams_follow(struct replica *r, uint64_t offset, size_t len)
     return 0;
 }
 
-/* Resets the length of each run of sequential writes after a new point. That length determines how
- * much is saved to the undo log ahead of the run. */
+/* Resets the recorded length of each run of sequential writes. Called when a new point has been
+ * taken. The length determines how many of the sectors after the run are saved to the undo log in
+ * advance. */
 void streams_forget_lengths(struct replica *r)
 {
     for (size_t i = 0; i < ARRAY_LEN(r->streams.items); i++)
@@ -63,8 +64,9 @@ static void begin_fill(struct replica *r, struct write_stream *s)
         (void)load_range(r, POOL_BACKGROUND, &r->streams.fill, from, len);
 }
 
-/* Starts to write zeros ahead of a run of sequential writes that is synced in small steps. Call it
- * after submitting a sync, so that the sync does not wait for those zeros. */
+/* Looks for a run of sequential writes with frequent syncs, and starts to fill the blank space
+ * ahead of it with zeros. Call this after submitting a sync, so that the sync does not wait for
+ * those zeros. */
 void streams_sync_has_begun(struct replica *r)
 {
     for (size_t i = 0; i < ARRAY_LEN(r->streams.items); i++) {

@@ -1,5 +1,5 @@
-/* Lists the times to which volumes can be rewound, with the cause of each point and the amount of
- * data changed after it. */
+/* Lists the points (saved past states) to which volumes can be rewound. For each point, shows why
+ * it was saved and how much data changed after it. */
 #include "node/client/cli/stacks/point_list.h"
 
 #include <stdlib.h>

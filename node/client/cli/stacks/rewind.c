@@ -22,9 +22,9 @@ void rewind_plan_deinit(struct rewind_plan *plan)
     str_list_clear(&plan->unchanged);
 }
 
-/* Checks a time of day that was given without a date. If that time has not yet come today, it means
- * yesterday, and a warning says so. If it is at most SLIP_NS in the future, it is rejected instead,
- * because a typo or a fast clock is more likely. */
+/* Checks a time of day that was given without a date. A time that has not yet come today is taken
+ * to mean yesterday, with a warning. But a time at most SLIP_NS in the future is rejected, because
+ * it more likely comes from a typo or a fast clock. */
 static bool check_day(const char *option, const char *text, wall_ns time, wall_ns now)
 {
     const struct moment_text shown = moment_show(time);
@@ -63,8 +63,8 @@ static bool fetch_past(struct invocation *in, const char *volume, struct point_s
         *points = v.mirror->points;
         v.mirror->points = (struct volume_points){ 0 };
         /* `holder_lacks_past` means that the volume's node has yet to fetch earlier points from the
-         * mirror, and messages describe that as a running fetch. No fetch can run while the mirror
-         * is disconnected, so clear the flag in that case. */
+         * mirror. When the flag is set, the user is told that a fetch is running. No fetch can run
+         * while the mirror is disconnected, so clear the flag in that case. */
         points->holder_lacks_past = points->holder_lacks_past && v.mirror->of_holder.is_connected;
     }
     fields_deinit(&volume_type, &v);
@@ -153,7 +153,8 @@ static bool is_of_stack(const struct volume_row *row, const struct str_list *ser
     return is_used;
 }
 
-/* Lists the services of a stack, or those that it had before its removal. The caller owns *out. */
+/* Lists the names of a stack's services. For a removed stack, lists the services that it last had.
+ * The caller owns *out. */
 static bool name_services(struct invocation *in, const char *stack, struct str_list *out)
 {
     struct stack_api api = { .client = in->client };
@@ -190,11 +191,10 @@ bool rewind_plan_add_stack(struct invocation *in, struct rewind_plan *plan, cons
     }
     fields_deinit(&volume_rows_type, &rows);
     str_list_clear(&services);
-    return is_good &&
-           (plan->request.targets.count > 0 ||
-            stack_report(
-                "no volume of stack %s keeps points; deploy it with `x-shoal: {survive: true}`",
-                stack));
+    return is_good && (plan->request.targets.count > 0 ||
+                       stack_report("no volume of stack %s keeps points; deploy the stack with "
+                                    "`x-shoal: {survive: true}`",
+                                    stack));
 }
 
 /* --- Times */
@@ -249,9 +249,9 @@ static bool fetch_times(struct invocation *in, const char *volume, struct claim_
     return is_read;
 }
 
-/* Drops the volumes created after `time` from the plan, so that a volume added by a deploy does not
- * prevent a rewind to before that deploy. If all volumes are too new, one stays in the plan, so
- * that the resulting error can tell the user how far back that volume can go. */
+/* Drops the volumes created after `time` from the plan. Otherwise a volume added by a deploy would
+ * prevent a rewind to before that deploy. If all volumes are too new, one is kept in the plan. The
+ * rewind then fails with an error that says how far back that volume can go. */
 static bool leave_out_younger(struct invocation *in, struct rewind_plan *plan, wall_ns time)
 {
     const struct rewind_target_list *targets = &plan->request.targets;
@@ -340,9 +340,9 @@ static bool leave_out_earlier_rewinds(struct invocation *in, struct rewind_plan 
     }
     if (is_good && !undo_choose_volumes(all, targets->count))
         is_good =
-            stack_report("cannot tell which volumes to undo, because the last rewind has failed "
-                         "without changing any volume; to undo the rewind before the failed one, "
-                         "run `shoal volume rewind --undo` for each volume that it changed");
+            stack_report("the last rewind has failed without changing any volume, and Shoal cannot "
+                         "tell which volumes the previous rewind changed; to undo that previous "
+                         "rewind, run `shoal volume rewind --undo` for each of its volumes");
     for (size_t i = targets->count; i-- > 0 && is_good;)
         if (all[i].is_earlier)
             is_good = leave_out(plan, i, "was not part of the last rewind");
@@ -415,10 +415,10 @@ static void warn_of_eviction(struct invocation *in, const struct rewind_target *
     fields_deinit(&volume_type, &v);
 }
 
-/* Warns that a rewind with --no-undo may also lose points older than its target, if the mirror
- * cannot supply points right now. The loss can happen if the volume's node had fetched the target
- * point from the mirror. The rewind then discards the node's older points, and the node has to
- * fetch them from the mirror again. */
+/* Warns that a rewind with --no-undo may also lose points older than its target. If the volume's
+ * node had fetched the target point from the mirror, the rewind discards the node's older points,
+ * and the node must fetch them again. The warning is printed only if the mirror cannot supply
+ * points right now. */
 static void warn_of_missing_mirror(struct invocation *in, const struct rewind_target *t)
 {
     struct volume v = { 0 };

@@ -31,8 +31,8 @@ bool rewind_plan_aim_at_present(struct invocation *in, struct rewind_plan *plan)
 /* Prints the plan, and warns if the rewind may cause older points to be deleted. */
 void rewind_plan_print(struct invocation *in, const struct rewind_plan *plan);
 /* rewind_plan_run() performs the rewind and returns the exit status. rewind_print_done() prints the
- * closing message. In both, `undo` is the command that the message tells the user to run with
- * --undo, such as "stack rewind shop". */
+ * closing message, which says how to undo the rewind. For example, if `undo` is "stack rewind
+ * shop", the message suggests `shoal stack rewind shop --undo`. */
 void rewind_print_done(const char *undo);
 int rewind_plan_run(struct invocation *in, const struct rewind_plan *plan, const char *undo);
 

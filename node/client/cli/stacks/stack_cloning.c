@@ -23,8 +23,9 @@ static void print_copy(const char *volume, const char *source, wall_ns time)
 
 /* --- With older nodes */
 
-/* Returns the specs of the last successful deploy up to `time`. Falls back to the oldest one in the
- * history, then to the current specs. The caller owns the result. */
+/* Returns the specs of the last successful deploy at or before `time`. If there is none, uses the
+ * oldest successful deploy in the history, or failing that, the current specs. The caller owns the
+ * result. */
 static json_t *read_specs(struct stack_api *api, const char *stack,
                           const struct stack_status *status, wall_ns time)
 {
@@ -62,8 +63,9 @@ static bool has_volume(const struct volume_rows *rows, const char *name)
     return false;
 }
 
-/* Checks that the clone's volumes do not exist yet. A volume without points is not copied, so the
- * clone would otherwise start with data left by an earlier clone. */
+/* Checks that the clone's volumes do not exist yet. A source volume without points is not copied,
+ * and its clone should start empty. Without this check, the clone could instead start with data
+ * left by an earlier clone. */
 static bool check_volumes_are_new(struct invocation *in, const struct stack_clone *c)
 {
     const size_t len = strlen(c->from);

@@ -60,8 +60,8 @@ static const char *find_override(void)
     return NULL;
 }
 
-/* Reads the stack from its Compose files. *out_services gets the specs that are now deployed. The
- * caller owns both. */
+/* Reads the stack from its Compose files. Sets *out_services to the specs of the currently deployed
+ * services. The caller owns the result and *out_services. */
 static json_t *read_files(struct stack_api *api, const struct args *a, json_t **out_services)
 {
     static const char *const usual[] = { "compose.yaml", "compose.yml", "docker-compose.yaml",
@@ -91,8 +91,8 @@ static json_t *read_files(struct stack_api *api, const struct args *a, json_t **
          i++)
         if (request.usual_file != NULL && usual[i] != request.usual_file &&
             access(usual[i], F_OK) == 0)
-            (void)stack_report("%s was read instead of %s; if that is the wrong Compose file, move "
-                               "its settings to the other one and remove %s",
+            (void)stack_report("%s was read instead of %s; if that is the wrong Compose file, "
+                               "merge its settings into the file that you meant, and remove %s",
                                request.usual_file, usual[i], request.usual_file);
     return stack;
 }
@@ -113,9 +113,10 @@ static bool provide_paths(struct stack_api *api, json_t *wanted, const json_t *s
     json_auto_t *roots = NULL;
 
     if (at(wanted, "Dir") == NULL)
-        return out_writers == NULL || stack_report("--as-compose needs `x-shoal: {survive: true}` "
-                                                   "at the top of the file, and version "
-                                                   "0.15.0 on all managers");
+        return out_writers == NULL ||
+               stack_report(
+                   "--as-compose needs `x-shoal: {survive: true}` "
+                   "at the top of the Compose file, and Shoal 0.15.0 or later on all managers");
     roots = stack_paths_decide(&(struct path_planner){ wanted, services, stack_path_examine,
                                                        PATH_BYTES_MAX, stack_path_follow });
     EACH_FIELD (root, roots) {

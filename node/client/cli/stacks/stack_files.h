@@ -1,6 +1,6 @@
 /* node/client/cli/stacks/stack_files.h - Reads local Compose files into the stack that a command
- * deploys or compares. `a` has the options of `stack deploy`. A function that returns false or NULL
- * has printed the error. */
+ * deploys or compares. The parameter `a` holds the command-line options of `stack deploy`. A
+ * function that returns false or NULL has printed the error. */
 #ifndef NODE_CLIENT_CLI_STACKS_STACK_FILES_H
 #define NODE_CLIENT_CLI_STACKS_STACK_FILES_H
 
@@ -15,9 +15,9 @@ struct compose_host stack_host_in(const char *dir);
  * are not loaded yet. `a` may be NULL. */
 bool stack_read_logins(struct stack_api *api, const json_t *wanted, const struct args *a);
 
-/* Reads the stack from its files and builds its images. *out_writers lists the services that
- * --as-compose may have stopped. The caller owns the result, and owns *out_writers even after a
- * failure. */
+/* Reads the stack from its files and builds its images. With --as-compose, running services that
+ * write to bind-mounted paths may be stopped; *out_writers lists those services. The caller owns
+ * the result, and owns *out_writers even after a failure. */
 json_t *stack_read_wanted(struct stack_api *api, const struct args *a, struct stack_builds *builds,
                           json_t **out_writers);
 

@@ -1,9 +1,9 @@
-/* Plans an import, and carries out its steps in the order of node/client/stack/import/steps.h.
+/* Plans the import of a running Compose project as a stack, and carries out the steps in the order
+ * defined by node/client/stack/import/steps.h.
  *
- * Invariants:
- *   - Planning changes nothing. Docker's volumes and the project's folders are only read.
- *   - While the application switches from Docker to Shoal, only the stack's ingress ports are kept
- *     closed. Host-mode ports and the HTTPS proxy accept clients before the switch is complete. */
+ * Invariants: - Planning changes nothing. Docker's volumes and the project's folders are only read.
+ * - While the application switches from Docker to Shoal, only the stack's ingress ports are kept
+ * closed. Host-mode ports and the HTTPS proxy accept clients before the switch is complete. */
 #include "node/client/cli/stacks/stack_import.h"
 
 #include <errno.h>
@@ -111,8 +111,8 @@ static bool list_paths(const json_t *paths, struct str_list *out)
     return true;
 }
 
-/* Reads the stack from the project's Compose files; the caller owns it. This runs before and after
- * planning, and prints warnings only the second time. */
+/* Reads the stack from the project's Compose files. The caller owns the result. This function is
+ * called before and after planning, and prints warnings only the second time. */
 static json_t *read_files(struct import *m)
 {
     struct compose_host host = stack_host_in(text_at(m->project, "Dir"));
@@ -326,9 +326,9 @@ static bool bring(struct import *m)
         !stack_build(&m->api, m->stack, &(struct stack_builds){ 0 }) || !send_paths(m) ||
         !create_volumes(m))
         return false;
-    /* All bind-mounted paths have now been handled once. Mark only those with configuration files
-     * to be sent again later: the application still runs under Docker, and may change those files
-     * until it is stopped. */
+    /* From here on, send_paths() should resend only the bind-mounted paths that hold configuration
+     * files. The application still runs under Docker, and may change those files until it is
+     * stopped. */
     EACH_FIELD (root, at(m->plan, "Roots"))
         spec_put(root.value, "Sends", json_boolean(text_is(root.value, "Use", "settings")));
     stack_say(m->name, "copying its files while it runs");
@@ -514,8 +514,8 @@ static bool deploy(struct import *m)
     json_auto_t *stack = wanted_stack(m);
     struct stack_settings patient = m->settings;
 
-    /* Forget which volumes the images declare (VOLUME). This deploy then gets that information from
-     * the cluster, just as later deploys will. */
+    /* Drop the import's own list of the images' VOLUME paths. This deploy then asks the cluster for
+     * those paths, just as later deploys will. */
     spec_put(stack, "ImageVolumes", NULL);
     patient.timeout = MAX(patient.timeout, (int64_t)DEPLOY_WAIT_NS);
     return stack_deploy(&m->api, stack, &patient, NULL);
@@ -549,14 +549,15 @@ static bool report_end(const struct import *m, enum import_step end)
     if (end == IMPORT_NOT_MOVED)
         return stack_report("%s has not moved; it runs under Docker, with all its data", m->name);
     if (end == IMPORT_NOT_MOVED_STOPPED)
-        return stack_report(
-            "%s has not moved, and its data is unchanged; start it with `docker compose up -d`",
-            m->name);
+        return stack_report("%s has not moved to Shoal, and its data is unchanged; start it with "
+                            "`docker compose up -d`",
+                            m->name);
     if (end == IMPORT_NOT_MOVED_OCCUPIED)
-        return stack_report("%s has not moved, and the Compose project stays stopped, because the "
-                            "new stack may still write to the project's files; run `shoal stack rm "
-                            "%s`, and once its containers are gone, `docker compose up -d`",
-                            m->name, m->name);
+        return stack_report(
+            "%s has not moved to Shoal; the Compose project was left stopped, because the new "
+            "stack may still write to the project's files; run `shoal stack rm %s`, wait until the "
+            "stack's containers are gone, and then run `docker compose up -d`",
+            m->name, m->name);
     if (end == IMPORT_MOVED_UNFINISHED)
         (void)stack_report("%s now runs on Shoal, but the last step of the import failed; "
                            "correct the cause, and run the `shoal stack deploy` command below",

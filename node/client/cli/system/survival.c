@@ -128,8 +128,8 @@ static void add_entrances(struct listing *t, const json_t *stack)
     }
 }
 
-/* Prints one table for all stacks; `add` adds the rows of each. Prints nothing if the array named
- * `list` is empty in every stack. */
+/* Prints one table for all stacks. The callback `add` adds the rows of one stack. `list` is the key
+ * of an array in each stack's JSON; if all those arrays are empty, nothing is printed. */
 static void print_table(const json_t *stacks, const char *list, const char *const *titles,
                         void (*add)(struct listing *t, const json_t *stack))
 {

@@ -72,7 +72,7 @@ static const struct option_def restore_options[] = {
     { .name = "node", .placeholder = "NODE", .help = "node that gets the volume" },
     { .name = "replace",
       .kind = OPTION_FLAG,
-      .help = "restore even if the volume has data; that data is set aside" },
+      .help = "restore even if the volume has data; the existing data is set aside" },
     { .name = "expire-replaced",
       .kind = OPTION_FLAG,
       .help = "with --replace: remove the replaced data after a day (default: keep it)" },

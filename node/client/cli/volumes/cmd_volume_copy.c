@@ -130,9 +130,9 @@ static int run_rebalance(struct invocation *in)
     if (result == EXIT_OK && !answer_read(&begun_moves_type, answer, &begun))
         result = EXIT_ERROR;
     else if (result == EXIT_OK && begun.moves.count == 0)
-        printable_printf(
-            stdout, "no volume moves are planned: moving a volume to its mirror's node would not "
-                    "even out the load; only volumes whose mirror is ready were considered\n");
+        printable_printf(stdout,
+                         "no volume moves are planned: a volume can move only to a node where its "
+                         "mirror is ready, and no such move would even out the load\n");
     for (size_t i = 0; i < begun.moves.count && (result == EXIT_OK || result == EXIT_ERROR); i++) {
         const struct begun_move *m = &begun.moves.items[i];
         const int waited = operation_wait(in, SHOWS_PROGRESS, args_flag(&in->args, "detach"),
@@ -281,7 +281,8 @@ static int run_standby(struct invocation *in)
     return result;
 }
 
-/* Returns the time of the copy that a failover would use, or 0 if there is none. */
+/* Returns the time at which the volume's standby copy was taken, or 0 if there is none. A failover
+ * would use that copy. */
 static wall_ns copy_time(const struct volume *v)
 {
     if (v->standby == NULL)
@@ -363,7 +364,7 @@ static void print_node(struct invocation *in, const char *what, const char *id)
     const char *name = id;
     struct named_nodes nodes;
 
-    /* On failure, nodes are shown by their IDs. */
+    /* If the list of nodes cannot be read, the node's ID is printed instead of its name. */
     (void)answer_read(&named_nodes_type, json, &nodes);
     for (size_t i = 0; i < nodes.list.count; i++)
         if (strcmp(nodes.list.items[i].id, id) == 0)
@@ -411,11 +412,12 @@ static void print_points(const char *volume, const struct volume_mirror *m)
     if (points->mirror_lacks_past && m->set.is_in_sync)
         (void)puts("its mirror is fetching the earlier points");
     if (points->aside.until != 0)
-        printable_printf(stdout,
-                         "its points are set aside until %s, unless the disk runs low on space; to "
-                         "keep them, change the labels back to the previous retention period; "
-                         "`shoal volume points --free %s` deletes them now\n",
-                         moment_show(points->aside.until).text, volume);
+        printable_printf(
+            stdout,
+            "its points are set aside until %s, and are deleted then, or sooner if disk space runs "
+            "low; to keep them, change the service's labels back to the previous retention period; "
+            "`shoal volume points --free %s` deletes them now\n",
+            moment_show(points->aside.until).text, volume);
     if (points->rewind.step != REWIND_NONE)
         printable_printf(stdout, "it is being rewound to %s: %s\n",
                          moment_show(points->rewind.target).text,
@@ -427,7 +429,7 @@ static void print_points(const char *volume, const struct volume_mirror *m)
 
 static void print_mirror(struct invocation *in, const struct volume_mirror *m)
 {
-    const char *const texts[][2] = { { m->failure, "the last change of its mirror failed" },
+    const char *const texts[][2] = { { m->failure, "the last operation on its mirror failed" },
                                      { m->of_holder.error, "its holder has a fault" },
                                      { m->of_mirror.error, "its mirror has a fault" },
                                      { m->obstacle, "it cannot fail over" },
@@ -560,7 +562,7 @@ const struct command volume_copy_commands[] = {
       .run = run_move },
     { .name = "volume rebalance",
       .help = "even out the load after a failover, by moving volumes to the nodes of their "
-              "mirrors; their tasks restart once",
+              "mirrors; the tasks of a moved volume restart once",
       .options = detach_options,
       .run = run_rebalance },
     { .name = "volume mirror",
@@ -601,8 +603,8 @@ const struct command volume_copy_commands[] = {
       .run = run_failover },
     { .name = "volume adopt",
       .usage = "VOLUME",
-      .help = "bring back a volume's data that was set aside; the data that this replaces is set "
-              "aside in turn",
+      .help = "bring back a volume's data that was set aside; the volume's current data is set "
+              "aside in its place",
       .options = adopt_options,
       .min_args = 1,
       .max_args = 1,

@@ -29,7 +29,8 @@ const struct option_def volume_inspect_options[] = {
 
 /* Cluster state that is loaded once and used for all volumes that the command names. */
 struct cluster_view {
-    struct info_answer info; /* the answering node's information */
+    /* The answer to GET /info from the node that the client is connected to. */
+    struct info_answer info;
     /* The cluster's volumes; empty if that node cannot or will not list them. */
     struct volume_rows rows;
     bool is_loaded;

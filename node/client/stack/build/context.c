@@ -222,8 +222,9 @@ static int put_header(struct walk *w, const char *name, const struct stat *st, c
     note(w, name, strlen(name) + 1);
     note(w, numbers, strlen(numbers) + 1);
     note(w, target, strlen(target) + 1);
-    /* Include the owner in the hash only if the file belongs to another user. Otherwise two users
-     * who deploy identical checkouts would get different fingerprints. */
+    /* For a bind-mounted path, hash a file's owner only if the owner is not the current user. If
+     * the owner were always hashed, two users who deploy identical checkouts would get different
+     * fingerprints. */
     if (w->hollow != NULL && st->st_uid != getuid())
         note(w, numbers,
              (size_t)snprintf(numbers, sizeof(numbers), "%u:%u", (unsigned)st->st_uid,
@@ -407,8 +408,8 @@ static int put_context(struct walk *w)
     return rc < 0 ? rc : put_directory(w, AT_FDCWD, w->c->dir);
 }
 
-/* Packs a project's path. As with a bind mount, the path is followed if it is itself a symbolic
- * link, and becomes an empty folder if it is missing. */
+/* Packs a file or folder that the Compose project bind-mounts. As with a bind mount, a path that is
+ * itself a symbolic link is followed, and a missing path becomes an empty folder. */
 static int put_path(struct walk *w)
 {
     const struct stat folder = { .st_mode = S_IFDIR | 0755,
@@ -468,7 +469,8 @@ static int wrap_archive(int fd, struct errmsg *f)
     size_t used = 0;
     int rc;
 
-    /* Writing a header updates the hash, so initialize it although the result is unused. */
+    /* put_header() updates the hash, so the hash must be initialized. Its value is not used
+     * here. */
     (void)crypto_generichash_init(&w.hash, NULL, 0, crypto_generichash_BYTES);
     w.tar = archive_write_new();
     if (w.tar == NULL)
@@ -485,7 +487,9 @@ static int wrap_archive(int fd, struct errmsg *f)
     (void)archive_write_free(w.tar);
     if (rc == 0 && (len < 0 || pwrite(fd, start, used, 0) != WRAPPING_LEN ||
                     pwrite(fd, end, sizeof(end), len) != (ssize_t)sizeof(end)))
-        rc = errmsg_set(f, -EIO, "cannot write the context to a temporary file; is its disk full?");
+        rc = errmsg_set(f, -EIO,
+                        "cannot write the bind-mounted files to a temporary file; check the free "
+                        "space in $TMPDIR (by default /var/tmp)");
     return rc;
 }
 
@@ -498,7 +502,8 @@ int context_read_path(const char *path, const json_t *hollow, int tar_fd, struct
     int rc;
 
     if (tar_fd >= 0 && lseek(tar_fd, WRAPPING_LEN, SEEK_SET) < 0)
-        return errmsg_system(f, err_errno(), "cannot write the context to a temporary file");
+        return errmsg_system(f, err_errno(),
+                             "cannot write the bind-mounted files to a temporary file");
     rc = read_all(&w, put_path, tar_fd, out);
     return rc < 0 || tar_fd < 0 ? rc : wrap_archive(tar_fd, f);
 }

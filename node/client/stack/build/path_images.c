@@ -32,8 +32,8 @@ static bool is_picture_or_font(const char *name)
     return false;
 }
 
-/* A file counts as binary if its first block has a NUL byte. The exceptions are pictures, fonts and
- * UTF-16 text, which is recognized by its byte order mark. */
+/* Returns whether the file is binary, judging by a NUL byte in its first block. Pictures, fonts and
+ * UTF-16 text never count as binary. UTF-16 is recognized by its byte order mark. */
 static bool is_binary(int dir_fd, const char *name)
 {
     const int fd =

@@ -12,7 +12,7 @@
 struct path_facts stack_path_examine(const char *path, const json_t *skipped);
 
 /* Resolves the symbolic links in the local `path`; the caller owns the result. Returns NULL if the
- * path is unchanged, cannot be resolved, or leads outside the project directory `dir`. */
+ * path resolves to itself, cannot be resolved, or leads outside the project directory `dir`. */
 json_t *stack_path_follow(const char *path, const char *dir);
 
 /* Sends the bind-mounted paths in `roots` (see paths.h) that have "Sends" set. For each such path,

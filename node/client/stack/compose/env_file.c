@@ -17,7 +17,9 @@ struct reader {
     char *at;
     size_t line;                /* the line number of `at` */
     struct compose_value value; /* the value being parsed */
-    char differing[400]; /* for a warning: the variables whose dotenv and raw values differ */
+    /* The names of the variables whose values Compose and `docker stack deploy` would read
+     * differently. They are listed in a warning. */
+    char differing[400];
     struct compose_origin first_differing;
 };
 
@@ -102,7 +104,7 @@ static void report_differing(struct reader *r)
     if (r->differing[0] != '\0')
         compose_warn(r->c, &(struct compose_value){ .origin = r->first_differing, .key = "" },
                      "quotes, variables and comments are resolved as Compose does, so these "
-                     "variables have other values than with `docker stack deploy`: %s",
+                     "variables get different values than with `docker stack deploy`: %s",
                      r->differing);
     r->differing[0] = '\0';
 }

@@ -539,7 +539,8 @@ static int find_files(struct loader *here, const struct compose_request *request
             &text, 0, "%s is ignored, as with `docker stack deploy`; to use it, pass -c %s -c %s",
             override, usual, override);
     else
-        (void)errmsg_set(&text, 0, "%s is read too, as Compose does; to leave it out, pass -c %s",
+        (void)errmsg_set(&text, 0,
+                         "%s is read too, as Compose does; to read only the main file, pass -c %s",
                          override, usual);
     here->c->host.warn(here->c->host.ctx, text.text);
     return request->reading == COMPOSE_AS_SWARM

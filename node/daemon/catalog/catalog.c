@@ -149,8 +149,8 @@ static void follow_order(struct catalog *c, const struct store *s, const struct 
         job_free(j);
 }
 
-/* These two callbacks ignore a failure to delete a volume, whose container may still be
- * stopping. The next tick tries again. */
+/* These two callbacks ignore a failure to delete a volume. The volume may still be in use by a
+ * container that is stopping, and the next tick tries again. */
 static void on_deleted(UNUSED void *owner, UNUSED int err, UNUSED const char *message)
 {
 }

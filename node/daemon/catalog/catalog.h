@@ -24,9 +24,9 @@ void catalog_tick(struct catalog *c);
 /* Cancels all jobs, and calls `on_closed` when they have stopped. */
 void catalog_close(struct catalog *c, void (*on_closed)(void *ctx), void *ctx);
 
-/* Starts a listing or a restore. Copies the request and the author, which may be NULL. `done` is
- * called exactly once, perhaps before this returns; for a restore, as soon as its deploy has
- * begun. */
+/* Starts a job that lists or restores backups. `request` and `author` are copied; `author` may be
+ * NULL. `done` is called exactly once, possibly before this function returns. A restore calls
+ * `done` as soon as the deploy of the restored stack has begun. */
 void catalog_ask(struct catalog *c, enum catalog_use use, const struct catalog_request *request,
                  const char *author, catalog_done done, void *owner);
 

@@ -111,8 +111,9 @@ static void ask(struct background_job *bg, void *question)
         on_end(q, rc, "", 0);
 }
 
-/* Stores as many whole certificates in the manifest as fit. After a restore, the proxy requests
- * the others from the certificate authority again. */
+/* Stores the certificates from `text` in the backup's manifest, leaving out those that do not fit
+ * completely. After a restore, the proxy requests the missing ones from the certificate
+ * authority. */
 static int keep(struct catalog_job *j, struct buf *text)
 {
     static const char end[] = "\n@crt\n";

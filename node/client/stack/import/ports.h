@@ -28,8 +28,8 @@ struct import_ports {
     bool are_tasks_here; /* the tasks run on this node, so their host-mode ports are here too */
 };
 
-/* Waits until the stack's tasks listen on all ports at once. The tasks must run on this node;
- * the ports may still be closed to clients. */
+/* Waits until every port in the list has a listening task at the same moment. The tasks must run on
+ * this node. The check works even while clients cannot reach the published ports yet. */
 bool import_ports_await_tasks(struct import_ports p);
 
 /* Waits until this node accepts connections on the published TCP ports. */

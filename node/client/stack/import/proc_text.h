@@ -9,9 +9,9 @@
 
 #include "base/slice.h"
 
-/* Returns whether `table`, the text of a file such as net/tcp or net/udp6, has a socket listening
- * on `port` that other containers can reach. `ipv4` is the four-byte address to which they connect,
- * or NULL for any address but loopback. */
+/* Returns whether `table` lists a socket that listens on `port` and is reachable from other
+ * containers. `table` is the text of a file such as net/tcp or net/udp6. `ipv4` is the four-byte
+ * address to which those containers connect; NULL accepts any address except loopback. */
 bool proc_has_listener(struct slice table, bool is_udp, uint16_t port, const uint8_t *ipv4);
 
 /* Translates a host UID or GID to the ID inside a container. `map` is the text of the container's

@@ -1,5 +1,5 @@
-/* Checks whether a Docker container that is not being imported mounts a path that the import copies
- * into the cluster. */
+/* Checks whether the import copies files that are also mounted by a Docker container outside the
+ * imported project. */
 #include "node/client/stack/import/sharing.h"
 
 #include "base/err.h"
@@ -16,8 +16,8 @@ struct source {
 
 /* Checks whether the container `other` uses `s`, a path that the import copies. Fails if the
  * container is running and mounts that path or something inside it. If the container is stopped,
- * only adds a line to `notes`. The same applies if it mounts a parent folder, because monitoring
- * tools commonly mount the host's whole file system. */
+ * only adds a line to `notes`. A container that mounts a parent folder also gets only a note,
+ * because monitoring tools commonly mount the host's whole file system. */
 static int check_source(const struct source *s, const json_t *other, json_t *notes,
                         struct errmsg *why)
 {
@@ -36,15 +36,17 @@ static int check_source(const struct source *s, const json_t *other, json_t *not
                                     name, mounted));
         else if (s->is_root)
             return errmsg_set(why, ERR_CONFLICT,
-                              "the container %s also uses %s, and would not see the stack's copy; "
-                              "stop it, make it a service of the project, or add `paths: {\"%s\": "
+                              "the container %s also uses %s, but the stack will use a separate "
+                              "copy of those files; stop that container, make it a service of the "
+                              "project, or add `paths: {\"%s\": "
                               "bind}` to x-shoal",
                               name, s->what, s->what);
         else
-            return errmsg_set(why, ERR_CONFLICT,
-                              "the container %s also uses %s, and would not see the stack's copy; "
-                              "stop it, or make it a service of the project",
-                              name, s->what);
+            return errmsg_set(
+                why, ERR_CONFLICT,
+                "the container %s also uses %s, but the stack will use a separate copy of those "
+                "files; stop that container, or make it a service of the project",
+                name, s->what);
     }
     return 0;
 }

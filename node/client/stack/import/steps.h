@@ -20,15 +20,20 @@
 #include "base/units.h"
 
 enum import_step {
-    IMPORT_BRING,   /* send the images and the project's paths, and create the volumes */
+    /* Send the images and the project's bind-mounted files to the cluster, and create the
+     * volumes. */
+    IMPORT_BRING,
     IMPORT_COPY,    /* run one round of copying while the project runs */
     IMPORT_CHECK,   /* have the managers check the stack, now that they see its images and data */
     IMPORT_SAVE,    /* flush the copies, and write the Compose override file */
     IMPORT_OBSERVE, /* record which ports of the project answer */
     IMPORT_STOP_PROJECT,
     IMPORT_COPY_LAST,
-    IMPORT_START_STACK, /* start on this node with closed ports, and wait for health */
-    IMPORT_PROVE,       /* wait until the recorded ports answer in the stack's tasks */
+    /* Start the stack on this node with its published ports closed, and wait until it is
+     * healthy. */
+    IMPORT_START_STACK,
+    /* Wait until the stack's tasks listen on the ports that OBSERVE has recorded. */
+    IMPORT_PROVE,
     IMPORT_OPEN,
     IMPORT_DEPLOY,  /* deploy normally: tasks may run on any node, and volumes get their mirrors */
     IMPORT_CONFIRM, /* wait until the published ports answer */
@@ -38,11 +43,12 @@ enum import_step {
 
     /* Final states */
     IMPORT_MOVED,
-    IMPORT_MOVED_UNFINISHED,  /* the stack has the data, but DEPLOY or CONFIRM has failed */
-    IMPORT_NOT_MOVED,         /* the project runs under Docker, as before */
-    IMPORT_NOT_MOVED_STOPPED, /* Docker has not started the project again */
-    /* The stack could not be stopped and shares files with the project, so the project stays
-     * stopped. */
+    IMPORT_MOVED_UNFINISHED, /* the stack has the data, but DEPLOY or CONFIRM has failed */
+    IMPORT_NOT_MOVED,        /* the project runs under Docker, as before */
+    /* The import has failed, and Docker could not restart the project. */
+    IMPORT_NOT_MOVED_STOPPED,
+    /* The import has failed, and the stack could not be stopped. The project stays stopped, because
+     * both would write to the same files. */
     IMPORT_NOT_MOVED_OCCUPIED,
 };
 

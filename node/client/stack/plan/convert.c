@@ -37,7 +37,8 @@ static bool check_task_is_here(struct stack_api *api, const char *service, const
     (void)gethostname(own, sizeof(own) - 1);
     return text_is(node, "Description.Hostname", own) ||
            stack_report("%s has its files on %s, and this machine is %s; run this command on the "
-                        "machine that has the files. If services write on several nodes, first "
+                        "machine that has the files. If the stack's services write to bind mounts "
+                        "on several nodes, first "
                         "move their files and tasks to one node",
                         service, text_at(node, "Description.Hostname"), own);
 }
@@ -62,7 +63,9 @@ static bool check_writer(struct stack_api *api, const char *name, const json_t *
         is_here = true;
     }
     return is_here ||
-           stack_report("%s has no task that shows which machine has its bind-mounted files; start "
+           stack_report("%s has no task on any node, so Shoal cannot tell which machine has its "
+                        "bind-mounted "
+                        "files; start "
                         "the service with `shoal service scale`, and run this command again",
                         name);
 }
@@ -97,8 +100,8 @@ bool stack_convert_check(struct stack_api *api, const json_t *writers, const jso
     return true;
 }
 
-/* Sets the service's number of replicas. Skips a service that the deploy has already converted to
- * Compose semantics. */
+/* Sets the service's number of replicas. Does nothing if the deploy has already converted the
+ * service from Swarm's rules to Docker Compose's (see reading.h). */
 static bool scale(struct stack_api *api, const char *name, json_int_t replicas)
 {
     int status = HTTP_OUT_OF_SEQUENCE;

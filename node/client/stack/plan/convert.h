@@ -16,8 +16,8 @@ bool stack_convert_check(struct stack_api *api, const json_t *writers, const jso
 /* Scales the writers to 0, and waits until their tasks have ended. */
 bool stack_convert_stop(struct stack_api *api, const json_t *writers);
 
-/* Restores the replica count of each writer that is still stopped and has not been converted to
- * volumes. */
+/* Restores the replica count of each service in `writers` that is still stopped. Skips services
+ * whose bind mounts have already been converted to volumes. */
 void stack_convert_resume(struct stack_api *api, const json_t *writers);
 
 /* After a successful deploy, restarts the writers that are not part of the stack `wanted`, and

@@ -320,7 +320,8 @@ struct display {
     const char *name;
     uint64_t revision;
     bool detaches;
-    json_t *seen;     /* service -> SAID_*: what has been printed about it */
+    /* Maps each service name to a SAID_* value: how much of its progress has been printed. */
+    json_t *seen;
     json_t *unplaced; /* names of new volumes whose node is not known yet; may be NULL */
     /* Hash of the deploy's state when the nodes of the `unplaced` volumes were last looked up. It
      * avoids repeating the lookup while the deploy makes no progress. */
@@ -408,7 +409,8 @@ static bool show(struct display *d, const struct stack_deploy *deploy)
     }
     if (explains)
         d->explain_at = now + (now - d->started_at);
-    /* Show finished steps first, because other steps may have waited for them. */
+    /* Show finished steps first, so that a step's end is printed before the start of any step that
+     * has waited for it. */
     for (size_t i = 0; i < steps->count; i++)
         if (steps->items[i].state == STEP_DONE)
             show_step(d, &steps->items[i], explains);
@@ -502,8 +504,8 @@ static bool report_failure(const struct display *d, const struct stack_status *s
                             "stack clone` again with the name %s",
                             d->name);
     if (r->data_at != 0 && r->state == OUTCOME_ROLLED_BACK)
-        return stack_report(
-            "stack %s has the services and the data that it had before this command", d->name);
+        return stack_report("stack %s has the same services and data as before this command",
+                            d->name);
     if (r->point_at != 0 && r->cause == STACK_DEPLOY)
         (void)stack_report("the volumes keep what the failed deploy wrote; `shoal stack rewind %s "
                            "--to %s` takes them back to before the deploy",
@@ -528,7 +530,8 @@ static bool report(const struct display *d, const struct stack_status *status,
     if (r->state == OUTCOME_DONE)
         return report_done(d, &status->stack, r);
     if (r->state == OUTCOME_AWAITING_PROMOTION) {
-        stack_say(d->name, "the deploy awaits promotion, and the old tasks still run");
+        stack_say(d->name, "the deploy awaits promotion: the old tasks keep running until the "
+                           "first new tasks (the canaries) are approved");
         stack_say(d->name, r->reason);
         return r->cause != STACK_ROLLBACK || r->data_at == 0 ||
                stack_report("the data of stack %s has not been rewound yet", d->name);

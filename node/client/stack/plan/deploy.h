@@ -37,11 +37,14 @@ struct stack_submission {
     struct stack_settings settings;
     bool is_rollback;
     bool is_check, is_quiet; /* set only by stack_check() and stack_check_quietly() */
-    /* The revision to roll back to. 0 applies to a deploy that a client ran instead of the
-     * managers, and means the state that the client saved before that deploy (record.h). */
+    /* The revision to roll back to. It is 0 if the deploy to revert was run by a client instead of
+     * the managers. The rollback then restores the state that this client saved before deploying
+     * (record.h). */
     uint64_t rollback_to;
     const struct rewind_request *rewind; /* for a rollback that also rewinds volumes, or NULL */
-    json_t *created; /* array of what the attempts have created; the caller frees it */
+    /* Array of the networks, secrets and configs created by the attempts so far. The caller frees
+     * it. */
+    json_t *created;
     /* Array of the names of new volumes whose node is not known yet. The caller frees it. */
     json_t *unplaced;
     char token[33];

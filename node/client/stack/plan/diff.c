@@ -86,8 +86,8 @@ static void drop_empty(json_t *value)
     }
 }
 
-/* Expands the container's LABEL_FILES into one "Files" entry per project path, so that the diff
- * shows only the paths that changed. */
+/* Expands the container's LABEL_FILES, which lists the files and folders mounted from the Compose
+ * project, into one "Files" entry per path. The diff then shows only the paths that changed. */
 static void spell_out_files(json_t *container)
 {
     json_auto_t *entries = json_loads(stack_label(container, LABEL_FILES), 0, NULL);

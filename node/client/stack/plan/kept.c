@@ -76,7 +76,7 @@ void stack_keep_names(const struct stack_plan *plan, json_t *spec)
 
 /* --- The volumes of other services */
 
-/* Returns the item of `list` that has the same target as `like`, or NULL. */
+/* Returns the mount in `list` that has the same target path as the mount `like`, or NULL. */
 static const json_t *find_target(const json_t *list, const json_t *like)
 {
     EACH_ITEM (m, list) {
@@ -91,7 +91,8 @@ static const json_t *mount_at(const json_t *container, const json_t *like)
     return find_target(at(container, "Mounts"), like);
 }
 
-/* Returns the project paths that the container mounts, as an owned array parsed from its label. */
+/* Returns the files and folders that the container mounts from the Compose project, as listed in
+ * LABEL_FILES. The caller owns the array. */
 static json_t *files_of(const json_t *container)
 {
     json_t *entries = json_loads(stack_label(container, LABEL_FILES), 0, NULL);
@@ -150,8 +151,9 @@ static json_t *look_up(const struct stack_cluster *cluster, const char *image)
     return pinned == NULL ? NULL : look_up(cluster, text_at(pinned, ""));
 }
 
-/* Returns an owned array with one item per container: the volumes that its image declares, or null
- * if unknown. They come from the stack's "ImageVolumes", or else from the cluster. */
+/* Returns an array with one item per container of `spec`; the caller owns it. An item lists the
+ * volumes that the container's image declares, or is null if they are unknown. The cluster is asked
+ * only if the stack's "ImageVolumes" lacks the answer. */
 static json_t *look_up_volumes(const struct stack_cluster *cluster, const struct stack_plan *plan,
                                const json_t *spec)
 {
@@ -183,9 +185,9 @@ static bool is_unnamed_in_files(const struct stack_plan *plan, const json_t *mou
            stack_get(plan->wanted, "DeclaredVolumes", source) == NULL;
 }
 
-/* Appends to `out` the paths that the image declares as volumes (`declared`). If those are unknown,
- * appends the paths at which the currently deployed container `held` has anonymous volumes, so that
- * the deploy does not drop those volumes. */
+/* Appends `declared`, the image's VOLUME paths, to `out`. If those paths are unknown, appends the
+ * mount points of the anonymous volumes of `held`, the container that is deployed now. This keeps
+ * the deploy from dropping those volumes. */
 static int list_paths(const struct stack_plan *plan, const json_t *declared, const json_t *held,
                       struct str_list *out)
 {

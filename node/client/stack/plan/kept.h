@@ -27,9 +27,10 @@ struct stack_cluster {
     void (*carry_over)(struct stack_api *api, json_t *held, json_t *spec);
 };
 
-/* Sets the names, shared mounts and volumes of the service `name`, using the functions above. The
- * services in its `volumes_from` are completed first; `done` tracks the completed names. `cluster`
- * may be NULL. Returns false after printing an error. */
+/* Completes the spec of the service `name`: sets its host name, aliases, inherited mounts and
+ * volume names with the functions above. The services in its `volumes_from` are completed first.
+ * `done` records which services are complete. `cluster` may be NULL. Returns false after printing
+ * an error. */
 bool stack_complete(const struct stack_cluster *cluster, struct stack_plan *plan, const char *name,
                     json_t *done);
 

@@ -1,5 +1,5 @@
-/* Merges the points (earlier states) of several volumes, and the marks that say why they were
- * taken, into one list of times. */
+/* Builds one list of the times to which several volumes can be rewound. Its inputs are each
+ * volume's points (saved past states) and marks (records of why a point was requested). */
 #include "node/client/stack/plan/point_rows.h"
 
 #include <errno.h>
@@ -65,9 +65,9 @@ static struct point_row *add_row(struct point_rows *rows, size_t volume, wall_ns
  * record of why a point was requested).
  *
  * A point represents the volume from when it was taken until the next write, which may be hours
- * later. Its row shows how many bytes changed after the point. So that this amount appears at the
- * time when the data changed, the row is dated at the minute of that next write. If one of the
- * point's marks already has a row in that minute, the amount goes into the mark's row instead. */
+ * later. Its row shows how many bytes changed after the point. The row is dated at the minute of
+ * that next write, because that is when the data changed. If one of the point's marks already has a
+ * row in that minute, the amount goes into the mark's row instead. */
 static void add_volume(struct point_rows *rows, size_t volume, const struct point_spans *all,
                        const struct volume_points *p)
 {

@@ -1,5 +1,6 @@
-/* node/client/stack/plan/point_rows.h - Merges the points (earlier states) of several volumes, and
- * the marks that say why they were taken, into one list of times. Pure. */
+/* node/client/stack/plan/point_rows.h - Builds one list of the times to which several volumes can
+ * be rewound. Its inputs are each volume's points (saved past states) and marks (records of why a
+ * point was requested). Pure. */
 #ifndef NODE_CLIENT_STACK_PLAN_POINT_ROWS_H
 #define NODE_CLIENT_STACK_PLAN_POINT_ROWS_H
 
@@ -10,7 +11,8 @@ struct point_row {
     /* The time to display, which a user may then pass to a command. It is `time` rounded up to a
      * whole second. If the rounded time would select a later row or point, it is not rounded. */
     wall_ns name;
-    /* Bytes written between this row and a volume's next row, summed over the volumes. */
+    /* The total bytes written after this row's time. Each volume's writes are counted up to that
+     * volume's next row. */
     uint64_t changed;
     /* The most bytes that a single volume contributes to `changed`. */
     uint64_t most_changed;

@@ -2,8 +2,8 @@
  * semantics.
  *
  * The key `survive` selects Compose semantics for a new stack. Each service records the choice in a
- * label, so that later deploys from any computer read the files the same way, and a running stack
- * switches only on request. */
+ * label, so later deploys from any computer read the files the same way. A running stack switches
+ * to Compose semantics only with `stack deploy --as-compose`. */
 #ifndef NODE_CLIENT_STACK_PLAN_READING_H
 #define NODE_CLIENT_STACK_PLAN_READING_H
 

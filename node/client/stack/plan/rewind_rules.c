@@ -34,8 +34,8 @@ bool undo_choose_volumes(struct last_rewind *volumes, size_t count)
  * state of the volumes) that was taken just before that deploy.
  *
  * The search skips deploys that failed and were rolled back automatically. The target revision kept
- * running after them, so rewinding to their point would discard its later writes. A rollback that
- * failed and was reverted is skipped too, because it did not change the data. */
+ * running after such a deploy, so a rewind to that deploy's point would discard valid writes. A
+ * rollback that failed and was reverted is skipped too, because it did not change the data. */
 struct rollback_aim rollback_aim_find(const struct stack *st, const struct stack_standing *standing,
                                       uint64_t asked)
 {

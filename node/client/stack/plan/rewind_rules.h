@@ -9,10 +9,13 @@
 
 /* The managers' record of a volume's last rewind. */
 struct last_rewind {
-    wall_ns ended_at; /* equal for all volumes of one rewind; 0: there has been none */
+    /* When the rewind ended, or 0 if the volume was never rewound. Volumes that were rewound
+     * together have the same value. */
+    wall_ns ended_at;
     bool has_failed;
     bool can_be_undone; /* this rewind or an earlier one has succeeded */
-    bool is_earlier;    /* output: another volume has been rewound since */
+    /* Set by undo_choose_volumes() if another volume was successfully rewound more recently. */
+    bool is_earlier;
 };
 
 /* Sets `is_earlier` of each volume. Returns false if it is unknown which volumes the last successful
@@ -29,8 +32,8 @@ struct rollback_aim {
     wall_ns time; /* the time to rewind to; 0 if the deploy being reverted took no point */
 };
 
-/* Returns the revision and the time to which a rollback with data goes back. `asked` is the
- * revision given with --to, or 0. */
+/* Returns the target of a rollback that also rewinds volumes: the revision for the services, and
+ * the time for the data. `asked` is the revision given with --to, or 0. */
 struct rollback_aim rollback_aim_find(const struct stack *st, const struct stack_standing *standing,
                                       uint64_t asked);
 

@@ -206,7 +206,7 @@ static bool reset_warnings(struct request *r)
  * see stack_keep_key().
  *
  * Clients before 0.14.0 ignore `survive` in the Compose file, and send specs without these labels.
- * A 0.14.0 client sends the same specs if its user has removed `survive` on purpose. Since the two
+ * A 0.14.0 client also omits the labels if its user has removed `survive` on purpose. Since the two
  * cases look alike, the labels are kept unless the client sets `knows_key` to say that it
  * understands `survive`.
  *
@@ -236,7 +236,7 @@ static int admit_request(struct request *r, struct stack_request *request, uint6
      * first, so that an unauthorized client cannot learn from other errors which volumes exist. */
     if (request->rewind.count > 0 && !role_includes(r->role, ACCESS_ADMIN))
         return errmsg_set(&r->err, ERR_FORBIDDEN,
-                          "Rewind: a rollback with data needs the role admin");
+                          "Rewind: a rollback that also rewinds volumes needs the role admin");
     request_admit(r, &a);
     for (size_t i = 0; rc == 0 && i < request->services.count; i++)
         if (request->services.items[i].spec != NULL)

@@ -35,8 +35,8 @@ struct pin {
     /* Each container's image is inspected in turn for the volumes that it declares. This is the
      * index of the next container to inspect. */
     unsigned next_described;
-    /* The volume paths that each container's image declares: NUL-terminated strings, ended by
-     * "". */
+    /* For each container, the VOLUME paths of its image, stored as consecutive NUL-terminated
+     * strings. An empty string ends the list. */
     char volumes[TASK_CONTAINERS_MAX][VOLUMES_LEN_MAX];
 };
 
@@ -353,7 +353,7 @@ static bool next_new_image(struct pin *p, const struct service *now, const struc
     struct sidecar_list sidecars;
 
     out[0] = '\0';
-    /* advance() has already validated the sidecars. */
+    /* The error can be ignored, because advance() has already validated the sidecars. */
     IGNORE(sidecars_read(task, &sidecars, &(struct errmsg){ "" }));
     for (; p->next_described <= sidecars.count; p->next_described++) {
         const char *image = image_of(task, &sidecars, p->next_described), *at = strchr(image, '@');

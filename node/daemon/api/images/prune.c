@@ -20,7 +20,8 @@ struct pruning {
     wall_ns until;
     struct service_images services;
     bool are_services_unknown;
-    /* Configurations of the images that were built for services, to recognize their base images. */
+    /* The configurations of the images that were built for services. They are used to recognize the
+     * base images of those builds. */
     json_t *built;
 
     struct str_list chosen; /* ids of images; spare names of those that containers use */

@@ -445,7 +445,8 @@ static void print_backlog(struct metrics *m, const struct api_backend *b, const 
     if (s != NULL)
         STORE_EACH (&it, s, OBJECT_TASK, struct task, t)
             tasks += is_under_way(s, t);
-    gauge(m, "shoal_test_backlog", "Parts of the daemon and tasks that have work left.",
+    gauge(m, "shoal_test_backlog",
+          "Number of busy daemon components, plus tasks that are starting or stopping.",
           tasks + backlog.agent_is_busy + backlog.leader_is_busy);
     gauge(m, "shoal_test_version_held", "Version of the node's assignment.", backlog.version_held);
     gauge(m, "shoal_test_versions_sent",

@@ -90,8 +90,8 @@ FIELDS_STRUCT(fsck_result, FSCK_RESULT_FIELDS);
     /* Allow the file system check to make repairs that may delete files. */                       \
     X(S, 12, BOOL, ANY, is_fsck_forced, NULL, OPTIONAL)                                            \
     X(S, 13, BOOL, ANY, syncs_writes, NULL, OPTIONAL) /* each write waits for both disks */        \
-    /* How many seconds unsynced writes may take to reach both copies. 0 means the default of 1 */ \
-    /* s. Needs CAPABILITY_WRITE_DELAY. */                                                         \
+    /* How many seconds unsynced writes may take to reach both copies. 0 means the default of */   \
+    /* 1 s. Needs CAPABILITY_WRITE_DELAY. */                                                       \
     X(S, 15, U32, ANY, write_delay_s, NULL, OPTIONAL)                                              \
     X(S, 14, STRUCT, points_command, points, NULL, OPTIONAL)                                       \
     X(S, 6, LIST_STR, COUNT(MIRROR_IMAGES_MAX), images, NULL, OPTIONAL) /* to fetch in advance */
@@ -295,8 +295,7 @@ FIELDS_STRUCT(mirror_request, MIRROR_REQUEST_FIELDS);
 /* A printf format. Its arguments are the volume's name, and "holder" or "mirror". */
 #define MIRROR_UNREPAIRED                                                                         \
     "volume %s has damaged blocks: the disk of its %s does not store them correctly, even after " \
-    "a "                                                                                          \
-    "rewrite; only the other copy has those blocks intact"
+    "a rewrite; only the other copy has those blocks intact"
 
 /* Returns which copy, "holder" or "mirror", has damaged blocks that rewriting did not repair, or
  * NULL if neither has. */

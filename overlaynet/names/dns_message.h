@@ -67,8 +67,8 @@ void dns_reply_add_name(struct dns_reply *r, const char *name, uint32_t ttl_s);
  * names. */
 struct ip_addr dns_reverse_address(struct slice name);
 
-/* Writes up to `max` IPv4 addresses from the DNS reply to `q` into `out`, and returns their number.
- * Stops at the first record that cannot be parsed. */
+/* Extracts up to `max` IPv4 addresses from `reply`, the answer to the query `q`. Stores them in
+ * `out`, and returns their number. Stops at the first record that cannot be parsed. */
 size_t dns_reply_addresses(struct slice reply, const struct dns_query *q, struct ip_addr *out,
                            size_t max);
 

@@ -127,10 +127,10 @@ static void choose_backends(struct choice *c, const struct name_entry *e)
             choose_starting(c, o->backend);
 }
 
-/* Returns whether a name should resolve to the task that sent the query. This is the case when a
- * task looks up its own service while the service has no usable backend yet, because the task's
- * health check may need the name. The exception is a service that sends all connections to one
- * primary task: its name must resolve only to the primary. */
+/* Returns whether a name should resolve to the task that sent the query. It should if the task
+ * looks up its own service, and that service has no usable backend yet. The task's health check
+ * may need the name in order to pass. The exception is a service that sends all connections to
+ * one primary task: its name must resolve only to the primary. */
 static bool means_asker(const struct choice *c, const struct name_entry *e,
                         const struct backend *asker)
 {

@@ -1,13 +1,15 @@
-/* Records hidden names: external DNS names that a sandbox cannot reach, because their addresses
- * lie in the subnet of one of its own networks. */
+/* Records "hidden" DNS names. An external name is hidden from a container if it resolves to an
+ * address inside the subnet of one of the container's networks. The container then cannot reach
+ * the external host. */
 #include <stdio.h>
 #include <string.h>
 
 #include "overlaynet/control/overlay_impl.h"
 #include "overlaynet/services/services_impl.h"
 
-/* How long an unreachable name stays listed after its last lookup. A program that is still failing
- * to connect repeats the lookup much sooner. */
+/* How long an unreachable name stays listed after its last lookup. A program that keeps failing
+ * to connect repeats its lookup far more often, so the name stays listed while the problem
+ * lasts. */
 #define REMEMBERED_MS (30 * 60 * UINT64_C(1000))
 
 /* Records an external name if its address lies in the subnet of `network`, which makes it

@@ -265,7 +265,7 @@ void runtime_volume_remove(struct runtime *rt, const char *name, runtime_done do
 }
 
 /* Creates the volume named `j->heir`, which will receive the files of the volume being removed.
- * Appends its description to `j->copies`. */
+ * Appends the new volume's description to `j->copies`. */
 static int create_heir(struct volume_job *j)
 {
     const struct str_map *own = &j->copies[0].labels;
@@ -299,8 +299,8 @@ static int run_set_aside(struct job *job)
         return rc;
     into = j->copies[1].mountpoint.text;
     rc = volume_remove_into(&job->rt->volumes, j->name, into, &job->errmsg);
-    /* Flag the new volume as retired (volume/retired.h), which lets it expire. If this fails, the
-     * volume is merely not removed automatically. */
+    /* Flag the new volume as retired (volume/retired.h), which lets it expire. A failure only
+     * means that the volume will not be removed automatically. */
     IGNORE(retired_set(into));
     j->has_heir = dir_check_empty(into) != 0;
     /* Remove the new volume if it received no files. A failure is harmless, because a volume that

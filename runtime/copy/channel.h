@@ -20,8 +20,8 @@ struct channel {
 NODISCARD ssize_t channel_send(struct channel *c, struct slice bytes);
 NODISCARD ssize_t channel_receive(struct channel *c, void *out, size_t cap); /* 0 at the end */
 
-/* Returns `c->err`. If there is no error yet but the copy was cancelled, first sets it to
- * ERR_CLOSED. */
+/* Returns the channel's error, `c->err`. If the copy was cancelled and there is no earlier
+ * error, sets `c->err` to ERR_CLOSED first. */
 NODISCARD int channel_check(struct channel *c);
 
 #endif /* RUNTIME_COPY_CHANNEL_H */

@@ -25,7 +25,8 @@ void tree_remove_leftover(const char *path);
  * times too: links, devices, xattrs, hard links within it; no other file systems. */
 NODISCARD int tree_copy(int from_fd, int to_fd);
 
-/* Copies the rest of one open file to another, and shares blocks where the file system can. */
+/* Copies `from_fd`, from its current offset to its end, into `to_fd`. The two files share disk
+ * blocks if the file system supports that. */
 NODISCARD int tree_copy_bytes(int from_fd, int to_fd);
 
 /* As opendir(3) below `dir_fd`, but follows no link. */

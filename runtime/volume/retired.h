@@ -1,6 +1,7 @@
-/* runtime/volume/retired.h - Flags a volume as retired, which means that a move, restore or removal
- * has set it aside. The flag is a file named `retired` beside the volume's data. It is removed when
- * the volume is created again or mounted. All functions take the volume's mountpoint, and block. */
+/* runtime/volume/retired.h - Flags a volume as retired, which means that a move, restore or
+ * removal has set it aside. The flag is a file named `retired` beside the volume's data. That
+ * file is removed when the volume is created again or mounted. All functions take the volume's
+ * mountpoint, and block. */
 #ifndef RUNTIME_VOLUME_RETIRED_H
 #define RUNTIME_VOLUME_RETIRED_H
 

@@ -28,7 +28,7 @@
 
 #define VERSION_ATTRIBUTE "trusted.shoal_files"
 #define DIGEST_ATTRIBUTE  "trusted.shoal_sent"
-/* Recorded as the volume's version of the files until its first fill is complete. */
+/* The value of VERSION_ATTRIBUTE while the initial copy into the volume is in progress. */
 #define FILLING   "filling"
 #define TEMPORARY ".shoal-sending"
 #define DEPTH_MAX 256
@@ -37,8 +37,8 @@ struct walk {
     const struct sent_files *s;
     bool is_first;    /* the application has not used the volume yet */
     bool is_pristine; /* no entry visited so far was changed by the application */
-    /* If true, source files that belong to the UID `sender` are given to the container's user when
-     * they are copied into the volume. */
+    /* `sender` is the owner of the top source file or folder. If `gives_away` is set, the copies
+     * of that user's files are owned by the container's user instead. */
     bool gives_away;
     uid_t sender;
     unsigned depth;
@@ -109,9 +109,9 @@ static int digest_file(int path_fd, struct digest_state *state)
     return rc;
 }
 
-/* Sets *out to the digest of a file's content or a symlink's target, or to "" for other types. The
- * path is hashed too, so that a file that the application has renamed counts as changed, although
- * it still carries its recorded digest. -ENOENT */
+/* Sets *out to the digest of a file's content or a symlink's target, or to "" for other types.
+ * The path is hashed too. If the application renames a file, the file thus no longer matches its
+ * recorded digest, and counts as changed. -ENOENT */
 static int digest_entry(const struct walk *w, int dir, const char *name, struct stat *out_st,
                         struct digest *out)
 {
@@ -340,8 +340,9 @@ static int remove_unsent(const struct level *l, const char *name)
     if (is_sent || sent_digest(l->to, name).text[0] == '\0')
         return 0;
     if (!l->w->is_pristine)
-        return report_kept(l->w, "it was removed from the project, but a deploy deletes no files "
-                                 "from a volume that the application writes to");
+        return report_kept(l->w, "a deploy deletes no files "
+                                 "from a volume that the application writes to (this file was "
+                                 "removed from the project)");
     return unlinkat(l->to, name, 0) < 0 && errno != ENOENT ? -errno : 0;
 }
 
@@ -424,8 +425,8 @@ static int apply_folder(struct walk *w, int volume)
     rc = is_new ? record_version(volume, FILLING) : 0;
     if (rc == 0)
         rc = s->from_dir < 0 ? start_empty(w, volume) : copy_top(w, volume);
-    /* Do not leave a partial copy: a container that mounts the volume without filling it would
-     * take the files for the application's own data. */
+    /* After a failure, remove the partial copy. Another container might mount the volume without
+     * filling it, and mistake those files for the application's own data. */
     if (rc < 0 && is_new)
         IGNORE(dir_clear(path_at(volume, ".").text));
     return rc < 0 ? rc : record_version(volume, s->version);

@@ -1,8 +1,9 @@
-/* runtime/volume/sent_files.h - Copies the project files that a deploy has sent into a volume, and
- * never overwrites what the application has written there. Calls block.
+/* runtime/volume/sent_files.h - Copies the project files that a deploy has sent into a volume,
+ * and never overwrites what the application has written there. The functions here block.
  *
- * The record of what was copied is kept in extended attributes of the volume's files. It therefore
- * follows the data when the volume is moved or rewound, and the application sees no extra files. */
+ * The record of what was copied is kept in extended attributes of the volume's files. It
+ * therefore follows the data when the volume is moved or rewound, and the application sees no
+ * extra files. */
 #ifndef RUNTIME_VOLUME_SENT_FILES_H
 #define RUNTIME_VOLUME_SENT_FILES_H
 
@@ -22,8 +23,8 @@ struct sent_files {
     const char *version; /* changes whenever the sent files change */
     /* Also update files copied earlier. If false, only an empty volume is filled. */
     bool updates;
-    /* The user that the container runs as. The copied files are given to this user if the user
-     * could not write to them otherwise. */
+    /* The user that the container runs as. If the original ownership would not let this user
+     * write to the copied files, this user becomes their owner. */
     uid_t uid;
     gid_t gid;
     /* The image's directory at the volume's mount point, or -1. A volume that starts empty takes

@@ -228,7 +228,7 @@ int data_dir_check_exchange(struct background_job *bg, const char *from, const c
                           "no space left on its disk to keep the present data of the mount point "
                           "%.400s; make room there",
                           data_dir);
-    /* A mirrored volume that is too small is an error only if it may not grow. Otherwise it is
+    /* If the mirrored volume is too small but may grow, report no error. The volume will be
      * enlarged before the files are installed. */
     if (mirrored_is_set(data_dir))
         return data_dir_check_image(bg, from, data_dir) < 0 && !copy_of(bg)->report.command.may_grow

@@ -9,8 +9,8 @@
 
 /* The beginnings of tags */
 #define TAG_CLUSTER "cluster-"
-/* Used instead of TAG_CLUSTER on a snapshot that was taken only to accompany the backup of another
- * volume. The --keep options do not count such snapshots. */
+/* When a volume is backed up, the other volumes of its tasks may be saved along with it. Their
+ * snapshots get this tag instead of TAG_CLUSTER. The --keep options do not count such snapshots. */
 #define TAG_COMPANION "companion-"
 /* Used instead of TAG_CLUSTER on a snapshot that belongs to a backup of a whole stack. */
 #define TAG_PART   "part-"

@@ -22,8 +22,8 @@ uint64_t image_size_for(struct tree_size files, uint64_t too_small, uint32_t ino
     const uint64_t bytes = MAX(files.block_bytes, too_small);
     uint64_t for_inodes = inodes * BYTES_PER_INODE;
 
-    /* ext4 gains inodes only by adding block groups. The number per group is fixed at
-     * formatting, and is low in a file system that began small. */
+    /* ext4 gains inodes only by adding block groups. The number of inodes per group is fixed
+     * when the file system is created, and is low if the file system was small at that time. */
     if (inodes_per_group != 0)
         for_inodes = inodes <= inodes_per_group
                          ? 0

@@ -41,8 +41,9 @@
 /* The delay before a copy's process is restarted after a disk error. It is long enough for a
  * failover to happen first. */
 #define DISK_RETRY_NS (10 * NS_PER_S)
-/* How long a volume that must grow waits for points to be dropped to free space. The space may
- * never come, because a point that is in use cannot be dropped. */
+/* If the disk is too full for a volume to grow, points (saved past states) are deleted to free
+ * space. This is how long the volume waits for that space. The wait needs a limit, because a
+ * point that is in use cannot be deleted. */
 #define ROOM_WAIT_NS (300 * NS_PER_S)
 #define FETCH_NS     (15 * NS_PER_S)
 
@@ -529,8 +530,8 @@ static int pause_ms(const struct watch *w)
     return misses_holder(w) ? URGENT_MS : ROUND_MS;
 }
 
-/* Returns -EIO if a remount has reported success, but has not changed the write delay or the sync
- * mode as requested. Without an error, the remount would be repeated at once. */
+/* Checks that a successful remount has really changed the write delay or the sync mode, and
+ * returns -EIO if not. Without this error, the caller would keep remounting without a pause. */
 static int check_remount(struct watch *w, enum mount_action action)
 {
     const struct mounting *m = &w->copy->mounting;

@@ -46,9 +46,10 @@ NODISCARD int mirror_discard(struct copy *c);
 
 /* Whether a user has removed the volume while this copy was mounted. */
 bool mirror_is_removed(const struct copy *c);
-/* As mirror_extract(), for a copy whose volume was removed. Also creates the file MIRROR_REMOVED in
- * the staging directory. If the files cannot be copied, the image stays for the next attempt, until
- * a day has passed or the disk is full. */
+/* As mirror_extract(), for a copy whose volume was removed. Also creates the file MIRROR_REMOVED
+ * in the staging directory. If the files cannot be copied out of the disk image, the image is
+ * kept for another attempt. But it is deleted if the disk is full, or if the volume was removed
+ * over a day ago. */
 NODISCARD int mirror_extract_removed(struct copy *c);
 
 /* mirror_losses.c. Fills in `lost_files`, with a placeholder while a child process looks for the names. */
@@ -76,8 +77,8 @@ bool mirror_await_room(struct copy *c, uint64_t bytes);
 
 /* mirror_connections.c */
 NODISCARD int mirror_accept_relay(const struct peer_call *call);
-/* Opens a relay through the daemons if the copies cannot connect directly. Call it on the copy's
- * thread. */
+/* If the holder and the mirror cannot connect directly, makes the daemons of their nodes relay
+ * the traffic. Call this function on the copy's thread. */
 void mirror_relay_if_cut_off(struct copy *c, const struct mirror_status *s, mono_ns now);
 
 #endif /* NODE_WORKER_VOLUMES_MIRROR_H */

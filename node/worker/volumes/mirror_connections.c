@@ -1,6 +1,7 @@
-/* Hands connections from the other copy of a mirrored volume to the process that runs this node's
- * copy. Normally one copy connects directly to the other's node. If that fails in both directions,
- * the two daemons relay the traffic over their own connection. */
+/* Each of a mirrored volume's two copies is served by its own process. When the other node
+ * connects, this file passes the connection to the local process. Normally one copy connects
+ * directly to the other's node. If that fails in both directions, the two daemons relay the
+ * traffic over their own connection. */
 #include <unistd.h>
 
 #include "base/err.h"
@@ -63,8 +64,8 @@ static void open_relay(struct background_job *bg, UNUSED void *arg)
     background_job_return(bg, 0);
 }
 
-/* How long the two copies try to connect directly before the daemons relay their traffic. It is
- * enough for each to try nearly all addresses of the other. */
+/* How long the holder and the mirror try to connect directly before the daemons relay their
+ * traffic. In this time, each node can try nearly all of the other node's addresses. */
 #define DIRECT_TRIAL_NS (4 * NS_PER_S)
 #define RELAY_RETRY_NS  (3 * NS_PER_S)
 

@@ -86,8 +86,8 @@ static int check_fits(struct copy *c, const char *inner)
     int rc = dir_make(inner, 0755);
 
     if (rc == 0 && !reserve_has_inodes(inner, size.inodes))
-        return refuse_as_too_small(c, inner,
-                                   ", because a mirrored volume holds at most one file per 8 KiB");
+        return refuse_as_too_small(
+            c, inner, ", because a mirrored volume holds at most one file per 8 KiB of its size");
     if (rc == 0 && !reserve_has_room(inner, size.block_bytes, NULL))
         return refuse_as_too_small(c, inner, "");
     return rc;
@@ -132,8 +132,8 @@ static int copy_all_out(struct copy *c, const char *inner)
     return rc < 0 ? rc : rsync_clone(&c->job, inner, to.text, min_free);
 }
 
-/* Unmounts `dir`, retrying on EBUSY. A child forked by another thread holds copies of this thread's
- * descriptors until its exec, and so keeps the mount busy. */
+/* Unmounts `dir`, retrying on EBUSY. If another thread forks, the child inherits our open
+ * descriptors. They keep the mount busy until the child calls exec. */
 static int unmount_when_free(const char *dir)
 {
     for (int waited = 0; umount(dir) < 0; waited += BUSY_POLL_MS) {
@@ -161,8 +161,8 @@ static void run_transfer(void *arg)
         t->result = t->run(t->copy, inner.text);
         if (t->result == 0)
             t->result = file_system_sync(dir.text);
-        /* `inner` is a mount point only if it was bind-mounted to confine rsync to it, so this
-         * unmount is allowed to fail. */
+        /* `inner` may have been bind-mounted, to confine rsync to that directory. If it was not,
+         * this unmount fails harmlessly. */
         (void)unmount_when_free(inner.text);
         rc = unmount_when_free(dir.text);
         if (rc < 0 && t->result == 0)
@@ -437,9 +437,9 @@ static int stage_files(struct copy *c, const char *volume)
     return rc;
 }
 
-/* Returns whether the conversion of a mirrored volume back to plain files has been cancelled. That
- * is so if the managers want the mirrored copy again before all files have been copied out of its
- * image. */
+/* Returns whether the conversion of a mirrored volume back to plain files has been cancelled.
+ * The managers cancel it by asking for the mirrored copy again. That works only until all files
+ * have been copied out of the disk image. */
 static bool is_extraction_cancelled(const struct copy *c)
 {
     const struct mirror_command *command = c->report.command.mirror;
@@ -509,7 +509,8 @@ int mirror_extract_removed(struct copy *c)
         (!has_removal_expired(c) &&
          reserve_has_room(mirror_dir(c).text, 1, &c->copier->cfg.min_free)))
         return rc;
-    log_warn("volumes", "the data of the removed volume %s cannot be set aside, and is deleted: %s",
+    log_warn("volumes",
+             "deleting the data of the removed volume %s, because it cannot be set aside: %s",
              staging_name(mirror_dir(c).text).text, str_or(c->job.errmsg.text, err_text(rc)));
     return mirror_discard(c);
 }

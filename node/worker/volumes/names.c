@@ -1,6 +1,6 @@
-/* Replaces the data behind a volume's name on this node with a prepared copy. The old data is "set
- * aside": it becomes a volume with another name, which can be listed, mounted and removed like any
- * other. Each command can be repeated after a crash. */
+/* Replaces a volume's data on this node with a prepared copy. The volume keeps its name. The old
+ * data is "set aside": it becomes a volume with another name, which can be listed, mounted and
+ * removed like any other. Each command can be repeated after a crash. */
 #include <errno.h>
 #include <inttypes.h>
 #include <sys/stat.h>
@@ -171,9 +171,10 @@ static int retire(void *job)
      * is about to be unmounted, which would interrupt setting its files aside. The files are not
      * lost: after the unmount, they are saved as a volume with another name. */
     if (mirrored_is_set(data_dir.text) && dir_is_mount_point(data_dir.text))
-        return errmsg_set(&bg->errmsg, ERR_IN_USE,
-                          "the volume was mirrored before, and its disk image is still mounted on "
-                          "this node");
+        return errmsg_set(
+            &bg->errmsg, ERR_IN_USE,
+            "the volume used to be mirrored, and its old disk image is still mounted on "
+            "this node");
     rc = names_set_aside(bg, data_dir.text, command->action);
     if (rc == 0)
         rc = remove_if_empty(bg, command->volume);
@@ -211,8 +212,8 @@ static int keep_staged(struct background_job *bg, const char *volume)
     return 1;
 }
 
-/* Keeps the files of a removed mirrored volume, already copied out of its image, as a new volume
- * that expires in a day. */
+/* Saves the files of a removed mirrored volume as a new volume that expires in a day. The files
+ * must already have been copied out of the disk image. */
 static int keep_removed(struct background_job *bg, const char *volume)
 {
     const struct copy *c = copy_of(bg);
@@ -349,10 +350,10 @@ static void inspect_source(struct background_job *bg, void *source)
     runtime_volume_inspect(c->copier->cfg.runtime, c->report.command.source, on_source, source);
 }
 
-/* Returns whether an empty volume is acceptable as `command->source`, the volume whose data is to
- * replace that of `command->volume`. It is acceptable only if it is a leftover copy
- * (NAME.copied-ID) and the destination is empty too. Any other empty source is taken for a
- * mistake. */
+/* The data of the volume `command->source` is about to replace that of `command->volume`.
+ * Returns whether the source is allowed to be empty. It is allowed only if the source is a
+ * leftover copy (NAME.copied-ID) and the destination is empty too. Any other empty source is
+ * treated as a mistake. */
 static bool may_be_empty(const struct copy *c)
 {
     const struct copy_command *command = &c->report.command;
@@ -418,8 +419,8 @@ static int check_mounted(struct background_job *bg)
                             "the mirrored volume is not mounted; see `shoal volume status`");
 }
 
-/* Checks, before anything is changed, that the data of the source volume fits into the mirrored
- * volume whose data it will replace. Returns -EINPROGRESS if the mirrored volume must grow first,
+/* Another volume's data is about to replace that of a mirrored volume. Checks that the data
+ * fits, before anything is changed. Returns -EINPROGRESS if the mirrored volume must grow first,
  * or -ENOSPC if it is too small and not allowed to grow. Data from a backup is not checked here,
  * but after its download. */
 static int check_source_fits(struct background_job *bg)
@@ -493,8 +494,9 @@ static int put_former_back(void *job)
     if (rc < 0)
         return errmsg_system(&bg->errmsg, rc, "cannot put the data of volume %s back into %s",
                              aside.text, data_dir.text);
-    /* Moving the data back may have renamed the data directory of the volume `aside`, so create
-     * that directory again. This fails harmlessly if that volume does not exist. */
+    /* The data may have been moved back by renaming its directory, which leaves the volume
+     * `aside` without a data directory. Create a new one. If `aside` does not exist, mkdir()
+     * fails harmlessly. */
     (void)mkdir(former.text, 0755);
     rc = remove_if_empty(bg, aside.text);
     return rc < 0 || c->report.command.keeps_empty ? rc
@@ -531,10 +533,10 @@ static int give_source_back(struct background_job *bg)
                                                                 .arg = bg });
 }
 
-/* Reverts COPY_INSTALL, by putting the volume's former data back. The volume must be mounted and
- * unused only if COPY_INSTALL has already changed it. Otherwise the revert must succeed regardless,
- * because COPY_INSTALL may have been cancelled precisely because the volume was unmounted or
- * busy. */
+/* Reverts COPY_INSTALL by putting the volume's former data back. If COPY_INSTALL has already
+ * changed the volume, the volume must be mounted and unused. If nothing has changed yet, neither
+ * is required: an unmounted or busy volume may be the very reason why COPY_INSTALL was
+ * cancelled. */
 static int undo(struct background_job *bg)
 {
     const struct copy *c = copy_of(bg);

@@ -165,8 +165,9 @@ static int send_path(struct point_call *c, const char *files)
 
 /* --- Comparisons */
 
-/* Mounts a point and returns a descriptor of its root directory. The mount is then detached,
- * because the second point needs the same mount point; the descriptor keeps it alive. */
+/* Mounts the volume's saved state (point) at `time`, and returns a descriptor of its root
+ * directory. A comparison may open two points on the same directory, so the mount is detached at
+ * once. The descriptor keeps the detached mount alive. */
 static int open_point(struct point_call *c, wall_ns time, struct point_view *view)
 {
     const uint64_t room = reserve_room(c->dir.text, &c->copier->cfg.min_free);
@@ -186,7 +187,7 @@ static int open_in_use(struct point_call *c)
     if (!dir_is_mount_point(c->in_use.text))
         return errmsg_set(&c->reading.job.errmsg, ERR_CONFLICT,
                           "the volume is not mounted, so its current files cannot be read; use "
-                          "--to to compare with another past time");
+                          "--to to compare two past states instead");
     if ((fd = open(c->in_use.text, O_PATH | O_DIRECTORY | O_CLOEXEC)) < 0)
         return err_errno();
     return fd;
@@ -301,8 +302,8 @@ static void find_image(struct background_job *bg, void *dir)
 }
 
 /* Waits until the mirrored volume's points can be read, and stores their directory in `out_dir`.
- * Just after the daemon starts, the process that serves the volume has not reported its status
- * yet. */
+ * The wait is needed just after the daemon starts, until the process that serves the volume has
+ * reported its status. */
 static int await_image(struct background_job *bg, struct path *out_dir)
 {
     const mono_ns deadline = uv_hrtime() + IMAGE_WAIT_NS;
@@ -346,9 +347,9 @@ static int stage_point(struct copy *c, const char *image_dir, wall_ns time)
     if (rc == 0)
         rc = copy_files(&c->job, c->copier, view.files.text, c->dir.text);
     rc = point_view_close(&view, rc, why);
-    /* Create an empty "labels" file, by which copy_is_fetched() recognizes a copy that came from a
-     * backup or a point. If the clone is cancelled, such a copy is deleted instead of being kept as
-     * a volume. */
+    /* Create an empty "labels" file. It tells copy_is_fetched() that these files came from a
+     * backup or a point. If `shoal stack clone` is cancelled, such files are deleted instead of
+     * being kept as a volume. */
     if (rc == 0)
         rc = file_write(path_of("%s/labels", c->dir.text).text, slice_of_str(""), 0600);
     return rc < 0 ? rc

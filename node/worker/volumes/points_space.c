@@ -60,9 +60,9 @@ static struct sharing share(struct copy *c)
     return s;
 }
 
-/* If `follows_disk` is false, returns the budget that the managers have set. If it is true, returns
- * the larger of that budget (which is then the volume's size) and the volume's share of the
- * disk. */
+/* If `follows_disk` is false, the budget from the managers is a fixed limit. If it is true, that
+ * budget equals the volume's size and is only a minimum: the points may use the volume's share
+ * of the disk if that is larger. */
 uint64_t mirror_points_budget(struct copy *c, const struct points_command *points)
 {
     const uint64_t budget = points->follows_disk ? share(c).budget : 0;

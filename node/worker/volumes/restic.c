@@ -72,7 +72,8 @@ static int s3_file(const char *name, struct slice secret, struct errmsg *why)
     return rc;
 }
 
-/* Puts the key in a memory file without carriage returns, because ssh rejects CRLF line endings. */
+/* Writes the SSH key to an in-memory file. Carriage returns are stripped, because ssh rejects a
+ * key with CRLF line endings. */
 static int ssh_key_file(struct slice key)
 {
     struct buf text;
@@ -389,8 +390,8 @@ int restic_reach(const struct restic *r)
     return r->kind == REPOSITORY_DIRECTORY ? 0 : RESTIC_PROBE(r, "cat", "config", "--no-lock");
 }
 
-/* Asks for repository version 1. restic before 0.14 lacks that option, but always creates version
- * 1, so retry without the option if it is rejected. */
+/* Creates the repository with --repository-version 1. restic before 0.14 rejects that option, so
+ * retry without it. Those releases always create version 1 anyway. */
 int restic_init(const struct restic *r)
 {
     const int rc = RESTIC_PROBE(r, "init", "--repository-version", "1");

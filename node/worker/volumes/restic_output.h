@@ -15,8 +15,8 @@
 #define RESTIC_PROBE_NS (90 * NS_PER_S)
 /* The shorter limit that applies to that command once restic reports that it is retrying. */
 #define RESTIC_PROBE_FAILING_NS (20 * NS_PER_S)
-/* How long the error behind restic's last retry is still reported. This is twice restic's longest
- * pause between two attempts. */
+/* When restic retries an operation, the error that caused the retry is reported for this long.
+ * The value is twice restic's longest pause between two attempts. */
 #define RESTIC_COMPLAINT_NS (180 * NS_PER_S)
 
 enum restic_cause {

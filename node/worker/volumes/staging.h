@@ -54,8 +54,8 @@ NODISCARD int staging_install(const char *dir, const char *data_dir, struct back
 /* The reverse. 1: it was installed. */
 NODISCARD int staging_uninstall(const char *dir, const char *data_dir, struct background_job *bg);
 
-/* Returns the complete copy in `dir` to the volume from which it was taken, by moving the files
- * into that volume's `data_dir`. Afterwards `dir` has no copy. */
+/* Moves the files of the complete copy in `dir` back to the volume that they came from.
+ * `data_dir` is that volume's data directory. Afterwards, `dir` holds no copy. */
 NODISCARD int staging_give_back(const char *dir, const char *data_dir, struct background_job *bg);
 
 /* Whether staging_install() has begun, even if it then failed. */

@@ -18,10 +18,11 @@ struct tree_diff {
     const atomic_bool *is_cancelled;
 };
 
-/* Compares two trees in name order, by content, type, owner and mode, but not by times. It follows
- * no symlinks and opens no devices, so either tree may be in use. `before` and `after` are borrowed
- * O_PATH descriptors of `path` in each tree, or -ENOENT where it is absent. Errors include
- * -ECANCELED and -ENAMETOOLONG. */
+/* Compares two directory trees, visiting the files in name order. Files are compared by content,
+ * type, owner and mode; timestamps do not count. The comparison follows no symlinks and opens no
+ * devices, so either tree may be in use. `before` and `after` are borrowed O_PATH descriptors of
+ * `path` in each tree, or -ENOENT where it is absent. Errors include -ECANCELED and
+ * -ENAMETOOLONG. */
 NODISCARD int tree_diff(const struct tree_diff *d, int before, int after, const char *path);
 
 #endif /* NODE_WORKER_VOLUMES_TREE_DIFF_H */

@@ -154,10 +154,12 @@ static int fill_volume(const struct container *c, const struct container_mount *
     return rc;
 }
 
-/* Changes the volume's owner to that of `image_fd`, the image's empty folder at the mount point,
- * provided that the volume is empty and owned by root. An owner that another container has already
- * set is thus kept. This matches Docker Compose, which creates all containers, and so sets up their
- * volumes, before any container can run and change the owner. */
+/* Gives the volume the same owner as `image_fd`, the image's empty folder at the mount point.
+ * This is done only if the volume is empty and owned by root, so an owner set by another
+ * container is kept.
+ *
+ * The result matches Docker Compose. Compose sets up the volumes of all containers before it
+ * starts any, so it never overwrites an owner that a running container has set. */
 static int take_first_owner(int image_fd, const char *volume, struct errmsg *f)
 {
     const int fd = open(volume, O_RDONLY | O_DIRECTORY | O_CLOEXEC);

@@ -94,8 +94,8 @@ static int make_subpath(int volume_fd, const char *subpath)
     return rc;
 }
 
-/* Fills the volume under an exclusive lock. The lock is on the parent of the data directory,
- * which no container can open. */
+/* Fills the volume under an exclusive lock. The lock is taken on the data directory's parent,
+ * because no container can open the parent. */
 static int apply_alone(const struct sent_files *s, const char *volume, const char *subpath,
                        struct errmsg *f)
 {
@@ -109,8 +109,8 @@ static int apply_alone(const struct sent_files *s, const char *volume, const cha
         (rc = make_subpath(fd, subpath)) < 0)
         errmsg_system(f, rc, "cannot create the folder %.300s in the volume", subpath);
     fd_close(fd);
-    /* Unlock explicitly: closing is not enough if a child that another thread has just forked
-     * has the descriptor too. */
+    /* Unlock explicitly. If another thread has just forked, the child shares this descriptor,
+     * and close() alone would not release the lock. */
     if (lock >= 0)
         (void)flock(lock, LOCK_UN);
     fd_close(lock);

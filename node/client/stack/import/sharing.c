@@ -38,8 +38,7 @@ static int check_source(const struct source *s, const json_t *other, json_t *not
             return errmsg_set(why, ERR_CONFLICT,
                               "the container %s also uses %s, but the stack will use a separate "
                               "copy of those files; stop that container, make it a service of the "
-                              "project, or add `paths: {\"%s\": "
-                              "bind}` to x-shoal",
+                              "project, or add `paths: {\"%s\": bind}` to x-shoal",
                               name, s->what, s->what);
         else
             return errmsg_set(

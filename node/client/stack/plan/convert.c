@@ -38,8 +38,7 @@ static bool check_task_is_here(struct stack_api *api, const char *service, const
     return text_is(node, "Description.Hostname", own) ||
            stack_report("%s has its files on %s, and this machine is %s; run this command on the "
                         "machine that has the files. If the stack's services write to bind mounts "
-                        "on several nodes, first "
-                        "move their files and tasks to one node",
+                        "on several nodes, first move their files and tasks to one node",
                         service, text_at(node, "Description.Hostname"), own);
 }
 
@@ -63,11 +62,10 @@ static bool check_writer(struct stack_api *api, const char *name, const json_t *
         is_here = true;
     }
     return is_here ||
-           stack_report("%s has no task on any node, so Shoal cannot tell which machine has its "
-                        "bind-mounted "
-                        "files; start "
-                        "the service with `shoal service scale`, and run this command again",
-                        name);
+           stack_report(
+               "%s has no running task, so Shoal cannot tell which machine has its bind-mounted "
+               "files; start the service with `shoal service scale`, and run this command again",
+               name);
 }
 
 /* Checks that the volume that will replace `root`, a bind-mounted path of the project, does not

@@ -1,5 +1,5 @@
-/* Judges from the nodes' reports whether another node has the images, paths, devices and network
- * shares that a service needs. */
+/* Judges whether a service could run on another node if its own node were lost. Uses the nodes'
+ * reports to check for the images, paths, devices and network shares that the service needs. */
 #include <errno.h>
 #include <string.h>
 
@@ -22,9 +22,9 @@ static void add(struct judgement *j, struct verdict v)
         j->worst = v;
 }
 
-/* Returns `v`, with `may_repeat` set if it is an outage. This marks a failure that a retry may hit
- * again, because the scheduler may choose the same node. After one failure, the scheduler avoids a
- * node only if the cause was a missing image or a missing path for a bind mount. */
+/* Returns `v`, with `may_repeat` set if `v` is an outage. The flag means that the scheduler may
+ * retry the task on the same unsuitable node. A single failure makes the scheduler avoid a node
+ * only if an image or a bind-mounted path was missing there. */
 static struct verdict repeating(struct verdict v)
 {
     v.may_repeat = v.cost == COST_OUTAGE;
@@ -108,14 +108,14 @@ static void judge_on_node(void *judgement, const struct source *source)
         add(j, repeating(judge_path(j, source, here, there)));
     else if (there->state == SOURCE_MISSING && here->state == SOURCE_MISSING)
         add(j,
-            verdict_not_known("the server %.255s of service %s does not answer by TCP; check that "
-                              "file server, and the mount options of its share",
+            verdict_not_known("the file server %.255s of service %s does not answer by TCP; check "
+                              "that the server is up, and that the mount options are correct",
                               shown_name(source), j->s->spec.name));
     else if (there->state == SOURCE_MISSING)
-        add(j, repeating(
-                   verdict_costing(COST_OUTAGE, "let a second node reach that server",
-                                   "service %s mounts a share of %.255s, which %s does not reach",
-                                   j->s->spec.name, shown_name(source), node_name(j->to))));
+        add(j, repeating(verdict_costing(
+                   COST_OUTAGE, "make that file server reachable from a second node",
+                   "service %s mounts a share of %.255s, which %s does not reach", j->s->spec.name,
+                   shown_name(source), node_name(j->to))));
 }
 
 /* Judges the service's volumes that `volume create` has made with driver options. Those options are
@@ -144,7 +144,7 @@ static void judge_volumes_with_options(struct judgement *j)
         else
             add(j, verdict_not_known(
                        "volume %s cannot be checked, because only the nodes know its driver "
-                       "options; set them in the mount of service %s",
+                       "options; set those options in the mount of service %s",
                        m->source, j->s->spec.name));
     }
 }
@@ -203,8 +203,9 @@ bool needs_differ_by_node(struct rehearsal *r, const struct service *s)
 
 /* --- Shares that the lost node serves */
 
-/* Whether the source is a share that the lost node serves. Every node's report counts, because any
- * node may run the service later. *out_is_known says whether any node reports the source. */
+/* Returns whether `source`, something that a service mounts, is a network share served by the lost
+ * node. Every node's report is consulted, because any node may run the service later. Sets
+ * *out_is_known if at least one node has reported on `source`. */
 static bool is_served_by_lost(const struct rehearsal *r, const struct source *source,
                               bool *out_is_known)
 {

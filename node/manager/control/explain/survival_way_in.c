@@ -2,8 +2,9 @@
  * a node.
  *
  * If the cluster has a floating address, its move to another node is simulated. If the user has
- * declared a load balancer, tunnel or DNS with the label LABEL_WAY_IN, that is assumed to work,
- * without any check. With neither, the result is "not known". */
+ * declared a load balancer, tunnel or DNS with the label LABEL_WAY_IN, the declared route is
+ * assumed to work, without any check. If the cluster has neither a floating address nor that label,
+ * the result is "not known". */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -48,8 +49,9 @@ static void add_unknown(const struct describer *d, const char *name, const char 
         d->p->err = -ENOMEM;
 }
 
-/* Adds an entrance (a port or host name) that no floating address serves; `obstacle` says why. It
- * counts as unknown, unless the user has declared a load balancer, tunnel or DNS. */
+/* Adds to the report an entrance (a port or host name) that no floating address serves; `obstacle`
+ * says why none does. If the user has declared a load balancer, tunnel or DNS, the report names it
+ * as the way in. Otherwise the result is "not known". */
 static void add_without_address(const struct describer *d, const char *name, const char *obstacle)
 {
     const char *own = exposure_own_way_in(d->p->store);
@@ -169,7 +171,7 @@ static void add_unowned_entrance(const struct describer *d, const char *name, co
     struct errmsg obstacle;
 
     errmsg_set(&obstacle, 0,
-               "service %s has a port only on %.64s, which may belong to a single "
+               "service %s has a port only on %.64s, an address that may belong to a single "
                "machine and be lost with it; publish the port on all addresses, or on "
                "a floating address",
                d->s->spec.name, address);
@@ -246,7 +248,7 @@ static void describe_host_name(const struct describer *d, const char *name)
         survival_note_unknown(
             d->p, d->stack,
             "the HTTPS proxy runs on fewer than two nodes; `shoal service why " HTTPS_PROXY
-            "` has the cause");
+            "` shows the cause");
     } else if (runs_everywhere(d, proxy)) {
         add_common_entrance(d, name, "");
     } else {
@@ -274,9 +276,11 @@ void way_in_describe(struct plan *p, const struct service *s, struct stack_survi
         add_narrow_entrance(&d, "the host's network", "uses the network of its host");
 }
 
-/* Applies verdict `v` for the floating address `a` to the service. Clients are assumed to use the
- * first floating address that works, or the one to which a port is bound. Whether any client uses
- * the other floating addresses is unknown, so an outage of one of those counts as "not known". */
+/* Returns what the loss of a node means for clients that reach service `s` through the floating
+ * address `a`. `v` is the verdict for the address itself.
+ *
+ * Clients are assumed to use the first floating address that works, or the address to which a port
+ * is bound. Any other floating address may have no clients, so its outage counts as "not known". */
 struct verdict way_in_by_address(const struct rehearsal *r, const struct service *s,
                                  const struct floating_address *a, struct verdict v)
 {

@@ -75,7 +75,8 @@ struct data_facts claim_facts(const struct store *s, const struct volume *v, wal
 {
     /* Estimate when the data was created. `made_at` is the creation time of its directory, but a
      * move creates a new directory, so use the creation time of the volume's record if that is
-     * earlier. The special `made_at` value 1 means only that the volume exists. */
+     * earlier. A `made_at` of 1 is not a time: it means that the volume exists, but its age is
+     * unknown. */
     const wall_ns made_at = v->made_at <= 1 ? v->created_at : MIN(v->made_at, v->created_at);
     struct data_facts facts = data_facts_of(v->size, "created", made_at, now);
     const size_t len = strlen(facts.text);

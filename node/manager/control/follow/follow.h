@@ -20,9 +20,10 @@ struct tag_check {
     struct followed_tag *tag; /* NULL: this slot is free */
     const char *name;
     struct slice login; /* the encoded registry credentials; borrowed from the store */
-    /* The digest of the image whose VOLUME paths the follower has cached, or "" if it has cached
-     * none. If the registry now returns another digest for the tag, the check must also read the
-     * new image's VOLUME paths into tag_answer.volumes. NULL if no service needs the paths. */
+    /* Tells the check whether to read the image's VOLUME paths into tag_answer.volumes. NULL means
+     * that no service needs the paths. Otherwise this is the digest of the image whose paths are
+     * cached, or "" if none are. The check must read the paths if the registry returns a different
+     * digest. */
     const char *described;
 };
 

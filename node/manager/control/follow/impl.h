@@ -12,22 +12,26 @@ struct followed_tag {
     mono_ns interval;      /* their shortest check interval; 0 if there is no such service */
     struct id service;     /* the service that supplies the registry login */
     uint64_t spec_version; /* the version of the spec that has the login */
-    /* A service that follows this tag was deployed by Docker Compose's rules. It gets a named
-     * volume for each VOLUME path of the image, so the check must read those paths. */
+    /* Set if a service that follows this tag was deployed with Docker Compose semantics. Such a
+     * service gets a named volume for each VOLUME path of the image, so the registry check must
+     * read those paths. */
     bool needs_volumes;
-    bool is_awaited; /* an update waits only for a fresh answer from the registry */
+    /* Set if a service update is waiting for the tag to be checked at the registry again. */
+    bool is_awaited;
     /* The latest time for which a webhook has requested a check. */
     wall_ns refresh_at;
 
     /* The state of the last check at the registry */
     bool is_being_checked;
     bool is_news; /* no pass has seen the check's result yet */
-    /* The update to the new image was rejected, so it is retried only at the regular interval. */
+    /* Set if the service update to the new image was rejected. The update is then retried only at
+     * the regular check interval. */
     bool is_refused;
     uint64_t index;        /* the store's index when the check began */
     wall_ns refreshed_for; /* `refresh_at` when the check began */
     mono_ns ended_at;      /* 0 if no check has ended yet */
-    unsigned percent;      /* jitter: scales the wait for the next check, 100 to 110 */
+    /* Random jitter: the wait for the next check is scaled by this percentage, 100 to 110. */
+    unsigned percent;
     struct digest digest;
     struct digest described; /* the image that `volumes` describes */
     struct str_list volumes; /* the volume paths that the image declares */

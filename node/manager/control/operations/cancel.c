@@ -149,8 +149,8 @@ int admit_operation_cancel(struct admit *a, const char *id, enum outcome_state *
     const struct stack *st = rc < 0 ? NULL : stack_awaiting_data(a->store, &op);
     struct plan p;
 
-    /* A cancelled stack rollback ends as "rolled back", because "failed" would mean that it has
-     * reverted only some of its services. */
+    /* A cancelled stack rollback is itself undone, so it ends in the state "rolled back". The state
+     * "failed" would wrongly suggest that only some of the stack's services were reverted. */
     *out_end = st != NULL && stack_last(st)->cause == STACK_ROLLBACK ? OUTCOME_ROLLED_BACK
                                                                      : OUTCOME_FAILED;
     if (rc == 0 && (op.kind == OPERATION_STACK_BACKUP || op.kind == OPERATION_STACK_TRIAL)) {

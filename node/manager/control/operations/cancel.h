@@ -15,7 +15,7 @@ enum activity operation_activity(const struct operation *op, const struct volume
  * have once its work is undone.
  *   ERR_INVALID    `id` is not an operation ID
  *   ERR_NOT_FOUND  the operation's target does not exist
- *   ERR_CONFLICT   it is not in progress, or must be ended another way, which the error names */
+ *   ERR_CONFLICT   the operation is not running, or cannot be cancelled this way */
 NODISCARD int admit_operation_cancel(struct admit *a, const char *id, enum outcome_state *out_end);
 
 #endif /* NODE_MANAGER_CONTROL_OPERATIONS_CANCEL_H */

@@ -298,8 +298,8 @@ static int derive_removal(struct walk *w, const struct object *o, struct operati
                : operation_say(op, OUTCOME_IN_PROGRESS, "%s", "");
 }
 
-/* Adds the node's last error to an operation on a volume. It goes into the message, which
- * `operation ls` shows, and the details, which `operation wait` shows. */
+/* Adds to the volume operation `op` the last error that a node has reported for it. The error goes
+ * into both op->message (shown by `operation ls`) and op->details (shown by `operation wait`). */
 static int add_node_error(const struct walk *w, const struct volume *v, struct operation *op)
 {
     const enum activity a = operation_activity(op, v);
@@ -445,9 +445,9 @@ static int examine_drains(struct walk *w)
 /* A node that could take a copy may still be deleting an earlier one. */
 #define OBSTACLE_COUNTS_AFTER_NS (3 * (int64_t)NS_PER_S)
 
-/* Records in `op` one thing that keeps the operation from finishing, described by `text`. When
- * there are several, the operation shows the state and text of the first failure, or, if nothing
- * has failed, of the first one recorded. Further failures are appended to op->details. */
+/* Records in `op` one obstacle that keeps the operation from finishing; `text` describes it. The
+ * operation shows the state and text of the first obstacle that is a failure. If none is a failure,
+ * it shows the first obstacle. Further failures are appended to op->details. */
 static int add_remainder(struct operation *op, enum outcome_state state, const char *text)
 {
     if (op->state == OUTCOME_DONE || (state == OUTCOME_FAILED && op->state != state))

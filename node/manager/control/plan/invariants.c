@@ -49,8 +49,9 @@ static void check_mirror_set(struct plan *p, const struct volume *before,
      * it may be outdated, and a node's report may replace it. */
     if (mirror_is_in_doubt(before->mirror) || fields_equal(&mirror_set_type, old, set))
         return;
-    /* A changed list needs a new version number, or the nodes would ignore the change. After a
-     * failover, the former holder could then drop from the list the mirror that has replaced it. */
+    /* A changed in-sync list needs a new version number, or the nodes would ignore the change. For
+     * example, a former holder that ignored a failover could remove the new holder's copy from the
+     * list. */
     PLAN_REQUIRE(p, after->name, set->version != old->version);
     /* Only a new epoch fences the former holder. */
     PLAN_REQUIRE(p, after->name,

@@ -9,8 +9,9 @@
 
 #include "node/shared/store/store.h"
 
-/* Whether to assume the best or the worst about what is uncertain: a link that no node has
- * reported, and a manager that may be away only for a moment. */
+/* Selects how uncertain facts are treated: optimistically or pessimistically. Two things are
+ * uncertain: whether a link works that no node has reported on, and whether a manager that may be
+ * only briefly away can vote. */
 enum reach_view { REACH_AT_BEST, REACH_AT_WORST };
 
 enum quorum {
@@ -33,7 +34,8 @@ struct reach reach_without(const struct store *s, const struct node *lost, enum 
 /* Whether the node would have a link to the leader, whichever manager is elected. */
 bool reach_has(const struct reach *r, const struct node *n);
 
-/* Whether the managers that are up, other than this node, could elect a leader, as far as is known. */
+/* Returns whether the remaining managers could elect a leader if node `lost` failed. Uncertain
+ * links and managers are assumed to work. */
 static inline bool nodes_have_quorum_without(const struct store *s, const struct node *lost)
 {
     return reach_without(s, lost, REACH_AT_BEST).quorum == QUORUM_HOLDS;
@@ -42,7 +44,8 @@ static inline bool nodes_have_quorum_without(const struct store *s, const struct
 /* Whether every node that is up is known to have a direct link to this manager. */
 bool reach_is_direct_to_all(const struct store *s, const struct node *manager);
 
-/* Explains why REACH_AT_BEST and REACH_AT_WORST give different results, and how to resolve that. */
+/* Writes to `out` why the effect of losing node `lost` is uncertain, and what the user can do about
+ * it. Call it when REACH_AT_BEST and REACH_AT_WORST give different results. */
 void reach_describe_doubt(const struct store *s, const struct node *lost, struct errmsg *out);
 
 #endif /* NODE_MANAGER_CONTROL_PLAN_REACH_H */

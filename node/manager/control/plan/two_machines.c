@@ -11,8 +11,8 @@
 
 #define ABSENT "it has been down since before the manager started"
 
-/* Whether the worker is new enough to take over. The capability stands for version 0.15.0 or
- * later. */
+/* Returns whether `n` is a worker that could continue alone as a new cluster. That needs Shoal
+ * 0.15.0 or later; CAPABILITY_STACK_BACKUPS serves only as a test for that version. */
 static bool could_take_over(const struct node *n)
 {
     return n->spec.role == ROLE_WORKER && node_has(&n->description, CAPABILITY_STACK_BACKUPS);

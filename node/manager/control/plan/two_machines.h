@@ -1,48 +1,54 @@
-/* node/manager/control/plan/two_machines.h - In a cluster of one manager and one worker, keeps the two
- * machines from each writing to their own copy of a mirrored volume. Pure.
+/* node/manager/control/plan/two_machines.h - In a cluster of one manager and one worker, keeps the
+ * two machines from each writing to their own copy of a mirrored volume. Pure.
  *
- * While the manager is lost, a user may let the worker take over, as a new cluster. A manager that
- * returns still has its quorum, so two rules stop it:
+ * While the manager is lost, a user may let the worker take over, as a new cluster. The old manager
+ * is a quorum by itself, so it could resume writing when it returns. Two rules prevent that:
  *
- *   - After a boot, the manager mounts a mirrored volume only once the worker has reported, or a user
- *     has removed the worker. This also holds if the worker was already down before the boot.
- *   - A manager that was only cut off keeps its volumes mounted, because it cannot tell its own isolation
- *     from the loss of the worker. But it keeps dialling the worker, and stops all commits as soon
- *     as the worker answers as a node of another cluster. */
+ * - After a boot, the manager mounts a mirrored volume only once the worker has reported, or a user
+ *   has removed the worker. This also holds if the worker was already down before the boot.
+ * - A manager that was only cut off keeps its volumes mounted, because it cannot tell its own
+ *   isolation from the loss of the worker. But it keeps dialling the worker. As soon as the worker
+ *   answers as a node of another cluster, the manager stops committing writes to those volumes.
+ *
+ * Below, a copy is "in doubt" if the manager's record of whether it is in sync may be outdated. */
 #ifndef NODE_MANAGER_CONTROL_PLAN_TWO_MACHINES_H
 #define NODE_MANAGER_CONTROL_PLAN_TWO_MACHINES_H
 
 #include "node/manager/control/plan/plan.h"
 
-/* Returns the worker of a cluster of two nodes, if it has one of the volume's two copies, and otherwise NULL. */
+/* Returns the worker of a two-node cluster, if that worker has a copy of the mirrored volume `v`
+ * and is new enough to take over. Otherwise returns NULL. */
 const struct node *two_machines_worker(const struct store *s, const struct volume *v);
 
-/* Whether the volume's two_machines_worker() has not reported since the manager started, but does
- * not count as down yet. */
+/* Returns whether volume `v` must wait for news from the worker (see two_machines_worker()). That
+ * is the case while the worker has neither reported since the manager started nor been marked
+ * down. */
 bool two_machines_await_worker(const struct plan *p, const struct volume *v);
 
 /* Call when a node is marked down without having reported. If it is the two_machines_worker(), it
  * may have continued alone, so its copies of volumes are marked as in doubt. */
 void two_machines_doubt_copies(struct plan *p, const struct id *node);
 
-/* Call for a node that was down before the manager started. Does nothing unless it is the
- * two_machines_worker(). Its status message then says that it is absent, until it returns. Where it
- * is a volume's holder, its copy is marked as in doubt. */
+/* Call for a node that was already down before the manager started. Acts only on the worker that
+ * two_machines_worker() returns. Marks the worker as absent in its status message, until it
+ * returns. For each volume whose holder is the worker, marks the worker's copy as in doubt. */
 void two_machines_note_absence(struct plan *p, const struct id *node);
 
-/* Call when the holder cannot continue without a change of the in-sync list. If the mirror is on a
- * worker that is marked as absent, marks the mirror as in doubt. */
+/* Marks the volume's mirror as in doubt if it is on a worker that is marked as absent. Call when
+ * the volume's holder can continue only after a change to the list of copies that are in sync. */
 void two_machines_doubt_mirror(const struct plan *p, struct volume *v);
 
-/* Whether the worker has proved to the manager that it has taken over. */
+/* Returns whether the manager has seen proof that the worker now runs as a new cluster. */
 bool two_machines_has_taken_over(const struct store *s, const struct node *worker);
 
-/* Call for a node that is down. If it has taken over, its copies of volumes are marked as in doubt,
- * and those volumes take no more commits on the manager's copy alone. */
+/* Call for a node that is down. If the node has taken over as a new cluster, marks its copies of
+ * volumes as in doubt. Writes to those volumes then need both copies, so the manager can no longer
+ * commit them alone. */
 void two_machines_fence(struct plan *p, const struct id *node);
 
-/* Returns the worker if it is down and a volume waits for it, and otherwise NULL. It may then serve the clients, so the
- * manager leaves the floating addresses alone. */
+/* Returns the worker if it is down and a mirrored volume is in doubt, and otherwise NULL. Such a
+ * worker may have taken over and be serving clients, so the manager must not assign the floating
+ * addresses. */
 const struct node *two_machines_rival(const struct store *s);
 
 #endif /* NODE_MANAGER_CONTROL_PLAN_TWO_MACHINES_H */

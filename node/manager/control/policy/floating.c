@@ -200,7 +200,7 @@ enum outcome_state floating_outcome(const struct store *s, const struct floating
 
     if (rival != NULL) {
         errmsg_set(out, 0,
-                   "the address is not assigned here, because %s may have taken over the "
+                   "this manager does not assign the address, because %s may have taken over the "
                    "cluster; see `shoal doctor`",
                    node_name(rival));
         return OUTCOME_FAILED;

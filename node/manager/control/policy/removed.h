@@ -19,8 +19,8 @@ const struct object *removed_find_name(const struct store *store, unsigned kind,
 /* Whether an update that is not done, or a deploy in progress, may return to it. */
 bool rollback_needs(const struct store *store, unsigned kind, const struct id *id);
 
-/* Returns the name of the stack that a secret or config belongs to, even after a removal, or "".
- * The string is borrowed. */
+/* Returns the name of the stack that a secret or config belongs to, or "" if it has none. Also
+ * works for a removed secret or config. The string is borrowed. */
 const char *data_stack(unsigned kind, const struct object *o);
 
 /* Whether this secret or config must be kept so that its removed stack can still be cloned. If

@@ -169,9 +169,9 @@ struct tying_volumes {
     struct wanted_volumes wanted; /* to be claimed on the node that the task gets */
 };
 
-/* tie.c: returns the volumes that restrict the task to certain nodes. As a side effect, if a node
- * has a volume of which the managers have no record (claim), this may create the record, with that
- * node as the holder. `h` may be NULL. */
+/* tie.c: returns the volumes that restrict the task to certain nodes. As a side effect, this may
+ * create a claim (the managers' record of which node has a volume's data) for a volume that exists
+ * on a node but has no claim yet. `h` may be NULL. */
 struct tying_volumes tying_volumes_of(const struct schedule *s, struct plan *p,
                                       const struct task *t, const struct home *h);
 

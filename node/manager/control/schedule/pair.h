@@ -2,8 +2,8 @@
  * volumes. Pure.
  *
  * Every choice of a holder or a mirror uses this rating: the first placement, a drain, the
- * replacement of a copy, and rebalancing. Missing information about a node does not worsen a
- * rating, except that unknown free space does. */
+ * replacement of a copy, and rebalancing. A node rates worse if its free space is unknown. Other
+ * missing information does not count against a node. */
 #ifndef NODE_MANAGER_CONTROL_SCHEDULE_PAIR_H
 #define NODE_MANAGER_CONTROL_SCHEDULE_PAIR_H
 
@@ -19,14 +19,17 @@ struct pair_needs {
     uint64_t bytes;
     /* Prefer the nodes of this stack's other volumes; NULL or "": no preference. */
     const char *stack;
-    bool is_spread; /* the volumes are spread on purpose, so zones and distances do not count */
+    /* Set if the service's placement deliberately spreads the volumes over nodes. The rating then
+     * ignores zones and distances. */
+    bool is_spread;
 };
 
 /* The drawbacks of two nodes as holder and mirror. pair_compare() weighs them in the order of the
  * fields. */
 struct pair_rating {
     bool holder_lacks_room;
-    /* Without the holder's node the managers would have no quorum, and could not fail over. */
+    /* Set if losing the holder's node would cost the managers their quorum. They could then not
+     * fail over to the mirror. */
     bool holder_holds_quorum;
     /* Whether each node's disk has room. pair_compare() considers these two fields together. */
     enum disk_room holder_room, mirror_room;
@@ -43,8 +46,10 @@ struct pair_rating {
     size_t apart_from_holder, apart_from_mirror;
 
     /* The load of the two nodes. Callers use it to choose among equally rated pairs. */
-    size_t held;   /* mirrored volumes that the holder holds, or that are moving to it */
-    size_t copies; /* the copies on the mirror's node, as holder or mirror */
+    /* The number of mirrored volumes that the proposed holder has now, or that are moving to it. */
+    size_t held;
+    /* The number of volume copies, in either role, on the proposed mirror's node. */
+    size_t copies;
 };
 
 /* pairs_survey() computes the data that all ratings for `needs` share. The result lives in the

@@ -25,8 +25,9 @@ void schedule_set_tied(struct plan *p, const struct task *t, const struct volume
                        const struct volume *apart, enum filter refusal);
 bool schedule_is_tied(const struct task *t);
 
-/* Returns whether the task has to wait because a node has a copy of its volume that the cluster has
- * no record of (volumes/stray.h). If so, notes the reason in the task. */
+/* Returns whether the task must wait because some node has a stray copy of the task's volume. A
+ * stray copy is one that the managers have no record of (volumes/stray.h). If the task must wait,
+ * stores the reason in the task. */
 bool schedule_hold_for_stray(struct plan *p, const struct task *t);
 
 #endif /* NODE_MANAGER_CONTROL_SCHEDULE_REASON_H */

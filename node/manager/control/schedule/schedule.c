@@ -409,8 +409,8 @@ static bool keeps_failing(const struct candidate *c)
     return c->spec_failed >= RECENT_FAILURES_MAX || c->lacks_mirrors || c->is_avoided;
 }
 
-/* Rates the node as a holder, paired with the best mirror that it could get. If no node can be its
- * mirror, it is paired with itself. */
+/* Rates candidate node `index` as a volume's holder, paired with the best available node for the
+ * mirror. If no node can take the mirror, the candidate is paired with itself. */
 static struct pair_rating rate_holder(const struct schedule *s, const struct pairs *all,
                                       size_t index)
 {

@@ -366,8 +366,9 @@ static int note_stack(struct scope_check *sc, const char *stack)
     return str_map_set(&sc->overlapping, stack, "");
 }
 
-/* Returns whether the service is a clone of one of the grant's services. `stack clone` makes the
- * service shop_web into NEW_web, and keeps the former name as an alias. */
+/* Returns whether the service is a clone of one of the grant's services. For example, cloning stack
+ * shop as test copies the service shop_web to test_web, and gives the copy the network alias
+ * shop_web. */
 static bool is_clone(const struct scope_check *sc, const struct service_spec *spec)
 {
     const size_t stack_len = claim_to_object(stack_of(spec), spec->name);
@@ -426,9 +427,9 @@ static int note_own(struct survey *s, UNUSED const struct service_spec *spec,
 /* Records the image and volume names of a service outside the grant as taken, so that the grant's
  * client cannot use them.
  *
- * An image is not recorded if it is pinned by digest, and either one of the grant's services runs
- * it too, or this service is a clone of one of the grant's services. A digest alone is not enough,
- * because the image may be a private one that the client must not read. */
+ * An image that is pinned by digest is exempt in two cases: one of the grant's services runs it
+ * too, or the outside service is a clone of one of the grant's services. Other pinned images are
+ * still recorded, because they may be private images that the client must not read. */
 static int note_other(struct survey *s, const struct service_spec *spec,
                       const struct task_container *c)
 {

@@ -329,9 +329,9 @@ static bool is_own_sysctl(const char *key)
            key[strspn(key, SCOPE_LETTERS "_.")] == '\0';
 }
 
-/* Checks that the grant allows every image that the container uses. Besides its main image, these
- * are the images, named in a label, that carry files from the Compose project's directory. The
- * container can read those too. */
+/* Checks that the grant allows every image that the container can read. That includes the main
+ * image, and any images that carry files from the Compose project's directory. A label lists the
+ * latter. */
 static int check_images(struct scope_check *sc, const struct task_container *c)
 {
     struct str_list images = { 0 };

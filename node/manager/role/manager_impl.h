@@ -40,8 +40,8 @@ struct manager {
     bool is_demoted;   /* says its assignment */
     struct id served_by;
     mono_ns change_retry_at;
-    /* When this leader, whose node is drained, hands the leadership to another manager; 0: no
-     * handover is planned. */
+    /* The time at which this leader will hand the leadership to another manager because its own
+     * node is drained. 0 if no handover is planned. */
     mono_ns relief_at;
 
     struct map routes; /* raft id -> struct id *, learned from messages */

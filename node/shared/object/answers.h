@@ -30,12 +30,12 @@ FIELDS_STRUCT(stack_support, STACK_SUPPORT_FIELDS);
 FIELDS_STRUCT(stack_standing, STACK_STANDING_FIELDS);
 
 /* The body of POST /stacks/NAME/clone. */
-#define CLONE_REQUEST_FIELDS(X, S)                                    \
-    X(S, 1, STR, LEN(1, OBJECT_NAME_LEN_MAX), from, "From", REQUIRED) \
-    X(S, 2, TIME, ANY, time, "Time", REQUIRED)                        \
-    X(S, 3, BOOL, ANY, keeps_egress, "Egress", OPTIONAL)              \
-    X(S, 4, BOOL, ANY, keeps_schedules, "Schedules", OPTIONAL)        \
-    /* Idempotency token: a repeated request has the same value. */   \
+#define CLONE_REQUEST_FIELDS(X, S)                                          \
+    X(S, 1, STR, LEN(1, OBJECT_NAME_LEN_MAX), from, "From", REQUIRED)       \
+    X(S, 2, TIME, ANY, time, "Time", REQUIRED)                              \
+    X(S, 3, BOOL, ANY, keeps_egress, "Egress", OPTIONAL)                    \
+    X(S, 4, BOOL, ANY, keeps_schedules, "Schedules", OPTIONAL)              \
+    /* Idempotency token: a retry of the request carries the same token. */ \
     X(S, 5, STR, LEN(64), token, "Token", OPTIONAL)
 FIELDS_STRUCT(clone_request, CLONE_REQUEST_FIELDS);
 

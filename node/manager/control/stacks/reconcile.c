@@ -132,7 +132,8 @@ int stacks_pass(struct stacks *all, const struct store *s, struct control_time n
     /* If data_release() has changed anything, call it again in the next pass, in case this
      * transaction fails to commit. */
     all->may_release = rc < 0 || out->changes.count > 0;
-    /* Advance backups before deploys, because a backup may be keeping tasks frozen. */
+    /* Advance backups before deploys. A backup may have frozen tasks, and any delay keeps those
+     * tasks frozen for longer. */
     if (!all->may_release)
         rc = advance_backups(all, &a, now);
     if (out->changes.count > 0)

@@ -28,8 +28,8 @@ static inline bool follows_tag(const struct run *r)
 }
 
 /* Returns whether the deploy sets up the mirrors and other copies of its volumes. A rollback,
- * manual or automatic, skips this work because it is urgent. An automatic image update skips it
- * too, because adding a mirror would stop the volume's tasks when no user expects that. */
+ * manual or automatic, must finish quickly, so it skips this setup. An automatic image update also
+ * skips the setup, because adding a mirror would stop the volume's tasks unexpectedly. */
 static inline bool protects(const struct run *r)
 {
     return !restores(r) && !follows_tag(r);
@@ -61,10 +61,10 @@ NODISCARD int deploy_remove_services(struct run *r);
  * Returns NULL only if the stored deploy is damaged. */
 const struct service_spec *deploy_spec_of(const struct run *r, const struct stack_step *s);
 size_t deploy_specs_per_entry(const struct stack *st);
-/* Starts the steps whose dependencies are ready, as many as fit into one Raft log entry. A step
- * that needs a port or host name of another service is put off. Once no other step can start, the
- * other service is updated to release that port or name. Returns 1 if a service was changed or a
- * step has failed, and otherwise 0 or an error. */
+/* Starts the steps whose dependencies are ready, as many as fit into one Raft log entry. A step is
+ * postponed if it needs a port or host name that another service still uses. Once no other step can
+ * start, the other service is updated to release that port or name. Returns 1 if a service was
+ * changed or a step has failed, and otherwise 0 or an error. */
 NODISCARD int deploy_start_next(struct run *r);
 
 #endif /* NODE_MANAGER_CONTROL_STACKS_RUN_H */

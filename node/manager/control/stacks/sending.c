@@ -18,9 +18,9 @@
  * time. The deploy also waits this long after the scheduled time, because nodes of older versions
  * do not confirm that they have saved the point. */
 #define POINT_LEAD_NS (750 * (int64_t)NS_PER_MS)
-/* How far ahead the point is scheduled if a volume has a write delay, which keeps writes in memory
- * for longer. The node starts to flush those writes when the request arrives, and a slow SD card
- * may need this long to store them all. */
+/* How far ahead the point is scheduled if a volume has a write delay (a setting that keeps writes
+ * in memory for longer). The node starts to flush those writes when it receives the request for the
+ * point. A slow SD card may need this long to store them all. */
 #define FLUSH_LEAD_NS (10 * (int64_t)NS_PER_S)
 /* A Raft log entry may carry one spec, plus one more for every STEPS_PER_SPEC steps of the deploy.
  * Each entry also contains the whole stack object, so with only one spec per entry the cost of a
@@ -70,10 +70,10 @@ static bool has_completed(const struct store *store, const struct service *s,
     return last != NULL && last->status.state == TASK_COMPLETE;
 }
 
-/* Returns whether to store `spec` without starting a task for it. A rollback or restore does so for
- * jobs and for services that have run to completion, so that they do not run again. Scheduled jobs
- * are excluded, because they run only on their schedule anyway. All managers must support skipped
- * runs, or an older one would start the task on becoming leader. */
+/* Returns whether to store `spec` without starting a task for it. This keeps a rollback or restore
+ * from rerunning a job, or a service that has already run to completion. Scheduled jobs are
+ * excluded, because they run only on their schedule anyway. All managers must support skipped runs,
+ * or an older one would start the task on becoming leader. */
 static bool skips_run(struct run *r, const struct service *live, const struct service_spec *spec)
 {
     if (!(restores(r) || stack_is_being_restored(&r->st)) || periodic_is_wanted(spec) ||
@@ -146,9 +146,9 @@ const struct service_spec *deploy_spec_of(const struct run *r, const struct stac
 }
 
 /* Returns whether the service still has the image that an automatic image update expects to
- * replace. That is the image of the last successful revision or, while the update is being undone,
- * the image of the update itself. If a user has set another image meanwhile, the user's image must
- * stay. */
+ * replace. Normally, the expected image is that of the last successful revision. While the update
+ * is being undone, the expected image is the one that the update has set. Any other image was set
+ * by a user meanwhile, and must stay. */
 static bool has_image_to_replace(const struct run *r, const char *name)
 {
     uint64_t from = r->st.deploy.is_undoing ? stack_last(&r->st)->number : r->st.good;
@@ -244,9 +244,9 @@ static bool has_own_label(const struct str_map *labels)
     return false;
 }
 
-/* Returns whether this spec could conflict with the spec of another service. That is possible if it
- * has a port, a mount or a Shoal label, since such a label may name a host or a sidecar's
- * volumes. */
+/* Returns whether this spec could conflict with the spec of another service. A conflict is possible
+ * if the spec has a port, a mount or a Shoal label. Labels count because they can specify a host
+ * name or a sidecar's volumes. */
 static bool concerns_others(const struct service_spec *spec)
 {
     return (spec->endpoint != NULL && spec->endpoint->ports.count > 0) ||

@@ -24,8 +24,8 @@ struct clone_request;
     /* the parts that the client has created for this deploy */                                    \
     X(S, 3, LIST, OF(stack_part, STACK_PARTS_MAX), created, "Created", OPTIONAL)                   \
     X(S, 4, STRUCT, stack_settings, settings, "Settings", OPTIONAL)                                \
-    /* for a rollback: the revision that the specs are from; 0: they are from a history that */    \
-    /* the client has recorded itself */                                                           \
+    /* for a rollback: the revision that the specs come from, or 0 if the client took them */      \
+    /* from its own record of an earlier deploy */                                                 \
     X(S, 5, OPT_U64, ANY, rollback_to, "RollbackTo", OPTIONAL)                                     \
     /* the stack's change counter when the client began to prepare this request; used to detect */ \
     /* concurrent deploys */                                                                       \
@@ -48,13 +48,13 @@ NODISCARD int admit_stack_deploy(struct admit *a, const char *name, const struct
  *   ERR_INVALID */
 NODISCARD int admit_stack_specs(struct admit *a, const char *name, const struct stack_request *r);
 
-/* Redeploys the stack, changing only the image of some services. `images` maps each of those
- * services to the new image, which is the same for all. `volumes` lists the VOLUME paths that the
+/* Redeploys the stack to give some of its services one new image; nothing else changes. `images`
+ * maps the name of each of those services to that image. `volumes` lists the VOLUME paths that the
  * image declares. */
 NODISCARD int admit_stack_images(struct admit *a, const char *name, const struct str_map *images,
                                  const struct str_list *volumes);
 
-/* Begins to deploy the stack `name` as a clone of another stack. If an earlier clone of that name
+/* Begins to deploy the stack `name` as a clone of another stack. If `name` is itself a clone that
  * has failed, the new clone replaces it. The caller owns *out, also after an error.
  * ERR_UNSUPPORTED  a manager, or the holder of a volume, runs too old a version */
 NODISCARD int admit_stack_clone(struct admit *a, const char *name, const struct clone_request *r,
@@ -64,9 +64,9 @@ NODISCARD int admit_stack_clone(struct admit *a, const char *name, const struct 
  * ERR_CONFLICT */
 NODISCARD int admit_stack_cancel(struct admit *a, const struct stack *st);
 
-/* Ends the stack's deploy and deletes its history. Its services, networks, secrets and configs
- * stay. Its specs are kept as long as its volumes have points (past states), so that it can still
- * be cloned. */
+/* Ends the stack's deploy and deletes the stack's history. The services, networks, secrets and
+ * configs are not removed. The service specs are kept while the volumes still have points (saved
+ * past states), so that the removed stack can still be cloned. */
 NODISCARD int admit_stack_remove(struct admit *a, const char *name);
 
 /* --- The key `survive` of a Compose file, which the client turns into a label of each service */
@@ -104,8 +104,9 @@ NODISCARD int stack_former_services(const struct store *s, const char *name, str
  * specs were too large to store. -ENOMEM */
 NODISCARD int stack_unkept_services(const struct store *s, const char *name, struct str_list *out);
 
-/* Sets *out to whether the stack is partly deployed: a deploy has not ended, or has failed and was
- * neither undone nor repaired by other commands.  -ENOMEM */
+/* Sets *out to whether the stack is partly deployed. That is the case while a deploy is in
+ * progress. It is also the case after a failed deploy, until that deploy is undone or other
+ * commands repair the stack. -ENOMEM */
 NODISCARD int stack_is_partial(const struct store *s, const struct stack *st, wall_ns now,
                                bool *out);
 

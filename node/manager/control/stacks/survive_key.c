@@ -1,8 +1,9 @@
 /* Keeps a stack's `survive` and backup labels when it is deployed by a client that ignores the keys
  * `survive` and `backup` of the Compose file.
  *
- * A current client turns the keys into labels of each service. An older client sends the same specs
- * as if the user had removed the keys, so missing labels must not be taken as a removal.
+ * A current client turns the keys into labels of each service. An older client omits those labels
+ * even when the file has the keys, so missing labels do not prove that the user has removed the
+ * keys.
  *
  * An older client also interprets the files as Swarm does, even if the stack was deployed with
  * Docker Compose's semantics. A service of such a stack keeps its default host name and restart
@@ -18,8 +19,8 @@
 #include "node/manager/control/volumes/wanted.h"
 #include "node/shared/object/image_volumes.h"
 
-/* Guesses whether the stack was deployed with `survive`. That key gives every service
- * LABEL_SURVIVE, although a service may override the value with `false`. */
+/* Guesses whether the stack was deployed with the Compose key `survive`. That key puts
+ * LABEL_SURVIVE on every service. Individual services may set the label to `false`. */
 static bool seems_to_have_key(const struct store *s, const char *stack)
 {
     bool has_survivor = false;
@@ -188,23 +189,22 @@ static int keep_key(const struct store *s, const struct service *live, struct se
     replaced =
         live == NULL ? NULL : find_replaced_volume(live->spec.task.container, spec->task.container);
     if (replaced != NULL)
-        return errmsg_set(
-            why, ERR_INVALID,
-            "service %s would use a directory of the host instead of volume %.200s, and this "
-            "client may "
-            "have ignored the override file from `shoal stack import`; deploy with shoal 0.15.0 or "
-            "later",
-            spec->name, str_or_empty(replaced->source));
+        return errmsg_set(why, ERR_INVALID,
+                          "service %s would use a directory of the host instead of volume %.200s, "
+                          "possibly because this client ignores the override file written by "
+                          "`shoal stack import`; deploy with shoal 0.15.0 or later",
+                          spec->name, str_or_empty(replaced->source));
     rc = str_map_set(&spec->labels, LABEL_SURVIVE, "true");
     return rc < 0 ? rc
                   : str_list_append(warnings, "the stack keeps `survive: true`, because this "
                                               "client may have ignored that key; to remove "
                                               "the key, deploy with shoal 0.15.0 or later, or give "
-                                              "the services the label " LABEL_SURVIVE "=false");
+                                              "each service the label " LABEL_SURVIVE "=false");
 }
 
-/* Keeps the labels for stack backups if the spec has no backup label. A new service copies them
- * from another service of the stack, except the labels that hold commands. */
+/* If the new `spec` has no backup label, copies the stack backup labels into it from `live`, the
+ * service as now deployed. For a new service, the labels come from another service of the stack,
+ * and labels that contain commands are left out. */
 static int keep_backups(const struct store *s, const struct service *live,
                         struct service_spec *spec, struct str_list *warnings)
 {

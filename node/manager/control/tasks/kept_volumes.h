@@ -6,7 +6,8 @@
 #include "node/shared/object/image_volumes.h"
 #include "node/shared/store/store.h"
 
-/* Calls image_volumes_name() with `taken` filled in from the store. */
+/* Names the image-declared volumes in `spec` through image_volumes_name(). Sets `in.taken` to the
+ * volume names that existing services use. */
 NODISCARD int kept_volumes_name(const struct store *store, struct image_volumes in,
                                 struct service_spec *spec, struct errmsg *why);
 

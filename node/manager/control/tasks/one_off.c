@@ -1,5 +1,6 @@
-/* Creates the job that runs a one-off command for a service, and chooses its node. Removes the job
- * when its lease ends, or when it would delay a drain or work on a volume. */
+/* Creates the job that runs a one-off command for a service, and chooses the job's node. Removes
+ * the job when its lease is no longer renewed. Also removes a job that would delay the drain of a
+ * node or an operation on a volume. */
 #include "node/manager/control/tasks/one_off.h"
 
 #include <errno.h>

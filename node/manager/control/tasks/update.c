@@ -179,8 +179,8 @@ static struct update_start first_start(const struct service *s)
     return o;
 }
 
-/* Returns whether `t` is a task of an earlier revision that occupied a node when the update
- * started. `o` describes that start. */
+/* Returns whether `t` belongs to an earlier revision and was occupying a node when the update
+ * started. `o` has the update's start time and revision. */
 static bool was_there_at(struct plan *p, struct update_start o, const struct task *t)
 {
     const struct task *stored;

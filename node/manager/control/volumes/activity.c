@@ -1,4 +1,5 @@
-/* Defines the table of which activities of a volume may begin while another is in progress. */
+/* Decides whether an activity on a volume, such as a move or a backup, may begin while another
+ * activity is in progress. */
 #include "node/manager/control/volumes/activity.h"
 
 #include <stdio.h>
@@ -70,9 +71,9 @@ static const struct {
     [ACTIVITY_RESTORE] = { "is being restored", "restore", "" },
     [ACTIVITY_RESTORE_AS] = { "is being restored under another name", "restore", "" },
     [ACTIVITY_BACKUP] = { "is being backed up", "backup", "" },
-    /* For a listing, the ID of its job takes the place of `instance`. */
-    [ACTIVITY_LISTING] = { "is having its backups listed", "backup", NULL },
-    [ACTIVITY_TRIAL] = { "is having a backup tried", "trial", "" },
+    /* The operation ID of a backup listing contains the job's ID instead of a fixed `instance`. */
+    [ACTIVITY_LISTING] = { "is busy with a request to list its backups", "backup", NULL },
+    [ACTIVITY_TRIAL] = { "is busy with a trial restore of a backup", "trial", "" },
     [ACTIVITY_REFRESH] = { "is being copied to its standby node", "standby", "" },
     [ACTIVITY_MIRRORING] = { "is being converted to a mirrored volume", "mirror", "" },
     [ACTIVITY_UNMIRRORING] = { "is being converted to an unmirrored volume", "mirror", "off" },
@@ -175,9 +176,9 @@ enum encounter activity_meets(const struct store *s, const struct volume *v, enu
 {
     if (!volume_is_doing(v, present))
         return ENCOUNTER_BESIDE;
-    /* Avoid a deadlock. A deploy pins a point (protects it from deletion) until it has rewound the
-     * volume to that point, and unmirroring waits until the pin is released. So the rewind must not
-     * wait for the unmirroring. */
+    /* Avoid a deadlock. A deploy pins a point (protects a saved state from deletion) until it has
+     * rewound the volume to that point. Removing the volume's mirror waits until the pin is
+     * released, so the rewind must not wait for that removal. */
     if (wanted == ACTIVITY_REWIND && present == ACTIVITY_UNMIRRORING &&
         volume_is_doing(v, ACTIVITY_PIN))
         return ENCOUNTER_BESIDE;

@@ -13,7 +13,9 @@
 
 enum activity {
     ACTIVITY_MOVE,
-    ACTIVITY_FAILOVER, /* to a standby copy; a failover to a mirror is instant */
+    /* A failover to a standby copy. A failover to a mirror is instant, so it is never in
+     * progress. */
+    ACTIVITY_FAILOVER,
     ACTIVITY_ADOPTION,
     ACTIVITY_RESTORE,
     ACTIVITY_RESTORE_AS, /* a restore under another volume name */
@@ -29,7 +31,8 @@ enum activity {
     ACTIVITY_FSCK,
     ACTIVITY_REWIND,
     ACTIVITY_VERIFICATION,
-    ACTIVITY_PIN,   /* the volume's points are kept for a stack's clone or rollback */
+    /* A stack clone or rollback is protecting points (saved states) of the volume from deletion. */
+    ACTIVITY_PIN,
     ACTIVITY_CLONE, /* the volume is being filled from a point of another volume */
     ACTIVITY_LASTING_COUNT,
 
@@ -45,7 +48,8 @@ enum activity {
     ACTIVITY_LABELLED_SIZE,
     ACTIVITY_STANDBY_CHANGE,
     ACTIVITY_POINTS_CHANGE, /* a change of how long points are kept */
-    /* Deleting the rewind points that were set aside when a user lowered the limits for points. */
+    /* Deleting the rewind points that exceed the limits. Such points are kept at first when a user
+     * lowers the limits. */
     ACTIVITY_POINTS_FREEING,
     ACTIVITY_UNBINDING,
     ACTIVITY_COUNT
@@ -57,9 +61,10 @@ enum activity {
 
 /* What happens to a new activity while another is in progress. */
 enum encounter {
-    ENCOUNTER_BESIDE,    /* both run at the same time */
-    ENCOUNTER_QUEUED,    /* the request is stored, and the work begins afterwards */
-    ENCOUNTER_DISPLACES, /* the activity in progress ends, or begins again later */
+    ENCOUNTER_BESIDE, /* both run at the same time */
+    ENCOUNTER_QUEUED, /* the request is stored, and the work begins afterwards */
+    /* The new activity begins. The one in progress is ended, or is restarted later. */
+    ENCOUNTER_DISPLACES,
     /* The new activity cannot begin: a user's request is refused, and a reconciler retries
      * later. */
     ENCOUNTER_WAITS,
@@ -78,8 +83,8 @@ struct activity_id activity_id(const struct volume *v, enum activity a);
  * NULL if the volume is neither being restored in place nor adopting another volume's data. */
 const struct installation *volume_installation(const struct volume *v);
 
-/* Returns what happens to a new activity while another is in progress. If the latter has gone too
- * far to be displaced, the new activity waits instead. */
+/* Returns what happens if the activity `wanted` is requested while `present` is in progress. If the
+ * table says to interrupt `present`, but it is too far along for that, `wanted` has to wait. */
 enum encounter activity_meets(const struct store *s, const struct volume *v, enum activity wanted,
                               enum activity present);
 

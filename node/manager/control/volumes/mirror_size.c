@@ -8,8 +8,8 @@
 #define GRAIN          (64 * (uint64_t)MIB) /* every size and step is a multiple of this */
 #define EMPTY_SIZE_MIN (128 * (uint64_t)MIB)
 #define EMPTY_SIZE_MAX (2 * (uint64_t)GIB)
-/* A new, empty volume gets 1/EMPTY_SHARE of its node's free space. Once data is written to it
- * (USED_AT_PERCENT), it grows to 1/USED_SHARE of the free space.
+/* A new, empty volume gets 1/EMPTY_SHARE of its node's free space. Once the volume is more than
+ * USED_AT_PERCENT full, it grows to 1/USED_SHARE of the free space.
  *
  * Growing takes some seconds, in which a bulk import could fill a small volume. So an empty volume
  * gets at least IMPORT_ROOM, or 1/USED_SHARE of the free space if that is less. */
@@ -46,8 +46,9 @@ static uint64_t size_within(uint64_t bytes)
     return size;
 }
 
-/* Whether the node must unmount a volume to grow it. Unmounting restarts the tasks, which must not
- * happen while a database initializes itself, so volumes start larger on such a node. */
+/* Whether the node must unmount a volume to grow it. Unmounting restarts the tasks, and a restart
+ * must not interrupt a database's initialization. New volumes are therefore made larger on such a
+ * node. */
 static bool grows_unmounted(const struct node *n)
 {
     return n != NULL && n->description.problems.grows_unmounted;

@@ -56,8 +56,8 @@ static void examine_installation(const struct store *s, const struct volume *v, 
                i->is_cancelled ? "" : activity_id(v, a).text, i->is_cancelled ? "" : "`");
 }
 
-/* Fills in what holds up the rewind of `v`. Volumes that are rewound together wait for each other,
- * so the error may be another volume's. */
+/* Fills `out` with the error that blocks the rewind of `v`. Volumes that are rewound together wait
+ * for each other, so the error may come from another volume. */
 static void examine_rewind(const struct store *s, const struct volume *v, struct obstacle *out)
 {
     const struct volume_rewind *r = &v->mirror->points.rewind;
@@ -74,8 +74,8 @@ static void examine_rewind(const struct store *s, const struct volume *v, struct
                str_or_empty(stuck->mirror->of_holder.error));
     if (r->is_returning && rewind_may_leave_holder(stuck))
         errmsg_set(&out->way_out, 0,
-                   "fix the cause, or let the mirror take over and undo the rewind with `shoal "
-                   "operation cancel %s`",
+                   "fix the cause, or run `shoal operation cancel %s`, which makes the mirror take "
+                   "over and undoes the rewind",
                    activity_id(v, ACTIVITY_REWIND).text);
     else if (r->is_returning || (r->has_no_undo && r->step == REWIND_WRITING))
         errmsg_set(&out->way_out, 0,

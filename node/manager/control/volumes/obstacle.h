@@ -15,11 +15,12 @@ struct obstacle {
  * even if there is no error. */
 struct obstacle activity_obstacle(const struct store *s, const struct volume *v, enum activity a);
 
-/* Returns what keeps a node from setting the volume's old data aside. */
+/* Returns the error that keeps a node from setting the volume's old data aside (keeping it under
+ * another name), with advice for the user. */
 struct obstacle removal_obstacle(const struct volume *v);
 
-/* Returns the leftover (old data on a node) whose error is stored in v->leftover_obstacle, or
- * NULL. */
+/* A leftover is old data of the volume that remains on a node. Returns the leftover to which the
+ * error in v->leftover_obstacle refers, or NULL. */
 const struct volume_leftover *volume_stuck_leftover(const struct volume *v);
 
 /* Whether the mirror could finish a rewind in place of the holder. */

@@ -1,5 +1,5 @@
-/* Searches the nodes' lists of volumes for stray copies: copies of a volume that the cluster has no
- * record of. */
+/* Searches the nodes' lists of volumes for stray copies. A copy is stray if the cluster has no
+ * record of the volume that it was made from. */
 #include "node/manager/control/volumes/stray.h"
 
 #include <string.h>

@@ -8,8 +8,10 @@
 #include "node/manager/control/plan/plan.h"
 
 struct wanted_volume {
-    const char *name;     /* with its placeholders replaced */
-    uint64_t mirror_size; /* from the volume's label, or else the service's; 0: no mirror */
+    const char *name; /* with its placeholders replaced */
+    /* The size of the mirrored volume, or 0 for no mirror. It comes from the volume's label, or
+     * else from the service's label. */
+    uint64_t mirror_size;
     uint64_t first_bytes; /* the size of the project's files that initially fill the volume */
     bool is_mirrored_by_service;
     /* Shoal chooses the size, and `mirror_size` is only the minimum: see mirror_size.h. */

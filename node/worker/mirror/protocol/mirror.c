@@ -18,9 +18,9 @@
 
 /* --- The holder's questions */
 
-/* Backs up the mirror's content of the blocks in the bit mask `blocks`, before the holder's content
- * overwrites it. These blocks differ between the two copies although both pass their checksums, so
- * the mirror's content may be the correct one. */
+/* Saves the mirror's version of some blocks before the holder's version overwrites them. `blocks`
+ * is a bit mask of the blocks that differ between the two copies, yet pass their checksums on both.
+ * Either version of such a block may be the correct one. */
 static void keep_undecided(struct replica *r, const struct buffer *load, uint64_t blocks)
 {
     for (; blocks != 0; blocks &= blocks - 1) {
@@ -31,8 +31,9 @@ static void keep_undecided(struct replica *r, const struct buffer *load, uint64_
     }
 }
 
-/* Compares an extent with the holder's hashes in `m`, and replies which blocks differ. `load` has
- * the extent's content, or is NULL if that is all zeros. */
+/* Compares an extent (a fixed-size range of the image) with the holder's block hashes in `m`, and
+ * tells the holder which blocks differ. `load` has the extent's content, or is NULL if the extent
+ * is all zeros. */
 static void answer_compare(struct replica *r, const struct message *m, const struct buffer *load)
 {
     struct message answer = { .kind = MESSAGE_DIFFER, .at = m->at };
@@ -136,8 +137,8 @@ static enum readiness prepare_compare(struct replica *r, struct entry *e)
     return entry_load(r, e, offset, extent_len(r));
 }
 
-/* Starts the disk reads that a message other than a write needs, and returns whether they are
- * done. */
+/* Starts the disk reads that are needed to handle the message in `e`, and returns whether those
+ * reads are done. Write messages are prepared elsewhere. */
 enum readiness mirror_prepare(struct replica *r, struct entry *e)
 {
     const struct message *m = &e->message;
@@ -248,8 +249,8 @@ void mirror_step(struct replica *r)
     if (s->stage == STAGE_GREETED)
         send_marks(r);
     backlog_step(r);
-    /* Protocol version 1 has no MESSAGE_LEAVE. With such a holder, a mirror that is shutting down
-     * keeps working until its process is stopped. */
+    /* Protocol version 1 has no MESSAGE_LEAVE. If the holder speaks that version, a mirror that is
+     * shutting down keeps working until its process is stopped. */
     if (r->is_departing && s->protocol >= 2 && s->stage != STAGE_LEFT)
         leave(r);
     if (r->is_syncing || s->stage == STAGE_LEFT)

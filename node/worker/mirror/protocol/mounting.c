@@ -1,14 +1,15 @@
 /* Decides what the daemon does next with the file system of a mirrored copy. */
 #include "node/worker/mirror/protocol/mounting.h"
 
-/* The status reports that the volume cannot be mounted only after this many failures. A single
- * failure may only mean that the process that serves the image has just died. */
+/* The number of failures after which the status reports that the volume cannot be mounted. One
+ * failure is not enough: the process serving the image may simply have died at that moment. */
 #define FAILURES_MAX 2
 /* How long the status keeps showing a peak of the write-back lag, which is the time that writes
  * stay unflushed. The status should change rarely, because each change costs a Raft log entry. */
 #define LAG_COUNTS_NS (30 * NS_PER_S)
-/* When the managers request a point (a saved state of the volume), the write delay is temporarily
- * lowered to 1 s. This is how long it stays lowered after the point's time. */
+/* When the managers request a point (a saved state of the volume), the write delay is lowered to 1
+ * s so that recent writes are flushed in time. The normal delay returns this long after the time of
+ * the point. */
 #define AFTER_POINT_NS (5 * (int64_t)NS_PER_S)
 
 static bool is_fsck_due(const struct mounting *m, const struct mirror_command *command)
@@ -144,8 +145,9 @@ void mounting_note_delay(struct mounting *m, uint32_t delay_s, const struct mirr
     m->wanted_delay_s = awaits_point ? 1 : MAX(command->write_delay_s, 1);
 }
 
-/* The lag is how long writes have stayed unflushed. It is rounded up to 1, 2, 4, ... times the
- * write delay, and a peak value is reported for LAG_COUNTS_NS. */
+/* Updates the reported lag, which is how long writes have stayed unflushed. The lag is rounded up
+ * to 1, 2, 4, ... times the write delay. After a peak, the reported lag stays at the peak for
+ * LAG_COUNTS_NS. */
 void mounting_note_write_back(struct mounting *m, uint32_t delay_s, mono_ns flushed_until,
                               mono_ns now)
 {

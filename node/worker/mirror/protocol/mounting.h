@@ -30,8 +30,8 @@ enum mount_action {
     ACTION_FSCK_FORCED,
 };
 
-/* The state of a copy's mount that is kept between the managers' commands. Initialise with
- * zeros. */
+/* What the daemon remembers about the mount of a mirrored copy from one command of the managers to
+ * the next. Initialise with zeros. */
 struct mounting {
     enum mount_action running;
     /* The argument of the running action: the volume's size, the write delay to set, or the request
@@ -54,8 +54,8 @@ struct mounting {
 enum mount_action mounting_decide(const struct mounting *m, const struct mirror_command *command,
                                   const struct mirror_status *status, bool holds, bool has_mount);
 
-/* Records that `action` has started. A file system check that no user has requested gets `now` as
- * its request number. */
+/* Records that `action` has started. Each file system check is identified by a number, normally
+ * from the user's request. An automatic check uses `now` as its number. */
 void mounting_begin(struct mounting *m, enum mount_action action,
                     const struct mirror_command *command, wall_ns now);
 

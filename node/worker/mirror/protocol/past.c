@@ -1,6 +1,6 @@
 /* Exchanges points (saved past states of the volume) between the two copies, so that each copy gets
- * the points that it has missed. During a full comparison of the copies, it also makes both verify
- * their point files. points/transfer.h defines the requests.
+ * the points that it has missed. During a full comparison of the copies, this module also makes
+ * each copy verify the files that store its points. points/transfer.h defines the requests.
  *
  * Once the mirror has caught up, either copy can ask the other for one point at a time. The point
  * is sent in portions, and the receiver must ask for each portion. A flush on the same connection
@@ -187,8 +187,9 @@ static void send_portion(struct replica *r)
 
 /* --- Checks */
 
-/* Starts to verify this copy's point files; the holder asks the mirror to do the same. The holder
- * takes a new point first, so that the copies share a point even if the newest file is damaged. */
+/* Starts to verify the files that store this copy's points. The holder also asks the mirror to
+ * verify its files. Before that, the holder takes a new point. The two copies then have a point in
+ * common, even if the file of the previous point proves to be damaged. */
 void past_begin_check(struct replica *r)
 {
     if (r->cfg.points == NULL)
@@ -206,8 +207,8 @@ static bool has_checked_and_repaired(const struct replica *r)
     return !point_log_is_checking(r->cfg.points) && !past_is_lacking(r);
 }
 
-/* Finishes the verification of the point files if both copies are done, and returns whether they
- * are. */
+/* Returns whether both copies have finished verifying their point files. If they have, also ends
+ * the verification. */
 bool past_end_check(struct replica *r)
 {
     struct past_exchange *x = &r->session.past;

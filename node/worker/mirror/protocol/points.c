@@ -24,11 +24,13 @@
 #include "node/worker/mirror/protocol/impl.h"
 
 #define BACKGROUND_PAUSE_NS (10 * NS_PER_MS)
-/* A point that is requested for a future time is taken after this long at the latest. The managers
- * ask only a few seconds ahead, but the holder's clock may be behind theirs. */
+/* The longest that the holder waits to take a point that was requested for a future time. The
+ * managers ask only a few seconds ahead, but that time can seem much further away if the holder's
+ * clock is behind. */
 #define MARK_WAIT_NS (15 * NS_PER_S)
-/* Points are timestamped by a clock of their own, which adopts a jump of the wall clock only if the
- * jump lasts. This is how long it must last, in intervals between regular points. */
+/* Points get their timestamps from a separate clock. When the wall clock jumps, this clock follows
+ * only if the wall clock does not soon jump back. It waits this many times the interval between
+ * regular points. */
 #define CLOCK_PATIENCE 5
 
 /* The data of MESSAGE_POINT is the epoch and these flags. */
@@ -84,8 +86,9 @@ static bool is_named_by(const struct point *p, const struct message *m)
  * image still equals. Returns false if the message is malformed.
  *
  * A point is valid from when it is taken until the next write. A mirror that was disconnected does
- * not know when that write came, so points_connected() later tells it. Otherwise the mirror could
- * use the point only for its first instant, even if the volume stayed unchanged for days. */
+ * not know when that write came, so points_connected() later tells it. Without that end time, the
+ * mirror would treat the point as valid only at the instant when it was taken, even if the volume
+ * stayed unchanged for days. */
 bool points_answer_mirror(struct replica *r, const struct message *m)
 {
     const struct point_list *all = r->cfg.points == NULL ? NULL : point_log_points(r->cfg.points);
@@ -125,8 +128,8 @@ static bool receive_redate(struct replica *r, const struct message *m)
 
 static bool receive_mark(struct replica *r, uint8_t flags)
 {
-    /* The holder has taken the point that the managers requested. Forget the request here, or this
-     * copy would take the point again after a promotion. */
+    /* The holder has taken the point that the managers requested. The mirror must forget its own
+     * record of that request, or it would take the point again if it became the holder. */
     if (r->points.of_managers.at <= r->points.clock.now + (int64_t)NS_PER_S)
         r->points.of_managers.at = 0;
     return replica_check(
@@ -347,9 +350,9 @@ static void take_due_points(struct replica *r)
 
     if (!may_take_points(r))
         return;
-    /* A rewind first takes a point of the present state, its undo point, to which it returns if it
-     * fails. No further point may be taken, even if the repair of a damaged sector writes to the
-     * image, because rewind_copy() rewinds only while the undo point is the newest point. */
+    /* A rewind first saves the present state as its undo point, and returns to that point if it
+     * fails. rewind_copy() works only while the undo point is the newest point. So take no further
+     * point, even if the repair of a damaged sector has changed the image. */
     if (p->command.step == REWIND_MARKING) {
         if (!p->has_taken_undo_point)
             take(r, 0, &(enum point_purpose){ POINT_FOR_REWIND });
@@ -389,7 +392,8 @@ static void watch_mark(struct replica *r, struct mark_request *m)
     m->may_be_served = false;
 }
 
-/* Shifts by `step` the times of the points that were taken since the wall clock's previous jump. */
+/* Adds `step`, the size of a jump of the wall clock, to the times of recent points. Only points
+ * taken since the jump before this one are changed. */
 static void redate(struct replica *r, int64_t step)
 {
     const struct point_list *all = point_log_points(r->cfg.points);
@@ -436,7 +440,8 @@ static void read_clock(struct replica *r)
     const mono_ns patience = CLOCK_PATIENCE * (mono_ns)point_log_interval(r->cfg.points);
 
     point_clock_advance(&p->clock, r->cfg.io->wall_time(r->cfg.ctx), r->now);
-    /* A new holder does not know when its image was last written, so it assumes that this was just now. */
+    /* A new holder does not know when its image was last written, so it assumes that the last write
+     * has just happened. */
     if (p->is_beginning) {
         p->written_at = p->clock.now - 1;
         p->due_at = 0;
@@ -501,8 +506,8 @@ bool points_note_write(struct replica *r, wall_ns now)
 
 /* --- The status */
 
-/* Rounds `n` down to its five leading bits. This keeps the status from changing often, since each
- * change is sent to the managers. */
+/* Rounds `n` down, keeping its five most significant bits. Rounded values make the status change
+ * less often, and each change must be sent to the managers. */
 static uint64_t rounded(uint64_t n)
 {
     const int dropped = n < 32 ? 0 : 59 - __builtin_clzll(n);

@@ -6,9 +6,9 @@
  * requests conflict if their ranges overlap and at least one is a write.
  *
  * The number of bytes that wait to be written has a limit, called the window. The window adapts to
- * the disk's speed, so that a request completes within a fraction of a second. This also keeps the
- * event loop's blocking calls short, because their I/O, such as a commit of the host's journal,
- * waits for the same disk.
+ * the disk's speed, so that a request completes within a fraction of a second. The window also
+ * protects the event loop. Some of the loop's calls block on the same disk, for example to commit
+ * the host's file system journal, and a long queue would delay them.
  *
  * Invariants:
  *   - When a read completes, the disk has all earlier writes to its range and none of the later
@@ -238,8 +238,8 @@ static void end_read(struct replica *r, struct buffer *b, int err)
 
 /* --- Writes and syncs */
 
-/* Merges `b` into the last queued write if it continues that write. The mirror receives a long
- * write in pieces, and this makes them one request again. */
+/* Merges the write `b` into the last queued write if `b` starts where that write ends. The mirror
+ * receives a long write in pieces, and merging turns the pieces back into one disk request. */
 static bool join_last_write(struct replica *r, const struct buffer *b)
 {
     struct list *link = list_last(&r->queue.unfinished);
@@ -348,8 +348,8 @@ static bool has_overdue_request(const struct replica *r)
 
 /* Returns whether the disk is hung, which is assumed in two cases. The first is that any request
  * has been running for REQUEST_NS. The second is that a read or a bitmap save has been running for
- * `patience`, during which no request has completed. The second case leaves out writes and syncs,
- * because holder.c detects their stalls by comparing the two copies' progress. */
+ * at least `patience`, and no request has completed in that time. The second case leaves out writes
+ * and syncs, because holder.c detects their stalls by comparing the two copies' progress. */
 bool queue_hangs(const struct replica *r, mono_ns patience)
 {
     const struct queue *q = &r->queue;
@@ -377,7 +377,7 @@ static bool brings_flush_nearer(struct operation *o)
 }
 
 /* Adapts the window (the limit on queued write bytes) to the time that a request took. A slow
- * request halves the window, but several that were in flight together halve it only once. */
+ * request halves the window. Slow requests that were in flight at the same time count as one. */
 static void adjust_window(struct replica *r, const struct operation *o)
 {
     struct queue *q = &r->queue;

@@ -10,12 +10,13 @@
 
 #include "node/worker/mirror/protocol/replica.h"
 
-/* Each kind of work takes its buffers from its own pool, so that it cannot wait for ever for memory
- * that another kind holds. The backlog is the queue of writes and messages that have yet to be
- * applied (backlog.c). */
+/* Each kind of work takes buffers from its own pool. With a shared pool, one kind could use up the
+ * memory and block another for ever. Below, "backlog" means the queue of writes and messages that
+ * have yet to be applied (backlog.c). */
 enum pool_name {
-    POOL_WRITES,     /* the data of the backlog's entries, until it is on the disk */
-    POOL_BACKLOG,    /* the ranges of the image that are read for the backlog's entries */
+    POOL_WRITES, /* the data of the backlog's entries, until it is on the disk */
+    /* Data that must be read from the image before a backlog entry can be applied. */
+    POOL_BACKLOG,
     POOL_READS,      /* the application's reads */
     POOL_BACKGROUND, /* comparisons, repairs, and other background work */
     POOL_COUNT
@@ -46,7 +47,8 @@ struct buffer {
     uint64_t offset; /* in the image */
     size_t len;
     size_t blockers; /* how many earlier, conflicting buffers must finish first */
-    /* The sync of the undo log that must finish before this write is submitted (points/log.h). */
+    /* Identifies the sync of the undo log that this write must wait for. That sync makes the old
+     * content of the range durable before it is overwritten (points/log.h). */
     uint64_t hold;
     bool is_before_sync; /* the pending sync covers this write */
     bool has_failed;     /* a part of the read has failed */
@@ -96,7 +98,8 @@ struct buffer *buffer_new(struct replica *r, enum pool_name pool, size_t len); /
 /* Returns the buffer to its pool. The buffer's members and data stay readable until the next
  * buffer_new(). */
 void buffer_free(struct replica *r, struct buffer *b);
-/* Merges `next` into `b` if its memory directly follows that of `b`. Returns whether it did. */
+/* Merges `next` into `b` if the memory of `next` starts where the memory of `b` ends. Returns
+ * whether the buffers were merged. */
 bool buffer_absorb(struct replica *r, struct buffer *b, const struct buffer *next);
 
 /* --- queue.c */
@@ -108,7 +111,8 @@ bool queue_takes_writes(const struct replica *r);
 bool queue_hangs(const struct replica *r, mono_ns patience);
 
 /* Reads a range of the image asynchronously into `*load`, and returns whether the data has arrived.
- * A call with `*load` NULL starts the read, unless the pool is full. */
+ * Start with `*load` set to NULL, and call again until the result is true. If the pool is full, a
+ * later call starts the read. */
 bool load_range(struct replica *r, enum pool_name pool, struct buffer **load, uint64_t offset,
                 size_t len);
 /* Returns whether the range's checksums can be read without blocking. If not, starts to load them

@@ -23,8 +23,9 @@ void seen_free(struct point_log *l)
     l->seen = (struct seen_sectors){ 0 };
 }
 
-/* Empties the bitmap of seen sectors; returns false if out of memory. It allocates a new bitmap
- * instead of clearing the old one, so that untouched pages take no memory. */
+/* Empties the bitmap in which a job tracks the sectors that it has already seen. Returns false if
+ * out of memory. A new bitmap is allocated instead of clearing the old one, so that untouched pages
+ * take no memory. */
 bool seen_reset(struct point_log *l)
 {
     const uint64_t count = l->policy.volume_size / l->cfg.store.sector_len;
@@ -35,8 +36,9 @@ bool seen_reset(struct point_log *l)
     return l->seen.bits != NULL;
 }
 
-/* Marks the record's sectors as seen, and returns a bit for each that was not seen before.
- * Sectors that the volume has gained since the job began always count as new. */
+/* Marks the record's sectors as seen by the job. Returns a mask with a bit set for each sector that
+ * had not been seen before. If the volume has grown since the job began, the added sectors always
+ * count as unseen. */
 uint64_t seen_add(struct point_log *l, const struct point_record *r)
 {
     uint64_t added = 0;
@@ -90,8 +92,8 @@ void job_cancel(struct point_log *l)
     l->needs_review = true;
 }
 
-/* Ends a job that lacks space or memory. Until the next attempt, the log makes room by dropping
- * points instead of merging them. */
+/* Cancels a job that has run out of disk space or memory, and suspends merging for `cfg.interval`.
+ * Meanwhile the log makes room by dropping points. */
 void job_give_up(struct point_log *l)
 {
     job_cancel(l);
@@ -100,8 +102,8 @@ void job_give_up(struct point_log *l)
 
 /* --- Reading */
 
-/* Handles a damaged file that the job has found. Cancels the job explicitly, because
- * log_drop_damaged() neither drops the file nor cancels the job while a rewind is running. */
+/* Handles a damaged file that the job has found. The job must be cancelled here, because
+ * log_drop_damaged() only counts the damage during a rewind. */
 static void note_damage(struct point_log *l, uint64_t number)
 {
     job_cancel(l);

@@ -4,18 +4,18 @@
  * tried in this order:
  *
  *   - First, gaps in which this copy knows that it has missed points. The newest comes first,
- *     because users need recent points most.
- *   - Then the gap before the oldest point.
- *   - Last, gaps left by points that were merged to save space, if there is room for them again.
+ * because users need recent points most. - Then the gap before the oldest point. - Last, gaps left
+ * by points that were merged to save space, if there is room for them again.
  *
- * A gap is skipped if the other copy has already been asked about it, or if space is short. These
- * facts are kept only in memory, so a restart repeats some requests, but never misses a point. */
+ * A gap is skipped if the other copy has already been asked about it, or if space is short. The
+ * reasons to skip a gap are kept only in memory. After a restart, some requests are therefore
+ * repeated, but no point is missed. */
 #include "node/worker/mirror/points/impl.h"
 
 #define WAITS_PER_INTERVAL 6
 #define RELAPSES_MAX       10u
-/* A shortage of disk space counts as a relapse, that is, as probably caused by a fetch, if it
- * occurs within RELAPSE_INTERVALS * `cfg.interval` after the fetch. */
+/* If disk space runs short within RELAPSE_INTERVALS * `cfg.interval` after a point was fetched, the
+ * fetch probably caused the shortage. Such a shortage is called a relapse. */
 #define RELAPSE_INTERVALS 10
 /* After more than this many consecutive fetches that each led to a shortage of space, the copy is
  * considered to have no room for its missing points. Draining a node then no longer waits for those
@@ -65,7 +65,8 @@ void lacks_review(struct point_log *l)
         l->fetching = (struct fetching){ .lacking = lacking };
 }
 
-/* Returns the point whose predecessors are to be requested from the other copy now, or NULL. */
+/* Returns the point just after the gap that should be fetched now from the other copy. Returns NULL
+ * if no fetch is due. */
 struct point *lacks_next(struct point_log *l)
 {
     struct point *p = log_find_number(l, l->fetching.lacking);
@@ -86,9 +87,9 @@ bool point_log_lacks_past(const struct point_log *l)
            (s->relapses <= AWAITED_RELAPSES || l->now >= s->until);
 }
 
-/* Sets the flag that says that points are missing just before `p`, and writes it to the header. The
- * header is not synced. If a crash brings the old header back, the gap in the files' numbers still
- * shows that points are missing. */
+/* Sets or clears p->lacks_past, which means that points are missing just before `p`. The file's
+ * header is rewritten, but not synced. If a crash brings the old header back, the gap in the file
+ * numbers still shows that points are missing. */
 void log_set_lacks_past(struct point_log *l, struct point *p, bool lacks_past)
 {
     if (p->lacks_past != lacks_past) {
@@ -113,8 +114,8 @@ void lacks_compare_anew(struct point_log *l)
     log_note_change(l);
 }
 
-/* Records that the disk is low or full. Each shortage that follows a fetch doubles the wait for
- * the next fetch. */
+/* Records that disk space is low or exhausted. Each time that this happens soon after a point was
+ * fetched, the delay before the next fetch doubles. */
 void lacks_note_shortage(struct point_log *l)
 {
     struct shortage *s = &l->shortage;

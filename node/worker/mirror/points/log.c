@@ -2,12 +2,13 @@
  * which points to drop, and syncs.c decides when files are synced. point_file.h defines the terms.
  *
  * Invariants:
- *   - A point is removed only by dropping the oldest one, or by a merge. So each remaining point
- *     has all the later files that are needed to read it.
- *   - If a crash brings back the file of a removed point, a later confirmed point is on disk too.
- *   - If the old content of a sector cannot be saved, all points are durably dropped before the
- *     sector is overwritten. Without that record, they would return wrong data.
- *   - Changing a header or a record makes the file count as unsynced. */
+ * - A point is removed only by dropping the oldest one, or by a merge. So each remaining point has
+ *   all the later files that are needed to read it.
+ * - A crash may bring back the file of a removed point, but only if a later confirmed point is on
+ *   disk too. Recovery thus never mistakes that file for the newest point.
+ * - If the old content of a sector cannot be saved, all points are durably dropped before the
+ *   sector is overwritten. Otherwise the points would return wrong data for that sector.
+ * - Changing a header or a record makes the file count as unsynced. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -84,8 +85,8 @@ void log_set_time(struct point_log *l, mono_ns now)
     l->now = now;
 }
 
-/* Chooses the next gap to fetch, and schedules a review of which points to keep. Call it after each
- * change to the list of points. */
+/* Chooses which missing points to fetch next from the other copy, and schedules a review of which
+ * points to keep. Call it after each change to the list of points. */
 void log_note_change(struct point_log *l)
 {
     lacks_review(l);
@@ -183,9 +184,9 @@ void log_drop_all(struct point_log *l)
     l->first_unsynced = 0;
 }
 
-/* Drops a damaged file and all earlier points, which depend on it. They are then fetched from the
- * other copy. During a rewind the damage is only counted: the rewind can still succeed if it reads
- * only later points. */
+/* Drops a damaged point file and all earlier points, because they cannot be read without that file.
+ * The dropped points are later fetched from the other copy. During a rewind, the damage is counted
+ * but nothing is dropped: the rewind can still succeed if it reads only later points. */
 void log_drop_damaged(struct point_log *l, uint64_t number)
 {
     l->damage_count++;
@@ -292,8 +293,9 @@ static void remove_padding(struct point_log *l)
         l->writer.padded_len = 0;
 }
 
-/* Returns whether the wall-clock time from `previous` to a new point at `since` is plausible: it
- * may exceed the time elapsed on the local monotonic clock by at most two intervals. */
+/* Returns whether the wall-clock time from `previous` to a new point at `since` can be trusted.
+ * That time must not exceed the time elapsed on the local monotonic clock by more than 2 *
+ * `cfg.interval`. */
 static bool is_measured(const struct point_log *l, const struct point *previous, wall_ns since)
 {
     return l->has_taken &&
@@ -496,9 +498,9 @@ static bool is_zeros(const uint8_t *bytes, size_t len)
     return bytes[0] == 0 && memcmp(bytes, bytes + 1, len - 1) == 0;
 }
 
-/* Counts, in the newest point's `added`, the bytes that a write puts into sectors that were all
- * zeros. This figure cannot be derived from the records, because all-zero sectors may be recorded
- * ahead of a write that never comes. */
+/* Counts the bytes that a write puts into previously all-zero sectors, and adds them to the newest
+ * point's `added` field. The count cannot be derived from the records: an all-zero sector may be
+ * recorded in advance and then never be written. */
 void point_log_note_write(struct point_log *l, uint64_t sector, struct slice data)
 {
     const size_t len = l->cfg.store.sector_len;

@@ -21,8 +21,8 @@ struct point_log_config {
     size_t points_max;     /* at least 4 */
     size_t step_len;       /* a background job reads about this many bytes in one step */
     size_t draft_sync_len; /* work in the background syncs its file after this many bytes */
-    /* How many file numbers to leave free for points that this copy has missed; 0 disables
-     * fetching. */
+    /* How many file numbers to skip when this copy has missed points. The missed points get those
+     * numbers when they are fetched from the other copy. 0 disables fetching. */
     uint64_t gap_len;
     /* The maximum padding after a file's last record, in bytes; less than 63 sectors. */
     size_t padding_len;
@@ -34,17 +34,19 @@ struct point_log_config {
 struct point_policy {
     int64_t keep;    /* how long points are kept, in nanoseconds; 0 disables points */
     uint64_t budget; /* the bytes that the points may use */
-    /* Points from this time on are neither dropped nor merged away; 0: no such time. */
+    /* Protects the points from this time onward from being dropped or merged away. 0 protects
+     * none. */
     wall_ns pin;
-    /* Set while a rewind has partly rewritten the image, and needs the points to finish or to roll
-     * back. An error that would normally make the log drop its points then stops the copy
-     * instead. */
+    /* Set while a rewind has partly rewritten the image. The rewind needs the points in order to
+     * finish or to roll back. Some errors normally make the log drop its points; while this flag is
+     * set, they stop this copy of the volume instead. */
     bool is_rewinding;
     bool packs; /* records in new files omit their runs of zeros; see zero_runs.h */
     uint64_t volume_size;
 };
 
-/* Statistics of all points. They lag by at most 1/60 of `interval`, normally one second. */
+/* Statistics about all points. The figures may be out of date by up to 1/60 of `interval`, normally
+ * one second. */
 struct point_summary {
     uint64_t used; /* bytes */
     int64_t
@@ -55,8 +57,8 @@ struct point_summary {
 
 struct point_log;
 
-/* Opens the log, and recovers it after a crash. If `is_trusted` is false, all points are dropped,
- * because a program that keeps no points may have changed the image. */
+/* Opens the log, and recovers it after a crash. Pass false for `is_trusted` if the image may have
+ * been changed by a program that does not record points. All points are then dropped. */
 NODISCARD int point_log_open(const struct point_log_config *cfg, bool is_trusted,
                              struct point_log **out);
 void point_log_free(struct point_log *l); /* accepts NULL */
@@ -72,8 +74,9 @@ void point_log_set_disk_low(struct point_log *l, bool is_low);
 NODISCARD int point_log_step(struct point_log *l, mono_ns now);
 struct point_summary point_log_summary(const struct point_log *l);
 
-/* Starts a check of all files, which the next steps carry out. A damaged file is dropped together
- * with the points that depend on it, to be fetched again from the other copy. */
+/* Starts checking all point files for damage; later calls of point_log_step() do the work. A
+ * damaged file is dropped together with the points that depend on it. Those points are then fetched
+ * again from the other copy. */
 void point_log_begin_check(struct point_log *l);
 bool point_log_is_checking(const struct point_log *l);
 /* Returns the number of damaged files found since the last call. */
@@ -113,13 +116,14 @@ uint64_t point_log_unsaved(const struct point_log *l, uint64_t sector, size_t co
 NODISCARD int point_log_save(struct point_log *l, uint64_t sector, uint64_t mask,
                              const uint8_t *content);
 
-/* Counts, in the newest point's `added`, the bytes that a write puts into sectors that were all
- * zeros. The write may have any length. Call point_log_save() for its sectors first. */
+/* Counts the bytes that a write puts into previously all-zero sectors, and adds them to the newest
+ * point's `added` field. The write may have any length. Call point_log_save() for its sectors
+ * first. */
 void point_log_note_write(struct point_log *l, uint64_t sector, struct slice data);
 
-/* A write may go to the image only once the old data is durable. Returns the sequence number of the
- * sync that a write issued now must wait for, to pass to point_log_has_synced(); 0: it need not
- * wait. */
+/* Returns the sequence number of the log sync that a new write must wait for, or 0 if the write
+ * need not wait. A write may go to the image only once the data that it overwrites is durable in
+ * the log. Pass the number to point_log_has_synced() to learn when that is so. */
 uint64_t point_log_hold(struct point_log *l);
 bool point_log_has_synced(const struct point_log *l, uint64_t hold);
 
@@ -130,9 +134,9 @@ bool point_log_has_synced(const struct point_log *l, uint64_t hold);
 bool point_log_next_sync(struct point_log *l, struct point_sync *out);
 NODISCARD int point_log_synced(struct point_log *l, struct point_sync which, int err);
 
-/* With these functions, the log asks for a sync of the image, and the caller reports its start and
- * its end. The sync must cover all writes that were issued before it began. Only one may run at a
- * time. */
+/* When point_log_wants_image_sync() returns true, the caller syncs the volume's image, and reports
+ * the start and end of that sync with the other two functions. The sync must cover all writes
+ * issued before it began. Only one image sync may run at a time. */
 bool point_log_wants_image_sync(const struct point_log *l);
 void point_log_image_sync_begins(struct point_log *l);
 NODISCARD int point_log_image_synced(struct point_log *l);

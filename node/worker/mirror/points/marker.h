@@ -8,9 +8,9 @@
 
 #define REWIND_MARKER_LEN 25
 
-/* Encodes the marker. `undo_point` is the time of the point to restore if the rewind is interrupted.
- * Normally that is the point taken just before the rewind. With `has_no_undo`, it is the rewind's
- * target. */
+/* Encodes the marker that flags a rewind as being in progress. `undo_point` is the time of the
+ * point to restore if the rewind is interrupted. Normally that is the point taken just before the
+ * rewind. With `has_no_undo`, it is the rewind's target. */
 void rewind_marker_write(uint8_t out[REWIND_MARKER_LEN], wall_ns undo_point, bool has_no_undo);
 
 /* Returns the time of the point to return to, or 0 if the sector has no marker. */

@@ -17,9 +17,9 @@ static const struct point *first_that_skips(const struct point_log *l, const str
     return p;
 }
 
-/* Starts the job that merges `victim` into its predecessor, the file whose `next` names it. There
- * must be at most one predecessor. It need not be adjacent in the list: fetched points may lie in
- * between. */
+/* Starts the job that merges the point `victim` into its predecessor. The predecessor is the file
+ * whose `next` field refers to `victim`; there must be at most one. The two need not be adjacent in
+ * the list, because points fetched from the other copy may lie between them. */
 void merge_begin(struct point_log *l, const struct point *victim)
 {
     struct point *before = log_find_number(l, victim[-1].number);
@@ -41,7 +41,7 @@ void merge_begin(struct point_log *l, const struct point *victim)
     if (victim->predecessors == 0) {
         /* No file has the victim as its `next`, so there is nothing to copy. An older file's header
          * already points past the victim. Sync that header, because the process that wrote it may
-         * have been killed before it could do so. */
+         * have been killed before syncing it. */
         j->syncs_from = first_that_skips(l, victim)->number;
         j->stage = STAGE_SYNCING_HEADER;
     } else if (l->seen.of_file == first->number) {
@@ -82,7 +82,8 @@ void merge_commit_header(struct point_log *l)
     first->added += victim->added;
     first->is_packed = l->job.draft.is_packed;
     l->seen.of_file = first->number;
-    /* As long as the victim's file exists, both the old and the new header are valid. */
+    /* A crash during this write is harmless: as long as the victim's file exists, both the old and
+     * the new header of the predecessor are valid. */
     if (point_header_write(&l->cfg.store, first) < 0)
         job_give_up(l);
 }

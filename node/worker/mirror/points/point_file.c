@@ -183,8 +183,9 @@ int points_list(const struct point_store *s, struct point_list *out)
     return rc;
 }
 
-/* If the wall clock was set back, the same time can occur twice in the list. So the list is divided
- * into runs at each clock change, and only the newest run that includes `time` is searched. */
+/* Finds the point that covers `time`. If the wall clock was set back, the same time can occur twice
+ * in the list. The list is therefore split into sections at each clock change, and only the newest
+ * section that includes `time` is searched. */
 const struct point *points_find(const struct point_list *all, wall_ns time)
 {
     wall_ns run_until = INT64_MAX, later_since = INT64_MAX;
@@ -314,9 +315,10 @@ int point_reader_next_in_file(struct point_reader *r, struct point_record *out)
     return rc == 0 ? ERR_CORRUPT : rc;
 }
 
-/* Moves the reader to the next file of the chain. Since the reader read the `next` link, that file
- * may have been deleted and its number reused for another point. To detect this, the link is read
- * again after the move: a number is reused only once no header links to it. */
+/* Moves the reader to the next file of the chain. The reader's copy of the `next` link may be
+ * stale: the linked file may have been deleted, and its number reused for another point. A number
+ * is reused only once no header links to it, so rereading the link after the move detects this
+ * case. */
 static int enter_next_file(struct point_reader *r)
 {
     const struct point left = r->point;

@@ -38,8 +38,9 @@ struct point {
     /* The volume had this state at each time from `since` to `until`. While `until` is 0, nothing has
      * been written since, and the point is called current. */
     wall_ns since, until;
-    /* The volume's epoch when the point was taken; the epoch rises whenever a holder begins to
-     * serve. Together with `since`, it identifies the point in both copies. */
+    /* The volume's epoch when the point was taken. The epoch is a counter that rises whenever a
+     * holder begins to serve the volume. `epoch` and `since` together identify the point in both
+     * copies. */
     uint64_t epoch;
     uint64_t next;       /* the number of the next file in the chain; 0: this file is still open */
     uint64_t len;        /* the file's length; stored in the header only once the file is closed */
@@ -65,11 +66,12 @@ struct point {
     bool is_precious;
     size_t predecessors;  /* how many files have this one as their `next` */
     uint64_t predecessor; /* the number of one of those files */
-    bool is_given_up;     /* a rewind without an undo has discarded this point */
+    /* Set if a rewind with --no-undo has discarded this point. */
+    bool is_given_up;
     /* The other copy need not be asked again for points just before this one. */
     bool is_compared;
-    /* The space budget, in bytes, at the time when the point before this one was removed for
-     * exceeding it; 0 if that has not happened. The removed point is fetched again from the other
+    /* If the previous point was removed because the points exceeded their space budget, this is the
+     * budget at that time, in bytes. Otherwise 0. The removed point is fetched again from the other
      * copy only if the budget grows. */
     uint64_t crowded_at;
     /* The point's age. Periods in which the wall clock may have jumped are not counted. */
@@ -146,13 +148,14 @@ static inline size_t point_record_len_max(size_t sector_len)
     return POINT_RECORD_HEAD_LEN + POINT_RECORD_SECTORS * sector_len;
 }
 
-/* Encodes the record for the end of the file of point `p`, and returns its length. */
+/* Encodes record `r` into `out`, ready to be appended to the file of point `p`. Returns the encoded
+ * length. */
 size_t point_record_encode(const struct point_record *r, size_t sector_len, const struct point *p,
                            uint8_t *out);
 
 /* Writes the first POINT_RECORD_HEAD_LEN bytes of the padding that follows an open file's records.
- * They look like the head of a record of the maximum size. The padding is shorter than that, so
- * readers of every Shoal version ignore it as an incomplete record. */
+ * These bytes look like the head of a record of the maximum size. The padding is shorter than such
+ * a record, so readers of every Shoal version ignore it as an incomplete record. */
 void point_padding_begin(uint8_t *out);
 
 struct point_reader {

@@ -59,7 +59,7 @@ static int remove_unlisted(void *log, uint64_t number)
 
     l->last_number = MAX(l->last_number, number);
     /* If this file is older than every point in the list, a damaged header has cut it off from the
-     * chain. Note that the earlier points must be fetched again from the other copy. */
+     * chain. Set `lacks_past`, so that the earlier points are fetched again from the other copy. */
     if (number != 0 && l->all.count > 0 && number < l->all.items[0].number && l->cfg.gap_len != 0)
         l->all.items[0].lacks_past = true;
     return log_find_number(l, number) != NULL ? 0

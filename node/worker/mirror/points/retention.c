@@ -17,9 +17,10 @@
 
 #define PRECIOUS_DEPLOYS 5
 #define AGE_MAX          (INT64_MAX / 4)
-/* The next two constants refer to the interval between points, normally a minute. The needed space
- * is normally predicted only once the points cover PREDICTION_SPAN_MIN intervals. The retention
- * rules are applied REVIEWS_PER_INTERVAL times in each interval. */
+/* The next two constants refer to the interval between points, normally a minute.
+ * PREDICTION_SPAN_MIN is how many intervals of history are usually required before the points'
+ * space needs are predicted. REVIEWS_PER_INTERVAL is how often the retention rules are applied in
+ * each interval. */
 #define PREDICTION_SPAN_MIN  10
 #define REVIEWS_PER_INTERVAL 60
 /* After a file is closed, it is not merged for `cfg.interval` / READERS_PER_INTERVAL. That gives a
@@ -60,8 +61,9 @@ struct deploys {
 };
 
 /* Returns whether `p`, a point taken for a deploy, belongs to one of the last PRECIOUS_DEPLOYS
- * deploys, and counts it in `d`. Call it from the newest point to the oldest. If a failover or
- * catch-up has taken a point twice, only the newer counts, as in points_find(). */
+ * deploys, and counts it in `d`. Call it from the newest point to the oldest. After a failover or a
+ * mirror's catch-up, the list may have two points with the same time. Only the later entry counts,
+ * as in points_find(). */
 static bool is_of_last_deploys(struct deploys *d, const struct point *p)
 {
     for (size_t i = 0; i < d->count; i++)
@@ -69,8 +71,9 @@ static bool is_of_last_deploys(struct deploys *d, const struct point *p)
             return false;
     if (d->count == PRECIOUS_DEPLOYS)
         return false;
-    /* Do not count a point whose time was corrected after a clock jump. A copy that missed the
-     * correction also has the point under its old time, and would count the deploy twice. */
+    /* Do not count a point whose time was corrected after a clock jump. If this copy of the volume
+     * missed the correction, it may have the point under both its old and its corrected time, and
+     * would count the deploy twice. */
     if (!p->is_redated)
         d->times[d->count++] = p->since;
     return true;
@@ -124,8 +127,8 @@ static bool has_oldest_expired(const struct point_log *l)
 /* --- Space */
 
 struct space {
-    /* In bytes. `used` covers all files. `counted`, which must stay within `limit`, excludes the
-     * points that are kept to undo a rewind. */
+    /* Sizes in bytes. `used` is the size of all point files. `counted` is the same, minus the
+     * points that are kept to undo a rewind. `counted` must stay within `limit`. */
     uint64_t used, counted, limit;
     /* An upper bound on what `counted` would be if all points were merged. It is computed from the
      * file sizes alone; survey.c gets a better figure by reading the files. */
@@ -177,9 +180,9 @@ static double mean_rate(uint64_t len, int64_t span)
 }
 
 /* Estimates how fast the points' size would grow if they were all merged, in bytes per nanosecond.
- * Returns the lower of the overall mean rate and the rate since an earlier measurement. The mean
- * alone would be too high for a workload that keeps rewriting the same sectors, which needs much
- * space at first and little later. */
+ * Returns the lower of the overall mean rate and the rate since an earlier measurement. A workload
+ * that keeps rewriting the same sectors needs much new space at first and little later, so the mean
+ * alone would be too high. */
 static double surveyed_rate(const struct point_log *l, uint64_t len, int64_t span)
 {
     const struct growth_sample *s = &l->growth.earlier;
@@ -216,7 +219,8 @@ static bool wants_survey(const struct point_log *l, const struct space *s)
 }
 
 /* Updates the summary's estimates of how far back the points will reach, and of the budget they
- * need. The previous estimates stay while a new measurement by survey.c is due. */
+ * need. If survey.c must first measure the files again, the previous estimates are left
+ * unchanged. */
 static void predict(struct point_log *l, const struct space *s)
 {
     const int64_t span = l->all.items[0].age;
@@ -247,8 +251,8 @@ static bool is_of_round_time(const struct point_log *l, const struct point *p, c
     return p->is_confirmed && p->until / spacing * spacing >= p->since;
 }
 
-/* Returns whether `p` is eligible to be merged into its predecessor. `p` must not be the oldest
- * point. */
+/* Returns whether `p` is eligible to be merged into its predecessor. The caller must not pass the
+ * oldest point. */
 static bool can_be_merged(const struct point *p)
 {
     return !p->is_precious && !p->lacks_past && p->predecessors <= 1;
@@ -265,8 +269,8 @@ static bool is_ripe(const struct point_log *l, const struct point *p)
 }
 
 /* Returns the oldest point that should be merged away under the thinning rule `t`, or NULL. The
- * points between two kept points are thinned out only once both kept points are older than `t->age`
- * intervals. */
+ * rule keeps certain points, such as one for each full hour. The points between two of those are
+ * merged only once both are older than `t->age` intervals. */
 static const struct point *find_surplus(const struct point_log *l, const struct tier *t)
 {
     const struct point *items = l->all.items, *first = NULL;
@@ -356,9 +360,9 @@ static bool drop_oldest(struct point_log *l)
     return true;
 }
 
-/* Records that the point `leaving` is removed because it does not fit into the present budget, so
- * that it is not fetched again until the budget grows. If it is removed because disk space is low,
- * 0 is recorded in place of the budget. */
+/* Records the current space budget when the point `leaving` is removed for exceeding that budget.
+ * This keeps the point from being fetched again until the budget grows. If the point is removed
+ * because the disk is low on space, records 0 instead. */
 static void note_crowding(struct point_log *l, const struct space *s, const struct point *leaving)
 {
     const size_t next = (size_t)(leaving - l->all.items) + 1;
@@ -380,8 +384,9 @@ static void merge_for_space(struct point_log *l, const struct space *s, const st
 }
 
 /* Returns a point that directly follows a gap of missing points (`lacks_past`) and can be merged
- * away, or NULL. Sets `lacks_past` on the next point, so that the gap is remembered. Points after a
- * gap are normally not merged, but a copy that was often disconnected has too many of them to keep.
+ * away, or NULL. Sets `lacks_past` on the next point, so that the gap is remembered. A point that
+ * follows a gap is normally not merged. But a copy that was often disconnected has many gaps, and
+ * cannot keep a point for each.
  *
  * The most recently fetched point is chosen only if disk space is low. Otherwise it would be
  * removed and fetched again endlessly. */
@@ -402,10 +407,10 @@ static const struct point *find_lacking_victim(struct point_log *l)
 
 /* Frees space by merging or dropping one point. Merging is normally preferred.
  *
- * The oldest point is dropped instead if the write load is steady, and the points would fill over
- * three quarters of the budget even if all were merged. In that case, repeated merging would leave
- * a single large point. That point would soon have to be dropped too, which would lose the whole
- * history at once. */
+ * The oldest point is dropped instead when two conditions both hold: (1) the write load is steady;
+ * (2) even fully merged, the points would fill over three quarters of the budget. In that case,
+ * repeated merging would leave a single large point. That point would soon have to be dropped too,
+ * which would lose the whole history at once. */
 static bool relieve_pressure(struct point_log *l, const struct space *s)
 {
     const uint64_t least = least_len(l, s);
@@ -464,10 +469,10 @@ static bool review(struct point_log *l)
     if (forgo_drop_oldest(l) || (has_oldest_expired(l) && drop_oldest(l)))
         return true;
     predict(l, &s);
-    /* Merging is not allowed before `merge_at`. Nor is it allowed while an operation has pinned
-     * (reserved) a point, because the operation may be reading the files. If the log is over its
-     * limit, drop the oldest point instead. While a point is pinned, do that only if disk space is
-     * low. */
+    /* Merging is suspended in two cases: until `merge_at`, after a job has failed; and while an
+     * operation has pinned (reserved) a point, because the operation may be reading the files. In
+     * both cases, a log that is over its limit drops its oldest point instead. With a pinned point,
+     * the log does so only if disk space is low. */
     if (l->policy.pin != 0 || l->now < l->merge_at)
         return s.counted > s.limit && (l->policy.pin == 0 || l->shrinks_to != 0) &&
                drop_for_space(l, &s);

@@ -1,7 +1,9 @@
-/* Implements two jobs that read all point files, from the newest to the oldest. A survey computes
- * the least space that each point needs: its size if all later points, except those with
- * `is_precious`, were merged into it. It reads only the heads of the records. A check reads all
- * bytes, to find damage. */
+/* Implements two jobs that read all point files, from the newest to the oldest.
+ *
+ * A survey computes the least space that each point needs. That is the point's size if all later
+ * points without `is_precious` were merged into it. A survey reads only the heads of the records.
+ *
+ * A check reads all bytes, to find damage. */
 #include "node/worker/mirror/points/impl.h"
 
 void survey_begin(struct point_log *l)

@@ -85,8 +85,8 @@ bool point_log_next_sync(struct point_log *l, struct point_sync *out)
         *out = begin_records_sync(l);
         return true;
     }
-    /* If no sync is running, release any writes that still wait for one. Their records need no sync
-     * any more, because all points were dropped. */
+    /* Writes can be left waiting for a sync that will never run, because all points were dropped in
+     * the meantime. If no sync is running, release those writes. */
     if (s->first_file == 0)
         s->ended = s->begun = MAX(s->begun, s->awaited);
     if (l->job.is_syncing || !job_wants_sync(l))

@@ -17,7 +17,7 @@
 
 /* Returns whether point `a` may be earlier than point `b`, judging by epoch and time. Use it where
  * file numbers do not give the order. If the times differ by more than the retention time, they may
- * come from different clocks, and the result is true in both directions. */
+ * come from different clocks. Either point may then be the earlier one, so the result is true. */
 bool log_may_be_earlier(const struct point_log *l, struct point_name a, struct point_name b)
 {
     if (a.epoch != b.epoch)
@@ -122,9 +122,10 @@ void point_fetch_add(struct point_log *l, const struct point_record *r)
         point_fetch_end(l, POINT_NONE, NULL);
 }
 
-/* Called when a request named point number `tried` as common to both copies, and the other copy
- * rejected it. The next request names a later point. If there is no later point, `tried` is named
- * again after a growing delay, because the other copy may simply not have taken that point yet. */
+/* Chooses another shared point (one that both copies have) for the next fetch request, after the
+ * other copy has rejected point number `tried`. A later point is preferred. If there is none,
+ * `tried` is offered again after a growing delay, because the other copy may simply not have taken
+ * that point yet. */
 static void try_next_shared(struct point_log *l, uint64_t tried)
 {
     struct fetching *f = &l->fetching;
@@ -146,7 +147,7 @@ void point_fetch_end(struct point_log *l, enum point_answer answer, const struct
     const struct point *known = answer == POINT_SENT ? point_log_find_name(l, name_of(sent)) : NULL;
     /* The fetch is needed if it extends the history beyond the oldest point, or fills a gap of
      * points that this copy has missed. Any other fetch only restores a point that a merge has
-     * removed, which does not justify further requests or using up the last free space. */
+     * removed. Such a fetch is not worth further requests or the last free space. */
     const bool is_needed = lacking->lacks_past || lacking == l->all.items;
 
     /* This copy may already have the point that was sent, because the two copies can order points
@@ -208,16 +209,17 @@ static bool leads_to(const struct point_log *l, const struct point *p, const str
 }
 
 /* Finds the newest point between `request->after` and `request->before`, and prepares to send the
- * records from that point up to `shared`. If this copy has the point that a bound names, candidates
- * are compared with the bound by position in the list. Otherwise they are compared by time. */
+ * records from that point up to `shared`. `after` and `before` name points that this copy may not
+ * have. If it has such a point, the list order tells which points are earlier. Otherwise their
+ * times are compared. */
 static enum point_answer send_up_to(struct point_log *l, const struct point *shared,
                                     const struct point_request *request, struct point *out)
 {
     const struct point *before = point_log_find_name(l, request->before),
                        *after = point_log_find_name(l, request->after), *p = NULL;
 
-    /* `shared` cannot serve as the common point if it is earlier than `before`. Nor can it if a
-     * crash has left it unconfirmed, because such a point may lack some writes. */
+    /* Reject `shared` as the point common to both copies if it is earlier than `before`. Also
+     * reject it if a crash has left it unconfirmed, because it may then lack some writes. */
     if ((before != NULL && before > shared) ||
         (!shared->is_confirmed &&
          (l->first_unconfirmed == 0 || shared->number < l->first_unconfirmed)))
@@ -242,8 +244,9 @@ static enum point_answer send_up_to(struct point_log *l, const struct point *sha
     return POINT_FAILED;
 }
 
-/* Tries each point that matches `request->shared`. This copy may have taken that point twice, and a
- * crash may have left the first one incomplete. */
+/* Starts to answer a fetch request, trying each local point that matches `request->shared`. Two
+ * points can match: this copy may have taken the point twice, and a crash may have left the first
+ * one incomplete. */
 enum point_answer point_send_begin(struct point_log *l, const struct point_request *request,
                                    struct point *out)
 {

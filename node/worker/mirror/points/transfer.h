@@ -1,9 +1,9 @@
 /* node/worker/mirror/points/transfer.h - Transfers points between the two copies of a mirrored
  * volume, so that a copy gets the points that it has missed. Pure.
  *
- * A shared point is one that both copies have; their images were equal at that point. So the
- * sender's records between an older point and a shared point are valid in the receiver's log too.
- * The receiver fetches one point at a time, newest first. */
+ * A shared point is one that both copies have; the two copies had identical data at that point. So
+ * the sender's records between an older point and a shared point are valid in the receiver's log
+ * too. The receiver fetches one point at a time, newest first. */
 #ifndef NODE_WORKER_MIRROR_POINTS_TRANSFER_H
 #define NODE_WORKER_MIRROR_POINTS_TRANSFER_H
 
@@ -38,12 +38,12 @@ enum point_answer {
 /* --- The receiver */
 
 /* Records whether the other copy may have taken points that this copy has missed. If so, the next
- * point gets `lacks_past`. */
+ * point that this copy takes is flagged with `lacks_past` (points are missing before it). */
 void point_log_set_absent(struct point_log *l, bool was_absent);
 bool point_log_was_absent(const struct point_log *l);
 /* Returns whether this copy is still waiting to fetch missing points from the other copy. Returns
- * false while the disk has no room for them, and after the copies have long failed to find a point
- * in common. */
+ * false while the disk has no room for those points. Also returns false once repeated attempts have
+ * found no point that both copies have. */
 bool point_log_lacks_past(const struct point_log *l);
 
 /* Begins to fetch a missing point, if one is due. Returns true if the caller must send the request

@@ -19,8 +19,8 @@ static bool is_zero_word(const uint8_t *at)
     return word == 0;
 }
 
-/* Returns where the next run of zeros of at least a word begins, or `in.len`. Looking at whole
- * words is fast, and misses only short runs. */
+/* Returns the offset of the next run of at least WORD_LEN zero bytes, or `in.len` if none is found.
+ * For speed, the search steps a word at a time, so it can miss a short run. */
 static size_t find_run(struct slice in, size_t from)
 {
     size_t at = from;

@@ -8,13 +8,14 @@
 #include "base/units.h"
 #include "node/worker/mirror/ext4.h"
 
-/* Serves the copy in `dir` until told to exit. The process inherits the descriptors of the copy's
- * image and state. */
+/* Runs the server for the copy of a mirrored volume in `dir`, until told to exit. The process
+ * inherits open descriptors of the copy's image file and state file. */
 NODISCARD int serve_copy(const char *dir, struct errmsg *why);
 
-/* These commands run in their own processes because they can block uninterruptibly on a flush,
- * which neither the daemon nor the copy's server may do. `dir` is the copy's directory. `namespace`
- * is the path of the container runtime's mount namespace, which need not exist. */
+/* These commands run in their own processes because they can block uninterruptibly on a flush. The
+ * daemon and the server of the volume's copy must never block like that. `dir` is the copy's
+ * directory. `namespace` is the path of the container runtime's mount namespace, which need not
+ * exist. */
 NODISCARD int mount_copy(const char *dir, const char *target, const char *namespace,
                          bool syncs_writes, struct errmsg *why);
 NODISCARD int remount_copy(const char *dir, const char *target, bool syncs_writes,
@@ -43,20 +44,21 @@ NODISCARD int rewind_copy(const char *dir, const struct rewind_order *order, str
 NODISCARD int shut_down_copy(const char *dir, const char *target, const char *namespace,
                              struct errmsg *why);
 
-/* Finds out which of the volume's files contain lost sectors, which are damaged in both copies.
- * `sectors` lists the sector numbers, each followed by a comma. Sectors that appear to be unused
- * are left out only if `is_final` is set.
+/* Finds out which of the volume's files contain lost sectors. A sector is lost if it is damaged in
+ * both copies. `sectors` lists the sector numbers, each followed by a comma. Sectors that appear to
+ * be unused are left out only if `is_final` is set.
  *
  * The result goes to the file MIRROR_LOST_FILES in `dir`. Its first line repeats `sectors`. The
  * second has a status character, followed by the file names. The character is '!' if `is_final` is
  * set or all files were identified, and '?' otherwise. */
 NODISCARD int name_losses(const char *dir, const char *sectors, bool is_final, struct errmsg *why);
 
-/* Serves the image as it was at `time` as a FUSE file, until that is unmounted (point_view.h). */
+/* Exposes the volume's image, as it was at `time`, through a FUSE file (point_view.h). Runs until
+ * that file is unmounted. */
 NODISCARD int view_point(const char *dir, wall_ns time, uint64_t room, struct errmsg *why);
 
-/* Mounts a tiny volume and writes to it. `dir` can be any directory: the test mounts a tmpfs over
- * it in a private mount namespace. */
+/* Tests whether this machine supports mirrored volumes, by mounting a tiny one and writing to it.
+ * `dir` can be any directory: the test mounts a tmpfs over it in a private mount namespace. */
 NODISCARD int self_test(const char *dir, struct errmsg *why);
 
 #endif /* NODE_WORKER_MIRROR_PROGRAM_COMMANDS_H */

@@ -1,9 +1,10 @@
 /* Plans the import of a running Compose project as a stack, and carries out the steps in the order
  * defined by node/client/stack/import/steps.h.
  *
- * Invariants: - Planning changes nothing. Docker's volumes and the project's folders are only read.
- * - While the application switches from Docker to Shoal, only the stack's ingress ports are kept
- * closed. Host-mode ports and the HTTPS proxy accept clients before the switch is complete. */
+ * Invariants:
+ *   - Planning changes nothing. Docker's volumes and the project's folders are only read.
+ *   - While the application switches from Docker to Shoal, only the stack's ingress ports are kept
+ *     closed. Host-mode ports and the HTTPS proxy accept clients before the switch is complete. */
 #include "node/client/cli/stacks/stack_import.h"
 
 #include <errno.h>

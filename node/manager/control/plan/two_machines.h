@@ -4,11 +4,12 @@
  * While the manager is lost, a user may let the worker take over, as a new cluster. The old manager
  * is a quorum by itself, so it could resume writing when it returns. Two rules prevent that:
  *
- * - After a boot, the manager mounts a mirrored volume only once the worker has reported, or a user
- *   has removed the worker. This also holds if the worker was already down before the boot.
- * - A manager that was only cut off keeps its volumes mounted, because it cannot tell its own
- *   isolation from the loss of the worker. But it keeps dialling the worker. As soon as the worker
- *   answers as a node of another cluster, the manager stops committing writes to those volumes.
+ *   - After a boot, the manager mounts a mirrored volume only once the worker has reported, or a
+ *     user has removed the worker. This also holds if the worker was already down before the boot.
+ *   - A manager that was only cut off keeps its volumes mounted, because it cannot tell its own
+ *     isolation from the loss of the worker. But it keeps dialling the worker. As soon as the
+ *     worker answers as a node of another cluster, the manager stops committing writes to those
+ *     volumes.
  *
  * Below, a copy is "in doubt" if the manager's record of whether it is in sync may be outdated. */
 #ifndef NODE_MANAGER_CONTROL_PLAN_TWO_MACHINES_H

@@ -4,8 +4,9 @@
  * tried in this order:
  *
  *   - First, gaps in which this copy knows that it has missed points. The newest comes first,
- * because users need recent points most. - Then the gap before the oldest point. - Last, gaps left
- * by points that were merged to save space, if there is room for them again.
+ *     because users need recent points most.
+ *   - Then the gap before the oldest point.
+ *   - Last, gaps left by points that were merged to save space, if there is room for them again.
  *
  * A gap is skipped if the other copy has already been asked about it, or if space is short. The
  * reasons to skip a gap are kept only in memory. After a restart, some requests are therefore

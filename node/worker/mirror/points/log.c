@@ -2,13 +2,13 @@
  * which points to drop, and syncs.c decides when files are synced. point_file.h defines the terms.
  *
  * Invariants:
- * - A point is removed only by dropping the oldest one, or by a merge. So each remaining point has
- *   all the later files that are needed to read it.
- * - A crash may bring back the file of a removed point, but only if a later confirmed point is on
- *   disk too. Recovery thus never mistakes that file for the newest point.
- * - If the old content of a sector cannot be saved, all points are durably dropped before the
- *   sector is overwritten. Otherwise the points would return wrong data for that sector.
- * - Changing a header or a record makes the file count as unsynced. */
+ *   - A point is removed only by dropping the oldest one, or by a merge. So each remaining point
+ *     has all the later files that are needed to read it.
+ *   - A crash may bring back the file of a removed point, but only if a later confirmed point is on
+ *     disk too. Recovery thus never mistakes that file for the newest point.
+ *   - If the old content of a sector cannot be saved, all points are durably dropped before the
+ *     sector is overwritten. Otherwise the points would return wrong data for that sector.
+ *   - Changing a header or a record makes the file count as unsynced. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>

@@ -13,8 +13,8 @@
 
 /* --- Saving: stack_parts.c */
 
-/* Lists the stack's volumes in `saving`, and begins their backup jobs. After an error the caller
- * must discard the plan. */
+/* Records the stack's volumes in `saving`, and starts a backup job for each. After an error the
+ * caller must discard the plan `p`. */
 NODISCARD int parts_begin(struct plan *p, const struct stack *st, struct stack_saving *saving,
                           struct errmsg *why);
 NODISCARD int parts_await_barrier(const struct plan *p, const struct stack_saving *saving,
@@ -30,8 +30,9 @@ NODISCARD int part_check(const struct plan *p, const struct backup_job *job, con
 
 /* --- Fetching: stack_fetch.c */
 
-/* Fails with ERR_CONFLICT unless a restore of `stack` may use the name `volume`. The name must be
- * free, or left over from a restore or clone into the same stack. */
+/* Checks that a restore of `stack` may create a volume named `volume`. Returns ERR_CONFLICT if the
+ * name is taken. A volume left by an earlier restore or clone into the same stack is not a
+ * conflict. */
 NODISCARD int part_check_target(struct plan *p, const char *volume, const char *stack,
                                 struct errmsg *why);
 /* Starts to fetch the volume `part` from the backup, or checks the progress of that fetch. `part`

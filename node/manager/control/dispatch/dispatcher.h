@@ -65,8 +65,9 @@ bool dispatcher_confirmed(struct dispatcher *d, const struct id *node, uint64_t 
 uint64_t dispatcher_routed(struct dispatcher *d, const struct store *s);
 uint64_t dispatcher_routed_by(const struct dispatcher *d, const struct id *node); /* by that one */
 
-/* Returns the sum of the latest assignment versions sent to all connected nodes, whether or not the
- * nodes have received them yet. An assignment is everything that a node should run and know. */
+/* Each node is sent numbered versions of its assignment (everything that the node should run and
+ * know). Returns the sum, over all connected nodes, of the last version number sent. The nodes may
+ * not have received those versions yet. */
 uint64_t dispatcher_versions_sent(const struct dispatcher *d);
 
 /* Whether a pass has work to do now, and whether it will have when queues have become shorter. */

@@ -205,7 +205,8 @@ void shared_changed(struct shared_rows *s, const struct store_change *c)
         if (c->after == NULL)
             note_removed_network(s, id);
         break;
-    case OBJECT_STACK: /* A stack's published ports open only when its restore ends. */
+    /* While a stack is being restored, its published ports stay closed. */
+    case OBJECT_STACK:
         if (stack_is_being_restored(object_stack(c->before)) !=
             stack_is_being_restored(object_stack(c->after)))
             s->are_services_due = true;

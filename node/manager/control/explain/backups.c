@@ -1,5 +1,6 @@
-/* Reports, for each volume or stack with backups, the age of its last good backup, whether later
- * backups have failed, and the result of its last trial restore (a test of the backup). */
+/* Reports on each volume or stack that has backups. The report covers the age of the last good
+ * backup, any failures since then, and the result of the last trial restore (a test of the
+ * backup). */
 #include <stdio.h>
 #include <string.h>
 
@@ -8,7 +9,7 @@
 #include "node/manager/control/stacks/backups/backups.h"
 #include "node/manager/control/volumes/recovery.h"
 
-/* A backup counts as late this long after its scheduled time. */
+/* A backup is reported as late once it is overdue by more than this. */
 #define LATE_NS       (600 * (int64_t)NS_PER_S)
 #define TRIAL_LATE_NS (86400 * (int64_t)NS_PER_S)
 

@@ -33,9 +33,9 @@ static bool is_on_share(const struct node *n, const struct source *source)
     return found != NULL && !str_is_empty(found->server);
 }
 
-/* Returns whether the mount keeps data on the task's node that cannot be mirrored. If so, fills in
- * `reason` and `remedy`. `n` is the task's node, or NULL when a spec is checked before it is
- * applied. */
+/* Returns whether the mount stores data on the task's node in a way that Shoal cannot mirror, as a
+ * bind mount does. If so, fills in `reason` and `remedy`. `n` is the task's node, or NULL when
+ * checking a spec that has not been applied yet. */
 static bool describe_mount(struct plan *p, const struct service *s, const struct node *n,
                            const struct mount *m, struct errmsg *reason, struct errmsg *remedy)
 {
@@ -53,7 +53,7 @@ static bool describe_mount(struct plan *p, const struct service *s, const struct
             errmsg_set(remedy, 0, "add `paths: {\"%.300s\": data}` to x-shoal", path);
         else
             errmsg_set(remedy, 0,
-                       "use a named volume, or add `:ro` if the service only reads there");
+                       "use a named volume, or add `:ro` if the service only reads from that path");
     } else if (m->type == MOUNT_VOLUME && str_is_empty(m->source)) {
         errmsg_set(reason, 0, "service %s has an anonymous volume at %.300s", s->spec.name,
                    str_or_empty(m->target));
@@ -124,8 +124,9 @@ static bool has_anonymous_mount(const struct task_container *c, const char *path
     return false;
 }
 
-/* Returns whether the task has a volume that its image declares and its spec does not mount. If so,
- * fills in `reason` and `remedy`. An older node does not report the volume's path. */
+/* Returns whether the task's image declares a VOLUME at a path where the spec mounts nothing. If
+ * so, fills in `reason` and `remedy`. `reason` omits the path if the node's version is too old to
+ * report it. */
 static bool describe_declared_volume(const struct service *s, const struct task *t,
                                      struct errmsg *reason, struct errmsg *remedy)
 {
@@ -306,9 +307,9 @@ static void warn_of_one_directory(struct plan *p, const struct service *s,
                 : "Each replica keeps using its present directory until you merge the directories");
 }
 
-/* Warns if changing the spec from `now` to `next` removes a volume's mirror, or lets the volume
- * keep fewer points (past states). `was` is the volume's mount in `now`, and `w` its mount in
- * `next`. */
+/* Warns if a change of the service's spec removes a volume's mirror, or makes the volume keep fewer
+ * points (past states). `now` is the current spec, and `was` is the volume's mount in it. `next`
+ * and `w` are the new spec and mount. */
 static void warn_of_lowering(struct plan *p, const struct service_spec *now,
                              const struct service_spec *next, const struct wanted_volume *was,
                              const struct wanted_volume *w, struct str_list *out)
@@ -333,9 +334,9 @@ static void warn_of_lowering(struct plan *p, const struct service_spec *now,
         return;
     duration_format(v->mirror->points.keep, keep);
     warn(p, out,
-         "volume %s %s with this change, unless another service's labels keep them. The points are "
-         "set aside for %s, or until the disk is full, and you get them back if you revert the "
-         "change; `shoal volume points --free %s` deletes them now%s",
+         "volume %s %s with this change, unless another service's labels still request them. The "
+         "points are set aside for %s, or until the disk is full. Until then, reverting the change "
+         "restores the points; `shoal volume points --free %s` deletes them now%s",
          w->name, ends_mirror ? "loses its mirror and its points" : "loses points", keep, w->name,
          ends_mirror ? ". The mirror stays until the points are gone, and the tasks restart when "
                        "the mirror is removed"

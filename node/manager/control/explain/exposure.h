@@ -9,8 +9,9 @@
 bool exposure_of_task(struct plan *p, const struct service *s, const struct task *t,
                       struct errmsg *reason, struct errmsg *remedy);
 
-/* Returns whether the runs of job `s` leave unprotected data on node `n`. If so, fills in `reason`
- * and `remedy`. Anonymous volumes are ignored, because each serves only one run. */
+/* Returns whether the job service `s` writes data on node `n` that would be lost with that node. If
+ * so, fills in `reason` and `remedy`. Anonymous volumes are ignored, because each run of the job
+ * gets new ones. */
 bool exposure_of_runs(struct plan *p, const struct service *s, const struct node *n,
                       struct errmsg *reason, struct errmsg *remedy);
 /* Whether the node satisfies the spec's constraints and platform. */
@@ -18,8 +19,8 @@ bool exposure_allows_node(const struct service_spec *spec, const struct node *n)
 
 /* Whether clients outside the cluster reach the service, by a published port or through the HTTPS proxy. */
 bool exposure_is_public(const struct service_spec *spec);
-/* Returns how clients reach the cluster according to its label LABEL_WAY_IN: "balancer", "tunnel"
- * or "dns". Returns NULL if the label is unset or "none". */
+/* Returns the cluster's label LABEL_WAY_IN, in which the user declares what redirects clients when
+ * a machine fails: "balancer", "tunnel" or "dns". Returns NULL if the label is unset or "none". */
 const char *exposure_own_way_in(const struct store *s);
 
 #define TO_DECLARE_WAY_IN                                                                 \
@@ -33,9 +34,8 @@ const char *exposure_own_way_in(const struct store *s);
  * if the service is to survive, each thing of its own that would not.  -ENOMEM */
 NODISCARD int exposure_warn(const struct store *s, const struct service_spec *spec,
                             struct str_list *out);
-/* Appends the warnings for a rollback to the spec `previous`. Warns only if the rollback removes a
- * volume's mirror, or lowers a limit on the volume's points (past states) so that existing points
- * are set aside. -ENOMEM */
+/* Appends the warnings for a rollback to the spec `previous`. There are two: the rollback removes a
+ * volume's mirror, or it makes a volume keep fewer points (past states). Returns 0 or -ENOMEM. */
 NODISCARD int exposure_warn_of_rollback(const struct store *s, const struct service_spec *previous,
                                         struct str_list *out);
 /* Appends the warnings that are the same for all services of a stack, if this service is to survive.  -ENOMEM */

@@ -302,11 +302,11 @@
       "A stack is set to survive the loss of any machine, but would not survive it.", \
       "{REMEDY}; `shoal survival` shows the cost for each machine") \
     F(FINDING_NO_WAY_IN, "survival", SEVERITY_NOTE, \
-      "A stack is set to survive, but its clients may not be redirected when a machine fails.", \
+      "A stack has `survive: true`, but its clients may not be redirected when a machine fails.", \
       "`shoal survival` shows how clients reach each port and host name") \
     F(FINDING_PENDING_COPY, "volume_copy", SEVERITY_WARNING, \
       "A node has data from a former cluster, and has not yet converted that data to a volume.", \
-      "wait until `shoal volume ls` on that node lists it, then use its data with `shoal volume adopt {VOLUME}`") \
+      "wait until `shoal volume ls` on that node lists the volume, then recover the data with `shoal volume adopt {VOLUME}`") \
     F(FINDING_KEPT_COPY, "volume_copy", SEVERITY_NOTE, \
       "A node keeps a copy that may be the last of a volume's data.", \
       "use that data with `shoal volume adopt {VOLUME}`, or delete it with `shoal volume rm " \
@@ -316,7 +316,7 @@
       "compare the two; `shoal volume adopt {VOLUME}` goes back to the former data, which lacks " \
       "what was written since; `shoal volume rm {VOLUME}` on {NODE} deletes it") \
     F(FINDING_REMOVED_DATA, "volume_copy", SEVERITY_NOTE, \
-      "A node has set the data of a removed volume aside.", \
+      "A node still keeps the data of a removed volume.", \
       "`shoal volume adopt {VOLUME}` brings it back; `shoal volume rm {VOLUME}` deletes it now") \
     F(FINDING_EMPTY_COPY, "volume_copy", SEVERITY_NOTE, \
       "Another node has an empty volume with the name of a lost volume.", \
@@ -355,14 +355,14 @@
       "A mirrored volume cannot grow, because the disk of one of its nodes is too small.", \
       "free some space on {NODE}, or add a node with a larger disk") \
     F(FINDING_MIRROR_UNBALANCED, "volume_balance", SEVERITY_NOTE, \
-      "Some volumes would be better placed if holder and mirror swapped roles, as after a " \
+      "Swapping the holder and mirror of some volumes would place them better. This is common after a " \
       "failover.", \
-      "run `shoal volume rebalance`, which restarts their tasks once, or set a time for that with `shoal update --rebalance-window`") \
+      "run `shoal volume rebalance`, which restarts the volumes' tasks once, or schedule the rebalance with `shoal update --rebalance-window`") \
     F(FINDING_TAKEN_OVER, "volume_mirror", SEVERITY_ERROR, \
       "The other node of this two-machine cluster has taken over, and now runs its own cluster.", \
       "run `shoal leave --force` here, and join that machine's cluster") \
     F(FINDING_MAYBE_TAKEN_OVER, "volume_mirror", SEVERITY_ERROR, \
-      "A volume waits for a two-machine cluster's other node, which may have newer data.", \
+      "In a two-machine cluster, a volume waits for the other node, which may have newer data.", \
       "start that machine; if it has taken over, run `shoal leave --force` here and join its " \
       "cluster; if it is lost for good, run `shoal recover --take-over` here") \
     F(FINDING_MIRROR_ON_QUORUM, "volume_mirror", SEVERITY_WARNING, \
@@ -372,23 +372,23 @@
       "The file system of a mirrored volume had errors, so its tasks were restarted after a repair.", \
       "check the memory of its holder and the application's data; `shoal volume verify {VOLUME}` ends this warning") \
     F(FINDING_POINTS_SHORT, "volume_points", SEVERITY_WARNING, \
-      "A volume cannot go back as far in time as its labels ask, because its oldest points were dropped, or were lost with a copy.", \
+      "A volume cannot be rewound as far as configured. Its oldest points were deleted, or the copy that stored them was lost.", \
       "raise the label " LABEL_VOLUME_REWIND_SPACE ", or free space on its holder; `shoal volume points {VOLUME}` lists what is left") \
     F(FINDING_POINTS_LACK_SPACE, "volume_points", SEVERITY_WARNING, \
-      "At its present rate of writes, a volume will not go back as far as its labels ask, because a label limits the space of its points.", \
+      "At its present rate of writes, a volume cannot keep points for the configured time, because a label limits their disk space.", \
       "raise the label " LABEL_VOLUME_REWIND_SPACE " to {SIZE}, or remove it; or lower " LABEL_VOLUME_REWIND) \
     F(FINDING_POINTS_LACK_DISK, "volume_points", SEVERITY_WARNING, \
-      "At its present rate of writes, a volume will not go back as far as its labels ask, because its share of the free disk is too small.", \
+      "At its present rate of writes, a volume cannot keep points for the configured time, because its share of free disk space is too small.", \
       "set the label " LABEL_VOLUME_REWIND_SPACE " to {SIZE}, and make sure that {NODE} has that much space; or lower " LABEL_VOLUME_REWIND) \
     F(FINDING_POINTS_NEED_UPGRADE, "volume_points", SEVERITY_WARNING, \
-      "A volume has no points, because its holder's Shoal is too old.", \
+      "A volume has no points, because its holder runs an old version of Shoal.", \
       "upgrade {NODE}") \
     F(FINDING_POINTS_NEED_MOUNT, "volume_points", SEVERITY_WARNING, \
       "A volume has no points, because it has been mounted since before the upgrade from 0.13.1.", \
       "`shoal volume move {VOLUME} {NODE}` mounts it again, and restarts its tasks once") \
     F(FINDING_POINTS_ASIDE, "volume_points", SEVERITY_NOTE, \
       "The points of a volume are set aside, because its labels no longer ask for them.", \
-      "deploy `survive: true` or the former labels again to keep them; `shoal volume points --free {VOLUME}` deletes them now") \
+      "to keep the points, deploy again with `survive: true` or the former labels; `shoal volume points --free {VOLUME}` deletes the points now") \
     F(FINDING_MIRROR_MENDED, "volume_mirror", SEVERITY_WARNING, \
       "Blocks of one copy were damaged or differed, and were replaced from the other copy.", \
       "check the disks and the memory of both nodes; `shoal volume verify {VOLUME}` reads both copies") \
@@ -424,16 +424,16 @@
       "An update would run two tasks on one volume.", TO_STOP_FIRST) \
     F(FINDING_STACK_NO_BACKUP, "stack_backup", SEVERITY_NOTE, \
       "A stack with `survive: true` has no stack backup.", \
-      "add `backup` to `x-shoal` at the top of its file") \
+      "add `backup` to `x-shoal` at the top of the stack's Compose file") \
     F(FINDING_STACK_BACKUP_FAILS, "stack_backup", SEVERITY_WARNING, \
       "The backups of a stack fail or are overdue.", \
       "`shoal stack backup {STACK}` tries again, and shows the whole error") \
     F(FINDING_STACK_KEYS, "stack_backup_keys", SEVERITY_WARNING, \
       "A stack's new backup repository or keys do not work.", \
-      "correct them, and deploy the stack again, which shows the whole error") \
+      "correct the backup settings and deploy the stack again; the deploy shows the whole error") \
     F(FINDING_STACK_TRIAL_FAILED, "stack_trial", SEVERITY_WARNING, \
       "The backup of a stack has failed its trial restore.", \
-      "`shoal stack restore --as NAME {STACK}` restores a permanent copy, whose logs you can " \
+      "`shoal stack restore --as NAME {STACK}` restores the backup as a second stack, whose logs you can " \
       "read") \
     F(FINDING_BACKUP_AGE, "volume_backup", SEVERITY_NOTE, "Gives the age of a backup.", \
       TO_BACK_UP) \

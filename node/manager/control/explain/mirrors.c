@@ -1,5 +1,6 @@
-/* Reports mirrored volumes that would not survive the loss of their holder (the node that serves
- * them), that cannot be written to, or that are spread unevenly over the nodes. */
+/* Reports problems with mirrored volumes. For example, a volume would not survive the loss of its
+ * holder (the node that serves it), a volume accepts no writes, or the holders are spread unevenly
+ * over the nodes. */
 #include <string.h>
 
 #include <inttypes.h>
@@ -180,7 +181,7 @@ static void check_points(const struct store *s, const struct volume *v, struct c
         finding_add_with(out, FINDING_POINTS_NEED_MOUNT, &v->id,
                          PARTICULARS(v->name, other == NULL ? "NODE" : node_name(other)),
                          "volume %s has no points and cannot go back in time, because it has been "
-                         "mounted since before the upgrade of %s",
+                         "mounted since before Shoal was upgraded on %s",
                          v->name, v->node_name);
     else if (points_will_fall_short(points))
         warn_of_reach(v, out);

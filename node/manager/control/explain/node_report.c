@@ -245,8 +245,8 @@ static void check_hidden_names(struct checkup *c, const struct node_report *r)
         const struct hidden_name *h = &r->hidden_names.items[i];
 
         REPORT(c, FINDING_NAME_HIDDEN,
-               "a container has looked up %s, but cannot reach it, because its address %s lies in "
-               "the subnet of network %s",
+               "a container has looked up %s, but cannot reach that host, because the host's "
+               "address %s lies in the subnet of network %s",
                str_or_empty(h->name), str_or_empty(h->address), str_or_empty(h->network));
     }
 }

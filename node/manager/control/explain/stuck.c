@@ -11,7 +11,7 @@
 
 #define SECONDS(n) ((int64_t)(n) * (int64_t)NS_PER_S)
 
-/* How long a node may fail to remove its outdated copy of a volume before that is reported. Brief
+/* A node's failure to remove its outdated copy of a volume is reported only after this long. Brief
  * failures are normal, because tasks on that node may still be using the copy. */
 #define REMOVAL_NS SECONDS(60)
 

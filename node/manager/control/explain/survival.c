@@ -1,5 +1,5 @@
-/* Judges whether each stack would survive the loss of a node. Lists the stacks, notes the problems
- * that each has already, and computes the final verdicts. */
+/* Judges whether each stack would survive the loss of a node. This file lists the stacks, notes the
+ * problems that exist even before a node is lost, and computes the final verdicts. */
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -32,8 +32,8 @@ FIELDS_DEFINE(survival, SURVIVAL_FIELDS);
 /* A task must have run this long to count as working, because even a task in a crash loop runs
  * briefly. */
 #define STEADY_AFTER (5 * (wall_ns)NS_PER_S)
-/* A volume counts as full from this usage. It is below 100 because the stored usage may lag by a
- * few percent. */
+/* A volume counts as full when its usage reaches this percentage. The threshold is below 100
+ * because the recorded usage may be a few percent behind the real usage. */
 #define FULL_PERCENT 95
 #define UNKNOWN_MAX  32 /* the most entries in one stack's `unknown` list */
 
@@ -44,7 +44,8 @@ static PRINTF_LIKE(1, 0) struct errmsg sentence(const char *format, va_list args
     struct errmsg text;
 
     (void)vsnprintf(text.text, sizeof(text.text), format, args);
-    utf8_repair(text.text); /* a user's text may be cut within a character */
+    /* Truncation may have split a multi-byte character. */
+    utf8_repair(text.text);
     return text;
 }
 
@@ -316,7 +317,7 @@ static void describe_total_loss(struct plan *p, const struct service *s, struct 
         p->err = -ENOMEM;
 }
 
-/* Fills in the parts of each stack's report that are the same whichever node is lost. */
+/* Fills in the parts of each stack's report that do not depend on which node is lost. */
 static void describe_stacks(struct plan *p, struct survival *all)
 {
     struct stack_survival *stack;

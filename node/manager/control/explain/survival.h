@@ -16,24 +16,24 @@
 FIELDS_ENUM(loss_cost, LOSS_COST_LIST);
 
 /* The worst that the loss of one node would do to one stack. */
-#define STACK_LOSS_FIELDS(X, S)                                         \
-    X(S, 1, ID, ANY, node_id, "NodeID", ALWAYS)                         \
-    X(S, 2, STR, ANY, node, "Node", ALWAYS)                             \
-    X(S, 3, ENUM, loss_cost, cost, "Cost", ALWAYS)                      \
-    X(S, 4, STR, ANY, reason, "Reason", ALWAYS)                         \
-    /* how to avoid the outage or the loss of data */                   \
-    X(S, 5, STR, ANY, remedy, "Remedy", OPTIONAL)                       \
-    /* the cost is unknown, and may be worse than a pause of seconds */ \
+#define STACK_LOSS_FIELDS(X, S)                                                      \
+    X(S, 1, ID, ANY, node_id, "NodeID", ALWAYS)                                      \
+    X(S, 2, STR, ANY, node, "Node", ALWAYS)                                          \
+    X(S, 3, ENUM, loss_cost, cost, "Cost", ALWAYS)                                   \
+    X(S, 4, STR, ANY, reason, "Reason", ALWAYS)                                      \
+    /* how to avoid the outage or the loss of data */                                \
+    X(S, 5, STR, ANY, remedy, "Remedy", OPTIONAL)                                    \
+    /* true if the cost is unknown; it may be worse than a pause of a few seconds */ \
     X(S, 6, BOOL, ANY, is_uncertain, "Uncertain", OPTIONAL)
 FIELDS_STRUCT(stack_loss, STACK_LOSS_FIELDS);
 
-#define STACK_BACKUP_FIELDS(X, S)                                          \
-    X(S, 1, STR, ANY, volume, "Volume", ALWAYS)                            \
-    X(S, 2, TIME, ANY, backed_up_at, "BackedUpAt", OPTIONAL)               \
-    X(S, 3, TIME, ANY, tried_at, "TriedAt", OPTIONAL)                      \
-    X(S, 4, BOOL, ANY, has_trial_failed, "TrialFailed", OPTIONAL)          \
-    X(S, 5, TIME, ANY, oldest_point, "OldestPoint", OPTIONAL)              \
-    /* how far back in time the volume is expected to be able to rewind */ \
+#define STACK_BACKUP_FIELDS(X, S)                                 \
+    X(S, 1, STR, ANY, volume, "Volume", ALWAYS)                   \
+    X(S, 2, TIME, ANY, backed_up_at, "BackedUpAt", OPTIONAL)      \
+    X(S, 3, TIME, ANY, tried_at, "TriedAt", OPTIONAL)             \
+    X(S, 4, BOOL, ANY, has_trial_failed, "TrialFailed", OPTIONAL) \
+    X(S, 5, TIME, ANY, oldest_point, "OldestPoint", OPTIONAL)     \
+    /* an estimate of how far back the volume can be rewound */   \
     X(S, 6, DURATION, RANGE(0, INT64_MAX), reach, "Reach", OPTIONAL)
 FIELDS_STRUCT(stack_backup, STACK_BACKUP_FIELDS);
 
@@ -69,7 +69,7 @@ FIELDS_ENUM(survival_verdict, SURVIVAL_VERDICT_LIST);
     X(S, 5, LIST, OF(stack_backup, 0), backups, "Backups", ALWAYS) /* one for each volume */      \
     /* the first entry of `unknown` that is about how clients reach the stack */                  \
     X(S, 6, STR, ANY, caveat, "Caveat", OPTIONAL)                                                 \
-    /* what could not be determined, each with how to resolve it */                               \
+    /* one message for each thing that could not be determined, with advice for the user */       \
     X(S, 7, LIST_STR, COUNT(0), unknown, "Unknown", OPTIONAL)                                     \
     X(S, 8, LIST, OF(stack_entrance, 0), entrances, "Entrances", ALWAYS)                          \
     X(S, 10, STRUCT, total_loss, total_loss, "AllMachines", ALWAYS)                               \

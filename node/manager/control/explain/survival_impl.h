@@ -17,8 +17,8 @@
 /* The effect of a node's loss on one part of a stack, such as a service or a volume. */
 struct verdict {
     enum loss_cost cost;
-    /* The real cost could not be determined. `cost` is then COST_SECONDS, and `reason` also says
-     * how to resolve the uncertainty. */
+    /* True if the real cost could not be determined. `cost` is then COST_SECONDS, and `reason` also
+     * tells the user how to resolve the uncertainty. */
     bool is_uncertain;
     bool may_repeat; /* retries of the task may be placed on the same node, and fail again */
     struct errmsg reason, remedy;
@@ -37,8 +37,8 @@ struct rehearsal {
 
 /* Returns the entry in `all` for the service's stack, or NULL if it has none. `s` may be NULL. */
 struct stack_survival *survival_row_of(const struct survival *all, const struct service *s);
-/* Returns the service at `index` in v->services, or NULL if it no longer keeps data in the
- * volume. */
+/* Returns the service at `index` in v->services. Returns NULL if that service no longer keeps data
+ * in the volume. */
 const struct service *survival_user_of(struct plan *p, const struct volume *v, size_t index);
 void survival_note_unknown(struct plan *p, struct stack_survival *stack, const char *format, ...)
     PRINTF_LIKE(3, 4);
@@ -47,7 +47,8 @@ struct verdict verdict_costing(enum loss_cost cost, const char *remedy, const ch
     PRINTF_LIKE(3, 4);
 struct verdict verdict_not_known(const char *format, ...) PRINTF_LIKE(1, 2);
 
-/* Orders costs by severity. An uncertain cost ranks between seconds and an outage. */
+/* Returns a number that rises with the severity of the cost. An uncertain cost ranks between
+ * COST_SECONDS and COST_OUTAGE. */
 static inline int cost_rank(enum loss_cost cost, bool is_uncertain)
 {
     return 2 * (int)cost + is_uncertain;
@@ -65,21 +66,21 @@ NODISCARD int survival_lose(const struct store *s, wall_ns now, const struct nod
 
 /* --- survival_needs.c. COST_NOTHING: the service has what it needs. */
 
-/* Judges whether node `to` has what a new task of the service needs. `from` runs the service now,
- * and may be NULL. */
+/* Judges whether node `to` has everything that a new task of the service needs. `from` is the node
+ * that runs the service now, or NULL. */
 struct verdict needs_on_node(struct rehearsal *r, const struct service *s, const struct node *from,
                              const struct node *to);
 /* Whether the service needs anything from its node besides images. */
 bool needs_differ_by_node(struct rehearsal *r, const struct service *s);
-/* Judges whether the service's tasks, wherever they run, need a network share that the lost node
- * exports. */
+/* Judges whether the service mounts a network share that the lost node exports. That would affect
+ * the service's tasks on every node. */
 struct verdict needs_from_lost_server(struct rehearsal *r, const struct service *s);
 
 /* --- survival_way_in.c */
 
 void way_in_describe(struct plan *p, const struct service *s, struct stack_survival *stack);
-/* Returns how the node's loss affects the service's clients. `v` says how that loss affects the
- * floating address `a`. */
+/* Judges how the node's loss affects clients that reach the service through the floating address
+ * `a`. `v` is the verdict for the address itself. */
 struct verdict way_in_by_address(const struct rehearsal *r, const struct service *s,
                                  const struct floating_address *a, struct verdict v);
 /* Judges whether the service has a port that is open only on an address of the lost node. */

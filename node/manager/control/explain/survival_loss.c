@@ -30,7 +30,8 @@
 #define TO_LINK_MANAGERS \
     "allow TCP to port 2377 of all managers, from each other and from the workers"
 
-/* Records the verdict for the service's stack, unless the stack already has one that is as bad. */
+/* Records the verdict for the service's stack. If the stack already has an equal or worse verdict
+ * for this lost node, the earlier verdict is kept. */
 static void record(struct rehearsal *r, const struct service *s, struct verdict v)
 {
     struct stack_survival *stack = survival_row_of(r->all, s);
@@ -92,8 +93,8 @@ static bool is_gone(const struct rehearsal *r, const struct id *node)
     return n != NULL && (n == r->lost || is_cut_off(&r->reach, r->lost, n));
 }
 
-/* Adjusts verdict `v`, which assumes that `node` is lost. A node that is only cut off from the
- * managers keeps its data, so the cost is then at most an outage. */
+/* Adjusts the verdict `v`, which was computed as if `node` itself were lost. If `node` is only cut
+ * off from the managers, its data survives, so the cost is limited to an outage. */
 static struct verdict on_node(const struct rehearsal *r, const struct id *node, struct verdict v)
 {
     if (id_equal(node, &r->lost->id) || v.cost < COST_OUTAGE)
@@ -117,15 +118,14 @@ static struct verdict waits_for_new_mirror(const struct volume *v)
     struct errmsg allow;
 
     errmsg_set(&allow, 0,
-               "allow writes without a mirror with `shoal volume mirror --min-copies 1 "
-               "%s`",
+               "to allow writes without a mirror, run `shoal volume mirror --min-copies 1 %s`",
                v->name);
     return verdict_costing(COST_OUTAGE, allow.text,
                            "writes to volume %s would wait for a new mirror", v->name);
 }
 
-/* Returns how many seconds unsynced writes may take to reach both copies, if a label has raised
- * that delay above the default. Otherwise returns 0. */
+/* Returns the volume's write delay: how many seconds unsynced writes may take to reach both copies.
+ * Returns 0 unless a label has raised the delay above the default. */
 static uint32_t long_delay_s(const struct volume *v)
 {
     return volume_is_mirrored(v) && !v->mirror->cannot_delay_writes ? v->mirror->write_delay_s : 0;
@@ -160,7 +160,7 @@ static struct verdict lose_holder(struct rehearsal *r, const struct volume *v)
      * uses another volume may even block the failover. */
     if (v->mirror->is_hindered)
         return verdict_costing(COST_OUTAGE, see_status.text,
-                               "not all tasks of volume %s could restart: %.400s", v->name,
+                               "some tasks that use volume %s could not restart: %.400s", v->name,
                                str_or_empty(v->mirror->obstacle));
     if (!mirror_rehearse_going_alone(plan_get_volume(&r->p, &v->id)))
         return waits_for_new_mirror(v);
@@ -194,9 +194,9 @@ static void record_for_users(struct rehearsal *r, const struct volume *v, struct
         record(r, survival_user_of(&r->p, v, i), verdict);
 }
 
-/* Judges the volumes whose holder is lost or cut off, but only those for which long_delay_s()
- * equals `delay_s`. Returns the next shorter delay that such a volume has, or -1 if none is
- * left. */
+/* Judges one group of the volumes whose holder is lost or cut off. The volumes are grouped by write
+ * delay (long_delay_s()), and `delay_s` selects the group. Returns the delay of the next group in
+ * descending order, or -1 after the last group. */
 static int64_t lose_holders(struct rehearsal *r, int64_t delay_s)
 {
     struct store_iter it;
@@ -223,8 +223,8 @@ static void lose_volumes(struct rehearsal *r)
      * verdicts of equal cost, and the report must name the volume that may lose the most writes. */
     for (int64_t delay_s = INT64_MAX; delay_s >= 0;)
         delay_s = lose_holders(r, delay_s);
-    /* Lost mirrors come after lost holders, because at equal cost a failover is the better
-     * reason to show. */
+    /* Judge lost mirrors after lost holders. If both cost the same, the report then names the
+     * failover, which tells the user more. */
     STORE_EACH (&it, r->p.store, OBJECT_VOLUME, struct volume, v)
         if (volume_is_mirrored(v) && id_equal(&v->mirror->set.mirror.node_id, &r->lost->id))
             record_for_users(r, v, lose_mirror(r, v));
@@ -290,9 +290,9 @@ static bool has_reservations(const struct service *s)
     return s->spec.task.resources != NULL && s->spec.task.resources->reservations != NULL;
 }
 
-/* Simulates replacing the task: stops it, and creates a pending task in its slot. This is
- * unnecessary if the service still has a ready task elsewhere. It is done anyway if the service
- * reserves resources, because its new task may leave too little for other services. */
+/* Simulates replacing the task: stops it, and creates a pending task in its slot. A service that
+ * still has a ready task elsewhere is normally skipped. The exception is a service that reserves
+ * resources, because its new task may leave too little for other services. */
 static void replace(struct rehearsal *r, const struct service *s, const struct task *old)
 {
     struct task *t;
@@ -315,8 +315,9 @@ static void add_next_run(struct rehearsal *r, const struct service *s)
         t->status.state = TASK_PENDING;
 }
 
-/* Whether the task counts as a replacement. That includes tasks that were already pending, because
- * they compete for the same nodes. */
+/* Whether the simulation has to find a node for the task. This is true of the replacement tasks
+ * that the simulation has created. It is also true of tasks that were already pending, because they
+ * compete for the same nodes. */
 static bool is_replacement(const struct plan *p, const struct task *t)
 {
     const struct task *stored = store_task(p->store, &t->id);
@@ -365,13 +366,14 @@ static bool is_tried_again(const struct service *s)
            restart_attempts_max(s) == 0;
 }
 
-/* Judges whether task `t` would find the images, paths and devices that it needs on *node, the
- * scheduler's choice. The other suitable nodes are judged too, because a slightly different load
- * could send the task there. Sets *node to where the task would end up. */
+/* Judges whether task `t` would find the images, paths and devices that it needs. On entry, *node
+ * is the node that the scheduler chose. The other suitable nodes are judged too, because a slightly
+ * different load could send the task there. On return, *node is where the task would end up. */
 static struct verdict try_nodes(struct rehearsal *r, const struct service *s, const struct task *t,
                                 const struct node *from, const struct node **node)
 {
-    /* The lowest cost that retrying the task on another node cannot avoid. */
+    /* A retry on another node can end an outage, but cannot undo a loss of data. Costs of `lasting`
+     * or more are therefore final. */
     const enum loss_cost lasting = is_tried_again(s) ? COST_DATA : COST_OUTAGE;
     struct verdict best = needs_on_node(r, s, from, *node), risk = { .cost = COST_NOTHING };
     struct task next = *t; /* a shallow copy, not to be freed */
@@ -398,13 +400,13 @@ static struct verdict try_nodes(struct rehearsal *r, const struct service *s, co
     }
     if (risk.cost == COST_NOTHING || best.cost >= COST_OUTAGE)
         return risk.cost > best.cost ? risk : best;
-    return verdict_not_known("depending on the load, %.400s; keep the service off that node with a "
-                             "constraint",
+    return verdict_not_known("depending on which node the scheduler picks, %.400s; keep the "
+                             "service off that node with a constraint",
                              risk.reason.text);
 }
 
-/* Judges starting the service on another node. `from` runs its current task, and is NULL for the
- * next run of a job. */
+/* Judges whether the service could start on another node. `from` is the node of the service's
+ * current task, or NULL when judging the next run of a job. */
 static struct verdict start_elsewhere(struct rehearsal *r, const struct service *s,
                                       const struct node *from)
 {
@@ -444,8 +446,8 @@ static bool is_schedule(const struct rehearsal *r, const struct service *s)
     return periodic_is_wanted(&s->spec) && survival_row_of(r->all, s) != NULL;
 }
 
-/* Whether job `s` may have left data on the lost node, because it has run there. For a job that has
- * never run, returns whether its first run could be placed there. */
+/* Returns whether job `s` has run on the lost node, and so may have left data there. If the job has
+ * never run anywhere, returns whether its first run could be placed on that node. */
 static bool may_have_run_on_lost(const struct rehearsal *r, const struct service *s)
 {
     bool has_run = false;
@@ -537,8 +539,8 @@ static void lose_tasks_of(struct rehearsal *r, const struct node *n)
     }
 }
 
-/* Returns a surviving node that runs the service and whose container traffic is relayed by another
- * node, or NULL. */
+/* Looks among the service's surviving nodes for one that needs a relay (another node that forwards
+ * its container traffic). Returns NULL if there is none. */
 static const struct node *find_relayed(const struct rehearsal *r, const struct service *s)
 {
     struct store_iter it;
@@ -566,16 +568,16 @@ static void lose_surroundings(struct rehearsal *r, const struct service *s)
     record(r, s, way_in_on_lost_node(r, s));
     if (relayed != NULL)
         record(r, s,
-               verdict_not_known(
-                   "the containers on %s reach other nodes through a relay, and the "
-                   "managers would have no quorum to choose a new relay; " TO_HAVE_QUORUM,
-                   node_name(relayed)));
+               verdict_not_known("the containers on %s reach other nodes through a relay node; if "
+                                 "the relay is the lost node, the managers would have no quorum to "
+                                 "choose a new relay; " TO_HAVE_QUORUM,
+                                 node_name(relayed)));
 }
 
 /* --- The loss */
 
-/* Marks as down, in the plan, the lost node and the nodes that reach the leader only through it.
- * Returns their unchanged records from the store. */
+/* Marks the lost node as down in the plan. Does the same for nodes that reach the leader only
+ * through the lost node. Returns the store's unchanged records of all these nodes. */
 static struct objects_view take_down(struct rehearsal *r)
 {
     struct objects_view nodes = plan_all(&r->p, OBJECT_NODE);

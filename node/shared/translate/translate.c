@@ -253,8 +253,8 @@ static int mount_project_file(const struct translate_input *in, const struct pro
     return translate_target(in, f->target, &m->target, err);
 }
 
-/* Finds the volume that `out` mounts at `f->target`, and sets it up to be filled with `f`, a file
- * or folder of the Compose project. `out->mounts` must begin with the mounts of `c`, in the same
+/* Arranges for `f`, a file or folder of the Compose project, to be copied into the volume that
+ * `out` mounts at `f->target`. `out->mounts` must begin with the mounts of `c`, in the same
  * order. */
 static int fill_from_project(const struct task_container *c, const struct project_file *f,
                              struct container_spec *out, struct errmsg *err)
@@ -274,7 +274,7 @@ static int fill_from_project(const struct task_container *c, const struct projec
     }
     return errmsg_set(err, ERR_INVALID,
                       "the Compose project's path %.200s must be copied into a local volume at "
-                      "%.200s, but the service mounts none there; change the mounts "
+                      "%.200s, but the service mounts no local volume there; change the mounts "
                       "with `shoal stack deploy`",
                       f->path, f->target);
 }

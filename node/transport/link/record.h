@@ -7,8 +7,8 @@
 
 /* "SM", in the place of the first length: the connection is for the copy of a mirrored volume. */
 #define RECORD_MIRROR_MARK 0x534d
-/* "SH", sent in place of the first record length: the connection comes from a volume's mirror and
- * is meant for its holder. */
+/* "SH", sent in place of the first record length. It says that a volume's mirror has opened this
+ * connection to reach the holder (the node on which the volume is in use). */
 #define RECORD_HOLDER_MARK 0x5348
 
 /* The tag follows the `len` bytes. */

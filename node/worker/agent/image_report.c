@@ -11,8 +11,8 @@
 #include "node/shared/object/image_name.h"
 #include "runtime/build.h"
 
-/* The limit on ordinary images in a report. The other half of the report is reserved for the images
- * that the leader has told this node to keep. */
+/* At most half of a report may be filled with ordinary images. The other half is reserved for
+ * images that the leader has told this node to keep. */
 #define OTHER_IMAGES_MAX (NODE_IMAGES_MAX / 2)
 
 /* --- Bases */

@@ -1,5 +1,5 @@
-/* node/worker/agent/image_report.h - Turns the runtime's list of images into the short one that a node reports
- * to the managers (node/shared/object/node_images.h). */
+/* node/worker/agent/image_report.h - Condenses the runtime's list of images into the report that a
+ * node sends to the managers (node/shared/object/node_images.h). */
 #ifndef NODE_WORKER_AGENT_IMAGE_REPORT_H
 #define NODE_WORKER_AGENT_IMAGE_REPORT_H
 
@@ -22,7 +22,7 @@ struct image_report {
  * keep; they are reported even if the limit for other images is reached. */
 void image_report_add(struct image_report *r, const struct image_info *image,
                       const struct kept_image_list *kept);
-/* Completes `r->images`, which the caller may then take.  -ENOMEM */
+/* Completes `r->images`. The caller may then take ownership of that list. Returns 0 or -ENOMEM. */
 NODISCARD int image_report_finish(struct image_report *r);
 void image_report_deinit(struct image_report *r);
 
@@ -32,8 +32,8 @@ bool image_has_built_name(const struct image_info *image);
  * digest, but was neither pulled from a registry nor built by a deploy. It exists because a user
  * has tagged it, or because a build has fetched it from another node. */
 bool image_may_be_base(const struct image_info *image);
-/* Returns whether an image was built FROM the image `base_id`, in any of its build stages. `built`
- * is the config of the built image. */
+/* Returns whether any build stage of an image used the image `base_id` in its FROM line. `built` is
+ * the config of the built image, and `base_config` is the config of `base_id`. */
 bool image_is_built_from(const json_t *built, const char *base_id, const json_t *base_config);
 
 #endif /* NODE_WORKER_AGENT_IMAGE_REPORT_H */

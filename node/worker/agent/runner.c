@@ -143,9 +143,9 @@ static bool settle(struct runner *tr, wall_ns wall)
     return true;
 }
 
-/* Gives containers that fail their health check while starting (`is_late`) a grace period, and
- * marks them unhealthy when it ends. A slow start looks like a hang, so the period doubles with
- * each restart. */
+/* Enforces the grace period for containers that fail their health check while starting (`is_late`).
+ * When the period ends, they are marked unhealthy. A slow start cannot be told from a hang, so each
+ * restart of the task doubles the period. */
 static void limit_late_start(struct runner *tr, mono_ns now)
 {
     for (unsigned i = 0; i < TASK_CONTAINERS_MAX && tr->task != NULL; i++) {
@@ -353,8 +353,9 @@ void runner_result(struct runner *tr, const struct agent_result *r, mono_ns now,
 }
 
 /* Returns whether a starting container may keep running after a failed health check. Docker Compose
- * allows this, and Compose files rely on it for slow starts. It is allowed only once the task has
- * been restarted, so that a bad update still fails early, on its first attempt. */
+ * allows this, and Compose files rely on it for slow starts. Shoal allows it only after the task
+ * has been restarted. The first attempt gets no extra time, so that a bad update still fails
+ * early. */
 static bool may_start_slowly(const struct runner *tr, const struct runner_container *c)
 {
     return c->awaits_health && tr->status.state <= TASK_STARTING && tr->task != NULL &&

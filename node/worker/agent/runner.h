@@ -28,7 +28,8 @@ struct runner_container {
     bool started;       /* once; it never is again */
     bool awaits_health; /* started, first health result is due */
     bool unhealthy;
-    /* Failed its health check before ever passing it, but may keep running until `late_until`. */
+    /* The container has failed its health check and has never passed it. It may keep running until
+     * the runner's `late_until`. */
     bool is_late;
     bool has_volumes; /* the container has anonymous volumes, including those of its image */
     bool exited, oom_killed, is_lost;
@@ -86,7 +87,8 @@ struct runner {
     struct runner_outcome outcome;
     uint64_t leaves_with; /* the version that has to be routed before it stops */
     bool stopping;        /* stopped by this node: an exit is no failure */
-    /* Why this node stops the task without an order from the managers, or NULL. */
+    /* If this node itself, not the managers, has decided to stop the task: the reason. Otherwise
+     * NULL. */
     const char *cut_off;
 
     unsigned attempts; /* failed attempts of the present operation */

@@ -59,7 +59,7 @@ static const char *obstacle_of(const struct floating *f, const struct entry *e,
     if (lan->is_reserved)
         return "it is the network or broadcast address of its subnet";
     if (e->has_hook && f->cfg.hook == NULL)
-        return "its daemon has no --address-hook";
+        return "its daemon was started without --address-hook";
     if (lan->index == 0)
         return e->has_hook ? NULL : "it has no Ethernet interface on that subnet";
     return lan->has_carrier ? NULL : "its interface on that subnet has no carrier";
@@ -132,15 +132,16 @@ static void step_hook(struct floating *f, struct entry *e, bool has_leader, mono
         e->has_hook && has_leader && e->holding.state == HOLDING_HELD ? e->wanted.epoch : 0, now);
 }
 
-/* Handles a floating DNS name. Only the hook is run: unlike an address, a name is not assigned to
- * an interface, and no other machine on the LAN can claim it. */
+/* Handles a floating DNS name, which is moved between nodes by the --address-hook script. Running
+ * the script is all there is to do. Unlike an IP address, a name is not assigned to an interface,
+ * and cannot conflict with another machine on the LAN. */
 static bool step_name(struct floating *f, struct entry *e, bool has_leader, mono_ns now)
 {
-    const char *obstacle =
-        f->cfg.hook == NULL ? "its daemon has no --address-hook"
-        : f->public_address[0] == '\0'
-            ? "no interface has a public address, and its daemon has no --public-address"
-            : NULL;
+    const char *obstacle = f->cfg.hook == NULL ? "its daemon was started without --address-hook"
+                           : f->public_address[0] == '\0'
+                               ? "no interface has a public address, and the daemon was started "
+                                 "without --public-address"
+                               : NULL;
     const struct holding_input in = { .epoch = e->wanted.epoch,
                                       .is_assigned = e->wanted.is_assigned,
                                       .has_leader = has_leader,

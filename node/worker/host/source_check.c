@@ -1,5 +1,6 @@
 /* Checks on a separate thread whether a host path exists or a file server answers. The thread and
- * the caller each hold a reference to the check, and the last to release it frees it. */
+ * the caller each hold a reference to the check. The check is freed when both references are
+ * released. */
 #include "node/worker/host/source_check.h"
 
 #include <dirent.h>
@@ -33,8 +34,8 @@ void source_check_free(struct source_check *c)
 
 /* --- Paths */
 
-/* Returns whether the directory has any entry but "lost+found", which even a new file system
- * has. */
+/* Returns whether the directory has any entries. "lost+found" does not count, because even a new
+ * file system has it. */
 static bool has_entries(const char *path)
 {
     DIR *dir = opendir(path);
@@ -57,8 +58,9 @@ static bool is_in_folder(const char *path, const char *folder)
     return strncmp(path, folder, len) == 0 && (len == 1 || path[len] == '\0' || path[len] == '/');
 }
 
-/* If the path is on an NFS or CIFS mount, stores the server's address, from the mount option
- * "addr". Uses the last mount that contains the path, because it hides the earlier ones. */
+/* If the path is on an NFS or CIFS mount, copies the file server's address from the mount option
+ * "addr" to c->server. If several mounts contain the path, the last one counts, because it hides
+ * the earlier ones. */
 static void find_server(struct source_check *c)
 {
     char *path = realpath(c->name, NULL), line[8192];
@@ -112,7 +114,8 @@ static bool accepts_connection(const struct addrinfo *a)
     return accepts;
 }
 
-/* Tries to connect to the server. Prefers an IPv4 address, as a mount does. */
+/* Tries to connect to the file server. Prefers an IPv4 address, because mounting the share does
+ * too. */
 static enum source_state check_server(struct source_check *c)
 {
     const char *host = strchr(c->name, ' ');

@@ -11,31 +11,31 @@ struct mirror_image;
 #define MIRROR_PROGRAM "shoal-mirror"
 
 /* Exit codes of `shoal-mirror fsck`, besides 0 (no errors) and 1 (the check could not run).
- * `shoal-mirror rewind` exits with MIRROR_EXIT_DAMAGED if it cannot read its target point or has no
- * room for an undo. */
+ * `shoal-mirror rewind` also uses MIRROR_EXIT_DAMAGED, in two cases: the point to rewind to is
+ * unreadable, or the disk has no room to save the current data for an undo. */
 enum { MIRROR_EXIT_REPAIRED = 2, MIRROR_EXIT_DAMAGED };
 
 /* The descriptors that `shoal-mirror serve` is started with. */
 enum { MIRROR_LISTENER_FD = 3, MIRROR_IMAGE_FD, MIRROR_STATE_FD };
 
-#define MIRROR_PACKET_KIND_LIST(E)                                                      \
-    /* Carries the managers' command; the copy's process replies with MIRROR_STATUS. */ \
-    E(MIRROR_COMMAND, 0, "command")                                                     \
-    E(MIRROR_STATUS, 1, "status")                                                       \
-    /* Tells the daemon that the status has changed since it last asked. */             \
-    E(MIRROR_CHANGED, 2, "changed")                                                     \
-    /* Passes a connection that the holder has opened to this copy. */                  \
-    E(MIRROR_CONNECTION, 3, "connection")                                               \
-    /* Carries the /dev/fuse descriptor on which to serve the image. */                 \
-    E(MIRROR_ATTACH, 4, "attach")                                                       \
-    E(MIRROR_DETACH, 5, "detach") /* all I/O of the device fails from now on */         \
-    E(MIRROR_EXIT, 6, "exit")                                                           \
-    E(MIRROR_DEPART, 7, "depart") /* the machine shuts down */                          \
-    /* Asks the copy to take a point (save its state) at `command.points.mark_at`. */   \
-    E(MIRROR_MARK, 8, "mark")                                                           \
-    /* Passes a connection that the mirror has opened to this copy. */                  \
-    E(MIRROR_CALL_BACK, 9, "call-back")                                                 \
-    /* Passes a connection to the other copy that is relayed through the daemons. */    \
+#define MIRROR_PACKET_KIND_LIST(E)                                                       \
+    /* Carries the managers' command; the copy's process replies with MIRROR_STATUS. */  \
+    E(MIRROR_COMMAND, 0, "command")                                                      \
+    E(MIRROR_STATUS, 1, "status")                                                        \
+    /* Tells the daemon that the status has changed since the last MIRROR_STATUS. */     \
+    E(MIRROR_CHANGED, 2, "changed")                                                      \
+    /* Passes a connection that the holder has opened to this copy. */                   \
+    E(MIRROR_CONNECTION, 3, "connection")                                                \
+    /* Carries the /dev/fuse descriptor on which to serve the image. */                  \
+    E(MIRROR_ATTACH, 4, "attach")                                                        \
+    E(MIRROR_DETACH, 5, "detach") /* all I/O of the device fails from now on */          \
+    E(MIRROR_EXIT, 6, "exit")                                                            \
+    E(MIRROR_DEPART, 7, "depart") /* the machine shuts down */                           \
+    /* Asks the copy to take a point (save its state) at `command.points.mark_at`. */    \
+    E(MIRROR_MARK, 8, "mark")                                                            \
+    /* Passes a connection that the mirror has opened to this copy. */                   \
+    E(MIRROR_CALL_BACK, 9, "call-back")                                                  \
+    /* Passes a relayed connection, which reaches the other copy through the daemons. */ \
     E(MIRROR_RELAY, 10, "relay")
 FIELDS_ENUM(mirror_packet_kind, MIRROR_PACKET_KIND_LIST);
 

@@ -21,8 +21,8 @@
 #include "base/text/parse.h"
 
 #define BLOCK_LEN 4096
-/* The byte offset in the image of the superblock field with the block count. The field has only the
- * low 32 bits of the count, which is enough for the largest volume. */
+/* The byte offset of the superblock's block count, from the start of the image. That field has only
+ * the low 32 bits of the count, which is enough for the largest volume. */
 #define BLOCK_COUNT_AT 1028
 /* The smallest number of blocks by which the file system is grown. ext4 would not use a final block
  * group that is much shorter than this. */
@@ -32,8 +32,9 @@
 /* The limit on a volume's dirty data in the page cache. Despite this limit, a single syncfs() may
  * have to send twice this amount to the mirror. */
 #define DIRTY_BYTES "16777216"
-/* The journal's commit interval is this margin plus the volume's write delay, the time for which
- * unsynced writes may stay in memory. A delay of 1 s gives ext4's default of 5 s. */
+/* The journal's commit interval is the volume's write delay plus this margin. The write delay is
+ * how long unsynced writes may stay in memory. A delay of 1 s gives ext4's default interval of 5
+ * s. */
 #define COMMIT_MARGIN_S 4
 #define TOOL_MS         (UINT64_C(6) * 3600 * 1000)
 
@@ -111,7 +112,8 @@ static void tune_device(int number)
         { "bdi/max_ratio", 10 },
         { "queue/nr_requests", EXT4_REQUESTS_MAX },
         { "queue/max_sectors_kb", EXT4_REQUEST_KIB },
-        { "queue/read_ahead_kb", 1024 }, /* no layer below reads ahead */
+        /* Read ahead here, because the layers below the loop device do not. */
+        { "queue/read_ahead_kb", 1024 },
         /* No writeback throttling, which would mistake the latency of durable writes for
          * congestion. */
         { "queue/wbt_lat_usec", 0 },
@@ -148,8 +150,8 @@ static int take_any_device(int file, struct path *out_name, struct errmsg *why)
     close(control);
     if (rc == -ENOENT || rc == -EPERM)
         return errmsg_set(why, rc,
-                          "the node cannot create loop devices; if it runs in a container such as "
-                          "LXC, use a virtual machine");
+                          "the node cannot create loop devices; if Shoal runs in a container such "
+                          "as LXC, run it in a virtual machine instead");
     return rc < 0 ? errmsg_system(why, rc, "cannot make the loop device %s", out_name->text) : rc;
 }
 
@@ -230,9 +232,10 @@ bool ext4_limit_dirty_data(const char *target)
            file_write(path_of("%s/strict_limit", bdi.text).text, slice_of_str("1"), 0) == 0;
 }
 
-/* Remounts with or without synchronous writes. This also ends any throttling: the remount with
- * MS_RELATIME clears nodiratime, which ext4_throttle() uses to label a throttled mount. The kernel
- * changes MS_SYNCHRONOUS first, and clears nodiratime afterwards. */
+/* Remounts with or without synchronous writes, and ends any throttling. ext4_throttle() marks a
+ * throttled mount with the flag nodiratime, and passing MS_RELATIME here clears that flag. The
+ * kernel changes MS_SYNCHRONOUS before it clears nodiratime, which is the order that
+ * ext4_throttle() requires. */
 static int remount(const char *target, bool syncs_writes, const char *options)
 {
     return mount(NULL, target, NULL, MS_REMOUNT | MS_RELATIME | (syncs_writes ? MS_SYNCHRONOUS : 0),
@@ -249,10 +252,10 @@ int ext4_set_sync(const char *target, bool syncs_writes, struct errmsg *why)
 
 /* Slows writers down by remounting with synchronous writes.
  *
- * A user can ask for synchronous writes too, so a throttled mount is labelled with the flag
- * nodiratime. The flag does not affect tasks, which use other mounts. It is set before throttling
- * begins and cleared after it ends, so throttling is never mistaken for the user's setting, even if
- * this process is killed in between. */
+ * A user can ask for synchronous writes too. To tell the two cases apart, a throttled mount is
+ * marked with the flag nodiratime. The flag does not affect tasks, which use other mounts. The flag
+ * is set before throttling begins, and cleared after throttling ends. Thus throttling is never
+ * mistaken for the user's setting, even if this process is killed between two steps. */
 void ext4_throttle(const char *target)
 {
     const struct ext4_state fs = ext4_examine(target);
@@ -364,9 +367,9 @@ static void set_bits(uint8_t *bits, uint64_t first, uint64_t end)
         bits[i / 8] |= (uint8_t)(1u << (i % 8));
 }
 
-/* Sets a bit for each block that FS_IOC_GETFSMAP reports as free. Gaps in that map do not count as
- * free, because some kernels omit extents. Fails if the map has more free blocks than the file
- * system. */
+/* Sets a bit for each block that FS_IOC_GETFSMAP reports as free. Blocks that are missing from that
+ * map do not count as free, because some kernels omit extents. Fails if the map shows more free
+ * blocks than fstatvfs() reports. */
 static int map_free_blocks(int root, struct fsmap_head *map, uint8_t *bits, uint64_t count)
 {
     struct statvfs fs;

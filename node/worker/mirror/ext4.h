@@ -5,8 +5,8 @@
 #include "base/errmsg.h"
 #include "base/sys/file.h"
 
-/* The subdirectory that tasks see as the volume. The root is not used, because its lost+found would
- * keep a database from starting. */
+/* The subdirectory that tasks see as the volume. The file system's root contains lost+found, and
+ * some databases refuse to start in such a directory. */
 #define EXT4_DATA_DIR "data"
 
 /* The limits of a loop device's request queue. */
@@ -25,8 +25,9 @@ NODISCARD int ext4_mount_fuse_file(const char *target, struct errmsg *why);
  * kernel detaches the device when its last user closes it. */
 NODISCARD int ext4_open_device(int file, struct path *out_name, struct errmsg *why);
 
-/* Stops the kernel from sending flushes to the device. Use it only if the backing file completes a
- * write only once it is durable. If the setting fails, the flushes merely cost time. */
+/* Stops the kernel from sending flushes to the loop device. This is safe only if every completed
+ * write to the backing file is already durable. Errors are ignored, because unnecessary flushes
+ * only cost time. */
 void ext4_drop_flushes(const char *name);
 
 /* Moves the calling thread into a mount namespace of its own, and mounts the device there. */
@@ -39,7 +40,7 @@ NODISCARD int ext4_fill_device(int device, const char *name, const char *target,
 /* Grows the loop device below a mount that is in use, and then the file system. That needs CAP_SYS_RESOURCE. */
 NODISCARD int ext4_grow_mounted(const char *target, uint64_t size, struct errmsg *why);
 
-/* Returns the name of the device below a mount, such as "loop7000", or "". */
+/* Returns the name of the device that is mounted on `target`, such as "loop7000", or "". */
 struct path ext4_device_of(const char *target);
 
 /* Limits the volume's dirty data, so that programs that write faster than the device have to wait.
@@ -71,8 +72,8 @@ struct ext4_state {
     unsigned used_percent;  /* the share of blocks or of inodes in use, whichever is higher */
 };
 
-/* Returns the state of the file system that is mounted on `target`. It does no I/O there, so a
- * stalled flush cannot block it. */
+/* Returns the state of the file system that is mounted on `target`. This function does no I/O on
+ * that file system, so a stalled flush cannot block the caller. */
 struct ext4_state ext4_examine(const char *target);
 
 enum ext4_check { EXT4_IF_FLAGGED, EXT4_SAFE_REPAIRS, EXT4_ALL_REPAIRS };

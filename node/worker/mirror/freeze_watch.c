@@ -21,8 +21,9 @@ struct search {
     bool has_found;
 };
 
-/* A thread that is blocked in a freeze is in uninterruptible sleep. Only such threads are examined,
- * because reading a thread's file `syscall` can block during an exec(). */
+/* Returns whether the thread is in uninterruptible sleep, as it would be if blocked in a freeze.
+ * The caller skips all other threads, because reading a thread's `syscall` file in /proc can block
+ * while that thread is in exec(). */
 static bool is_in_disk_sleep(const char *thread)
 {
     char status[4096];
@@ -84,8 +85,8 @@ void freeze_watch_release(int image, const char *target)
     if (stat(target, &volume) < 0)
         return;
     s.volume = volume.st_dev;
-    /* The thaw fails if the image's file system is not frozen. The message goes to syslog, because
-     * this process outlives the daemon and has no other log. */
+    /* If the image's file system is not frozen, FITHAW fails and nothing is logged. The message
+     * goes to syslog, because this process outlives the daemon and has no other log. */
     if (dir_each("/proc", visit_process, &s) == 0 && s.has_found && ioctl(image, FITHAW, 0) == 0)
         syslog(LOG_DAEMON | LOG_WARNING,
                "thawed the host file system that stores the volume at %s, because another program "

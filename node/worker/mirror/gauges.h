@@ -1,5 +1,6 @@
-/* node/worker/mirror/gauges.h - Reads the kernel's write counters for a mounted volume. No call
- * waits for the volume, or keeps it mounted. A counter that cannot be read is reported as 0. */
+/* node/worker/mirror/gauges.h - Reads the kernel's write counters for a mounted volume. These
+ * functions never block on the volume's I/O, and do not prevent unmounting it. A counter that
+ * cannot be read is reported as 0. */
 #ifndef NODE_WORKER_MIRROR_GAUGES_H
 #define NODE_WORKER_MIRROR_GAUGES_H
 

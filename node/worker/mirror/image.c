@@ -48,8 +48,8 @@ static int read_at(int fd, uint64_t offset, uint8_t *out, size_t len)
     return result_of(pread(fd, out, len, (off_t)offset), len);
 }
 
-/* Reads a bitmap into `zeros`, which must be zeroed. Pages of the bitmap in which no bit is set are
- * not copied, so the kernel need not allocate memory for them. */
+/* Reads a bitmap into the buffer `zeros`, which the caller must have zeroed. All-zero pages are
+ * skipped, so that the kernel need not allocate memory for those parts of the buffer. */
 static int read_bitmap(int fd, uint64_t offset, uint8_t *zeros)
 {
     static const uint8_t empty[MIRROR_SECTOR_LEN];
@@ -230,8 +230,8 @@ void mirror_image_close(struct mirror_image *m)
     sodium_memzero(m->header.secret, sizeof(m->header.secret));
 }
 
-/* Tests O_DIRECT with a read, because some file systems accept the flag and then refuse requests of
- * one sector. */
+/* Enables O_DIRECT, and tests it by reading one sector. Some file systems accept the flag but then
+ * refuse requests that small. */
 void mirror_image_bypass_cache(struct mirror_image *m)
 {
     _Alignas(MIRROR_SECTOR_LEN) uint8_t sector[MIRROR_SECTOR_LEN];
@@ -284,9 +284,9 @@ void mirror_image_uncache(const struct mirror_image *m, uint64_t offset, size_t 
                             POSIX_FADV_DONTNEED); /* a hint */
 }
 
-/* Saves a copy of `data`, which is about to be overwritten in the image, in the file `replaced`.
- * Errors, such as a full disk, are ignored, because they must not keep the volume's two copies from
- * becoming equal. */
+/* Saves `data` in the file `replaced`. `data` is a part of the image that is about to be
+ * overwritten with the other copy's version. Errors, such as a full disk, are ignored, because
+ * making the two copies equal matters more. */
 void mirror_image_keep(const struct mirror_image *m, uint64_t offset, struct slice data)
 {
     int fd = openat(m->dir_fd, "replaced", O_WRONLY | O_CREAT | O_DSYNC | O_CLOEXEC, 0600);
@@ -324,9 +324,9 @@ int mirror_image_open_checksums(struct mirror_image *m, const char *dir, uint8_t
         openat(m->dir_fd, "checksums", O_RDWR | O_CREAT | O_NOATIME | O_CLOEXEC, 0600);
     if (m->checksums_fd < 0)
         rc = -errno;
-    /* A new or short file is about to be extended with zeros, which are wrong checksums. Record
-     * first that the checksums are invalid, or a crash could leave a full-length file that would be
-     * trusted. */
+    /* If the checksum file is new or too short, it is extended with zeros below, and those are not
+     * the right checksums. Mark the checksums as invalid first. Otherwise, after a crash, the file
+     * would have its full length and the zeros would be trusted. */
     if (rc == 0 &&
         lseek(m->checksums_fd, 0, SEEK_END) < (off_t)checksums_len(m->header.state.set.size))
         rc = forget_checksums(m);
@@ -354,8 +354,8 @@ int mirror_image_read_checksums(const struct mirror_image *m, uint64_t offset, u
     return 0;
 }
 
-/* Reads and discards the checksums of a range of the image. That loads them into the page cache or,
- * with RWF_NOWAIT, tests whether they are there. */
+/* Reads and discards the checksums of a range of the image, to load them into the page cache. With
+ * RWF_NOWAIT in `flags`, only tests whether they are already cached. */
 static int touch_checksums(const struct mirror_image *m, uint64_t offset, size_t len, int flags)
 {
     const uint64_t end = checksums_len(offset + len);
@@ -379,7 +379,8 @@ bool mirror_image_has_cached_checksums(const struct mirror_image *m, uint64_t of
 
 void mirror_image_cache_checksums(const struct mirror_image *m, uint64_t offset, size_t len)
 {
-    (void)touch_checksums(m, offset, len, 0); /* a later read of the checksums gets the error */
+    /* Errors are ignored here; they recur when the checksums are actually read. */
+    (void)touch_checksums(m, offset, len, 0);
 }
 
 int mirror_image_write_checksums(const struct mirror_image *m, uint64_t offset,

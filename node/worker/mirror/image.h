@@ -13,7 +13,8 @@
 
 #include "node/worker/mirror/protocol/replica.h"
 
-/* The file in which `shoal-mirror name-losses` lists the files that have lost sectors. */
+/* `shoal-mirror name-losses` writes this file. It lists the volume's files that contain lost
+ * sectors. */
 #define MIRROR_LOST_FILES "lost-files"
 #define MIRROR_FSCK_LOG   "fsck.log" /* the output of the last e2fsck */
 /* This file is created if the volume could not be flushed at shutdown. */
@@ -21,12 +22,13 @@
 
 #define MIRROR_MARKS_LEN (MIRROR_SIZE_MAX / MIRROR_EXTENT_LEN / 8)
 
-#define MIRROR_HEADER_FIELDS(X, S)                                                                 \
-    X(S, 1, FIXED, SIZE(MIRROR_KEY_LEN), secret, NULL, SECRET(REQUIRED))                           \
-    X(S, 2, STRUCT, replica_state, state, NULL, OPTIONAL)                                          \
-    /* True if the copy's points, if it has any, have recorded every write to the image. An */     \
-    /* older release writes without recording. It also drops this unknown field from the header */ \
-    /* before its first write, which reveals that the points can no longer be trusted. */          \
+#define MIRROR_HEADER_FIELDS(X, S)                                                                \
+    X(S, 1, FIXED, SIZE(MIRROR_KEY_LEN), secret, NULL, SECRET(REQUIRED))                          \
+    X(S, 2, STRUCT, replica_state, state, NULL, OPTIONAL)                                         \
+    /* True if the copy's points, if any, have recorded every write to the image. This detects */ \
+    /* a downgrade to a release that does not record writes. Such a release does not know this */ \
+    /* field, and drops it from the header before its first write. After the next upgrade, the */ \
+    /* missing field shows that the points cannot be trusted. */                                  \
     X(S, 3, BOOL, ANY, has_recorded_writes, NULL, OPTIONAL)
 FIELDS_STRUCT(mirror_header, MIRROR_HEADER_FIELDS);
 
@@ -40,13 +42,14 @@ struct mirror_image {
 
 /* Extends the file `image` in `dir` to at least `size` bytes. The added space reads as zeros. */
 NODISCARD int mirror_image_allocate(const char *dir, uint64_t size);
-/* Truncates the file `image` to `size`. Use it only to free space that was allocated to grow the
- * volume but never became part of it. */
+/* Truncates the file `image` to `size`. Use this only to undo an allocation for a growth of the
+ * volume that did not take place. */
 NODISCARD int mirror_image_shorten(const char *dir, uint64_t size);
 uint64_t mirror_image_room(const char *dir);
 
-/* Turns the file `image` in `dir` into a usable copy of a volume: creates its other files and a new
- * key, and marks each extent that has data for comparison with the other copy. */
+/* Turns the file `image` in `dir` into a usable copy of a volume. Creates the copy's other files
+ * and a new key. Each extent that contains data is marked, so that it will be compared with the
+ * other copy. */
 NODISCARD int mirror_image_complete(const char *dir);
 
 /* Opens the copy in `dir`, and locks it against other processes. Call mirror_image_close() even
@@ -71,15 +74,16 @@ NODISCARD int mirror_image_extend_checksums(const struct mirror_image *m, uint64
  * open until the calling process exits. */
 NODISCARD int mirror_image_open_to_read(const char *dir, struct mirror_image *out);
 /* Reads up to 64 sectors, and sets a bit in `*out_damaged` for each checksum mismatch. Checksums
- * that may be outdated are ignored. A sector that is being written may be reported too. */
+ * that may be outdated are ignored. If another process is writing a sector, that sector may wrongly
+ * be reported as damaged. */
 NODISCARD int mirror_image_read_checked(const struct mirror_image *m, uint64_t offset, uint8_t *out,
                                         size_t count, uint64_t *out_damaged);
 
 /* Switches the image to O_DIRECT and sets `is_direct`, if the file system supports that. I/O
  * buffers must then be aligned to a sector. */
 void mirror_image_bypass_cache(struct mirror_image *m);
-/* Drops a range of the image from the page cache; a length of 0 drops all. Does nothing with
- * `is_direct`. */
+/* Drops a range of the image from the page cache; a length of 0 drops all. Does nothing if the
+ * image already bypasses the cache (`is_direct`). */
 void mirror_image_uncache(const struct mirror_image *m, uint64_t offset, size_t len);
 
 /* The first function returns whether the checksums for a byte range of the image are in the page
@@ -87,7 +91,7 @@ void mirror_image_uncache(const struct mirror_image *m, uint64_t offset, size_t 
 bool mirror_image_has_cached_checksums(const struct mirror_image *m, uint64_t offset, size_t len);
 void mirror_image_cache_checksums(const struct mirror_image *m, uint64_t offset, size_t len);
 
-/* Blocking I/O on the copy's files, which implements struct replica_io. */
+/* These functions implement struct replica_io, with blocking I/O on the copy's files. */
 NODISCARD int mirror_image_read(const struct mirror_image *m, uint64_t offset, uint8_t *out,
                                 size_t len);
 NODISCARD int mirror_image_write(const struct mirror_image *m, uint64_t offset, struct slice data);

@@ -22,7 +22,7 @@ struct point_files {
 struct point_store point_files_open(struct point_files *f, int dir_fd);
 void point_files_close(struct point_files *f);
 
-/* Makes the point files that `which` names durable. May be called on any thread. */
+/* Syncs the point files selected by `which` to disk. May be called on any thread. */
 NODISCARD int point_files_sync(int dir_fd, struct point_sync which);
 
 /* Lists the points of the copy in `dir`. The caller frees out->items, also after an error. */
@@ -32,8 +32,8 @@ NODISCARD int point_files_list(const char *dir, struct point_list *out);
  * header: the points may then have missed some writes, and cannot be trusted. */
 NODISCARD int point_files_remove(const char *dir);
 
-/* Sets `*out` to the point that covers `time`, or returns ERR_NOT_FOUND. Either way, sets
- * `*out_newest` to the newest point, if there is one. */
+/* Sets `*out` to the point that holds the volume's state at `time`, or returns ERR_NOT_FOUND.
+ * Either way, sets `*out_newest` to the newest point, if there is one. */
 NODISCARD int point_files_find(const char *dir, wall_ns time, struct point *out,
                                struct point *out_newest, struct errmsg *why);
 

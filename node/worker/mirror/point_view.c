@@ -17,9 +17,9 @@
 #define EXIT_POLL_MS 5
 #define MARGIN_MAX   ((uint64_t)64 << 20)
 
-/* Returns how much of the free space `room` a view of a point may use. It leaves a margin for other
- * writers, because on a full disk the copy's process deletes the oldest points, which the view may
- * be reading. */
+/* Returns how much of the free disk space `room` may be used by a view (a mounted past state of the
+ * volume). A margin is left for other writers. If the disk filled up, the copy's process would
+ * delete the oldest points, and the view may still need them. */
 static uint64_t without_margin(uint64_t room)
 {
     return room - MIN(room / 2, MARGIN_MAX);

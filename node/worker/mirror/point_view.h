@@ -17,13 +17,14 @@ enum { POINT_VIEW_FUSE_FD = 3 };
 struct point_view {
     struct process_child server;
     struct path mount_point; /* "": nothing is mounted */
-    struct path files;       /* the directory within the mount that has the volume's files */
+    /* The volume's files are in this subdirectory of the mount. */
+    struct path files;
 };
 
-/* Mounts the volume's state at `time` over `dir`, the copy's directory. Blocks that have changed
- * since then are kept in a temporary file in `dir`; reads fail once that needs more than `room`
- * bytes, less a margin. Call point_view_close() even after an error. ERR_NOT_FOUND: no point covers
- * `time`. */
+/* Mounts the volume's state at `time` over `dir`, the copy's directory. A temporary file in `dir`
+ * holds the blocks that have changed since `time`. That file may use `room` bytes, less a margin;
+ * if it needs more, reads fail. Returns ERR_NOT_FOUND if there is no point for `time`. Call
+ * point_view_close() even after an error. */
 NODISCARD int point_view_open(struct point_view *v, const char *dir, wall_ns time, uint64_t room,
                               struct errmsg *why);
 

@@ -1,9 +1,9 @@
-/* node/worker/mirror/points/clock.h - Keeps the clock that timestamps a volume's points on its
- * holder, the node that mounts the volume. Pure.
+/* node/worker/mirror/points/clock.h - Keeps the clock that timestamps a volume's points. It runs on
+ * the holder, the node that mounts the volume. Pure.
  *
- * This clock follows the wall clock, but follows a step (a jump) only after a delay, because most
- * wrong steps are soon reverted. Meanwhile it advances with the monotonic clock. It goes backwards
- * only when it follows a step. */
+ * This clock normally follows the wall clock. When the wall clock jumps (a "step"), this clock
+ * waits before adopting the new time, because most wrong steps are soon reverted. While waiting, it
+ * advances with the monotonic clock. It goes backwards only when it adopts a step. */
 #ifndef NODE_WORKER_MIRROR_POINTS_CLOCK_H
 #define NODE_WORKER_MIRROR_POINTS_CLOCK_H
 

@@ -1,10 +1,12 @@
 /* Saves disk space during a rewind that cannot be undone (--no-undo).
  *
- * Normally, the old content of each sector that a rewind overwrites is saved as a record. Without
- * an undo, only the target (the point to which the volume is rewound) and the older points whose
- * chain of files leads to it must stay readable. All other points are discarded. The remaining
- * points need no new record of a sector that already has one in the target's file or later in the
- * chain. A background job finds those sectors, and they are not saved again.
+ * Normally, the old content of each sector that a rewind overwrites is saved as a record in a
+ * point's file. Each file links to a newer one, and a point is read by following that chain.
+ *
+ * The "target" is the point to which the volume is rewound. Without an undo, the target must stay
+ * readable, and so must the older points whose chain passes through it. All other points are
+ * discarded. If a sector already has a record in the target's file or later in the chain, the
+ * remaining points need no new record of it. A background job finds those sectors.
  *
  * Invariants:
  *   - A discarded point loses `is_confirmed` in its header. As with any change of a header, writes
@@ -29,7 +31,8 @@ int point_log_forgo_after(struct point_log *l, wall_ns time)
     forgo_end(l);
     if (target == NULL)
         return l->error;
-    /* A point that is being fetched might depend on a point that is discarded below. */
+    /* Cancel the background job. It may be fetching a point that depends on one of the points
+     * discarded below. */
     job_cancel(l);
     /* Make earlier deletions of point files durable first. Otherwise a crash could bring back a
      * point that is newer than the target, and whose header still says that it is valid. */
@@ -84,8 +87,8 @@ bool forgo_drop_oldest(struct point_log *l)
     return true;
 }
 
-/* Starts the job that finds the sectors which need no new record. If memory is short or a file
- * is damaged, all sectors are saved as usual. */
+/* Starts the job that finds the sectors whose old content is already saved, so that the rewind can
+ * skip saving them. If memory is short or a file is damaged, all sectors are saved as usual. */
 void forgo_step(struct point_log *l)
 {
     const uint64_t first = l->forgoing.to_learn;

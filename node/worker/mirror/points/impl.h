@@ -20,10 +20,12 @@ struct record_writer {
 struct files_syncs {
     uint64_t begun, ended, awaited;
     uint64_t first_file; /* the lowest file number in the running sync; 0: no sync is running */
-    /* The number and length of the newest point when the last sync began. */
+    /* The newest point's number and file length, as of the start of the last sync. */
     uint64_t newest, newest_len;
-    uint64_t newest_synced;     /* the value of `newest` for the last completed sync */
-    uint64_t confirmed;         /* the newest confirmed point when the last sync began */
+    uint64_t newest_synced; /* the value of `newest` for the last completed sync */
+    /* The number of the newest confirmed point, as of the start of the last sync. A point is
+     * confirmed once all writes before it are on disk. */
+    uint64_t confirmed;
     uint64_t confirmed_on_disk; /* the value of `confirmed` for the last completed sync */
 };
 
@@ -37,9 +39,10 @@ struct job {
         STAGE_SYNCING_HEADER,
     } stage,
         syncing_stage;
-    bool is_syncing; /* a sync runs, perhaps for a job that was cancelled */
-    /* The number of the point that is being merged or read. For a fetch, the number of the point
-     * just after the missing one. */
+    /* A sync is in progress. The job that started it may have been cancelled since. */
+    bool is_syncing;
+    /* The number of the point that is being merged or read. If the job fetches a missing point from
+     * the other copy, this is the local point that follows the missing one. */
     uint64_t subject;
     struct point draft; /* the file to which the job appends records */
     /* The job's sync covers the files from this number up to the number of `draft`. */
@@ -51,14 +54,14 @@ struct job {
 struct seen_sectors {
     uint8_t *bits;
     uint64_t count;
-    /* The number of the file whose recorded sectors are exactly those in the bitmap, or 0. Another
-     * merge into that file can then reuse the bitmap. */
+    /* If not 0, the bitmap lists exactly the sectors recorded in the file with this number. The
+     * next merge into that file can then reuse the bitmap. */
     uint64_t of_file;
 };
 
 struct forgoing {
-    /* The number of the point at which a pending JOB_FORGO starts to scan, which is the rewind's
-     * target; 0 if no such job is pending. */
+    /* While a JOB_FORGO is waiting to start, this is the number of the rewind's target point. The
+     * job scans the files from that point on. Otherwise 0. */
     uint64_t to_learn;
     struct seen_sectors covered;
 };
@@ -70,8 +73,8 @@ struct survey {
     uint64_t len;      /* the length that the files read so far would have if merged */
 };
 
-/* Two measurements by survey.c, from which the growth rate of the points is estimated. Both were
- * taken while point number `oldest` was the oldest. `later` spans at least twice as much time as
+/* Two measurements by survey.c, used to estimate how fast the points grow. Both measure the oldest
+ * point, whose number is `oldest`. That point was at least twice as old at `later` as at
  * `earlier`. */
 struct growth {
     uint64_t oldest;
@@ -82,9 +85,12 @@ struct growth {
 };
 
 struct fetching {
-    uint64_t lacking; /* the number of the point just after the gap being filled; 0: no gap */
-    /* The lowest point number that the next request may name as common to both copies (`shared` in
-     * struct point_request). It is raised when the other copy rejects the point that was named. */
+    /* The number of the local point that follows the missing points being fetched; 0 if none are
+     * missing. */
+    uint64_t lacking;
+    /* A fetch request names a point that both copies are assumed to have (`shared` in struct
+     * point_request). This is the lowest point number that the next request may name. It is raised
+     * when the other copy rejects the named point. */
     uint64_t least_shared;
     /* Set if the other copy has sent a point that this copy already has. The next request then asks
      * for the point before that one. All zeros otherwise. */
@@ -113,7 +119,8 @@ struct point_log {
     struct point_log_config cfg;
     struct point_policy policy;
     bool has_policy;
-    uint64_t shrinks_to; /* the size in bytes to shrink the log to while the disk is low; else 0 */
+    /* While disk space is low, the size in bytes to which the log must shrink. Otherwise 0. */
+    uint64_t shrinks_to;
     int error;
 
     struct point_list all;
@@ -130,8 +137,10 @@ struct point_log {
      * the image. It is copied to `newest_on_image` when that sync completes. */
     uint64_t newest_in_image_sync, newest_on_image;
 
-    mono_ns now;       /* the time passed to the last point_log_step() or point_log_take() */
-    mono_ns newest_at; /* when the newest point was taken, or else when the first step ran */
+    mono_ns now; /* the time passed to the last point_log_step() or point_log_take() */
+    /* When the newest point was taken. Until this process takes one, the time of the first
+     * point_log_step(). */
+    mono_ns newest_at;
     bool has_now, has_taken, was_absent;
     uint64_t recorded; /* bytes of records that this process has written */
 
@@ -147,7 +156,9 @@ struct point_log {
     struct fetching fetching;
     struct shortage shortage;
     struct sending sending;
-    uint64_t check_below; /* files with lower numbers have yet to be checked; 0: no check runs */
+    /* The check for damage has yet to read the files numbered below this. 0 if no check is
+     * running. */
+    uint64_t check_below;
     uint32_t damage_count;
 };
 

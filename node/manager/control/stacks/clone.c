@@ -27,8 +27,8 @@ struct cloning {
     struct clone_answer *answer;
 };
 
-/* The name of a failed clone may be reused, which replaces that clone. Once a user has repaired the
- * clone's services, it counts as an existing stack instead. */
+/* A new clone may take the name of a failed clone, and then replaces it. But if a user has since
+ * repaired the failed clone's services, the name counts as taken. */
 int check_stack_is_new(struct admit *a, const char *name)
 {
     const struct stack *st = stack_named(a->store, name);
@@ -69,8 +69,9 @@ static int choose_networks(struct cloning *k)
 
 /* --- Secrets and configs */
 
-/* Gives the clone a copy, called `name`, of the removed secret or config `kept`. The copy is
- * removed with the clone. An earlier, failed attempt to clone may already have created it. */
+/* Creates a secret or config called `name` for the clone. Its data comes from `kept`, a secret or
+ * config that was removed but is still on record. The new object is removed with the clone. An
+ * earlier, failed attempt to clone may already have created it. */
 static int copy_data(struct cloning *k, unsigned kind, const struct object *kept, char *name)
 {
     const struct object *left = store_find_name(k->a->store, kind, name);
@@ -147,10 +148,12 @@ static bool has_failed_before(const struct store *s, const char *stack)
     return false;
 }
 
-/* Handles a volume `v` whose data cannot be copied into the clone, by adding a warning. `name` is
- * the volume's name in the clone. Fails if a volume of that name exists, because the clone would
- * mount an earlier stack's data. A volume left by a failed attempt at this clone is accepted, so
- * that the user can try again. */
+/* Adds a warning that the data of volume `v` cannot be copied into the clone. `name` is the
+ * volume's name in the clone.
+ *
+ * Fails if a volume called `name` exists, because the clone would mount an earlier stack's data.
+ * The exception is a volume left by a failed attempt at this clone, so that the user can try
+ * again. */
 static int add_uncopied(const struct cloning *k, const struct volume *v, const char *name,
                         const char *reason)
 {
@@ -230,8 +233,8 @@ static int read_services(struct cloning *k)
     return rc;
 }
 
-/* Begins the clone's deploy. The clone is kept even if its services fail, because its database may
- * be all that the user wants. */
+/* Begins the clone's deploy. The clone is kept even if its services fail, because the user may only
+ * want to read old data, for example from its database. */
 static int begin(const struct cloning *k, char *token)
 {
     const struct stack *st = stack_named(k->a->store, k->names.to);

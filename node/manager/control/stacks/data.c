@@ -32,7 +32,7 @@
 #include "node/shared/object/stack_clone.h"
 #include "node/shared/object/volume_mirror.h"
 
-#define SLOW_BYTES_PER_S 5000000 /* a copy or rewind that is slower counts as stuck */
+#define SLOW_BYTES_PER_S 5000000 /* A copy or rewind that is slower than this counts as stuck. */
 
 /* --- The phases of one volume. Their return values are those of the functions in pins.h. */
 
@@ -68,8 +68,8 @@ static int await_rewind(const struct plan *p, const struct stack_data *d, const 
 
     if (r == NULL || !id_equal(&r->id, &d->id))
         return errmsg_set(why, ERR_CONFLICT,
-                          "the volume was removed, unbound or rewound by another command "
-                          "meanwhile");
+                          "during the rollback, another command removed the volume, rewound it, or "
+                          "unbound it from its node");
     errmsg_set(why, 0, "%s", str_or(r->error, enum_text(&rewind_step_names, (int)r->step)));
     if (r->step != REWIND_NONE)
         return 0;
@@ -192,8 +192,8 @@ int data_advance(struct admit *a, struct stack *st, wall_ns listens_since, struc
         return errmsg_set(why, -ECANCELED, WAS_CANCELLED);
     admit_plan_begin(a, &p);
     rc = advance_volumes(&p, st, why);
-    /* When fetching, keep the planned changes even if one volume is blocked, so that the other
-     * volumes make progress. */
+    /* While a restore fetches volumes from a backup, keep the changes planned in `p` even if one
+     * volume is blocked, so that the other volumes make progress. */
     if (admit_plan_end(a, &p, d->phase == DATA_FETCHING && rc == ERR_UNAVAILABLE ? 0 : rc) ==
         -ENOMEM)
         return -ENOMEM;

@@ -156,10 +156,10 @@ static void give_up_if_hopeless(const struct run *r, const struct stack_step *s,
     news->message = text->text;
 }
 
-/* Called when the automatic update of service `failed` to a tag's new image has failed. If the
- * cause was that a node could not fetch the image, the image itself may be fine. In that case,
- * schedules a retry for each service of the stack that has tried the image, unless it has one
- * already (`retry_at`). */
+/* Schedules a retry of an automatic image update. The service `failed` follows an image tag, and
+ * its update to the tag's new image has failed. A retry is scheduled only if a node could not fetch
+ * the image, because the image itself may then be fine. Every service of the stack that has tried
+ * the image gets a retry. A service whose `retry_at` is already set is skipped. */
 static int postpone_image(struct run *r, const struct service *failed)
 {
     struct store_iter it;

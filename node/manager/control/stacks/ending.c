@@ -94,10 +94,10 @@ static int end_done(struct run *r)
     last->content = (struct id){ "" };
     if (rc == 0)
         rc = content_store(r->a, &live, &last->content);
-    /* Update `previous`, the default target of a rollback, to the revision that was the last
-     * successful one before this deploy. Skip this if the services are the same as in that
-     * revision, because rolling back to it would change nothing. That happens after a rollback that
-     * only repairs a failed deploy, and after a deploy that only sets up copies of volumes. */
+    /* Make the last successful revision before this deploy (`good`) the default target of a
+     * rollback (`previous`). Skip this if the services still equal those of `good`, because that
+     * rollback would change nothing. They are equal after a rollback that only repairs a failed
+     * deploy, and after a deploy that only sets up mirrors or backups. */
     if (last->cause == STACK_ROLLBACK ? last->source != r->st.good || r->st.good == 0
                                       : !has_changed_nothing(r, &live))
         r->st.previous =
@@ -117,8 +117,8 @@ int deploy_end(struct run *r)
     struct stack_deploy *d = &r->st.deploy;
     int rc;
 
-    /* In a rollback with data, rewind the volumes next. Do so even if services have failed, because
-     * their older versions may just be unable to use the newer data. */
+    /* If this rollback includes the data, rewind the volumes next. Do so even if services have
+     * failed: their older versions may have failed only because the data is still too new. */
     if (d->data.phase == DATA_PINNED) {
         d->data.phase = DATA_DUE;
         history_last(&r->st)->state = OUTCOME_IN_PROGRESS;
@@ -168,9 +168,9 @@ static int undo(struct run *r)
     r->wanted = stack_content_of(r->a->store, &r->st, r->st.good);
     if (rc == 0)
         rc = deploy_prepare(r->a, &r->st, &r->wanted->services, AIM_RESTORE);
-    /* Undoing normally removes the stack's services that the last good revision does not have. But
-     * an automatic deploy for a changed image tag never creates services. In that case the extra
-     * services are a user's, and must stay. */
+    /* An undo normally removes the services that the last successful revision does not have. Remove
+     * none if the failed deploy was an automatic update to a tag's new image. Such a deploy never
+     * creates services, so a user must have created the extra ones. */
     if (follows_tag(r))
         str_list_clear(&d->removals);
     return rc;
@@ -182,8 +182,8 @@ int deploy_fail(struct run *r, struct stack_step *s, const char *text)
     int rc = note_failure(r, text);
 
     s->state = STEP_FAILED;
-    /* An undo, a rollback or a restore from a backup (except a trial) has nothing to fall back to,
-     * so it continues with the other services. */
+    /* Continue with the other services if this deploy is itself an undo, a rollback or a restore
+     * from a backup, because it has no state to fall back to. A trial restore does not continue. */
     if (rc < 0 || restores(r) || (stack_is_being_restored(&r->st) && !stack_is_trial(&r->st)))
         return rc;
     return may_undo(d, s) ? undo(r) : end_failed(r, d->failure);

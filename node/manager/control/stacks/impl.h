@@ -38,7 +38,7 @@ NODISCARD int check_stack_is_new(struct admit *a, const char *name);
 /* --- data.c: the part of a rollback or clone that concerns volumes */
 
 /* These two functions begin the work on volumes for the revision that has just been added. They pin
- * the points (past states of volumes) that it needs, which keeps them from being deleted. */
+ * the points (past states of volumes) that the revision needs. A pinned point is not deleted. */
 NODISCARD int data_begin_rollback(struct admit *a, struct stack *st,
                                   const struct rewind_target_list *points);
 NODISCARD int data_begin_clone(struct admit *a, struct stack *st,
@@ -65,8 +65,8 @@ NODISCARD int past_read(const struct store *s, const char *stack, wall_ns time,
 /* Saves the specs of a stack that is being removed, so that it can still be cloned. Returns 1 if it
  * has appended such a record to the transaction. */
 NODISCARD int past_keep(struct admit *a, const struct stack *st);
-/* Removes at most one record made by past_keep(), once no volume has a point from which that stack
- * could be cloned. */
+/* Deletes a record that past_keep() made for a removed stack, if no volume has a point left from
+ * which the stack could be cloned. Deletes at most one record per call. */
 NODISCARD int past_sweep(struct admit *a);
 
 /* --- content.c */
@@ -176,9 +176,9 @@ NODISCARD int protect_begin(struct admit *a, struct stack *st);
 /* Asks the stack's volumes to record a point, a state that they can later be rewound to. Returns 1
  * if any of them keeps points. */
 NODISCARD int protect_mark_point(struct admit *a, const char *stack, const struct point_mark *mark);
-/* Returns 1 while a volume's node has yet to confirm the point that protect_mark_point() has
- * requested. Volumes that failed to record the point are added to `without_point` in the stack's
- * last revision. */
+/* Checks on the point that protect_mark_point() has requested. Returns 1 if the node of some volume
+ * has not confirmed the point yet. Volumes that failed to record the point are added to
+ * `without_point` in the stack's last revision. */
 NODISCARD int protect_await_point(const struct store *s, struct stack *st);
 /* Whether any volume of the stack may delay unsynced writes for longer than the default 1 s. */
 bool protect_has_write_delay(const struct store *s, const char *stack);

@@ -19,9 +19,9 @@ static bool only_has_to_run(const struct stack_service *s, const char *dependenc
     return false;
 }
 
-/* Returns whether it is harmless to start the service before its dependency is ready, because its
- * tasks simply restart until they work. That is not so for a job, for the update of an existing
- * service, or for a service with limited restarts: there a failed task would fail the deploy. */
+/* Returns whether the service's first tasks may fail without failing the deploy. Such a service can
+ * start before its dependency is ready, because its tasks restart until they work. Returns false
+ * for a job, for the update of an existing service, and for a service with limited restarts. */
 static bool may_fail_at_first(const struct stack_step *step, const struct service_spec *spec)
 {
     const struct restart_policy *p = spec == NULL ? NULL : spec->task.restart;

@@ -23,7 +23,7 @@
 #include "node/shared/object/capability.h"
 #include "node/shared/object/volume_mirror.h"
 
-/* The states of a stack, oldest first. The list borrows their contents. */
+/* The versions of a stack's list of services, oldest first. Each `content` is borrowed. */
 struct states {
     struct state {
         wall_ns at;
@@ -78,8 +78,8 @@ static int capture_present(const struct store *s, const char *name, const struct
                       : content_capture(s, st, &stack_content_of(s, st, st->good)->services, out);
 }
 
-/* Whether one of the stack's past states in `all` already has the same version of the spec of
- * service `listed`. A version is identified by `revision` and `since`. */
+/* Returns whether the spec of the service `listed` is also stored in `all`, the past versions of
+ * the stack. Two specs count as the same if their `revision` and `since` are equal. */
 static bool has_spec_of(const struct states *all, const struct stack_service *listed)
 {
     for (size_t i = 0; i < all->count; i++) {
@@ -193,7 +193,9 @@ static int add_service(const struct reading *r, const struct stack_service *list
 
     if (content_find(r->out, listed->name) != NULL || (must_be_seen && all.last.since == 0))
         return 0;
-    errmsg_set(&text, 0, "service %s is left out, because its spec was too large to be kept",
+    errmsg_set(&text, 0,
+               "service %s is left out, because its definition was too large to be kept in the "
+               "stack's history",
                listed->name);
     if (all.last.since == 0 && all.next.since == 0)
         return str_list_append(r->warnings, text.text);
@@ -228,8 +230,9 @@ int past_read(const struct store *s, const char *stack, wall_ns time, struct sta
     add_state(&r.states, INT64_MAX, &present);
     while (then + 1 < r.states.count && r.states.items[then + 1].at <= time)
         then++;
-    /* Add the services of the stack's last state before `time`. Also search the state after it,
-     * because a service that was created outside a deploy is first listed there. */
+    /* Add the services from the version of the stack that was current at `time`. Also search the
+     * next version: a service that was created outside a deploy may have existed at `time`, but is
+     * first listed there. */
     for (size_t k = then; k < r.states.count && k <= then + 1; k++)
         for (size_t i = 0; rc == 0 && i < r.states.items[k].content->services.count; i++)
             rc = add_service(&r, &r.states.items[k].content->services.items[i],
@@ -273,7 +276,9 @@ int stack_unkept_services(const struct store *s, const char *name, struct str_li
     return rc;
 }
 
-/* Whether a volume used by a service in these states may have a point at or before `time`. */
+/* Returns whether the stack may still have data from `time` or earlier. `all` holds the past
+ * versions of the stack. Every volume that their services have used is checked for a point (a saved
+ * past state) that old. */
 static bool has_points_until(const struct store *s, const struct states *all, wall_ns time)
 {
     struct store_iter it;
@@ -303,8 +308,9 @@ static int remove_record(struct admit *a, const struct stack_content *record)
     return rc;
 }
 
-/* Stores the record of a removed stack, dropping specs until it fits. It first drops the specs that
- * `revisions` also holds, and then the others, from the end of the list. */
+/* Stores the record of a removed stack. If the record is too large for the store, service specs are
+ * dropped from it until it fits. Specs that `revisions` also holds are dropped first. The others
+ * follow, starting at the end of the list. */
 static int store_what_fits(struct admit *a, const struct states *revisions,
                            struct stack_content *record)
 {

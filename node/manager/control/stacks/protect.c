@@ -165,8 +165,8 @@ static bool cannot_fail_over(const struct store *s, const struct volume *v)
            nodes_have_quorum_without(s, holder);
 }
 
-/* Returns a live task of a->service that runs on a node other than the volume's holder, and so
- * writes to a separate local volume of the same name. NULL if there is none. */
+/* Returns a live task of a->service that writes to the wrong volume, or NULL. Such a task runs on a
+ * node other than the volume's holder, and uses a separate local volume of the same name. */
 static const struct task *find_stray_writer(struct plan *p, const struct requester *a)
 {
     struct store_iter it;
@@ -519,7 +519,7 @@ int protect_end(struct stack *st, const char *failure, wall_ns now)
 
 /* Waits while the leader tests that the password and credentials open the stack's backup
  * repository. The volumes get their backup settings only after that test. If the test fails or
- * times out, the protection of the volumes is recorded as failed. */
+ * times out, the revision records that setting up the volumes' mirrors and backups has failed. */
 static int await_keys(struct stack *st, wall_ns listens_since, wall_ns now)
 {
     const struct stack_deploy *d = &st->deploy;

@@ -15,8 +15,8 @@
 /* --- A copy under another name */
 
 /* Replaces the service's health check with the user's command for verifying a trial restore
- * (LABEL_BACKUP_TRIAL_CMD). The command is thus repeated until it passes or the deploy times
- * out. */
+ * (LABEL_BACKUP_TRIAL_CMD). As a health check, the command is repeated until it passes or the
+ * deploy times out. */
 static int check_by_trial_command(struct service_spec *spec, int64_t timeout)
 {
     const char *command = str_map_get(&spec->labels, LABEL_BACKUP_TRIAL_CMD);
@@ -161,8 +161,8 @@ static int warn_of_loss(const struct service_spec *spec, const char *rule,
     struct errmsg text;
 
     errmsg_set(&text, 0,
-               "service %s is restored without its placement rule `%.200s`, which the "
-               "nodes of this cluster cannot meet",
+               "service %s is restored without its placement rule `%.200s`, because the nodes of "
+               "this cluster cannot meet that rule",
                spec->name, rule);
     utf8_repair(text.text);
     return str_list_append(warnings, text.text);

@@ -129,7 +129,7 @@ int catalog_request_complete(const struct store *s, struct catalog_request *r, s
     if (str_is_empty(r->repository) || r->password.len == 0)
         return errmsg_set(
             why, ERR_INVALID,
-            "give --repository and its password, or name a stack of this cluster that has backups");
+            "give --repository and its password, or name a stack that this cluster backs up");
     return catalog_request_check(r, why);
 }
 
@@ -181,7 +181,7 @@ int admit_stack_work_cancel(struct admit *a, const char *stack, enum stack_work 
                   : st->backups.saving.phase == SAVING_NONE) ||
         (number != 0 && number != (is_trial ? st->backups.trial.number : st->backups.number)))
         return refuse(a, ERR_CONFLICT,
-                      "that %s of stack %.64s is not running; see `shoal operation ls`",
+                      "the specified %s of stack %.64s is not running; see `shoal operation ls`",
                       is_trial ? "trial" : "backup", stack);
     rc = pass_begin(&b, a, st);
     if (rc == 0)

@@ -57,14 +57,14 @@ struct catalog_result {
 NODISCARD int admit_catalog_result(struct admit *a, const struct stack *st,
                                    const struct catalog_result *result);
 
-/* Fills the request with the repository that `settings` names and with its keys, which are read
- * from secrets.  ERR_NOT_FOUND */
+/* Copies the repository's address from `settings` into the request `r`. Also adds the repository's
+ * password and credentials, from the secrets that `settings` names. ERR_NOT_FOUND */
 NODISCARD int catalog_request_take_keys(const struct store *s,
                                         const struct backup_settings *settings,
                                         struct catalog_request *r, struct errmsg *why);
 
-/* Checks a client's request. If it names no repository, fills in the stack's repository and
- * keys. */
+/* Checks a client's request to read backups. If the request names no repository, fills in the
+ * repository, password and credentials from the stack's backup settings. */
 NODISCARD int catalog_request_complete(const struct store *s, struct catalog_request *r,
                                        struct errmsg *why);
 

@@ -8,7 +8,7 @@
 #include "node/manager/control/stacks/impl.h"
 
 #define BACKUP_RETRY_NS ((int64_t)timer_scaled(300 * NS_PER_S))
-/* The interval between passes while work is in progress. */
+/* How often the leader checks on a backup or trial restore that is in progress. */
 #define BACKUP_WATCH_NS ((int64_t)NS_PER_S)
 
 /* The state of one pass, which advances the backups of one stack. */
@@ -42,8 +42,8 @@ NODISCARD int saving_drop_content(struct admit *a, const struct stack_saving *sa
 
 NODISCARD int stack_trial_advance(struct backup_pass *b);
 NODISCARD int stack_trial_end(struct backup_pass *b, const char *error);
-/* Takes one step in removing `st`, the temporary stack of a trial restore, once the trial is
- * over. */
+/* Removes the temporary stack `st` after its trial restore has ended. Each call does one step of
+ * the removal. */
 NODISCARD int stack_trial_clean(struct admit *a, const struct stack *st);
 
 /* --- manifest.c */

@@ -27,8 +27,8 @@ static int omit(const struct service_spec *spec, const char *source, const char 
     return out->count < STACK_PARTS_MAX ? str_list_append(out, text.text) : 0;
 }
 
-/* Returns whether the path belongs to the operating system or is a socket. Every machine has its
- * own, so a backup need not have it. */
+/* Returns whether the path belongs to the operating system or is a socket. Every machine provides
+ * such paths itself, so they need no backup. */
 static bool is_path_of_system(const char *path)
 {
     static const char *const all[] = {
@@ -128,8 +128,8 @@ static const char *why_volume_is_omitted(const struct plan *p, const struct serv
     if (!protection_is_of_stack(&s->spec))
         return "that service is not in the stack's Compose file";
     if (w->is_shared && !w->is_read_only)
-        return "each node has its own volume of that name; with `survive: true` the replicas share "
-               "one";
+        return "each node has its own volume of that name; set `survive: true` to make the "
+               "replicas share one volume";
     if (!volume_may_be_claimed(p, w->name))
         return "that volume has mount options";
     return v != NULL && v->protection.backups == ORIGIN_COMMAND && v->backup.settings == NULL
@@ -294,9 +294,9 @@ int manifest_hosts(const struct stack_manifest *m, struct str_list *out)
     return 0;
 }
 
-/* Rewrites the backup labels to name the repository and keys that this backup is written with, so
- * that a restored stack gets working ones. The service's current labels may name newer keys that do
- * not open the repository. */
+/* Sets a service's backup labels in the manifest to `s`, the settings with which this backup is
+ * written. The labels may name a newer password or newer credentials that fail to open the
+ * repository, and a restored stack must not inherit those. */
 static int name_working_keys(const struct backup_settings *s, struct str_map *labels)
 {
     const char *const keys[][2] = { { LABEL_BACKUP_REPOSITORY, s->repository },

@@ -61,8 +61,8 @@ static int check_volumes(struct admit *a, const struct restore *r)
         rc = check_name_up_to(a, "volume", v->name, VOLUME_NAME_LEN_MAX);
         if (rc == 0 && str_map_get(&names, v->name) != NULL)
             rc = refuse(a, ERR_INVALID,
-                        "volumes %s and %s would get the same name in a copy; restore the stack "
-                        "under its own name",
+                        "volumes %s and %s would get the same name in a copy of the stack; restore "
+                        "the stack under its original name",
                         v->source, str_map_get(&names, v->name));
         if (rc == 0)
             rc = part_check_target(&p, v->name, r->answer->stack, a->err);
@@ -105,9 +105,9 @@ static int check_part(struct admit *a, struct restore *r, const struct manifest_
 }
 
 /* Adds the repository's password or credentials to the manifest as a temporary secret, for the
- * nodes that fetch the volumes. The secret has the stack's label, but is not part of any revision
- * of the stack. It is therefore removed at the end of the deploy, unless the stack's backup
- * settings use it by then. */
+ * nodes that fetch the volumes. The end of the deploy normally removes the secret, because it has
+ * the stack's label but no revision lists it. The secret stays only if the stack's backup settings
+ * use it by then. */
 static int add_key(struct admit *a, struct restore *r, const struct bytes *data,
                    char name[sizeof(r->password)])
 {
@@ -128,8 +128,8 @@ static size_t skip_space(const struct bytes *b, size_t at)
     return at;
 }
 
-/* Compares two keys without their white space, because a password manager may have changed the
- * line endings. */
+/* Compares two passwords or two sets of credentials. White space is ignored, because a password
+ * manager may have changed the line endings. */
 static bool is_same_key(const struct bytes *a, const struct bytes *b)
 {
     size_t i = skip_space(a, 0), k = skip_space(b, 0);
@@ -151,9 +151,9 @@ static int prefer_key(const struct stack_manifest *m, struct str_map *labels, co
     return 0;
 }
 
-/* If the service backs up to the repository that it is restored from, makes it use the keys in the
- * restore request. Those are known to work, whereas the keys saved in the backup may have been
- * revoked. */
+/* Makes the restored service use the password and credentials that the user gave for the restore.
+ * They are known to work, whereas those saved in the backup may have been revoked. Does nothing if
+ * the service backs up to a different repository. */
 static int prefer_given_keys(const struct restore *r, struct service_spec *spec)
 {
     const struct catalog_request *given = r->request;
@@ -184,7 +184,7 @@ static int warn_of_other_repository(struct restore *r)
         return 0;
     errmsg_set(&text, 0,
                "new backups go to %.400s, not where you restored from; to change that, "
-               "edit `repository` and deploy",
+               "edit `repository` in x-shoal and deploy",
                place);
     utf8_repair(text.text);
     return warn(r, &text);
@@ -243,8 +243,8 @@ int admit_restore_begin(struct admit *a, struct restore *r)
 
 /* --- The steps */
 
-/* Begins the deploy of the restored stack. It is not undone if its services fail, because the
- * stack may be all that is left of the application. */
+/* Begins the deploy of the restored stack. The deploy is not rolled back if services fail, because
+ * the restored stack may be the only remaining instance of the application. */
 static int begin_deploy(struct admit *a, struct restore *r)
 {
     const char *name = r->answer->stack;

@@ -35,8 +35,8 @@ static void enter(struct backup_pass *b, enum saving_phase phase)
     str_clear(&b->st.backups.saving.obstacle);
 }
 
-/* Begins a backup attempt. It gets a new ID, which cancels any volume jobs of an earlier
- * attempt. */
+/* Begins a backup attempt with a new ID. The change of ID cancels any jobs that an earlier attempt
+ * has started on the volumes. */
 static void begin(struct backup_pass *b, bool is_asked)
 {
     struct stack_saving *s = &b->st.backups.saving;
@@ -70,7 +70,8 @@ int saving_end(struct backup_pass *b, const char *error, const char *snapshot)
     } else if (rc == 0) {
         all->good_at = all->saving.taken_at;
         rc = str_set(&all->snapshot, snapshot);
-        if (!str_is_empty(all->trial.error)) /* after a failed trial, try the new backup at once */
+        /* If the last trial restore failed, run a trial of the new backup at once. */
+        if (!str_is_empty(all->trial.error))
             all->trial.next_at = 0;
     }
     fields_deinit(&stack_saving_type, &all->saving);
@@ -165,7 +166,8 @@ static void follow_schedule(struct backup_pass *b)
     const bool is_settled = b->st.good != 0 && !stack_is_busy(&b->st) &&
                             stack_last(&b->st)->protection != STACK_PROTECTING;
 
-    /* The stored time is later than the schedule allows if a clock that was ahead has set it. */
+    /* Never wait beyond the next scheduled time. `next_at` can be too late if it was computed while
+     * the clock was ahead. */
     if (next != 0 && next < all->next_at)
         all->next_at = next;
     if (!all->is_asked && !(is_settled && all->next_at != 0 && backups_are_due(b, all->next_at)))

@@ -20,8 +20,8 @@ static bool has_settings(const struct service *s, const struct stack *st)
     return s != NULL && protection_is_of_stack(&s->spec) && is_of_stack(&s->spec.labels, st->name);
 }
 
-/* Looks first among the services of the last deploy, which all have the same backup settings. A
- * service that is no longer in the stack's file may have outdated settings. */
+/* The services of the last deploy are searched first; they all have the same backup settings. Other
+ * services are no longer in the Compose file, so their settings may be outdated. */
 const struct service *settings_find_service(const struct store *s, const struct stack *st)
 {
     const struct stack_step_list *steps = &st->deploy.steps;
@@ -59,7 +59,8 @@ struct errmsg stack_keys_problem(const struct stack *st)
         errmsg_set(&text, 0, "stack %s: " KEYS_FAIL, st->name, outline);
     else
         errmsg_set(&text, 0, "stack %s cannot use its repository (%.200s)%s", st->name, outline,
-                   all->settings == NULL ? "" : ", so its backups still go to the previous one");
+                   all->settings == NULL ? ""
+                                         : ", so its backups still go to the previous repository");
     return text;
 }
 

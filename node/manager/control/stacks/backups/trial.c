@@ -17,8 +17,8 @@
 #include "node/manager/control/copies/backups.h"
 #include "node/manager/control/stacks/backups/impl.h"
 
-/* Returns whether a running trial restores to the stack `name`, or to any stack if `name` is
- * NULL. */
+/* Returns whether `name` is the temporary stack of a running trial restore. If `name` is NULL,
+ * returns whether any trial is running. */
 static bool is_trial_running(const struct store *s, const char *name)
 {
     struct store_iter it;
@@ -84,8 +84,9 @@ void trial_each_leftover(const struct store *s,
     }
 }
 
-/* Returns whether the managers' record of the volume cannot be removed yet: a backup or restore job
- * still runs on the volume, or its node has yet to report that the volume exists. */
+/* Returns whether the removal of the volume's record must wait for the volume's node. It must wait
+ * while a backup or restore job runs on the volume, and until the node has reported creating the
+ * volume. */
 static bool awaits_node(const struct store *s, const struct volume *v)
 {
     return v->backup.job != NULL ||
@@ -133,8 +134,9 @@ int stack_trial_end(struct backup_pass *b, const char *error)
 {
     struct stack_trial *t = &b->st.backups.trial;
 
-    /* The leader may have created networks, secrets or configs, but not yet the trial's stack.
-     * stack_trial_clean() would never see those, so they are removed here. */
+    /* A trial may end after its networks, secrets or configs were created, but before its temporary
+     * stack was. Remove those objects here, because stack_trial_clean() runs only for stacks that
+     * exist. */
     if (stack_named(b->a->store, t->stack) == NULL && remove_parts(b->a, t->stack) < 0)
         return -ENOMEM;
     str_clear(&t->stack);

@@ -43,8 +43,8 @@ static struct {
     struct fuse_buf request; /* libfuse allocates it once */
     bool is_ending;
     time_t flush_count;
-    /* The number of the last write that was answered before it was flushed. Reads wait until it has
-     * been applied. */
+    /* The sequence number of the last write that was answered without waiting for a flush. Reads
+     * wait until that write has been applied to the image, or they could return older data. */
     uint64_t answered_early;
     struct open_read reads[REQUESTS_MAX];
     struct open_write writes[REQUESTS_MAX];
@@ -155,8 +155,8 @@ static void on_fsync(fuse_req_t req, UNUSED fuse_ino_t ino, UNUSED int only_data
     replica_flush(device.replica);
 }
 
-/* Discards libfuse's log messages. This program's output becomes the user's error message, and
- * libfuse would log every normal unmount there. */
+/* Discards libfuse's log messages. This program's output is shown to the user as an error message,
+ * and libfuse would print a line even for a normal unmount. */
 static void drop_message(UNUSED enum fuse_log_level level, UNUSED const char *format,
                          UNUSED va_list args)
 {

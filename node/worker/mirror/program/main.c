@@ -22,8 +22,8 @@ static int fsck(const char *dir, enum ext4_check how, struct errmsg *why)
                                 : rc;
 }
 
-/* Runs the `rewind` command. `numbers` has the arguments target, undo point, budget and room of struct
- * rewind_order. */
+/* Runs the `rewind` command. `numbers` holds four command-line arguments: the values for `target`,
+ * `undo_point`, `budget` and `room` of struct rewind_order. */
 static int rewind_to(const char *dir, char **numbers, bool has_no_undo, struct errmsg *why)
 {
     uint64_t n[4];

@@ -83,9 +83,10 @@ static int open_whole_file(const char *dir, struct errmsg *why)
     return rc < 0 ? rc : open_image(dir, 0, why);
 }
 
-/* Ensures that fsync() on the loop device makes data durable. If the copy's server process answers
- * writes only once they are durable, flushes are unnecessary and are turned off. A server of an
- * older release relies on flushes, so in that case this checks that a flush reaches the server. */
+/* Ensures that fsync() on the loop device makes data durable. The current shoal-mirror server
+ * answers a write only once it is durable, so the device's flushes are turned off. A server of an
+ * older release relies on flushes. For such a server, this function checks that a flush reaches
+ * it. */
 static int prove_flush(int file, int device, const char *name, struct errmsg *why)
 {
     struct stat before, after;
@@ -192,8 +193,8 @@ int check_copy(const char *dir, enum ext4_check how, struct errmsg *why)
 }
 
 /* Returns how many bytes are available for the undo point, which keeps the state before a rewind.
- * Besides the free `room`, the space of older points counts, because they are dropped first when
- * the disk runs low. */
+ * The result is the free space `room` plus the size of the existing points, because those points
+ * are dropped first when the disk runs low. */
 static uint64_t room_for_undo_point(const char *dir, uint64_t room)
 {
     struct point_list all;
@@ -241,8 +242,8 @@ static struct slice find_unused(const char *dir, const struct rewind_order *orde
  * undo the rewind.
  *
  * The rewind can skip sectors that were both unused and all zeros at the target point. Finding the
- * unused sectors requires mounting that point, so `s->unused` is set only if room is short or if
- * skipping could save much. */
+ * unused sectors requires mounting that point, which takes time. So `s->unused` is set only if
+ * space is short or if there are many zeros to skip. */
 static int plan_switch(const char *dir, const struct rewind_order *order, struct switch_order *s,
                        struct errmsg *why)
 {
@@ -312,8 +313,8 @@ int rewind_copy(const char *dir, const struct rewind_order *order, struct errmsg
 
     if (rc == 0)
         rc = write_target(dir, order, why);
-    /* Without an undo, a half-written image cannot be reverted. Report any error as -EIO in that
-     * case, so that the rewind is retried. */
+    /* A rewind with --no-undo cannot be reverted, so it must be finished. If it has left the image
+     * half written, return -EIO, which causes a retry. */
     if (rc < 0 && order->has_no_undo && !is_whole(image))
         rc = -EIO;
     fd_close(image);

@@ -35,8 +35,8 @@
 /* After the loss of a connection that the holder had opened, the mirror waits this long for the
  * holder to reconnect. Then the mirror dials the holder. */
 #define MIRROR_WAIT_NS NS_PER_S
-/* While the daemons relay the connection, a direct one is retried at doubling intervals, up to this
- * maximum. */
+/* When the copies cannot connect directly, their daemons relay the traffic. A direct connection is
+ * then retried at doubling intervals, up to this maximum. */
 #define DIRECT_RETRY_NS (60 * NS_PER_S)
 #define IN_LEN          (256 * KIB)
 /* Writes are accepted while less than half of the send buffer is used. The other half is for the
@@ -143,8 +143,8 @@ static bool has_record_at(const struct network *n, size_t at)
     return n->in.len - at >= 2 && n->in.len - at - 2 >= be_get16(n->in.ptr + at);
 }
 
-/* Decrypts received messages and passes them to the replica. While the replica has no room, they
- * pile up in the buffer and then in the socket, which slows the sender. */
+/* Decrypts received messages and passes them to the replica. While the replica's queue is full, the
+ * messages pile up in the buffer and then in the socket, which slows the sender. */
 static void read_records(struct network *n)
 {
     int rc = has_record_at(n, 0) ? 0 : receive(n->fd, n->in.ptr, &n->in.len, IN_LEN);

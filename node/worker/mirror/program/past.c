@@ -120,8 +120,8 @@ int past_copy(struct past *p, int target, struct errmsg *why)
         rc = copy_record(p, target, &record);
         if (p->written > p->written_max)
             return errmsg_set(why, rc,
-                              "reading this point needs a temporary file that could take the "
-                              "free disk space of the volume's holder below --disk-min-free; "
+                              "reading this point needs a temporary file on the volume's holder, "
+                              "and that node's free disk space could fall below --disk-min-free; "
                               "free some space there");
         if (rc < 0)
             return errmsg_system(why, rc, "cannot write the blocks of the point");

@@ -313,8 +313,8 @@ static int isolate(void)
                : 0;
 }
 
-/* Loads and locks the program's code now. Huge pages are disabled, so that buffers take memory only
- * where they are touched. Locking needs CAP_IPC_LOCK. */
+/* Loads the program's code and locks it in memory, which needs CAP_IPC_LOCK. Also disables huge
+ * pages, so that only the used parts of a buffer take physical memory. */
 static void lock_code(void)
 {
     (void)prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);

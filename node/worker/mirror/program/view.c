@@ -21,9 +21,9 @@
 #include "node/worker/mirror/program/device.h"
 #include "node/worker/mirror/program/past.h"
 
-/* How often old sector contents that were added to the undo log are copied to the temporary file.
- * This is done even while no program reads the point, because the undo log may soon delete them to
- * stay within its space budget. */
+/* How often new records of the undo log are copied to the temporary file. They hold the old
+ * contents of sectors that the application has just overwritten. They are copied even while no
+ * program reads the point, because the log may soon delete them to stay within its space budget. */
 #define FOLLOW_MS 1000
 
 static struct {

@@ -185,10 +185,9 @@ static enum readiness apply_first(struct replica *r)
 
     if (r->disk_error < 0)
         return AWAITS_DISK;
-    /* The later entries must be prepared again in two cases. The first is that the first entry
-     * lacks memory, so they must give up their buffers. The second is that a point was taken after
-     * the first entry was prepared. That entry now has to read the data that it will overwrite, and
-     * the later entries probably do too. */
+    /* Prepare the later entries again if necessary. If `first` lacks memory, they must give up
+     * their buffers. If a point was taken after `first` was prepared, `first` now has to read the
+     * data that it will overwrite, and the later entries probably do too. */
     if (is == LACKS_MEMORY || (first->has_asked && !had_load && first->load != NULL))
         ask_again(r, /*releases_loads=*/is == LACKS_MEMORY);
     if (is == AWAITS_DISK && first->message.kind == MESSAGE_COMPARE &&

@@ -62,8 +62,8 @@ void bits_save_soon(struct replica *r, enum replica_bitmap which)
     note_change(&r->bitmaps[which], 0, bitmap_used(r));
 }
 
-/* Saves the bitmap synchronously. Blocking is allowed only when the replica's role or connection
- * changes. */
+/* Saves the bitmap synchronously. This blocks the event loop, so call it only when the replica's
+ * role or connection changes. */
 int bits_save_now(struct replica *r, enum replica_bitmap which)
 {
     struct saved_bitmap *b = &r->bitmaps[which];

@@ -24,9 +24,9 @@
 #include "base/check.h"
 #include "node/worker/mirror/protocol/impl.h"
 
-/* A placeholder checksum for a lost sector (one that is damaged and could not be repaired). It is
- * stored if the sector's real checksum may be outdated, because an outdated checksum could match
- * old data on the mirror, and a repair would then accept that data. */
+/* A placeholder checksum for a lost sector (one that is damaged and could not be repaired). The
+ * placeholder replaces a checksum that may be outdated. An outdated checksum could match old data
+ * on the mirror, and a repair would then accept that data. */
 #define CHECKSUM_UNKNOWN UINT32_MAX
 
 static size_t extent_sectors(const struct replica *r)
@@ -87,8 +87,9 @@ void checksums_init(struct replica *r)
 /* --- Tombstones and the list of lost sectors */
 
 /* Returns word `i` of a tombstone, the pattern that is stored in place of a lost sector. The
- * pattern depends on the sector number. So if a user stores an image with tombstones as a file in a
- * volume, they land in other sectors, and are not mistaken for lost sectors of that volume. */
+ * pattern depends on the sector number. This matters if a user stores a damaged image as a file in
+ * another volume. The file's tombstones land at different sector numbers, so they are not mistaken
+ * for lost sectors of that volume. */
 static uint32_t tombstone_word(uint64_t sector, size_t i)
 {
     return UINT32_C(0x6c6f7374) ^ ((uint32_t)sector * (uint32_t)(2 * i + 1));
@@ -211,7 +212,7 @@ uint64_t checksums_read(struct replica *r, const struct buffer *load, uint64_t o
 
     DCHECK(offset % block_len(r) + len <= block_len(r));
     /* If the checksums cannot be read, treat the disk as failed. Treating the sectors as damaged
-     * instead could get good data replaced. */
+     * instead would start a repair, which could overwrite good data. */
     if (!read_entries(r, offset, count))
         (void)replica_check(r, -EIO);
     for (size_t i = 0; i < count; i++) {
@@ -324,8 +325,8 @@ static bool sum_next(struct replica *r)
     if (r->cfg.has_no_checksums || c->summed_extents >= extent_count(r) ||
         !sum_extent(r, c->summed_extents))
         return false;
-    /* The whole image now has checksums. That stays true if it grows, because added space is zeros,
-     * whose checksum is 0. */
+    /* If this was the last extent, record that the whole image has checksums. Growing the image
+     * later does not change that: the added space is all zeros, and the checksum of zeros is 0. */
     if (++c->summed_extents == extent_count(r))
         c->summed_extents = REPLICA_ALL_SUMMED;
     return true;
@@ -396,8 +397,8 @@ void checksums_step(struct replica *r)
     if (r->now < c->sum_at) {
         replica_wake_at(r, c->sum_at);
     } else if (!r->is_closing && sum_next(r)) {
-        /* Pause less between extents whose checksums a crash has invalidated: they are few, and the
-         * application is using them. */
+        /* Use a shorter pause while recomputing checksums after a crash. Only a few extents are
+         * affected, and the application is using those extents. */
         c->sum_at = r->now + (c->stale_count > 0 ? EXTENT_PAUSE_NS / 8 : EXTENT_PAUSE_NS);
         replica_wake_at(r, c->sum_at);
     }

@@ -177,9 +177,9 @@ static void send_differing_block(struct replica *r, struct compared_extent *x)
     }
 }
 
-/* After the differing blocks of an extent were sent to the mirror, the extent is compared a second
- * time. This function handles the result: blocks that still differ are moved from the count
- * `mended` to `unmended`. They are not sent again. */
+/* Handles the result of an extent's second comparison, which checks the blocks that were sent to
+ * the mirror after the first. Blocks that still differ are counted as `unmended` instead of
+ * `mended`. They are not sent again. */
 static void count_unmended(struct replica *r, const struct compared_extent *x, uint64_t differing)
 {
     const uint64_t len = (uint64_t)__builtin_popcountll(differing & x->sent) * block_len(r);
@@ -192,7 +192,7 @@ static bool receive_differences(struct replica *r, const struct message *m)
 {
     struct compared_extent *x = find_extent(&r->session.comparison, m->at);
 
-    /* The answer must name no block beyond the extent. */
+    /* Reject an answer that was not expected, or that names a block beyond the extent. */
     if (x == NULL || x->state != EXTENT_AWAITS_ANSWER || m->value >> (r->cfg.extent_blocks - 1) > 1)
         return false;
     if (x->sent_flush != 0)
@@ -316,9 +316,9 @@ static void advance_window(struct replica *r)
 /* --- Full comparisons */
 
 /* Returns whether to start a requested comparison of the whole image. The comparison is postponed
- * while the mirror speaks protocol version 1, which cannot send sectors to the holder. A sector
- * that is damaged on the holder would be declared lost, and its intact copy on the mirror would be
- * overwritten. */
+ * while the mirror speaks protocol version 1, which cannot send sectors to the holder. If the
+ * comparison ran anyway, a sector that is damaged on the holder would be declared lost, and its
+ * intact copy on the mirror would be overwritten. */
 static bool is_full_comparison_due(const struct replica *r)
 {
     return holder_has_whole_mirror(r) && r->session.protocol >= 2 && r->comparison_due != 0 &&
@@ -363,8 +363,8 @@ void compare_step(struct replica *r)
          * every flush must wait for the mirror. */
         s->stage = STAGE_CAUGHT_UP;
         r->has_mirror_left = false;
-        /* Take a point now, so that both copies have one in common. The mirror needs such a point
-         * to fetch the older ones that it has missed, which it does from newest to oldest. */
+        /* Take a point now, so that both copies have one in common. Starting from this common
+         * point, the mirror fetches the points that it has missed, from newest to oldest. */
         if (past_is_exchanged(r))
             points_take_now(r);
         points_send_current(r);

@@ -78,9 +78,8 @@ static void begin_save(struct replica *r)
     queue_submit(r, &g->save);
 }
 
-/* Call this before saving a newer state. If an older state is still being saved in the background,
- * flags that save as superseded, so that the generation in the older state is never announced to
- * the peer. */
+/* Marks a running background save of the state as superseded. Call this before saving a newer
+ * state. The generation in the superseded state is then never announced to the peer. */
 void generation_outdate_save(struct replica *r)
 {
     struct generations *g = &r->generations;
@@ -116,9 +115,8 @@ void generation_change_set(struct replica *r, struct replica_state *next, bool h
 {
     struct generations *g = &r->generations;
 
-    /* Repeat the inquiry that checks with the peer whether this copy's disk was rolled back. The
-     * last answer may no longer hold: the new in-sync list may name another peer, or much may have
-     * happened since the previous list. */
+    /* Ask the peer again whether this copy's disk was rolled back. Its last answer may be out of
+     * date, and the new in-sync list may even name a different peer. */
     g->has_inquired = false;
     g->inquiry_ends_at = 0;
     g->has_refused_holder = false;

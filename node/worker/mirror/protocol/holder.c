@@ -32,10 +32,10 @@
 #include "base/check.h"
 #include "node/worker/mirror/protocol/impl.h"
 
-/* How long the mirror's disk and the holder's disk, respectively, may make no progress on a flush
- * that the other disk has finished. After that, the disk counts as hung. MIRROR_LAG_NS must be the
- * shorter time: a hung mirror is then disconnected first, so holder_wish() can blame any longer
- * stall on the holder's own disk. */
+/* Timeouts for a hung disk. They apply when one copy has finished a flush and the other copy's disk
+ * makes no progress. MIRROR_LAG_NS is for the mirror's disk, and HOLDER_LAG_NS for the holder's.
+ * MIRROR_LAG_NS must be shorter: a hung mirror is then disconnected first, so holder_wish() can
+ * blame any longer stall on the holder's own disk. */
 #define MIRROR_LAG_NS (5 * NS_PER_S)
 #define HOLDER_LAG_NS (8 * NS_PER_S)
 
@@ -137,12 +137,12 @@ bool holder_may_count_mirror(const struct replica *r)
 /* Returns whether a flush may succeed on the holder's disk alone. */
 static bool may_go_alone(const struct replica *r)
 {
-    /* The mirror has been sent all its missing data, and will be reported as in sync once it
-     * confirms that. It must not miss a flush in between. */
+    /* Wait for the mirror if it has been sent all its missing data. It will be reported as in sync
+     * once it confirms that data, so it must not miss a flush in between. */
     if (r->session.stage == STAGE_CAUGHT_UP)
         return false;
-    /* The user requires two copies of each write. That is waived during a shutdown, which would
-     * otherwise hang. */
+    /* Wait for the mirror if the user requires two copies of each write. A shutdown is exempt,
+     * because it would otherwise hang. */
     if (r->cfg.state.set.needs_both && !r->is_departing)
         return false;
     /* A mirror that lacks this flush must never be promoted. That is certain if the mirror has left,

@@ -100,8 +100,8 @@ struct compared_extent {
     enum { EXTENT_NEEDS_HASHES, EXTENT_AWAITS_ANSWER, EXTENT_DIFFERS, EXTENT_IS_DONE } state;
     struct buffer *load;
     uint64_t differing; /* blocks that have yet to be sent */
-    /* Blocks that differ although the mirror's version passes its checksums, so that either version
-     * may be the correct one. */
+    /* Blocks that differ between the copies, but show no damage on the mirror. For these blocks,
+     * the checksums cannot tell which copy has the correct data. */
     uint64_t undecided;
     uint64_t unrepaired; /* blocks whose repair has failed */
     uint64_t sent;       /* blocks that a full comparison has sent */
@@ -122,7 +122,8 @@ struct comparison {
     uint64_t remaining; /* the number of extents still to compare */
     uint64_t blank_run; /* the number of extents in the unanswered MESSAGE_BLANK; 0: none */
     struct buffer *checksums_load;
-    bool is_peer_written; /* the mirror has reported that extent `next` has data in its image */
+    /* The mirror has reported that extent `next` is not all zeros in its image. */
+    bool is_peer_written;
     bool is_full;
     mono_ns continue_at;
 };
@@ -167,22 +168,23 @@ struct session {
     struct comparison comparison;
     enum { FETCH_NONE, FETCH_SENT, FETCH_ANSWERED } fetch;
     uint64_t fetched_damage; /* the sectors that the mirror has reported as damaged */
-    /* True if the block that a repair is fetching was known to be up to date on the mirror when it
-     * was requested. If false, the fetched sectors must match the local checksums. */
+    /* True if the holder knew, when it requested a block for a repair, that the mirror's version
+     * was up to date. If false, a fetched sector is accepted only if it matches the holder's
+     * checksum. */
     bool is_fetched_equal;
     uint64_t overwritten; /* the sectors of the fetched block that were written since the fetch */
     size_t retried_losses;
-    /* On connecting, the mirror names the point that its image still equals. This is the number of
-     * that point in the holder's own undo log. */
+    /* When the mirror connects, it reports which point (saved past state) its image corresponds to.
+     * This is the number of that point in the holder's undo log. */
     uint64_t point_of_mirror;
     struct past_exchange past;
 
     /* Used only by the mirror: the newest FLUSH that waits for a sync, and the FLUSH whose sync is
      * running. */
     struct message requested, syncing;
-    /* True once the holder has sent any message after the mirror's MESSAGE_READY. The mirror then
-     * knows whether its disk was rolled back, because in that case the holder's first message is
-     * MESSAGE_BEHIND. */
+    /* True once the holder has sent any message after the mirror's MESSAGE_READY. That message
+     * tells the mirror whether its disk was rolled back: after a rollback, the holder sends
+     * MESSAGE_BEHIND first. */
     bool has_heard_holder;
 };
 
@@ -207,7 +209,7 @@ struct generations {
      * only at intervals, so it may be lower than the actual generation. */
     uint64_t reported;
     bool has_changed; /* the image has changed on disk since the generation was last raised */
-    bool is_trusted;  /* this process knows that its image has not gone back in time */
+    bool is_trusted;  /* this process knows that its disk was not rolled back */
     /* True once this copy has asked its peer whether this copy's disk was rolled back, and has got
      * an answer or timed out. It is reset when the in-sync list changes. */
     bool has_inquired;
@@ -281,7 +283,7 @@ struct points {
     uint32_t damaged;
     bool has_taken_undo_point, has_command, has_policy;
     struct buffer *marker_load;
-    /* The time of the point to restore if a rewind is interrupted, or 0 if no rewind is unfinished.
+    /* During a rewind, the time of the point to restore if the rewind is interrupted; otherwise 0.
      * It comes from the marker that a rewind writes to the image (points/marker.h). */
     wall_ns marker_undo_point;
     enum { MARKER_STAYS, MARKER_OVERWRITTEN, MARKER_SYNCING } marker;

@@ -37,7 +37,7 @@ expect_match_within 30 "^$SERVER" ask_dns ns.example.test
 cluster_join 3
 
 say "-- a private address is published only if a setting says so"
-expect_error 'no --public-address' shoal 1 address create --hook public www.example.test
+expect_error 'without --public-address' shoal 1 address create --hook public www.example.test
 for i in 1 2 3; do
     options=("${DAEMON_OPTIONS[@]}")
     DAEMON_OPTIONS+=(--public-address "$(address $i)")

@@ -48,7 +48,7 @@ say "-- without a task, nothing shows which machine has the files"
 expect_exit 0 shoal 1 service scale -d shop_db=0
 has_no_tasks() { api 1 GET /tasks | holds 'all(.Status.State != "running" and .Status.State != "complete")'; }
 expect_within 60 has_no_tasks
-expect_error 'shop_db has no task that shows' on_machine 2 stack deploy --as-compose
+expect_error 'shop_db has no running task' on_machine 2 stack deploy --as-compose
 expect_exit 0 shoal 1 service scale shop_db=1
 
 say "-- after a failure the service runs on its bind again, and the outdated volume is not used"

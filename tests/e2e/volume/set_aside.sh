@@ -81,7 +81,7 @@ expect_exit 0 label_is null
 
 say "-- freeing the points ends the mirror"
 expect_within 30 claim_has '.Mirror.Points.SetAside != null'
-expect_success 'keeps only the points within the retention that its labels set' shoal 1 volume points --free shop_data
+expect_success 'keeps only the points within its configured retention period' shoal 1 volume points --free shop_data
 expect_within 90 claim_has '.Mirror == null'
 expect_within 60 table_is good
 

@@ -336,7 +336,7 @@ TEST(test_no_setting_of_a_container_is_dropped_unseen)
 #define PASSES "Notes", "null"
 #define NOTED(what)                             \
     "Notes", "['the container of web has " what \
-             ", which the stack does not get from the Compose files']"
+             ", which will be dropped because it is not in the Compose files']"
 #define PORT "'HostConfig':{'PortBindings':{'80/tcp':[{'HostPort':'8080'}]}},"
     static const struct {
         const char *members;

@@ -458,7 +458,7 @@ TEST(test_the_key_gives_compose_s_meaning_where_swarm_has_another)
                           "['A=a','B=p w','C=c','D=ca']",
                           "sub/other:2: quotes, variables and comments are resolved as Compose "
                           "does, so these "
-                          "variables have other values than "
+                          "variables get different values than "
                           "with `docker stack deploy`: B, D\n" },
           NULL,
           "without blanks in KEY" },

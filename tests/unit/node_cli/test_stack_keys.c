@@ -493,9 +493,9 @@ TEST(test_a_clone_keeps_only_what_cannot_reach_the_first_stack)
               "[{'Type':'volume','Source':'c_v','Target':'/x','VolumeOptions':{'Labels':{" IN_CLONE
               "}}}]") },
         { WEB("volumes: ['v:/x']") "volumes: {v: {driver_opts: {a: b}}}", .path = "Name", "'c'",
-          "gets s_v read-only" },
+          "mounts s_v read-only" },
         { WEB("volumes: ['/a:/x:ro']"), .path = "Name", "'c'" },
-        { WEB("volumes: ['/var:/x']"), ITS_MOUNTS("null"), "does not get /var" },
+        { WEB("volumes: ['/var:/x']"), ITS_MOUNTS("null"), "does not mount /var" },
         { WEB("privileged: true"), .path = "Name", "'c'", "no privileges" },
         { WEB("devices: [/dev/a]"), .path = "Name", "'c'", "no privileges" },
         { WEB("cap_add: [SYS_MODULE]"), .path = "Name", "'c'", "no privileges" },

@@ -457,7 +457,8 @@ static enum loss_cost lose_in_seed(uint64_t seed)
                                      : COST_DATA;
     /* Where only some replicas fit, the answer is "outage" even if each service happens to get one. */
     if ((cost == COST_NOTHING && was_interrupted) || (cost < COST_OUTAGE && is_out) ||
-        (cost == COST_OUTAGE && !is_out && strstr(foretold.text, "not all tasks") == NULL &&
+        (cost == COST_OUTAGE && !is_out &&
+         strstr(foretold.text, "some tasks that use volume") == NULL &&
          !has_moved_since(t.l.w.now.wall - 15 * SECOND)))
         fail_msg("seed %llu, h%zu: %s; in fact %s", (unsigned long long)seed, lost + 1,
                  foretold.text, is_out ? "a service is down" : "all services run");

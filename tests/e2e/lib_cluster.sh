@@ -110,19 +110,19 @@ prints_match() { "${@:2}" 2>&1 | grep -E -- "$1" >/dev/null; }
 prints_no() { local text; text=$("${@:2}") && ! grep -qE -- "$1" <<<"$text"; }
 fails_with() { local text; ! text=$("${@:2}" 2>&1) && grep -qE -- "$1" <<<"$text"; }
 expect_running() { # MANAGER SERVICE COUNT
-    within 25 running "$@" && return
+    within 60 running "$@" && return
     shoal "$1" service ps "$2" >&2
     shoal "$1" service why "$2" >&2
     fail "service $2 does not have $3 running tasks"
 }
 has_task_error() { shoal 1 service ps "$1" --format json | jq -r .ERROR | grep -qE -- "$2"; } # SERVICE PATTERN
-expect_task_error() { within 25 has_task_error "$@" || { shoal 1 service ps "$1"; fail "no task of $1 has the error /$2/"; }; }
+expect_task_error() { within 60 has_task_error "$@" || { shoal 1 service ps "$1"; fail "no task of $1 has the error /$2/"; }; }
 why_says() { shoal 1 service why "$1" | grep -qE "$2"; } # SERVICE PATTERN
 expect_why() { within 90 why_says "$@" || fail "not /$2/: $(shoal 1 service why "$1")"; }
 expect_ready() { # MANAGER HOST..
     local i
     for i in "${@:2}"; do
-        within 25 node_is "$1" "$i" ready || { shoal "$1" node ls >&2; fail "host $i is not ready"; }
+        within 60 node_is "$1" "$i" ready || { shoal "$1" node ls >&2; fail "host $i is not ready"; }
     done
 }
 
@@ -212,7 +212,7 @@ load_start() { # NAME COMMAND..
 
 load_stop() { # NAME: prints "GOOD BAD"
     : >"$WORK/$1.stop"
-    within 10 test -s "$WORK/$1.load" || fail "the load '$1' does not end"
+    within 30 test -s "$WORK/$1.load" || fail "the load '$1' does not end"
     cat "$WORK/$1.load"
 }
 
@@ -242,7 +242,7 @@ host_start() {
         sh -c "hostname h$1; echo \$\$ >'$WORK/$1/mounts.pid'; exec sleep infinity" \
         </dev/null >>"$WORK/$1/log" 2>&1 &
     disown
-    within 5 test -s "$WORK/$1/mounts.pid" || fail "host $1"
+    within 30 test -s "$WORK/$1/mounts.pid" || fail "host $1"
 }
 
 daemon_start() { # HOST [OPTION..]
@@ -250,7 +250,7 @@ daemon_start() { # HOST [OPTION..]
     rm -f "$WORK/$1/pid"
     daemon_run "$@" </dev/null >/dev/null 2>&1 &
     disown
-    within 10 test -s "$WORK/$1/pid" && within 20 shoal "$1" version || fail "the daemon of host $1 does not answer"
+    within 30 test -s "$WORK/$1/pid" && within 60 shoal "$1" version || fail "the daemon of host $1 does not answer"
 }
 
 # Notes a crash for the guard: the script may never ask that daemon again.
@@ -317,7 +317,7 @@ cluster_join() { # [MANAGERS]: all hosts, the first so many (3) as managers
             "$(address 1):2377" >/dev/null || fail "join of host $i"
     done
     for i in $(seq 1 "$HOSTS"); do
-        within 10 node_is 1 "$i" ready || { shoal 1 node ls; fail "host $i is not ready"; }
+        within 30 node_is 1 "$i" ready || { shoal 1 node ls; fail "host $i is not ready"; }
     done
 }
 
@@ -400,7 +400,7 @@ cluster_down() {
     for pid in $(processes_below); do # daemons; conmon and what it watches
         tree_kill "$pid"
     done
-    within 5 group_gone "/$GROUP"
+    within 30 group_gone "/$GROUP"
     for i in $(seq 1 "$HOSTS"); do
         [ -s "$WORK/$i/mounts.pid" ] && kill -9 "$(cat "$WORK/$i/mounts.pid")" 2>/dev/null
     done

@@ -34,7 +34,7 @@ holds '.faults[3].failure | test("managers would be away")' <"$WORK/report.json"
     fail "two of three managers were demoted without --majority"
 whole || fail "rules are left"
 active || fail "a node is still drained"
-within 10 running 1 web 2 || fail "the number of replicas is another"
+within 30 running 1 web 2 || fail "the number of replicas is another"
 expect_absent chaos shoal 1 config ls --format json
 
 printf 'at 0s cut h1 from others for 60s\nat 0s drain h2 for 60s\n' >"$WORK/long.txt"

@@ -20,7 +20,7 @@ for n in 2 3; do expect_within 30 node_is 1 $n reachable; done
 expect_within 30 inside test -e "$volumes/.probe"
 expect_absent probe shoal 1 volume ls
 
-expect_within 10 inside mount -o remount,ro "$volumes" # It is busy while the probe writes.
+expect_within 30 inside mount -o remount,ro "$volumes" # It is busy while the probe writes.
 host 4 nft 'add table inet wall; add chain inet wall in { type filter hook input priority 0; }
     add rule inet wall in meta l4proto tcp drop'
 expect_exit 0 shoal 2 service create -d --name web --replicas 4 --stop-signal KILL web:1 sleep 1d

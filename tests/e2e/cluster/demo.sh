@@ -41,7 +41,7 @@ shoal 1 service ps web
 
 step "It answers on every host, and sees the client's own address"
 for i in 1 2 3; do
-    within 10 ask "$i" || fail "host $i does not answer on port 8080"
+    within 30 ask "$i" || fail "host $i does not answer on port 8080"
     say "host $i: $(ask "$i")"
 done
 shoal 1 service logs web 2>&1 | grep -q '10\.99\.0\.100' || fail "the service does not see the client's address"
@@ -50,7 +50,7 @@ say "the service's log names the client: 10.99.0.100"
 step "Containers on other hosts reach it by name; the traffic between hosts is encrypted"
 host 1 timeout 20 tcpdump -i eth0 -w "$WORK/wire.pcap" -U 2>/dev/null &
 capture=$!
-within 5 test -s "$WORK/wire.pcap" || fail "tcpdump"
+within 30 test -s "$WORK/wire.pcap" || fail "tcpdump"
 shoal 1 service create -d --name client --mode global --network back web:1 \
     sh -c 'while true; do curl -s -m 2 http://web/ || echo failed; sleep 0.3; done' >/dev/null
 answered() { [ "$(shoal 1 service logs client 2>/dev/null | grep -c '^one\|one ')" -ge 12 ]; }

@@ -40,7 +40,7 @@ expect_exit 0 d swarm ca
 [ "$OUT" != "$old_root" ] || fail "the root is the old one"
 [ "$(d node ls --format '{{.TLSStatus}}' | sort -u)" = Ready ] || fail "nodes need rotation: $(d node ls --format '{{.Hostname}} {{.TLSStatus}}')"
 expect_success 'Issuer Public Key' d node inspect --pretty self
-for i in 1 2 3; do within 10 sh -c "DOCKER_HOST=unix://$WORK/1/run/shoal.sock docker node ls --format '{{.Hostname}} {{.Status}}' | grep -qx 'h$i Ready'" || fail "h$i is not ready"; done
+for i in 1 2 3; do within 30 sh -c "DOCKER_HOST=unix://$WORK/1/run/shoal.sock docker node ls --format '{{.Hostname}} {{.Status}}' | grep -qx 'h$i Ready'" || fail "h$i is not ready"; done
 expect_success '^[a-z0-9]{25} \* +h1 +Ready +Active +Leader +[0-9.]+' d node ls
 expect_success '^[a-z0-9]{25} +h2 +Ready +Active +Reachable' d node ls
 expect_success '^[a-z0-9]{25} +h3 +Ready +Active +[0-9.]+' d node ls

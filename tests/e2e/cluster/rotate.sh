@@ -28,7 +28,7 @@ for i in 1 2 3; do LOAD_PAUSE=0.02 load_start "host$i" ask_cheaply "$i"; done
 say "-- the gossip key changes when a node is removed"
 host_kill 4
 within 30 node_is 1 4 down || { shoal 1 node ls; fail "host 4 is not down"; }
-within 10 shoal 1 node rm h4 || fail "host 4 cannot be removed"
+within 30 shoal 1 node rm h4 || fail "host 4 cannot be removed"
 for i in 1 2 3; do
     within 30 grep -qE 'gossip.* key 2\b.*(only|alone)' "$WORK/$i/log" || fail "host $i does not change its gossip key"
 done

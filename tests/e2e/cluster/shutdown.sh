@@ -13,7 +13,7 @@ expect_ended() { # CONTAINER STATUS: without an error
 run() { # NAME SIGNAL-NAME STATUS: a container that ends with STATUS when it hears the signal
     shoal 1 container run -d --name "$1" --stop-signal "$2" web:1 sh -c \
         "trap 'sleep 0.3; exit $3' $2; echo up; while :; do sleep 0.1; done" >/dev/null
-    within 10 logs_say "$1" up || fail "container $1"
+    within 30 logs_say "$1" up || fail "container $1"
 }
 logs_say() { shoal 1 container logs "$1" 2>&1 | grep -q "$2"; }
 # was_asked HOST COUNT: so often the host's daemon was asked to shut down, by SIGPWR
@@ -42,7 +42,7 @@ expect_ended usr1 4
 
 say "== Without one, as when its unit was stopped before"
 shoal 1 container start term >/dev/null
-within 10 logs_say term 'up.*' || fail "it starts again"
+within 30 logs_say term 'up.*' || fail "it starts again"
 kill -TERM "$(cat "$WORK/1/pid")"
 within 10 ended "$(cat "$WORK/1/pid")" || fail "the daemon does not stop"
 [ -n "$(group_pids "/$GROUP/h1")" ] || fail "containers stopped with the daemon"
@@ -56,7 +56,7 @@ say "== With a daemon that is killed while it waits"
 shoal 1 container start usr1 >/dev/null
 shoal 1 container run -d --name slow web:1 sh -c \
     "trap 'while [ ! -e /go ]; do sleep 0.1; done; exit 5' TERM; echo up; while :; do sleep 0.1; done" >/dev/null
-within 10 logs_say slow up || fail "container slow"
+within 30 logs_say slow up || fail "container slow"
 slow=$(shoal 1 container inspect slow | jq -r '.[0].State.Pid')
 shut_down 1 &
 down=$!

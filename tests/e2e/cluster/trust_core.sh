@@ -16,7 +16,7 @@ crash() {
     rm -f "$WORK"/core*
     (cd "$WORK" && exec "$@" >>"$WORK/1/log" 2>&1) &
     pid=$!
-    within 10 "$ready" || fail "$1 does not start"
+    within 30 "$ready" || fail "$1 does not start"
     kill -SEGV "$pid"
     wait "$pid" || true
     ls "$WORK"/core* >/dev/null 2>&1

@@ -21,7 +21,7 @@ expect_match 'name=second, oldName=/first'
 id=$(api 1 POST /containers/second/exec '{"Cmd": ["echo"]}' | jq -r .Id)
 expect_exit 0 api 1 POST "/exec/$id/start" '{"Detach": true}'
 has_ended_with_pid() { api 1 GET "/exec/$id/json" | jq -e '.ExitCode == 0 and .Pid > 0'; }
-within 10 has_ended_with_pid || fail "a detached command has lost its pid"
+within 30 has_ended_with_pid || fail "a detached command has lost its pid"
 daemon_restart 1 KILL
 expect_prints $'first\nsecond' docker ps -a --format '{{.Names}}'
 

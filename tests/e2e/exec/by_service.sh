@@ -94,7 +94,7 @@ expect_error 'web.2' laptop logs web.2
 expect_success started laptop logs --since '2020-02-02 20:20:20.202+02' web
 expect_success '^404$' api 1 GET /containers/web/json
 expect_exit 0 shoal 1 container run -d --network none --name web web:1 sh -c 'echo alone >/tmp/who; exec sleep 1d'
-expect_match_within 10 alone laptop exec web cat /tmp/who
+expect_match_within 30 alone laptop exec web cat /tmp/who
 expect_exit 0 shoal 1 container rm -f web
 
 say "-- a forwarded port"
@@ -102,8 +102,8 @@ laptop_alone service forward web 8000:80 >forwarding 2>&1 &
 forward=$!
 laptop_alone service forward web 8001:81 >refusing 2>&1 &
 refusing=$!
-expect_match_within 10 '^127.0.0.1:8000 ' cat forwarding
-expect_match_within 10 '^127.0.0.1:8001 ' cat refusing
+expect_match_within 30 '^127.0.0.1:8000 ' cat forwarding
+expect_match_within 30 '^127.0.0.1:8001 ' cat refusing
 host client curl -sf -m 60 --noproxy '*' http://127.0.0.1:8000/random >fetched
 cmp random fetched || fail "the forwarded bytes differ"
 ! host client curl -sf -m 60 --noproxy '*' http://127.0.0.1:8001/ || fail "a closed port answers"

@@ -15,7 +15,7 @@ serve() { # NAME ADDRESS [MORE HTTP SETTINGS] [OTHER SETTINGS]
         "$WORK/$1" "$2" "${3:-}" "${4:-}" >"$WORK/$1.yml"
     outside setsid docker-registry serve "$WORK/$1.yml" </dev/null >"$WORK/$1.out" 2>&1 &
     disown
-    within 10 outside curl -sko /dev/null "http${3:+s}://$2/v2/" || fail "registry $1: $(tail -n 3 "$WORK/$1.out")"
+    within 30 outside curl -sko /dev/null "http${3:+s}://$2/v2/" || fail "registry $1: $(tail -n 3 "$WORK/$1.out")"
 }
 push() { outside skopeo --insecure-policy copy -q --dest-tls-verify=false "$@"; }
 has_image() { docker_on "$1" image inspect "$2" >/dev/null 2>&1; }

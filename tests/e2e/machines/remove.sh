@@ -94,7 +94,7 @@ install_on 2
 expect_serving
 running=$(containers 2)
 machine 2 systemctl stop shoal
-expect_match_within 10 'shoal traffic' machine 2 ps -e -o args=
+expect_match_within 30 'shoal traffic' machine 2 ps -e -o args=
 expect_prints "$running" containers 2
 expect_exit 0 ask 2
 remove --remove

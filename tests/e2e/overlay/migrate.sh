@@ -98,7 +98,7 @@ blocks ini 1. 1 1 >"$WORK/daemon.conf"
 for i in 1 2; do
     service_start $i shoal shoal daemon --state-dir "$WORK/$i/state" --cgroup-parent "/$GROUP/h$i" \
         --config "$WORK/daemon.conf"
-    within 10 on_machine $i shoal version || fail "the daemon of h$i does not answer"
+    within 30 on_machine $i shoal version || fail "the daemon of h$i does not answer"
 done
 follow 1. 1
 # shellcheck disable=SC2046

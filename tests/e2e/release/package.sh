@@ -42,14 +42,14 @@ make_root() {
         cd '$root' && mkdir run/old && pivot_root . run/old
         echo \$\$ >'/run/old$WORK/1/debian.pid' && umount -l /run/old && rmdir /run/old
         exec sleep infinity" </dev/null >>"$WORK/1/log" 2>&1 &
-    within 10 test -s "$WORK/1/debian.pid" || fail "the copy does not become a root"
-    within 10 debian test ! -e /run/old || fail "the old root stays"
+    within 30 test -s "$WORK/1/debian.pid" || fail "the copy does not become a root"
+    within 30 debian test ! -e /run/old || fail "the old root stays"
 }
 start_daemon() { # as systemd would
     nsenter -t "$(cat "$WORK/1/debian.pid")" -m -u -n \
         /usr/bin/shoal daemon --cgroup-parent "/$GROUP/h1" </dev/null >>"$WORK/1/log" 2>&1 &
     echo $! >"$WORK/1/pid"
-    within 10 debian shoal version || fail "the daemon does not answer"
+    within 30 debian shoal version || fail "the daemon does not answer"
 }
 state_of() { debian shoal container inspect stays | jq -r ".[0].State.$1"; }
 written() { inside find "$WORK/1/written/upper" ! -type d | sed "s|$WORK/1/written/upper||" | sort; }

@@ -658,5 +658,9 @@ int daemon_main(int argc, char **argv, const char *commit)
                  err_text(rc));
     (void)uv_loop_close(&d->loop); /* the process exits anyway */
     log_output_flush();
+    /* All parts are closed, so a request that still runs was abandoned, such as a DNS lookup. A normal
+     * exit would wait for it, because libuv then joins its threads. */
+    if (d->loop.active_reqs.count > 0)
+        _exit(d->exit_code);
     return d->exit_code;
 }

@@ -65,7 +65,7 @@ got '^fluentd .*"log": "count 25"'
 id=$(api 1 GET "/tasks/$(rows 1 fluent | cut -d ' ' -f 1)" | jq -er .Status.ContainerStatus.ContainerID)
 has_logged() { find "$WORK/1/state" -type f -path "*$id*" -exec grep -aw "$1" {} + | grep -q .; }
 host client nft 'add table ip silent; add chain ip silent in { type filter hook input priority 0; }; add rule ip silent in udp dport 53 drop'
-echo 'nameserver 10.99.0.100' >"$WORK/resolv.conf"
+printf '%s\n' 'nameserver 10.99.0.100' 'options timeout:30' >"$WORK/resolv.conf"
 in_host mount --bind "$WORK/resolv.conf" /etc/resolv.conf
 run nowhere --log-driver syslog --log-opt syslog-address=udp://logs.example:514
 expect_match_within 30 ':53' host 1 ss -Hun 'dport = :53' # its name server does not answer

@@ -6,6 +6,12 @@ cd "$(dirname "$0")"
 . ../lib_volume.sh
 . ../lib_two_machines.sh
 
+# A commit that has not ended after five seconds goes on waiting in the background.
+commit_hangs() {
+    shoal 1 exec db.1 sh -c 'echo fork >/data/row && echo written && busybox sync /data/row && echo committed' >"$WORK/fork" 2>&1 &
+    ! within 5 ended $! && grep -q written "$WORK/fork"
+}
+
 scale_timers 25
 two_machines_up 1 1
 expect_exit 0 shoal 1 address create public 10.99.0.50
@@ -22,8 +28,7 @@ daemon_restart 2 TERM
 ip -n "$CLUSTER-sw" link set p1 master br0
 expect_match_within 60 'accepts no synced writes here, because h2 has taken over' shoal 1 doctor
 expect_within 60 prints_no 10.99.0.50 host 1 ip addr
-shoal 1 exec db.1 sh -c 'echo fork >/data/row && echo written && busybox sync /data/row && echo committed' >"$WORK/fork" 2>&1 &
-expect_within 60 grep -q written "$WORK/fork"
+expect_within 60 commit_hangs
 write_row 2 third
 expect_error 'may have taken over' shoal 1 recover --take-over --yes
 expect_absent committed cat "$WORK/fork"

@@ -9,7 +9,7 @@ cd "$(dirname "$0")"
 two_machines_up 1 1
 expect_exit 0 shoal 1 service create --name idle --stop-signal KILL \
     --mount type=volume,source=empty,target=/data,volume-label=shoal.volume.mirror=64M web:1 sleep 1d
-expect_match_within 60 'and in sync' shoal 1 volume status empty
+expect_volume 1 empty Mirror.Set.InSync=true
 for i in 1 2; do expect_error 'is not reported as down' shoal "$i" recover --take-over --yes; done
 
 say "-- doctor and recover lead to the command, which asks first"

@@ -207,9 +207,11 @@ static int fetch_archive(struct catalog_job *j)
 
     if (rc < 0 || (lstat(archive_of(j).text, &file) == 0 && S_ISREG(file.st_mode)))
         return rc;
-    return errmsg_set(&j->bg.errmsg, ERR_MALFORMED,
-                      "snapshot %.8s has no file " ARCHIVE "; choose another backup",
-                      j->manifest.images_snapshot);
+    return errmsg_set(
+        &j->bg.errmsg, ERR_MALFORMED,
+        "the backup's images cannot be restored, because snapshot %.8s has no file " ARCHIVE
+        "; choose another backup",
+        j->manifest.images_snapshot);
 }
 
 static void on_index_written(void *call, int err, const char *message)

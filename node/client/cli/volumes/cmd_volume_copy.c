@@ -310,7 +310,7 @@ static int run_failover(struct invocation *in)
         return EXIT_ERROR;
     print_age(&v);
     if (v.mirror != NULL && v.mirror->alone_since != 0)
-        printable_printf(stdout, "its mirror fell behind at %s\n",
+        printable_printf(stdout, "the volume's mirror has been out of sync since %s\n",
                          moment_show(v.mirror->alone_since).text);
     has_copy = copy_time(&v) != 0 || v.mirror != NULL;
     fields_deinit(&volume_type, &v);
@@ -342,7 +342,8 @@ static void print_protection(const char *name, const struct volume_protection *p
 
     for (size_t i = 0; i < ARRAY_LEN(parts); i++)
         if (parts[i].origin == ORIGIN_LABELS)
-            (void)printf("service labels configure the volume's %s\n", parts[i].what);
+            (void)printf("the settings for the volume's %s come from a service's labels\n",
+                         parts[i].what);
         else if (parts[i].origin == ORIGIN_COMMAND)
             printable_printf(stdout,
                              "a command overrides the labels for its %s; `shoal volume protect %s` "
@@ -383,9 +384,10 @@ static void print_writes(const struct volume_mirror *m)
         (void)printf("unsynced writes reach the mirror within %.0f s\n",
                      (double)m->of_holder.lag_s);
     if (m->of_holder.lag_s > 0 && m->of_holder.lag_s < m->write_delay_s)
-        (void)printf("its write delay of %.0f s is not in effect yet; if this persists, upgrade "
-                     "the volume's nodes to 0.15.0, and then move the volume to another node\n",
-                     (double)m->write_delay_s);
+        (void)printf(
+            "the volume's configured write delay of %.0f s is not in effect yet; if this persists, "
+            "upgrade the volume's nodes to 0.15.0, and then move the volume to another node\n",
+            (double)m->write_delay_s);
     if (!str_is_empty(m->missing))
         printable_printf(stdout, "its last failover may have lost %s\n", m->missing);
 }
@@ -404,20 +406,23 @@ static void print_points(const char *volume, const struct volume_mirror *m)
         (void)printf("it is set to keep points for %s, but has none now\n", asked);
     duration_format(points_rounded_reach(points->reach), reach);
     if (points->reach != 0)
-        (void)printf("at its present rate of writes, the space for its points lasts for %s%s\n",
-                     points_will_fall_short(points) ? "only about " : "the whole retention period",
-                     points_will_fall_short(points) ? reach : "");
+        (void)printf(
+            "at its present rate of writes, the volume has enough space to keep points for %s%s\n",
+            points_will_fall_short(points) ? "only about " : "the whole retention period",
+            points_will_fall_short(points) ? reach : "");
     if (points->holder_lacks_past && m->of_holder.is_connected)
-        (void)puts("its holder is fetching earlier points from the mirror");
+        (void)puts(
+            "the volume's holder is missing older points, and is copying them from the mirror");
     if (points->mirror_lacks_past && m->set.is_in_sync)
-        (void)puts("its mirror is fetching the earlier points");
+        (void)puts(
+            "the volume's mirror is missing older points, and is copying them from the holder");
     if (points->aside.until != 0)
-        printable_printf(
-            stdout,
-            "its points are set aside until %s, and are deleted then, or sooner if disk space runs "
-            "low; to keep them, change the service's labels back to the previous retention period; "
-            "`shoal volume points --free %s` deletes them now\n",
-            moment_show(points->aside.until).text, volume);
+        printable_printf(stdout,
+                         "its points are set aside until %s, because the service's labels no "
+                         "longer ask for them. The points will be deleted at that time, or sooner "
+                         "if disk space runs low. To keep them, restore the previous retention "
+                         "period in the labels; `shoal volume points --free %s` deletes them now\n",
+                         moment_show(points->aside.until).text, volume);
     if (points->rewind.step != REWIND_NONE)
         printable_printf(stdout, "it is being rewound to %s: %s\n",
                          moment_show(points->rewind.target).text,
@@ -434,7 +439,7 @@ static void print_mirror(struct invocation *in, const struct volume_mirror *m)
                                      { m->of_mirror.error, "its mirror has a fault" },
                                      { m->obstacle, "it cannot fail over" },
                                      { m->lost_files,
-                                       "the volume has blocks that cannot be read, in" } };
+                                       "these files in the volume have unreadable blocks" } };
     char age[64];
 
     if (!str_is_empty(m->set.mirror.node_id.text)) {

@@ -488,8 +488,8 @@ static int wrap_archive(int fd, struct errmsg *f)
     if (rc == 0 && (len < 0 || pwrite(fd, start, used, 0) != WRAPPING_LEN ||
                     pwrite(fd, end, sizeof(end), len) != (ssize_t)sizeof(end)))
         rc = errmsg_set(f, -EIO,
-                        "cannot write the bind-mounted files to a temporary file; check the free "
-                        "space in $TMPDIR (by default /var/tmp)");
+                        "cannot pack the bind-mounted files into a temporary archive; check the "
+                        "free space in $TMPDIR (by default /var/tmp)");
     return rc;
 }
 
@@ -503,7 +503,7 @@ int context_read_path(const char *path, const json_t *hollow, int tar_fd, struct
 
     if (tar_fd >= 0 && lseek(tar_fd, WRAPPING_LEN, SEEK_SET) < 0)
         return errmsg_system(f, err_errno(),
-                             "cannot write the bind-mounted files to a temporary file");
+                             "cannot pack the bind-mounted files into a temporary archive");
     rc = read_all(&w, put_path, tar_fd, out);
     return rc < 0 || tar_fd < 0 ? rc : wrap_archive(tar_fd, f);
 }

@@ -103,9 +103,12 @@ bool build_share(struct stack_api *api, const char *image, const json_t *digest)
     int status = stack_api_try(&once, "POST", "images", text_at(pinned, ""), "/share", NULL, NULL);
 
     if (status >= 400)
-        (void)stack_report("warning: %s may be on one node only: %s", image,
-                           status == HTTP_NOT_FOUND
-                               ? "this manager is too old to copy the image to other nodes"
-                               : once.why);
+        (void)stack_report(
+            "warning: image %s may be stored on only one node, and would be lost with that node: "
+            "%s",
+            image,
+            status == HTTP_NOT_FOUND
+                ? "the version of Shoal on this manager is too old to copy the image to other nodes"
+                : once.why);
     return status >= 0;
 }

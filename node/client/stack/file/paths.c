@@ -495,11 +495,11 @@ static bool has_appeared_as_file(const struct planner *p, const char *source, co
     facts = examine_root(p, source, /*is_new=*/false);
     if (facts.kind == PATH_FOLDER && *setting_of(p, source) == '\0' &&
         strcmp(guess_use(bind, &facts), "settings") == 0)
-        (void)stack_report(
-            "warning: %s is not sent, because it was missing at the first deploy, and so counts as "
-            "application data; to send it, add `paths: {\"%s\": settings}` to x-shoal; to only "
-            "silence this warning, use `data` instead of `settings`",
-            path, path);
+        (void)stack_report("warning: %s is not sent, because it was missing at the first deploy, "
+                           "so Shoal assumes that the application stores its data there. To send "
+                           "your files, add `paths: {\"%s\": settings}` to x-shoal. To silence "
+                           "this warning without sending them, use `data` instead of `settings`",
+                           path, path);
     return facts.kind == PATH_FILE;
 }
 
@@ -688,10 +688,10 @@ json_t *stack_paths_describe(const json_t *root)
                             "changed; `shoal cp %s .` downloads those files",
                             path, volume, at_task);
     return json_sprintf(
-        "%s is stored as data in the volume %s, which %s when the volume is created; "
-        "`shoal cp` copies files to and from %s",
+        "%s is stored as data in the volume %s, which %s; later deploys do not update the volume. "
+        "To copy files in or out, use `shoal cp` with the path %s",
         path, volume,
-        json_is_true(at(root, "Sends")) ? "is filled with your local files just once,"
+        json_is_true(at(root, "Sends")) ? "is filled with your local files when it is created"
                                         : "starts empty",
         at_task);
 }

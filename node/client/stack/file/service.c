@@ -200,11 +200,12 @@ static void warn_of_loopback(struct stack_reader *r, const struct compose_value 
 
     if (r->project->reading == COMPOSE_AS_COMPOSE &&
         (strncmp(address, "127.", 4) == 0 || strcmp(address, "::1") == 0))
-        compose_warn(r->c, v,
-                     "a port on %s cannot be reached at the floating address, and a proxy that you "
-                     "run on the host for this port does not move if the machine fails; to open "
-                     "the port to the network, publish it without an address",
-                     address);
+        compose_warn(
+            r->c, v,
+            "a port on %s cannot be reached at the floating address (see `shoal address`). If your "
+            "own proxy on the host forwards to this port, Shoal cannot move that proxy when the "
+            "machine fails. To open the port to the network, publish it without an address",
+            address);
 }
 
 /* A service publishes a port once. Takes `port`. */

@@ -203,8 +203,8 @@ void stack_file_own_settings(struct stack_reader *r)
             read_paths(r, reader_take(r, own, "paths", COMPOSE_MAP));
         else if (strcmp(v->key, "paths") == 0)
             reader_ignore(r, v,
-                          "this stack follows Swarm's rules instead of Compose's, so each path "
-                          "stays a bind mount");
+                          "this stack handles bind mounts as Swarm does, so Shoal does not turn "
+                          "them into volumes");
         else if (strcmp(v->key, "backup") == 0 && v->kind == COMPOSE_MAP)
             r->backup_key = reader_take(r, own, "backup", COMPOSE_MAP);
         else if (strcmp(v->key, "backup") == 0)
@@ -261,7 +261,7 @@ bool stack_file_report_near_miss(struct stack_reader *r, struct compose_value *v
         return false;
     if (strncmp(v->key, "x-", 2) == 0) /* only warn, because Compose allows any x- key */
         reader_ignore(r, v,
-                      "did you mean " OWN_KEY "? Its settings are nested below it: " RIGHT_FORM);
+                      "did you mean " OWN_KEY "? Shoal's settings go inside that key: " RIGHT_FORM);
     else
         READER_REFUSE(r, v, "unknown key; " RIGHT_FORM);
     return true;

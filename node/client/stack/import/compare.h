@@ -9,8 +9,9 @@
 
 #include "node/client/stack/file/stack.h"
 
-#define IMPORT_UP_TO_DATE \
-    "run `docker compose up -d` first, and give this command the same variables and profiles"
+#define IMPORT_UP_TO_DATE                                                                   \
+    "run `docker compose up -d` first to update the containers, then import with the same " \
+    "environment variables and profiles"
 
 struct import_pair {
     const json_t *container; /* a container of the Compose project: docker.h */

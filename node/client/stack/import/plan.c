@@ -297,8 +297,10 @@ static int copy_unnamed_volume(const struct planner *p, const char *key, const j
 
     if (number > MAX(slots, 1)) {
         note(p, json_sprintf(
-                    "some anonymous volumes of %s at %s are not copied: each Docker container has "
-                    "its own volume, but the stack will have fewer volumes at that path",
+                    "some anonymous volumes of %s at %s are not copied: each of the service's "
+                    "Docker containers has its own volume, but in the stack the service has fewer "
+                    "replicas, or its tasks all use one volume name. Only the volumes of the first "
+                    "containers are copied; the others stay in Docker",
                     key, target));
         return 0;
     }
@@ -345,11 +347,12 @@ static int check_device(const struct planner *p, const json_t *has, const json_t
                           name, wanted);
     /* A relative `device` is not compared, because Compose gave Docker its absolute form. */
     if (*device != '\0' && (*wanted == '\0' || (*wanted != '.' && !is_same_target(device, wanted))))
-        return errmsg_set(p->why, ERR_CONFLICT,
-                          "Docker mounts volume %s from %.200s, but the Compose files do not say "
-                          "so; in the definition of the volume, replace `external` with `name: %s` "
-                          "and the `driver_opts` that `docker volume inspect %s` shows as Options",
-                          name, device, name, name);
+        return errmsg_set(
+            p->why, ERR_CONFLICT,
+            "Docker mounts volume %s from %.200s, but the Compose files do not give that `device`; "
+            "in the definition of the volume, replace `external` with `name: %s` and the "
+            "`driver_opts` that `docker volume inspect %s` shows as Options",
+            name, device, name, name);
     return 0;
 }
 

@@ -77,10 +77,11 @@ static void note_ipv6(const json_t *sockets, const json_t *bindings, json_t *por
     spec_put(port, "HasIpv6", json_boolean(has_ipv6));
     EACH_ITEM (b, has_ipv6 ? NULL : bindings) {
         if (is_one_ipv6(text_at(b.value, "HostIp")))
-            (void)stack_report("warning: %s listens on its port %lld only for IPv4, so it will not "
-                               "answer at %s; configure the program to listen on [::]",
-                               text_at(port, "Service"), (long long)number_at(port, "Port"),
-                               text_at(b.value, "HostIp"));
+            (void)stack_report(
+                "warning: %s accepts only IPv4 connections on container port %lld, so it will not "
+                "answer at the published IPv6 address %s; configure the program to listen on [::]",
+                text_at(port, "Service"), (long long)number_at(port, "Port"),
+                text_at(b.value, "HostIp"));
     }
 }
 

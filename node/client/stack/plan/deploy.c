@@ -504,8 +504,9 @@ static bool report_failure(const struct display *d, const struct stack_status *s
                             "stack clone` again with the name %s",
                             d->name);
     if (r->data_at != 0 && r->state == OUTCOME_ROLLED_BACK)
-        return stack_report("stack %s has the same services and data as before this command",
-                            d->name);
+        return stack_report(
+            "the command failed and was undone: stack %s has the same services and data as before",
+            d->name);
     if (r->point_at != 0 && r->cause == STACK_DEPLOY)
         (void)stack_report("the volumes keep what the failed deploy wrote; `shoal stack rewind %s "
                            "--to %s` takes them back to before the deploy",
@@ -523,9 +524,10 @@ static bool report(const struct display *d, const struct stack_status *status,
         return stack_report("stack %s was removed during the deploy", d->name);
     for (size_t i = 0; i < r->without_point.count; i++)
         (void)stack_report(
-            "warning: the state of volume %s could not be saved before this deploy or before one "
-            "of its jobs, because the volume's node was out of disk space or did not answer; "
-            "`shoal stack points %s` lists the times to which you can rewind",
+            "warning: a point of volume %s could not be saved, because the volume's node was out "
+            "of disk space or did not answer. You may be unable to rewind to just before this "
+            "deploy, or to just before a job that the deploy ran; `shoal stack points %s` lists "
+            "the times to which you can rewind",
             r->without_point.items[i], d->name);
     if (r->state == OUTCOME_DONE)
         return report_done(d, &status->stack, r);

@@ -168,10 +168,11 @@ static json_t *look_up_volumes(const struct stack_cluster *cluster, const struct
         /* Do not warn about an image that has yet to be built. `stack diff` has already told the
          * user that it does not build images. */
         if (paths == NULL && cluster != NULL && stack_get(plan->wanted, "Builds", c.key) == NULL)
-            (void)stack_report("warning: %s: cannot find out which volumes the image %s declares, "
-                               "so data in a newly declared volume would be lost when a task is "
-                               "replaced; deploy again when the image can be read",
-                               c.key, text_at(c.value, "Image"));
+            (void)stack_report(
+                "warning: %s: cannot find out which volumes the image %s declares. If the image "
+                "has a new VOLUME path, data written there will be lost when a task is replaced; "
+                "deploy again when the image can be read",
+                c.key, text_at(c.value, "Image"));
         (void)json_array_append_new(declared, paths == NULL ? json_null() : paths);
     }
     return declared;
@@ -256,7 +257,8 @@ static void note_new(struct stack_plan *plan, const char *owner, const json_t *m
         plan->notes,
         json_sprintf(
             "+ path %s:%s is %s, and is kept in the volume %.*s%s", owner, text_at(mount, "Target"),
-            is_of_image ? "a volume of the image" : "an anonymous volume", (int)len, source,
+            is_of_image ? "declared as a VOLUME by the image" : "an anonymous volume", (int)len,
+            source,
             source[len] == '\0' ? ""
                                 : "; further replicas get their own volumes, with the replica "
                                   "number appended to that name"));

@@ -112,9 +112,9 @@ static json_t *choose_with_override(struct stack_api *api, const struct compose_
         !converts && json_object_size(services) > 0 && request->reading == COMPOSE_AS_SWARM;
     if (keeps_meaning && json_is_true(at(outline, "Survives")))
         (void)stack_report(
-            "stack %s still handles bind mounts, host names and variables as Swarm does; to make "
-            "`survive: true` also protect bind-mounted project folders and volumes that images "
-            "declare, run `shoal stack deploy --as-compose`",
+            "stack %s still handles bind mounts, host names and variables as Swarm does, so "
+            "`survive: true` protects neither bind-mounted project folders nor the VOLUME paths of "
+            "images; to protect them, run `shoal stack deploy --as-compose`",
             text_at(outline, "Name"));
     if (services == NULL || request->override_file == NULL || keeps_meaning)
         return json_incref(services);
@@ -130,9 +130,10 @@ static json_t *choose_with_override(struct stack_api *api, const struct compose_
     }
     if (request->reading == COMPOSE_AS_COMPOSE &&
         !text_is(whole, "Name", text_at(outline, "Name"))) {
-        (void)stack_report("%s changes the stack's name to %s, but that stack follows Swarm's "
-                           "rules, which ignore override files; list the files to use with -c",
-                           request->override_file, text_at(whole, "Name"));
+        (void)stack_report(
+            "%s changes the stack's name to %s, but the existing stack of that name ignores "
+            "override files, as `docker stack deploy` does; list the files to use with -c",
+            request->override_file, text_at(whole, "Name"));
         return NULL;
     }
     return json_incref(services);

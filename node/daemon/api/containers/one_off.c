@@ -155,8 +155,9 @@ static void on_watch(uv_timer_t *timer)
 
     if (job == NULL)
         give_up(o, EXIT_STOPPED, "the command was stopped",
-                "its job or its service was removed, its node was drained, its volume was moved or "
-                "replaced, or the managers could not be reached");
+                "either the service or the temporary job that ran the command was removed, the "
+                "node was drained, a mounted volume was moved or replaced, or the managers could "
+                "not be reached");
     else if (cause != NULL)
         give_up(o, EXIT_NOT_STARTED, "the command cannot be started", cause);
     else if (!o->is_proposing &&

@@ -127,9 +127,9 @@ static void on_described(void *owner, UNUSED int err, UNUSED const char *why,
     }
     p->next_described++;
     (void)snprintf(warning, sizeof(warning),
-                   "cannot find out which volumes the image %s declares, so data in a newly "
-                   "declared volume would be lost when a task is replaced; run `shoal stack "
-                   "deploy` when the image can be read",
+                   "cannot find out which volumes the image %s declares. If the image has a new "
+                   "VOLUME path, data written there will be lost when a task is replaced; run "
+                   "`shoal stack deploy` when the image can be read",
                    p->image);
     if ((paths != NULL && count == paths->count) || request_warn(r, warning))
         request_ready(r);

@@ -340,9 +340,10 @@ static int remove_unsent(const struct level *l, const char *name)
     if (is_sent || sent_digest(l->to, name).text[0] == '\0')
         return 0;
     if (!l->w->is_pristine)
-        return report_kept(l->w, "a deploy deletes no files "
-                                 "from a volume that the application writes to (this file was "
-                                 "removed from the project)");
+        return report_kept(
+            l->w,
+            "a deploy deletes no files from a volume that the application writes to; the file is "
+            "no longer in the Compose project, so delete it yourself if it is not needed");
     return unlinkat(l->to, name, 0) < 0 && errno != ENOENT ? -errno : 0;
 }
 

@@ -33,7 +33,7 @@ static const char *find_fault(const struct stack_manifest *m)
             return "a volume has an invalid name or snapshot";
     }
     if (m->images_snapshot[0] != '\0' && !is_snapshot_id(m->images_snapshot))
-        return "the snapshot ID of the images is invalid";
+        return "the ID of the snapshot that stores the container images is invalid";
     if (m->proxy != NULL && m->proxy->task.container == NULL)
         return "the HTTPS proxy has no container spec";
     return m->taken_at <= 0 ? "the time of the backup is missing" : NULL;

@@ -429,7 +429,9 @@ static int describe_restore(struct operation *op, const struct volume *v)
     if (add_detail(op, "any previous data is set aside as volume %s.diverged-*", v->name) < 0)
         return -ENOMEM;
     if (add_detail(op, "%s`shoal volume adopt %.200s.diverged-%.8s` brings that data back",
-                   id_is_none(&v->backup.expiring) ? "" : "it is removed after a day; until then ",
+                   id_is_none(&v->backup.expiring)
+                       ? ""
+                       : "that volume is removed after a day; until then ",
                    v->name, job->text) < 0)
         return -ENOMEM;
     if (!str_is_empty(v->backup.restored_with) &&

@@ -186,10 +186,10 @@ static void clone_mount(struct cloning *k, struct mount *m)
 
     if (m->type == MOUNT_BIND ||
         (m->type == MOUNT_VOLUME && driver != NULL && driver->options.count > 0)) {
-        errmsg_set(
-            &text, 0,
-            "the clone of %s mounts %s read-only, because that data belongs to the original stack",
-            k->service, m->source);
+        errmsg_set(&text, 0,
+                   "the clone of %s mounts %s read-only, because that data is not copied, but "
+                   "shared with the original stack",
+                   k->service, m->source);
         if (!m->read_only)
             warn(k, &text);
         m->read_only = true;

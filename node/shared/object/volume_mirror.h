@@ -295,7 +295,7 @@ FIELDS_STRUCT(mirror_request, MIRROR_REQUEST_FIELDS);
 /* A printf format. Its arguments are the volume's name, and "holder" or "mirror". */
 #define MIRROR_UNREPAIRED                                                                         \
     "volume %s has damaged blocks: the disk of its %s does not store them correctly, even after " \
-    "a rewrite; only the other copy has those blocks intact"
+    "a rewrite; they are intact only on the volume's other node"
 
 /* Returns which copy, "holder" or "mirror", has damaged blocks that rewriting did not repair, or
  * NULL if neither has. */
@@ -314,8 +314,8 @@ static inline const char *mirror_unrepaired_copy(const struct volume_mirror *m)
 
 #define MIRROR_IN_DOUBT                                                                            \
     "the cluster was restored, recovered or restarted, and one of the volume's two nodes has not " \
-    "yet reported which copy is newer; start that node, or continue without its copy: run `shoal " \
-    "node rm` if it has the mirror, or `shoal volume failover` if it is the holder"
+    "yet reported which copy is newer; start that node. If the mirror's node is lost, run "        \
+    "`shoal node rm`; if the holder is lost, run `shoal volume failover`"
 
 /* For managers that have gone back in time. A change that was under way begins again. */
 void mirror_doubt(struct volume_mirror *m);

@@ -272,11 +272,11 @@ static int fill_from_project(const struct task_container *c, const struct projec
                    ? -ENOMEM
                    : 0;
     }
-    return errmsg_set(err, ERR_INVALID,
-                      "the Compose project's path %.200s must be copied into a local volume at "
-                      "%.200s, but the service mounts no local volume there; change the mounts "
-                      "with `shoal stack deploy`",
-                      f->path, f->target);
+    return errmsg_set(
+        err, ERR_INVALID,
+        "Shoal cannot copy %.200s from the Compose project to %.200s, because the service mounts "
+        "no local volume there; run `shoal stack deploy` again to restore that mount",
+        f->path, f->target);
 }
 
 static int translate_project_files(const struct translate_input *in, const struct task_container *c,

@@ -281,7 +281,8 @@ int ext4_set_write_delay(const char *target, uint32_t delay_s, struct errmsg *wh
     const struct path options = path_of(OPTIONS ",commit=%u", (unsigned)delay_s + COMMIT_MARGIN_S);
 
     return remount(target, ext4_examine(target).syncs_writes, options.text) < 0
-               ? errmsg_system(why, -errno, "cannot set the volume's write delay")
+               ? errmsg_system(why, -errno,
+                               "cannot remount the volume to apply --volume-write-delay")
                : 0;
 }
 

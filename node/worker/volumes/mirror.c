@@ -541,12 +541,12 @@ static int check_remount(struct watch *w, enum mount_action action)
     if (action == ACTION_SET_DELAY && m->delay_s != m->running_for)
         return errmsg_set(
             &w->copy->job.errmsg, -EIO,
-            "the volume was remounted to change its write delay, but the delay stayed the same");
+            "cannot apply the new --volume-write-delay: remounting the volume had no effect");
     if (action != ACTION_REMOUNT || w->status.syncs_writes == w->copy->remounts_sync)
         return 0;
     return errmsg_set(
         &w->copy->job.errmsg, -EIO,
-        "the volume was remounted to make its writes %s, but the remount had no effect",
+        "cannot switch the volume to the mount option `%s`: the remount had no effect",
         w->copy->remounts_sync ? "sync" : "async");
 }
 

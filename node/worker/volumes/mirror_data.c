@@ -73,11 +73,10 @@ static int refuse_as_too_small(struct copy *c, const char *inner, const char *ca
 {
     c->needed_size =
         image_size_needed(changes_size(plain_dir(c).text, &c->job.is_cancelled), inner, NULL);
-    return errmsg_set(
-        &c->job.errmsg, -ENOSPC,
-        "the volume's files do not fit into the mirror's size%s; choose a size of %" PRIu64
-        "M or more",
-        cause, c->needed_size / MIB);
+    return errmsg_set(&c->job.errmsg, -ENOSPC,
+                      "the volume's files do not fit into the size chosen for the mirrored "
+                      "volume%s; choose a size of %" PRIu64 "M or more",
+                      cause, c->needed_size / MIB);
 }
 
 static int check_fits(struct copy *c, const char *inner)

@@ -113,12 +113,11 @@ static int choose_data(struct cloning *k, const char *service, unsigned kind, ch
         rc = copy_data(k, kind, kept, copy.text);
         return rc < 0 ? rc : str_set(name, copy.text);
     }
-    return live != NULL
-               ? 0
-               : refuse(k->a, ERR_INVALID,
-                        "%s %.64s not found, but service %s used it at the requested time; "
-                        "create it again, or choose another time",
-                        object_kind_text(kind), *name, service);
+    return live != NULL ? 0
+                        : refuse(k->a, ERR_INVALID,
+                                 "%s %.64s not found, but service %s used it at the time that you "
+                                 "are cloning from; create it again, or choose another time",
+                                 object_kind_text(kind), *name, service);
 }
 
 static int choose_all_data(struct cloning *k)
@@ -167,8 +166,9 @@ static int add_uncopied(const struct cloning *k, const struct volume *v, const c
                       "for the clone",
                       name);
     errmsg_set(&text, 0, "volume %s %s, so its clone %s", v->name, reason,
-               taken == NULL ? "starts empty"
-                             : "keeps the data from the earlier, failed attempt to clone");
+               taken == NULL
+                   ? "starts empty"
+                   : "reuses the volume that an earlier, failed `shoal stack clone` left behind");
     return str_list_append(&k->answer->warnings, text.text);
 }
 

@@ -55,7 +55,8 @@ static int begin_rewind(struct plan *p, const struct stack_data *d,
 
     if (!volume_is_mirrored(v))
         return errmsg_set(why, ERR_CONFLICT,
-                          "the volume has lost its points; see `shoal volume status`");
+                          "the volume is no longer mirrored, so it has no points to rewind to; see "
+                          "`shoal volume status`");
     rc = rewind_request(p, v, point->time, &d->id, (uint32_t)d->points.count, why);
     return rc == ERR_CONFLICT ? ERR_UNAVAILABLE : rc < 0 ? rc : 1;
 }
@@ -68,8 +69,8 @@ static int await_rewind(const struct plan *p, const struct stack_data *d, const 
 
     if (r == NULL || !id_equal(&r->id, &d->id))
         return errmsg_set(why, ERR_CONFLICT,
-                          "during the rollback, another command removed the volume, rewound it, or "
-                          "unbound it from its node");
+                          "during the rollback, another command changed the volume: a removal, "
+                          "another rewind, or `shoal volume unbind`");
     errmsg_set(why, 0, "%s", str_or(r->error, enum_text(&rewind_step_names, (int)r->step)));
     if (r->step != REWIND_NONE)
         return 0;

@@ -160,11 +160,11 @@ static int keep_reading(const struct store *s, const struct service *live,
               : has_compose_service(s, stack_of(spec))))
         return 0;
     if (live == NULL || find_loss(&live->spec.task, &spec->task, &loss))
-        return errmsg_set(
-            why, ERR_INVALID,
-            "stack %s uses Docker Compose's rules, which this client does not support, so service "
-            "%s would lose %.250s; deploy with shoal 0.15.0 or later",
-            stack_of(spec), spec->name, loss.text);
+        return errmsg_set(why, ERR_INVALID,
+                          "stack %s was deployed with Docker Compose's rules for reading its "
+                          "files, but this client knows only Swarm's, so service "
+                          "%s would lose %.250s; deploy with shoal 0.15.0 or later",
+                          stack_of(spec), spec->name, loss.text);
     rc = str_map_set(&spec->labels, LABEL_STACK_READING,
                      str_map_get(&live->spec.labels, LABEL_STACK_READING));
     if (rc == 0 && str_is_empty(c->hostname))
@@ -196,10 +196,11 @@ static int keep_key(const struct store *s, const struct service *live, struct se
                           spec->name, str_or_empty(replaced->source));
     rc = str_map_set(&spec->labels, LABEL_SURVIVE, "true");
     return rc < 0 ? rc
-                  : str_list_append(warnings, "the stack keeps `survive: true`, because this "
-                                              "client may have ignored that key; to remove "
-                                              "the key, deploy with shoal 0.15.0 or later, or give "
-                                              "each service the label " LABEL_SURVIVE "=false");
+                  : str_list_append(warnings,
+                                    "the stack keeps `survive: true`, because this "
+                                    "client may have ignored that key in the Compose file; to turn "
+                                    "`survive` off, deploy with shoal 0.15.0 or later, or give "
+                                    "each service the label " LABEL_SURVIVE "=false");
 }
 
 /* If the new `spec` has no backup label, copies the stack backup labels into it from `live`, the

@@ -82,7 +82,7 @@ static const struct {
     [ACTIVITY_REWIND] = { "is being rewound", "mirror", "rewind" },
     [ACTIVITY_VERIFICATION] = { "is being verified", "mirror", "verify" },
     [ACTIVITY_PIN] = { .doing = "is in use by a stack clone or rollback" },
-    [ACTIVITY_CLONE] = { .doing = "is receiving its data for a stack clone" },
+    [ACTIVITY_CLONE] = { .doing = "is still being filled by `shoal stack clone`" },
 };
 
 static bool has_job(const struct volume *v, enum backup_step step)

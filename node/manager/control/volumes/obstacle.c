@@ -74,12 +74,13 @@ static void examine_rewind(const struct store *s, const struct volume *v, struct
                str_or_empty(stuck->mirror->of_holder.error));
     if (r->is_returning && rewind_may_leave_holder(stuck))
         errmsg_set(&out->way_out, 0,
-                   "fix the cause, or run `shoal operation cancel %s`, which makes the mirror take "
-                   "over and undoes the rewind",
+                   "fix the cause, or run `shoal operation cancel %s`, which switches the volume "
+                   "to its mirror's node and undoes the rewind there",
                    activity_id(v, ACTIVITY_REWIND).text);
     else if (r->is_returning || (r->has_no_undo && r->step == REWIND_WRITING))
         errmsg_set(&out->way_out, 0,
-                   "repair node %.64s, which will then retry; or abandon the data with `shoal "
+                   "repair node %.64s, and the operation continues by itself; or abandon the data "
+                   "with `shoal "
                    "volume unbind "
                    "%.200s`, and restore a backup",
                    stuck->node_name, stuck->name);

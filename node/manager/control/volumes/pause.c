@@ -47,7 +47,8 @@ bool task_wait_for_move(struct plan *p, const struct task *t)
                    "until no container uses that copy",
                    v->name);
     else if (v->clone.action != COPY_KEEP)
-        errmsg_set(&why, 0, "waiting for volume %s, which is receiving its data for a stack clone",
+        errmsg_set(&why, 0,
+                   "waiting for volume %s, which is still being filled by `shoal stack clone`",
                    v->name);
     else if (v->move == NULL && volume_is_unmounted(v))
         errmsg_set(&why, 0,

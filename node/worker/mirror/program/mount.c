@@ -98,7 +98,8 @@ static int prove_flush(int file, int device, const char *name, struct errmsg *wh
     else if (after.st_mtime <= before.st_mtime)
         return errmsg_set(why, -EIO,
                           "the device %s ignores flushes, so writes could be lost; "
-                          "remove the udev rule or script that sets its queue/write_cache in /sys",
+                          "remove the udev rule or script that changes the device's "
+                          "queue/write_cache setting in /sys",
                           name);
     return 0;
 }
@@ -262,7 +263,7 @@ static int plan_switch(const char *dir, const struct rewind_order *order, struct
     return errmsg_set(why, ERR_FULL,
                       "saving the present data for an undo needs %.0f MB; %s, "
                       "or rewind with --no-undo, "
-                      "which gives up the present data and the points after that time",
+                      "which gives up the present data and all points newer than the target time",
                       (double)counted.written / 1e6,
                       counted.written > order->budget
                           ? "raise the label " LABEL_VOLUME_REWIND_SPACE " above that size"

@@ -119,10 +119,10 @@ int past_copy(struct past *p, int target, struct errmsg *why)
     while ((rc = next_record(p, &record)) > 0) {
         rc = copy_record(p, target, &record);
         if (p->written > p->written_max)
-            return errmsg_set(why, rc,
-                              "reading this point needs a temporary file on the volume's holder, "
-                              "and that node's free disk space could fall below --disk-min-free; "
-                              "free some space there");
+            return errmsg_set(
+                why, rc,
+                "reading this point needs a temporary file that could leave less free disk space "
+                "than the daemon's --disk-min-free; free some space on the volume's holder");
         if (rc < 0)
             return errmsg_system(why, rc, "cannot write the blocks of the point");
     }

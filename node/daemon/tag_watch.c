@@ -60,12 +60,10 @@ static void on_described(void *owner, int err, const char *message,
     if (err == 0 && info->volumes != NULL)
         end_check(owner, (struct tag_answer){ .digest = info->digest, .volumes = info->volumes });
     else
-        end_check(
-            owner,
-            (struct tag_answer){
-                .error =
-                    err < 0 ? message
-                            : "cannot read the VOLUME paths of the image that the tag refers to" });
+        end_check(owner,
+                  (struct tag_answer){
+                      .error = err < 0 ? message
+                                       : "cannot read which volumes the tagged image declares" });
 }
 
 static void on_answer(void *owner, int err, const char *message, const char *digest,

@@ -108,7 +108,8 @@ static int write_manifest(struct catalog_job *j)
     if (rc == 0)
         rc = file_write(path_of("%s/stack.json", j->memory_dir.text).text, buf_slice(&bytes), 0600);
     buf_wipe(&bytes);
-    return rc < 0 ? errmsg_system(&j->bg.errmsg, rc, "cannot write the manifest to %s",
+    return rc < 0 ? errmsg_system(&j->bg.errmsg, rc,
+                                  "cannot write the description of the stack for its backup to %s",
                                   j->memory_dir.text)
                   : 0;
 }

@@ -53,7 +53,7 @@ static void on_answer(void *owner, UNUSED const struct id *node, int err, void *
     const struct peer_text *refusal = answer;
 
     if (q->member->is_closing)
-        q->done(q->owner, ERR_CLOSED, "this node is stopping or leaving already");
+        q->done(q->owner, ERR_CLOSED, "this node is already shutting down or leaving the cluster");
     else if (err == 0 && !str_is_empty(refusal->text))
         q->done(q->owner, ERR_IN_USE, refusal->text);
     else

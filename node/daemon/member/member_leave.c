@@ -226,9 +226,10 @@ void member_leave(struct member *m, enum member_leave_how how, member_done done,
     if (how == LEAVE_TO_TAKE_OVER &&
         member_list_count_others(&m->members, &m->identity.cert.node) > 1) {
         done(owner, ERR_INVALID,
-             "--take-over is for two machines only, but this cluster has more. If its manager "
-             "returned, two clusters would be running. Start the manager, or use `shoal "
-             "restore`. If the manager is destroyed, run `shoal leave --force` and `shoal init` "
+             "--take-over is for two machines only, but this cluster has more. A takeover would "
+             "split the cluster in two if the manager came back. Start the manager again, or "
+             "restore a backup of the cluster with `shoal restore`. To take over from a manager "
+             "that is lost for good, run `shoal leave --force` and `shoal init` "
              "here, and then repeat this command");
         return;
     }

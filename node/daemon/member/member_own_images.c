@@ -162,7 +162,7 @@ static void note_attempt(struct member *m, const char *reference, int err, const
         return;
     (void)snprintf(retry->reference, sizeof(retry->reference), "%s", reference);
     (void)snprintf(retry->message, sizeof(retry->message), "%s",
-                   err == 0 ? "the image disappears after each fetch"
+                   err == 0 ? "the download succeeds, but the image is then missing from the node"
                             : str_or(message, err_text(err)));
     utf8_repair(retry->message);
     if (retry->failures == FAILURES_TO_REPORT)

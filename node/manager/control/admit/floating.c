@@ -37,8 +37,9 @@ static int parse_address(struct admit *a, const struct floating_address *asked,
     if (read_name(text, out))
         return asked->has_hook ? 0
                                : refuse(a, ERR_INVALID,
-                                        "%s is a DNS name, and only the daemon's --address-hook "
-                                        "program can point a name at a node; add --hook",
+                                        "%s is a DNS name, which Shoal cannot update by itself; "
+                                        "add --hook, so that the program in the daemon's "
+                                        "--address-hook option updates the DNS record",
                                         text);
     if (ip_parse(slice_of_str(text), &address) < 0)
         return refuse(a, ERR_INVALID,

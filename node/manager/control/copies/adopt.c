@@ -99,7 +99,8 @@ static int check_adoption(struct plan *p, const char *name, const struct node *n
         return errmsg_prefix(why, ERR_CONFLICT, "volume %.100s", name);
     if (v != NULL && v->backup.drop_at != 0)
         return errmsg_set(why, ERR_CONFLICT,
-                          "volume %s is still reserved by an earlier operation; try again shortly",
+                          "the volume name %s is still reserved by a recent operation, such as a "
+                          "removal or a restore; try again shortly",
                           name);
     return check_target(p, &g, n, why);
 }

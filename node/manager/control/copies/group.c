@@ -96,8 +96,8 @@ int group_check_begin(const struct plan *p, const struct group *g, enum activity
 
         if (volume_check_begin(p->store, v, wanted, why) < 0)
             return i == 0 ? ERR_CONFLICT
-                          : errmsg_prefix(why, ERR_CONFLICT, "volume %.100s of the same task",
-                                          v->name);
+                          : errmsg_prefix(why, ERR_CONFLICT,
+                                          "the same task also mounts volume %.100s", v->name);
     }
     return 0;
 }
@@ -240,7 +240,8 @@ int check_target(struct plan *p, const struct group *g, const struct node *n, st
          * first, the node might rename the new data instead. */
         if (volume_has_leftover_on(v, &n->id))
             return errmsg_set(why, ERR_CONFLICT,
-                              "node %s has not yet set its old copy of volume %s aside; try again",
+                              "node %s still has an old copy of volume %s, which is waiting to be "
+                              "set aside; try again shortly",
                               node_name(n), v->name);
     }
     return check_fit(p, g, n, FIT_AT_ALL, why);

@@ -189,7 +189,9 @@ static enum image_standing judge_missing(const struct store *s, const struct ima
                    "registry",
                    node_name(f->cut_off), node_name(q->target));
     } else if (f->unsuited != NULL) {
-        errmsg_set(why, 0, "is on %.64s only for another architecture; push it to a registry",
+        errmsg_set(why, 0,
+                   "is on %.64s, but built for another architecture; push an image for the needed "
+                   "architecture to a registry",
                    node_name(f->unsuited));
     } else if (q->lost == NULL || !node_has_image(s, q->lost, key)) {
         const bool is_built = image_name_is_built(q->image);

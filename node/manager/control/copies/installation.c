@@ -19,11 +19,12 @@ int check_undoes(const struct plan *p, const struct id *node, struct errmsg *why
 
     if (n == NULL || node_has(&n->description, CAPABILITY_UNDO))
         n = manager_lacking(p->store, CAPABILITY_UNDO);
-    return n == NULL ? 0
-                     : errmsg_set(why, ERR_CONFLICT,
-                                  "node %s needs version 0.15.0 to undo a restore or a `volume "
-                                  "adopt`; upgrade it first",
-                                  node_name(n));
+    return n == NULL
+               ? 0
+               : errmsg_set(why, ERR_CONFLICT,
+                            "node %s needs Shoal 0.15.0 or later to undo a restore or a `volume "
+                            "adopt`; upgrade it first",
+                            node_name(n));
 }
 
 struct installation installation_begin(struct plan *p, const struct volume *v,
@@ -72,7 +73,8 @@ int installation_check_room(const struct volume *v, struct errmsg *why)
     if (installation_gets_room(v))
         return 0;
     return errmsg_set(
-        why, ERR_CONFLICT, "the volume cannot grow to the %.0f MiB that the files need: %.500s",
+        why, ERR_CONFLICT,
+        "the volume cannot grow to the %.0f MiB needed for the files being copied into it: %.500s",
         (double)needed / MIB, str_or(v->mirror->failure, "its mirror is being removed"));
 }
 

@@ -171,9 +171,9 @@ static void find_unnamed_volumes(const struct search *q)
             continue;
         copy.service = s->spec.name;
         errmsg_set(&copy.text, 0,
-                   "%.64s has the last copy of what %.64s wrote to %.150s, in a volume without a "
-                   "name; if you need those files, copy them out of container %.12s on that node, "
-                   "and then mount a named volume or a tmpfs at that path",
+                   "%.64s has the last copy of an anonymous volume, which service %.64s mounts at "
+                   "%.150s. Copy any files that you need out of container %.12s on that node. Then "
+                   "give the service a named volume or a tmpfs at that path",
                    node_name(q->node), copy.service, copy.name, t->id.text);
         utf8_repair(copy.text.text);
         q->on_copy(q->ctx, &copy);

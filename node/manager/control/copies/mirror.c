@@ -221,7 +221,8 @@ static int request_free_points(const struct plan *p, struct volume *v,
 {
     if (changes_mirror(r) || r->verifies || r->runs_fsck || r->is_forced)
         return errmsg_set(why, ERR_INVALID,
-                          "a request with FreePoints cannot do anything else; send two requests");
+                          "FreePoints cannot be combined with other options in one API request; "
+                          "send two requests");
     if (!volume_is_mirrored(v))
         return errmsg_set(why, ERR_CONFLICT, "the volume is not mirrored, so it has no points");
     if (volume_check_begin(p->store, v, ACTIVITY_POINTS_FREEING, why) < 0)
@@ -229,8 +230,8 @@ static int request_free_points(const struct plan *p, struct volume *v,
     if (v->mirror->points.aside.keep == 0)
         return errmsg_set(
             why, ERR_CONFLICT,
-            "the volume has no set-aside points to delete; points are set aside when you reduce "
-            "how long they are kept, so lower the label " LABEL_VOLUME_REWIND " first");
+            "only points that are set aside can be deleted, and the volume has none; to set older "
+            "points aside, shorten the time in the label " LABEL_VOLUME_REWIND " first");
     /* If a deploy still needs the points, mark them as expired instead of deleting them.
      * protection.c deletes them once nothing needs them. */
     if (activity_meets(p->store, v, ACTIVITY_POINTS_FREEING, ACTIVITY_PIN) == ENCOUNTER_QUEUED)

@@ -60,7 +60,7 @@ int pin_request(struct plan *p, const struct rewind_target *point, const struct 
         volume_check_begin(p->store, seen, ACTIVITY_PIN, why) < 0)
         return ERR_CONFLICT;
     if (point->time <= 0 || point->time > p->now.wall + POINTS_INTERVAL_NS)
-        return errmsg_set(why, ERR_INVALID, "the time must lie in the past");
+        return errmsg_set(why, ERR_INVALID, "the requested time must be in the past");
     if (find_pin(seen, owner) != NULL)
         return errmsg_set(why, ERR_INVALID, "it is listed twice");
     if (seen->mirror->points.pins.count == POINT_PINS_MAX)

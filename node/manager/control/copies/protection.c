@@ -442,7 +442,7 @@ static void follow_write_delay(const struct plan *p, struct volume *v, struct wi
     v->mirror->cannot_delay_writes = old != NULL;
     if (old != NULL)
         errmsg_set(&w->problem, 0,
-                   "node %s needs version 0.15.0 for " LABEL_VOLUME_WRITE_DELAY
+                   "node %s needs Shoal 0.15.0 or later for the label " LABEL_VOLUME_WRITE_DELAY
                    ", so the write delay stays at 1 s; upgrade that node",
                    node_name(old));
 }

@@ -120,7 +120,7 @@ int rewind_request(struct plan *p, const struct volume *seen, wall_ns target, co
     if (target <= 0 ||
         (target > p->now.wall + POINTS_INTERVAL_NS && target != seen->mirror->points.undo_to &&
          target != seen->mirror->points.present))
-        return errmsg_set(why, ERR_INVALID, "the time must lie in the past");
+        return errmsg_set(why, ERR_INVALID, "the requested time must be in the past");
     if ((v = plan_edit_volume(p, &seen->id)) == NULL)
         return -ENOMEM;
     fields_deinit(&volume_rewind_type, rewind_of(v));
@@ -182,8 +182,9 @@ static void follow_check(struct plan *p, struct volume *v, const struct mirror_s
     else if (s->points.lacks_room && !rewind_of(v)->has_no_undo)
         errmsg_set(
             &why, 0,
-            "%.64s needs %.0f MB of free space to keep the present state; free some space, or "
-            "rewind with --no-undo, which gives up the present data and the points after that time",
+            "%.64s needs %.0f MB of free space to make the rewind reversible; free some space, or "
+            "rewind with --no-undo, which gives up the present data and the points after the "
+            "target time",
             v->node_name, (double)s->points.rewind_len / 1e6);
     if (why.text[0] != '\0')
         note_error(p, v, why.text);
@@ -252,8 +253,8 @@ int rewind_cancel(struct plan *p, struct volume *v, struct errmsg *why)
             continue;
         if (!rewind_may_leave_holder(v))
             return errmsg_set(why, ERR_CONFLICT,
-                              "the rewind is already being undone, and volume %.100s has no mirror "
-                              "that could take over from the holder and finish the undo; %.400s",
+                              "the rewind is already being undone. The undo is failing on the "
+                              "holder of volume %.100s, and no mirror can take over; %.400s",
                               v->name,
                               activity_obstacle(p->store, v, ACTIVITY_REWIND).way_out.text);
         rewind_of(v)->leaves_holder = v->mirror->resigns = true;

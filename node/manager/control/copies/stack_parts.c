@@ -248,6 +248,7 @@ int part_check(const struct plan *p, const struct backup_job *job, const struct 
         if (id_equal(&st->backups.saving.id, whole) ||
             (st->deploy.data.phase == DATA_FETCHING && id_equal(&st->deploy.data.id, whole)))
             return check_version(n, why);
-    return errmsg_set(why, ERR_CONFLICT,
-                      "the stack's backup or restore ended before this volume was finished");
+    return errmsg_set(
+        why, ERR_CONFLICT,
+        "the stack's backup or restore ended before this volume's data was fully copied");
 }

@@ -323,8 +323,8 @@ static void warn_of_lowering(struct plan *p, const struct service_spec *now,
     if (!volume_is_mirrored(v) || v->mirror->points.keep == 0 || v->mirror->points.oldest == 0) {
         if (ends_mirror)
             warn(p, out,
-                 "volume %s loses its mirror and its tasks restart, unless another "
-                 "service still asks for the mirror",
+                 "volume %s loses its mirror with this change, unless another service's labels "
+                 "still request one. Removing the mirror restarts the tasks that use the volume",
                  w->name);
         return;
     }

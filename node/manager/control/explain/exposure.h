@@ -23,8 +23,8 @@ bool exposure_is_public(const struct service_spec *spec);
  * a machine fails: "balancer", "tunnel" or "dns". Returns NULL if the label is unset or "none". */
 const char *exposure_own_way_in(const struct store *s);
 
-#define TO_DECLARE_WAY_IN                                                                 \
-    "if your own load balancer, tunnel or DNS redirects clients, declare it with `shoal " \
+#define TO_DECLARE_WAY_IN                                                                    \
+    "if your own load balancer, tunnel or DNS redirects clients, tell Shoal so with `shoal " \
     "update --way-in`"
 #define EXPOSURE_NO_ADDRESS                                                                   \
     "the cluster has no floating address, so clients of a failed machine are not redirected " \

@@ -68,7 +68,7 @@
       "If one more manager fails, the cluster loses its quorum.", \
       "bring the unreachable managers back, or replace them") \
     F(FINDING_EVEN_MANAGERS, "even_managers", SEVERITY_NOTE, "The number of managers is even.", \
-      "promote one node, or demote one; `shoal node add --voter` adds a small machine that only votes") \
+      "promote one node, or demote one; `shoal node add --voter` adds a machine that only counts towards the quorum") \
     F(FINDING_LOG_LAGS, "log_lags", SEVERITY_WARNING, \
       "A manager's log is over 100 entries behind.", \
       "if this lasts, check its disk and its connection to the leader") \
@@ -163,7 +163,7 @@
     F(FINDING_SUBNET_OVERLAP, "subnet_overlap", SEVERITY_WARNING, \
       "Another network overlaps a host's network.", TO_LEAVE_SUBNET) \
     F(FINDING_NAME_HIDDEN, "subnet_overlap", SEVERITY_WARNING, \
-      "A container has resolved an external host name to an address within its own network's " \
+      "A container cannot reach an external host, whose address is in the container's own " \
       "subnet.", \
       "move that network's services to a new network, with a `--subnet` not used elsewhere") \
     F(FINDING_SUBNET_IN_ROUTE, "subnet_overlap", SEVERITY_NOTE, \
@@ -305,7 +305,7 @@
       "A stack has `survive: true`, but its clients may not be redirected when a machine fails.", \
       "`shoal survival` shows how clients reach each port and host name") \
     F(FINDING_PENDING_COPY, "volume_copy", SEVERITY_WARNING, \
-      "A node has data from a former cluster, and has not yet converted that data to a volume.", \
+      "A node has a copy of a volume that the managers no longer track, for example from a former cluster. The copy cannot be used until the node has made an ordinary local volume from it.", \
       "wait until `shoal volume ls` on that node lists the volume, then recover the data with `shoal volume adopt {VOLUME}`") \
     F(FINDING_KEPT_COPY, "volume_copy", SEVERITY_NOTE, \
       "A node keeps a copy that may be the last of a volume's data.", \
@@ -355,7 +355,7 @@
       "A mirrored volume cannot grow, because the disk of one of its nodes is too small.", \
       "free some space on {NODE}, or add a node with a larger disk") \
     F(FINDING_MIRROR_UNBALANCED, "volume_balance", SEVERITY_NOTE, \
-      "Swapping the holder and mirror of some volumes would place them better. This is common after a " \
+      "Some volumes would be better held by the node that now has their mirror. This is common after a " \
       "failover.", \
       "run `shoal volume rebalance`, which restarts the volumes' tasks once, or schedule the rebalance with `shoal update --rebalance-window`") \
     F(FINDING_TAKEN_OVER, "volume_mirror", SEVERITY_ERROR, \
@@ -363,7 +363,7 @@
       "run `shoal leave --force` here, and join that machine's cluster") \
     F(FINDING_MAYBE_TAKEN_OVER, "volume_mirror", SEVERITY_ERROR, \
       "In a two-machine cluster, a volume waits for the other node, which may have newer data.", \
-      "start that machine; if it has taken over, run `shoal leave --force` here and join its " \
+      "start the other node; if it has taken over, run `shoal leave --force` here and join its " \
       "cluster; if it is lost for good, run `shoal recover --take-over` here") \
     F(FINDING_MIRROR_ON_QUORUM, "volume_mirror", SEVERITY_WARNING, \
       "A volume takes no writes while the node of its mirror is down, because the quorum needs that node.", \
@@ -387,7 +387,7 @@
       "A volume has no points, because it has been mounted since before the upgrade from 0.13.1.", \
       "`shoal volume move {VOLUME} {NODE}` mounts it again, and restarts its tasks once") \
     F(FINDING_POINTS_ASIDE, "volume_points", SEVERITY_NOTE, \
-      "The points of a volume are set aside, because its labels no longer ask for them.", \
+      "A volume's points are set aside for later deletion, because the labels that kept them were removed or lowered.", \
       "to keep the points, deploy again with `survive: true` or the former labels; `shoal volume points --free {VOLUME}` deletes the points now") \
     F(FINDING_MIRROR_MENDED, "volume_mirror", SEVERITY_WARNING, \
       "Blocks of one copy were damaged or differed, and were replaced from the other copy.", \

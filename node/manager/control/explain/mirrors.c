@@ -143,8 +143,9 @@ static void check_points_aside(const struct volume *v, struct cluster_health *ou
     if (aside->keep != 0)
         finding_add_with(
             out, FINDING_POINTS_ASIDE, &v->id, PARTICULARS(v->name),
-            "the points of volume %s are set aside until %s, or until the disk is full", v->name,
-            until);
+            "the points of volume %s are set aside until %s, because the volume's labels no longer "
+            "enable rewind; they are deleted at that time, or sooner if the disk fills up",
+            v->name, until);
 }
 
 static void warn_of_reach(const struct volume *v, struct cluster_health *out)
@@ -158,8 +159,8 @@ static void warn_of_reach(const struct volume *v, struct cluster_health *out)
     finding_add_with(out,
                      points->budget == 0 ? FINDING_POINTS_LACK_DISK : FINDING_POINTS_LACK_SPACE,
                      &v->id, PARTICULARS(size, v->node_name),
-                     "volume %s is set to keep points for %s, but at its present rate of "
-                     "writes the space for points lasts for about %s",
+                     "volume %s is set to keep points for %s, but its data changes so fast that "
+                     "the space for points lasts for about %s",
                      v->name, asked, reach);
 }
 
@@ -180,8 +181,8 @@ static void check_points(const struct store *s, const struct volume *v, struct c
     else if (points->keep != 0 && mirror_has_old_process(v->mirror))
         finding_add_with(out, FINDING_POINTS_NEED_MOUNT, &v->id,
                          PARTICULARS(v->name, other == NULL ? "NODE" : node_name(other)),
-                         "volume %s has no points and cannot go back in time, because it has been "
-                         "mounted since before Shoal was upgraded on %s",
+                         "volume %s has no points and cannot go back in time, because the volume "
+                         "has not been remounted since Shoal was upgraded on %s",
                          v->name, v->node_name);
     else if (points_will_fall_short(points))
         warn_of_reach(v, out);
@@ -216,13 +217,13 @@ void health_check_mirror(const struct store *s, const struct volume *v, struct c
     describe_lag(m, store_node(s, &m->set.mirror.node_id), &lag);
     if (worker != NULL && two_machines_has_taken_over(s, worker))
         finding_add(out, FINDING_TAKEN_OVER, &v->id,
-                    "volume %s accepts no synced writes here, because %s has taken over and now "
-                    "runs its own cluster",
+                    "volume %s blocks synced writes (fsync) on this machine, because %s has taken "
+                    "over the services and now runs them as a separate cluster",
                     v->name, node_name(worker));
     else if (mirror_is_in_doubt(m) && worker != NULL && node_is_down(worker))
         finding_add(out, FINDING_MAYBE_TAKEN_OVER, &v->id,
-                    "volume %s waits for %s, which has not reported since this manager started, "
-                    "and may have newer data",
+                    "volume %s waits for %s, because that node may have newer data and has not "
+                    "contacted this manager since the manager started",
                     v->name, node_name(worker));
     else if (mirror_is_in_doubt(m))
         finding_add_with(out, FINDING_MIRROR_STOPPED, &v->id, PARTICULARS(v->name),

@@ -246,7 +246,7 @@ static void check_hidden_names(struct checkup *c, const struct node_report *r)
 
         REPORT(c, FINDING_NAME_HIDDEN,
                "a container has looked up %s, but cannot reach that host, because the host's "
-               "address %s lies in the subnet of network %s",
+               "address %s conflicts with the subnet of the container network %s",
                str_or_empty(h->name), str_or_empty(h->address), str_or_empty(h->network));
     }
 }

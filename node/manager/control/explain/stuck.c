@@ -30,7 +30,8 @@ static void add_stuck(const struct volume *v, const char *id, const char *cause,
     errmsg_set(&way_out, 0, "%.600s; ", o->way_out.text);
     finding_add_with(out, FINDING_OPERATION_STUCK, &v->id, PARTICULARS(way_out.text, id),
                      "operation %s makes no progress%s: %.600s", id,
-                     volume_is_paused(v) ? ", and the volume's tasks wait for it" : "", cause);
+                     volume_is_paused(v) ? ", and blocks the tasks that use the volume" : "",
+                     cause);
 }
 
 void health_check_activities(const struct store *s, const struct volume *v, wall_ns now,

@@ -568,9 +568,9 @@ static void lose_surroundings(struct rehearsal *r, const struct service *s)
     record(r, s, way_in_on_lost_node(r, s));
     if (relayed != NULL)
         record(r, s,
-               verdict_not_known("the containers on %s reach other nodes through a relay node; if "
-                                 "the relay is the lost node, the managers would have no quorum to "
-                                 "choose a new relay; " TO_HAVE_QUORUM,
+               verdict_not_known("the containers on %s reach other nodes through a relay (a node "
+                                 "that forwards their traffic); if that relay were lost, the "
+                                 "managers would have no quorum to replace it; " TO_HAVE_QUORUM,
                                  node_name(relayed)));
 }
 

@@ -71,7 +71,7 @@ static struct verdict judge_path(const struct judgement *j, const struct source 
     const char *remedy = source->kind == SOURCE_IS_BIND
                              ? "copy that path to a second node, or replace the bind mount with a "
                                "config or a named volume"
-                             : "give a second node that device";
+                             : "make that device available on a second node";
 
     if (there->state == SOURCE_MISSING && !source->is_made)
         return verdict_costing(COST_OUTAGE, remedy, "service %s needs %.300s, which %s lacks",
@@ -114,8 +114,8 @@ static void judge_on_node(void *judgement, const struct source *source)
     else if (there->state == SOURCE_MISSING)
         add(j, repeating(verdict_costing(
                    COST_OUTAGE, "make that file server reachable from a second node",
-                   "service %s mounts a share of %.255s, which %s does not reach", j->s->spec.name,
-                   shown_name(source), node_name(j->to))));
+                   "service %s mounts a share of %.255s, but node %s cannot reach that file server",
+                   j->s->spec.name, shown_name(source), node_name(j->to))));
 }
 
 /* Judges the service's volumes that `volume create` has made with driver options. Those options are
@@ -142,10 +142,10 @@ static void judge_volumes_with_options(struct judgement *j)
                                 "service %s would start on %s with an empty volume %s",
                                 j->s->spec.name, node_name(j->to), m->source));
         else
-            add(j, verdict_not_known(
-                       "volume %s cannot be checked, because only the nodes know its driver "
-                       "options; set those options in the mount of service %s",
-                       m->source, j->s->spec.name));
+            add(j, verdict_not_known("volume %s cannot be checked, because the managers cannot see "
+                                     "driver options that were given to `volume create`; set those "
+                                     "options in the mount of service %s",
+                                     m->source, j->s->spec.name));
     }
 }
 
@@ -233,8 +233,8 @@ static void judge_server(void *judgement, const struct source *source)
         add(j, verdict_costing(
                    source->keeps_data ? COST_DATA : COST_OUTAGE,
                    "move those files to a named volume, or to a server outside the cluster",
-                   "service %s mounts %.300s, a share that %s serves", j->s->spec.name,
-                   shown_name(source), node_name(j->r->lost)));
+                   "service %s mounts %.300s, a network share whose file server is %s",
+                   j->s->spec.name, shown_name(source), node_name(j->r->lost)));
     else if (!is_known && source->kind == SOURCE_IS_SERVER)
         add(j,
             verdict_not_known("the nodes of service %s have not reported the address of the file "

@@ -98,8 +98,8 @@ static int cancel_rewind_of_stack(struct plan *p, const struct stack *st, struct
 
     if (v == NULL || !volume_is_doing(v, ACTIVITY_REWIND))
         return errmsg_set(why, ERR_CONFLICT,
-                          "the rewind of the stack's volumes has just ended; see `shoal operation "
-                          "ls`");
+                          "the rewind of the stack's volumes has just ended, so it can no longer "
+                          "be cancelled; see `shoal operation ls`");
     return activity_cancel(p, v, ACTIVITY_REWIND, why);
 }
 

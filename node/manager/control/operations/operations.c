@@ -293,7 +293,8 @@ static int derive_removal(struct walk *w, const struct object *o, struct operati
     if (w->is_listing && volume_stuck_leftover(v) == NULL)
         return 0;
     return v->leftovers.count == 0
-               ? operation_say(op, OUTCOME_DONE, "no old data of volume %s remains to be set aside",
+               ? operation_say(op, OUTCOME_DONE,
+                               "the nodes have finished cleaning up the old data of volume %s",
                                v->name)
                : operation_say(op, OUTCOME_IN_PROGRESS, "%s", "");
 }

@@ -118,6 +118,6 @@ void reach_describe_doubt(const struct store *s, const struct node *lost, struct
                 return;
             }
     errmsg_set(out, 0,
-               "the result depends on which manager would become the leader; allow TCP to port "
-               "2377 of all managers from every node");
+               "some nodes might be cut off, depending on which manager would become the leader; "
+               "allow TCP to port 2377 of all managers from every node");
 }

@@ -186,7 +186,8 @@ const struct node *floating_rehearse_move(const struct plan *p, const struct flo
 {
     if (!floating_has_spare(p->store, a, why))
         return NULL;
-    errmsg_set(why, 0, "no other node that could hold the address would reach the managers");
+    errmsg_set(why, 0,
+               "all other nodes that could take the address would be cut off from the managers");
     return choose(p, NULL, a);
 }
 

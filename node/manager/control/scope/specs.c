@@ -180,8 +180,8 @@ static int check_service(struct scope_check *sc, const void *obj)
 
     if (!scope_owns_object_name(sc, OBJECT_SERVICE, str_or_empty(s->name)))
         return errmsg_set(sc->why, ERR_FORBIDDEN,
-                          "the service's name does not belong to a stack of grant %s; choose "
-                          "another",
+                          "grant %s only allows services of its own stacks; name the service "
+                          "STACK_SERVICE, where STACK is one of those stacks",
                           sc->grant->name);
     rc = check_backups(sc, s);
     return rc < 0 ? rc : check_hosts(sc, str_map_get(&s->labels, LABEL_HTTPS_HOSTS));

@@ -183,8 +183,8 @@ static int warn_of_other_repository(struct restore *r)
     if (place == NULL || strcmp(place, r->request->repository) == 0)
         return 0;
     errmsg_set(&text, 0,
-               "new backups go to %.400s, not where you restored from; to change that, "
-               "edit `repository` in x-shoal and deploy",
+               "new backups go to %.400s, which is not the repository that you restored from; to "
+               "change that, edit `repository` under `x-shoal` in the Compose file, and deploy",
                place);
     utf8_repair(text.text);
     return warn(r, &text);
@@ -226,8 +226,10 @@ int admit_restore_begin(struct admit *a, struct restore *r)
         r->answer->revision = begun->number;
         r->answer->time = begun->data_at;
         return begun->state == OUTCOME_DONE
-                   ? warn(r, &(struct errmsg){ "an earlier command has restored this stack, so its "
-                                               "data was not restored again" })
+                   ? warn(r,
+                          &(struct errmsg){
+                              "nothing to do: an earlier command has restored this stack "
+                              "successfully, and the stack keeps its current data" })
                    : 0;
     }
     r->answer->time = r->manifest->taken_at;

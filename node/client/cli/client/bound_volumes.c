@@ -172,9 +172,9 @@ static void tell_of_aside(struct invocation *in, const char *volume, const char 
         "low); `shoal volume adopt %s` brings it back, and `shoal volume rm %s` deletes it now\n",
         volume, a.is_missing ? "being " : "", aside, aside);
     if (a.is_missing)
-        (void)fputs("shoal: `shoal volume ls --cluster` will list the set-aside data once its "
-                    "files are copied; an empty volume is not listed. If the node's disk is too "
-                    "full, copying waits for free space\n",
+        (void)fputs("shoal: the set-aside data will appear in `shoal volume ls --cluster` once the "
+                    "node has copied the files, unless the volume was empty. If the node's disk is "
+                    "too full, copying waits for free space\n",
                     stderr);
 }
 

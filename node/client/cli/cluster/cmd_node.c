@@ -245,9 +245,9 @@ static int run_update(struct invocation *in)
 
     if (args_given(&in->args, "voter") &&
         (!only_votes || args_given(&in->args, "role") || args_given(&in->args, "availability"))) {
-        (void)fputs("shoal: node update: --voter means --role manager --availability drain, so it "
-                    "cannot be combined with those options or set to false; use --role and "
-                    "--availability without --voter\n",
+        (void)fputs("shoal: node update: --voter cannot be set to false or combined with --role or "
+                    "--availability, because it is short for `--role manager --availability "
+                    "drain`; leave out --voter and use those two options\n",
                     stderr);
         return EXIT_USAGE;
     }

@@ -14,7 +14,7 @@ static const struct option_def recover_options[] = {
     { .name = "yes", .letter = 'y', .kind = OPTION_FLAG, .help = "do not ask for confirmation" },
     { .name = "take-over",
       .kind = OPTION_FLAG,
-      .help = "after losing one of two machines, run this manager or worker alone, using its own "
+      .help = "if a cluster of two machines has lost one, continue on this machine alone, with its "
               "copies of the volumes" },
     OPTIONS_END,
 };

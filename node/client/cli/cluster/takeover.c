@@ -78,11 +78,13 @@ static int check_lost(struct invocation *in, const char *code)
         if (json_array_size(at(probe.value, "Report.RefusedLinks")) > 0 ||
             json_is_true(at(probe.value, "Report.RefusedByManagers")))
             return refuse(
-                "the other machine is running, but one of the two machines refuses the other's "
-                "connections; the other machine may have taken over already; see `shoal doctor`");
-    return has_finding(health, code) ? EXIT_OK
-                                     : refuse("the other machine is not reported as down; to move "
-                                              "its tasks and volumes here, drain it");
+                "cannot take over: the other machine is still running. Connections between the two "
+                "are rejected, so that machine may have taken over already; see `shoal doctor`");
+    return has_finding(health, code)
+               ? EXIT_OK
+               : refuse(
+                     "cannot take over: the other machine is not reported as down; to move its "
+                     "tasks and volumes here, run `shoal node update --availability drain NODE`");
 }
 
 static bool is_other(const struct takeover *t, const json_t *node)
@@ -132,7 +134,7 @@ static int activate(const struct takeover *t)
         exit_of(call(t->in, "POST", spec, NULL, "/nodes/%s/update?version=%lld", id,
                      (long long)number_at(node, "Version.Index"))) != EXIT_OK)
         return EXIT_ERROR;
-    (void)puts("this node is active again");
+    (void)puts("this node's availability is now set to active");
     return EXIT_OK;
 }
 
@@ -280,8 +282,8 @@ static int adopt(struct invocation *in, const json_t *rows, const char *copy)
     }
     if (copies > 1) {
         printable_printf(stderr,
-                         "shoal: volume %s has several copies, so you must choose one; for "
-                         "example, run `shoal volume adopt %s`\n",
+                         "shoal: volume %s has several copies; choose the copy whose data the "
+                         "volume should use, for example with `shoal volume adopt %s`\n",
                          kept.of, copy);
         return EXIT_ERROR;
     }

@@ -74,8 +74,8 @@ void backup_notice_print(const json_t *wanted, const struct stack_status *before
             "  - a file with the content of the secret %s (CREDENTIALS in the command below)\n",
             credentials);
     if (stack_label(spec, LABEL_BACKUP_REPOSITORY)[0] == '/')
-        (void)puts(
-            "  - the repository itself: that directory must be mounted from another machine");
+        (void)puts("  - the backups themselves: mount the repository's directory from a machine "
+                   "outside the cluster");
     printable_printf(
         stdout,
         "  - this command, which brings stack %s back on a new machine:\n\n    shoal stack restore",

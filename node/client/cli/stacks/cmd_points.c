@@ -38,8 +38,8 @@ static const struct option_def rewind_options[] = {
 static const struct option_def points_options[] = {
     { .name = "free",
       .kind = OPTION_FLAG,
-      .help =
-          "delete the old points that remain set aside after you shorten or disable retention" },
+      .help = "delete now the old points that are kept for a while after you shorten or disable "
+              "retention" },
     { .include = list_options },
     OPTIONS_END,
 };
@@ -206,7 +206,8 @@ static int run_extract(struct invocation *in)
     result = output == NULL ? container_tar_save(in->client, url, STDOUT_FILENO)
                             : container_tar_save_as(in->client, url, output, 0600);
     if (result == EXIT_OK && (output != NULL || is_stderr_apart()))
-        (void)stack_report("read volume %s as of %s", volume, moment_show_exactly(time).text);
+        (void)stack_report("extracted from volume %s as of %s", volume,
+                           moment_show_exactly(time).text);
     return result;
 }
 

@@ -56,9 +56,9 @@ static const struct option_def file_options[] = {
       .help = "build nothing; a service that has `build` and `image` runs that image" },
     { .name = "as-compose",
       .kind = OPTION_FLAG,
-      .help =
-          "switch a running stack that has `survive: true` from Swarm's rules to Compose's, and "
-          "move its bind-mounted files into volumes; run this on the node that has those files" },
+      .help = "redeploy a running stack, reading its file as Compose does instead of as Swarm "
+              "does, and move its bind-mounted files into volumes; needs `survive: true`, and must "
+              "run on the node with those files" },
     { .name = "prune",
       .kind = OPTION_FLAG,
       .help = "remove the stack's services that are not in the files" },
@@ -402,11 +402,12 @@ static bool check_points_stay(struct invocation *in, const struct stack_status *
         json != NULL && stack_to_content(json, &older) && stack_services_read(&api, name, &present);
 
     if (is_good && (lowered = rollback_find_lowered(&present.list, &older)) != NULL)
-        is_good = stack_report("the rollback could delete the points needed to rewind the data, "
-                               "because service %s would keep fewer points with its older labels; "
-                               "upgrade all managers, or run `shoal stack rewind %s --to TIME`, "
-                               "then deploy the older compose file with the current labels",
-                               lowered, name);
+        is_good = stack_report(
+            "cannot roll back with data: the older labels of service %s keep fewer points, so a "
+            "manager older than 0.15.0 could delete the point to rewind to. Upgrade all managers. "
+            "Alternatively, run `shoal stack rewind %s --to TIME`, then copy the service's current "
+            "labels into the older Compose file and deploy that file",
+            lowered, name);
     fields_deinit(&stack_content_type, &older);
     fields_deinit(&service_rows_type, &present);
     return is_good;
@@ -514,9 +515,9 @@ static void warn_of_unkept(struct stack_api *api, const char *name)
     const struct str_list *unkept = &status.support.unkept_services;
 
     if (stack_status_read(api, name, &status) && unkept->count > 0)
-        (void)stack_report("warning: the definition of stack %s is too large to keep in full after "
-                           "its removal, so a later `shoal stack clone` would lack the last "
-                           "version of %zu of its services, such as %s",
+        (void)stack_report("warning: the definition of stack %s is too large to keep in full once "
+                           "the stack is removed. If you then run `shoal stack clone`, the clone "
+                           "will not get the latest settings of %zu of the services, such as %s",
                            name, unkept->count, unkept->items[0]);
     stack_status_deinit(&status);
 }

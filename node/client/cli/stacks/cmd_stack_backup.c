@@ -58,7 +58,7 @@ static const struct option_def restore_options[] = {
     { .name = "timeout",
       .kind = OPTION_DURATION,
       .placeholder = "TIME",
-      .help = "fail a service that makes no progress for this long (default 10m)" },
+      .help = "treat a service as failed if it makes no progress for this long (default 10m)" },
     OPTIONS_END,
 };
 

@@ -22,11 +22,11 @@ static struct path describe_mark(const struct point_mark *m)
 
     switch (m->cause) {
     case MARK_DEPLOY:
-        return path_of("before a deploy: revision %llu of %.128s", revision, m->name);
+        return path_of("before deploying revision %llu of %.128s", revision, m->name);
     case MARK_JOB:
-        return path_of("before job %.128s of revision %llu", m->name, revision);
+        return path_of("before job %.128s, while deploying revision %llu", m->name, revision);
     case MARK_RESTORE:
-        return path_of("before a restore of the backup of %s", moment_show(m->target).text);
+        return path_of("before restoring the backup from %s", moment_show(m->target).text);
     case MARK_BACKUP:
         return path_of("backup%s%.128s", str_is_empty(m->name) ? "" : " ", m->name);
     case MARK_REWIND:

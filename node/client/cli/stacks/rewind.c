@@ -222,9 +222,9 @@ static bool report_no_point(const struct rewind_target_list *targets, const stru
                                 targets->items[i].volume,
                                 moment_show(all[i].spans.items[0].since + (wall_ns)NS_PER_S).text);
     }
-    return stack_report(
-        "the volumes cannot all be rewound to the same time at or before %s; choose a later time",
-        moment_show(time).text);
+    return stack_report("the volumes must all be rewound to the same time, but have no point in "
+                        "common at or before %s; choose a later time",
+                        moment_show(time).text);
 }
 
 struct claim_times {
@@ -302,8 +302,9 @@ static wall_ns choose_time(const struct rewind_target_list *targets, const struc
     if (common == 0)
         (void)report_no_point(targets, all, time);
     else if (time - common > POINTS_INTERVAL_NS)
-        (void)stack_report("warning: the latest point at or before %s is from %s",
-                           moment_show(time).text, moment_show_exactly(common).text);
+        (void)stack_report(
+            "warning: there is no point at %s; using the closest earlier point, from %s",
+            moment_show(time).text, moment_show_exactly(common).text);
     return common;
 }
 
@@ -339,10 +340,9 @@ static bool leave_out_earlier_rewinds(struct invocation *in, struct rewind_plan 
         all[i] = times.last;
     }
     if (is_good && !undo_choose_volumes(all, targets->count))
-        is_good =
-            stack_report("the last rewind has failed without changing any volume, and Shoal cannot "
-                         "tell which volumes the previous rewind changed; to undo that previous "
-                         "rewind, run `shoal volume rewind --undo` for each of its volumes");
+        is_good = stack_report("the last rewind has failed and changed nothing. To undo the rewind "
+                               "before it, run `shoal volume rewind --undo` for each volume that "
+                               "was rewound then; Shoal cannot tell which volumes those were");
     for (size_t i = targets->count; i-- > 0 && is_good;)
         if (all[i].is_earlier)
             is_good = leave_out(plan, i, "was not part of the last rewind");
@@ -426,11 +426,11 @@ static void warn_of_missing_mirror(struct invocation *in, const struct rewind_ta
     if (get_claim(in, t->volume, &v) && v.mirror != NULL &&
         (!v.mirror->set.is_in_sync || !v.mirror->of_holder.is_connected ||
          v.mirror->points.mirror_lacks_past))
-        (void)stack_report(
-            "warning: volume %s may also lose points older than the target time, because its "
-            "mirror cannot supply them now; to keep them, wait until `shoal volume status %s` "
-            "shows that the mirror is in sync, and that no points are being fetched",
-            t->volume, t->volume);
+        (void)stack_report("warning: volume %s may also lose points older than the target time, "
+                           "because they cannot be fetched back from its mirror at present; to "
+                           "keep those points, wait until `shoal volume status %s` shows that the "
+                           "mirror is in sync, and that no points are being fetched",
+                           t->volume, t->volume);
     fields_deinit(&volume_type, &v);
 }
 

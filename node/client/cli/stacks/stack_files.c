@@ -91,9 +91,10 @@ static json_t *read_files(struct stack_api *api, const struct args *a, json_t **
          i++)
         if (request.usual_file != NULL && usual[i] != request.usual_file &&
             access(usual[i], F_OK) == 0)
-            (void)stack_report("%s was read instead of %s; if that is the wrong Compose file, "
-                               "merge its settings into the file that you meant, and remove %s",
-                               request.usual_file, usual[i], request.usual_file);
+            (void)stack_report(
+                "this directory has several Compose files: %s was read, and %s was ignored; to use "
+                "the ignored file, move any settings that you need into it, and remove %s",
+                request.usual_file, usual[i], request.usual_file);
     return stack;
 }
 

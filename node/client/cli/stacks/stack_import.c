@@ -548,7 +548,8 @@ static void print_next_steps(const struct import *m)
 static bool report_end(const struct import *m, enum import_step end)
 {
     if (end == IMPORT_NOT_MOVED)
-        return stack_report("%s has not moved; it runs under Docker, with all its data", m->name);
+        return stack_report("%s has not moved to Shoal; it runs under Docker, with all its data",
+                            m->name);
     if (end == IMPORT_NOT_MOVED_STOPPED)
         return stack_report("%s has not moved to Shoal, and its data is unchanged; start it with "
                             "`docker compose up -d`",

@@ -70,7 +70,7 @@ static void add_total_loss(struct listing *t, const json_t *stack)
                  json_is_true(at(all, "BackupFailed"))
                      ? "its first backup has failed; see `shoal doctor`"
                  : json_is_true(at(all, "HasRepository"))
-                     ? "its first backup has not ended yet"
+                     ? "its first backup has not finished yet"
                      : "note: no stack backup is configured; add `backup` to `x-shoal`");
         return;
     }

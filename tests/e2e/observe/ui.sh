@@ -174,7 +174,7 @@ TAG=1 expect_exit 0 shoal 1 stack deploy -c "$WORK/compose.yaml"
 expect_within 60 shoal 1 exec blog_db.1 sh -c 'echo x >/data/file; busybox sync -f /data'
 for path in /stacks/blog/past /volumes/blog_data; do
     page past $path light
-    expect_all "shoal [a-z]+ points $(cut -d/ -f3 <<<$path) " '>before a deploy: revision [0-9] of blog<' 'iB changed in blog_data<' '<line class="c0"'
+    expect_all "shoal [a-z]+ points $(cut -d/ -f3 <<<$path) " '>before deploying revision [0-9] of blog<' 'iB changed in blog_data<' '<line class="c0"'
 done
 
 say "-- a manager that falls silent costs no request"

@@ -26,7 +26,7 @@ expect_match_within 60 10.99.0.50 host 1 ip addr
 say "-- the survivor can still prove the takeover after a restart"
 daemon_restart 2 TERM
 ip -n "$CLUSTER-sw" link set p1 master br0
-expect_match_within 60 'accepts no synced writes here, because h2 has taken over' shoal 1 doctor
+expect_match_within 60 'blocks synced writes .fsync. on this machine, because h2 has taken over' shoal 1 doctor
 expect_within 60 prints_no 10.99.0.50 host 1 ip addr
 expect_within 60 commit_hangs
 write_row 2 third

@@ -122,7 +122,7 @@ expect_within 90 prints_no shop shoal 1 volume ls --cluster
 say "-- a stack that does not become healthy goes back, after its containers have stopped"
 touch "$DB/refuse"
 load_start orders order
-expect_error 'shop has not moved; it runs under Docker' import --timeout 10s
+expect_error 'shop has not moved to Shoal; it runs under Docker' import --timeout 10s
 expect_match 'starting the project again'
 slow_died_at() { api 1 GET "/events?since=1&until=$(date +%s.%N)" | jq -es 'map(select(.Action == "die" and (.Actor.Attributes.name | startswith("shop_slow")))) | last.timeNano'; }
 expect_within 30 slow_died_at

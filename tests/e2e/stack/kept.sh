@@ -46,7 +46,7 @@ say "-- the first deploy names the volume, and waits neither for a service that 
 push plain
 push 1 data/
 write_file 1
-expect_success '\+ path my_shop_db:/data is a volume of the image, and is kept in the volume my_shop_db-data_volume' deploy
+expect_success '\+ path my_shop_db:/data is declared as a VOLUME by the image, and is kept in the volume my_shop_db-data_volume' deploy
 expect_prints 'no changes' shoal 1 stack diff --with-registry-auth my_shop
 write 1 /data/my-shop-db-1 one
 

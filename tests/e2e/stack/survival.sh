@@ -61,4 +61,4 @@ expect_within 60 running_off 2 front 1 1
 say "-- a drain is not finished while the data of such a volume is left behind"
 expect_exit 0 shoal 2 service rm reader front
 expect_within 60 running_off 2 db 1 1
-expect_error 'last copy of what db wrote to /declared' shoal 2 node update --availability drain --wait "$(rows 2 db | cut -d ' ' -f 2)"
+expect_error 'last copy of an anonymous volume, which service db mounts at /declared' shoal 2 node update --availability drain --wait "$(rows 2 db | cut -d ' ' -f 2)"

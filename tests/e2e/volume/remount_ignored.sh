@@ -32,7 +32,7 @@ expect_within 60 db_is_on 1
 expect_exit 0 shoal 1 volume mirror -d --writes sync data
 expect_within 60 awk 'END { exit NR < 4 }' remounts
 expect_exit 0 awk 'NR == 1 { first = $1 } NR == 4 { exit $1 - first < 2 }' remounts
-expect_match_within 60 'remounted to make its writes sync, but the remount had no effect' shoal 1 volume status data
+expect_match_within 60 'switch the volume to the mount option .sync.: the remount had no effect' shoal 1 volume status data
 
 : >mended
 expect_match_within 60 ' /data .* rw,sync,' shoal 1 exec db.1 cat /proc/self/mountinfo

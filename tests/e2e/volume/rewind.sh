@@ -51,7 +51,7 @@ write_file 2 'rm -f /db/table; : >/db/migrated' added
 expect_exit 0 shoal 1 stack deploy blog
 before=$(point_of_deploy)
 expect_within 30 table_is one
-expect_success 'before a deploy' shoal 1 volume points blog_db
+expect_success 'before deploying' shoal 1 volume points blog_db
 expect_error 'no point was saved before the deploy' shoal 1 stack rollback --with-data --yes --to 1 blog
 expect_error 'confirm with --yes' shoal 1 stack rollback --with-data blog </dev/null
 expect_match 'VERSION=1'

@@ -57,15 +57,15 @@ expect_match '`shoal stack rewind blog --to 20[^ ]*\+05:30`'
 before=$(grep -o '20[^ ]*+05:30' <<<"$ERR")
 
 say "-- the lists name deploys and jobs, show how much changed, and are in the user's zone"
-expect_success 'XST .* before a deploy: revision 2 of blog$' shoal 1 volume points blog_uploads
+expect_success 'XST .* before deploying revision 2 of blog$' shoal 1 volume points blog_uploads
 expect_match_within 90 'XST +[0-9.]+ MiB #{5,} +blog_db' shoal 1 stack points blog
 expect_match_within 90 'XST +1[12]\.[0-9] MiB .*revision 1 of blog$|XST +1[12]\.[0-9] MiB #+ *$' shoal 1 volume points blog_db # new data
-expect_success 'before job blog_migrate of revision 3$' shoal 1 stack points blog
+expect_success 'before job blog_migrate, while deploying revision 3$' shoal 1 stack points blog
 expect_exit 0 shoal 1 volume points --format json blog_db
 expect_json '(.FROM | test("Z$")) and (.CHANGED | tonumber >= 0)'
 second=$(listed 'revision 2 of blog')
 expect_exit 0 shoal 1 volume extract --at "$second" -o table blog_db /table
-expect_match '^shoal: read volume blog_db as of 20.* XST$'
+expect_match '^shoal: extracted from volume blog_db as of 20.* XST$'
 expect_prints one cat table
 shoal 1 volume extract --at "$before" blog_db /table >table 2>note
 expect_success 'as of 20.* XST' cat note

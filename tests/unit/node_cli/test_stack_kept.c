@@ -98,7 +98,7 @@ TEST(test_each_volume_that_no_file_names_is_kept)
           "",
           "[['/var/lib/db']]",
           "s_db-var-lib-db_volume:/var/lib/db",
-          "+ path s_db:/var/lib/db is a volume of the image" },
+          "+ path s_db:/var/lib/db is declared as a VOLUME by the image" },
         { .why = "anonymous",
           MOUNTS(VOLUME("", "/a/")),
           "[['/a']]",

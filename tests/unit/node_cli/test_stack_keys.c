@@ -424,7 +424,7 @@ TEST(test_settings_of_shoal_and_their_near_misses)
         { WEB("x-shoal: {canary: }"), IS_QUIET },
         { WEB("x-shoal: {survive: ''}"), IS_QUIET },
         { WEB("x-shoal: {https: {}, cache: 1}"), REFUSED("has no setting cache") },
-        { "x-shoal: {paths: {a: data}}\n" WEB(""), WARNS("each path stays a bind") },
+        { "x-shoal: {paths: {a: data}}\n" WEB(""), WARNS("not turn them into volumes") },
         { BACKS_UP WEB("x-shoal: {backup: {hook: a}}"), IS_QUIET },
         { BACKS_UP WEB("x-shoal: {backup: {keep-last: 1}}"), REFUSED("remove backup.keep-last") },
         { "x-shoal: {backup: {repository: /b}}\n" WEB(""), REFUSED("`password-secret`") },

@@ -259,7 +259,7 @@ TEST(test_an_image_is_available_only_on_evidence)
         { "a copy is under way", KEEPS(h3, APP), "missing for now: is only on h1 so far" },
         { "it fails", FAILS(h3), "missing: is only on h1, because h3 cannot fetch it: broken" },
         { "another architecture", HAS(h3, IS_APP) ARM(h3),
-          "missing: is on h3 only for another architecture" },
+          "missing: is on h3, but built for another architecture" },
         { "no path", HAS(h3, IS_APP) "h2.no_path.0=@h3",
           "missing: is on h3, but h2 would be unable to reach that node" },
         { "no link after the loss", HAS(h3, IS_APP) "h3.spec.labels[far]=1",

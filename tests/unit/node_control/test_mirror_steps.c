@@ -201,11 +201,11 @@ TEST(test_a_request_is_refused_with_its_reason_or_has_its_effect)
         REFUSES("v1.of_mirror.has_checksums=", "its mirror runs a versio", .verifies = true),
 
         DOES("v1.aside.keep=1h .budget=1", "v1.aside=", .frees_points = true),
-        REFUSES("", "the volume has no set-as", .frees_points = true),
-        REFUSES("", "a request with FreePoint", .frees_points = true, .is_off = true),
-        REFUSES("", "a request with FreePoint", .frees_points = true, .verifies = true),
-        REFUSES("", "a request with FreePoint", .frees_points = true, .runs_fsck = true),
-        REFUSES("", "a request with FreePoint", .frees_points = true, .is_forced = true),
+        REFUSES("", "only points that are set", .frees_points = true),
+        REFUSES("", "FreePoints cannot be com", .frees_points = true, .is_off = true),
+        REFUSES("", "FreePoints cannot be com", .frees_points = true, .verifies = true),
+        REFUSES("", "FreePoints cannot be com", .frees_points = true, .runs_fsck = true),
+        REFUSES("", "FreePoints cannot be com", .frees_points = true, .is_forced = true),
         REFUSES(PLAIN, "the volume is not mirror", .frees_points = true),
         REFUSES("v1.rewind.step=checking", "it is being rewound; see", .frees_points = true),
     };
@@ -355,7 +355,7 @@ TEST(test_a_rewind_begins_only_at_rest)
         { "another rewind", STEP("checking"), "it is being rewound; see" },
     };
     static const struct sketch_case wrong_time[] = { { "the time", "",
-                                                       "the time must lie in the" } };
+                                                       "the requested time must " } };
 
     target = STATE_NOW + POINTS_INTERVAL_NS;
     check_effects(MIRRORED KEEPS, begins, request_rewind);
@@ -446,9 +446,10 @@ TEST(test_the_holder_s_report_ends_a_step)
             .points.rewind_len = 3000000 },
           "",
           { "no room", STEP("checking"),
-            "v1.rewind.is_done .error='volume v1: h1 needs 3 MB of free space to keep the present "
-            "state; free some space, or rewind with --no-undo, which gives up the present data and "
-            "the points after that time'" } },
+            "v1.rewind.is_done .error='volume v1: h1 needs 3 MB of free space to make the rewind "
+            "reversible; free some space, or rewind with --no-undo, which gives up the present "
+            "data and "
+            "the points after the target time'" } },
         { { SERVES, .is_mounted = true },
           "a",
           { "busy", STEP("stopping") UNMOUNTS, "v1.rewind.error='volume v1: a'" } },
@@ -469,9 +470,9 @@ TEST(test_the_holder_s_report_ends_a_step)
           "",
           { "checked again", STEP("marking"),
             "v1.rewind.is_done .undo_point=-2m .error='volume v1: h1 needs 0 MB of free space to "
-            "keep "
-            "the present state; free some space, or rewind with --no-undo, which gives up the "
-            "present data and the points after that time'" } },
+            "make "
+            "the rewind reversible; free some space, or rewind with --no-undo, which gives up the "
+            "present data and the points after the target time'" } },
         { { SERVES }, "a", { "it writes", WRITING, "" } },
         { { SERVES, .points.outcome = REWIND_WRITTEN, .is_attached = true },
           "",

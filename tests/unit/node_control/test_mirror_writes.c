@@ -176,7 +176,8 @@ TEST(test_a_write_delay_that_cannot_apply_is_refused_or_explained)
         assert_int_equal(create_from(&t.l.w, DELAYED("x", DELAY("30s")), &id), 0);
         take_write_delay_from(is_holder ? t.holder : t.mirror);
         assert_int_equal(commanded_delay(), 0);
-        assert_true(has_problem("needs version 0.15.0 for " LABEL_VOLUME_WRITE_DELAY));
+        assert_true(
+            has_problem("needs Shoal 0.15.0 or later for the label " LABEL_VOLUME_WRITE_DELAY));
     }
     take_write_delay_from(0);
     assert_int_equal(create_from(&t.l.w, DELAYED("y", DELAY("30s")), &id), ERR_INVALID);

@@ -231,7 +231,7 @@ TEST(test_a_share_is_lost_with_the_node_that_serves_it)
         report_source(node, "/mnt/nas", SOURCE_FOLDER, "192.0.2.9");
     expect_verdict("survives");
     give_address(2, "192.0.2.9");
-    expect_loss(2, "data: service s mounts /mnt/nas, a share that h3 serves");
+    expect_loss(2, "data: service s mounts /mnt/nas, a network share whose file server is h3");
     report_source(1, "/mnt/nas", SOURCE_FOLDER, "");
     expect_loss(0, "not known: depending on which node the scheduler picks, service s would start "
                    "on h2 without its files");
@@ -345,7 +345,7 @@ TEST(test_a_node_keeps_an_unnamed_volume_of_a_service_that_is_to_survive)
     report_container(&id, (struct container_status){ .has_volumes = true });
     n = store_node(t.l.w.store, &t.l.w.nodes[0]);
     assert_int_equal(last_copies_check(t.l.w.store, n, NULL, "leave", &why), ERR_IN_USE);
-    assert_non_null(strstr(why.text, "in a volume without a name"));
+    assert_non_null(strstr(why.text, "last copy of an anonymous volume"));
 }
 
 /* --- Room */
@@ -475,7 +475,7 @@ TEST(test_clients_need_a_way_past_the_lost_node)
           true,
           "dns",
           "2001:db8::1:80/tcp: not known",
-          "not known: service s has a port only on 2001:db8::1, which may" },
+          "not known: service s has a port only on 2001:db8::1, an address that may" },
         { { "s", .task = "'Networks':[{'Target':'host'}]", .more = GLOBAL },
           false,
           "none",

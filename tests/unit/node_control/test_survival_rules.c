@@ -24,7 +24,7 @@ static void tell_quorum(struct plan *p)
 
 TEST(test_the_quorum_at_best_and_at_worst)
 {
-#define NO_DOUBT ": the result dep"
+#define NO_DOUBT ": some nodes mig"
 #define UNSTEADY "holds, too few: the manager h3"
     static const struct sketch_case cases[] = {
         { "all is well", "", "holds, holds" NO_DOUBT },
@@ -307,7 +307,7 @@ TEST(test_what_a_service_needs_from_other_nodes)
                               o) ".volume_options.driver_config.options[type]=nfs " OPTIONS_ON(h1),
           RESTARTS },
         { "on both", ON_H1 NOT_H3 MOUNTS(s2, 0, o) OPTIONS_ON(h1) OPTIONS_ON(h2),
-          "h1 not known: volume o cannot be checked, because only the nodes; " },
+          "h1 not known: volume o cannot be checked, because the managers c; " },
         { "plain on the other", ON_H1 NOT_H3 MOUNTS(s2, 0, o) OPTIONS_ON(h1) LISTS(h2, o),
           "h1 data: service s2 would start on h2 with an empty volume ; " },
         { "a schedule runs anywhere", SCHEDULED, "" },

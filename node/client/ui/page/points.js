@@ -10,9 +10,9 @@ let loaded = {}; // href, at, and for each volume its name, and its changes and 
 
 const local = time => new Date(time).toLocaleString([], { dateStyle: 'medium', timeStyle: 'long' });
 const NOTES = {
-  deploy: m => `before a deploy: revision ${m.Revision} of ${m.Name}`,
-  job: m => `before job ${m.Name} of revision ${m.Revision}`,
-  restore: m => `before a restore of the backup of ${local(m.Target)}`,
+  deploy: m => `before deploying revision ${m.Revision} of ${m.Name}`,
+  job: m => `before job ${m.Name}, while deploying revision ${m.Revision}`,
+  restore: m => `before restoring the backup from ${local(m.Target)}`,
   backup: m => `backup ${m.Name ?? ''}`,
   rewind: m => `before a rewind to ${local(m.Target)}`,
 };

@@ -202,7 +202,7 @@ class Lab:
         self.links = {step["output"]: step["command"] for step in self.steps}
         self.noticed = collections.Counter()  # by file and test
         self.tried = collections.Counter()
-        self.left_out = []
+        self.passes = {}  # by test: without a mutant, in this run
 
     @functools.cache
     def step_of(self, file):
@@ -270,6 +270,13 @@ class Lab:
                 return self.run(program, test, cpu_limit(present_s))
         return run
 
+    def run_original(self, program, test):
+        run = self.run(program, test)
+        self.passes[test] = not run.failure
+        if run.failure:
+            print(f"left out: {test.name} fails or skips without a mutant ({run.failure})", flush=True)
+        return run
+
     @functools.cache
     def baseline(self, test):
         """The lines that the test reaches without a mutant, and its time. They are kept until its program changes."""
@@ -285,11 +292,9 @@ class Lab:
         for file, path in zip(files, objects):
             self.original(file, "-O0", "--coverage", name=path.name)
             path.with_suffix(".gcda").unlink(missing_ok=True)
-        run = self.run(self.link(test, [*objects, "--coverage"]), test)
+        run = self.run_original(self.link(test, [*objects, "--coverage"]), test)
         known = {"key": key, "cpu_s": run.cpu_s, "lines": {file: [] for file in files}}
         if run.failure:
-            print(f"left out: {test.name} fails or skips without a mutant ({run.failure})", flush=True)
-            self.left_out.append(test)
             return known
         for report in output_of("gcov", "--json-format", "--stdout", *objects, cwd=self.work).splitlines():
             for counted in json.loads(report)["files"]:
@@ -323,6 +328,10 @@ class Lab:
             run = self.run_mutant(test)
             self.tried[m.file, test] += 1
             if run.failure:
+                if test not in self.passes:  # its baseline is stored, and a file that it reads may have changed
+                    self.run_original(BUILD / test.program, test)
+                if not self.passes[test]:
+                    continue
                 self.noticed[m.file, test] += 1
                 return run.failure
             verdict, spent_s = "survived", spent_s + LINK_S + run.cpu_s
@@ -371,7 +380,7 @@ def main():
     total, noticed = sum(verdicts.values()), sum(verdicts[cause] for cause in NOTICED)
     causes = ", ".join(f"{verdicts[cause]} by {cause}" for cause in NOTICED)
     print(f"noticed {noticed} of {total} mutants: {causes} (seed {o.seed}, {len(mutants)} candidates)")
-    return 0 if noticed == total and not lab.left_out else 1
+    return 0 if noticed == total and all(lab.passes.values()) else 1
 
 
 if __name__ == "__main__":

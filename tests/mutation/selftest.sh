@@ -121,6 +121,12 @@ T
 sample=$(python3 "$tool" rules --count 2 --seed 3 || true)
 [[ $sample == *' of 2 mutants'* ]] || { echo "FAILED: --count limits the sample: $sample"; exit 1; }
 
+TINY_FAILS=1 expect 'a test that has begun to fail since its lines were stored notices nothing' rules --count 1 --seed 7 <<'T'
+left out: unit/rules/rules fails or skips without a mutant (assertion)
+not reached: rules/rules.c:8: `has_ticket` -> `1`
+noticed 0 of 1 mutants: 0 by assertion, 0 by crash, 0 by timeout (seed 7, 22 candidates)
+status 1
+T
 rm -r "$SHOAL_BUILD/mutate"
 TINY_FAILS=1 expect 'a test that fails by itself is named, and fails the run' rules --minutes 0 <<'T'
 left out: unit/rules/rules fails or skips without a mutant (assertion)

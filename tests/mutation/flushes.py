@@ -4,7 +4,8 @@
     flushes.py [PATTERN]   tries the rows that match; build everything first
     flushes.py --check     only compares the table with the tree, for lint/flushes
 
-It reads $SHOAL_SOURCE and $SHOAL_BUILD. Only a copy of the changed file is compiled, and linked before its library.
+It reads $SHOAL_SOURCE (default: this tree) and $SHOAL_BUILD (default: its build/ci).
+Only a copy of the changed file is compiled, and linked before its library.
 """
 import collections
 import os
@@ -14,7 +15,9 @@ import subprocess
 import sys
 import tempfile
 
-SOURCE, BUILD = (pathlib.Path(os.environ[name]).resolve() for name in ("SHOAL_SOURCE", "SHOAL_BUILD"))
+SOURCE = pathlib.Path(os.environ.get("SHOAL_SOURCE") or pathlib.Path(__file__).resolve().parents[2]).resolve()
+BUILD = pathlib.Path(os.environ.get("SHOAL_BUILD") or SOURCE / "build/ci").resolve()
+SKIPPED = 77
 TABLE = "tests/mutation/flushes.txt"
 PRODUCT = "base gossip node overlaynet packaging raft runtime".split()
 
@@ -126,7 +129,9 @@ def run_test(test, source, folder):
     settings = {"SHOAL_SOURCE": str(source), "SHOAL_BUILD": str(folder), "FLUSH_WAIT": "10"}
     done = subprocess.run(command, env=os.environ | settings, text=True, errors="replace",
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
-    said = re.search(r"(not flushed|FAILED:|ERROR:|skipped:).*", done.stdout)
+    said = re.search(r"(not flushed|FAILED:|ERROR:).*", done.stdout)
+    if done.returncode == SKIPPED:
+        sys.exit(f"{test} was skipped, so it cannot notice a missing flush:\n{done.stdout[-300:]}")
     return None if done.returncode == 0 else said[0][:160] if said else f"exit status {done.returncode}"
 
 

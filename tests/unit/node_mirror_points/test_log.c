@@ -1,281 +1,6 @@
 /* Which points the undo log keeps. The simulator checks that an offered point is right; these tests check that a
  * promised point is still offered. */
-#include <errno.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include "base/err.h"
-#include "node/worker/mirror/points/transfer.h"
-#include "tests/support/unit.h"
-
-#define SECTOR_LEN ((size_t)64)
-#define SECTORS    ((size_t)POINT_RECORD_SECTORS)
-#define POINTS_MAX 32
-#define FILES_MAX  48
-#define MINUTE     ((int64_t)600)
-#define FOREVER    (100000 * MINUTE)
-#define POINT_LEN  (POINT_HEADER_LEN + POINT_RECORD_HEAD_LEN + SECTOR_LEN) /* with one sector */
-
-static struct copy {
-    struct point_log *log;
-    uint8_t image[SECTORS * SECTOR_LEN];
-    struct file {
-        bool exists;
-        size_t len;
-        uint8_t bytes[8192];
-        uint8_t image[SECTORS * SECTOR_LEN]; /* as the point must read back */
-    } files[FILES_MAX];
-    size_t disk_len; /* 0: the disk is never full */
-    int write_error; /* of the points' files */
-    bool lists_backwards;
-    uint8_t writes;
-    int64_t clock_ahead; /* minutes */
-} copy;
-
-static size_t used(void)
-{
-    size_t len = 0;
-
-    for (size_t i = 0; i < FILES_MAX; i++)
-        len += copy.files[i].exists ? copy.files[i].len : 0;
-    return len;
-}
-
-static int list_files(UNUSED void *ctx, int (*each)(void *arg, uint64_t number), void *arg)
-{
-    int rc = 0;
-
-    for (size_t i = 0; i < FILES_MAX && rc == 0; i++) {
-        const size_t number = copy.lists_backwards ? FILES_MAX - 1 - i : i;
-
-        rc = copy.files[number].exists ? each(arg, number) : 0;
-    }
-    return rc;
-}
-
-static int read_file(UNUSED void *ctx, uint64_t number, uint64_t offset, uint8_t *out, size_t len)
-{
-    const struct file *f = &copy.files[number];
-
-    if (!f->exists)
-        return -ENOENT;
-    len = offset >= f->len ? 0 : MIN(len, f->len - offset);
-    memcpy(out, f->bytes + offset, len);
-    return (int)len;
-}
-
-static int write_file(UNUSED void *ctx, uint64_t number, uint64_t offset, struct slice bytes)
-{
-    struct file *f = &copy.files[number];
-    const size_t len = MAX(f->len, offset + bytes.len);
-
-    assert_true(f->exists && len <= sizeof(f->bytes));
-    if (copy.write_error != 0)
-        return copy.write_error;
-    if (copy.disk_len != 0 && used() + len - f->len > copy.disk_len)
-        return -ENOSPC;
-    memcpy(f->bytes + offset, bytes.ptr, bytes.len);
-    f->len = len;
-    return 0;
-}
-
-static int resize_file(UNUSED void *ctx, uint64_t number, uint64_t len)
-{
-    assert_true(number < FILES_MAX);
-    copy.files[number].exists = true;
-    copy.files[number].len = len;
-    return 0;
-}
-
-static int remove_file(UNUSED void *ctx, uint64_t number)
-{
-    copy.files[number].exists = false;
-    return 0;
-}
-
-static int sync_files(UNUSED void *ctx, UNUSED struct point_sync which)
-{
-    return 0;
-}
-
-static const struct point_io files_io = { list_files,  read_file,   write_file,
-                                          resize_file, remove_file, sync_files };
-static struct point_log_config config = { .store = { &files_io, NULL, SECTOR_LEN },
-                                          .interval = MINUTE,
-                                          .points_max = POINTS_MAX,
-                                          .step_len = 4 * SECTOR_LEN,
-                                          .draft_sync_len = 4 * SECTOR_LEN,
-                                          .cache_len = 4 };
-
-static int stop(UNUSED void **state)
-{
-    point_log_free(copy.log);
-    memset(&copy, 0, sizeof(copy));
-    return 0;
-}
-
-static void reopen(bool is_trusted)
-{
-    point_log_free(copy.log);
-    copy.log = NULL;
-    assert_int_equal(point_log_open(&config, is_trusted, &copy.log), 0);
-}
-
-static wall_ns time_of(int64_t minute)
-{
-    return (6000 + minute) * MINUTE; /* minute 0 is a full hour */
-}
-
-static void set_policy(struct point_policy policy)
-{
-    policy.volume_size = sizeof(copy.image);
-    point_log_set_policy(copy.log, &policy);
-}
-
-static bool take_at(int64_t minute)
-{
-    return point_log_take(copy.log, time_of(minute), 1,
-                          (mono_ns)time_of(minute - copy.clock_ahead));
-}
-
-/* Carries out the syncs that the log wants now, and returns whether there were any. */
-static bool run_syncs(void)
-{
-    const bool syncs_image = point_log_wants_image_sync(copy.log);
-    struct point_sync which;
-    bool syncs_files;
-
-    if (syncs_image) {
-        point_log_image_sync_begins(copy.log);
-        assert_int_equal(point_log_image_synced(copy.log), 0);
-    }
-    syncs_files = point_log_next_sync(copy.log, &which);
-    if (syncs_files)
-        assert_int_equal(point_log_synced(copy.log, which, 0), 0);
-    return syncs_image || syncs_files;
-}
-
-static void settle(int64_t minute)
-{
-    for (int steps = 0; steps < 1000; steps++) {
-        const int rc = point_log_step(copy.log, (mono_ns)time_of(minute - copy.clock_ahead));
-
-        assert_true(rc >= 0);
-        if (!run_syncs() && rc == 0)
-            return;
-    }
-    fail_msg("the log does not come to rest");
-}
-
-static void take(int64_t minute)
-{
-    assert_true(take_at(minute));
-    settle(minute);
-    memcpy(copy.files[point_log_current(copy.log)->number].image, copy.image, sizeof(copy.image));
-}
-
-/* Ends the current point, and gives `count` sectors a new content. */
-static int overwrite(int64_t minute, size_t sector, size_t count)
-{
-    int rc = point_log_end_current(copy.log, time_of(minute));
-
-    if (rc == 0)
-        rc = point_log_save(copy.log, sector, point_log_unsaved(copy.log, sector, count),
-                            copy.image + sector * SECTOR_LEN);
-    if (rc == 0)
-        memset(copy.image + sector * SECTOR_LEN, ++copy.writes, count * SECTOR_LEN);
-    return rc;
-}
-
-static bool has(const char *word, char sign)
-{
-    return memchr(word, sign, strcspn(word, " ")) != NULL;
-}
-
-/* Starts a log without a policy. `history` has the minute of each point, and then signs. "8-12" lasts until minute 12, and
- * "8." stays current. The point is marked for a deploy by "*", for a job by "j", and for a rewind by "r". It is followed by a
- * write to one of three sectors; with "+" to all, and with "n" to eight that are new. With "!" the clock was set to its
- * minute, one minute after the previous point. */
-static void live_through(const char *history)
-{
-    int64_t previous = 0;
-    size_t new_sector = 0;
-    char *end;
-
-    (void)stop(NULL);
-    memset(copy.image, 0xff, sizeof(copy.image));
-    reopen(true);
-    for (; *history != '\0'; history = end + strcspn(end, " ")) {
-        const int64_t since = strtol(history, &end, 10);
-        const int64_t until = *end == '-' ? strtol(end + 1, &end, 10) : since;
-
-        if (has(end, '!'))
-            copy.clock_ahead += since - previous - 1;
-        previous = since;
-        take(since);
-        if (has(end, '*') || has(end, 'j') || has(end, 'r'))
-            assert_int_equal(point_log_mark(copy.log, has(end, '*')   ? POINT_FOR_DEPLOY
-                                                      : has(end, 'j') ? POINT_FOR_JOB
-                                                                      : POINT_FOR_REWIND),
-                             0);
-        if (has(end, '+'))
-            assert_int_equal(overwrite(until, 0, SECTORS), 0);
-        else if (has(end, 'n'))
-            assert_int_equal(overwrite(until, 8 * new_sector++, 8), 0);
-        else if (!has(end, '.'))
-            assert_int_equal(overwrite(until, copy.writes % 3, 1), 0);
-        while (run_syncs())
-            continue;
-    }
-}
-
-static void assert_reads_back(const struct point *p)
-{
-    uint8_t buffer[POINT_RECORD_HEAD_LEN + sizeof(copy.image)], image[sizeof(copy.image)];
-    struct point_reader reader = { .store = config.store, .buffer = buffer };
-    bool has_record[SECTORS] = { false };
-    struct point_record r;
-    int rc = point_reader_start(&reader, p->number);
-
-    memcpy(image, copy.image, sizeof(image));
-    while (rc >= 0 && (rc = point_reader_next(&reader, &r)) > 0) {
-        for (size_t i = 0; i < r.count; i++) {
-            if (!has_record[r.sector + i])
-                memcpy(image + (r.sector + i) * SECTOR_LEN, r.data + i * SECTOR_LEN, SECTOR_LEN);
-            has_record[r.sector + i] = true;
-        }
-    }
-    assert_int_equal(rc, 0);
-    assert_memory_equal(image, copy.files[p->number].image, sizeof(image));
-}
-
-/* The files offer the points of these minutes, each reads back, and no other file takes space. */
-static void assert_offers(const char *rule, const char *minutes)
-{
-    struct point items[POINTS_MAX];
-    struct point_list all = { .items = items, .cap = POINTS_MAX };
-    char text[512] = "";
-    size_t len = 0, files = 0;
-
-    assert_int_equal(points_list(&config.store, &all), 0);
-    for (size_t i = 0; i < all.count; i++) {
-        len += (size_t)snprintf(text + len, sizeof(text) - len, "%s%d%s", i == 0 ? "" : " ",
-                                (int)((items[i].since - time_of(0)) / MINUTE),
-                                items[i].is_marked ? "*" : "");
-        assert_reads_back(&items[i]);
-    }
-    if (strcmp(text, minutes) != 0)
-        fail_msg("%s: the points are \"%s\", not \"%s\"", rule, text, minutes);
-    for (size_t i = 0; i < FILES_MAX; i++)
-        files += copy.files[i].exists;
-    assert_int_equal(files, all.count);
-    assert_int_equal(point_log_points(copy.log)->count, all.count);
-    for (size_t i = 0; i + 1 < all.count; i++) {
-        assert_int_equal(point_log_points(copy.log)->items[i].next, items[i].next);
-        assert_int_equal(point_log_points(copy.log)->items[i].len, copy.files[items[i].number].len);
-    }
-}
+#include "tests/unit/node_mirror_points/support_log.h"
 
 TEST(test_thinning_follows_the_guide)
 {
@@ -928,6 +653,82 @@ TEST(test_a_point_that_lacks_its_past_is_merged_before_the_oldest_goes)
     assert_true(point_log_lacks_past(copy.log));
 }
 
+TEST(test_a_deploys_point_is_not_merged_because_it_lacks_its_past)
+{
+    live_beside_a_copy("0+", MIB, 1);
+    point_log_set_absent(copy.log, true);
+    take(5);
+    assert_int_equal(point_log_mark(copy.log, POINT_FOR_DEPLOY), 0);
+    assert_int_equal(overwrite(5, 0, SECTORS), 0);
+    point_log_set_absent(copy.log, true);
+    take(6);
+    assert_int_equal(overwrite(6, 0, SECTORS), 0);
+    take(7);
+    set_policy((struct point_policy){ .keep = FOREVER, .budget = used() * 19 / 20 });
+    settle(9);
+    assert_offers("the next one is merged instead", "0 5* 7");
+}
+
+TEST(test_no_point_is_taken_if_its_predecessor_cannot_be_linked_to_it)
+{
+    live_through("0 1");
+    set_policy((struct point_policy){ .keep = FOREVER, .budget = MIB });
+    copy.bad_file = 2;
+    assert_false(take_at(2));
+    assert_offers("all are dropped", "");
+}
+
+TEST(test_a_log_without_points_promises_no_reach)
+{
+    live_through("0n 5n 10n 15n 20.");
+    set_policy((struct point_policy){ .keep = 100 * MINUTE, .budget = MIB });
+    settle(20);
+    assert_int_not_equal(point_log_summary(copy.log).reach, 0);
+    copy.write_error = -EIO;
+    assert_int_equal(overwrite(20, 0, 1), 0);
+    settle(21);
+    assert_int_equal(point_log_summary(copy.log).reach, 0);
+}
+
+TEST(test_a_removal_is_synced_only_once)
+{
+    live_through("0");
+    set_policy((struct point_policy){ .keep = 0 });
+    settle(1);
+    copy.blocking_syncs = 0;
+    assert_true(take_at(2));
+    settle(2);
+    assert_offers("points are off", "");
+    assert_int_equal(copy.blocking_syncs, 1);
+}
+
+TEST(test_a_merge_that_waits_for_its_sync_asks_for_no_step)
+{
+    struct point_sync which;
+
+    live_through("0 1+ 10 90+ 91.");
+    set_policy((struct point_policy){ .keep = FOREVER, .budget = used() });
+    assert_true(point_log_step(copy.log, (mono_ns)time_of(91)) >= 0);
+    assert_true(point_log_next_sync(copy.log, &which) && which.is_background);
+    assert_int_equal(point_log_step(copy.log, (mono_ns)time_of(91)), 0);
+}
+
+TEST(test_a_check_reads_little_in_each_step)
+{
+    live_through("0.");
+    for (size_t sector = 0; sector < SECTORS; sector += 8)
+        assert_int_equal(overwrite(0, sector, 4), 0);
+    set_policy((struct point_policy){ .keep = FOREVER, .budget = MIB });
+    take(1);
+    point_log_begin_check(copy.log);
+    for (int steps = 0; steps < 100; steps++) {
+        copy.read_len = 0;
+        assert_true(point_log_step(copy.log, (mono_ns)time_of(1)) >= 0);
+        assert_in_range(copy.read_len, 0, 2 * config.step_len);
+    }
+    assert_false(point_log_is_checking(copy.log));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -967,6 +768,14 @@ int main(void)
         cmocka_unit_test_teardown(test_a_load_that_has_stopped_growing_is_not_projected, stop),
         cmocka_unit_test_teardown(test_a_point_that_lacks_its_past_is_merged_before_the_oldest_goes,
                                   stop),
+        cmocka_unit_test_teardown(test_a_deploys_point_is_not_merged_because_it_lacks_its_past,
+                                  stop),
+        cmocka_unit_test_teardown(test_no_point_is_taken_if_its_predecessor_cannot_be_linked_to_it,
+                                  stop),
+        cmocka_unit_test_teardown(test_a_log_without_points_promises_no_reach, stop),
+        cmocka_unit_test_teardown(test_a_removal_is_synced_only_once, stop),
+        cmocka_unit_test_teardown(test_a_merge_that_waits_for_its_sync_asks_for_no_step, stop),
+        cmocka_unit_test_teardown(test_a_check_reads_little_in_each_step, stop),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

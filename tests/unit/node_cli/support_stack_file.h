@@ -24,6 +24,7 @@ struct row {
     bool is_unnamed;             /* no -c; the usual file is a */
     bool has_override;           /* b is its override file */
     bool is_compose;             /* it is read as Compose does */
+    bool prints_one_line;
 };
 
 static inline int read_file(void *ctx, const char *path, struct buf *out)
@@ -89,6 +90,8 @@ static inline json_t *load(const struct row *row)
     stderr = errors;
     if (row->message == NULL ? printed[0] != '\0' : strstr(printed, row->message) == NULL)
         fail_msg("%s\nprinted '%s'", row->a, printed);
+    if (row->prints_one_line && strchr(printed, '\n') != strrchr(printed, '\n'))
+        fail_msg("%s\nprinted several lines: '%s'", row->a, printed);
     return stack;
 }
 

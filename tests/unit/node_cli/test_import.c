@@ -150,6 +150,8 @@ TEST(test_data_is_copied_or_its_service_stays)
         { "an anonymous volume", WEB("volumes: [/db]"), VOLUME("0a1b", "/db"), "Copies.0.Volume",
           "'s_web-db_volume'" },
         { "needs no file", WEB("volumes: [/db]"), VOLUME("0a1b", "/db"), "Override", "null" },
+        { "a tmpfs has no data, so the container may lack it",
+          WEB("volumes: [{type: tmpfs, target: /t}]"), "", "Copies", "null" },
         { "a volume of another service",
           "services: {web: {image: web, volumes_from: [db]}, db: {image: db, volumes: [/db]}}",
           VOLUME("0a1b", "/db"), "Copies.0.Volume", "'s_db-db_volume'" },

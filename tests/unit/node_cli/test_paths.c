@@ -64,7 +64,9 @@ static json_t *follow(const char *path, const char *dir)
 
 static int read_file(void *text, const char *path, struct buf *out)
 {
-    return strcmp(path, "/srv/app/a") == 0 ? buf_append(out, text, strlen(text) + 1) : -ENOENT;
+    return strcmp(path, "/srv/app/a") == 0 || strcmp(path, "/a") == 0
+               ? buf_append(out, text, strlen(text) + 1)
+               : -ENOENT;
 }
 
 static void warn(UNUSED void *ctx, const char *text)
@@ -166,6 +168,8 @@ TEST(test_each_path_gets_a_use_at_the_first_deploy)
         { "what is only read needs no volume",
           .file = WEB("'./a.conf:/a:ro', './binary:/b:ro', './missing:/c:ro'"),
           "/a=image,read-only! /b=image,read-only! /c=image,read-only! " },
+        { "even if an import would copy it", .file = WEB("'./films:/a:ro'"), "/a=image,read-only! ",
+          .later = { PATH_FOLDER, PATH_BYTES_TO_COPY + 1, 1, true } },
         { "a folder's files share a volume",
           .file = WEB("'./a.sql:/a', './x/a.sql:/b', './binary.db:/c'"),
           "/a=s_files/a.sql,settings! /b=s_x_files/a.sql,settings! "
@@ -500,6 +504,22 @@ TEST(test_only_a_new_stack_takes_its_reading_from_the_key)
     }
 }
 
+TEST(test_a_project_in_the_root_directory_has_relative_paths_too)
+{
+    char *environment[] = { NULL };
+    json_auto_t *stack = stack_file_read(
+        &(struct compose_host){ "/", unconst(WEB("'./data:/a'")), read_file, read_file, warn },
+        &(struct compose_request){ .name = "s",
+                                   .usual_file = "a",
+                                   .environment = environment,
+                                   .reading = COMPOSE_AS_COMPOSE });
+    json_auto_t *roots = NULL;
+
+    all_paths = NULL;
+    roots = stack_paths_decide(&(struct path_planner){ stack, NULL, look, PATH_BYTES_MAX, follow });
+    assert_string_equal(text_at(roots, "/data.Path"), "./data");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -513,6 +533,7 @@ int main(void)
         cmocka_unit_test(test_a_link_shares_the_volume_of_the_folder_that_it_leads_to),
         cmocka_unit_test(test_a_link_is_followed_in_a_checkout_that_lacks_its_data),
         cmocka_unit_test(test_only_a_new_stack_takes_its_reading_from_the_key),
+        cmocka_unit_test(test_a_project_in_the_root_directory_has_relative_paths_too),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

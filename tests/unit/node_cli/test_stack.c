@@ -72,6 +72,7 @@ TEST(test_x_shoal_spells_the_table_of_labels)
         { "x-shoal: {survive: always}\n" WEB(""), .message = "a:1: survive: must be" },
         { "x-shoal: {survives: true}\n" WEB(""), .path = "Name", "'s'",
           "only the settings `survive`, `backup` and `paths`" },
+        { "x-shoal: {anchors: {a: b}}\n" WEB(""), .path = "Name", "'s'", "anchors" },
 #define NAMED .path = "Name", "'s'", "write `x-shoal: {survive: true}`"
         { "x-shoal.survive: true\n" WEB(""), NAMED },
         { "x-Shoal: {survive: true}\n" WEB(""), NAMED },
@@ -117,6 +118,10 @@ TEST(test_files_combine_as_in_compose)
         { WEB("profiles: [p]\n    depends_on: {db: {required: false}}") "  db: {profiles: [q], "
                                                                         "env_file: no}",
           .dotenv = "COMPOSE_PROFILES=o,p", .path = "After", "{'s_web':{}}" },
+#define OPTIONAL_DB WEB("") "  db: {image: db, profiles: [q]}"
+        { OPTIONAL_DB, .path = "services.s_db", "null" },
+        { OPTIONAL_DB, .dotenv = "COMPOSE_PROFILES=*", .path = "services.s_db.Name", "'s_db'" },
+        { OPTIONAL_DB, .dotenv = "COMPOSE_PROFILES=*p", .path = "services.s_db", "null" },
         { "include: [sub/other]\n" WEB(""), .other = WEB("user: x"),
           .message = "sub/other:2: web: is also defined at a:3" },
         { "include: [sub/other]\n" WEB("") "secrets: {k: {file: a}}",

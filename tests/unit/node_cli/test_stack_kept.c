@@ -267,6 +267,18 @@ TEST(test_long_host_names_fit_the_dns_and_stay_apart)
     assert_int_equal(strcspn(a, "{") + sizeof(((struct id *)NULL)->text) - 1, 63);
 }
 
+TEST(test_a_new_volume_does_not_take_the_name_of_one_that_another_service_has_deployed)
+{
+    struct stack_plan plan = plan_with(NULL);
+    json_auto_t *spec = service("", NULL), *declared = parse("[['/a/b']]");
+
+    spec_put(plan.current, "services.s_db-a",
+             service(MOUNTS(VOLUME("s_db-a-b_volume", "/b")), NULL));
+    assert_true(stack_keep_volumes(&plan, spec, declared));
+    assert_string_equal(mounts_of(spec), "s_db-a-b_volume2:/a/b");
+    stack_plan_deinit(&plan);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -274,6 +286,8 @@ int main(void)
         cmocka_unit_test(test_volumes_from_shares_all_but_what_the_service_mounts_itself),
         cmocka_unit_test(test_a_slot_keeps_its_host_name),
         cmocka_unit_test(test_long_host_names_fit_the_dns_and_stay_apart),
+        cmocka_unit_test(
+            test_a_new_volume_does_not_take_the_name_of_one_that_another_service_has_deployed),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -97,6 +97,7 @@ TEST(test_modes_restarts_and_updates)
         { WEB("deploy: {mode: global-job}") AWAITED, RESTART("{'Condition':'none'}") },
         { WEB("deploy: {mode: global}") AWAITED, REFUSED("another service waits") },
         { WEB("deploy: {mode: global, replicas: 1}"), REFUSED("cannot be combined") },
+        { WEB("ports: [{target: x, protocol: y}]"), REFUSED("target"), .prints_one_line = true },
         { WEB("deploy: {mode: other}"), REFUSED("must be replicated, global") },
         { WEB("scale: 2\n    x-shoal: {autoscale: {max: 3, cpu: 0.5}}"), WARNS("is autoscaled") },
         { WEB(""), RESTART("null") },

@@ -448,6 +448,16 @@ TEST(test_a_node_keeps_room_for_all_tasks_of_one_holder_but_not_of_two)
     }
 }
 
+TEST(test_a_node_that_seems_to_lack_room_is_better_than_a_mirror_that_is_behind)
+{
+    begin_with_managers();
+    mirror_volumes(2);
+    set_room(t.third, MIB);
+    set_down(&t.l, t.mirror, true);
+    run(700);
+    assert_int_equal(mirror_node("a"), t.third);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -478,6 +488,8 @@ int main(void)
             test_a_displaced_task_takes_standby_room_but_not_that_of_a_failover_in_progress, end),
         cmocka_unit_test_teardown(test_a_node_keeps_room_for_all_tasks_of_one_holder_but_not_of_two,
                                   end),
+        cmocka_unit_test_teardown(
+            test_a_node_that_seems_to_lack_room_is_better_than_a_mirror_that_is_behind, end),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

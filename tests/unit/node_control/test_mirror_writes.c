@@ -3,6 +3,7 @@
 
 #include "base/err.h"
 #include "node/shared/object/capability.h"
+#include "node/shared/object/mirror_writes.h"
 #include "node/shared/object/operation.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_mirrors.h"
@@ -224,6 +225,19 @@ TEST(test_nothing_is_missing_after_a_shutdown_that_has_unmounted)
     expect_operation(OPERATION_FAILOVER, OUTCOME_DONE, "handed over");
 }
 
+TEST(test_a_mirror_that_is_behind_risks_as_much_as_one_in_doubt)
+{
+    const struct errmsg behind =
+        mirror_writes_at_risk(&(struct volume_mirror){ .set.is_in_sync = false });
+    const struct errmsg in_sync =
+        mirror_writes_at_risk(&(struct volume_mirror){ .set.is_in_sync = true });
+    const struct errmsg in_doubt = mirror_writes_at_risk(
+        &(struct volume_mirror){ .set.is_in_sync = true, .of_holder.is_in_doubt = true });
+
+    assert_string_equal(behind.text, in_doubt.text);
+    assert_string_not_equal(behind.text, in_sync.text);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -242,6 +256,7 @@ int main(void)
                                   end),
         cmocka_unit_test_teardown(test_a_failover_says_what_may_be_missing, end),
         cmocka_unit_test_teardown(test_nothing_is_missing_after_a_shutdown_that_has_unmounted, end),
+        cmocka_unit_test(test_a_mirror_that_is_behind_risks_as_much_as_one_in_doubt),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

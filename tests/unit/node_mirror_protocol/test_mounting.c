@@ -112,6 +112,7 @@ TEST(test_a_failed_mount_leads_to_one_check_and_then_to_a_failover)
 
     for (size_t i = 0; i < ARRAY_LEN(steps); i++)
         (void)take_step(&m, &(struct mirror_command){ 0 }, HOLDER, steps[i]);
+    assert_int_equal(m.fsck.number, 77); /* a check that nobody asked for is named by its time */
 }
 
 TEST(test_errors_stay_until_a_check_has_repaired_them)

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "node/worker/mirror/points/marker.h"
+#include "node/worker/mirror/points/transfer.h"
 #include "tests/unit/node_mirror_protocol/support_pair.h"
 
 static wall_ns at_second(int64_t second)
@@ -341,6 +342,14 @@ TEST(test_each_blank_sector_that_gets_data_is_counted_once)
     }
 }
 
+TEST(test_a_mirror_that_has_the_present_point_has_missed_none)
+{
+    tell("5w 70w 130.");
+    assert_false(point_log_was_absent(pair.mirror.log));
+    assert_int_equal(point_log_current(pair.mirror.log)->number,
+                     point_log_points(pair.mirror.log)->items[1].number + 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -356,6 +365,8 @@ int main(void)
         cmocka_unit_test_teardown(test_a_point_is_not_reported_before_it_is_on_disk, pair_end),
         cmocka_unit_test_teardown(test_each_blank_sector_that_gets_data_is_counted_once, pair_end),
         cmocka_unit_test_teardown(test_only_sequential_writes_are_saved_ahead, pair_end),
+        cmocka_unit_test_teardown(test_a_mirror_that_has_the_present_point_has_missed_none,
+                                  pair_end),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -631,6 +631,52 @@ TEST(test_a_set_is_ignored_unless_it_is_newer_and_fits)
     }
 }
 
+TEST(test_only_a_mirror_without_a_connection_misses_its_holder)
+{
+    begin_idle(1);
+    assert_false(replica_misses_holder(pair.mirror.replica));
+    pair_disconnect();
+    assert_true(replica_misses_holder(pair.mirror.replica));
+    assert_false(replica_misses_holder(pair.holder.replica));
+    replica_depart(pair.mirror.replica);
+    assert_false(replica_misses_holder(pair.mirror.replica));
+}
+
+TEST(test_a_flush_waits_for_the_successor_of_a_mirror_that_has_left_if_that_counts_as_in_sync)
+{
+    uint64_t flush;
+
+    begin_idle(1);
+    replica_depart(pair.mirror.replica);
+    pair_run(20);
+    pair.is_cut = true;
+    pair.command.set.mirror.key[0]++;
+    pair.command.set.version++;
+    pair_command();
+    flush = pair_write(0, 1, 2);
+    pair_run(100);
+    assert_true(replica_flushed(pair.holder.replica) < flush);
+}
+
+TEST(test_a_mirror_confirms_in_the_step_in_which_it_catches_up)
+{
+    const struct session *session;
+
+    begin_idle(1);
+    session = &pair.mirror.replica->session;
+    pair_disconnect();
+    pair.mirror.hangs = true;
+    pair_run(1000);
+    for (int syncs = 0; syncs < 10 && session->stage != STAGE_CAUGHT_UP; syncs++) {
+        pair_run(100);
+        forget_costs();
+        pair_end_first(&pair.mirror, VERB_SYNC);
+        (void)replica_step(pair.mirror.replica, pair.now);
+    }
+    assert_int_equal(session->stage, STAGE_CAUGHT_UP);
+    assert_int_equal(pair.mirror.costs.sent[MESSAGE_FLUSHED], 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -675,6 +721,13 @@ int main(void)
         cmocka_unit_test_teardown(test_a_message_that_no_honest_peer_sends_ends_the_connection,
                                   pair_end),
         cmocka_unit_test_teardown(test_a_set_is_ignored_unless_it_is_newer_and_fits, pair_end),
+        cmocka_unit_test_teardown(test_only_a_mirror_without_a_connection_misses_its_holder,
+                                  pair_end),
+        cmocka_unit_test_teardown(
+            test_a_flush_waits_for_the_successor_of_a_mirror_that_has_left_if_that_counts_as_in_sync,
+            pair_end),
+        cmocka_unit_test_teardown(test_a_mirror_confirms_in_the_step_in_which_it_catches_up,
+                                  pair_end),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -63,7 +63,7 @@ TEST(test_a_point_that_comes_after_the_wait_is_not_that_of_the_mark)
     assert_int_equal(p.marks.items[0].holder_time + p.marks.items[1].holder_time, 0);
 }
 
-TEST(test_backups_go_before_deploys_and_a_pinned_mark_stays)
+TEST(test_backups_and_jobs_go_before_deploys_and_a_pinned_mark_stays)
 {
     struct point_pin *pin = LIST_ADD(&p.pins);
 
@@ -72,7 +72,7 @@ TEST(test_backups_go_before_deploys_and_a_pinned_mark_stays)
     ask(1, MARK_JOB);
     ask(2, MARK_DEPLOY);
     for (wall_ns i = 0; i < POINT_MARKS_MAX; i++)
-        ask(HOUR + i, MARK_BACKUP);
+        ask(HOUR + i, i % 2 == 0 ? MARK_BACKUP : MARK_JOB);
     assert_int_equal(p.marks.count, POINT_MARKS_MAX);
     assert_int_equal(p.marks.items[1].time, 2);
     assert_int_equal(p.marks.items[2].time, HOUR + 2);
@@ -90,8 +90,8 @@ int main(void)
                                         set_up, tear_down),
         cmocka_unit_test_setup_teardown(
             test_a_point_that_comes_after_the_wait_is_not_that_of_the_mark, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_backups_go_before_deploys_and_a_pinned_mark_stays,
-                                        set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            test_backups_and_jobs_go_before_deploys_and_a_pinned_mark_stays, set_up, tear_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

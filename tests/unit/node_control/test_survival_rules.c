@@ -245,6 +245,8 @@ TEST(test_what_a_volume_adds_to_a_loss)
           "h1 data: volume v1 has no mirror, so only its last standby ; " },
         { "a mirror that is behind",
           WITH_V1 MIRRORED "v1.is_in_sync=", "h1 data: the mirror of volume v1 is not in sync; " },
+        { "no node has the mirror", WITH_V1 MIRRORED "v1.is_in_sync= v1.set.mirror.node_id=",
+          "h1 data: volume v1 has no mirror yet; " },
         { "no quorum", WITH_V1 MIRRORED "h3.state=down",
           "h1 outage: the managers would have no quorum, so volume v1 co; "
           "h2 outage: the managers would have no quorum, so writes to vo; " },

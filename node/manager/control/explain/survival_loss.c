@@ -146,6 +146,8 @@ static struct verdict lose_holder(struct rehearsal *r, const struct volume *v)
                                v->standby != NULL ? ", so only its last standby copy would be left"
                                : v->backup.good_at != 0 ? ", so only its last backup would be left"
                                                         : ", and no backup");
+    if (id_is_none(&v->mirror->set.mirror.node_id))
+        return verdict_costing(COST_DATA, see_status.text, "volume %s has no mirror yet", v->name);
     if (!v->mirror->set.is_in_sync)
         return verdict_costing(COST_DATA, see_status.text, "the mirror of volume %s is not in sync",
                                v->name);

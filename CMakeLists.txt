@@ -427,7 +427,7 @@ shoal_library(node_stack_plan DIR node/client/stack/plan
        node_stack_compose node_stack_file PURE_FILES diff.c kept.c point_rows.c rewind_rules.c warnings.c)
 shoal_library(node_stack_build DIR node/client/stack/build
   USES base base_sys runtime_dockerfile node_object node_cli_client node_stack_file node_stack_plan
-  LIBS PkgConfig::ARCHIVE PURE_FILES ignore.c)
+  LIBS PkgConfig::ARCHIVE)
 shoal_library(node_stack_import DIR node/client/stack/import
   USES base base_sys node_object node_cli_client node_stack_file node_stack_plan
   PURE_FILES compare.c plan.c proc_text.c sharing.c steps.c)

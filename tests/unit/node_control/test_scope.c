@@ -294,7 +294,7 @@ TEST(test_names_must_be_those_of_its_stacks_or_listed)
         { BOX(OF("blog")), "--stack blog" },
         { TASK("'LogDriver':{'Name':'local','Options':{'max-size':'1m'}}"), NULL },
         { OF("blog"), "stack blog is outside grant ci" },
-        { "'Name':'blog_web'", "choose another" },
+        { "'Name':'blog_web'", "one of those stacks" },
         { "'Name':'shop_Admin_web'", "choose another" },
         { "'Labels':{'shoal.later':''}", "label shoal.later" },
         { "'Labels':{'traefik.enable':'true'}", NULL },

@@ -50,7 +50,7 @@ TEST(test_the_cost_of_losing_the_node_of_a_task)
         { .part = { .name = "s", SURVIVES, MOUNTS(MOUNT("a")), 3 },
           "seconds: volume a fails over to h" },
         { .part = { .name = "s", SURVIVES, MOUNTS(MOUNT("a")) "," ON("node.hostname==h1") },
-          "data: the mirror of volume a is not in sync" },
+          "data: volume a has no mirror yet" },
         { .part = { .name = "s",
                     .task = MOUNTS(VOLUME_WITH("a", "'" LABEL_VOLUME_CACHE "':'true'")) },
           "seconds: service s restarts" },

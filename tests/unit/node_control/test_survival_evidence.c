@@ -142,7 +142,7 @@ TEST(test_another_node_must_have_the_sources)
         { MOUNTS(BIND("/f", RO)) ",'RestartPolicy':{'Condition':'none'}",
           "/f",
           { SOURCE_FILE, SOURCE_MISSING, SOURCE_FILE },
-          "not known: depending on which node the scheduler picks, service s needs /f, which h2 "
+          "not known: in the worst case, service s needs /f, which h2 "
           "lacks" },
         { MOUNTS(BIND("/f", RO)),
           "/f",
@@ -184,15 +184,15 @@ TEST(test_another_node_must_have_the_sources)
         { MOUNTS(NFS),
           "2049 nas",
           { SOURCE_SERVER, SOURCE_MISSING, SOURCE_SERVER },
-          "not known: depending on which node the scheduler picks" },
+          "not known: in the worst case" },
         { MOUNTS(NFS),
           "2049 nas",
           { SOURCE_SERVER, SOURCE_SERVER, SOURCE_MISSING },
-          "not known: depending on which node the scheduler picks" },
+          "not known: in the worst case" },
         { MOUNTS(NFS),
           "2049 nas",
           { SOURCE_MISSING, SOURCE_MISSING, SOURCE_MISSING },
-          "not known: the server nas" },
+          "not known: the file server nas" },
         { MOUNTS(SHARE("'type':'ext4','device':'/dev/sdb'")),
           "/dev/sdb",
           { SOURCE_FILE, SOURCE_FILE, SOURCE_FILE },
@@ -233,7 +233,7 @@ TEST(test_a_share_is_lost_with_the_node_that_serves_it)
     give_address(2, "192.0.2.9");
     expect_loss(2, "data: service s mounts /mnt/nas, a network share whose file server is h3");
     report_source(1, "/mnt/nas", SOURCE_FOLDER, "");
-    expect_loss(0, "not known: depending on which node the scheduler picks, service s would start "
+    expect_loss(0, "not known: in the worst case, service s would start "
                    "on h2 without its files");
     report_source(2, "/mnt/nas", SOURCE_FOLDER, "");
     expect_loss(0, "data: service s would start on h3 without its files");

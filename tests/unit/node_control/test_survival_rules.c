@@ -320,9 +320,8 @@ TEST(test_what_a_service_needs_from_other_nodes)
           "h2 data: service s2 would start on h1 without its files in ; h3 data: service s2 would "
           "start on h1 without its files in ; " },
         { "or none", SCHEDULED NOT_H3 READS_F HAS_F(h1) LACKS_F(h2),
-          "h1 outage: service s2 needs /f, which h2 lacks; h3 not known: depending on which node "
-          "the scheduler picks, "
-          "service s2 needs /f, which ; " },
+          "h1 outage: service s2 needs /f, which h2 lacks; h3 not known: in the worst case, "
+          "service s2 needs /f, which h2 l; " },
     };
 
     check_answers(SERVED "t3.node_id=h3 .slot=3" OF_STACK(s2, "a"), cases, tell_losses);

@@ -402,9 +402,9 @@ static struct verdict try_nodes(struct rehearsal *r, const struct service *s, co
     }
     if (risk.cost == COST_NOTHING || best.cost >= COST_OUTAGE)
         return risk.cost > best.cost ? risk : best;
-    return verdict_not_known("depending on which node the scheduler picks, %.400s; keep the "
-                             "service off that node with a constraint",
-                             risk.reason.text);
+    return verdict_not_known(
+        "in the worst case, %.400s; keep the service off that node with a constraint",
+        risk.reason.text);
 }
 
 /* Judges whether the service could start on another node. `from` is the node of the service's

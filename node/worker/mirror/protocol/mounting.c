@@ -7,9 +7,8 @@
 /* How long the status keeps showing a peak of the write-back lag, which is the time that writes
  * stay unflushed. The status should change rarely, because each change costs a Raft log entry. */
 #define LAG_COUNTS_NS (30 * NS_PER_S)
-/* When the managers request a point (a saved state of the volume), the write delay is lowered to 1
- * s so that recent writes are flushed in time. The normal delay returns this long after the time of
- * the point. */
+/* A request for a point (a saved state of the volume) lowers the write delay to one second, so that
+ * recent writes are flushed in time. The delay stays low for this long after the requested time. */
 #define AFTER_POINT_NS (5 * (int64_t)NS_PER_S)
 
 static bool is_fsck_due(const struct mounting *m, const struct mirror_command *command)

@@ -30,12 +30,12 @@ enum mount_action {
     ACTION_FSCK_FORCED,
 };
 
-/* What the daemon remembers about the mount of a mirrored copy from one command of the managers to
- * the next. Initialise with zeros. */
+/* The state of a mirrored copy's mount. The daemon keeps it between the managers' commands.
+ * Initialise it with zeros. */
 struct mounting {
     enum mount_action running;
-    /* The argument of the running action: the volume's size, the write delay to set, or the request
-     * number of a file system check. */
+    /* The argument of the running action: the volume's size, the write delay to set, or the ID of a
+     * file system check. */
     uint64_t running_for;
     unsigned failures; /* failed mounts and checks since the last successful mount */
     bool has_errors, must_look_for_flag, cannot_grow;
@@ -54,8 +54,8 @@ struct mounting {
 enum mount_action mounting_decide(const struct mounting *m, const struct mirror_command *command,
                                   const struct mirror_status *status, bool holds, bool has_mount);
 
-/* Records that `action` has started. Each file system check is identified by a number, normally
- * from the user's request. An automatic check uses `now` as its number. */
+/* Records that `action` has started. A file system check also gets an ID here: the ID of the user's
+ * request, or `now` if the check is automatic. */
 void mounting_begin(struct mounting *m, enum mount_action action,
                     const struct mirror_command *command, wall_ns now);
 

@@ -187,9 +187,9 @@ static void send_portion(struct replica *r)
 
 /* --- Checks */
 
-/* Starts to verify the files that store this copy's points. The holder also asks the mirror to
- * verify its files. Before that, the holder takes a new point. The two copies then have a point in
- * common, even if the file of the previous point proves to be damaged. */
+/* Starts to verify the files that store this copy's points. The holder first takes a new point, and
+ * asks the mirror to verify the mirror's files too. The new point ensures that the copies share a
+ * point even if the previous one turns out to be damaged. */
 void past_begin_check(struct replica *r)
 {
     if (r->cfg.points == NULL)

@@ -28,9 +28,8 @@
  * managers ask only a few seconds ahead, but that time can seem much further away if the holder's
  * clock is behind. */
 #define MARK_WAIT_NS (15 * NS_PER_S)
-/* Points get their timestamps from a separate clock. When the wall clock jumps, this clock follows
- * only if the wall clock does not soon jump back. It waits this many times the interval between
- * regular points. */
+/* Points are timestamped by their own clock, which ignores brief jumps of the wall clock. A jump is
+ * adopted once it has lasted for this many intervals between regular points. */
 #define CLOCK_PATIENCE 5
 
 /* The data of MESSAGE_POINT is the epoch and these flags. */
@@ -82,13 +81,12 @@ static bool is_named_by(const struct point *p, const struct message *m)
     return p != NULL && (uint64_t)p->since == m->at && p->epoch == be_get(m->data.ptr, 8);
 }
 
-/* Handles the message in which a connecting mirror names its current point: the point that its
- * image still equals. Returns false if the message is malformed.
+/* When a mirror connects, it tells the holder which point matches the mirror's image. This function
+ * records that point, and returns false if the message is malformed.
  *
- * A point is valid from when it is taken until the next write. A mirror that was disconnected does
- * not know when that write came, so points_connected() later tells it. Without that end time, the
- * mirror would treat the point as valid only at the instant when it was taken, even if the volume
- * stayed unchanged for days. */
+ * A point is valid until the next write. A mirror that was disconnected has missed that write, so
+ * points_connected() later sends it the point's end time. Otherwise the mirror would treat the
+ * point as valid for a single instant, even if the volume stayed unchanged for days. */
 bool points_answer_mirror(struct replica *r, const struct message *m)
 {
     const struct point_list *all = r->cfg.points == NULL ? NULL : point_log_points(r->cfg.points);
@@ -377,9 +375,10 @@ void points_take_now(struct replica *r)
 
 /* --- The clock */
 
-/* Sets the deadline of a request for a point, and discards the request once it has expired. The
- * first command after this process starts may contain a request whose time is long past. That
- * request is discarded too, because the previous process has presumably taken the point. */
+/* Gives a new request for a point its deadline, and discards a request that has expired.
+ *
+ * After a restart, the managers may repeat a request whose time is long past. Such a request is
+ * discarded too, because the point was presumably taken before the restart. */
 static void watch_mark(struct replica *r, struct mark_request *m)
 {
     const int64_t interval = point_log_interval(r->cfg.points);
@@ -392,8 +391,8 @@ static void watch_mark(struct replica *r, struct mark_request *m)
     m->may_be_served = false;
 }
 
-/* Adds `step`, the size of a jump of the wall clock, to the times of recent points. Only points
- * taken since the jump before this one are changed. */
+/* Corrects timestamps after the wall clock has jumped by `step`. This affects only the points of
+ * the current epoch that were taken between the previous jump and this one. */
 static void redate(struct replica *r, int64_t step)
 {
     const struct point_list *all = point_log_points(r->cfg.points);
@@ -412,9 +411,8 @@ static void redate(struct replica *r, int64_t step)
     }
 }
 
-/* Moves the clock that timestamps points to the wall clock's time, after the wall clock has jumped.
- * The current point is ended first, so that its start and end times both date from before the
- * jump. */
+/* Adopts a jump of the wall clock, so that new points get timestamps in the new time. The current
+ * point is ended first, so that it does not span the jump. */
 static void follow_step(struct replica *r)
 {
     const struct point_list *all = point_log_points(r->cfg.points);

@@ -111,7 +111,7 @@ static bool can_replace_sync(const struct replica *r, const struct buffer *b)
            q->is_image_synced && !q->sync.request.with_checksums;
 }
 
-/* Submits a disk request for the `len` bytes of the buffer that belong at `offset` in the image. */
+/* Submits a disk request for one part of the buffer. `offset` is a position in the image. */
 static void submit_part(struct replica *r, struct buffer *b, uint64_t offset, size_t len)
 {
     b->operation.request = (struct disk_request){
@@ -346,10 +346,11 @@ static bool has_overdue_request(const struct replica *r)
            r->now - CONTAINER_OF(oldest, const struct operation, link)->began_at >= REQUEST_NS;
 }
 
-/* Returns whether the disk is hung, which is assumed in two cases. The first is that any request
- * has been running for REQUEST_NS. The second is that a read or a bitmap save has been running for
- * at least `patience`, and no request has completed in that time. The second case leaves out writes
- * and syncs, because holder.c detects their stalls by comparing the two copies' progress. */
+/* Returns whether the disk is hung. The disk counts as hung if any request has run for REQUEST_NS.
+ *
+ * Reads and saves of a bitmap have a further limit, `patience`, which applies if no request at all
+ * has completed in that time. Writes and syncs need no such limit: holder.c notices when they
+ * stall, by comparing the progress of the two copies. */
 bool queue_hangs(const struct replica *r, mono_ns patience)
 {
     const struct queue *q = &r->queue;

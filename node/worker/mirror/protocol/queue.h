@@ -14,7 +14,8 @@
  * memory and block another for ever. Below, "backlog" means the queue of writes and messages that
  * have yet to be applied (backlog.c). */
 enum pool_name {
-    POOL_WRITES, /* the data of the backlog's entries, until it is on the disk */
+    /* Holds the data of backlog entries until that data is on the disk. */
+    POOL_WRITES,
     /* Data that must be read from the image before a backlog entry can be applied. */
     POOL_BACKLOG,
     POOL_READS,      /* the application's reads */
@@ -57,8 +58,9 @@ struct buffer {
 
 struct pool {
     size_t sectors;
-    uint8_t *is_used;       /* a byte for each sector */
-    struct buffer *buffers; /* indexed by their first sector */
+    uint8_t *is_used; /* a byte for each sector */
+    /* Each buffer is stored at the index of its first sector in `data`. */
+    struct buffer *buffers;
     uint8_t *data;
 };
 
@@ -74,7 +76,7 @@ struct queue {
     struct list running; /* operations, oldest first */
     struct operation sync, points_syncs[2];
     bool is_sync_waiting;
-    /* All completed writes are durable, or will be once the running sync ends. */
+    /* True if all completed writes are durable, or will be once the running sync ends. */
     bool is_image_synced;
     size_t writes_before_sync;
 

@@ -139,9 +139,9 @@ struct awaited_volume {
     bool is_missing;
 };
 
-/* Polls until `volume adopt` can recover the data of a removed volume. After the removal, the node
- * keeps the data for a while in a new volume, named a->aside. The wait ends when the manager lists
- * the new volume and no longer lists the removed one. */
+/* When a volume is removed, its node keeps the data for a while under the name a->aside. This
+ * function polls until the manager lists that name and no longer lists the removed volume. From
+ * then on, `volume adopt` can recover the data. */
 static int look_for_aside(struct waiter *w)
 {
     struct awaited_volume *a = w->ctx;

@@ -88,10 +88,9 @@ static int find_task(struct invocation *in, const char *name, char out[PATH_MAX_
     return status < 0 ? status : out[0] != '\0';
 }
 
-/* Finds out where to read the log of the container `name`, and updates *out. If the container is on
- * another node (the inspect answer has "Node"), the log of its task is read instead. This also
- * works for a sidecar, an additional container of a task: the sidecar's "Id" has the form
- * TASK.NAME, and the task's log includes the sidecar's output. */
+/* Sets *out to the source of the log of container `name`. For a container on another node, the
+ * source is its task. A task's log also includes the output of its sidecars (additional
+ * containers), so a sidecar's ID, TASK.NAME, is shortened to TASK. */
 static int locate_container(struct invocation *in, const char *name, struct log_source *out)
 {
     json_auto_t *container = NULL;

@@ -105,9 +105,8 @@ static void show(struct waiter *w, const struct followed *f, const json_t *recor
     if (f->shown < (status == EXIT_ERROR ? SHOWS_FAILURE
                     : status == EXIT_OK  ? SHOWS_RESULT
                                          : SHOWS_PROGRESS)) {
-        /* At this verbosity (f->shown), the status line is omitted. The details of what blocks the
-         * operation are still printed in two cases: the verbosity is SHOWS_RESULT, or the operation
-         * has an error. */
+        /* The caller does not want the status line. Still print what blocks the operation, if
+         * the caller wants its result or if it has an error. */
         if (f->shown == SHOWS_RESULT || at(record, "Error") != NULL)
             show_details(f, record, stderr);
         return;

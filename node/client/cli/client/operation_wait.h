@@ -25,8 +25,8 @@ int operation_wait(struct invocation *in, enum operation_shown shown, bool detac
 int operation_await_return(struct invocation *in, const char *id, enum outcome_state end,
                            bool detaches);
 
-/* Fills in the progress of `op`, an operation that moves a volume, updates its standby copy or
- * backs it up. The progress is derived from `json`, the answer to GET /cluster/volumes/NAME. */
+/* Fills in the progress of `op` from `json`, the answer to GET /cluster/volumes/NAME. The
+ * operation is a volume move, a backup, or an update of a standby copy. */
 bool operation_from_volume(struct operation *op, json_t *json, struct errmsg *why);
 
 /* Writes "2 of 3 tasks" for a record, or "" if it has no numbers, and returns `out`. */

@@ -7,9 +7,8 @@
 
 /* The options of `init` that apply to setting up the machine. */
 extern const struct option_def bare_machine_options[];
-/* Checks the options of a command whose arguments name no machine to set up. Of
- * bare_machine_options, only --advertise-addr is then allowed. Prints an error and returns false if
- * the user passed another one. */
+/* Call this when the user has not named a machine to set up. Prints an error and returns false
+ * if the user still passed one of bare_machine_options, other than --advertise-addr. */
 bool bare_machine_options_are_unused(const struct invocation *in);
 
 /* Says how to create the cluster on the machine, for example from a backup. If the struct is

@@ -24,8 +24,8 @@
 #include "node/client/cli/prompt.h"
 #include "node/shared/object/deletion.h"
 
-/* After the recovery, this node is its own manager. This is how long to wait for the manager to
- * receive the node's status report. */
+/* How long to wait for a change to appear in the manager's answers, such as this node's first
+ * status report after the recovery. */
 #define REPORT_WAIT_NS (30 * NS_PER_S)
 
 struct takeover {

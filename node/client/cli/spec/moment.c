@@ -40,9 +40,9 @@ static bool from_local(wall_ns reading, int is_dst, wall_ns *out)
     return true;
 }
 
-/* Converts the local date and time `reading` to an absolute time. Returns false unless `name` is
- * the user's own zone. The name (CET or CEST, for example) also disambiguates the hour that repeats
- * when daylight saving time ends. */
+/* Converts `reading` to an absolute time if `name` is an abbreviation of the user's own time
+ * zone, such as CET or CEST. Otherwise returns false. When daylight saving time ends, one hour
+ * occurs twice, and `name` decides which is meant. */
 static bool from_own_zone(wall_ns reading, const char *name, wall_ns *out)
 {
     for (int is_dst = 0; is_dst <= 1; is_dst++) {

@@ -31,9 +31,9 @@ static bool differs(const json_t *spec, const char *label, const char *value)
     return strcmp(stack_label(spec, label), str_or_empty(value)) != 0;
 }
 
-/* Returns whether `spec` has a different backup repository or keys than `old`. An empty
- * old->repository counts as unchanged: the API hides the repository from users who are not admins,
- * and those users cannot change it. */
+/* Returns whether `spec` changes the backup repository or the keys needed to access it. The
+ * repository is not compared if old->repository is empty. The API leaves it empty for users who
+ * are not admins, and they cannot change it anyway. */
 static bool has_new_keys(const json_t *spec, const struct backup_settings *old)
 {
     return old == NULL || differs(spec, LABEL_BACKUP_PASSWORD_SECRET, old->password) ||

@@ -141,10 +141,9 @@ static int free_points(struct invocation *in)
     fields_deinit(&volume_type, &claim);
     if (!is_read)
         return EXIT_ERROR;
-    /* When a volume's retention period is shortened, the points that are now too old are set aside
-     * for a while. Request their deletion only if the manager reports such points. This also
-     * protects older managers: they would misread the request, but they never report such
-     * points. */
+    /* Points are set aside when they fall outside a shortened retention period. If the manager
+     * reports none, do not send the request. An older manager never reports any, and it would
+     * misread the request. */
     if (!has_any) {
         printable_printf(stdout, "volume %s has no points that are set aside\n", volume);
         return EXIT_OK;

@@ -62,9 +62,8 @@ static bool fetch_past(struct invocation *in, const char *volume, struct point_s
     if (is_good && v.mirror != NULL) {
         *points = v.mirror->points;
         v.mirror->points = (struct volume_points){ 0 };
-        /* `holder_lacks_past` means that the volume's node has yet to fetch earlier points from the
-         * mirror. When the flag is set, the user is told that a fetch is running. No fetch can run
-         * while the mirror is disconnected, so clear the flag in that case. */
+        /* This flag makes the client tell the user that older points are being fetched from the
+         * mirror. That can be true only while the mirror is connected. */
         points->holder_lacks_past = points->holder_lacks_past && v.mirror->of_holder.is_connected;
     }
     fields_deinit(&volume_type, &v);
@@ -267,9 +266,8 @@ static bool leave_out_younger(struct invocation *in, struct rewind_plan *plan, w
 /* Checks that each volume still has the point that the managers requested at `time`, for example
  * before a deploy. Such a request is called a mark.
  *
- * If that point is gone, there is no fallback to an earlier one. `time` comes from the managers'
- * clock, while points are dated by the clock of the volume's node, and the managers can convert
- * between the two only for the exact time of a mark. */
+ * An earlier point cannot replace a missing one. The managers and the volume's node have
+ * different clocks, and only the exact time of a mark can be converted between them. */
 static bool check_mark(const struct rewind_target_list *targets, const struct pasts *all,
                        wall_ns time)
 {
@@ -415,10 +413,9 @@ static void warn_of_eviction(struct invocation *in, const struct rewind_target *
     fields_deinit(&volume_type, &v);
 }
 
-/* Warns that a rewind with --no-undo may also lose points older than its target. If the volume's
- * node had fetched the target point from the mirror, the rewind discards the node's older points,
- * and the node must fetch them again. The warning is printed only if the mirror cannot supply
- * points right now. */
+/* Warns that a rewind with --no-undo may lose older points, if the mirror cannot supply them
+ * right now. The risk arises when the target point was fetched from the mirror. The volume's
+ * node then discards all points before the target, and relies on the mirror to get them back. */
 static void warn_of_missing_mirror(struct invocation *in, const struct rewind_target *t)
 {
     struct volume v = { 0 };

@@ -23,8 +23,8 @@ struct files_syncs {
     /* The newest point's number and file length, as of the start of the last sync. */
     uint64_t newest, newest_len;
     uint64_t newest_synced; /* the value of `newest` for the last completed sync */
-    /* The number of the newest confirmed point, as of the start of the last sync. A point is
-     * confirmed once all writes before it are on disk. */
+    /* Identifies the newest point that was confirmed when the last sync began. A point is confirmed
+     * once all writes before it are on disk. */
     uint64_t confirmed;
     uint64_t confirmed_on_disk; /* the value of `confirmed` for the last completed sync */
 };
@@ -41,11 +41,11 @@ struct job {
         syncing_stage;
     /* A sync is in progress. The job that started it may have been cancelled since. */
     bool is_syncing;
-    /* The number of the point that is being merged or read. If the job fetches a missing point from
-     * the other copy, this is the local point that follows the missing one. */
+    /* Identifies the point that the job is merging or reading. For a fetch, it is the local point
+     * just after the missing one. */
     uint64_t subject;
     struct point draft; /* the file to which the job appends records */
-    /* The job's sync covers the files from this number up to the number of `draft`. */
+    /* The job syncs the files numbered from `syncs_from` to `draft.number`. */
     uint64_t syncs_from;
     struct point_reader reader;
 };
@@ -60,8 +60,8 @@ struct seen_sectors {
 };
 
 struct forgoing {
-    /* While a JOB_FORGO is waiting to start, this is the number of the rewind's target point. The
-     * job scans the files from that point on. Otherwise 0. */
+    /* Identifies the file at which a pending JOB_FORGO will start to scan: the file of the point to
+     * which the volume is rewound. 0 if no such job is pending. */
     uint64_t to_learn;
     struct seen_sectors covered;
 };
@@ -73,9 +73,8 @@ struct survey {
     uint64_t len;      /* the length that the files read so far would have if merged */
 };
 
-/* Two measurements by survey.c, used to estimate how fast the points grow. Both measure the oldest
- * point, whose number is `oldest`. That point was at least twice as old at `later` as at
- * `earlier`. */
+/* survey.c measures the oldest point twice, to estimate how fast the log grows. `oldest` identifies
+ * that point. Its age at least doubles between the two samples. */
 struct growth {
     uint64_t oldest;
     struct growth_sample {
@@ -85,12 +84,12 @@ struct growth {
 };
 
 struct fetching {
-    /* The number of the local point that follows the missing points being fetched; 0 if none are
-     * missing. */
+    /* The points being fetched belong just before the local point with this number. 0 if no points
+     * are missing. */
     uint64_t lacking;
-    /* A fetch request names a point that both copies are assumed to have (`shared` in struct
-     * point_request). This is the lowest point number that the next request may name. It is raised
-     * when the other copy rejects the named point. */
+    /* To fetch a point, this copy must name another point that both copies have (`shared` in struct
+     * point_request). It tries the points from this number upward, and raises the number whenever
+     * the other copy rejects one. */
     uint64_t least_shared;
     /* Set if the other copy has sent a point that this copy already has. The next request then asks
      * for the point before that one. All zeros otherwise. */
@@ -125,7 +124,7 @@ struct point_log {
 
     struct point_list all;
     uint64_t last_number;
-    /* The number of the oldest point that this process has taken and not yet confirmed; 0: none. */
+    /* Identifies the oldest point that this process has taken but not confirmed; 0: none. */
     uint64_t first_unconfirmed;
     struct record_writer writer;
     uint8_t *record; /* a buffer for one encoded record */
@@ -133,8 +132,8 @@ struct point_log {
     uint64_t first_unsynced; /* the oldest file that has changed since a sync began; 0: none */
     bool has_unsynced_names, has_unsynced_removals;
     struct files_syncs syncs;
-    /* `newest_in_image_sync` is the number of the newest point at the start of the latest sync of
-     * the image. It is copied to `newest_on_image` when that sync completes. */
+    /* These identify the point that was newest when a sync of the image began. The first is set
+     * when the sync starts, the second when it completes. */
     uint64_t newest_in_image_sync, newest_on_image;
 
     mono_ns now; /* the time passed to the last point_log_step() or point_log_take() */

@@ -102,8 +102,8 @@ void job_give_up(struct point_log *l)
 
 /* --- Reading */
 
-/* Handles a damaged file that the job has found. The job must be cancelled here, because
- * log_drop_damaged() only counts the damage during a rewind. */
+/* Handles a damaged file that the job has found. The job is cancelled here because, during a
+ * rewind, log_drop_damaged() drops nothing and would leave the job running. */
 static void note_damage(struct point_log *l, uint64_t number)
 {
     job_cancel(l);

@@ -18,9 +18,8 @@
 /* If disk space runs short within RELAPSE_INTERVALS * `cfg.interval` after a point was fetched, the
  * fetch probably caused the shortage. Such a shortage is called a relapse. */
 #define RELAPSE_INTERVALS 10
-/* After more than this many consecutive fetches that each led to a shortage of space, the copy is
- * considered to have no room for its missing points. Draining a node then no longer waits for those
- * points to be fetched. */
+/* The drain of a node normally waits until the missing points are fetched. It stops waiting after
+ * more than this many relapses in a row, because the points evidently do not fit. */
 #define AWAITED_RELAPSES 2
 
 static bool has_free_number_before(const struct point_log *l, const struct point *p)

@@ -20,7 +20,7 @@ struct point_log_config {
     int64_t interval;
     size_t points_max;     /* at least 4 */
     size_t step_len;       /* a background job reads about this many bytes in one step */
-    size_t draft_sync_len; /* work in the background syncs its file after this many bytes */
+    size_t draft_sync_len; /* a background job syncs its output after this many bytes */
     /* How many file numbers to skip when this copy has missed points. The missed points get those
      * numbers when they are fetched from the other copy. 0 disables fetching. */
     uint64_t gap_len;
@@ -34,8 +34,7 @@ struct point_log_config {
 struct point_policy {
     int64_t keep;    /* how long points are kept, in nanoseconds; 0 disables points */
     uint64_t budget; /* the bytes that the points may use */
-    /* Protects the points from this time onward from being dropped or merged away. 0 protects
-     * none. */
+    /* No point from this time onward is dropped or merged away. 0 turns this protection off. */
     wall_ns pin;
     /* Set while a rewind has partly rewritten the image. The rewind needs the points in order to
      * finish or to roll back. Some errors normally make the log drop its points; while this flag is
@@ -65,8 +64,8 @@ void point_log_free(struct point_log *l); /* accepts NULL */
 
 /* Sets the retention limits. No point is dropped before the first call. */
 void point_log_set_policy(struct point_log *l, const struct point_policy *policy);
-/* Tells the log whether disk space is low. After each call with `is_low` set, the following calls
- * of point_log_step() free an eighth of the points' space. */
+/* Tells the log whether disk space is low. Each call with `is_low` set asks the log to shrink by an
+ * eighth. point_log_step() does the shrinking. */
 void point_log_set_disk_low(struct point_log *l, bool is_low);
 
 /* Does some background work: merges, drops and checks points. Returns 1 if more work is ready, 0 if
@@ -102,9 +101,9 @@ NODISCARD int point_log_redate(struct point_log *l, uint64_t number, int64_t ste
 /* Prepares a rewind that cannot be undone (see forgo.c). Keeps the point at `time` and the older
  * points that depend on it, and discards all others.
  *
- * Until the next point is taken, a sector is not saved again if the kept points already have a
- * record of it. The following calls of point_log_step() search for those sectors. Writes should
- * wait for the end of the search, that is, while point_log_is_learning() returns true. */
+ * point_log_step() then searches for the sectors that the kept points have already saved. Those
+ * sectors are not saved again until the next point is taken. Writes should wait until the search is
+ * over, which is when point_log_is_learning() returns false. */
 NODISCARD int point_log_forgo_after(struct point_log *l, wall_ns time);
 bool point_log_is_learning(const struct point_log *l);
 

@@ -315,10 +315,9 @@ int point_reader_next_in_file(struct point_reader *r, struct point_record *out)
     return rc == 0 ? ERR_CORRUPT : rc;
 }
 
-/* Moves the reader to the next file of the chain. The reader's copy of the `next` link may be
- * stale: the linked file may have been deleted, and its number reused for another point. A number
- * is reused only once no header links to it, so rereading the link after the move detects this
- * case. */
+/* Moves the reader to the next file of the chain. That file may have been deleted since the reader
+ * saw the link, and another point may have taken its number. The link always changes before a
+ * number is reused, so this function reads the link again after the move. */
 static int enter_next_file(struct point_reader *r)
 {
     const struct point left = r->point;

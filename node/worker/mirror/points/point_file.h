@@ -53,8 +53,8 @@ struct point {
     /* The wall clock may have jumped between this point and the next, so the time between them is
      * unreliable. */
     bool is_unmeasured;
-    /* `since` and `until` were corrected after a jump of the clock. This implies `is_unmeasured`
-     * for the previous point. */
+    /* `since` and `until` were corrected after a jump of the clock. The time between the previous
+     * point and this one then counts as unreliable too (`is_unmeasured`). */
     bool is_redated;
     bool is_packed;  /* records may be packed (zero_runs.h), which Shoal 0.14.0 cannot read */
     bool lacks_past; /* the other copy may have points just before this one that are missing here */
@@ -70,9 +70,9 @@ struct point {
     bool is_given_up;
     /* The other copy need not be asked again for points just before this one. */
     bool is_compared;
-    /* If the previous point was removed because the points exceeded their space budget, this is the
-     * budget at that time, in bytes. Otherwise 0. The removed point is fetched again from the other
-     * copy only if the budget grows. */
+    /* Set when the previous point is removed to stay within the space budget. Holds the budget of
+     * that moment, in bytes, or else 0. The removed point is not fetched back from the other copy
+     * until the budget has grown. */
     uint64_t crowded_at;
     /* The point's age. Periods in which the wall clock may have jumped are not counted. */
     int64_t age;
@@ -130,9 +130,9 @@ NODISCARD int points_list(const struct point_store *s, struct point_list *out);
  * clock was set back, only its second occurrence is considered. */
 const struct point *points_find(const struct point_list *all, wall_ns time);
 
-/* Prepares a list for display by removing overlaps in time, which arise when the clock is set back.
- * Each point's time range is narrowed to the times for which points_find() returns that point. A
- * point with no time left loses `is_confirmed`. */
+/* Prepares a list for display. The time ranges of points can overlap after the clock was set back,
+ * so each range is narrowed to the times for which points_find() returns that point. If a range
+ * becomes empty, the point's `is_confirmed` is cleared. */
 void points_withdraw_hidden(struct point_list *all);
 
 /* --- Records */

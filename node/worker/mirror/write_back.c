@@ -149,7 +149,8 @@ static bool run_round(struct write_back *w, bool throttles)
     }
     round.began = clock_mono();
     if (flush(w->target))
-        IGNORE(announce(w->image, round.began)); /* on failure, the daemon reports a longer lag */
+        /* If the progress cannot be published, the daemon merely overestimates the lag. */
+        IGNORE(announce(w->image, round.began));
     announce_delay(w);
     written = gauges_of_device(&w->gauges).written;
     round.written = written - MIN(w->written, written);
@@ -168,9 +169,10 @@ static bool run_round(struct write_back *w, bool throttles)
 
 /* --- Between rounds */
 
-/* Returns whether the volume's block device has pending requests but makes no progress. The cause
- * may be a deadlock between frozen file systems (freeze_watch.h). That deadlock is noticed only
- * when a flush hangs, so the caller flushes now instead of waiting for the next regular flush. */
+/* Returns whether the volume's block device has pending requests but makes no progress. The
+ * cause may be a deadlock between frozen file systems (see freeze_watch.h). Such a deadlock can
+ * be detected only while a flush hangs. If the result is true, the caller therefore starts a
+ * flush at once. */
 static bool has_stalled(struct write_back *w, mono_ns now)
 {
     const struct device_counts before = w->seen;

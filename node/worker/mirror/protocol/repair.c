@@ -193,11 +193,11 @@ static bool load_block(struct replica *r)
 }
 
 /* Overwrites the block's damaged sectors with the intact ones that the mirror has sent. Does
- * nothing until two conditions hold: the local block has been read, and the bitmaps on disk record
- * the coming write.
+ * nothing until the local block has been read, and the block's extent is flagged in the bitmaps
+ * on disk.
  *
- * The repair goes ahead of the application's queued writes. Those have newer data, so the repair
- * must not overwrite them. */
+ * The repair is written before any writes that the application has queued. In the opposite
+ * order, the repair would overwrite their newer data. */
 static void use_answer(struct replica *r)
 {
     const uint64_t block = r->repair.block;
@@ -252,9 +252,9 @@ static bool mirror_may_connect(const struct replica *r)
 
 /* Asks the mirror for the damaged block, and applies the answer.
  *
- * The request waits for room in the table of substitutes.c, which keeps repaired sectors in memory
- * until they have been read back correctly. If that table is full of sectors that the disk could
- * not store, the disk counts as failed. */
+ * Repaired sectors stay in a table in memory until they have been read back correctly (see
+ * substitutes.c). The request is therefore sent only when that table has room. If the table
+ * fills up with sectors that the disk could not store, the disk is treated as failed. */
 static void fetch(struct replica *r)
 {
     struct session *s = &r->session;

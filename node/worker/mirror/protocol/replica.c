@@ -230,12 +230,14 @@ void replica_command(struct replica *r, const struct mirror_command *command)
     r->comparison_due = command->comparison;
     r->is_comparison_urgent = command->is_comparison_urgent;
     points_command(r, command);
-    /* Ignore an in-sync list that is not newer, since a delayed command must not undo a failover. Also ignore
-     * an in-sync list that does not name this replica, or whose size exceeds what the bitmaps can cover. */
+    /* `s` assigns the roles of holder and mirror. Ignore it unless it is newer than the saved
+     * assignment, because a delayed command must not undo a failover. Also ignore it if it gives
+     * this replica no role, or if the volume would be too large for the bitmaps. */
     if (r->disk_error < 0 || r->is_closing || s->version <= r->cfg.state.set.version ||
         !(holds || is_own(r, &s->mirror)) || s->size > 8 * r->cfg.bitmap_len * extent_len(r))
         return;
-    /* Stop before the new in-sync list is saved, so that no flush of the old epoch succeeds afterwards. */
+    /* If a new epoch begins, stop serving before it is saved. Once it is saved, no flush from
+     * the old epoch may succeed. */
     if (is_new_epoch)
         replica_stop_serving(r);
     if (has_new_peer) {
@@ -278,9 +280,9 @@ static enum mirror_wish wish(const struct replica *r)
     return r->disk_error < 0 || state->is_behind || state->went_back ? WISH_RESIGN : WISH_RESTART;
 }
 
-/* Returns whether to report this copy as connected. A mirror first waits to learn from the holder
- * whether its data is outdated. If it reported the connection earlier, the managers would assume
- * that its data is current. */
+/* Returns whether to tell the managers that this replica is connected. The managers assume that
+ * a connected mirror has current data. A mirror therefore reports the connection only after the
+ * holder has told it whether its data is outdated. */
 static bool reports_connection(const struct replica *r)
 {
     return is_connected(r) && (replica_is_holder(r) || r->session.has_heard_holder);
@@ -344,7 +346,8 @@ static void abandon_session(struct replica *r)
 void replica_disconnect(struct replica *r)
 {
     r->cfg.io->disconnect(r->cfg.ctx);
-    /* A mirror discards the messages in its backlog, just as those still in the socket are lost. */
+    /* A mirror discards the messages that it has received but not yet processed. The effect is
+     * the same as if they had been lost with the connection. */
     if (!r->is_serving)
         backlog_clear(r);
     abandon_session(r);

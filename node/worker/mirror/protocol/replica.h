@@ -10,7 +10,8 @@
 #include "node/worker/mirror/points/log.h"
 #include "node/worker/mirror/protocol/disk_request.h"
 
-#define REPLICA_PROTOCOL     4  /* the highest version; 0.13.1 speaks version 1 */
+/* The newest protocol version that this release supports. Shoal 0.13.1 supports only version 1. */
+#define REPLICA_PROTOCOL     4
 #define REPLICA_HEAD_LEN     17 /* the length of a message's header */
 #define REPLICA_DATA_LEN_MAX (60 * KIB)
 #define REPLICA_SALT_LEN     16
@@ -55,10 +56,12 @@ struct replica_io {
     bool (*has_cached_checksums)(void *ctx, uint64_t offset, size_t len);
     int (*read_checksums)(void *ctx, uint64_t offset, uint8_t *out, size_t len);
     int (*write_checksums)(void *ctx, uint64_t offset, struct slice checksums);
-    /* The next four functions block on the disk, so they are used only when the role or the
-     * connection changes, or when damaged data was found. `save_state` and `save_bits` first wait
-     * for all saves that were started through `submit`. The state is saved atomically. The other
-     * data is not: after a crash during a save, each byte has either its old or its new value. */
+    /* The next four functions block on the disk. They are therefore called only when the role or
+     * the connection changes, or when damaged data was found.
+     *
+     * `save_state` and `save_bits` first wait for all saves that were started through `submit`.
+     * Only `save_state` is atomic. If a crash interrupts one of the others, each byte has either
+     * its old or its new value. */
     int (*save_checksums)(void *ctx); /* makes all written checksums durable */
     int (*save_state)(void *ctx, const struct replica_state *state);
     int (*save_bits)(void *ctx, enum replica_bitmap which, size_t offset, struct slice bits);
@@ -97,8 +100,8 @@ struct replica_config {
     /* If a sync would cover only one write, submit the two as a single synchronous write. */
     bool joins_syncs;
     bool has_no_checksums; /* the disk has no room for checksums, so `io` discards them */
-    /* The undo log, which keeps past states of the image. Borrowed; may be NULL. A block must not
-     * cross a multiple of POINT_RECORD_SECTORS sectors. */
+    /* The undo log, which keeps past states of the image. It is borrowed, and may be NULL. If
+     * there is a log, `block_sectors` must divide POINT_RECORD_SECTORS evenly. */
     struct point_log *points;
     struct replica_state state;
     /* The bitmaps as read from disk, borrowed for the replica's lifetime. Their length limits the
@@ -124,9 +127,9 @@ mono_ns replica_step(struct replica *r, mono_ns now); /* returns the time of the
 bool replica_needs_step(const struct replica *r);
 struct mirror_status replica_status(const struct replica *r);
 
-/* Asks the holder to take a point (save the volume's state) at the time `at`, by this machine's
- * wall clock. The point is marked as requested, unlike the regular points of each minute. Replaces
- * the request of an earlier call. */
+/* Schedules an extra point (a saved state of the volume), in addition to those taken each
+ * minute. The holder takes it when this machine's wall clock reaches `at`, and labels it
+ * POINT_FOR_JOB. A later call replaces the request. */
 void replica_mark_point(struct replica *r, wall_ns at);
 
 /* Helpers for programs that read the image directly. A sector's checksum is its replica_hash() XOR
@@ -134,10 +137,11 @@ void replica_mark_point(struct replica *r, wall_ns at);
 uint32_t replica_hash(struct slice sector);
 bool replica_is_tombstone(uint64_t offset, struct slice sector);
 
-/* Tells the replica that its machine is shutting down. If the replica is the mirror, it tells the
- * holder to continue alone, and the caller must keep it running until `is_connected` in its status
- * is false. If the replica is the holder, it stops enforcing the setting that each write must reach
- * both copies. */
+/* Tells the replica that its machine is shutting down.
+ *   - A mirror tells the holder to continue alone. The caller must keep the mirror running until
+ *     replica_status() reports that it is disconnected.
+ *   - A holder no longer requires each write to reach both replicas, even if `needs_both` is
+ *     set. Otherwise the shutdown could hang. */
 void replica_depart(struct replica *r);
 
 /* Prepares for exit: the following steps save the checksums, so that the next process can trust
@@ -151,13 +155,14 @@ bool replica_is_closed(const struct replica *r);
 /* Returns whether there is room to queue a write. Writes are numbered from 1, and later calls of
  * replica_step() apply them in that order. */
 bool replica_can_write(const struct replica *r);
-/* Queues a write with a copy of `data`. Returns the write's number, or 0 on error. */
+/* Copies `data` and queues the write. Returns the write's sequence number, or 0 on error. */
 NODISCARD uint64_t replica_write(struct replica *r, uint64_t offset, struct slice data);
 void replica_flush(struct replica *r); /* flushes all writes so far */
-/* Returns the number of the last queued write, not counting failed writes. */
+/* These three return the sequence number of the latest write that was successfully queued, that
+ * is visible to reads, and that was successfully flushed, respectively. */
 uint64_t replica_accepted(const struct replica *r);
-uint64_t replica_applied(const struct replica *r); /* the last write that a read sees */
-uint64_t replica_flushed(const struct replica *r); /* the last write whose flush has succeeded */
+uint64_t replica_applied(const struct replica *r);
+uint64_t replica_flushed(const struct replica *r);
 
 /* A read in progress. The caller sets `offset` and `len`, and zeroes the other members. */
 struct replica_read {

@@ -12,9 +12,9 @@
 /* The minimum pause between rounds. Without it, a process that waits for the lock to mount or
  * unmount the volume might starve. */
 #define PAUSE_NS (2 * NS_PER_MS)
-/* The amount of dirty data at which Shoal itself throttles a volume's writers, on kernels that
- * cannot enforce a limit. Newer kernels are given a limit twice as high. This one is lower because
- * Shoal checks only at intervals, and the dirty data keeps growing between checks. */
+/* If the kernel cannot limit a volume's dirty data, Shoal throttles the writers itself once this
+ * many bytes are dirty. Shoal checks only at intervals, and the dirty data keeps growing between
+ * checks. The value is therefore only half of the limit that is set on newer kernels. */
 #define DIRTY_MAX       (8 * MIB)
 #define IGNORES_HOST_NS (5 * NS_PER_S)
 

@@ -13,7 +13,8 @@
 /* Estimates of a volume's dirty data, in bytes. They are used if the kernel cannot limit that
  * data. */
 struct dirty_data {
-    /* The volume's dirty data that has no disk blocks yet; exact, but omits overwrites. */
+    /* The volume's dirty bytes for which no disk blocks are allocated yet. This count is exact,
+     * but it does not include data that overwrites existing blocks. */
     uint64_t unallocated;
     uint64_t of_host; /* the dirty data of all file systems */
 };

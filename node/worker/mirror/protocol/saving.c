@@ -4,8 +4,8 @@
 #include "node/worker/mirror/protocol/impl.h"
 
 #define AHEAD_BLOCKS_MAX 32
-/* Limits how much blank space is saved to the undo log ahead of a run of sequential writes, as a
- * multiple of the run's length. Saving zeros in advance costs almost nothing. */
+/* When writes are sequential, the all-zero space after them is saved to the undo log in advance,
+ * which costs almost nothing. At most this many bytes are saved for each byte written so far. */
 #define BLANK_AHEAD_FACTOR      8
 #define BLANK_AHEAD_EXTENTS_MAX 8
 
@@ -49,9 +49,11 @@ static bool save_range(struct replica *r, const struct buffer *load, uint64_t of
     return has_saved;
 }
 
-/* Returns how many bytes of the range go into its first undo record. Records are limited to half of
- * the format's maximum length, because a rewind writes each record back through FUSE. The record's
- * buffer is unaligned, and FUSE would split a longer write in the middle of a sector. */
+/* A long range is split into several undo records. Returns how many bytes go into the first one.
+ *
+ * A record uses at most half of the length that the format allows. A rewind writes each record
+ * back through FUSE from an unaligned buffer, and FUSE would split a longer write in the middle
+ * of a sector. */
 static size_t first_record_len(const struct replica *r, uint64_t offset, uint64_t len)
 {
     const size_t record_len = POINT_RECORD_SECTORS / 2 * r->cfg.sector_len;
@@ -59,7 +61,8 @@ static size_t first_record_len(const struct replica *r, uint64_t offset, uint64_
     return MIN(len, record_len - offset % record_len);
 }
 
-/* Returns the offset of the range's first sector that has no record yet, or the range's end. */
+/* Returns the offset of the first sector in the range that is not yet saved in the undo log.
+ * Returns `end` if all are saved. */
 static uint64_t first_unsaved(const struct replica *r, uint64_t offset, uint64_t end)
 {
     const size_t sector_len = r->cfg.sector_len;
@@ -139,8 +142,8 @@ enum readiness points_prepare(struct replica *r, struct entry *e)
     return entry_load(r, e, offset, end + ahead - offset);
 }
 
-/* Saves the content that a write replaces to the undo log. points_prepare() must just have returned
- * READY for the write. Returns false once the disk has failed. */
+/* Saves old data to the undo log before the write `e` overwrites it. Call this right after
+ * points_prepare() has returned READY for `e`. Returns false if the disk has failed. */
 bool points_save(struct replica *r, const struct entry *e)
 {
     const struct slice data = e->message.data;

@@ -44,9 +44,9 @@ uint64_t streams_follow(struct replica *r, uint64_t offset, size_t len)
     return 0;
 }
 
-/* Resets the recorded length of each run of sequential writes. Called when a new point has been
- * taken. The length determines how many of the sectors after the run are saved to the undo log in
- * advance. */
+/* Resets the length of every stream to zero. The longer a stream is, the more sectors ahead of
+ * it are saved to the undo log in advance. This is called after each new point (a saved state of
+ * the volume), so that the amount starts small again. */
 void streams_forget_lengths(struct replica *r)
 {
     for (size_t i = 0; i < ARRAY_LEN(r->streams.items); i++)

@@ -44,8 +44,8 @@ bool substitutes_have_room_for_block(const struct replica *r)
     return r->substitutes.count + r->cfg.block_sectors <= SUBSTITUTE_BLOCKS * r->cfg.block_sectors;
 }
 
-/* Keeps a repaired sector in memory until it has been read back from the disk. Call it right after
- * the sector was written. The next flush that is requested covers that write. */
+/* Keeps a repaired sector in memory until it has been read back from the disk. Call this right
+ * after writing the sector, because it assumes that the next flush makes that write durable. */
 void substitutes_add(struct replica *r, uint64_t offset, struct slice sector)
 {
     struct substitutes *all = &r->substitutes;

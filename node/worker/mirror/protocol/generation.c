@@ -59,8 +59,8 @@ static struct replica_state with_changes(struct replica *r, struct replica_state
     return next;
 }
 
-/* Updates `next` by with_changes(), and saves the result synchronously. Returns false once the disk
- * has failed. */
+/* Saves `next` synchronously, together with the changes that with_changes() adds. Returns false
+ * once the disk has failed. */
 bool generation_save(struct replica *r, struct replica_state next)
 {
     generation_outdate_save(r);
@@ -122,8 +122,8 @@ void generation_change_set(struct replica *r, struct replica_state *next, bool h
     g->has_refused_holder = false;
     if (!has_new_peer)
         return;
-    /* With a new peer, forget that this copy was outdated. The managers give an outdated copy a new
-     * peer only on a user's order, so the user has chosen this copy's data. */
+    /* A new peer means that this copy no longer counts as outdated. The managers pair an outdated
+     * copy with a new peer only if a user has chosen to keep this copy's data. */
     next->peer_generation = g->heard = 0;
     next->is_behind = next->went_back = false;
 }
@@ -185,8 +185,8 @@ bool generation_check_mirror(struct replica *r, uint64_t shared)
 
     if (shared >= g->heard)
         return true;
-    /* The mirror was rolled back. The marked extents cover only the differences from its newest
-     * state, so mark all extents for comparison. */
+    /* The mirror was rolled back, so it may also differ in extents that are not marked for
+     * comparison. Compare all extents. */
     if (!replica_mark_all(r))
         return false;
     /* A mirror of a release without generations will never announce one. Forget the last

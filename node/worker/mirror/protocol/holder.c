@@ -41,9 +41,9 @@
 
 /* --- Flushes */
 
-/* Adds the newest flush to `open_flushes`, with the number of the last write that it covers. If the
- * list is full, the last entry is overwritten. The writes of that entry are then acknowledged only
- * when the new flush succeeds. */
+/* Records in `open_flushes` which writes the newest flush covers. If the list is full, the last
+ * entry is overwritten. The writes of that entry are then acknowledged only when the new flush
+ * succeeds. */
 static void note_open_flush(struct replica *r)
 {
     struct open_flushes *open = &r->open_flushes;
@@ -82,9 +82,9 @@ uint64_t holder_request_flush(struct replica *r)
 
 /* Starts to serve as the holder, and requests a first flush.
  *
- * If this copy was the mirror until now, writes that it has received may not be on its disk yet.
- * Only the peer's marks (its bitmap of extents that may differ) show where those writes went. So
- * compare_step() waits for the first flush before it lets the peer clear its marks. */
+ * If this copy was the mirror until now, some writes that it received may not be on its disk yet.
+ * The affected extents are recorded only in the peer's bitmap. So compare_step() does not let the
+ * peer clear that bitmap until the first flush has finished. */
 void holder_begin(struct replica *r)
 {
     r->is_serving = r->generations.is_trusted = true;
@@ -153,7 +153,8 @@ static bool may_go_alone(const struct replica *r)
 /* Decides which flushes have succeeded. If neither branch applies, flushes wait. */
 static void acknowledge(struct replica *r)
 {
-    /* A mirror that has caught up may be reported as in sync, so a flush now needs both disks. */
+    /* If the mirror has caught up, it may be reported as in sync, so a flush must reach both
+     * disks. */
     if (holder_has_whole_mirror(r)) {
         r->offered_in = r->cfg.state.set.version;
         r->whole_at = r->session.heard_at;
@@ -174,8 +175,8 @@ enum mirror_wish holder_wish(const struct replica *r)
         return r->has_mirror_left || r->now - r->whole_at >= SILENCE_NS ? WISH_DROP : WISH_NONE;
     if (!r->cfg.state.set.is_in_sync)
         return WISH_ADD;
-    /* A stalled mirror would have been disconnected by now, so a stall this long is in the holder's
-     * own disk. The mirror is in sync, and can take over. */
+    /* Hand over to the mirror, which is in sync, if a stall has lasted HOLDER_LAG_NS. The holder's
+     * own disk must then be the cause, because a stalled mirror is disconnected sooner. */
     if (r->now - r->session.moved_at >= HOLDER_LAG_NS || queue_hangs(r, HOLDER_LAG_NS))
         return WISH_RESIGN;
     return WISH_NONE;
@@ -249,9 +250,9 @@ uint64_t replica_write(struct replica *r, uint64_t offset, struct slice data)
     return ++r->accepted;
 }
 
-/* Applies a write to the image, and sends it to the mirror. Its extents must already be marked on
- * disk as possibly differing, or a crash could leave a difference that is never compared. `now` is
- * from points_take_due(). Returns false once the disk has failed. */
+/* Applies a write to the image, and sends it to the mirror. The bitmap on disk must already list
+ * the write's extents; otherwise a crash could leave the copies different without a record of
+ * where. `now` comes from points_take_due(). Returns false once the disk has failed. */
 bool holder_apply_write(struct replica *r, struct entry *e, wall_ns now)
 {
     if (!points_note_write(r, now) || !checksums_write(r, e))
@@ -356,7 +357,7 @@ void holder_step(struct replica *r)
         watch_disks(r);
     acknowledge(r);
     backlog_step(r);
-    /* Request a single flush for all applied writes that wait for one. */
+    /* If applied writes are waiting to be flushed, request one flush that covers them all. */
     if (r->is_serving && r->covered < MIN(r->to_flush, r->applied))
         (void)holder_request_flush(r);
     if (is_connected(r))

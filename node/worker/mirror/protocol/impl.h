@@ -33,7 +33,8 @@ enum message_kind {
     /* Refuses a connection. `at`: the sender's epoch. `value`: the newest generation that it has
      * received from the other copy. */
     MESSAGE_REFUSED = 2,
-    /* `data` is part of the mirror's bitmap of extents to compare, from byte `at` on. */
+    /* Carries a piece of the mirror's bitmap of extents that need comparing. `data`: the piece.
+     * `at`: its byte offset in the bitmap. */
     MESSAGE_MARKS = 3,
     /* The mirror has sent all of that bitmap. `at`: its shared generation. `value`: the newest
      * generation that it has received from the holder. */
@@ -48,8 +49,8 @@ enum message_kind {
     MESSAGE_DIFFER = 9,
     /* Since protocol version 2: */
 
-    /* Tells the mirror that its disk was rolled back. `at`: the newest generation that the mirror
-     * had announced before. */
+    /* Tells the mirror that the mirror's disk was rolled back. `at`: the highest generation that
+     * the holder has received from the mirror. */
     MESSAGE_BEHIND = 10,
     /* The mirror is shutting down, and has recorded that it must not be promoted. */
     MESSAGE_LEAVE = 11,
@@ -65,8 +66,8 @@ enum message_kind {
     /* Announces a point. `at`: the point's start time (`since`). `value`: its end time (`until`),
      * or 0. `data`: its epoch and flags. */
     MESSAGE_POINT = 15,
-    /* Since protocol version 4. Either copy may send ASK, RECORD, ANSWER and MORE, which transfer a
-     * missing point (past.c). In these four, `at` is the request's number. */
+    /* Since protocol version 4. ASK, RECORD, ANSWER and MORE transfer a point that one copy lacks,
+     * in either direction (see past.c). In these four, `at` is the ID of the request. */
     MESSAGE_ASK = 16, /* requests a point; `data` is a point_request */
     /* Carries sectors of the requested point. `value`: first sector * 256 + sector count. `data`:
      * their content, or empty if they are zeros. */
@@ -105,8 +106,8 @@ struct compared_extent {
     uint64_t undecided;
     uint64_t unrepaired; /* blocks whose repair has failed */
     uint64_t sent;       /* blocks that a full comparison has sent */
-    /* The number of the flush that makes the `sent` blocks durable, or 0 until all differing blocks
-     * have been sent. */
+    /* A full comparison requests a flush after it has sent all differing blocks. This is the
+     * sequence number of that flush, or 0 until then. */
     uint64_t sent_flush;
 };
 
@@ -130,11 +131,11 @@ struct comparison {
 
 /* The state of the transfer of missing points between the two copies (past.c). */
 struct past_exchange {
-    uint64_t asked; /* the number of this copy's last request */
+    uint64_t asked; /* the ID of this copy's last request */
     /* The peer has paused the transfer that this copy requested, and waits for MESSAGE_MORE. */
     bool is_paused;
 
-    uint64_t answered; /* the number of the peer's last request */
+    uint64_t answered; /* the ID of the peer's last request */
     /* How many more bytes this copy may send before it must pause the transfer. */
     size_t credit;
     bool is_sending;
@@ -168,23 +169,22 @@ struct session {
     struct comparison comparison;
     enum { FETCH_NONE, FETCH_SENT, FETCH_ANSWERED } fetch;
     uint64_t fetched_damage; /* the sectors that the mirror has reported as damaged */
-    /* True if the holder knew, when it requested a block for a repair, that the mirror's version
-     * was up to date. If false, a fetched sector is accepted only if it matches the holder's
-     * checksum. */
+    /* Whether the block under repair was known to be up to date on the mirror when the holder
+     * requested it. If not, the holder accepts only sectors that match its own checksums. */
     bool is_fetched_equal;
     uint64_t overwritten; /* the sectors of the fetched block that were written since the fetch */
     size_t retried_losses;
-    /* When the mirror connects, it reports which point (saved past state) its image corresponds to.
-     * This is the number of that point in the holder's undo log. */
+    /* On connecting, the mirror reports which point (saved past state) its image is at. This is the
+     * sequence number that the point has in the holder's undo log. */
     uint64_t point_of_mirror;
     struct past_exchange past;
 
-    /* Used only by the mirror: the newest FLUSH that waits for a sync, and the FLUSH whose sync is
-     * running. */
+    /* Used only by the mirror. `requested` is the newest MESSAGE_FLUSH for which no disk sync has
+     * started yet. `syncing` is the one for which the disk is being synced. */
     struct message requested, syncing;
-    /* True once the holder has sent any message after the mirror's MESSAGE_READY. That message
-     * tells the mirror whether its disk was rolled back: after a rollback, the holder sends
-     * MESSAGE_BEHIND first. */
+    /* Whether the holder has sent anything since the mirror sent MESSAGE_READY. Only then does the
+     * mirror know whether its disk was rolled back: if it was, the holder's first message is
+     * MESSAGE_BEHIND. */
     bool has_heard_holder;
 };
 
@@ -264,7 +264,8 @@ struct points {
     /* Used only by the holder. */
     wall_ns due_at, written_at;
     bool is_beginning, follows_wall_clock;
-    uint64_t first_after_step; /* the number of the first point since the wall clock last jumped */
+    /* The sequence number of the first point that was taken after the wall clock last jumped. */
+    uint64_t first_after_step;
     int64_t steps_back;
     struct mark_request {
         wall_ns at; /* the requested time; 0: no request */
@@ -275,8 +276,8 @@ struct points {
     } of_managers, of_node;
     struct served_mark {
         wall_ns at, time;
-        /* The number of the point that fulfils the request. The request is reported as done only
-         * once that point is on disk. */
+        /* The sequence number of the point that fulfils the request. The request is reported as
+         * done only once that point is on disk. */
         uint64_t point;
     } served;
     /* The number of damaged point files that the last full comparison has found. */
@@ -338,7 +339,8 @@ struct backlog {
     size_t passed_count;
 };
 
-/* The pending flushes, each with the number of the last write that it covers (holder.c). */
+/* The pending flushes. Each entry pairs a flush with the last write that it covers; both are
+ * sequence numbers (see holder.c). */
 struct open_flushes {
     struct open_flush {
         uint64_t flush, write;
@@ -372,14 +374,16 @@ struct replica {
     /* Bitmaps of extents: those written since the last sweep, and those to compare with the
      * peer. */
     uint8_t *recent, *to_compare;
-    /* The number of the newest flush that has reached each of these stages; see holder.c. */
+    /* Flushes have sequence numbers. Each field holds the newest flush that has reached the stage
+     * of that name; see holder.c. */
     uint64_t requested, syncing, synced, flushed;
-    /* The number of the newest write that has reached each of these stages; see holder.c. */
+    /* Writes have sequence numbers too. Each field holds the newest write that has reached the
+     * stage of that name. */
     uint64_t accepted, applied, to_flush, covered, acknowledged;
     struct open_flushes open_flushes;
-    uint64_t first_flush; /* the number of this epoch's first flush */
-    /* The holder forces a flush after every `cfg.sync_every` bytes of writes. This is the number of
-     * the last such flush. */
+    uint64_t first_flush; /* the sequence number of this epoch's first flush */
+    /* The holder forces a flush whenever `cfg.sync_every` bytes have been written. This field holds
+     * the sequence number of the latest forced flush. */
     uint64_t pace_flush;
     size_t paced_len;     /* bytes written since `pace_flush` */
     bool has_written;     /* a write was applied since the last flush was requested */
@@ -390,7 +394,7 @@ struct replica {
     mono_ns whole_at; /* when the last message arrived from a mirror that had caught up */
     mono_ns dial_at;
     struct repair repair;
-    uint8_t *fetched; /* the mirror's block for the running repair */
+    uint8_t *fetched; /* the data that the mirror has sent to repair a damaged block */
     struct substitutes substitutes;
     uint64_t comparison_due, comparison_done, mended, undecided, unmended;
     bool is_comparison_urgent;
@@ -479,8 +483,10 @@ void streams_forget_lengths(struct replica *r);
 void streams_sync_has_begun(struct replica *r);
 void streams_step(struct replica *r);
 
-/* checksums.c. checksums_read() copies a range within one block out of a loaded buffer, and returns
- * a bit for each damaged sector. */
+/* checksums.c
+ *
+ * checksums_read() copies `len` bytes from `load` to `out`. The range must lie within one block.
+ * The result is a bit mask of the damaged sectors. */
 void checksums_init(struct replica *r);
 void checksums_step(struct replica *r);
 bool checksums_write(struct replica *r, struct entry *e);

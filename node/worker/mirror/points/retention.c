@@ -17,11 +17,10 @@
 
 #define PRECIOUS_DEPLOYS 5
 #define AGE_MAX          (INT64_MAX / 4)
-/* The next two constants refer to the interval between points, normally a minute.
- * PREDICTION_SPAN_MIN is how many intervals of history are usually required before the points'
- * space needs are predicted. REVIEWS_PER_INTERVAL is how often the retention rules are applied in
- * each interval. */
-#define PREDICTION_SPAN_MIN  10
+/* Predictions of disk usage normally start once the history is this many intervals long. An
+ * interval is the time between two points, usually a minute. */
+#define PREDICTION_SPAN_MIN 10
+/* The retention rules are applied this many times in each interval. */
 #define REVIEWS_PER_INTERVAL 60
 /* After a file is closed, it is not merged for `cfg.interval` / READERS_PER_INTERVAL. That gives a
  * reader in another process time to finish reading it. */
@@ -60,10 +59,11 @@ struct deploys {
     size_t count;
 };
 
-/* Returns whether `p`, a point taken for a deploy, belongs to one of the last PRECIOUS_DEPLOYS
- * deploys, and counts it in `d`. Call it from the newest point to the oldest. After a failover or a
- * mirror's catch-up, the list may have two points with the same time. Only the later entry counts,
- * as in points_find(). */
+/* Returns whether `p` was taken for one of the last PRECIOUS_DEPLOYS deploys. Call it for each
+ * point that was taken for a deploy, newest first; `d` collects the deploys seen so far.
+ *
+ * Two points can have the same time after a failover, or after a mirror has caught up. Only the
+ * later one in the list counts, as in points_find(). */
 static bool is_of_last_deploys(struct deploys *d, const struct point *p)
 {
     for (size_t i = 0; i < d->count; i++)
@@ -218,9 +218,9 @@ static bool wants_survey(const struct point_log *l, const struct space *s)
                (double)s->limit;
 }
 
-/* Updates the summary's estimates of how far back the points will reach, and of the budget they
- * need. If survey.c must first measure the files again, the previous estimates are left
- * unchanged. */
+/* Predicts how much history fits into the budget, and what budget the full retention time would
+ * need. Stores both in `l->summary`. Keeps the old values if the files must first be measured again
+ * (see survey.c). */
 static void predict(struct point_log *l, const struct space *s)
 {
     const int64_t span = l->all.items[0].age;
@@ -360,9 +360,9 @@ static bool drop_oldest(struct point_log *l)
     return true;
 }
 
-/* Records the current space budget when the point `leaving` is removed for exceeding that budget.
- * This keeps the point from being fetched again until the budget grows. If the point is removed
- * because the disk is low on space, records 0 instead. */
+/* Call it before removing the point `leaving` to save space. It stores the current budget in the
+ * next point, so that `leaving` is not fetched again until the budget grows. It stores 0 if the
+ * limit is the free disk space and not the budget. */
 static void note_crowding(struct point_log *l, const struct space *s, const struct point *leaving)
 {
     const size_t next = (size_t)(leaving - l->all.items) + 1;
@@ -383,13 +383,13 @@ static void merge_for_space(struct point_log *l, const struct space *s, const st
     merge_begin(l, victim);
 }
 
-/* Returns a point that directly follows a gap of missing points (`lacks_past`) and can be merged
- * away, or NULL. Sets `lacks_past` on the next point, so that the gap is remembered. A point that
- * follows a gap is normally not merged. But a copy that was often disconnected has many gaps, and
- * cannot keep a point for each.
+/* Returns a point to merge as a last resort, or NULL. The candidates are the points that follow a
+ * gap in the history (`lacks_past`). They are normally kept, but frequent disconnections can leave
+ * too many of them. The point after the chosen one gets `lacks_past`, so that the gap is
+ * remembered.
  *
- * The most recently fetched point is chosen only if disk space is low. Otherwise it would be
- * removed and fetched again endlessly. */
+ * The most recently fetched point is chosen only if disk space is low. Without that rule, it would
+ * be removed and fetched again endlessly. */
 static const struct point *find_lacking_victim(struct point_log *l)
 {
     for (struct point *p = l->all.items + 1; p + 1 < l->all.items + l->all.count; p++) {
@@ -405,12 +405,13 @@ static const struct point *find_lacking_victim(struct point_log *l)
     return NULL;
 }
 
-/* Frees space by merging or dropping one point. Merging is normally preferred.
+/* Frees space, preferably by merging one point. Drops the oldest point instead if merging cannot
+ * free enough.
  *
- * The oldest point is dropped instead when two conditions both hold: (1) the write load is steady;
- * (2) even fully merged, the points would fill over three quarters of the budget. In that case,
- * repeated merging would leave a single large point. That point would soon have to be dropped too,
- * which would lose the whole history at once. */
+ * It also drops the oldest point if is_oldest_costly() is true and the fully merged points would
+ * still fill over three quarters of the limit. That happens under a steady write load. Merging
+ * would then leave a single large point, and dropping that one later would lose the whole history
+ * at once. */
 static bool relieve_pressure(struct point_log *l, const struct space *s)
 {
     const uint64_t least = least_len(l, s);
@@ -469,10 +470,9 @@ static bool review(struct point_log *l)
     if (forgo_drop_oldest(l) || (has_oldest_expired(l) && drop_oldest(l)))
         return true;
     predict(l, &s);
-    /* Merging is suspended in two cases: until `merge_at`, after a job has failed; and while an
-     * operation has pinned (reserved) a point, because the operation may be reading the files. In
-     * both cases, a log that is over its limit drops its oldest point instead. With a pinned point,
-     * the log does so only if disk space is low. */
+    /* Do not merge shortly after a job has failed. Do not merge while a point is pinned either,
+     * because an operation may be reading the files. If the log is over its limit, drop the oldest
+     * point instead. While a point is pinned, do that only if disk space is low. */
     if (l->policy.pin != 0 || l->now < l->merge_at)
         return s.counted > s.limit && (l->policy.pin == 0 || l->shrinks_to != 0) &&
                drop_for_space(l, &s);

@@ -58,8 +58,8 @@ static struct point_sync begin_records_sync(struct point_log *l)
     const struct point *newest = newest_point(l);
     struct files_syncs *s = &l->syncs;
 
-    /* Pad the newest file (see writer_pad()) only if it is growing slowly. Padding saves time only
-     * if it takes several syncs to fill it with records. */
+    /* Pad the newest file only if it is growing slowly. Padding speeds up later syncs (see
+     * writer_pad()), but a file that grows fast would use it up too soon to benefit. */
     if (newest != NULL && newest->number == s->newest && newest->len > s->newest_len &&
         newest->len - s->newest_len <= l->cfg.padding_len / 4)
         writer_pad(l, &l->writer, newest);

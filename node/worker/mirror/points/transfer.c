@@ -122,10 +122,10 @@ void point_fetch_add(struct point_log *l, const struct point_record *r)
         point_fetch_end(l, POINT_NONE, NULL);
 }
 
-/* Chooses another shared point (one that both copies have) for the next fetch request, after the
- * other copy has rejected point number `tried`. A later point is preferred. If there is none,
- * `tried` is offered again after a growing delay, because the other copy may simply not have taken
- * that point yet. */
+/* Prepares a retry after the other copy has rejected a fetch request. Each request must name a
+ * point that both copies have, and this one named the point `tried`. The retry names a later point
+ * if there is one. Otherwise it names `tried` again after a growing delay, because the other copy
+ * may not have taken that point yet. */
 static void try_next_shared(struct point_log *l, uint64_t tried)
 {
     struct fetching *f = &l->fetching;
@@ -209,9 +209,10 @@ static bool leads_to(const struct point_log *l, const struct point *p, const str
 }
 
 /* Finds the newest point between `request->after` and `request->before`, and prepares to send the
- * records from that point up to `shared`. `after` and `before` name points that this copy may not
- * have. If it has such a point, the list order tells which points are earlier. Otherwise their
- * times are compared. */
+ * records from that point up to `shared`.
+ *
+ * The two bounds are points of the requester. If a bound is also in the local list, points are
+ * compared with it by their position in the list. Otherwise they are compared by time. */
 static enum point_answer send_up_to(struct point_log *l, const struct point *shared,
                                     const struct point_request *request, struct point *out)
 {

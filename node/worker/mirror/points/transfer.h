@@ -9,7 +9,7 @@
 
 #include "node/worker/mirror/points/log.h"
 
-/* Identifies a point in both copies. */
+/* Identifies a point. A point has the same name in both copies of the volume. */
 struct point_name {
     wall_ns since;
     uint64_t epoch;

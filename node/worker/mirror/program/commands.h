@@ -12,10 +12,11 @@
  * inherits open descriptors of the copy's image file and state file. */
 NODISCARD int serve_copy(const char *dir, struct errmsg *why);
 
-/* These commands run in their own processes because they can block uninterruptibly on a flush. The
- * daemon and the server of the volume's copy must never block like that. `dir` is the copy's
- * directory. `namespace` is the path of the container runtime's mount namespace, which need not
- * exist. */
+/* Each command below runs in a process of its own, because a flush can block it uninterruptibly.
+ * That must never happen to the daemon or to serve_copy().
+ *
+ * `dir` is the directory with this node's copy of the volume. `namespace` is the path of the
+ * container runtime's mount namespace. That path need not exist. */
 NODISCARD int mount_copy(const char *dir, const char *target, const char *namespace,
                          bool syncs_writes, struct errmsg *why);
 NODISCARD int remount_copy(const char *dir, const char *target, bool syncs_writes,

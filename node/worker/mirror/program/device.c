@@ -242,7 +242,9 @@ bool device_step(void)
     answer_writes();
     if (!device.is_ending)
         return replica_needs_step(device.replica);
-    answer_reads(); /* fail the pending reads: the disk may have failed only just now */
+    /* Fail the reads that are still pending. The device may have been detached since the first call
+     * above. */
+    answer_reads();
     fuse_session_destroy(device.session); /* closing /dev/fuse aborts the connection */
     device.session = NULL;
     return false;

@@ -56,8 +56,8 @@ static int open_image(const char *dir, int flags, struct errmsg *why)
     return file;
 }
 
-/* Mounts a FUSE file, served by the copy's server process, over the image. Returns a descriptor of
- * the FUSE file, through which a rewind can write. The mount is in a private namespace, so it
+/* Mounts a FUSE file over the image, and asks the server process to serve it. Returns a descriptor
+ * through which a rewind can write to that file. The mount is in a private namespace, so it
  * disappears when this process exits. */
 static int open_served_file(const char *dir, struct errmsg *why)
 {
@@ -270,12 +270,12 @@ static int plan_switch(const char *dir, const struct rewind_order *order, struct
                           : "free that much space on the volume's holder");
 }
 
-/* Writes the target point's content over the image. It writes through the FUSE file, so the mirror
- * receives the writes, and the old data is saved for an undo.
+/* Restores the image to its content at the target point. The writes go through the FUSE file, so
+ * that they reach the mirror and the old data is saved for an undo.
  *
- * The rewind can be repeated after a crash or a failover at any stage. The undo records that an
- * interrupted attempt has added do not change the target's content, because reading a point uses
- * only the first record of each sector. */
+ * It is safe to run this again after a crash or a failover at any stage. The interrupted run has
+ * added records to the point files. But those do not change the target point, because only the
+ * earliest record of each sector is read. */
 static int write_target(const char *dir, const struct rewind_order *order, struct errmsg *why)
 {
     struct switch_order s = { .undo_point = order->has_no_undo ? order->target : order->undo_point,

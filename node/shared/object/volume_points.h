@@ -79,7 +79,8 @@ FIELDS_ENUM(rewind_outcome, REWIND_OUTCOME_LIST);
     /* There is no room to save the data that the rewind overwrites. */                            \
     X(S, 6, BOOL, ANY, lacks_room, NULL, OPTIONAL)                                                 \
     X(S, 7, ENUM, rewind_outcome, outcome, NULL, OPTIONAL)                                         \
-    /* The `mark_at` of the last request to save a point that the holder has carried out. */       \
+    /* Confirms the last request for a point that the holder has handled, by repeating the */      \
+    /* request's `mark_at`. */                                                                     \
     X(S, 8, TIME, ANY, mark_served, NULL, OPTIONAL)                                                \
     /* When the holder saved the point for that request, by its own clock. 0 if the disk had no */ \
     /* room for the point. */                                                                      \
@@ -93,8 +94,8 @@ FIELDS_ENUM(rewind_outcome, REWIND_OUTCOME_LIST);
     X(S, 13, DURATION, RANGE(0, INT64_MAX), reach, NULL, OPTIONAL)                                 \
     /* The predicted bytes needed to keep points for the whole `keep` period. */                   \
     X(S, 14, U64, ANY, needed, NULL, OPTIONAL)                                                     \
-    /* The process that serves this copy is new enough to report `mark_served`. That process */    \
-    /* keeps running through an upgrade, so it may be older than the node's daemon. */             \
+    /* True if the process that serves this copy supports `mark_served`. The node's version */     \
+    /* does not tell, because that process keeps running through an upgrade. */                    \
     X(S, 15, BOOL, ANY, confirms_marks, NULL, OPTIONAL)
 FIELDS_STRUCT(points_status, POINTS_STATUS_FIELDS);
 
@@ -113,14 +114,14 @@ FIELDS_STRUCT(points_status, POINTS_STATUS_FIELDS);
     /* The holder cannot return to `undo_point`, so it must hand the volume to the mirror. */    \
     X(S, 50, BOOL, ANY, leaves_holder, NULL, OPTIONAL)                                           \
     X(S, 11, BOOL, ANY, has_no_undo, "NoUndo", OPTIONAL)                                         \
-    /* The mirror could take over during the rewind, because it has the necessary point. That */ \
-    /* point is `undo_point`, or `target` if `has_no_undo` is set. */                            \
+    /* True if the mirror has the point it would need to take over during the rewind. This is */ \
+    /* `undo_point`, or `target` if the rewind has no undo. */                                   \
     X(S, 10, BOOL, ANY, mirror_has_undo_point, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_rewind, VOLUME_REWIND_FIELDS);
 
-/* When a volume's labels lower or remove the limits for points, the existing points are "set aside"
- * instead of deleted. This record holds the previous limits, which still apply to the points from
- * before `since`. */
+/* When a user shortens the retention of points, reduces their space or turns them off, the existing
+ * points are not deleted at once. They are "set aside": the previous limits, stored here, still
+ * apply to points older than `since`. */
 #define POINTS_ASIDE_FIELDS(X, S)                                    \
     X(S, 1, TIME, ANY, since, "Since", OPTIONAL)                     \
     X(S, 2, TIME, ANY, until, "Until", OPTIONAL)                     \
@@ -175,8 +176,8 @@ FIELDS_STRUCT(point_mark, POINT_MARK_FIELDS);
     X(S, 1, DURATION, RANGE(0, INT64_MAX), keep, "Keep", OPTIONAL)                                 \
     /* The space limit for points, in bytes; 0: the volume's size. */                              \
     X(S, 2, U64, ANY, budget, "Budget", OPTIONAL)                                                  \
-    /* Points from before this time are not expected to exist, because until then the volume */    \
-    /* kept points for a shorter period, or not at all. */                                         \
+    /* The earliest time at which a point can be expected. It is set when `keep` is raised, */     \
+    /* because a longer retention cannot bring back points that are already gone. */               \
     X(S, 3, TIME, ANY, kept_since, NULL, OPTIONAL)                                                 \
     /* The time of the holder's oldest point. It is updated only now and then. */                  \
     X(S, 4, TIME, ANY, oldest, "Oldest", OPTIONAL)                                                 \

@@ -80,8 +80,8 @@ NODISCARD int crashed_containers_add(struct crashed_container_list *all, const c
     X(S, 5, U32, ANY, listen_port, "ListenPort", ALWAYS)
 FIELDS_STRUCT(misdirected_port, MISDIRECTED_PORT_FIELDS);
 
-/* An external DNS name that a container has looked up but cannot reach, because its address lies
- * in the subnet of one of the container's networks. */
+/* Describes an external host that a container has looked up in DNS but cannot reach. The host's
+ * address falls within the subnet of one of the container's own networks. */
 #define REPORT_HIDDEN_MAX 8
 #define HIDDEN_NAME_FIELDS(X, S)                      \
     X(S, 1, STR, LEN(256), name, "Name", ALWAYS)      \

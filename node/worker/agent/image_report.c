@@ -60,9 +60,9 @@ static int append(json_t **array, json_t *item)
     return json_array_append_new(*array, item) < 0 ? -ENOMEM : 0;
 }
 
-/* Remembers `image` if a deploy has built it, or if it could be the base of such a build. The built
- * images are matched with their bases when the report is finished. An untagged image cannot be a
- * base, because a Dockerfile names its base by a tag. */
+/* Remembers `image` if a deploy has built it, or if it could be the base image of such a build.
+ * image_report_finish() later matches the built images with their bases. Only tagged images count
+ * as bases here, because a Dockerfile names its base by a tag. */
 static int note_for_bases(struct image_report *r, const struct image_info *image)
 {
     const bool is_built = image_has_built_name(image);

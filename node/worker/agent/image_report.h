@@ -18,8 +18,8 @@ struct image_report {
     int err;
 };
 
-/* Adds an image to the report, copying what it needs. `kept` lists the images that this node must
- * keep; they are reported even if the limit for other images is reached. */
+/* Adds an image to the report, which keeps no pointer into `image`. `kept` lists the images that
+ * this node must keep; they are reported even if the limit for other images is reached. */
 void image_report_add(struct image_report *r, const struct image_info *image,
                       const struct kept_image_list *kept);
 /* Completes `r->images`. The caller may then take ownership of that list. Returns 0 or -ENOMEM. */
@@ -32,8 +32,8 @@ bool image_has_built_name(const struct image_info *image);
  * digest, but was neither pulled from a registry nor built by a deploy. It exists because a user
  * has tagged it, or because a build has fetched it from another node. */
 bool image_may_be_base(const struct image_info *image);
-/* Returns whether any build stage of an image used the image `base_id` in its FROM line. `built` is
- * the config of the built image, and `base_config` is the config of `base_id`. */
+/* Returns whether an image was built FROM the image `base_id`, in any build stage. `built` and
+ * `base_config` are the configs of the two images. */
 bool image_is_built_from(const json_t *built, const char *base_id, const json_t *base_config);
 
 #endif /* NODE_WORKER_AGENT_IMAGE_REPORT_H */

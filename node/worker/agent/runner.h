@@ -87,8 +87,7 @@ struct runner {
     struct runner_outcome outcome;
     uint64_t leaves_with; /* the version that has to be routed before it stops */
     bool stopping;        /* stopped by this node: an exit is no failure */
-    /* If this node itself, not the managers, has decided to stop the task: the reason. Otherwise
-     * NULL. */
+    /* The reason why this node has stopped the task without an order from the managers, or NULL. */
     const char *cut_off;
 
     unsigned attempts; /* failed attempts of the present operation */

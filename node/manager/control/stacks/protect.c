@@ -517,9 +517,9 @@ int protect_end(struct stack *st, const char *failure, wall_ns now)
     return failure == NULL ? 0 : set_text(&last->reason, failure, STACK_REASON_LEN_MAX);
 }
 
-/* Waits while the leader tests that the password and credentials open the stack's backup
+/* Waits while the leader tests whether the password and credentials open the stack's backup
  * repository. The volumes get their backup settings only after that test. If the test fails or
- * times out, the revision records that setting up the volumes' mirrors and backups has failed. */
+ * times out, the setup of mirrors and backups ends, and the revision records the error. */
 static int await_keys(struct stack *st, wall_ns listens_since, wall_ns now)
 {
     const struct stack_deploy *d = &st->deploy;

@@ -27,10 +27,10 @@ void stacks_changed(struct stacks *all, const struct store_change *change)
     before = object_stack(change->before);
     after = object_stack(change->after);
     all->due = 0;
-    /* Schedule data_release(), which releases the rewind points and volume copies that finished
-     * deploys no longer need. Do so if the stack's deploy was copying or rewinding volumes. Also do
-     * so when a deploy of the stack succeeds for the first time, because the `clone` field of a
-     * cloned volume is cleared only then. */
+    /* A deploy may leave behind rewind points and volume copies, which data_release() frees.
+     * Schedule it if the deploy was copying or rewinding volumes. Also schedule it after the
+     * stack's first successful deploy, because only then can it clear the `clone` field of a cloned
+     * volume. */
     if (before != NULL && (before->deploy.data.phase != DATA_NONE ||
                            (before->good == 0 && after != NULL && after->good != 0)))
         all->may_release = true;

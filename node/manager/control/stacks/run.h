@@ -46,12 +46,11 @@ NODISCARD int deploy_fail(struct run *r, struct stack_step *s, const char *text)
  * Discards the changes that admission has already added to the transaction. If `err` is -ENOMEM,
  * returns it without failing the step, because the spec is not at fault. */
 NODISCARD int deploy_fail_refused(struct run *r, struct stack_step *s, int err);
-/* Fails the deploy because its copy or rewind of volumes has failed.
+/* Fails the deploy after an error in copying or rewinding volumes.
  *
- * If data.can_undo is set, a rollback has failed before it rewound any data. The services then
- * return to their versions from before the rollback, which match the unchanged data. The time of
- * the revision's rewind point (`point_at`) is cleared, so that clients do not offer a rewind to
- * it. */
+ * If `data.can_undo` is set, the deploy is a rollback that has not touched any data yet. The
+ * rollback is then undone, so that the services match the data again. The revision's `point_at` is
+ * also cleared, so that clients do not offer to rewind to that time. */
 NODISCARD int deploy_fail_data(struct run *r, const char *text);
 
 /* --- sending.c */

@@ -45,9 +45,9 @@ int deploy_remove_services(struct run *r)
     return rc;
 }
 
-/* Returns whether service `s`, which is not declared as a job, has run to completion like one. Only
- * tasks of earlier revisions with the same container settings as `spec` count. None of them may
- * still be running, and the last one must have exited successfully.
+/* Returns whether `s` has behaved like a job, although it is an ordinary service. This looks at the
+ * tasks that earlier revisions ran with the same container settings as `spec`. All of them must
+ * have ended, and the last one must have succeeded.
  *
  * The restart policy alone cannot decide this, because a long-running server may have the same
  * policy, and a rollback must start such a server again. */
@@ -113,8 +113,8 @@ static int put_service(struct run *r, const struct service *live, const struct s
     bool is_image = live != NULL && follows_tag(r);
     int rc = fields_copy(&service_spec_type, is_image ? &live->spec : wanted, &spec);
 
-    /* When returning to an earlier spec, let it refer to objects that have since been removed. The
-     * store keeps such objects only for rollbacks. */
+    /* An earlier spec may refer to objects that a user has since removed. The store still keeps
+     * those objects, but only a rollback may use them. */
     r->a->sees_removed = restores(r);
     if (rc == 0 && is_image)
         rc = take_image(wanted, &spec);
@@ -145,10 +145,9 @@ const struct service_spec *deploy_spec_of(const struct run *r, const struct stac
                                                   : NULL;
 }
 
-/* Returns whether the service still has the image that an automatic image update expects to
- * replace. Normally, the expected image is that of the last successful revision. While the update
- * is being undone, the expected image is the one that the update has set. Any other image was set
- * by a user meanwhile, and must stay. */
+/* Returns whether an automatic image update may replace the service's image. It must not replace an
+ * image that a user has set meanwhile. So the service must still have the image of the last
+ * successful revision or, during an undo, the image that the update has set. */
 static bool has_image_to_replace(const struct run *r, const char *name)
 {
     uint64_t from = r->st.deploy.is_undoing ? stack_last(&r->st)->number : r->st.good;

@@ -43,14 +43,15 @@ FIELDS_STRUCT(stack_request, STACK_REQUEST_FIELDS);
 NODISCARD int admit_stack_deploy(struct admit *a, const char *name, const struct stack_request *r,
                                  uint64_t *out_revision);
 
-/* Refuses a request that admit_stack_deploy() has accepted, if a step would refuse one of its specs. It appends
- * nothing. The parts in `created` need not exist yet. A rollback passes: it restores as much as it can.
- *   ERR_INVALID */
+/* Checks in advance whether the deploy would refuse any spec of the request, and returns
+ * ERR_INVALID if so. Call it after admit_stack_deploy() has accepted the request. It adds nothing
+ * to the transaction, and the parts in `created` need not exist yet. A rollback always passes,
+ * because it restores as much as it can. */
 NODISCARD int admit_stack_specs(struct admit *a, const char *name, const struct stack_request *r);
 
-/* Redeploys the stack to give some of its services one new image; nothing else changes. `images`
- * maps the name of each of those services to that image. `volumes` lists the VOLUME paths that the
- * image declares. */
+/* Redeploys the stack with a new image for some services, and changes nothing else. The keys of
+ * `images` name those services; every value is the same new image. `volumes` lists the paths that
+ * the image declares with VOLUME. */
 NODISCARD int admit_stack_images(struct admit *a, const char *name, const struct str_map *images,
                                  const struct str_list *volumes);
 
@@ -71,12 +72,13 @@ NODISCARD int admit_stack_remove(struct admit *a, const char *name);
 
 /* --- The key `survive` of a Compose file, which the client turns into a label of each service */
 
-/* Protects a service against an older client that ignores `x-shoal` in the Compose file. If `spec`
- * lacks the stack's `survive` label or backup labels, adds them back with a warning. If the service
- * was deployed by Docker Compose's rules instead of Swarm's, it stays under those rules.
+/* Keeps the settings that a service would lose because an older client ignores `x-shoal` in the
+ * Compose file. If `spec` lacks the stack's `survive` label or backup labels, they are added back
+ * with a warning. If the service's file was interpreted as Docker Compose does, and not as Swarm
+ * does, the service keeps Compose's defaults.
  *
  * Fails with ERR_INVALID if the spec replaces a volume with a host directory, or drops a setting
- * that the service got from Compose's rules. */
+ * that came from Compose's interpretation. */
 NODISCARD int stack_keep_key(const struct store *s, struct service_spec *spec,
                              struct str_list *warnings, struct errmsg *why);
 /* Whether the stack's last successful revision gave this service any of the settings that
@@ -92,11 +94,12 @@ const struct stack *stack_named(const struct store *s, const char *name);
 bool stack_is_busy(const struct stack *st);
 /* Returns the revision that a rollback returns to by default, or 0 if there is none. */
 uint64_t stack_rollback_target(const struct stack *st, bool is_partial);
-/* The delay of the update that a step has waited for since its last progress; 0: there is none. */
+/* Returns the configured update delay of the step's service, which extends the step's timeout.
+ * Returns 0 if no update has been running since the step last made progress. */
 int64_t stack_step_delay(const struct store *s, const struct stack_step *step);
 
-/* Returns how long the deploy's current copy or rewind of volumes may take before it counts as
- * stuck, or 0 if the deploy waits for neither. */
+/* Estimates how long the deploy may need, at a slow rate, to copy, fetch or rewind its volumes. The
+ * deploy does not count as stuck during that time. Returns 0 if no such work is running. */
 int64_t stack_data_delay(const struct store *s, const struct stack *st);
 /* If the stack has no services now, appends the names of its former services to `out`. -ENOMEM */
 NODISCARD int stack_former_services(const struct store *s, const char *name, struct str_list *out);
@@ -110,9 +113,9 @@ NODISCARD int stack_unkept_services(const struct store *s, const char *name, str
 NODISCARD int stack_is_partial(const struct store *s, const struct stack *st, wall_ns now,
                                bool *out);
 
-/* Copies the stack for display. After a user promotes a deploy's canary tasks, the leader takes a
- * moment to record that the deploy is in progress again; the copy shows that state at once. The
- * caller owns *out, also after an error. -ENOMEM */
+/* Copies the stack into *out for display. If a user has just promoted the canary tasks, *out
+ * already shows the deploy as in progress, even if the leader has not yet recorded that. The caller
+ * owns *out, also after an error. -ENOMEM */
 NODISCARD int stack_read(const struct store *s, const struct stack *st, wall_ns now,
                          struct stack *out);
 

@@ -132,9 +132,9 @@ static bool has_compose_service(const struct store *s, const char *stack)
     return false;
 }
 
-/* If the new spec `next` has no restart policy and the current spec `now` has `on-failure`, keeps
- * `on-failure`. With Compose semantics, that policy is the default for a service without `restart`.
- * Any other policy was set explicitly, so it is not kept. */
+/* Keeps the restart policy `on-failure` if the new spec, `next`, sets no policy. Under Compose
+ * semantics, a service without `restart` gets `on-failure` by default. Any other policy came from a
+ * line that the user has now removed, so it is not kept. */
 static int keep_restart(const struct task_spec *now, struct task_spec *next)
 {
     if (next->restart != NULL || now->restart == NULL ||
@@ -203,9 +203,9 @@ static int keep_key(const struct store *s, const struct service *live, struct se
                                     "each service the label " LABEL_SURVIVE "=false");
 }
 
-/* If the new `spec` has no backup label, copies the stack backup labels into it from `live`, the
- * service as now deployed. For a new service, the labels come from another service of the stack,
- * and labels that contain commands are left out. */
+/* Puts the stack's backup labels back into `spec` if it has none. They are taken from `live`, the
+ * deployed service. A new service takes them from another service of the stack instead, except for
+ * the labels that contain commands. */
 static int keep_backups(const struct store *s, const struct service *live,
                         struct service_spec *spec, struct str_list *warnings)
 {

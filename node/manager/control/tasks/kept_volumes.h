@@ -6,8 +6,8 @@
 #include "node/shared/object/image_volumes.h"
 #include "node/shared/store/store.h"
 
-/* Names the image-declared volumes in `spec` through image_volumes_name(). Sets `in.taken` to the
- * volume names that existing services use. */
+/* Calls image_volumes_name() for `spec`, with `in.taken` set to the volume names that existing
+ * services use. */
 NODISCARD int kept_volumes_name(const struct store *store, struct image_volumes in,
                                 struct service_spec *spec, struct errmsg *why);
 

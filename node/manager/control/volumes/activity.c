@@ -176,9 +176,9 @@ enum encounter activity_meets(const struct store *s, const struct volume *v, enu
 {
     if (!volume_is_doing(v, present))
         return ENCOUNTER_BESIDE;
-    /* Avoid a deadlock. A deploy pins a point (protects a saved state from deletion) until it has
-     * rewound the volume to that point. Removing the volume's mirror waits until the pin is
-     * released, so the rewind must not wait for that removal. */
+    /* A rewind must not wait for the removal of the mirror while a point is pinned (protected from
+     * deletion). That would be a deadlock: the removal waits for the pin to be released, and the
+     * deploy releases the pin only after the rewind. */
     if (wanted == ACTIVITY_REWIND && present == ACTIVITY_UNMIRRORING &&
         volume_is_doing(v, ACTIVITY_PIN))
         return ENCOUNTER_BESIDE;

@@ -31,7 +31,7 @@ enum activity {
     ACTIVITY_FSCK,
     ACTIVITY_REWIND,
     ACTIVITY_VERIFICATION,
-    /* A stack clone or rollback is protecting points (saved states) of the volume from deletion. */
+    /* Points (saved states) must not be deleted, because a stack is being cloned or rolled back. */
     ACTIVITY_PIN,
     ACTIVITY_CLONE, /* the volume is being filled from a point of another volume */
     ACTIVITY_LASTING_COUNT,
@@ -43,13 +43,13 @@ enum activity {
     /* Stands for any work that is safe only while the volume's data is not being moved or replaced,
      * such as deleting an old copy. */
     ACTIVITY_AT_REST,
-    /* Giving the volume the mirror or the larger size that its labels ask for. This happens when a
-     * task that mounts the volume is being scheduled. */
+    /* The scheduler mirrors or enlarges the volume because a label requests it. It does so when it
+     * places a task that mounts the volume. */
     ACTIVITY_LABELLED_SIZE,
     ACTIVITY_STANDBY_CHANGE,
     ACTIVITY_POINTS_CHANGE, /* a change of how long points are kept */
-    /* Deleting the rewind points that exceed the limits. Such points are kept at first when a user
-     * lowers the limits. */
+    /* A user deletes the points that are set aside. Old points are set aside, instead of being
+     * deleted at once, when the retention limits are lowered. */
     ACTIVITY_POINTS_FREEING,
     ACTIVITY_UNBINDING,
     ACTIVITY_COUNT

@@ -46,9 +46,8 @@ static uint64_t size_within(uint64_t bytes)
     return size;
 }
 
-/* Whether the node must unmount a volume to grow it. Unmounting restarts the tasks, and a restart
- * must not interrupt a database's initialization. New volumes are therefore made larger on such a
- * node. */
+/* Returns whether the node must unmount a volume to grow it. New volumes start larger on such a
+ * node, because growing restarts their tasks, which could interrupt a database's initialization. */
 static bool grows_unmounted(const struct node *n)
 {
     return n != NULL && n->description.problems.grows_unmounted;

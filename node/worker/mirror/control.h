@@ -18,43 +18,42 @@ enum { MIRROR_EXIT_REPAIRED = 2, MIRROR_EXIT_DAMAGED };
 /* The descriptors that `shoal-mirror serve` is started with. */
 enum { MIRROR_LISTENER_FD = 3, MIRROR_IMAGE_FD, MIRROR_STATE_FD };
 
-#define MIRROR_PACKET_KIND_LIST(E)                                                       \
-    /* Carries the managers' command; the copy's process replies with MIRROR_STATUS. */  \
-    E(MIRROR_COMMAND, 0, "command")                                                      \
-    E(MIRROR_STATUS, 1, "status")                                                        \
-    /* Tells the daemon that the status has changed since the last MIRROR_STATUS. */     \
-    E(MIRROR_CHANGED, 2, "changed")                                                      \
-    /* Passes a connection that the holder has opened to this copy. */                   \
-    E(MIRROR_CONNECTION, 3, "connection")                                                \
-    /* Carries the /dev/fuse descriptor on which to serve the image. */                  \
-    E(MIRROR_ATTACH, 4, "attach")                                                        \
-    E(MIRROR_DETACH, 5, "detach") /* all I/O of the device fails from now on */          \
-    E(MIRROR_EXIT, 6, "exit")                                                            \
-    E(MIRROR_DEPART, 7, "depart") /* the machine shuts down */                           \
-    /* Asks the copy to take a point (save its state) at `command.points.mark_at`. */    \
-    E(MIRROR_MARK, 8, "mark")                                                            \
-    /* Passes a connection that the mirror has opened to this copy. */                   \
-    E(MIRROR_CALL_BACK, 9, "call-back")                                                  \
-    /* Passes a relayed connection, which reaches the other copy through the daemons. */ \
+#define MIRROR_PACKET_KIND_LIST(E)                                                             \
+    /* Carries the managers' command; the copy's process replies with MIRROR_STATUS. */        \
+    E(MIRROR_COMMAND, 0, "command")                                                            \
+    E(MIRROR_STATUS, 1, "status")                                                              \
+    /* Tells the daemon that the status has changed since the last MIRROR_STATUS. */           \
+    E(MIRROR_CHANGED, 2, "changed")                                                            \
+    /* Passes a connection that the holder has opened to this copy. */                         \
+    E(MIRROR_CONNECTION, 3, "connection")                                                      \
+    /* Carries the /dev/fuse descriptor on which to serve the image. */                        \
+    E(MIRROR_ATTACH, 4, "attach")                                                              \
+    E(MIRROR_DETACH, 5, "detach") /* all I/O of the device fails from now on */                \
+    E(MIRROR_EXIT, 6, "exit")                                                                  \
+    E(MIRROR_DEPART, 7, "depart") /* the machine shuts down */                                 \
+    /* Requests a point (a saved state of the volume) at the time `command.points.mark_at`. */ \
+    E(MIRROR_MARK, 8, "mark")                                                                  \
+    /* Passes a connection that the mirror has opened to this copy. */                         \
+    E(MIRROR_CALL_BACK, 9, "call-back")                                                        \
+    /* Passes a relayed connection, which reaches the other copy through the daemons. */       \
     E(MIRROR_RELAY, 10, "relay")
 FIELDS_ENUM(mirror_packet_kind, MIRROR_PACKET_KIND_LIST);
 
-#define MIRROR_PACKET_FIELDS(X, S)                              \
-    X(S, 1, ENUM, mirror_packet_kind, kind, NULL, OPTIONAL)     \
-    X(S, 2, STRUCT, mirror_command, command, NULL, OPTIONAL)    \
-    X(S, 3, STRUCT, mirror_status, status, NULL, OPTIONAL)      \
-    /* With MIRROR_COMMAND: the host's disk is low on space. */ \
-    X(S, 4, BOOL, ANY, is_disk_low, NULL, OPTIONAL)             \
-    X(S, 5, STR, LEN(64), release, NULL,                        \
-      OPTIONAL) /* in a status: the sender's version; sent since 0.15.0 */
+#define MIRROR_PACKET_FIELDS(X, S)                                    \
+    X(S, 1, ENUM, mirror_packet_kind, kind, NULL, OPTIONAL)           \
+    X(S, 2, STRUCT, mirror_command, command, NULL, OPTIONAL)          \
+    X(S, 3, STRUCT, mirror_status, status, NULL, OPTIONAL)            \
+    /* Set in a MIRROR_COMMAND if the host's disk is low on space. */ \
+    X(S, 4, BOOL, ANY, is_disk_low, NULL, OPTIONAL)                   \
+    X(S, 5, STR, LEN(64), release, NULL, OPTIONAL)
 FIELDS_STRUCT(mirror_packet, MIRROR_PACKET_FIELDS);
 
 /* Starts `shoal-mirror VERB` for the copy in `dir`, with its open image and its socket. */
 NODISCARD int mirror_server_start(struct process_child *server, const char *verb, const char *dir,
                                   const struct mirror_image *image, struct errmsg *why);
 
-/* Connects to the process that serves the copy in `dir`, and returns the socket. -ENOENT,
- * -ECONNREFUSED: no such process is running. */
+/* Connects to the process that serves the volume copy in `dir`, and returns the socket. Returns
+ * -ENOENT or -ECONNREFUSED if that process is not running. */
 NODISCARD int mirror_control_connect(const char *dir);
 
 NODISCARD int mirror_control_send(int socket, const struct mirror_packet *packet);

@@ -5,8 +5,8 @@
 #include "base/errmsg.h"
 #include "base/sys/file.h"
 
-/* The subdirectory that tasks see as the volume. The file system's root contains lost+found, and
- * some databases refuse to start in such a directory. */
+/* Tasks see this subdirectory as the volume. They cannot be given the file system's root,
+ * because some databases refuse to start in a directory that contains lost+found. */
 #define EXT4_DATA_DIR "data"
 
 /* The limits of a loop device's request queue. */

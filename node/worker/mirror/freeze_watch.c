@@ -32,8 +32,10 @@ static bool is_in_disk_sleep(const char *thread)
            strstr(status, "\nState:\tD") != NULL;
 }
 
-/* Returns whether the thread is in the ioctl FIFREEZE or FITHAW. Its file `syscall` has the call's
- * number, which depends on the architecture, and then the arguments: "16 0x3 0xc0045877 ..". */
+/* Returns whether the thread is in the ioctl FIFREEZE or FITHAW. The thread's `syscall` file in
+ * /proc looks like "16 0x3 0xc0045877 ..". The first field is the system call number, which is
+ * skipped because it depends on the architecture. The next two are the descriptor and the
+ * request. */
 static bool is_freezing(const char *thread, unsigned *out_fd)
 {
     uint64_t arguments[2] = { 0 };

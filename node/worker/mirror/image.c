@@ -24,8 +24,8 @@
 #define MARKS_AT   4096
 #define STATE_LEN  (MARKS_AT + MIRROR_MARKS_LEN)
 
-/* The offset of the first checksum in the file `checksums`. The file begins with the bitmap of
- * dirty extents, whose checksums may be outdated. */
+/* The offset of the first checksum in the file `checksums`. The checksums follow a bitmap that
+ * shows which extents may have outdated checksums. */
 #define CHECKSUMS_AT MIRROR_MARKS_LEN
 #define KEPT_LEN_MAX (64 * MIB) /* the most disk space that the file `replaced` may use */
 
@@ -146,8 +146,9 @@ int mirror_image_shorten(const char *dir, uint64_t size)
     return truncate(path_of("%s/image", dir).text, (off_t)size) < 0 ? -errno : 0;
 }
 
-/* Creates the file `checksums` with all checksums 0, which is correct for sectors of zeros. The
- * extents in the bitmap `written` are recorded as dirty, so their checksums get computed later. */
+/* Creates the file `checksums`. Every checksum starts as 0, the correct value for an all-zero
+ * sector. The bitmap `written` shows which extents already contain data. They are flagged as
+ * dirty, so that their real checksums are computed later. */
 static int make_checksums(const char *dir, const uint8_t *written)
 {
     int rc =

@@ -22,13 +22,13 @@
 
 #define MIRROR_MARKS_LEN (MIRROR_SIZE_MAX / MIRROR_EXTENT_LEN / 8)
 
-#define MIRROR_HEADER_FIELDS(X, S)                                                                \
-    X(S, 1, FIXED, SIZE(MIRROR_KEY_LEN), secret, NULL, SECRET(REQUIRED))                          \
-    X(S, 2, STRUCT, replica_state, state, NULL, OPTIONAL)                                         \
-    /* True if the copy's points, if any, have recorded every write to the image. This detects */ \
-    /* a downgrade to a release that does not record writes. Such a release does not know this */ \
-    /* field, and drops it from the header before its first write. After the next upgrade, the */ \
-    /* missing field shows that the points cannot be trusted. */                                  \
+#define MIRROR_HEADER_FIELDS(X, S)                                                                 \
+    X(S, 1, FIXED, SIZE(MIRROR_KEY_LEN), secret, NULL, SECRET(REQUIRED))                           \
+    X(S, 2, STRUCT, replica_state, state, NULL, OPTIONAL)                                          \
+    /* True if no write to the image has bypassed the undo log, which stores the volume's past */  \
+    /* states (points). Old releases do bypass the log. They also drop this field before their */  \
+    /* first write, because they do not know it. After a downgrade and an upgrade, the field is */ \
+    /* therefore false, and the points are not trusted. */                                         \
     X(S, 3, BOOL, ANY, has_recorded_writes, NULL, OPTIONAL)
 FIELDS_STRUCT(mirror_header, MIRROR_HEADER_FIELDS);
 
@@ -42,8 +42,8 @@ struct mirror_image {
 
 /* Extends the file `image` in `dir` to at least `size` bytes. The added space reads as zeros. */
 NODISCARD int mirror_image_allocate(const char *dir, uint64_t size);
-/* Truncates the file `image` to `size`. Use this only to undo an allocation for a growth of the
- * volume that did not take place. */
+/* Truncates the file `image` to `size`. Use this only to undo mirror_image_allocate() when an
+ * attempt to grow the volume is abandoned. */
 NODISCARD int mirror_image_shorten(const char *dir, uint64_t size);
 uint64_t mirror_image_room(const char *dir);
 
@@ -57,8 +57,9 @@ NODISCARD int mirror_image_complete(const char *dir);
 NODISCARD int mirror_image_open(const char *dir, struct mirror_image *out);
 void mirror_image_close(struct mirror_image *m);
 
-/* Reads the header through `state_fd`. Unless NULL, `out_marks` receives the bitmap of extents that
- * may differ from the other copy; it must be MIRROR_MARKS_LEN zeroed bytes. */
+/* Reads the header from `m->state_fd`. If `out_marks` is not NULL, also reads the bitmap that
+ * shows which extents may differ from the other copy. The caller must pass a zeroed buffer of
+ * MIRROR_MARKS_LEN bytes for it. */
 NODISCARD int mirror_image_load(struct mirror_image *m, uint8_t *out_marks);
 
 /* Opens or creates the file `checksums`. `out_dirty` receives the bitmap of extents whose checksums
@@ -70,8 +71,8 @@ NODISCARD int mirror_image_open_checksums(struct mirror_image *m, const char *di
 /* Makes room for the checksums of an image of that size. */
 NODISCARD int mirror_image_extend_checksums(const struct mirror_image *m, uint64_t size);
 
-/* Opens the copy read-only and without a lock, so another process may be serving it. The files stay
- * open until the calling process exits. */
+/* Opens the volume copy in `dir` for reading. No lock is taken, so this works even while another
+ * process serves the copy. The files stay open until the calling process exits. */
 NODISCARD int mirror_image_open_to_read(const char *dir, struct mirror_image *out);
 /* Reads up to 64 sectors, and sets a bit in `*out_damaged` for each checksum mismatch. Checksums
  * that may be outdated are ignored. If another process is writing a sector, that sector may wrongly

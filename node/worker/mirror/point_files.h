@@ -8,7 +8,8 @@
 
 #define POINTS_MAX 4096
 
-/* The point files of one copy. The file last read and the file last written are kept open. */
+/* Gives access to the files that store a volume's past states (points). Two of them are kept
+ * open: the one that was read last, and the one that was written last. */
 struct point_files {
     int dir_fd;
     struct open_point_file {

@@ -17,9 +17,9 @@
 #define EXIT_POLL_MS 5
 #define MARGIN_MAX   ((uint64_t)64 << 20)
 
-/* Returns how much of the free disk space `room` may be used by a view (a mounted past state of the
- * volume). A margin is left for other writers. If the disk filled up, the copy's process would
- * delete the oldest points, and the view may still need them. */
+/* Given `room` free bytes on the disk, returns how many the view's temporary file may use. The
+ * rest is left for other writers. A full disk would cause the oldest points (saved states of the
+ * volume) to be deleted, and the view may still be reading them. */
 static uint64_t without_margin(uint64_t room)
 {
     return room - MIN(room / 2, MARGIN_MAX);

@@ -29,9 +29,9 @@ void point_clock_advance(struct point_clock *c, wall_ns wall, mono_ns now)
         c->differs = true;
     }
     time = (int64_t)now + c->offset;
-    /* If the new time is earlier than the last one, advance the clock by 2 ns instead of going
-     * backwards. A point starts 1 ns after the last write before it, so 2 ns are enough to give
-     * each point a different start time. */
+    /* If the clock would go backwards, advance it by 2 ns instead. The start time of a point is
+     * the time of the preceding write plus 1 ns. Steps of 2 ns are therefore enough to keep the
+     * start times distinct. */
     c->now = time >= c->now ? time : c->now + 2;
 }
 

@@ -1,17 +1,18 @@
 /* Saves disk space during a rewind that cannot be undone (--no-undo).
  *
- * Normally, the old content of each sector that a rewind overwrites is saved as a record in a
- * point's file. Each file links to a newer one, and a point is read by following that chain.
+ * Normally, a rewind saves the old content of each sector that it overwrites. The content goes
+ * into the file of a point (a saved state of the volume). Each such file links to a newer one,
+ * and a point is read by following that chain.
  *
- * The "target" is the point to which the volume is rewound. Without an undo, the target must stay
- * readable, and so must the older points whose chain passes through it. All other points are
- * discarded. If a sector already has a record in the target's file or later in the chain, the
- * remaining points need no new record of it. A background job finds those sectors.
+ * The "target" is the point to which the volume is rewound. A rewind with --no-undo keeps only
+ * the target, and the older points whose chain leads through the target. All other points are
+ * discarded. A sector therefore need not be saved again if it is already in the target's file,
+ * or in a later file of the chain. A background job finds those sectors.
  *
  * Invariants:
- *   - A discarded point loses `is_confirmed` in its header. As with any change of a header, writes
- *     to the image wait until the header is on disk.
- *   - Once a new point is taken, all overwritten sectors are saved again. */
+ *   - When a point is discarded, `is_confirmed` is cleared in its header. As with any change of
+ *     a header, writes to the image wait until the header is on disk.
+ *   - Sectors are skipped only until the next point is taken. */
 #include <stdlib.h>
 
 #include "node/worker/mirror/points/impl.h"
@@ -68,12 +69,12 @@ bool forgo_may_return(const struct point_log *l, const struct point *p)
                               (l->syncs.first_file != 0 && l->syncs.first_file <= p->number));
 }
 
-/* Drops the oldest point if a rewind without an undo has discarded it, and returns whether it was
- * dropped.
+/* Deletes the oldest point if a rewind with --no-undo has made it unusable. Returns whether it
+ * was deleted.
  *
- * Such a rewind normally keeps the points older than its target. But if the target was fetched from
- * the other copy, the `next` links of older local points skip the target, so those points are
- * discarded too. They can be fetched again, because the other copy still has them. */
+ * Points that are older than the rewind's target normally stay usable. The exception is a target
+ * that was fetched from the other replica: the `next` links of older local points do not lead
+ * through it. The other replica still has those points, so they can be fetched again. */
 bool forgo_drop_oldest(struct point_log *l)
 {
     const uint64_t number = l->all.items[0].number;

@@ -39,12 +39,13 @@ enum { MIRROR_LISTENER_FD = 3, MIRROR_IMAGE_FD, MIRROR_STATE_FD };
     E(MIRROR_RELAY, 10, "relay")
 FIELDS_ENUM(mirror_packet_kind, MIRROR_PACKET_KIND_LIST);
 
-#define MIRROR_PACKET_FIELDS(X, S)                                    \
-    X(S, 1, ENUM, mirror_packet_kind, kind, NULL, OPTIONAL)           \
-    X(S, 2, STRUCT, mirror_command, command, NULL, OPTIONAL)          \
-    X(S, 3, STRUCT, mirror_status, status, NULL, OPTIONAL)            \
-    /* Set in a MIRROR_COMMAND if the host's disk is low on space. */ \
-    X(S, 4, BOOL, ANY, is_disk_low, NULL, OPTIONAL)                   \
+#define MIRROR_PACKET_FIELDS(X, S)                                                             \
+    X(S, 1, ENUM, mirror_packet_kind, kind, NULL, OPTIONAL)                                    \
+    X(S, 2, STRUCT, mirror_command, command, NULL, OPTIONAL)                                   \
+    X(S, 3, STRUCT, mirror_status, status, NULL, OPTIONAL)                                     \
+    /* Set in a MIRROR_COMMAND if the host's disk is low on space. */                          \
+    X(S, 4, BOOL, ANY, is_disk_low, NULL, OPTIONAL)                                            \
+    /* In a MIRROR_STATUS, the Shoal version of the sender. Releases before 0.15.0 omit it. */ \
     X(S, 5, STR, LEN(64), release, NULL, OPTIONAL)
 FIELDS_STRUCT(mirror_packet, MIRROR_PACKET_FIELDS);
 

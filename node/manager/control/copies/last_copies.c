@@ -1,11 +1,12 @@
-/* Decides whether a node that is drained, removed or leaving has the last copy of a volume or
- * image. The table shows what must exist elsewhere for the node's copy not to be the last:
+/* Decides whether a node has the last copy of a volume or image. This matters when the node is
+ * drained, is removed, or leaves the cluster.
  *
- *              if the node is up                      if the node is down
- *     volume   an in-sync mirror on a live node       any other copy, or a backup
- *     image    a copy on a live, undrained node       a copy on a live node
+ * If the node is up, a volume is safe only if it has an in-sync mirror on a live node. An image
+ * is safe only if it has a copy on a live node that is not drained. These rules are strict
+ * because the newest data can still be moved.
  *
- * The rule is stricter for a node that is up, because its newest data can still be moved. */
+ * If the node is down, any other copy or a backup is enough for a volume. For an image, a copy
+ * on any live node is enough. */
 #include "node/manager/control/copies/last_copies.h"
 
 #include <stdio.h>
@@ -225,8 +226,8 @@ static void examine_image(const struct search *q, const struct needed_image *nee
     if (copy.kind == LAST_COPY_OF_TAG && !image_tag_is_leaving(s, need, n))
         return;
     describe_image(s, n, need, &copy);
-    /* No task needs an image's tag, so a tag that no other node can take must not block a drain
-     * or removal. Report the last copy of a tag only while another node is copying it. */
+    /* For a tag, wait only while another node is copying it. Tasks can run without the tag, so
+     * it must not block a drain or removal forever. */
     if (copy.kind == LAST_COPY_OF_IMAGE || copy.is_being_copied)
         q->on_copy(q->ctx, &copy);
 }

@@ -27,8 +27,7 @@ bool mirror_can_swap_with(const struct plan *p, const struct volume *v, const st
 bool mirror_may_be_replaced(const struct plan *p, const struct volume *v);
 void mirror_replace(struct plan *p, struct volume *v, struct id node);
 void mirror_abandon(struct plan *p, struct volume *v, struct id node);
-/* Clears the list of former mirror nodes that the holder could reach only through a third node
- * (a relay). */
+/* Forgets which nodes were rejected as mirrors because the holder could not reach them directly. */
 void mirror_forget_relays(struct volume_mirror *m);
 
 /* gather.c */

@@ -603,10 +603,9 @@ static void follow_holder(struct plan *p, struct volume *v, const struct mirror_
     follow_file_system(m, s);
     if (s->wish != WISH_NONE)
         two_machines_doubt_mirror(p, v);
-    /* After a restore of the cluster, for example, the managers' record of which copies are in
-     * sync may be outdated. Ignore the holder's requests until the nodes have confirmed that
-     * record. If both nodes have lost the volume's disk image, they can never confirm the
-     * record, so stop mirroring the volume. */
+    /* Ignore the holder's requests while the managers are unsure which copies are in sync, as
+     * after a restore of the cluster. The nodes' reports normally settle that question. They
+     * never will if both nodes have lost the disk image, so mirroring ends in that case. */
     if (mirror_is_in_doubt(m)) {
         if (s->is_lost && !m->of_mirror.is_in_doubt && m->of_mirror.room == 0)
             mirror_give_up(p, v,
@@ -623,9 +622,9 @@ static void follow_holder(struct plan *p, struct volume *v, const struct mirror_
     } else if (holds_old_data(p, v, s)) {
         m->resigns = true;
     } else if (!(s->is_behind && m->of_mirror.went_back)) {
-        /* Grant the holder's request to change which copies count as in sync. This is skipped if
-         * the holder is behind and the mirror's disk was also reset to an older state. Both copies
-         * are then missing writes, and a user has to choose one. */
+        /* Grant the holder's request to change which copies count as in sync. The condition
+         * above excludes the case in which both copies are missing writes, because a user must
+         * then choose one. */
         (void)mirror_set_grant(&m->set, s);
     }
 }
@@ -694,12 +693,11 @@ static void refuse_unmount(struct plan *p, struct volume_mirror *m, const char *
     copy_set_error(p, &m->failure, error);
 }
 
-/* Handles the result of converting the volume's disk image back to plain files, which ends its
- * mirroring.
+/* Handles the result of converting a mirrored volume's disk image back to plain files.
  *
- * The conversion may finish even though a user has cancelled it: the holder may already have
- * deleted the image, or may run a version before 0.15.0. This function then honors the cancellation
- * by starting to mirror the volume again. */
+ * A user may have cancelled the conversion in vain: the holder had already deleted the image, or
+ * it runs a version before 0.15.0. That user wants to keep the mirror, so this function sets up
+ * mirroring again. */
 static void end_extracting(struct plan *p, struct volume *v, const char *error)
 {
     const uint64_t size = v->mirror->size;
@@ -736,10 +734,9 @@ static void take_status(struct plan *p, struct volume *v, const struct copy_repo
         take_newer_set(p, v, &s->set);
         return;
     }
-    /* After a restore or recovery of the cluster, a node may have a newer in-sync list than the
-     * managers, so they wait for its report. Stop waiting once the node reports the managers'
-     * version. Also stop if the node is a mirror that has lost its disk image, and so has no list
-     * to report. */
+    /* The managers no longer doubt this node once it reports the same version of the in-sync
+     * list as theirs. Nor do they wait for a mirror that has lost its disk image, because it has
+     * no list to report. */
     if (s->set.version == m->set.version || (s->is_lost && !holds))
         view->is_in_doubt = false;
     view->is_connected = s->is_connected;

@@ -33,12 +33,11 @@
 #include "node/manager/control/volumes/mirror_size.h"
 #include "node/shared/store/survey.h"
 
-/* If a volume cannot grow because its holder's disk has no room, it moves to another node once the
- * volume is this full.
+/* When the holder's disk has no room for a volume to grow, the volume moves to another node. The
+ * move restarts the tasks, so it waits until the volume is this full.
  *
- * A volume normally grows when it is over 50 % full, or over 70 % if it is larger than 16 GiB (see
- * mirror_size.c). A mirror whose disk has no room is replaced at that moment. Changing the holder
- * is more disruptive, because it restarts the tasks, so even a small volume waits until 70 %. */
+ * A mirror without room is replaced as soon as the volume is due to grow. That happens above 50
+ * %, or above 70 % for a volume larger than 16 GiB; see mirror_size.c. */
 #define HOLDER_LEAVES_AT_PERCENT 70
 
 /* --- Choosing */
@@ -281,9 +280,9 @@ static void replace_unfit(struct plan *p, const struct volume *v, const struct n
         mirror_place_group(p, &g, next.node->id);
 }
 
-/* Looks for a better node for the mirrors of group `g`, which still work. Nodes are rated as
- * partners of `holder`. A node is returned only if the current mirrors can safely be dropped and
- * the volumes would have room to grow on that node. */
+/* Chooses a node to replace the working mirrors of group `g`, assuming that `holder` holds the
+ * volumes. Returns a node only if the current mirrors can safely be dropped and the volumes
+ * would have room to grow there. */
 static struct choice choose_better(struct plan *p, const struct group *g, const struct volume *v,
                                    const struct node *holder)
 {
@@ -322,9 +321,9 @@ void mirror_forget_relays(struct volume_mirror *m)
     m->relayed_nodes = (struct id_list){ 0 };
 }
 
-/* Replaces a mirror that the holder reaches only through a relay (a third node that forwards the
- * traffic). The old mirror's node is remembered, so that it is not chosen again. Once the holder
- * has disconnected from that node, nothing else would reliably show that it needs a relay. */
+/* Replaces a mirror that the holder can reach only through a third node (a relay). Records the
+ * old mirror's node, so that it is not chosen again. The record is needed because a relay can be
+ * detected reliably only while the two nodes are connected. */
 static void replace_relayed(struct plan *p, struct volume *v)
 {
     const struct id present = v->mirror->set.mirror.node_id;

@@ -1,18 +1,19 @@
-/* Pins points for rollbacks and clones, and fills a clone's volumes from the pinned points. A point
- * is a saved past state of a volume, and a pin keeps it from being deleted.
+/* Keeps the points (saved past states of a volume) that a rollback or clone needs from being
+ * deleted. This is called pinning. This file also fills a clone's volumes from the pinned
+ * points.
  *
- * A clone's volume is recorded in the store before anything is copied, which reserves its name. The
- * node then copies the point's files, and installs them as the volume's data. The volume becomes an
- * ordinary one when a deploy of its stack succeeds; until then, another attempt to clone may
- * replace it. If the deploy ends before the volume has any data, the record is removed.
+ * A cloned volume is first recorded in the store, to reserve its name. The node then copies the
+ * point's files and installs them as the volume's data. Until a deploy of its stack succeeds,
+ * another attempt to clone may replace the volume. If the deploy ends before the volume has any
+ * data, the record is removed.
  *
  * Invariants:
- * - Pins, and commands that tell a node to fill a clone, exist only while their deploy needs them,
- *   whether it succeeds or not.
- * - While a volume has a pin, the time and space limits for its points stay fixed (protection.c).
+ * - A pin exists only while its deploy needs it, whether that deploy succeeds or fails. The same
+ *   holds for a command that tells a node to fill a clone.
+ * - While a volume has a pin, the limits for its points stay fixed; see protection.c.
  * - No task mounts a volume that is being filled.
- * - Cloning never deletes a volume. It replaces only volumes that a failed clone has left, and
- *   keeps their data under another name. */
+ * - Cloning never deletes a volume. It replaces only volumes left by a failed clone, and keeps
+ *   their data under another name. */
 #include "node/manager/control/copies/pins.h"
 
 #include <errno.h>

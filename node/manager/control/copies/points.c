@@ -1,6 +1,6 @@
 /* Records what a volume's holder and mirror report about their points (saved past states). Also
- * tells whether one of them is still fetching points from the other. If so, dropping the other
- * copy would lose points. */
+ * tells whether one is still fetching points from the other. The source of such a fetch must be
+ * kept, or those points would be lost. */
 #include "node/manager/control/copies/mirror.h"
 #include "node/shared/object/points_wish.h"
 

@@ -126,12 +126,11 @@ static void add_requester(struct wish *w, struct requester *a, const struct serv
     a->service = s;
 }
 
-/* `w` collects what the services' labels request for one volume. This function adds the stack's
- * backup settings, `of_stack`, to it. The volume gets the repository but no schedule of its own,
- * because it is backed up together with the stack.
+/* Adds the stack's backup settings, `of_stack`, to the settings that `w` collects for one
+ * volume. The schedule is left out, because the volume is backed up whenever the stack is.
  *
- * `of_stack` is NULL if the leader has not yet tested the stack's password and credentials. In
- * that case the volume keeps its current settings. */
+ * `of_stack` is NULL until the leader has tested the stack's password and credentials.
+ * Meanwhile, the volume keeps its current settings. */
 static void add_stack_backups(struct wish *w, const struct service *s,
                               const struct backup_settings *of_stack)
 {
@@ -373,9 +372,9 @@ static void end_mirror(struct plan *p, struct volume *v, struct wish *w)
     }
 }
 
-/* When a user lowers the time or space limit for points, the excess points are set aside for a
- * while. A node deletes them early if its disk is full. Returns whether both the holder and the
- * mirror have done so. */
+/* Returns whether both the holder and the mirror have deleted the points that were set aside.
+ * Points are set aside for a while when a user lowers their time or space limit. A node deletes
+ * them early if its disk is full. */
 static bool has_dropped_points_aside(const struct volume_mirror *m)
 {
     const wall_ns since = m->points.aside.since;

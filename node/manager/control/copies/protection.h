@@ -6,8 +6,8 @@
 #include "node/manager/control/plan/plan.h"
 #include "node/shared/object/volume_mirror.h"
 
-/* Format of the error for new backup keys that have failed their test. Its argument is the
- * cause. */
+/* The error message for a new backup password or credentials that do not work. It is a printf
+ * format that takes the cause. */
 #define KEYS_FAIL                                                                                 \
     "the new password or credentials do not open the backup repository (%.200s); go back to the " \
     "previous ones, or first add the new password with `restic key add`"

@@ -151,9 +151,9 @@ static int check_volumes(struct plan *p, const struct service *s, struct errmsg 
                             "options; mount such a volume, or remove the labels");
 }
 
-/* Whether the spec's protection labels (for mirrors, backups and the like) require the service
- * to mount a volume. The labels for backing up a whole stack do not, because every service of
- * the stack has them. */
+/* Returns whether the spec has labels that make sense only if the service mounts a volume, such
+ * as those for mirrors or backups. Labels that back up a whole stack do not count, because they
+ * are set on all of its services. */
 static bool needs_volumes(const struct service_spec *spec)
 {
     for (const struct label_def *d = label_defs; d->key != NULL; d++)

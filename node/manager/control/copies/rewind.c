@@ -27,13 +27,12 @@
 /* The time of the oldest point advances each minute. It is stored only in steps of this size, since
  * each stored value costs a log entry. */
 #define OLDEST_STEP_NS (10 * POINTS_INTERVAL_NS)
-/* A user may rewind several times in search of the right moment. The volume remembers its state
- * from before the first of those rewinds (the field `present`), so that the user can return to
- * it.
+/* A user may rewind several times in search of the right moment. The field `present` records the
+ * volume's state before the search began, so that the user can return to it.
  *
- * Suppose that the previous rewind finished at time T. If a new rewind's target is later than T
- * + KEPT_AFTER_NS, the user has evidently kept working with the previous result. The new rewind
- * then counts as the first of a new search, and replaces `present`. */
+ * A new search begins when a rewind's target is more than this long after the end of the
+ * previous rewind. The user has then evidently worked with the rewound data, so `present` is
+ * replaced. */
 #define KEPT_AFTER_NS (60 * POINTS_INTERVAL_NS)
 
 static struct volume_rewind *rewind_of(const struct volume *v)

@@ -40,8 +40,8 @@ struct manager {
     bool is_demoted;   /* says its assignment */
     struct id served_by;
     mono_ns change_retry_at;
-    /* The time at which this leader will hand the leadership to another manager because its own
-     * node is drained. 0 if no handover is planned. */
+    /* A leader steps down if its node is drained. This is when it will do so, or 0 if it has no
+     * such plan. */
     mono_ns relief_at;
 
     struct map routes; /* raft id -> struct id *, learned from messages */

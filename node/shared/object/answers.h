@@ -15,7 +15,7 @@
     X(S, 1, BOOL, ANY, is_managed, "Managed", ALWAYS)                                       \
     X(S, 2, BOOL, ANY, reads_as_compose, "ReadsAsCompose", ALWAYS)                          \
     X(S, 3, BOOL, ANY, pins_points, "PinsPoints", OPTIONAL)                                 \
-    /* The services that the stack once had; set only if it has none now. */                \
+    /* If the stack has no services left, this lists the ones that it used to have. */      \
     X(S, 4, LIST_STR, COUNT(INT32_MAX), former_services, "FormerServices", OPTIONAL)        \
     /* For a removed stack: the services that cannot be cloned, because their specs were */ \
     /* too large to store. */                                                               \

@@ -7,12 +7,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* A daemon's pending work.
+/* The leader tells each node what to run in an assignment, which has a rising version number.
+ * `version_held` is the latest version that this node has received.
  *
- * The leader sends each node numbered versions of its assignment (what the node should run).
- * `version_held` is the last version that this node has received. To check that all nodes are up to
- * date, add up their `version_held` and compare the sum with the leader's `versions_sent`.
- * Comparing sums is enough, because no node can be ahead of what it was sent. */
+ * All nodes are up to date when the sum of their `version_held` equals the leader's
+ * `versions_sent`. Comparing sums is enough, because a node never has a later version than the
+ * leader has sent to it. */
 struct backlog {
     bool agent_is_busy;
     uint64_t version_held;

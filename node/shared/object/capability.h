@@ -74,12 +74,14 @@ enum capability {
     /* Supports stacks with Docker Compose's semantics, and the mounts in project_files.h. */
     CAPABILITY_COMPOSE,
     CAPABILITY_WRITE_DELAY, /* stores and applies a mirrored volume's `write_delay_s` */
-    /* Supports pinning a point against deletion (struct point_pin), deploys that rewind or clone
-     * volumes (struct stack_data), and the command COPY_POINT. */
+    /* Supports three features:
+     * - protecting a rewind point from deletion (see struct point_pin);
+     * - rewinding or cloning volumes during a deploy (see struct stack_data);
+     * - the command COPY_POINT. */
     CAPABILITY_PINS,
     /* Supports compressed data in rewind points, and rewinds that cannot be undone. */
     CAPABILITY_LEAN_POINTS,
-    /* Supports backups of whole stacks: stack_backups.h and struct backup_part. */
+    /* Supports backups of whole stacks. See stack_backups.h and struct backup_part. */
     CAPABILITY_STACK_BACKUPS,
 
     CAPABILITY_COUNT

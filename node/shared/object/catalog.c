@@ -14,13 +14,14 @@ FIELDS_DEFINE(catalog_request, CATALOG_REQUEST_FIELDS);
 FIELDS_DEFINE(catalog_row, CATALOG_ROW_FIELDS);
 FIELDS_DEFINE(catalog_answer, CATALOG_ANSWER_FIELDS);
 
-/* Whether `text` has the form of a restic snapshot ID. A manifest must be validated because its IDs
- * become arguments of restic, and its volume names become parts of paths. */
+/* Whether `text` has the form of a restic snapshot ID. IDs from a manifest are passed to restic as
+ * arguments, so they must be checked. */
 static bool is_snapshot_id(const char *text)
 {
     return strspn(text, "0123456789abcdef") == SNAPSHOT_ID_LEN;
 }
 
+/* The manifest's volume names must be checked too, because they are used in paths. */
 static const char *find_fault(const struct stack_manifest *m)
 {
     for (size_t i = 0; i < m->services.count; i++)

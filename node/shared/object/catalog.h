@@ -1,5 +1,5 @@
 /* node/shared/object/catalog.h - Declares the manifest of a stack backup, and the requests to list
- * and restore backups. The catalog is the repository that stores the manifests:
+ * and restore backups. The manifests are stored in a repository called the catalog. See
  * docs/formats/stack-backups.md. */
 #ifndef NODE_SHARED_OBJECT_CATALOG_H
 #define NODE_SHARED_OBJECT_CATALOG_H
@@ -17,12 +17,12 @@
  * single environment variable, and must fit into it. */
 #define SAVED_CERTIFICATES_LEN_MAX (120 * 1024)
 
-#define CATALOG_IMAGE_FIELDS(X, S)                                             \
-    /* The image's name, as written in the service's spec. */                  \
-    X(S, 1, STR, LEN(1, 1024), reference, "Reference", REQUIRED)               \
-    /* The digest of the saved image; "" if the image is not in the backup. */ \
-    X(S, 2, STR, LEN(80), digest, "Digest", OPTIONAL)                          \
-    /* The multi-platform index, if `digest` refers to an index. */            \
+#define CATALOG_IMAGE_FIELDS(X, S)                                                            \
+    /* The image's name, as written in the service's spec. */                                 \
+    X(S, 1, STR, LEN(1, 1024), reference, "Reference", REQUIRED)                              \
+    /* The digest of the saved image; "" if the image is not in the backup. */                \
+    X(S, 2, STR, LEN(80), digest, "Digest", OPTIONAL)                                         \
+    /* If the image is a multi-platform one, this holds the index that `digest` refers to. */ \
     X(S, 3, BYTES, LEN(4 * MIB), index, NULL, OPTIONAL)
 FIELDS_STRUCT(catalog_image, CATALOG_IMAGE_FIELDS);
 

@@ -13,18 +13,18 @@
 #define SET_ASIDE_S (UINT64_C(24) * 3600)
 
 /* What a volume of one node is to the cluster. */
-#define VOLUME_NEED_FIELDS(X, S)                                                                 \
-    X(S, 1, STR, LEN(1, VOLUME_NAME_LEN_MAX), name, NULL, REQUIRED)                              \
-    X(S, 2, BOOL, ANY, has_service, NULL, OPTIONAL)                                              \
-    X(S, 3, BOOL, ANY, has_standby, NULL, OPTIONAL)                                              \
-    X(S, 4, BOOL, ANY, has_backups, NULL, OPTIONAL)                                              \
-    X(S, 7, BOOL, ANY, has_mirror, NULL, OPTIONAL)                                               \
-    /* For a mirrored volume: the ID of the disk image that stores it on this node. */           \
-    X(S, 8, ID, ANY, image, NULL, OPTIONAL)                                                      \
-    /* This node's data may be the last copy. Set while the volume is being moved, and if the */ \
-    /* managers have recorded another node as its holder. */                                     \
-    X(S, 5, BOOL, ANY, may_be_last, NULL, OPTIONAL)                                              \
-    /* This is old data, and a newer copy is in use on the volume's holder. */                   \
+#define VOLUME_NEED_FIELDS(X, S)                                                                \
+    X(S, 1, STR, LEN(1, VOLUME_NAME_LEN_MAX), name, NULL, REQUIRED)                             \
+    X(S, 2, BOOL, ANY, has_service, NULL, OPTIONAL)                                             \
+    X(S, 3, BOOL, ANY, has_standby, NULL, OPTIONAL)                                             \
+    X(S, 4, BOOL, ANY, has_backups, NULL, OPTIONAL)                                             \
+    X(S, 7, BOOL, ANY, has_mirror, NULL, OPTIONAL)                                              \
+    /* For a mirrored volume: the ID of the disk image that stores it on this node. */          \
+    X(S, 8, ID, ANY, image, NULL, OPTIONAL)                                                     \
+    /* This node may have the last copy of the data. That is assumed during a move, and also */ \
+    /* when the managers expect the volume to be on a different node. */                        \
+    X(S, 5, BOOL, ANY, may_be_last, NULL, OPTIONAL)                                             \
+    /* This is old data, and a newer copy is in use on the volume's holder. */                  \
     X(S, 6, BOOL, ANY, is_superseded, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_need, VOLUME_NEED_FIELDS);
 
@@ -65,8 +65,8 @@ const char *deletion_refusal(const struct deletion *d);
 /* What ends with the removal of that volume, such as "its backups"; static. NULL: nothing is known. */
 const char *volume_protection(const struct volume_needs *needs, const char *volume);
 
-/* A parsed volume name. A node sets old data aside, instead of deleting it, by keeping it as the
- * volume NAME.moved-ID, NAME.diverged-ID, NAME.copied-ID or NAME.removed-ID. */
+/* The parts of a volume's name. A node does not delete old data at once. It keeps the data in a
+ * volume named NAME.moved-ID, NAME.diverged-ID, NAME.copied-ID or NAME.removed-ID. */
 struct kept_name {
     enum { KEPT_NOT, KEPT_MOVED, KEPT_DIVERGED, KEPT_COPIED, KEPT_REMOVED } how;
     char of[VOLUME_NAME_LEN_MAX + 1]; /* NAME; for any other volume, its own name */

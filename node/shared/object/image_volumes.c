@@ -18,7 +18,8 @@ struct naming {
     const struct image_volumes *in;
     const struct service_spec *spec;
     struct str_list *taken;
-    /* The prefix of the volume names: the container's service name in the stack. */
+    /* The name that this container has as a service of the stack. The names of its volumes begin
+     * with it. */
     char owner[2 * (OBJECT_NAME_LEN_MAX + 1)];
     const struct task_container *now; /* may be NULL */
     /* The main container, if this container inherits its mounts; otherwise NULL. */
@@ -145,9 +146,11 @@ static int name_mount(const struct naming *n, struct mount *m)
                           : choose_name(n, m->target, &m->source);
 }
 
-/* Mounts a named volume at `path`. If the service has `survive: false`, a new volume is labelled as
- * a cache, which lets a task move to another node without the data. Such a volume has no mirror, so
- * without the label the service could run only on the volume's node. */
+/* Mounts a named volume at `path`.
+ *
+ * A service with `survive: false` gets no mirror, so a new volume would tie the service to one
+ * node. To avoid that, the volume is labelled as a cache. A task may then move to another node and
+ * leave the data behind. */
 static int add_mount(const struct naming *n, const char *path)
 {
     const char *survives = str_or_empty(str_map_get(&n->spec->labels, LABEL_SURVIVE));

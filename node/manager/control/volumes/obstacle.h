@@ -15,8 +15,8 @@ struct obstacle {
  * even if there is no error. */
 struct obstacle activity_obstacle(const struct store *s, const struct volume *v, enum activity a);
 
-/* Returns the error that keeps a node from setting the volume's old data aside (keeping it under
- * another name), with advice for the user. */
+/* Returns why a node has failed to set the volume's old data aside, and what the user can do about
+ * it. To set data aside means to keep it under another name. */
 struct obstacle removal_obstacle(const struct volume *v);
 
 /* A leftover is old data of the volume that remains on a node. Returns the leftover to which the

@@ -18,10 +18,12 @@ struct stray_copy {
  * the volume NAME. */
 bool copy_is_stray(const struct store *s, const char *name);
 
-/* Returns the stray copy of volume `w` that keeps a task from starting, if there is one. Normally,
- * a task need not wait if some node lists a volume named w->name, because the task can use that
- * volume. But the task does wait if the copy has not been turned into a volume yet (`is_pending`).
- * The listed volume may then be just the copy's empty mount point. */
+/* Returns the stray copy that a task must wait for before it mounts volume `w`. The result's `node`
+ * is NULL if the task need not wait.
+ *
+ * Stray copies are ignored if some node already has a volume named w->name, because the task can
+ * use that volume. The exception is a copy with `is_pending`: what looks like the volume may then
+ * be only the empty mount point of that copy. */
 struct stray_copy stray_copy_awaited(const struct store *s, const struct wanted_volume *w);
 
 /* Returns a text that says where the copy is and what the user can do. The caller must name the

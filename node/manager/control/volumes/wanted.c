@@ -124,8 +124,8 @@ static void add_mount(struct plan *p, const struct service *s, const struct task
     };
 }
 
-/* Sets `first_bytes` of each of the container's volumes: the size of the project files that
- * initially fill it. */
+/* Adds up the sizes of the project files that will be copied into each new volume, and stores the
+ * sum in the volume's `first_bytes`. */
 static void add_first_bytes(struct plan *p, const struct task_container *c,
                             struct wanted_volumes *all)
 {

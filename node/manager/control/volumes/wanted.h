@@ -14,7 +14,7 @@ struct wanted_volume {
     uint64_t mirror_size;
     uint64_t first_bytes; /* the size of the project's files that initially fill the volume */
     bool is_mirrored_by_service;
-    /* Shoal chooses the size, and `mirror_size` is only the minimum: see mirror_size.h. */
+    /* If set, Shoal chooses the size, and `mirror_size` is only the minimum. See mirror_size.h. */
     bool is_sized_by_shoal;
     bool is_to_survive; /* the service has `survive: true`, and that applies to this volume */
     bool is_cache;

@@ -155,9 +155,9 @@ static void confine(struct cloning *k, struct task_container *c)
         warn(k, &text);
 }
 
-/* Expands each {{.Service.Name}} in the volume name `source` to `name`, the name of the original
- * service. This must happen before cloning, because a cloned volume is named after the original
- * volume. Later, the template would expand to the cloned service's name. */
+/* Replaces each {{.Service.Name}} in the volume name `source` with `name`, the original service's
+ * name. A cloned volume must be named after the original volume. If the template stayed, it would
+ * expand to the name of the cloned service instead. */
 static struct clone_name with_service_name(const char *source, const char *name)
 {
     static const char field[] = ".Service.Name";

@@ -34,14 +34,14 @@ FIELDS_ENUM(task_state, TASK_STATE_LIST);
 
 #define STATUS_VOLUMES_MAX 16
 
-#define CONTAINER_STATUS_FIELDS(X, S)                                                  \
-    X(S, 1, STR, LEN(64), container_id, "ContainerID", OPTIONAL)                       \
-    X(S, 2, I64, ANY, pid, "PID", OPTIONAL)                                            \
-    X(S, 3, I64, ANY, exit_code, "ExitCode", OPTIONAL)                                 \
-    /* The container has anonymous volumes, counting those that its image declares. */ \
-    X(S, 44, BOOL, ANY, has_volumes, NULL, OPTIONAL)                                   \
-    /* The first STATUS_VOLUMES_MAX anonymous volumes, keyed by mount path. */         \
-    X(S, 45, MAP_STR, COUNT(STATUS_VOLUMES_MAX), volumes, NULL, OPTIONAL)              \
+#define CONTAINER_STATUS_FIELDS(X, S)                                                         \
+    X(S, 1, STR, LEN(64), container_id, "ContainerID", OPTIONAL)                              \
+    X(S, 2, I64, ANY, pid, "PID", OPTIONAL)                                                   \
+    X(S, 3, I64, ANY, exit_code, "ExitCode", OPTIONAL)                                        \
+    /* Whether the container has anonymous volumes, including any that its image declares. */ \
+    X(S, 44, BOOL, ANY, has_volumes, NULL, OPTIONAL)                                          \
+    /* The first STATUS_VOLUMES_MAX anonymous volumes, keyed by mount path. */                \
+    X(S, 45, MAP_STR, COUNT(STATUS_VOLUMES_MAX), volumes, NULL, OPTIONAL)                     \
     X(S, 46, BOOL, ANY, sidecar_has_volumes, NULL, OPTIONAL)
 FIELDS_STRUCT(container_status, CONTAINER_STATUS_FIELDS);
 

@@ -27,8 +27,9 @@ FIELDS_ENUM(volume_state, VOLUME_STATE_LIST);
     E(ORIGIN_COMMAND, 2, "command") /* it overrides the labels */
 FIELDS_ENUM(protection_origin, PROTECTION_ORIGIN_LIST);
 
-/* Tracks the test of whether changed backup keys (password and credentials) open the repository.
- * `accepted` and `wanted` are values of backup_keys_hash(). */
+/* When the backup keys (password and credentials) change, Shoal tests that they still open the
+ * repository. This is the state of that test. `accepted` and `wanted` come from
+ * backup_keys_hash(). */
 #define KEYS_TEST_FIELDS(X, S)                                                                \
     X(S, 1, U64, ANY, accepted, NULL, OPTIONAL)                                               \
     /* The hash of the new keys that have to be tested, or 0 if the keys have not changed. */ \
@@ -38,21 +39,21 @@ FIELDS_ENUM(protection_origin, PROTECTION_ORIGIN_LIST);
 FIELDS_STRUCT(keys_test, KEYS_TEST_FIELDS);
 
 /* What the labels of its services have done to a volume: docs/formats/volume-protection.md. */
-#define VOLUME_PROTECTION_FIELDS(X, S)                                                            \
-    X(S, 1, ENUM, protection_origin, backups, "Backups", OPTIONAL)                                \
-    X(S, 2, ENUM, protection_origin, standby, "Standby", OPTIONAL)                                \
-    X(S, 3, ENUM, protection_origin, mirror, "Mirror", OPTIONAL)                                  \
-    X(S, 4, STR, LEN(BACKUP_ERROR_MAX), problem, "Problem", OPTIONAL)                             \
-    X(S, 5, BOOL, ANY, awaits_restore, "AwaitsRestore", OPTIONAL)                                 \
-    X(S, 6, ID, ANY, listing_id, NULL, OPTIONAL) /* the job that looks for earlier backups */     \
-    X(S, 7, TIME, ANY, listed_at, NULL, OPTIONAL)                                                 \
-    X(S, 8, STR, LEN(BACKUP_ERROR_MAX), listing_error, NULL, OPTIONAL)                            \
-    /* The repository that this volume was saved to or restored from, so the backups there are */ \
-    /* known to be its own. Valid only while the volume's epoch equals `own_epoch`. The epoch */  \
-    /* rises when another copy becomes the volume's current data. */                              \
-    X(S, 9, STR, LEN(1024), own_repository, NULL, SENSITIVE(OPTIONAL))                            \
-    X(S, 11, STRUCT, keys_test, keys, NULL, OPTIONAL)                                             \
-    X(S, 12, BOOL, ANY, is_saved_with_stack, "SavedWithStack", OPTIONAL)                          \
+#define VOLUME_PROTECTION_FIELDS(X, S)                                                           \
+    X(S, 1, ENUM, protection_origin, backups, "Backups", OPTIONAL)                               \
+    X(S, 2, ENUM, protection_origin, standby, "Standby", OPTIONAL)                               \
+    X(S, 3, ENUM, protection_origin, mirror, "Mirror", OPTIONAL)                                 \
+    X(S, 4, STR, LEN(BACKUP_ERROR_MAX), problem, "Problem", OPTIONAL)                            \
+    X(S, 5, BOOL, ANY, awaits_restore, "AwaitsRestore", OPTIONAL)                                \
+    X(S, 6, ID, ANY, listing_id, NULL, OPTIONAL) /* the job that looks for earlier backups */    \
+    X(S, 7, TIME, ANY, listed_at, NULL, OPTIONAL)                                                \
+    X(S, 8, STR, LEN(BACKUP_ERROR_MAX), listing_error, NULL, OPTIONAL)                           \
+    /* The repository that this volume was saved to or restored from. The backups there are */   \
+    /* known to belong to this volume, but only while its epoch equals `own_epoch`. The epoch */ \
+    /* rises when the volume switches to another copy of its data. */                            \
+    X(S, 9, STR, LEN(1024), own_repository, NULL, SENSITIVE(OPTIONAL))                           \
+    X(S, 11, STRUCT, keys_test, keys, NULL, OPTIONAL)                                            \
+    X(S, 12, BOOL, ANY, is_saved_with_stack, "SavedWithStack", OPTIONAL)                         \
     X(S, 10, U64, ANY, own_epoch, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_protection, VOLUME_PROTECTION_FIELDS);
 
@@ -94,9 +95,9 @@ FIELDS_STRUCT(volume, VOLUME_FIELDS);
       OPTIONAL) /* or Compose project, by its label */
 FIELDS_STRUCT(node_volume, NODE_VOLUME_FIELDS);
 
-/* A copy of a volume that is waiting for its node to turn it into an ordinary local volume. This
- * happens to orphaned copies: those that no manager has mentioned in a command since the node
- * joined or started. */
+/* An orphaned copy of a volume, which its node has yet to turn into an ordinary local volume. A
+ * copy is orphaned if no command from the managers has mentioned it since the node joined or
+ * started. */
 #define PENDING_COPY_FIELDS(X, S)                                                        \
     X(S, 1, STR, LEN(1, VOLUME_NAME_LEN_MAX), name, NULL, REQUIRED) /* NAME.copied-ID */ \
     /* Why the last attempt to turn the copy into a volume failed. */                    \

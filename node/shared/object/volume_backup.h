@@ -113,15 +113,15 @@ static inline bool backup_is_part(const struct backup_command *c)
     E(BACKUP_TRYING, 6, "trying")
 FIELDS_ENUM(backup_step, BACKUP_STEP_LIST);
 
-/* The state of an installation, the step that puts new files into a volume. It is part of an
- * in-place restore, and of `shoal volume adopt`, which brings back data that was set aside.
- * Needs CAPABILITY_UNDO. */
+/* The state of an installation, which is the step that puts new files into a volume. Both an
+ * in-place restore and `shoal volume adopt` have this step. Requires CAPABILITY_UNDO. */
 #define INSTALLATION_FIELDS(X, S)                                               \
     /* The volume may be enlarged, because its size is chosen automatically. */ \
     X(S, 1, BOOL, ANY, may_grow, NULL, OPTIONAL)                                \
     /* The size that the mirrored volume needs, as reported by the node. */     \
     X(S, 2, U64, ANY, needed_size, NULL, OPTIONAL)                              \
-    X(S, 3, BOOL, ANY, is_cancelled, NULL, OPTIONAL) /* the node puts the former data back */
+    /* If set, the node must put the volume's previous data back. */            \
+    X(S, 3, BOOL, ANY, is_cancelled, NULL, OPTIONAL)
 FIELDS_STRUCT(installation, INSTALLATION_FIELDS);
 
 #define BACKUP_JOB_FIELDS(X, S)                                                            \

@@ -54,9 +54,9 @@ static void visit_copy(const struct visit *at, const struct volume_copy *c, enum
     at->each(at->ctx, &at->v->node_id, &command);
 }
 
-/* Completes `command`, which tells `node` to put restored or adopted files into the volume, and
- * passes it to at->each(). `i` is the state of that installation. If the installation was
- * cancelled, the command becomes COPY_UNINSTALL. */
+/* Fills in the rest of `command`, and passes it to at->each(). The command tells `node` to install
+ * restored or adopted files in the volume. If the installation `i` was cancelled, the command
+ * becomes COPY_UNINSTALL. */
 static void visit_installation(const struct visit *at, const struct id *node,
                                const struct installation *i, struct copy_command command)
 {

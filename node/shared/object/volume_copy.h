@@ -41,7 +41,7 @@ FIELDS_ENUM(copy_phase, COPY_PHASE_LIST);
     E(COPY_FETCH, 18, "fetch")                                                               \
     /* Keep a copy of a mirrored volume, as its holder or as its mirror. */                  \
     E(COPY_MIRROR, 24, "mirror")                                                             \
-    /* Copy all of a volume's files as of a rewind point. Needs CAPABILITY_PINS. */          \
+    /* Copy the files that a volume had at a rewind point. Requires CAPABILITY_PINS. */      \
     E(COPY_POINT, 60, "point")
 FIELDS_ENUM(copy_action, COPY_ACTION_LIST);
 
@@ -155,28 +155,28 @@ FIELDS_STRUCT(volume_clone, VOLUME_CLONE_FIELDS);
 /* A node has at most one command for each copy. It deletes a complete copy only after one that `discards`.
  * Versions before 0.6 skip that tag, so it comes with an action that harms nothing and is reported: to
  * receive from no peer. */
-#define COPY_COMMAND_FIELDS(X, S)                                                                \
-    X(S, 1, ID, ANY, copy_id, NULL, REQUIRED)                                                    \
-    X(S, 2, STR, LEN(1, 253), volume, NULL, REQUIRED)                                            \
-    X(S, 3, ENUM, copy_action, action, NULL, OPTIONAL)                                           \
-    X(S, 4, U64, ANY, step, NULL, OPTIONAL)                                                      \
-    X(S, 5, ID, ANY, peer, NULL, OPTIONAL)                                                       \
-    X(S, 6, DURATION, RANGE(0, INT64_MAX), max_pause, NULL, OPTIONAL) /* of frozen tasks */      \
-    X(S, 7, BOOL, ANY, discards, NULL, OPTIONAL)                                                 \
-    X(S, 8, STRUCT, volume_set, set, NULL, OPTIONAL)                                             \
-    /* The name of an existing volume on the node. If it is set, the node installs that */       \
-    /* volume's data instead of data that it has received. */                                    \
-    X(S, 12, STR, LEN(253), source, NULL, OPTIONAL)                                              \
-    /* The volume's epoch, or 0. The epoch rises whenever another copy becomes the volume's */   \
-    /* current data. In a COPY_KEEP command, a nonzero epoch tells the node that the managers */ \
-    /* know of the node's copy. */                                                               \
-    X(S, 13, U64, ANY, epoch, NULL, OPTIONAL)                                                    \
-    /* The managers may enlarge the volume if the files do not fit; see struct installation. */  \
-    X(S, 50, BOOL, ANY, may_grow, NULL, OPTIONAL)                                                \
-    /* Tells COPY_UNINSTALL to keep the volume even if the volume ends up empty. */              \
-    X(S, 51, BOOL, ANY, keeps_empty, NULL, OPTIONAL)                                             \
-    X(S, 24, OPT, mirror_command, mirror, NULL, OPTIONAL)                                        \
-    X(S, 60, STRUCT, point_source, point, NULL, OPTIONAL)                                        \
+#define COPY_COMMAND_FIELDS(X, S)                                                               \
+    X(S, 1, ID, ANY, copy_id, NULL, REQUIRED)                                                   \
+    X(S, 2, STR, LEN(1, 253), volume, NULL, REQUIRED)                                           \
+    X(S, 3, ENUM, copy_action, action, NULL, OPTIONAL)                                          \
+    X(S, 4, U64, ANY, step, NULL, OPTIONAL)                                                     \
+    X(S, 5, ID, ANY, peer, NULL, OPTIONAL)                                                      \
+    X(S, 6, DURATION, RANGE(0, INT64_MAX), max_pause, NULL, OPTIONAL) /* of frozen tasks */     \
+    X(S, 7, BOOL, ANY, discards, NULL, OPTIONAL)                                                \
+    X(S, 8, STRUCT, volume_set, set, NULL, OPTIONAL)                                            \
+    /* The name of an existing volume on the node. If it is set, the node installs that */      \
+    /* volume's data instead of data that it has received. */                                   \
+    X(S, 12, STR, LEN(253), source, NULL, OPTIONAL)                                             \
+    /* The volume's epoch, or 0. The epoch rises when the volume switches to another copy of */ \
+    /* its data. With COPY_KEEP, a nonzero value confirms that the managers have this node's */ \
+    /* copy on record. */                                                                       \
+    X(S, 13, U64, ANY, epoch, NULL, OPTIONAL)                                                   \
+    /* The managers may enlarge the volume if the files do not fit; see struct installation. */ \
+    X(S, 50, BOOL, ANY, may_grow, NULL, OPTIONAL)                                               \
+    /* Tells COPY_UNINSTALL to keep the volume even if the volume ends up empty. */             \
+    X(S, 51, BOOL, ANY, keeps_empty, NULL, OPTIONAL)                                            \
+    X(S, 24, OPT, mirror_command, mirror, NULL, OPTIONAL)                                       \
+    X(S, 60, STRUCT, point_source, point, NULL, OPTIONAL)                                       \
     X(S, 40, OPT, backup_command, backup, NULL, OPTIONAL)
 FIELDS_STRUCT(copy_command, COPY_COMMAND_FIELDS);
 

@@ -167,13 +167,13 @@ bool mirror_set_grant(struct mirror_set *s, const struct mirror_status *holder)
     if (holder->set.version != s->version || holder->wish == WISH_NONE)
         return false;
     if (holder->wish == WISH_RESIGN) {
-        /* The holder asks to give up the volume. That takes a failover, which needs a mirror in
-         * the in-sync list.
+        /* The holder wants to give up the volume. That requires a failover, which is only possible
+         * if the mirror is in the in-sync list.
          *
-         * The list changes here only if the holder reports that it lacks writes. In that
-         * scenario, a mirror stopped replicating, and was then promoted to holder. It has not
-         * served the volume yet. The former holder, which is now the mirror, then has every
-         * write. Add that copy to the list, so that it can take the volume back. */
+         * One case needs a change to the list: the holder reports that it lacks writes. This
+         * happens if it was promoted after it had stopped replicating. Such a holder has not served
+         * the volume yet, so the previous holder (now the mirror) still has every write. Add the
+         * mirror to the list, so that it can take the volume back. */
         if (!holder->is_behind || s->is_in_sync)
             return false;
         s->is_in_sync = true;

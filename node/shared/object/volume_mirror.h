@@ -72,28 +72,29 @@ FIELDS_STRUCT(fsck_result, FSCK_RESULT_FIELDS);
 
 /* A node without CAPABILITY_ONLINE_MIRRORS must get none of the tags from 9 on: its report would lack them, and
  * so not match the command. */
-#define MIRROR_COMMAND_FIELDS(X, S)                                                                \
-    X(S, 1, STRUCT, mirror_set, set, NULL, OPTIONAL)                                               \
-    X(S, 2, LIST_STR, COUNT_LEN(8, 64), addresses, NULL, OPTIONAL) /* of the mirror */             \
-    X(S, 3, U64, RANGE(0, MIRROR_SIZE_MAX), room, NULL, OPTIONAL)  /* bytes to allocate */         \
-    /* If nonzero, requests a full comparison of the two copies. The value numbers the request. */ \
-    X(S, 4, U64, ANY, comparison, NULL, OPTIONAL)                                                  \
-    X(S, 5, BOOL, ANY, unmounts, NULL, OPTIONAL)                                                   \
-    X(S, 8, BOOL, ANY, knows_of_lost_flush, NULL, OPTIONAL) /* of this copy */                     \
-    /* A user is waiting for the comparison. */                                                    \
-    X(S, 7, BOOL, ANY, is_comparison_urgent, NULL, OPTIONAL)                                       \
-    X(S, 9, BOOL, ANY, precopies, NULL, OPTIONAL) /* fills the first image while the tasks run */  \
-    /* Grow the file system to `set.size`. */                                                      \
-    X(S, 10, BOOL, ANY, grows, NULL, OPTIONAL)                                                     \
-    /* If nonzero, requests a file system check. The value numbers the request. */                 \
-    X(S, 11, U64, ANY, fsck, NULL, OPTIONAL)                                                       \
-    /* Allow the file system check to make repairs that may delete files. */                       \
-    X(S, 12, BOOL, ANY, is_fsck_forced, NULL, OPTIONAL)                                            \
-    X(S, 13, BOOL, ANY, syncs_writes, NULL, OPTIONAL) /* each write waits for both disks */        \
-    /* How many seconds unsynced writes may take to reach both copies. 0 means the default of */   \
-    /* 1 s. Needs CAPABILITY_WRITE_DELAY. */                                                       \
-    X(S, 15, U32, ANY, write_delay_s, NULL, OPTIONAL)                                              \
-    X(S, 14, STRUCT, points_command, points, NULL, OPTIONAL)                                       \
+#define MIRROR_COMMAND_FIELDS(X, S)                                                               \
+    X(S, 1, STRUCT, mirror_set, set, NULL, OPTIONAL)                                              \
+    X(S, 2, LIST_STR, COUNT_LEN(8, 64), addresses, NULL, OPTIONAL) /* of the mirror */            \
+    X(S, 3, U64, RANGE(0, MIRROR_SIZE_MAX), room, NULL, OPTIONAL)  /* bytes to allocate */        \
+    /* The sequence number of a request to compare the two copies in full; 0 means no request. */ \
+    X(S, 4, U64, ANY, comparison, NULL, OPTIONAL)                                                 \
+    X(S, 5, BOOL, ANY, unmounts, NULL, OPTIONAL)                                                  \
+    X(S, 8, BOOL, ANY, knows_of_lost_flush, NULL, OPTIONAL) /* of this copy */                    \
+    /* A user is waiting for the comparison. */                                                   \
+    X(S, 7, BOOL, ANY, is_comparison_urgent, NULL, OPTIONAL)                                      \
+    /* Copy the plain volume's files into its first block image while the tasks still run. */     \
+    X(S, 9, BOOL, ANY, precopies, NULL, OPTIONAL)                                                 \
+    /* Grow the file system to `set.size`. */                                                     \
+    X(S, 10, BOOL, ANY, grows, NULL, OPTIONAL)                                                    \
+    /* The sequence number of a request to check the file system; 0 means no request. */          \
+    X(S, 11, U64, ANY, fsck, NULL, OPTIONAL)                                                      \
+    /* Allow the file system check to make repairs that may delete files. */                      \
+    X(S, 12, BOOL, ANY, is_fsck_forced, NULL, OPTIONAL)                                           \
+    X(S, 13, BOOL, ANY, syncs_writes, NULL, OPTIONAL) /* each write waits for both disks */       \
+    /* How many seconds unsynced writes may take to reach both copies. 0 means the default of */  \
+    /* 1 s. Needs CAPABILITY_WRITE_DELAY. */                                                      \
+    X(S, 15, U32, ANY, write_delay_s, NULL, OPTIONAL)                                             \
+    X(S, 14, STRUCT, points_command, points, NULL, OPTIONAL)                                      \
     X(S, 6, LIST_STR, COUNT(MIRROR_IMAGES_MAX), images, NULL, OPTIONAL) /* to fetch in advance */
 FIELDS_STRUCT(mirror_command, MIRROR_COMMAND_FIELDS);
 
@@ -189,19 +190,25 @@ FIELDS_ENUM(mirror_growth, MIRROR_GROWTH_LIST);
 #define MIRROR_VIEW_FIELDS(X, S)                                                                  \
     X(S, 1, STR, LEN(COPY_ERROR_MAX), error, "Error", OPTIONAL)                                   \
     X(S, 2, BOOL, ANY, is_connected, "Connected", OPTIONAL)                                       \
-    X(S, 3, BOOL, ANY, is_whole, "Whole", OPTIONAL) /* a state that a crash could have left */    \
-    X(S, 4, BOOL, ANY, is_in_doubt, "InDoubt", OPTIONAL) /* it may know a newer set */            \
+    /* The copy is crash-consistent: it is not in the middle of catching up. */                   \
+    X(S, 3, BOOL, ANY, is_whole, "Whole", OPTIONAL)                                               \
+    /* The node may have a newer in-sync list than the managers, who have lost state. */          \
+    X(S, 4, BOOL, ANY, is_in_doubt, "InDoubt", OPTIONAL)                                          \
     X(S, 5, U64, ANY, room, NULL, OPTIONAL)                                                       \
-    X(S, 6, U64, ANY, generation, NULL, OPTIONAL)       /* the copy has had this one */           \
-    X(S, 7, BOOL, ANY, went_back, "WentBack", OPTIONAL) /* it is older than it has been */        \
+    /* The last accepted value of the copy's generation, a counter that rises as the data */      \
+    /* changes. */                                                                                \
+    X(S, 6, U64, ANY, generation, NULL, OPTIONAL)                                                 \
+    /* The copy has been rolled back to an older state. */                                        \
+    X(S, 7, BOOL, ANY, went_back, "WentBack", OPTIONAL)                                           \
     X(S, 9, BOOL, ANY, is_behind, NULL, OPTIONAL)                                                 \
-    X(S, 10, U64, ANY, size, NULL, OPTIONAL) /* in the set that it has saved */                   \
+    /* The volume's size according to the mirror_set that the node has saved. */                  \
+    X(S, 10, U64, ANY, size, NULL, OPTIONAL)                                                      \
     X(S, 11, BOOL, ANY, cannot_mount, NULL, OPTIONAL)                                             \
-    X(S, 12, BOOL, ANY, syncs_writes, "SyncWrites", OPTIONAL) /* these two: when last mounted */  \
+    /* `syncs_writes` and `lag_s` are the values from when the volume was last mounted. */        \
+    X(S, 12, BOOL, ANY, syncs_writes, "SyncWrites", OPTIONAL)                                     \
     X(S, 13, U32, ANY, lag_s, "LagSeconds", OPTIONAL)                                             \
-    /* Shows whether this copy has deleted its set-aside points (see struct points_aside). The */ \
-    /* value is `points.aside.since` if all of the copy's points are newer than that time, and */ \
-    /* 0 otherwise. */                                                                            \
+    /* Equals `points.aside.since` once this copy has only rewind points newer than that time, */ \
+    /* and 0 until then. It shows that the older points were deleted; see struct points_aside. */ \
     X(S, 14, TIME, ANY, lacks_points_before, NULL, OPTIONAL)                                      \
     X(S, 8, BOOL, ANY, has_checksums, "Checksums", OPTIONAL)
 FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
@@ -256,10 +263,10 @@ FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
     X(S, 43, BOOL, ANY, cannot_delay_writes, NULL, OPTIONAL)                                       \
     X(S, 44, BOOL, ANY, is_relayed, "Relayed", OPTIONAL)                                           \
     X(S, 45, LIST_STR, COUNT_LEN(8, 64), holder_addresses, NULL, OPTIONAL)                         \
-    /* The holder's node ID, set if rewriting damaged blocks on its disk does not repair them. */  \
+    /* If rewriting has failed to repair damaged blocks on the holder, this is that node's ID. */  \
     X(S, 50, ID, ANY, unrepaired_on, "UnrepairedOn", OPTIONAL)                                     \
-    /* The mirror's node ID, set if the last comparison of the copies could not repair */          \
-    /* blocks on its disk. */                                                                      \
+    /* If the last comparison has failed to repair blocks on the mirror, this is that node's */    \
+    /* ID. */                                                                                      \
     X(S, 51, ID, ANY, unmended_on, "UnmendedOn", OPTIONAL)                                         \
     X(S, 46, TIME, ANY, relayed_since, NULL, OPTIONAL)                                             \
     /* Nodes that used to have the mirror. Each was replaced because the current holder could */   \

@@ -6,8 +6,7 @@
 #include "node/manager/control/volumes/activity.h"
 #include "node/shared/object/operation.h"
 
-/* Returns the activity in progress on `v` to which `op` refers, or ACTIVITY_COUNT if there is
- * none. */
+/* Returns which of the volume's running activities `op` describes, or ACTIVITY_COUNT if none. */
 enum activity operation_activity(const struct operation *op, const struct volume *v);
 
 /* Cancels the operation `id`. Returns 0 if committing the transaction ends the operation, or 1 if a

@@ -299,8 +299,9 @@ static int derive_removal(struct walk *w, const struct object *o, struct operati
                : operation_say(op, OUTCOME_IN_PROGRESS, "%s", "");
 }
 
-/* Adds to the volume operation `op` the last error that a node has reported for it. The error goes
- * into both op->message (shown by `operation ls`) and op->details (shown by `operation wait`). */
+/* If a node has reported an error for this operation, adds the latest such error to `op`. The error
+ * goes into both op->message (shown by `operation ls`) and op->details (shown by `operation
+ * wait`). */
 static int add_node_error(const struct walk *w, const struct volume *v, struct operation *op)
 {
     const enum activity a = operation_activity(op, v);
@@ -446,9 +447,9 @@ static int examine_drains(struct walk *w)
 /* A node that could take a copy may still be deleting an earlier one. */
 #define OBSTACLE_COUNTS_AFTER_NS (3 * (int64_t)NS_PER_S)
 
-/* Records in `op` one obstacle that keeps the operation from finishing; `text` describes it. The
- * operation shows the state and text of the first obstacle that is a failure. If none is a failure,
- * it shows the first obstacle. Further failures are appended to op->details. */
+/* Records one reason, `text`, why the operation has not finished. The first reason sets the
+ * operation's state and message, but the first failure overrides them. Further failures are
+ * appended to op->details. */
 static int add_remainder(struct operation *op, enum outcome_state state, const char *text)
 {
     if (op->state == OUTCOME_DONE || (state == OUTCOME_FAILED && op->state != state))
@@ -480,8 +481,8 @@ static int add_last_copies(const struct walk *w, const struct node *n, struct op
     return rc < 0 ? rc : r.err;
 }
 
-/* Adds to the drain operation `op` the mirrors and standby copies that have yet to leave node `n`.
- * Called once the node is otherwise empty. */
+/* Reports in `op` which mirrors and standby copies have yet to leave the draining node `n`. Called
+ * once the node is otherwise empty. */
 static int add_copies(const struct walk *w, const struct node *n, struct operation *op)
 {
     struct store_iter it;

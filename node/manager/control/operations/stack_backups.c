@@ -9,7 +9,7 @@
 #include "base/time/time_text.h"
 #include "node/manager/control/stacks/backups/backups.h"
 
-/* The state of a stack's numbered backups, or of its numbered trial restores. */
+/* The state of either the backups or the trial restores of a stack. */
 struct series {
     uint64_t number;
     bool is_running, is_asked;

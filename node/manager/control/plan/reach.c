@@ -13,8 +13,9 @@ static bool lists(const struct id_list *ids, const struct node *n)
     return false;
 }
 
-/* Whether the two nodes have a link without a relay. Nodes report only their links to managers, so
- * for a link with a worker only the worker's report counts. */
+/* Returns whether the two nodes have a link without a relay. A node reports only its links to
+ * managers. A link between a worker and a manager is therefore known only from the worker's
+ * report. */
 static bool is_direct(const struct node *a, const struct node *b, enum reach_view view)
 {
     const struct observed *x = &a->description.observed, *y = &b->description.observed;

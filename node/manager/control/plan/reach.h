@@ -9,9 +9,8 @@
 
 #include "node/shared/store/store.h"
 
-/* Selects how uncertain facts are treated: optimistically or pessimistically. Two things are
- * uncertain: whether a link works that no node has reported on, and whether a manager that may be
- * only briefly away can vote. */
+/* Selects the optimistic or the pessimistic answer to two open questions. Does a link work if no
+ * node has reported on it? Can a manager vote if it is away, but perhaps only briefly? */
 enum reach_view { REACH_AT_BEST, REACH_AT_WORST };
 
 enum quorum {

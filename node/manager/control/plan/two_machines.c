@@ -127,7 +127,7 @@ const struct node *two_machines_rival(const struct store *s)
     struct store_iter it;
 
     if (store_count(s, OBJECT_NODE) != 2)
-        return NULL; /* spares larger clusters the loop below */
+        return NULL; /* avoids scanning the volumes of a larger cluster */
     STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v) {
         const struct node *worker = two_machines_worker(s, v);
 

@@ -26,17 +26,18 @@ const struct node *two_machines_worker(const struct store *s, const struct volum
  * down. */
 bool two_machines_await_worker(const struct plan *p, const struct volume *v);
 
-/* Call when a node is marked down without having reported. If it is the two_machines_worker(), it
- * may have continued alone, so its copies of volumes are marked as in doubt. */
+/* Call this when a node is marked down without ever having reported to this manager process. If the
+ * node is the worker of a two-node cluster, it may have taken over, so this function marks the
+ * worker's copies as in doubt. */
 void two_machines_doubt_copies(struct plan *p, const struct id *node);
 
-/* Call for a node that was already down before the manager started. Acts only on the worker that
- * two_machines_worker() returns. Marks the worker as absent in its status message, until it
- * returns. For each volume whose holder is the worker, marks the worker's copy as in doubt. */
+/* Call this for a node that was already down when the manager started. If the node is a worker that
+ * could take over, its status message marks it as absent until it returns. The copies for which it
+ * is the holder are also marked as in doubt. */
 void two_machines_note_absence(struct plan *p, const struct id *node);
 
-/* Marks the volume's mirror as in doubt if it is on a worker that is marked as absent. Call when
- * the volume's holder can continue only after a change to the list of copies that are in sync. */
+/* Marks the volume's mirror as in doubt if the mirror is on an absent worker. Call this when the
+ * holder is blocked until the manager changes its record of which copies are in sync. */
 void two_machines_doubt_mirror(const struct plan *p, struct volume *v);
 
 /* Returns whether the manager has seen proof that the worker now runs as a new cluster. */
@@ -47,9 +48,9 @@ bool two_machines_has_taken_over(const struct store *s, const struct node *worke
  * commit them alone. */
 void two_machines_fence(struct plan *p, const struct id *node);
 
-/* Returns the worker if it is down and a mirrored volume is in doubt, and otherwise NULL. Such a
- * worker may have taken over and be serving clients, so the manager must not assign the floating
- * addresses. */
+/* Returns the worker if it may have taken over, and otherwise NULL. This is assumed when the
+ * manager cannot reach the worker and a mirrored volume is in doubt. The worker could then be
+ * serving clients on the floating addresses, so the manager must not assign those addresses. */
 const struct node *two_machines_rival(const struct store *s);
 
 #endif /* NODE_MANAGER_CONTROL_PLAN_TWO_MACHINES_H */

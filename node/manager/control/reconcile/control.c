@@ -40,9 +40,9 @@
 
 #define REPORTS_MAX       65536 /* waiting for a pass */
 #define PASS_REPORTED_MAX 256   /* objects that reports change in one pass */
-/* Scales the limit on planning steps in a reconcile pass with the size of the service: one step for
- * every TASKS_PER_STEP tasks. Each pass scans all the service's tasks, and scanning this many takes
- * about as long as one step. See steps_for(). */
+/* A reconcile pass over a large service may take one planning step for every TASKS_PER_STEP tasks;
+ * see steps_for(). Each pass has to scan all the service's tasks anyway, and scanning this many
+ * takes about as long as one step. */
 #define TASKS_PER_STEP 32
 
 struct queued_report {

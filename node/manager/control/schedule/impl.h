@@ -96,7 +96,7 @@ struct schedule {
     struct home *homes; /* of that service, by slot */
     size_t home_count;
     bool is_prepared; /* `misfit`, `may_lack`, `spread` and `blocks` have been computed */
-    /* The version of the service's spec for which `is_prepared` holds. */
+    /* The version of the service's spec from which those fields were computed. */
     uint64_t spec_version;
     /* For each candidate node, how well it would suit as the holder of the spec's mirrored volumes.
      * NULL if the spec has no mirrored volumes. */

@@ -199,9 +199,9 @@ static bool has_under_half(const struct pairs *all, const struct site *s, enum m
     return s->measures[what] != 0 && s->measures[what] < all->typical[what] / 2;
 }
 
-/* Returns whether the node has less than half of the typical disk capacity or memory. A small disk
- * does not count if its free space reaches the typical free space or AMPLE_ROOM. Memory of at least
- * AMPLE_MEMORY never counts as small. */
+/* Returns whether the node has less than half of the typical disk capacity or memory. There are two
+ * exceptions. A disk is large enough if its free space is at least the typical amount, or at least
+ * AMPLE_ROOM. Memory is large enough if it is at least AMPLE_MEMORY. */
 static bool is_small(const struct pairs *all, const struct site *s)
 {
     return (s->measures[MEASURE_ROOM] < MIN(all->typical[MEASURE_ROOM], AMPLE_ROOM) &&

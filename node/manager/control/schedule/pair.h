@@ -17,7 +17,8 @@ struct pair_needs {
     /* The free space that a node needs for a new copy, in addition to the size of the volumes in
      * `group`. */
     uint64_t bytes;
-    /* Prefer the nodes of this stack's other volumes; NULL or "": no preference. */
+    /* The volumes should share nodes with the other volumes of this stack. NULL or "" means no
+     * preference. */
     const char *stack;
     /* Set if the service's placement deliberately spreads the volumes over nodes. The rating then
      * ignores zones and distances. */
@@ -33,9 +34,11 @@ struct pair_rating {
     bool holder_holds_quorum;
     /* Whether each node's disk has room. pair_compare() considers these two fields together. */
     enum disk_room holder_room, mirror_room;
-    bool is_hindered;         /* the tasks could not start on the mirror's node after a failover */
-    bool is_relayed;          /* neither node can dial the other */
-    bool mirror_holds_quorum; /* the mirror's loss would end the quorum, so writes would wait */
+    bool is_hindered; /* the tasks could not start on the mirror's node after a failover */
+    bool is_relayed;  /* neither node can dial the other */
+    /* Set if losing the mirror's node would cost the managers their quorum. Writes would then have
+     * to wait. */
+    bool mirror_holds_quorum;
     /* Whether the node has much less disk or memory than the cluster's other nodes. */
     bool is_holder_small, is_mirror_small;
     bool shares_zone;
@@ -46,7 +49,7 @@ struct pair_rating {
     size_t apart_from_holder, apart_from_mirror;
 
     /* The load of the two nodes. Callers use it to choose among equally rated pairs. */
-    /* The number of mirrored volumes that the proposed holder has now, or that are moving to it. */
+    /* How many mirrored volumes the proposed holder already holds, including those moving to it. */
     size_t held;
     /* The number of volume copies, in either role, on the proposed mirror's node. */
     size_t copies;

@@ -130,9 +130,8 @@ static int check_change(struct scope_check *sc, const struct change *c, enum spe
     return rc;
 }
 
-/* Returns whether change `c` removes a job that runs a one-off command for a service, while the
- * same transaction removes that service. The permission check on the service then covers the job
- * too. */
+/* Returns whether `c` removes a one-off job whose service is removed in the same transaction. The
+ * permission check on the service then covers the job too. */
 static bool ends_with_service(const struct store *s, const struct transaction *t,
                               const struct change *c)
 {

@@ -424,12 +424,12 @@ static int note_own(struct survey *s, UNUSED const struct service_spec *spec,
     return read_claimed_image(s->sc, c, image) ? str_map_set(&s->own_images, image, "") : 0;
 }
 
-/* Records the image and volume names of a service outside the grant as taken, so that the grant's
- * client cannot use them.
+/* Called for a service that the grant does not cover. Records the names of the service's image and
+ * volumes as taken, so that a client with this grant cannot use them.
  *
  * An image that is pinned by digest is exempt in two cases: one of the grant's services runs it
- * too, or the outside service is a clone of one of the grant's services. Other pinned images are
- * still recorded, because they may be private images that the client must not read. */
+ * too, or this service is a clone of one of the grant's services. Other pinned images are still
+ * recorded, because they may be private images that the client must not read. */
 static int note_other(struct survey *s, const struct service_spec *spec,
                       const struct task_container *c)
 {

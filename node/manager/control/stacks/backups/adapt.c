@@ -53,8 +53,8 @@ static bool is_used(const struct stack_service_list *services, const struct mani
     return false;
 }
 
-/* Gives a stack that is restored as a copy its own secrets and configs, because those of the
- * original stack may have been removed or changed. */
+/* When a stack is restored under another name, gives the new stack its own secrets and configs.
+ * Those of the original stack may have been removed or changed. */
 static int copy_data(const struct stack_clone *names, const struct stack_manifest *from,
                      struct stack_manifest *to)
 {

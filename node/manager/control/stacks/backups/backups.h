@@ -1,11 +1,11 @@
 /* node/manager/control/stacks/backups/backups.h - Backs up whole stacks, tests their backups with
- * trial restores, and restores them: docs/formats/stack-backups.md. Pure.
+ * trial restores, and restores them. See docs/formats/stack-backups.md. Pure.
  *
  * stacks_pass() advances the backup state, which is stored in the stack. Each volume is saved and
  * fetched by its holder, the node that has its data. The catalog, which lists the backups, is read
  * and written by jobs in the leader's daemon. The daemon finds a job with catalog_order_of(), and
- * reports its result with admit_catalog_result(). A new leader repeats an unfinished job. Errors
- * are those of admit.h. */
+ * reports the job's result with admit_catalog_result(). A new leader repeats an unfinished job. See
+ * admit.h for the errors. */
 #ifndef NODE_MANAGER_CONTROL_STACKS_BACKUPS_BACKUPS_H
 #define NODE_MANAGER_CONTROL_STACKS_BACKUPS_BACKUPS_H
 

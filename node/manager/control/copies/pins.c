@@ -1,6 +1,5 @@
-/* Keeps the points (saved past states of a volume) that a rollback or clone needs from being
- * deleted. This is called pinning. This file also fills a clone's volumes from the pinned
- * points.
+/* A rollback or clone needs certain points (saved past states of a volume). This file pins them, so
+ * that they are not deleted. It also fills the cloned volumes from those points.
  *
  * A cloned volume is first recorded in the store, to reserve its name. The node then copies the
  * point's files and installs them as the volume's data. Until a deploy of its stack succeeds,

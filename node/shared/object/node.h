@@ -145,11 +145,12 @@ FIELDS_STRUCT(manager_status, MANAGER_STATUS_FIELDS);
       OPTIONAL) /* the node's own address on each ingress network */                           \
     /* The object version at which `spec` last changed. */                                     \
     X(S, 13, U64, ANY, spec_since, NULL, OPTIONAL)                                             \
-    /* The leader's answers to the node's requests for container addresses: claim.h. */        \
+    /* The container addresses that the node has requested, with the leader's answers; see */  \
+    /* claim.h. */                                                                             \
     X(S, 20, LIST, OF(claim, CLAIMS_MAX), claims, NULL, OPTIONAL)                              \
     X(S, 60, LIST, OF(kept_image, NODE_IMAGES_MAX), kept_images, NULL, OPTIONAL)               \
-    /* The image_registry_key() of each needed image that is known to be in a registry. The */ \
-    /* list is for the whole cluster, and is stored in the node object of one manager. */      \
+    /* Lists which of the images that the cluster needs are known to be in a registry. Each */ \
+    /* entry is an image_registry_key(). Only one manager's node object stores this list. */   \
     X(S, 61, LIST_U64, COUNT(REGISTRY_KEYS_MAX), in_registry, NULL, OPTIONAL)
 
 /* The node's address on an ingress network: it forwards connections to published ports from there. */

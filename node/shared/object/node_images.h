@@ -1,8 +1,9 @@
-/* node/shared/object/node_images.h - Declares a node's report of its images, and the leader's list
- * of the images that the node must keep: docs/formats/images.md. Pure.
+/* node/shared/object/node_images.h - Each node reports which images it has, and the leader tells
+ * it which images to keep. This file declares both lists; see docs/formats/images.md. Pure.
  *
- * An image is identified by keys, which are hashes of its digests and names. Hashes keep a report
- * short. They also mean that a worker learns an image's name only if it has to fetch that image. */
+ * An image is identified by keys, which are hashes of its digests and names. Hashes keep a
+ * report short. They also mean that a worker learns an image's name only if it has to fetch that
+ * image. */
 #ifndef NODE_SHARED_OBJECT_NODE_IMAGES_H
 #define NODE_SHARED_OBJECT_NODE_IMAGES_H
 
@@ -33,13 +34,13 @@ NODISCARD int image_keys_add(struct u64_list *keys, uint64_t key);
 
 /* --- What a node reports */
 
-#define NODE_IMAGE_FIELDS(X, S)                                                                  \
-    X(S, 1, LIST_U64, COUNT(NODE_IMAGE_KEYS_MAX), keys, NULL, OPTIONAL)                          \
-    X(S, 2, U64, ANY, size, NULL, OPTIONAL) /* on the disk */                                    \
-    /* The image has no architecture, so any node can store it. */                               \
-    X(S, 3, BOOL, ANY, is_portable, NULL, OPTIONAL)                                              \
-    /* For an image that was built: its base (FROM) images that did not come from a registry, */ \
-    /* each as NAME:TAG@DIGEST. */                                                               \
+#define NODE_IMAGE_FIELDS(X, S)                                                              \
+    X(S, 1, LIST_U64, COUNT(NODE_IMAGE_KEYS_MAX), keys, NULL, OPTIONAL)                      \
+    X(S, 2, U64, ANY, size, NULL, OPTIONAL) /* on the disk */                                \
+    /* The image has no architecture, so any node can store it. */                           \
+    X(S, 3, BOOL, ANY, is_portable, NULL, OPTIONAL)                                          \
+    /* If the image was built, this lists its base (FROM) images as NAME:TAG@DIGEST. Base */ \
+    /* images from a registry are left out. */                                               \
     X(S, 4, LIST_STR, COUNT_LEN(NODE_IMAGE_BASES_MAX, KEPT_IMAGE_LEN_MAX), bases, NULL, OPTIONAL)
 FIELDS_STRUCT(node_image, NODE_IMAGE_FIELDS);
 
@@ -77,12 +78,12 @@ const struct image_failure *image_failure_find(const struct node_images *all, ui
 
 /* --- What the leader decides */
 
-#define KEPT_IMAGE_FIELDS(X, S)                                                                   \
-    X(S, 1, STR, LEN(1, KEPT_IMAGE_LEN_MAX), reference, NULL, REQUIRED)                           \
-    /* The node must also give the image the tag in `reference`, unless that tag exists on the */ \
-    /* node already. This preserves a tag that only a drained node has. */                        \
-    X(S, 2, BOOL, ANY, takes_tag, NULL, OPTIONAL)                                                 \
-    /* For a base image: the key of the image that was built from it. */                          \
+#define KEPT_IMAGE_FIELDS(X, S)                                                              \
+    X(S, 1, STR, LEN(1, KEPT_IMAGE_LEN_MAX), reference, NULL, REQUIRED)                      \
+    /* If set, the node also creates the tag named in `reference`, unless it has that tag */ \
+    /* already. This is used when the tag would otherwise be lost with a drained node. */    \
+    X(S, 2, BOOL, ANY, takes_tag, NULL, OPTIONAL)                                            \
+    /* For a base image: the key of the image that was built from it. */                     \
     X(S, 3, U64, ANY, base_of, NULL, OPTIONAL)
 FIELDS_STRUCT(kept_image, KEPT_IMAGE_FIELDS);
 

@@ -21,8 +21,8 @@ enum source_state {
     SOURCE_SERVER = 4,
 };
 
-/* The result of this node's check of one source: a host path, device or file server that a service
- * needs (sources.h). */
+/* A node reports this for each source that it has checked. A source is a host path, device or
+ * file server that a service needs; see sources.h. */
 #define SOURCE_REPORT_FIELDS(X, S)                                              \
     X(S, 1, STR, LEN(SOURCE_NAME_LEN_MAX), name, NULL, OPTIONAL)                \
     X(S, 2, U32, ANY, state, NULL, OPTIONAL) /* enum source_state */            \
@@ -37,16 +37,16 @@ FIELDS_STRUCT(source_report, SOURCE_REPORT_FIELDS);
     X(S, 2, U32, ANY, round_trip_ms, NULL, OPTIONAL)
 FIELDS_STRUCT(distance, DISTANCE_FIELDS);
 
-#define OBSERVED_FIELDS(X, S)                                                                   \
-    /* The managers that the node reaches directly, and those that need a relay. */             \
-    X(S, 1, LIST_ID, COUNT(OBSERVED_MANAGERS_MAX), direct, NULL, OPTIONAL)                      \
-    X(S, 2, LIST_ID, COUNT(OBSERVED_MANAGERS_MAX), relayed, NULL, OPTIONAL)                     \
-    /* Some of the node's container traffic has to pass through a relay. */                     \
-    X(S, 3, BOOL, ANY, needs_relay, NULL, OPTIONAL)                                             \
-    X(S, 4, LIST, OF(source_report, SOURCES_MAX), sources, NULL, OPTIONAL)                      \
-    X(S, 5, LIST, OF(distance, OBSERVED_MANAGERS_MAX), distant, NULL, OPTIONAL) /* managers */  \
-    /* The node that has replaced this cluster with its own, by `shoal recover --take-over`. */ \
-    /* Set only after the reporting node has verified that node's key. */                       \
+#define OBSERVED_FIELDS(X, S)                                                                  \
+    /* The managers that the node reaches directly, and those that need a relay. */            \
+    X(S, 1, LIST_ID, COUNT(OBSERVED_MANAGERS_MAX), direct, NULL, OPTIONAL)                     \
+    X(S, 2, LIST_ID, COUNT(OBSERVED_MANAGERS_MAX), relayed, NULL, OPTIONAL)                    \
+    /* Some of the node's container traffic has to pass through a relay. */                    \
+    X(S, 3, BOOL, ANY, needs_relay, NULL, OPTIONAL)                                            \
+    X(S, 4, LIST, OF(source_report, SOURCES_MAX), sources, NULL, OPTIONAL)                     \
+    X(S, 5, LIST, OF(distance, OBSERVED_MANAGERS_MAX), distant, NULL, OPTIONAL) /* managers */ \
+    /* If another node has left with `shoal recover --take-over` and formed a new cluster, */  \
+    /* this is its ID. It is set only after that node's key has been verified. */              \
     X(S, 6, ID, ANY, replaced_by, NULL, OPTIONAL)
 FIELDS_STRUCT(observed, OBSERVED_FIELDS);
 

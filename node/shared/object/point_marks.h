@@ -17,10 +17,10 @@
     X(S, 1, LIST, OF(point_mark, POINT_MARKS_MAX), marks, "Marks", ALWAYS)
 FIELDS_STRUCT(point_marks, POINT_MARKS_FIELDS);
 
-/* Appends a copy of `mark` to `p->marks`, truncating its name if needed. Expired marks are dropped
- * first. If the list is still full, the mark with the lowest priority is dropped, the oldest in a
- * tie. Marks of backups and jobs have the lowest priority, and marks of points in `p->pins` the
- * highest. -ENOMEM */
+/* Appends a copy of `mark` to `p->marks`, truncating its name if needed. Expired marks are
+ * dropped first. If the list is still full, the oldest of the least important marks is dropped.
+ * A mark is least important if a backup or job made it, and most important if its point is
+ * pinned. May fail with -ENOMEM. */
 NODISCARD int marks_add(struct volume_points *p, const struct point_mark *mark);
 
 /* As marks_add(), and also asks the holder to take the point. */

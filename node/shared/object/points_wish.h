@@ -28,8 +28,8 @@ int64_t points_wish_keep(struct points_wish w);
  * label sets it, this is a soft limit, which the points may exceed while the disk has room. */
 uint64_t points_wish_space(struct points_wish w, uint64_t volume_size);
 
-/* Returns whether a lack of space is predicted to make the volume's history of points shorter than
- * its labels request. */
+/* Returns whether the volume is predicted to run out of space for points, so that it cannot keep
+ * them for as long as its labels request. */
 static inline bool points_will_fall_short(const struct volume_points *p)
 {
     return p->reach != 0 && p->reach < p->keep;

@@ -1,8 +1,9 @@
-/* node/shared/object/sources.h - A source is a resource not managed by Shoal that a task needs from
- * its node: the path of a bind mount, a device, or the server of a network share. Pure.
+/* node/shared/object/sources.h - A task may depend on things that Shoal does not manage: the
+ * path of a bind mount, a device, or the server of a network share. These are called sources.
+ * Pure.
  *
- * The managers send the names of all services' sources to every node, and each node reports which
- * of them it finds (observed.h). The name of a source is its path, its CDI (Container Device
+ * The managers send the names of all sources to every node, and each node reports which of them
+ * it finds; see observed.h. The name of a source is its path, its CDI (Container Device
  * Interface) name or, for a server, the string "PORT HOST". */
 #ifndef NODE_SHARED_OBJECT_SOURCES_H
 #define NODE_SHARED_OBJECT_SOURCES_H

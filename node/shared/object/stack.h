@@ -40,15 +40,16 @@ FIELDS_ENUM(stack_part_kind, STACK_PART_KIND_LIST);
     X(S, 2, STR, LEN(1, 255), name, "Name", REQUIRED)
 FIELDS_STRUCT(stack_part, STACK_PART_FIELDS);
 
-#define STACK_SERVICE_FIELDS(X, S)                                                               \
-    X(S, 1, STR, LEN(1, OBJECT_NAME_LEN_MAX), name, "Name", REQUIRED)                            \
-    /* The desired spec. If absent, the service is left unchanged. */                            \
-    X(S, 2, OPT, service_spec, spec, "Spec", OPTIONAL)                                           \
-    X(S, 3, LIST_STR, COUNT(STACK_SERVICES_MAX), after, "After", OPTIONAL)                       \
-    /* The services in `after` that only have to be running, not healthy. */                     \
-    X(S, 4, LIST_STR, COUNT(STACK_SERVICES_MAX), after_start, "AfterStart", OPTIONAL)            \
-    /* The number and creation time of the service revision that has this spec; 0 if unknown. */ \
-    X(S, 60, U64, ANY, revision, NULL, OPTIONAL)                                                 \
+#define STACK_SERVICE_FIELDS(X, S)                                                           \
+    X(S, 1, STR, LEN(1, OBJECT_NAME_LEN_MAX), name, "Name", REQUIRED)                        \
+    /* The desired spec. If absent, the service is left unchanged. */                        \
+    X(S, 2, OPT, service_spec, spec, "Spec", OPTIONAL)                                       \
+    X(S, 3, LIST_STR, COUNT(STACK_SERVICES_MAX), after, "After", OPTIONAL)                   \
+    /* The services in `after` that only have to be running, not healthy. */                 \
+    X(S, 4, LIST_STR, COUNT(STACK_SERVICES_MAX), after_start, "AfterStart", OPTIONAL)        \
+    /* These identify the service revision that has this spec, by its revision number and */ \
+    /* creation time. They are 0 if unknown. */                                              \
+    X(S, 60, U64, ANY, revision, NULL, OPTIONAL)                                             \
     X(S, 61, TIME, ANY, since, NULL, OPTIONAL)
 FIELDS_STRUCT(stack_service, STACK_SERVICE_FIELDS);
 
@@ -185,7 +186,7 @@ FIELDS_ENUM(stack_protection, STACK_PROTECTION_LIST);
     /* deploy, and the resulting specs afterwards. */                                             \
     X(S, 9, ID, ANY, content, NULL, OPTIONAL)                                                     \
     X(S, 10, STR, LEN(64), token, NULL, OPTIONAL)                                                 \
-    /* When the stack's volumes saved a rewind point, before any service was updated. */          \
+    /* The time of the rewind point that was saved before this deploy updated any service. */     \
     X(S, 12, TIME, ANY, point_at, "PointAt", OPTIONAL)                                            \
     /* If this deploy rewinds, clones or restores volumes: the time that their data is from. */   \
     X(S, 60, TIME, ANY, data_at, "DataAt", OPTIONAL)                                              \

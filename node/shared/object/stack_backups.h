@@ -1,9 +1,9 @@
-/* node/shared/object/stack_backups.h - Records for backing up and restoring a whole stack:
- * docs/formats/stack-backups.md. They need CAPABILITY_STACK_BACKUPS.
+/* node/shared/object/stack_backups.h - Declares the state of a whole stack's backups and
+ * restores; see docs/formats/stack-backups.md. These records require CAPABILITY_STACK_BACKUPS.
  *
- * The volumes' files are backed up separately. The rest of a stack's backup, such as the
- * services' specs, goes into a repository called the catalog. The leader reads and writes the
- * catalog. */
+ * A backup has two parts. The files of the volumes are backed up on their own. Everything else,
+ * such as the service specs, goes into a repository called the catalog, which the leader reads
+ * and writes. */
 #ifndef NODE_SHARED_OBJECT_STACK_BACKUPS_H
 #define NODE_SHARED_OBJECT_STACK_BACKUPS_H
 
@@ -49,19 +49,19 @@ FIELDS_STRUCT(stack_keys, STACK_KEYS_FIELDS);
 FIELDS_ENUM(saving_phase, SAVING_PHASE_LIST);
 
 /* The backup in progress. */
-#define STACK_SAVING_FIELDS(X, S)                                                                 \
-    X(S, 1, ID, ANY, id, NULL, OPTIONAL)                                                          \
-    X(S, 2, ENUM, saving_phase, phase, "Phase", OPTIONAL)                                         \
-    X(S, 3, TIME, ANY, since, "Since", OPTIONAL) /* when the phase began */                       \
-    /* A user requested this backup. A scheduled backup is refused if a volume's data was lost */ \
-    /* or replaced since its earlier backups. A requested backup runs anyway. */                  \
-    X(S, 4, BOOL, ANY, is_asked, NULL, OPTIONAL)                                                  \
-    X(S, 5, STR, LEN(BACKUP_ERROR_MAX), obstacle, "Obstacle", OPTIONAL)                           \
-    X(S, 6, LIST, OF(saved_volume, SAVED_VOLUMES_MAX), volumes, NULL, OPTIONAL)                   \
-    /* The stack's change counter, `sequence`, at the time when `volumes` was filled in. */       \
-    X(S, 7, U64, ANY, sequence, NULL, OPTIONAL)                                                   \
-    X(S, 8, TIME, ANY, taken_at, NULL, OPTIONAL) /* when the volumes were frozen */               \
-    /* The ID of the stack_content that holds the services' specs as of `taken_at`. */            \
+#define STACK_SAVING_FIELDS(X, S)                                                                \
+    X(S, 1, ID, ANY, id, NULL, OPTIONAL)                                                         \
+    X(S, 2, ENUM, saving_phase, phase, "Phase", OPTIONAL)                                        \
+    X(S, 3, TIME, ANY, since, "Since", OPTIONAL) /* when the phase began */                      \
+    /* Set if a user requested this backup. Unlike a scheduled backup, it then runs even if a */ \
+    /* volume's data was lost or replaced after the earlier backups. */                          \
+    X(S, 4, BOOL, ANY, is_asked, NULL, OPTIONAL)                                                 \
+    X(S, 5, STR, LEN(BACKUP_ERROR_MAX), obstacle, "Obstacle", OPTIONAL)                          \
+    X(S, 6, LIST, OF(saved_volume, SAVED_VOLUMES_MAX), volumes, NULL, OPTIONAL)                  \
+    /* The stack's change counter, `sequence`, at the time when `volumes` was filled in. */      \
+    X(S, 7, U64, ANY, sequence, NULL, OPTIONAL)                                                  \
+    X(S, 8, TIME, ANY, taken_at, NULL, OPTIONAL) /* when the volumes were frozen */              \
+    /* The ID of the stack_content that holds the services' specs as of `taken_at`. */           \
     X(S, 9, ID, ANY, content, NULL, OPTIONAL)
 FIELDS_STRUCT(stack_saving, STACK_SAVING_FIELDS);
 

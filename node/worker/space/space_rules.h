@@ -31,12 +31,13 @@ uint64_t disk_limit_bytes(const struct disk_limit *limit, const struct disk_usag
 enum disk_level disk_level_of(const struct disk_limit *limit, const struct disk_usage *usage,
                               enum disk_level before);
 
-/* Returns how many bytes a volume's points (its saved past states) may use if no label sets a
- * limit. All such volumes share one pool: half of the space that would be free without their
- * points. Each volume gets an equal part of the pool, plus what the other volumes leave unused.
+/* Returns how many bytes a volume's points (its saved past states) may use by default. The volumes
+ * that have no limit in a label share one pool. The pool is half of the space that would be free if
+ * they had no points. Each volume gets an equal part, and any unused space is divided among the
+ * volumes that need more.
  *
- * `room` is the free space beyond the configured minimum. `used` has the bytes that each volume's
- * points use now; `used[0]` is for the volume whose share is returned. */
+ * `room` is the free space beyond the configured minimum. `used[i]` is the current size of the
+ * points of volume i. The result applies to volume 0. */
 uint64_t points_share_of_disk(int64_t room, const uint64_t *used, size_t count);
 
 struct image_limits {

@@ -106,9 +106,9 @@ static int await_secret(struct background_job *bg, const struct id *id, struct s
     return rc;
 }
 
-/* Puts a list of the repository's newest snapshots into the job's report. After a backup of a
- * single volume, the expired snapshots are removed first. The expired snapshots of a whole stack's
- * backups are removed by the leader instead. */
+/* Lists the repository's newest snapshots in the job's report. If the job has backed up a single
+ * volume, it removes the expired snapshots first. When a whole stack is backed up, the leader
+ * removes them instead. */
 static int list(struct copy *c, const struct restic *r)
 {
     struct volume_backup newest = { 0 };

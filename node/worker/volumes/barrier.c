@@ -39,9 +39,9 @@ int barrier_await(struct copy *c, enum barrier barrier)
 
     if (!backup_is_part(c->report.command.backup))
         return 0;
-    /* Fail the backup if the leader has released this barrier before the job reached it. That
-     * happens when this node reported reaching the barrier, and its daemon then restarted. The
-     * other nodes may have resumed their tasks in the meantime. */
+    /* The leader may have released this barrier already: the node reported its arrival, and then
+     * the daemon restarted and ran the job again. In that case the backup must fail, because the
+     * other nodes may have resumed their tasks. */
     if (background_job_call(&c->job, arrive, &barrier) == 1)
         return errmsg_set(&c->job.errmsg, -ECANCELED,
                           "the volumes were not frozen together (paused for a consistent backup), "

@@ -42,8 +42,9 @@
 #define COPIES_DIR VOLUMES_DIR "/.copies"
 #define TICK_MS    1000
 #define RETRY_NS   timer_scaled(30 * NS_PER_S)
-/* How long to wait before cleaning up a copy of a mirrored volume that no command mentions. If the
- * managers were restored from a backup, they need this time to learn that the copy exists. */
+/* If the managers send no command for a replica of a mirrored volume, the node waits this long
+ * before it cleans the replica up. Managers that were restored from a backup need this time to
+ * learn that the replica exists. */
 #define ORPHAN_NS      (30 * NS_PER_S)
 #define EXPIRE_TICK_NS timer_scaled(600 * NS_PER_S)
 /* The timer's period while the copier is idle; short enough to notice a full disk soon. */
@@ -478,8 +479,8 @@ static void on_listed(void *owner, UNUSED int err, UNUSED const char *message)
 {
     struct copier *c = owner;
 
-    /* The data of removed volumes is kept for a while, but on a full disk the oldest is deleted
-     * early. Delete only one volume per round, because that may free enough space. */
+    /* Removed volumes are normally kept for a while. If the disk is full, the oldest one is deleted
+     * early. Only one is deleted per round, because that may free enough space. */
     if (c->gives_way.expires != 0)
         IGNORE(str_list_append(&c->expired,
                                c->gives_way.name.text)); /* on failure, the next round retries */

@@ -61,8 +61,9 @@ void copier_describe_left(const char *state_dir, struct errmsg *out);
 NODISCARD int copier_list_pending(struct copier *c, const char *state_dir,
                                   struct pending_copy_list *out);
 
-/* Serves another node's PEER_VOLUME_FILES, PEER_VOLUME_SYNC or PEER_MIRROR request. Returns
- * ERR_FORBIDDEN unless the managers have told this node to receive that copy from the caller. */
+/* Serves another node's PEER_VOLUME_FILES, PEER_VOLUME_SYNC or PEER_MIRROR request. The request
+ * names a copy of a volume. Returns ERR_FORBIDDEN unless the managers have told this node to accept
+ * data for that copy from the requesting node. */
 int copier_serve(const struct peer_call *call);
 
 #endif /* NODE_WORKER_VOLUMES_COPIER_H */

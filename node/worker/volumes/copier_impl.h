@@ -33,7 +33,7 @@ struct copier {
     struct oldest_removed gives_way;
     /* The expired volumes that await the leader's confirmation that they may be deleted. */
     struct str_list expired;
-    /* Pending callbacks: runtime calls, `readings`, and the closing of the timer. */
+    /* Counts the pending callbacks: runtime calls, `readings`, and the timer's closing. */
     size_t calls;
     void (*on_closed)(void *ctx); /* non-NULL while the copier is closing */
     void *closed_ctx;
@@ -56,7 +56,7 @@ struct copy {
     struct path dir;
     struct copy_command wanted; /* the latest command from the managers */
     struct copy_report report;  /* the status of the most recently started command */
-    char *obstacle;             /* why the last attempt failed and must be retried */
+    char *obstacle;             /* the error of the last attempt, which will be retried */
     /* The size to grow to, if the job has found the mirrored volume too small. */
     uint64_t needed_size;
     /* Set if the command replaces the data of a mirrored volume. Identifies the disk image that
@@ -87,8 +87,8 @@ struct copy {
     /* After a disk error, the process that serves this copy is not restarted before this time. */
     mono_ns restart_at;
     struct mounting mounting;
-    /* The volume is being converted to a mirrored one, and its files have been copied into the new
-     * image once. Only the changes since `baseline` remain to be copied. */
+    /* Set during the conversion to a mirrored volume, once a first pass has copied all files into
+     * the new image. Only the changes since `baseline` remain to be copied. */
     bool is_precopied;
     /* The disk space that the volume's points use, as last reported by the copy's process. */
     uint64_t points_used;
@@ -96,8 +96,8 @@ struct copy {
     /* The free space in bytes that the volume needs in order to grow. Points are dropped to provide
      * it. */
     uint64_t awaited_room;
-    /* If this node cannot connect to the mirror directly: the time at which to try relaying the
-     * replication traffic through the two nodes' daemons. 0 while the mirror is reachable. */
+    /* When to give up on a direct connection to the mirror, and relay the traffic through the
+     * daemons instead. 0 while the mirror is reachable. */
     mono_ns relay_at;
     bool was_relayed;
     bool may_serve;
@@ -177,10 +177,11 @@ int run_backup(struct background_job *bg); /* backup.c */
 int run_hook(struct background_job *bg);   /* hook.c */
 int run_point(struct background_job *bg);  /* points.c */
 
-/* Preserves a complete copy of a volume that the managers' commands no longer mention, by turning
- * it into a separate volume. Defined in names.c. */
+/* Turns a complete copy into a volume of its own, so that its data is kept. Runs when the managers
+ * no longer send a command for the copy. See names.c. */
 int keep_without_command(struct background_job *bg);
-/* In backup.c. Whether the copy in `dir` came from a backup repository or from a point. */
+/* Returns whether the files in `dir` were restored, either from a backup or from a point. See
+ * backup.c. */
 bool copy_is_fetched(const char *dir);
 
 #endif /* NODE_WORKER_VOLUMES_COPIER_IMPL_H */

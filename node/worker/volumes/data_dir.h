@@ -32,13 +32,12 @@ NODISCARD int data_dir_recover(struct background_job *bg, const char *data_dir);
 NODISCARD int data_dir_check_exchange(struct background_job *bg, const char *from,
                                       const char *data_dir);
 
-/* Both functions are called when the files in `from` are to replace those of the mirrored volume
- * that is mounted on `data_dir`.
+/* Use these functions when the files in `from` will replace the contents of a mirrored volume,
+ * which is mounted on `data_dir`.
  *
- * data_dir_refuse_as_too_small() reports that the files do not fit: it stores the required size in
- * the copy's `needed_size`, names that size in the error message, and returns -ENOSPC.
- * data_dir_check_image() measures the files first, and reports that error only if they certainly do
- * not fit. Otherwise it returns 0. */
+ * data_dir_check_image() returns 0 if the files may fit. If they certainly do not, it calls
+ * data_dir_refuse_as_too_small(). That function always returns -ENOSPC. It puts the required size
+ * into the error message, and into `needed_size` of the job's struct copy. */
 NODISCARD int data_dir_check_image(struct background_job *bg, const char *from,
                                    const char *data_dir);
 NODISCARD int data_dir_refuse_as_too_small(struct background_job *bg, const char *from,

@@ -9,8 +9,9 @@
 
 /* The beginnings of tags */
 #define TAG_CLUSTER "cluster-"
-/* When a volume is backed up, the other volumes of its tasks may be saved along with it. Their
- * snapshots get this tag instead of TAG_CLUSTER. The --keep options do not count such snapshots. */
+/* A backup of one volume may also save other volumes that the same tasks mount. The snapshots of
+ * those other volumes get this tag instead of TAG_CLUSTER, and the --keep options do not count
+ * them. */
 #define TAG_COMPANION "companion-"
 /* Used instead of TAG_CLUSTER on a snapshot that belongs to a backup of a whole stack. */
 #define TAG_PART   "part-"

@@ -46,10 +46,9 @@ NODISCARD int mirror_discard(struct copy *c);
 
 /* Whether a user has removed the volume while this copy was mounted. */
 bool mirror_is_removed(const struct copy *c);
-/* As mirror_extract(), for a copy whose volume was removed. Also creates the file MIRROR_REMOVED
- * in the staging directory. If the files cannot be copied out of the disk image, the image is
- * kept for another attempt. But it is deleted if the disk is full, or if the volume was removed
- * over a day ago. */
+/* Like mirror_extract(), but for a volume that a user has removed. Also creates the file
+ * MIRROR_REMOVED in the staging directory. If the extraction fails, the disk image is kept for
+ * another attempt, unless the disk is full or the volume was removed over a day ago. */
 NODISCARD int mirror_extract_removed(struct copy *c);
 
 /* mirror_losses.c. Fills in `lost_files`, with a placeholder while a child process looks for the names. */
@@ -71,8 +70,8 @@ int run_mirror(struct background_job *bg);
  * thread. */
 uint64_t mirror_points_budget(struct copy *c, const struct points_command *points);
 /* Asks this node's volumes to delete points (saved past states) until `bytes` of disk space are
- * free. Returns true if the caller should wait, because the space is not free yet but deleting
- * points can free it. Pass 0 to withdraw the request. */
+ * free. Returns true while waiting is worthwhile: space is still short, but there are enough points
+ * to delete. Pass 0 to withdraw the request. */
 bool mirror_await_room(struct copy *c, uint64_t bytes);
 
 /* mirror_connections.c */

@@ -436,9 +436,9 @@ static int stage_files(struct copy *c, const char *volume)
     return rc;
 }
 
-/* Returns whether the conversion of a mirrored volume back to plain files has been cancelled.
- * The managers cancel it by asking for the mirrored copy again. That works only until all files
- * have been copied out of the disk image. */
+/* Returns whether the managers have cancelled the conversion back to a plain volume. They cancel it
+ * by telling this node to keep a mirrored replica again. Once all files have been extracted from
+ * the disk image, it is too late to cancel. */
 static bool is_extraction_cancelled(const struct copy *c)
 {
     const struct mirror_command *command = c->report.command.mirror;

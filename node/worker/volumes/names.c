@@ -350,10 +350,9 @@ static void inspect_source(struct background_job *bg, void *source)
     runtime_volume_inspect(c->copier->cfg.runtime, c->report.command.source, on_source, source);
 }
 
-/* The data of the volume `command->source` is about to replace that of `command->volume`.
- * Returns whether the source is allowed to be empty. It is allowed only if the source is a
- * leftover copy (NAME.copied-ID) and the destination is empty too. Any other empty source is
- * treated as a mistake. */
+/* Returns whether an empty `command->source` may replace the data of `command->volume`. An empty
+ * source is normally a mistake. It is accepted only if it is a leftover copy (NAME.copied-ID) and
+ * the destination is empty too. */
 static bool may_be_empty(const struct copy *c)
 {
     const struct copy_command *command = &c->report.command;
@@ -419,10 +418,9 @@ static int check_mounted(struct background_job *bg)
                             "the mirrored volume is not mounted; see `shoal volume status`");
 }
 
-/* Another volume's data is about to replace that of a mirrored volume. Checks that the data
- * fits, before anything is changed. Returns -EINPROGRESS if the mirrored volume must grow first,
- * or -ENOSPC if it is too small and not allowed to grow. Data from a backup is not checked here,
- * but after its download. */
+/* Checks that the source volume's data fits into the mirrored volume, before anything is replaced.
+ * Returns -EINPROGRESS if the mirrored volume must grow first, or -ENOSPC if it is too small and
+ * may not grow. Data from a backup is checked elsewhere, after its download. */
 static int check_source_fits(struct background_job *bg)
 {
     const struct copy *c = copy_of(bg);

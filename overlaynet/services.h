@@ -190,8 +190,9 @@ struct overlay_hidden_name {
     uint64_t asked_ms; /* time of the last lookup, by the event loop's clock */
 };
 
-/* Lists recently resolved external names that containers cannot reach, because the address lies in
- * the subnet of one of their own networks. Returns their number. */
+/* Fills `out` with the external DNS names that containers have recently looked up but cannot reach,
+ * and returns the count. A name is unreachable if its address lies inside one of the container's
+ * own subnets. */
 size_t overlay_services_hidden_names(const struct overlay_services *s,
                                      struct overlay_hidden_name out[OVERLAY_HIDDEN_NAMES_MAX]);
 

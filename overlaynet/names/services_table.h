@@ -60,8 +60,10 @@ struct service_group {
     char service_name[OVERLAY_NAME_MAX]; /* as its backends have it; "" = none */
     struct list backends;                /* in the order in which they came */
     size_t ready_count;
-    size_t primary_count;         /* ready backends that are primaries */
-    bool is_stated;               /* the service is defined, so the fields below are valid */
+    size_t primary_count; /* ready backends that are primaries */
+    /* The service itself is known, and not only its backends. The fields below are valid only if
+     * this is set. */
+    bool is_stated;
     char stack[OVERLAY_NAME_MAX]; /* "" = none */
     enum overlay_service_mode mode;
     struct ip_addr vip;

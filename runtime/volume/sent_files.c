@@ -37,8 +37,9 @@ struct walk {
     const struct sent_files *s;
     bool is_first;    /* the application has not used the volume yet */
     bool is_pristine; /* no entry visited so far was changed by the application */
-    /* `sender` is the owner of the top source file or folder. If `gives_away` is set, the copies
-     * of that user's files are owned by the container's user instead. */
+    /* A copied file normally keeps its owner. If `gives_away` is set, files that belong to `sender`
+     * are given to the container's user instead. `sender` is the user who owns the root of the
+     * source tree. */
     bool gives_away;
     uid_t sender;
     unsigned depth;
@@ -109,9 +110,9 @@ static int digest_file(int path_fd, struct digest_state *state)
     return rc;
 }
 
-/* Sets *out to the digest of a file's content or a symlink's target, or to "" for other types.
- * The path is hashed too. If the application renames a file, the file thus no longer matches its
- * recorded digest, and counts as changed. -ENOENT */
+/* Hashes the entry's path together with its content, or with its target if it is a symlink. Sets
+ * *out to "" for other types. The path is included so that a renamed file counts as changed.
+ * Returns -ENOENT if the entry does not exist. */
 static int digest_entry(const struct walk *w, int dir, const char *name, struct stat *out_st,
                         struct digest *out)
 {
@@ -192,8 +193,8 @@ static int write_link(const struct level *l, const char *name, const struct stat
                : 0;
 }
 
-/* Copies the source file `name` to TEMPORARY in the volume's folder. The first fill skips the
- * fsync() of each file, because that fill is repeated after a crash. */
+/* Copies the source file `name` to TEMPORARY in the volume's folder. During the initial copy into a
+ * volume, files are not synced one by one, because a crash restarts that copy anyway. */
 static int write_file(const struct level *l, const char *name, const struct stat *st)
 {
     const int from = openat(l->from, name, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);

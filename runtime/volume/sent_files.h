@@ -21,7 +21,8 @@ struct sent_files {
      * contents are copied to the volume's root. */
     const char *to_name;
     const char *version; /* changes whenever the sent files change */
-    /* Also update files copied earlier. If false, only an empty volume is filled. */
+    /* If true, files from earlier deploys are updated. If false, files are copied only into an
+     * empty volume. */
     bool updates;
     /* The user that the container runs as. If the original ownership would not let this user
      * write to the copied files, this user becomes their owner. */

@@ -165,9 +165,9 @@ static int send_path(struct point_call *c, const char *files)
 
 /* --- Comparisons */
 
-/* Mounts the volume's saved state (point) at `time`, and returns a descriptor of its root
- * directory. A comparison may open two points on the same directory, so the mount is detached at
- * once. The descriptor keeps the detached mount alive. */
+/* Mounts the volume as it was at `time`, and returns a descriptor of its root directory. The mount
+ * is detached at once, because a comparison may need the same mount path for a second state. The
+ * files stay readable through the descriptor. */
 static int open_point(struct point_call *c, wall_ns time, struct point_view *view)
 {
     const uint64_t room = reserve_room(c->dir.text, &c->copier->cfg.min_free);
@@ -333,7 +333,8 @@ static int check_point(const char *image_dir, wall_ns time, struct errmsg *why)
     return rc;
 }
 
-/* Makes a complete copy of the point, which COPY_INSTALL then turns into a volume. */
+/* Copies the volume's files, as they were at `time`, into a staging directory. A later COPY_INSTALL
+ * command turns that directory into a volume. */
 static int stage_point(struct copy *c, const char *image_dir, wall_ns time)
 {
     struct errmsg *why = &c->job.errmsg;

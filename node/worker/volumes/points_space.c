@@ -7,7 +7,8 @@
 
 struct sharing {
     uint64_t room;
-    /* `surplus`: the bytes that the points of all volumes use above their minimum budgets. */
+    /* Each volume has a minimum budget for its points. `surplus` is the number of bytes used beyond
+     * that minimum, summed over all volumes. */
     uint64_t budget, surplus;
 };
 
@@ -18,9 +19,9 @@ static const struct points_command *command_if_sharing(const struct copy *c)
     return m != NULL && m->points.follows_disk ? &m->points : NULL;
 }
 
-/* Computes how many bytes this copy's points may use. Just after the daemon starts, some copies
- * have not reported their usage yet. The budget is unlimited until all have, so that no points are
- * deleted on the basis of incomplete figures. */
+/* Computes how many bytes this volume may use for its points. Just after the daemon starts, some
+ * volumes have not reported their usage yet. Until they all report, the budget is unlimited, so
+ * that incomplete figures cannot cause points to be deleted. */
 static void share_out(struct background_job *bg, void *sharing)
 {
     const struct copy *own = copy_of(bg);

@@ -61,7 +61,7 @@ NODISCARD int staging_give_back(const char *dir, const char *data_dir, struct ba
 /* Whether staging_install() has begun, even if it then failed. */
 bool staging_has_begun_install(const char *dir);
 
-/* Returns the directory of the complete copy's files. */
+/* Returns the path of the files that belong to the newest complete copy in `dir`. */
 struct path staging_files(const char *dir);
 
 #endif /* NODE_WORKER_VOLUMES_STAGING_H */

@@ -112,7 +112,7 @@ static int names_read(const struct side *s, struct names *out)
 {
     if (S_ISDIR(s->st.st_mode))
         out->count = scandirat(s->fd, ".", &out->items, is_entry, by_name);
-    /* ENOENT is no error: in a live volume, the directory may have been removed since it was
+    /* Ignore ENOENT. If the volume is in use, the directory may have been removed since it was
      * opened. */
     return out->count < 0 && errno != ENOENT ? err_errno() : 0;
 }

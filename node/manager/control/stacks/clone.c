@@ -69,9 +69,10 @@ static int choose_networks(struct cloning *k)
 
 /* --- Secrets and configs */
 
-/* Creates a secret or config called `name` for the clone. Its data comes from `kept`, a secret or
- * config that was removed but is still on record. The new object is removed with the clone. An
- * earlier, failed attempt to clone may already have created it. */
+/* Recreates a deleted secret or config for the clone, under the name `name`. `kept` is the
+ * record that the store still has of the deleted object. The new object belongs to the clone,
+ * and is removed with it. If an earlier attempt at this clone has already created the object, it
+ * is reused. */
 static int copy_data(struct cloning *k, unsigned kind, const struct object *kept, char *name)
 {
     const struct object *left = store_find_name(k->a->store, kind, name);
@@ -98,9 +99,10 @@ static int copy_data(struct cloning *k, unsigned kind, const struct object *kept
     return admit_data_create(k->a, kind, &config, &id);
 }
 
-/* Chooses which secret or config the clone uses for *name. If the original was removed with its
- * stack, the clone gets a copy of it, even if a newer object has the same name: a newer password
- * may not match the cloned data. */
+/* Decides what the clone uses for the secret or config `*name`. If the source stack's own object
+ * has been deleted, it is recreated for the clone, and `*name` is set to the new name. An object
+ * that was later created under the old name is not used, because a newer password may not match
+ * the cloned data. */
 static int choose_data(struct cloning *k, const char *service, unsigned kind, char **name)
 {
     const struct object *live = store_find_name(k->a->store, kind, *name),
@@ -147,12 +149,12 @@ static bool has_failed_before(const struct store *s, const char *stack)
     return false;
 }
 
-/* Adds a warning that the data of volume `v` cannot be copied into the clone. `name` is the
- * volume's name in the clone.
+/* Warns that the data of volume `v` cannot be copied into the clone. `name` is the volume's name
+ * in the clone.
  *
- * Fails if a volume called `name` exists, because the clone would mount an earlier stack's data.
- * The exception is a volume left by a failed attempt at this clone, so that the user can try
- * again. */
+ * Fails if a volume called `name` already exists, because the clone would then mount an earlier
+ * stack's data. A volume that remains from a failed attempt at this clone is accepted, so that
+ * the user can try again. */
 static int add_uncopied(const struct cloning *k, const struct volume *v, const char *name,
                         const char *reason)
 {

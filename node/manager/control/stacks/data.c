@@ -32,7 +32,8 @@
 #include "node/shared/object/stack_clone.h"
 #include "node/shared/object/volume_mirror.h"
 
-#define SLOW_BYTES_PER_S 5000000 /* A copy or rewind that is slower than this counts as stuck. */
+/* A deploy counts as stuck if it copies, rewinds or fetches data more slowly than this. */
+#define SLOW_BYTES_PER_S 5000000
 
 /* --- The phases of one volume. Their return values are those of the functions in pins.h. */
 
@@ -98,8 +99,9 @@ static int rank_of(int result)
     return result == 1 ? 0 : result == 0 ? 1 : result == ERR_UNAVAILABLE ? 2 : 3;
 }
 
-/* Advances each volume in the current phase. Returns the worst result, and describes it in `why`: 1
- * if all are done, 0 if one is in progress, ERR_UNAVAILABLE if one is blocked, or another error. */
+/* Runs the current phase for each volume, and returns the worst of the results. From best to
+ * worst, they are 1 (done), 0 (in progress), ERR_UNAVAILABLE (blocked), and any other error.
+ * `why` describes that result. */
 static int advance_volumes(struct plan *p, struct stack *st, struct errmsg *why)
 {
     static const char *const verbs[] = { [DATA_CHECKING] = "checking the point of",
@@ -291,8 +293,8 @@ int data_begin_clone(struct admit *a, struct stack *st, const struct clone_sourc
         str_set(source->fetch != NULL ? &history_last(st)->backup_of : &history_last(st)->clone_of,
                 source->stack);
 
-    /* If this deploy replaces a failed clone, remove that clone's services and create them again.
-     * Otherwise they would keep its volumes and networks in use. */
+    /* If services remain from a failed clone or restore, remove and recreate them instead of
+     * updating them. They would otherwise keep the old volumes and networks in use. */
     for (size_t i = 0; rc == 0 && i < d->steps.count; i++) {
         if (!d->steps.items[i].is_new)
             rc = str_list_append(&d->removals, d->steps.items[i].name);

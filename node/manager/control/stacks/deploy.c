@@ -156,10 +156,10 @@ static void give_up_if_hopeless(const struct run *r, const struct stack_step *s,
     news->message = text->text;
 }
 
-/* Schedules a retry of an automatic image update. The service `failed` follows an image tag, and
- * its update to the tag's new image has failed. A retry is scheduled only if a node could not fetch
- * the image, because the image itself may then be fine. Every service of the stack that has tried
- * the image gets a retry. A service whose `retry_at` is already set is skipped. */
+/* Handles a failed automatic update of the service `failed` to the latest image of its tag. If
+ * the cause was that a node could not fetch the image, the image itself may be fine. In that
+ * case, schedules a retry for each of the stack's services that has tried this image, unless one
+ * is already scheduled. */
 static int postpone_image(struct run *r, const struct service *failed)
 {
     struct store_iter it;

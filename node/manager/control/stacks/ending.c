@@ -30,9 +30,10 @@ static int end_undone(struct run *r)
     return rc < 0 ? rc : history_end(&r->st, OUTCOME_ROLLED_BACK, r->st.deploy.failure, r->a->wall);
 }
 
-/* Returns the warning for a successful deploy, or "". If the data was rewound before all services
- * were rolled back, the warning says so. Otherwise it is the first warning from the update of a
- * changed service. */
+/* Returns the warning to show for a successful deploy, or "" if there is none. There are two
+ * kinds, in order of priority:
+ *   - The data was rewound before all services had been rolled back.
+ *   - The update of a service produced a warning. Only the first one is shown. */
 static struct errmsg warning_of(const struct run *r)
 {
     struct errmsg warning = { "" };
@@ -94,10 +95,12 @@ static int end_done(struct run *r)
     last->content = (struct id){ "" };
     if (rc == 0)
         rc = content_store(r->a, &live, &last->content);
-    /* Make the last successful revision before this deploy (`good`) the default target of a
-     * rollback (`previous`). Skip this if the services still equal those of `good`, because that
-     * rollback would change nothing. They are equal after a rollback that only repairs a failed
-     * deploy, and after a deploy that only sets up mirrors or backups. */
+    /* `previous` is the revision that `stack rollback` returns to by default. Set it to `good`,
+     * the last revision that succeeded before this deploy.
+     *
+     * Leave it alone if the services are the same as in `good`, because a rollback to `good`
+     * would then do nothing. That happens if this deploy was itself a rollback to `good`, or if
+     * it only set up mirrors or backups. */
     if (last->cause == STACK_ROLLBACK ? last->source != r->st.good || r->st.good == 0
                                       : !has_changed_nothing(r, &live))
         r->st.previous =

@@ -44,11 +44,13 @@ NODISCARD int data_begin_rollback(struct admit *a, struct stack *st,
 NODISCARD int data_begin_clone(struct admit *a, struct stack *st,
                                const struct clone_source *source);
 
-/* Whether the deploy must call data_advance() next, instead of working on its services. */
+/* Returns true if the deploy must work on its volumes next, by calling data_advance(). Returns
+ * false if it must work on its services. */
 bool data_has_turn(const struct stack_deploy *d);
-/* Advances the deploy's work on data: appends the next changes of volumes and networks to the
- * transaction, and may enter the next phase. `why` says what the deploy waits for. Any error but
- * -ENOMEM means that the phase has failed and nothing was appended. */
+/* Does the next step of rewinding, copying or fetching the deploy's volumes. Appends the
+ * resulting changes to the transaction, and moves to the next phase when the current one is
+ * complete. If the deploy has to wait, `why` says what for. An error other than -ENOMEM means
+ * that the phase has failed; nothing is appended then. */
 NODISCARD int data_advance(struct admit *a, struct stack *st, wall_ns listens_since,
                            struct errmsg *why);
 /* Releases the points (past states of volumes) and volume copies that were kept for a deploy, once
@@ -65,8 +67,8 @@ NODISCARD int past_read(const struct store *s, const char *stack, wall_ns time,
 /* Saves the specs of a stack that is being removed, so that it can still be cloned. Returns 1 if it
  * has appended such a record to the transaction. */
 NODISCARD int past_keep(struct admit *a, const struct stack *st);
-/* Deletes a record that past_keep() made for a removed stack, if no volume has a point left from
- * which the stack could be cloned. Deletes at most one record per call. */
+/* Deletes at most one obsolete record that past_keep() has saved. A record is obsolete once the
+ * removed stack can no longer be cloned, because no volume still has a saved state of its data. */
 NODISCARD int past_sweep(struct admit *a);
 
 /* --- content.c */
@@ -93,7 +95,8 @@ bool content_has_used(const struct stack_content *c, const struct volume *v);
  * managers choose. The caller owns *out, also after an error. */
 NODISCARD int spec_by_names(const struct store *s, const struct service_spec *spec,
                             struct service_spec *out);
-/* Resolves the names of the spec's secrets and configs to IDs.  ERR_NOT_FOUND */
+/* Looks up the spec's secrets and configs by name, and fills in their IDs. Returns ERR_NOT_FOUND
+ * if one does not exist. */
 NODISCARD int spec_find_data(struct admit *a, struct service_spec *spec);
 
 /* The stack as the store has it, ordered as `order` (may be NULL), without the parts that were `created`
@@ -101,7 +104,8 @@ NODISCARD int spec_find_data(struct admit *a, struct service_spec *spec);
 NODISCARD int content_capture(const struct store *s, const struct stack *st,
                               const struct stack_service_list *order, struct stack_content *out);
 uint64_t content_hash(const struct stack_content *c); /* of its specs alone */
-/* Appends the content to the transaction under a new ID.  ERR_TOO_LARGE: nothing is appended */
+/* Appends `c` to the transaction under a new ID. If `c` does not fit, appends nothing and
+ * returns ERR_TOO_LARGE. */
 NODISCARD int content_store(struct admit *a, const struct stack_content *c, struct id *out_id);
 
 /* --- history.c */
@@ -146,8 +150,9 @@ bool handover_is_pending(const struct store *s, const struct service_spec *spec)
 
 /* --- order.c */
 
-/* Returns whether the dependencies of step `s` allow it to start. Unlike steps_may_start(), it may
- * give up waiting for a `service_started` dependency to become healthy: see order.c. */
+/* Returns whether the dependencies of step `s` allow it to start. This is less strict than
+ * steps_may_start(). If a dependency has the condition `service_started`, the step may start
+ * after a delay even though the dependency is not healthy yet. See order.c. */
 bool order_may_start(const struct admit *a, const struct stack_content *wanted,
                      const struct stack_step_list *steps, const struct stack_step *s);
 

@@ -1,9 +1,9 @@
-/* Decides how long a service waits for a dependency that only has to run, as with Compose's
+/* Decides how long a service waits for a dependency with the Compose condition
  * `service_started`.
  *
- * The service first waits for the dependency to become healthy, because many programs fail
- * otherwise. But the dependency's health check may itself need the waiting service, so the wait has
- * a time limit. */
+ * That condition only requires the dependency to be running. Shoal nevertheless waits for it to
+ * become healthy, because many programs fail if they start earlier. The wait has a time limit,
+ * because the dependency's health check may itself need the waiting service. */
 #include <string.h>
 
 #include "node/manager/control/stacks/impl.h"

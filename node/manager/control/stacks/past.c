@@ -23,7 +23,8 @@
 #include "node/shared/object/capability.h"
 #include "node/shared/object/volume_mirror.h"
 
-/* The versions of a stack's list of services, oldest first. Each `content` is borrowed. */
+/* Records which services a stack had at different times, oldest first. Each `content` is
+ * borrowed. */
 struct states {
     struct state {
         wall_ns at;
@@ -113,7 +114,8 @@ struct sighting {
 struct sightings {
     wall_ns time;
     struct sighting last, next;
-    /* When the latest spec that was too large to store took effect; 0 if there is none. */
+    /* Some specs are too large to store. This is the last time, up to `time`, at which such a
+     * spec took effect, or 0 if none did. */
     wall_ns unkept_since;
 };
 
@@ -276,9 +278,9 @@ int stack_unkept_services(const struct store *s, const char *name, struct str_li
     return rc;
 }
 
-/* Returns whether the stack may still have data from `time` or earlier. `all` holds the past
- * versions of the stack. Every volume that their services have used is checked for a point (a saved
- * past state) that old. */
+/* Returns whether any volume of the stack has a point (a saved state of its data) from `time` or
+ * earlier. `all` holds the past versions of the stack. A volume counts if a service in any of
+ * those versions has used it. */
 static bool has_points_until(const struct store *s, const struct states *all, wall_ns time)
 {
     struct store_iter it;
@@ -382,8 +384,9 @@ int past_sweep(struct admit *a)
         if (str_is_empty(record->removed_stack))
             continue;
         add_record(a->store, record, &all);
-        /* Keep the record while a volume has a point with the removed stack's data. Points after
-         * the removal count too, unless a stack of that name has been deployed again. */
+        /* Keep the record as long as some volume has a saved state (a point) with the removed
+         * stack's data. If a new stack has taken the name, only points from before the removal
+         * count. Otherwise any point counts. */
         if (!has_points_until(a->store, &all,
                               stack_named(a->store, record->removed_stack) == NULL
                                   ? INT64_MAX

@@ -14,8 +14,9 @@
 /* The state of one pass, which advances the backups of one stack. */
 struct backup_pass {
     struct admit *a;
-    struct stack st; /* an owned copy, which becomes the stack's next state */
-    wall_ns due;     /* when the next pass must run */
+    /* A private copy of the stack's record. The pass edits it to produce the next version. */
+    struct stack st;
+    wall_ns due; /* when the next pass must run */
 };
 
 /* --- backups.c */
@@ -48,7 +49,8 @@ NODISCARD int stack_trial_clean(struct admit *a, const struct stack *st);
 
 /* --- manifest.c */
 
-/* A network, secret or config: pointers into a manifest. */
+/* Describes one network, secret or config of a backup. All pointers refer to memory that the
+ * backup's manifest owns. */
 struct manifest_part {
     unsigned kind;
     const void *spec;
@@ -60,7 +62,8 @@ struct manifest_part {
 bool manifest_part_at(const struct stack_manifest *m, size_t index, struct manifest_part *out);
 NODISCARD int manifest_add_part(struct stack_manifest *m, unsigned kind,
                                 const void *spec); /* copies `spec` */
-/* Adds the networks, secrets and configs that the spec needs.  ERR_NOT_FOUND */
+/* Adds the networks, secrets and configs that `spec` uses to the manifest. Returns ERR_NOT_FOUND
+ * if one of the task's secrets or configs does not exist. */
 NODISCARD int manifest_add_references(const struct store *s, const struct service_spec *spec,
                                       struct stack_manifest *m, struct errmsg *why);
 
@@ -72,8 +75,8 @@ NODISCARD int adapt_to_nodes(const struct store *s, struct restore *r);
 /* --- proxy.c: the HTTPS proxy of a stack that has host names */
 
 NODISCARD int proxy_capture(const struct store *s, struct stack_manifest *m, struct errmsg *why);
-/* Creates the HTTPS proxy for a restored stack, or adds the backup's certificates to the existing
- * proxy. Appends nothing if neither is needed. */
+/* Creates the HTTPS proxy for a restored stack. If the proxy exists, adds the backup's
+ * certificates to it instead. If neither is needed, the transaction is left unchanged. */
 NODISCARD int proxy_restore(struct admit *a, const struct restore *r);
 
 #endif /* NODE_MANAGER_CONTROL_STACKS_BACKUPS_IMPL_H */

@@ -262,8 +262,9 @@ static int add_image(const struct store *s, const char *reference, struct stack_
     return (added = LIST_ADD(&m->images)) == NULL ? -ENOMEM : str_set(&added->reference, reference);
 }
 
-/* Adds to the manifest the stack's images that no registry has. That includes the base images of
- * built images, because the next deploy needs them to build again. */
+/* Finds the stack's images that cannot be pulled from a registry, and lists them in the
+ * manifest. If an image was built from a Dockerfile, its base images are considered too, because
+ * the next deploy needs them to rebuild it. */
 static int add_images(const struct store *s, struct stack_manifest *m)
 {
     struct str_list names = { 0 };
@@ -294,9 +295,9 @@ int manifest_hosts(const struct stack_manifest *m, struct str_list *out)
     return 0;
 }
 
-/* Sets a service's backup labels in the manifest to `s`, the settings with which this backup is
- * written. The labels may name a newer password or newer credentials that fail to open the
- * repository, and a restored stack must not inherit those. */
+/* Overwrites a service's backup labels in the manifest with `s`, the settings that this backup
+ * actually uses. The user may have changed the labels to a password or credentials that do not
+ * open the repository. A restored stack must not inherit those. */
 static int name_working_keys(const struct backup_settings *s, struct str_map *labels)
 {
     const char *const keys[][2] = { { LABEL_BACKUP_REPOSITORY, s->repository },

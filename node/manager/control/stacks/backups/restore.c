@@ -27,10 +27,11 @@ static int warn(struct restore *r, const struct errmsg *text)
     return str_list_append(&r->answer->warnings, text->text);
 }
 
-/* If the request is a retry of a restore that has already begun, returns the stack revision that
- * the restore created. Otherwise returns NULL. The retry may have selected a different backup than
- * the first request: the default is the newest backup, and the restored stack may have made a new
- * one since. */
+/* If this request repeats a restore that has already begun, returns the stack revision that the
+ * restore created. Otherwise returns NULL.
+ *
+ * The two requests need not select the same backup. A request without a time selects the newest
+ * backup, and the restored stack may have been backed up between the requests. */
 static const struct stack_revision *find_begun(const struct admit *a, const struct restore *r)
 {
     const struct stack *st = stack_named(a->store, r->answer->stack);
@@ -104,9 +105,11 @@ static int check_part(struct admit *a, struct restore *r, const struct manifest_
     return is_own ? refuse(a, ERR_CONFLICT, "%s", text.text) : warn(r, &text);
 }
 
-/* Adds the repository's password or credentials to the manifest as a temporary secret, for the
- * nodes that fetch the volumes. The end of the deploy normally removes the secret, because it has
- * the stack's label but no revision lists it. The secret stays only if the stack's backup settings
+/* Adds the repository's password or credentials to the manifest as a temporary secret. The nodes
+ * need it to fetch the volumes.
+ *
+ * The secret is labelled as part of the stack, but is listed in none of the stack's revisions.
+ * It is therefore removed as obsolete when the deploy ends, unless the stack's backup settings
  * use it by then. */
 static int add_key(struct admit *a, struct restore *r, const struct bytes *data,
                    char name[sizeof(r->password)])

@@ -84,9 +84,9 @@ void trial_each_leftover(const struct store *s,
     }
 }
 
-/* Returns whether the removal of the volume's record must wait for the volume's node. It must wait
- * while a backup or restore job runs on the volume, and until the node has reported creating the
- * volume. */
+/* Returns whether it is too early to delete the volume's record. That is so if a backup or
+ * restore job is running on the volume, or if the volume's node has not yet confirmed that it
+ * has created the volume. */
 static bool awaits_node(const struct store *s, const struct volume *v)
 {
     return v->backup.job != NULL ||
@@ -134,9 +134,9 @@ int stack_trial_end(struct backup_pass *b, const char *error)
 {
     struct stack_trial *t = &b->st.backups.trial;
 
-    /* A trial may end after its networks, secrets or configs were created, but before its temporary
-     * stack was. Remove those objects here, because stack_trial_clean() runs only for stacks that
-     * exist. */
+    /* A trial creates its networks, secrets and configs first, and its temporary stack
+     * afterwards. If it ended between those steps, remove the objects here. stack_trial_clean()
+     * would miss them, because it runs only for stacks that exist. */
     if (stack_named(b->a->store, t->stack) == NULL && remove_parts(b->a, t->stack) < 0)
         return -ENOMEM;
     str_clear(&t->stack);

@@ -73,8 +73,8 @@ static int replace(struct backup_settings **member, const struct backup_settings
     return fields_copy(&backup_settings_type, with, *member);
 }
 
-/* Cancels any backup or trial in progress, and clears the stack's record of the repository. The
- * counters that number the operations are kept. */
+/* Cancels any backup or trial restore in progress, and clears what the stack has recorded about
+ * the repository. Only `new_keys` and the sequence numbers of backups and trials are kept. */
 static int forget_repository(struct backup_pass *b)
 {
     struct stack_backups *all = &b->st.backups;

@@ -307,9 +307,9 @@ static void warn_of_one_directory(struct plan *p, const struct service *s,
                 : "Each replica keeps using its present directory until you merge the directories");
 }
 
-/* Warns if a change of the service's spec removes a volume's mirror, or makes the volume keep fewer
- * points (past states). `now` is the current spec, and `was` is the volume's mount in it. `next`
- * and `w` are the new spec and mount. */
+/* Warns if a new spec would remove a volume's mirror, or make the volume keep fewer rewind points.
+ * `now` is the current spec, and `next` is the new one. `was` describes the volume as `now` mounts
+ * it, and `w` as `next` does. */
 static void warn_of_lowering(struct plan *p, const struct service_spec *now,
                              const struct service_spec *next, const struct wanted_volume *was,
                              const struct wanted_volume *w, struct str_list *out)

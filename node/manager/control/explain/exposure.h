@@ -34,8 +34,8 @@ const char *exposure_own_way_in(const struct store *s);
  * if the service is to survive, each thing of its own that would not.  -ENOMEM */
 NODISCARD int exposure_warn(const struct store *s, const struct service_spec *spec,
                             struct str_list *out);
-/* Appends the warnings for a rollback to the spec `previous`. There are two: the rollback removes a
- * volume's mirror, or it makes a volume keep fewer points (past states). Returns 0 or -ENOMEM. */
+/* Appends a warning if a rollback to the spec `previous` would remove a volume's mirror, or make a
+ * volume keep fewer rewind points. Returns 0 or -ENOMEM. */
 NODISCARD int exposure_warn_of_rollback(const struct store *s, const struct service_spec *previous,
                                         struct str_list *out);
 /* Appends the warnings that are the same for all services of a stack, if this service is to survive.  -ENOMEM */

@@ -196,9 +196,8 @@ static void record_for_users(struct rehearsal *r, const struct volume *v, struct
         record(r, survival_user_of(&r->p, v, i), verdict);
 }
 
-/* Judges one group of the volumes whose holder is lost or cut off. The volumes are grouped by write
- * delay (long_delay_s()), and `delay_s` selects the group. Returns the delay of the next group in
- * descending order, or -1 after the last group. */
+/* Judges each volume whose holder is lost or cut off, provided that its long_delay_s() equals
+ * `delay_s`. Returns the next shorter delay among the affected volumes, or -1 if there is none. */
 static int64_t lose_holders(struct rehearsal *r, int64_t delay_s)
 {
     struct store_iter it;
@@ -374,8 +373,8 @@ static bool is_tried_again(const struct service *s)
 static struct verdict try_nodes(struct rehearsal *r, const struct service *s, const struct task *t,
                                 const struct node *from, const struct node **node)
 {
-    /* A retry on another node can end an outage, but cannot undo a loss of data. Costs of `lasting`
-     * or more are therefore final. */
+    /* `lasting` is the lowest cost that a retry cannot remove. If the task is retried on another
+     * node, an outage may end, but lost data stays lost. */
     const enum loss_cost lasting = is_tried_again(s) ? COST_DATA : COST_OUTAGE;
     struct verdict best = needs_on_node(r, s, from, *node), risk = { .cost = COST_NOTHING };
     struct task next = *t; /* a shallow copy, not to be freed */
@@ -516,7 +515,8 @@ static void place_tasks(struct rehearsal *r, struct objects_view gone)
             if ((s = service_of_live(r, t)) != NULL)
                 replace(r, s, t);
     schedule_replacements(r);
-    /* Jobs come last, because their runs begin later. */
+    /* Place scheduled jobs last, because their next runs would start after the replacement
+     * tasks. */
     STORE_EACH (&it, r->p.store, OBJECT_SERVICE, struct service, job)
         if (is_schedule(r, job) && job->spec.mode.replicated_job != NULL)
             add_next_run(r, job);
@@ -541,8 +541,8 @@ static void lose_tasks_of(struct rehearsal *r, const struct node *n)
     }
 }
 
-/* Looks among the service's surviving nodes for one that needs a relay (another node that forwards
- * its container traffic). Returns NULL if there is none. */
+/* Returns a surviving node that runs a task of the service and depends on a relay, or NULL. A relay
+ * is another node that forwards container traffic. */
 static const struct node *find_relayed(const struct rehearsal *r, const struct service *s)
 {
     struct store_iter it;

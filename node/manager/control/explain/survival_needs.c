@@ -22,9 +22,9 @@ static void add(struct judgement *j, struct verdict v)
         j->worst = v;
 }
 
-/* Returns `v`, with `may_repeat` set if `v` is an outage. The flag means that the scheduler may
- * retry the task on the same unsuitable node. A single failure makes the scheduler avoid a node
- * only if an image or a bind-mounted path was missing there. */
+/* Returns `v`, with `may_repeat` set if `v` is an outage. Use this for failures after which the
+ * scheduler may pick the same node again. Only a missing image or bind-mounted path makes it avoid
+ * a node after the first failure. */
 static struct verdict repeating(struct verdict v)
 {
     v.may_repeat = v.cost == COST_OUTAGE;
@@ -46,10 +46,9 @@ static const char *shown_name(const struct source *source)
 
 /* --- On another node */
 
-/* Returns a node whose report shows what `source` (such as a host path) should contain, so that
- * other nodes can be compared with it. This is needed for a job between its runs, when no node runs
- * its task. Prefers a node where the path has content to one where it is empty or missing. Returns
- * NULL if no node reports the source. */
+/* Picks a reference node for `source` (such as a host path), with which other nodes are compared.
+ * Normally the task's own node is the reference, but a job has no such node between its runs.
+ * Prefers a node where the path has content. Returns NULL if no node reports the source. */
 static const struct node *find_model(const struct store *s, const struct source *source)
 {
     const struct node *best = NULL;
@@ -76,7 +75,7 @@ static struct verdict judge_path(const struct judgement *j, const struct source 
     if (there->state == SOURCE_MISSING && !source->is_made)
         return verdict_costing(COST_OUTAGE, remedy, "service %s needs %.300s, which %s lacks",
                                service, source->name, to);
-    /* The task would start on the other node, but without its files. */
+    /* Check whether the task would start on the other node without its files. */
     if ((here->state > SOURCE_EMPTY && there->state != here->state) ||
         (source->keeps_data &&
          strcmp(str_or_empty(here->server), str_or_empty(there->server)) != 0))
@@ -118,8 +117,8 @@ static void judge_on_node(void *judgement, const struct source *source)
                    j->s->spec.name, shown_name(source), node_name(j->to))));
 }
 
-/* Judges the service's volumes that `volume create` has made with driver options. Those options are
- * stored on the node and not in the spec, so another node may lack them. */
+/* Judges those volumes of the service that were created by `volume create` with driver options. The
+ * options are stored on the node and not in the spec, so another node may lack them. */
 static void judge_volumes_with_options(struct judgement *j)
 {
     const struct task_container *c = j->s->spec.task.container;

@@ -49,9 +49,9 @@ static void add_unknown(const struct describer *d, const char *name, const char 
         d->p->err = -ENOMEM;
 }
 
-/* Adds to the report an entrance (a port or host name) that no floating address serves; `obstacle`
- * says why none does. If the user has declared a load balancer, tunnel or DNS, the report names it
- * as the way in. Otherwise the result is "not known". */
+/* Reports an entrance (a port or host name) that clients cannot reach through a floating address;
+ * `obstacle` gives the reason. If the user has declared a load balancer, tunnel or DNS, the report
+ * says that clients use it. Otherwise the result is "not known". */
 static void add_without_address(const struct describer *d, const char *name, const char *obstacle)
 {
     const char *own = exposure_own_way_in(d->p->store);
@@ -163,9 +163,9 @@ static bool is_of_a_node(const struct store *s, const char *address)
     return false;
 }
 
-/* Adds to the report a port that is bound to an address of unknown ownership: no node reports the
- * address as its own. Nodes report only IPv4 addresses, so the address may still belong to one node
- * and be lost with it. The result is therefore "not known", even if LABEL_WAY_IN is set. */
+/* Reports a port whose IP address no node lists as its own. Nodes list only their IPv4 addresses,
+ * so this one may still belong to a single node and be lost with it. The result is therefore "not
+ * known", even if LABEL_WAY_IN is set. */
 static void add_unowned_entrance(const struct describer *d, const char *name, const char *address)
 {
     struct errmsg obstacle;
@@ -195,9 +195,11 @@ static bool has_outer_entrance(const struct describer *d)
     return false;
 }
 
-/* Adds to the report how clients reach a published port. A loopback port is assumed to serve local
- * tools if the stack is also reachable from outside. Otherwise it is assumed to be behind a proxy
- * on the host, which Shoal cannot check. */
+/* Reports how clients reach a published port.
+ *
+ * For a port on a loopback address, Shoal has to guess. If the stack has another entrance from
+ * outside, the port is taken to be for local tools. If not, it is taken to be behind a proxy on the
+ * host, which Shoal cannot check. */
 static void describe_port(const struct describer *d, const struct port *port)
 {
     const char *address = host_access_port_address(&d->s->spec.task, port);

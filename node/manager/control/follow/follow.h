@@ -20,10 +20,9 @@ struct tag_check {
     struct followed_tag *tag; /* NULL: this slot is free */
     const char *name;
     struct slice login; /* the encoded registry credentials; borrowed from the store */
-    /* Tells the check whether to read the image's VOLUME paths into tag_answer.volumes. NULL means
-     * that no service needs the paths. Otherwise this is the digest of the image whose paths are
-     * cached, or "" if none are. The check must read the paths if the registry returns a different
-     * digest. */
+    /* The digest of the image whose VOLUME paths are cached, or "" if none are cached. If the
+     * registry returns another digest, the check must read that image's paths into
+     * tag_answer.volumes. NULL means that no service needs the paths. */
     const char *described;
 };
 

@@ -8,7 +8,8 @@
 struct followed_tag {
     char name[REFERENCE_TEXT_MAX];
 
-    /* A summary of the services that follow the tag. Each pass recomputes this group of fields. */
+    /* The next fields summarize the services that follow this tag. They are recomputed on each pass
+     * over the services. */
     mono_ns interval;      /* their shortest check interval; 0 if there is no such service */
     struct id service;     /* the service that supplies the registry login */
     uint64_t spec_version; /* the version of the spec that has the login */
@@ -18,12 +19,12 @@ struct followed_tag {
     bool needs_volumes;
     /* Set if a service update is waiting for the tag to be checked at the registry again. */
     bool is_awaited;
-    /* The latest time for which a webhook has requested a check. */
+    /* When the check that a webhook last requested became due. */
     wall_ns refresh_at;
 
     /* The state of the last check at the registry */
     bool is_being_checked;
-    bool is_news; /* no pass has seen the check's result yet */
+    bool is_news; /* the result has not been applied to the services yet */
     /* Set if the service update to the new image was rejected. The update is then retried only at
      * the regular check interval. */
     bool is_refused;

@@ -64,8 +64,8 @@ static int refuse_other_kind(const struct operation *op, struct errmsg *why)
                       is_of_cluster ? "" : op->target);
 }
 
-/* Returns the stack if `op` is a deploy that still has work to do on volume data: a rollback
- * with data, a clone or a restore. Otherwise returns NULL. */
+/* Returns the stack if `op` is a deploy that has not finished rewinding, cloning or restoring the
+ * stack's volumes. Otherwise returns NULL. */
 static const struct stack *stack_awaiting_data(const struct store *s, const struct operation *op)
 {
     const struct stack *st = stack_named(s, op->target);
@@ -149,8 +149,8 @@ int admit_operation_cancel(struct admit *a, const char *id, enum outcome_state *
     const struct stack *st = rc < 0 ? NULL : stack_awaiting_data(a->store, &op);
     struct plan p;
 
-    /* A cancelled stack rollback is itself undone, so it ends in the state "rolled back". The state
-     * "failed" would wrongly suggest that only some of the stack's services were reverted. */
+    /* Cancelling a stack rollback reverts the changes that it has made, so its outcome is "rolled
+     * back". The outcome "failed" would wrongly suggest that the stack was left half changed. */
     *out_end = st != NULL && stack_last(st)->cause == STACK_ROLLBACK ? OUTCOME_ROLLED_BACK
                                                                      : OUTCOME_FAILED;
     if (rc == 0 && (op.kind == OPERATION_STACK_BACKUP || op.kind == OPERATION_STACK_TRIAL)) {

@@ -27,7 +27,7 @@
 struct planner {
     const struct path_planner *in;
     const char *dir;
-    /* Maps each path to its root from earlier deploys. Read from the deployed services' labels. */
+    /* The roots that earlier deploys have recorded in the services' labels, keyed by path. */
     json_t *record;
     json_t *binds; /* absolute path -> { "Path", "IsWritten", "Service", "Target" } */
     json_t *roots;
@@ -197,8 +197,9 @@ static void read_binds(struct planner *p)
     }
 }
 
-/* Converts a path recorded by an earlier deploy to an absolute path in this checkout; the caller
- * owns it. Returns NULL if the path matches no bind and begins with neither "." nor "/". */
+/* Converts a path recorded by an earlier deploy to an absolute path in this checkout. The caller
+ * owns the result. A path that no bind mount uses any more must begin with "." or "/"; otherwise
+ * the result is NULL. */
 static json_t *source_of(const struct planner *p, const char *path)
 {
     size_t len = strlen(p->dir);
@@ -394,8 +395,8 @@ static void name_volume(const struct planner *p, const json_t *bind, bool is_fil
         spec_put(root, "Name", json_string(slash == NULL ? path : slash + 1));
 }
 
-/* Warns if a service is about to lose sight of its files: the deployed service mounts one volume at
- * the bind's target, and `root` gets a different, new volume. This can happen when the Compose file
+/* Warns if the new volume of `root` replaces a different volume that the deployed service mounts at
+ * the same target. The service would no longer see its files. This can happen when the Compose file
  * has moved or the path is spelled differently. */
 static void warn_of_replaced_volume(const struct planner *p, const json_t *bind, const json_t *root)
 {
@@ -421,8 +422,8 @@ static void keep_volume(const json_t *held, json_t *root)
         spec_put(root, members[i], json_deep_copy(at(held, members[i])));
 }
 
-/* Returns whether this deploy should send the local files of `root`, a path that was deployed
- * before, to replace the cluster's copy. */
+/* Returns whether this deploy should send the files of `root` again, to replace those that an
+ * earlier deploy has sent. */
 static bool sends_again(const struct planner *p, const char *source, const json_t *root,
                         const struct path_facts *facts)
 {

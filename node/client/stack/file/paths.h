@@ -34,10 +34,11 @@ struct path_facts {
         PATH_FILE,
         PATH_FOLDER,
         PATH_SPECIAL
-    } kind;              /* special: a socket, a device */
+    } kind;              /* PATH_SPECIAL is a socket or a device, for example */
     uint64_t bytes;      /* the space on disk; counting may stop above PATH_BYTES_MAX */
     uint64_t file_count; /* the number of files, not counting dot files such as .gitkeep */
-    bool has_binary;     /* some file is neither text nor a picture or font */
+    /* True if at least one file is binary. Pictures and fonts do not count. */
+    bool has_binary;
 };
 
 struct path_planner {
@@ -65,14 +66,16 @@ bool paths_overlap(const char *a, const char *b);
  * resolved path. Otherwise returns `source`. The result is borrowed. */
 const char *paths_followed(const json_t *roots, const char *source);
 
-/* Decides how each bind-mounted path is stored, and returns the map of roots described above
- * (owned). Some paths stay bind mounts. Prints a warning if the loss of a machine would lose the
- * data of such a path. Returns NULL after printing errors. */
+/* Decides how each bind-mounted path is stored, and returns the map of roots described above. The
+ * caller owns the map. On failure, prints the errors and returns NULL.
+ *
+ * Some paths remain bind mounts. A warning is printed for each one whose data would be lost with
+ * its machine. */
 json_t *stack_paths_decide(const struct path_planner *p);
 
 /* Rewrites the stack's specs to use `roots` instead of bind mounts. A root that has a volume
- * becomes a volume mount. Each container also gets a label that lists the roots it mounts, with the
- * current "Image" of each. */
+ * becomes a volume mount. Each container also gets a label that lists the container's roots and the
+ * images that hold their files. */
 void stack_paths_apply(json_t *stack, const json_t *roots);
 
 /* Finds the deployed `services` that write to one of `roots` through a bind mount. Returns them as

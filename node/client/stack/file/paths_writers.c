@@ -29,9 +29,9 @@ static bool gets_volume(const json_t *roots, const json_t *bind)
     return root != NULL && at(json_object_get(roots, root), "Volume") != NULL;
 }
 
-/* Looks in `wanted_binds`, the bind mounts in the Compose files, for one with the same target as
- * the deployed mount `bind`. If that mount is about to become a volume, returns its source path.
- * Otherwise returns NULL. */
+/* `bind` is a bind mount of a deployed service. If the Compose files are about to put a volume at
+ * its target, returns the path from which that volume will be filled. Otherwise returns NULL.
+ * `wanted_binds` lists the service's bind mounts in the Compose files. */
 static const char *source_for(const json_t *roots, const json_t *wanted_binds, const json_t *bind)
 {
     EACH_ITEM (wanted, wanted_binds) {

@@ -238,9 +238,9 @@ static bool mentions_survival(const struct compose_value *v)
     return does;
 }
 
-/* Returns whether the key looks like a misspelling of `x-shoal` or `survive`. A loosely similar
- * key, such as x-shell or x-shoal-defaults, may just hold YAML anchors. Such a key counts as a
- * misspelling only if its value has a word like "survive". */
+/* Returns whether the key looks like a misspelling of `x-shoal` or `survive`. Keys such as x-shell
+ * and x-shoal-defaults may just hold YAML anchors. So a key that differs from `x-shoal` in two or
+ * three letters counts only if its value has a word like "survive". */
 static bool is_near_miss(const struct compose_value *v)
 {
     const size_t own_len = strlen(OWN_KEY);

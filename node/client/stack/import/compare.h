@@ -14,9 +14,9 @@
     "environment variables and profiles"
 
 struct import_pair {
-    const json_t *container; /* a container of the Compose project: docker.h */
-    const json_t *service;   /* the spec of the service that will run this container */
-    const json_t *spec;      /* the spec of this container within `service` */
+    const json_t *container; /* Docker's description of the container; see docker.h */
+    const json_t *service;   /* the spec of the Shoal service that replaces the container */
+    const json_t *spec;      /* the container spec within `service` to compare it with */
 };
 
 /* Checks that the container and the spec agree on what the program depends on: environment,

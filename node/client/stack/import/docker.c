@@ -70,10 +70,12 @@ static const char *choose_project(const json_t *all, const char *name)
     return NULL;
 }
 
-/* Makes the relative path `typed` absolute; the caller owns the result. Compose v1 records paths as
- * the user typed them, but not the directory in which the user ran it. That directory is inferred
- * from `first`, the typed path of the first Compose file, by assuming that the file is in the
- * project directory `dir`. For example, "app/compose.yaml" and /srv/app give /srv. */
+/* Makes the relative path `typed` absolute. The caller owns the result.
+ *
+ * Compose v1 records paths as the user typed them, but does not record the user's working
+ * directory. To infer that directory, assume that the first Compose file is in the project
+ * directory `dir`. `first` is that file's path as typed. For example, if `first` is
+ * "app/compose.yaml" and `dir` is /srv/app, the user worked in /srv. */
 static json_t *find_typed_path(const char *typed, const char *first, const char *dir)
 {
     const char *slash = strrchr(first, '/');

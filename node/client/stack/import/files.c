@@ -96,7 +96,7 @@ bool import_files_seem_written(const char *path, const char *since, const char *
            output.text[0] != '\0';
 }
 
-/* Returns the source directory of `copy`. If the source is a single file, returns its parent. */
+/* Returns the directory from which files are copied. For a single file, this is its parent. */
 static struct path directory_of(const json_t *copy)
 {
     const char *from = text_at(copy, "From");
@@ -184,10 +184,12 @@ static bool list_mapped_ids(const char *path, const char *format, const char *co
                path);
 }
 
-/* Checks that the containers can still access the path `uncopied` after the import. Docker has
- * remapped their user IDs, but Shoal will not, and files that are not copied keep their remapped
- * owners. Two kinds of files are fine: those of the container's root user, because root may use any
- * file, and world-readable files in a read-only mount. */
+/* Checks that the containers will still have access to a path that the import does not copy. Under
+ * Docker, the containers ran with remapped user IDs, and the files are owned by those IDs. Shoal
+ * does not remap IDs, so the owners will no longer match.
+ *
+ * That is harmless for files of the container's root user, because root may use any file. It is
+ * also harmless for world-readable files in a read-only mount. */
 static bool check_owners(const json_t *uncopied, const json_t *owners, const char *member,
                          const char *format)
 {

@@ -26,7 +26,7 @@
 struct planner {
     const struct import_facts *f;
     json_t *plan;
-    /* The stack as a deploy would complete it, except that its bind mounts are not yet replaced. */
+    /* The stack with the settings that a deploy adds, but still with its bind mounts. */
     const json_t *bound;
     const json_t *moved; /* `bound` after stack_paths_apply() has replaced the bind mounts */
     json_t *specs;       /* Compose service name -> container spec, for services with a container */
@@ -266,8 +266,8 @@ static const json_t *copy_into(const struct planner *p, const char *volume)
     return NULL;
 }
 
-/* Adds a copy to the plan: from `has`, a mount of a Docker container, into `volume`. `what`
- * describes the mount in messages; this function takes ownership of it. */
+/* Plans to copy the files of `has`, a mount of a Docker container, into `volume`. `what` describes
+ * the mount in messages. This function takes ownership of `what`. */
 static int copy_volume(const struct planner *p, const json_t *has, json_t *what, const char *volume,
                        bool is_external)
 {
@@ -285,8 +285,8 @@ static int copy_volume(const struct planner *p, const json_t *has, json_t *what,
     return 0;
 }
 
-/* Plans the copy of the anonymous volume `has`. Each replica has its own anonymous volume. `number`
- * says which of the service's containers mounts `has`; the first is 1. */
+/* Plans to copy the anonymous volume `has`. Each replica has its own anonymous volume, and `number`
+ * says which replica this one belongs to, counting from 1. */
 static int copy_unnamed_volume(const struct planner *p, const char *key, const json_t *has,
                                const char *volume, json_int_t number)
 {
@@ -636,9 +636,8 @@ static int plan_container(const struct planner *p, json_t *c, json_int_t number,
     return rc;
 }
 
-/* Checks whether the stack shares files with containers that stay under Docker. These are the
- * containers outside the project, and those of the project's services that no active profile
- * enables. */
+/* Checks whether the stack shares files with containers that stay under Docker. A container stays
+ * if it is outside the project, or if its service is in no active profile. */
 static int check_other_users(const struct planner *p)
 {
     json_auto_t *others = json_array(), *notes = json_array();

@@ -658,8 +658,8 @@ int daemon_main(int argc, char **argv, const char *commit)
                  err_text(rc));
     (void)uv_loop_close(&d->loop); /* the process exits anyway */
     log_output_flush();
-    /* All parts are closed, so a request that still runs was abandoned, such as a DNS lookup. A normal
-     * exit would wait for it, because libuv then joins its threads. */
+    /* The daemon has shut down, but an abandoned libuv request, such as a DNS lookup, may still be
+     * running. In that case use _exit(), because a normal exit waits for libuv's threads. */
     if (d->loop.active_reqs.count > 0)
         _exit(d->exit_code);
     return d->exit_code;

@@ -1,8 +1,8 @@
 /* node/daemon/catalog/catalog.h - Reads and writes catalogs on a manager. A catalog is the restic
- * repository that holds the manifests of stack backups: docs/formats/stack-backups.md.
+ * repository that holds the manifests of stack backups; see docs/formats/stack-backups.md.
  *
- * The leader runs the jobs that node/manager/control/stacks/backups requests. Any manager can list
- * and restore backups for a client. */
+ * The code in node/manager/control/stacks/backups decides which jobs are due, and the leader runs
+ * them. Any manager can list and restore backups for a client. */
 #ifndef NODE_DAEMON_CATALOG_CATALOG_H
 #define NODE_DAEMON_CATALOG_CATALOG_H
 

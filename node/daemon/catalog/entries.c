@@ -160,14 +160,12 @@ void entries_expire_images(struct backup_history *catalog, const struct id *clus
     }
 }
 
-/* Marks the unneeded restic snapshots of one volume as expired, going from oldest to newest. A
- * snapshot's tag names the stack backup that it is part of.
+/* Marks the unneeded restic snapshots of one volume as expired. Each snapshot has a tag that names
+ * its stack backup.
  *
- * If the catalog does not list that backup, there are two cases:
- * - An earlier snapshot belongs to a listed backup. Then this snapshot is left over from a failed
- *   backup, and expires.
- * - No earlier snapshot does. Then this snapshot is kept: it may belong to an earlier catalog that
- *   was lost, and be all that remains of its backup. */
+ * If the catalog does not list that backup, the snapshot is normally left over from a failed
+ * backup, and expires. But it is kept if it is older than all snapshots that the catalog knows. It
+ * may then belong to an earlier catalog that was lost, and be all that remains of its backup. */
 void entries_expire_parts(struct backup_history *volume, const struct backup_history *catalog,
                           const struct id *cluster)
 {

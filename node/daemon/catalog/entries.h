@@ -24,9 +24,9 @@ NODISCARD int entries_list(const struct backup_history *catalog, const char *sta
 NODISCARD int entries_choose(const struct catalog_row_list *all, const struct catalog_request *r,
                              wall_ns now, const struct catalog_row **out, struct errmsg *why);
 
-/* Detects two clusters that back up the same stack, as can happen after a practice restore.
- * Returns the time of the last backup that another cluster made in the week before `chosen`, or
- * 0. */
+/* Detects whether another cluster also backs up this stack, as can happen after a practice restore.
+ * Searches the week before the backup `chosen`, and returns the time of the other cluster's latest
+ * backup, or 0 if there is none. */
 wall_ns entries_other_cluster(const struct backup_history *catalog,
                               const struct catalog_row *chosen);
 

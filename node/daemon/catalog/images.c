@@ -1,6 +1,6 @@
-/* Saves and restores those images of a stack that no registry has. They are stored as one archive
- * in a separate snapshot, which is shared by all backups with the same images. The archive contains
- * no image names, so loading it cannot make an existing tag refer to a different image. */
+/* Saves and restores a stack's images if they cannot be pulled from a registry. The images form one
+ * archive in a snapshot of its own. Backups with the same images share that snapshot. The archive
+ * contains no image names, so loading it never changes an existing tag. */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>

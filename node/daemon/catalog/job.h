@@ -49,9 +49,9 @@ static inline struct catalog_job *job_of(struct background_job *bg)
 
 /* --- job.c */
 
-/* Returns this node's manager. Use it only in a function that background_job_call() runs on the
- * event loop. If the job cannot continue, returns NULL and makes background_job_call() return an
- * error. */
+/* Returns this node's manager. Call it only on the event loop, from a callback of
+ * background_job_call(). Returns NULL if the job cannot continue; background_job_call() then
+ * fails. */
 struct manager *job_manager(struct background_job *bg);
 
 /* Changes the cluster's state: runs `decide` on the event loop to build a transaction, and proposes

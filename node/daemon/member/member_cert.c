@@ -70,9 +70,9 @@ static void take(struct member *m, const struct cert *cert, const struct trust *
     saver_request(m, SAVE_WITH_IDENTITY);
 }
 
-/* Called after saving this node's certificate and root CA keys. Starts using them for connections
- * to other nodes. If the root CA keys have changed, each connection verifies its peer again. From
- * then on, a node that joins or renews its certificate receives the new keys. */
+/* Puts this node's certificate and the root CA keys into use, once they have been saved. If the
+ * root CA keys have changed, every connection to another node verifies its peer again. From then
+ * on, nodes receive the new keys when they join or renew their certificates. */
 void cert_on_saved(struct member *m, int err)
 {
     const struct cert *cert = &m->identity.cert;

@@ -85,9 +85,9 @@ struct own_volumes {
     struct volume_call *listing, *measuring; /* in progress; NULL: none */
     struct str_map put_away; /* names that commands remove, until a listing has followed them */
     mono_ns measure_at;
-    /* Whether the disk may hold pending copies: copies of volumes that the current managers have
-     * not asked for, such as those left from a former cluster (see copier_list_pending()). Once
-     * false, this stays false, because no new ones appear while the node is in the cluster. */
+    /* Whether the disk may hold volume copies that the current managers have not asked for, such as
+     * leftovers of a former cluster; see copier_list_pending(). No such copies appear while the
+     * node is in the cluster, so once the flag is false, it stays false. */
     bool may_have_pending;
     bool is_open, is_outdated;
 };
@@ -289,8 +289,8 @@ void own_images_turn(struct member *m); /* call at each tick, and when m->record
 void own_images_on_registry_answer(void *member, const char *image);
 void own_images_close(struct member *m);
 
-/* member_last_copies.c: on the leader, lists the volumes and images whose last copy is on `node`, a
- * worker that is about to leave. */
+/* member_last_copies.c: runs on the leader when the worker `node` wants to leave. Lists the volumes
+ * and images that would lose their last copy. */
 NODISCARD int member_list_last_copies(void *member, const struct id *node, struct peer_text *out);
 
 /* member_problems.c */

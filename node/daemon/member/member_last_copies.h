@@ -5,8 +5,9 @@
 
 #include "node/daemon/member/member.h"
 
-/* Leaves the cluster like member_leave() with LEAVE_CAREFULLY, but a worker asks the leader first.
- * ERR_IN_USE: this node has the last copy of a volume or an image */
+/* Leaves the cluster like member_leave() with LEAVE_CAREFULLY. A worker first asks the leader
+ * whether any volume or image would lose its last copy. If so, the worker stays in the cluster, and
+ * `done` receives ERR_IN_USE. */
 void member_leave_unless_needed(struct member *m, member_done done, void *owner);
 
 #endif /* NODE_DAEMON_MEMBER_MEMBER_LAST_COPIES_H */

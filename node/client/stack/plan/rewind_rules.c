@@ -30,12 +30,12 @@ bool undo_choose_volumes(struct last_rewind *volumes, size_t count)
 
 /* --- Rollbacks with data */
 
-/* Finds the deploy that replaced the target revision. The data goes back to the point (the saved
- * state of the volumes) that was taken just before that deploy.
+/* Finds the deploy that replaced the target revision. The volumes return to the state that was
+ * saved just before that deploy.
  *
- * The search skips deploys that failed and were rolled back automatically. The target revision kept
- * running after such a deploy, so a rewind to that deploy's point would discard valid writes. A
- * rollback that failed and was reverted is skipped too, because it did not change the data. */
+ * A deploy does not count if it failed and was rolled back automatically. The target revision kept
+ * running afterwards, so going back that far would discard valid writes. Nor does a rollback count
+ * if it failed and was reverted, because it left the data unchanged. */
 struct rollback_aim rollback_aim_find(const struct stack *st, const struct stack_standing *standing,
                                       uint64_t asked)
 {

@@ -37,12 +37,12 @@ struct rollback_aim {
 struct rollback_aim rollback_aim_find(const struct stack *st, const struct stack_standing *standing,
                                       uint64_t asked);
 
-/* Checks whether rolling back from `present` to `older` would make a service keep its points for
- * less time, give them less space, or remove its mirror. Returns the name of such a service
- * (borrowed), or NULL.
+/* Returns the name (borrowed) of a service that could lose points in a rollback from `present` to
+ * `older`, or NULL. A service can lose points if its older spec keeps them for less time, gives
+ * them less space, or has no mirror.
  *
- * This matters with managers that are too old to protect a point from deletion. They apply the
- * lower limits before they rewind the data, which could delete the point that the rewind needs. */
+ * This matters if the managers run an old version that cannot protect a point from deletion. They
+ * apply the lower limits first, which could delete the point that the rewind needs. */
 const char *rollback_find_lowered(const struct service_list *present,
                                   const struct stack_content *older);
 

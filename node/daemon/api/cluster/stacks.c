@@ -205,13 +205,13 @@ static bool reset_warnings(struct request *r)
 /* Prevents a deploy by an old Shoal client from dropping the services' `survive` and backup labels;
  * see stack_keep_key().
  *
- * Clients before 0.14.0 ignore `survive` in the Compose file, and send specs without these labels.
- * A 0.14.0 client also omits the labels if its user has removed `survive` on purpose. Since the two
- * cases look alike, the labels are kept unless the client sets `knows_key` to say that it
- * understands `survive`.
+ * Missing labels can mean two things. The client may be older than 0.14.0, and ignore `survive` in
+ * the Compose file. Or the user of a 0.14.0 client may have removed `survive` on purpose. The
+ * requests look the same, so the labels are kept in both cases. Newer clients set `knows_key`,
+ * which lets them remove the labels.
  *
- * Two kinds of request are never changed: rollbacks, whose specs come from a stored revision, and
- * requests from programs other than the Shoal client, which write their own specs. */
+ * A rollback is never changed, because its specs come from a stored revision. Nor is a request from
+ * a program other than the Shoal client, because such a program writes its own specs. */
 static int keep_key(struct request *r, struct stack_request *request)
 {
     struct str_list texts = { 0 };

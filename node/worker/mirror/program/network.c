@@ -32,8 +32,8 @@
 /* The delay before a redial grows by this much with each attempt, up to a second. */
 #define REDIAL_NS (20 * NS_PER_MS)
 #define NONCE_LEN 16
-/* After the loss of a connection that the holder had opened, the mirror waits this long for the
- * holder to reconnect. Then the mirror dials the holder. */
+/* If a connection that the holder opened is lost, the mirror gives the holder this long to
+ * reconnect. After that, the mirror dials the holder. */
 #define MIRROR_WAIT_NS NS_PER_S
 /* When the copies cannot connect directly, their daemons relay the traffic. A direct connection is
  * then retried at doubling intervals, up to this maximum. */

@@ -37,9 +37,8 @@ int switch_to_point(const char *dir, int file, const struct switch_order *order,
         rc = write_first_sector(file, marker, why);
     if (rc == 0)
         rc = past_copy(&past, file, why);
-    /* Check that the old superblock was found. The ext4 superblock is in sector 0, and writing the
-     * rewind marker there has saved it in the undo log. If past_copy() has not found sector 0 in
-     * the log, the sector was damaged. */
+    /* The marker has overwritten sector 0, which holds the ext4 superblock. So the undo log must
+     * contain the old superblock, unless that sector was damaged. */
     if (rc == 0 && !past_has(&past, 0))
         rc = errmsg_set(why, ERR_CORRUPT,
                         "the volume's file system has a damaged superblock at the chosen point; "

@@ -15,14 +15,14 @@ struct switch_order {
      * that replaces sector 0 of the image while the rewind is unfinished. */
     wall_ns undo_point;
     bool has_no_undo;
-    /* A bitmap of the sectors that the file system did not use at `target`. Such a sector is not
-     * restored if it was also all zeros then. */
+    /* This bitmap shows which sectors were free in the file system at the point `target`. The
+     * rewind skips a free sector if its old content is all zeros. */
     struct slice unused;
 };
 
-/* Rewinds the copy in `dir` to the point `order->target`, by writing the old data to `file`, the
- * copy's image as served through FUSE. Returns ERR_NOT_FOUND if a needed point is missing, or
- * ERR_CORRUPT if one is damaged. */
+/* Rewinds the volume's replica in `dir` to the point `order->target`. The old data is written to
+ * `file`, which is the replica's image opened through FUSE. Returns ERR_NOT_FOUND if a needed
+ * point is missing, or ERR_CORRUPT if one is damaged. */
 NODISCARD int switch_to_point(const char *dir, int file, const struct switch_order *order,
                               struct errmsg *why);
 

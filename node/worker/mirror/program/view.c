@@ -21,9 +21,9 @@
 #include "node/worker/mirror/program/device.h"
 #include "node/worker/mirror/program/past.h"
 
-/* How often new records of the undo log are copied to the temporary file. They hold the old
- * contents of sectors that the application has just overwritten. They are copied even while no
- * program reads the point, because the log may soon delete them to stay within its space budget. */
+/* When the application overwrites a sector, its old content goes to the undo log. The view
+ * copies new log records to its temporary file at this interval. It does so even when idle,
+ * because the log may soon delete them to stay within its space limit. */
 #define FOLLOW_MS 1000
 
 static struct {

@@ -94,8 +94,8 @@ enum readiness entry_load_checksums(struct replica *r, struct entry *e, uint64_t
 }
 
 /* Starts the disk I/O that must precede a write: saving the bitmaps, reading the checksums, and
- * reading the old content for the undo log. `earlier` is the buffer into which the closest
- * preceding write reads its old content, or NULL. */
+ * reading the old content for the undo log. Writes ahead in the queue may be reading old content
+ * too. `earlier` is the buffer of the nearest such write, or NULL. */
 static enum readiness prepare_write(struct replica *r, struct entry *e,
                                     const struct buffer *earlier)
 {
@@ -185,9 +185,10 @@ static enum readiness apply_first(struct replica *r)
 
     if (r->disk_error < 0)
         return AWAITS_DISK;
-    /* Prepare the later entries again if necessary. If `first` lacks memory, they must give up
-     * their buffers. If a point was taken after `first` was prepared, `first` now has to read the
-     * data that it will overwrite, and the later entries probably do too. */
+    /* The later entries must be prepared again in two cases. If `first` lacks memory, they
+     * release their buffers for it. If `first` was already prepared but has only now begun a
+     * read, a new point has been taken. The later entries then probably need to read old content
+     * too. */
     if (is == LACKS_MEMORY || (first->has_asked && !had_load && first->load != NULL))
         ask_again(r, /*releases_loads=*/is == LACKS_MEMORY);
     if (is == AWAITS_DISK && first->message.kind == MESSAGE_COMPARE &&

@@ -24,9 +24,9 @@
 #include "base/check.h"
 #include "node/worker/mirror/protocol/impl.h"
 
-/* A placeholder checksum for a lost sector (one that is damaged and could not be repaired). The
- * placeholder replaces a checksum that may be outdated. An outdated checksum could match old data
- * on the mirror, and a repair would then accept that data. */
+/* A sector is lost if it is damaged and could not be repaired. If its checksum may be outdated,
+ * this value is stored instead. Otherwise a later repair could accept old data from the mirror,
+ * because that data matches the outdated checksum. */
 #define CHECKSUM_UNKNOWN UINT32_MAX
 
 static size_t extent_sectors(const struct replica *r)
@@ -87,9 +87,9 @@ void checksums_init(struct replica *r)
 /* --- Tombstones and the list of lost sectors */
 
 /* Returns word `i` of a tombstone, the pattern that is stored in place of a lost sector. The
- * pattern depends on the sector number. This matters if a user stores a damaged image as a file in
- * another volume. The file's tombstones land at different sector numbers, so they are not mistaken
- * for lost sectors of that volume. */
+ * pattern includes the sector number, so it counts as a tombstone only at its own position. A
+ * user can therefore store a damaged image as a file in another volume, without making sectors
+ * of that volume look lost. */
 static uint32_t tombstone_word(uint64_t sector, size_t i)
 {
     return UINT32_C(0x6c6f7374) ^ ((uint32_t)sector * (uint32_t)(2 * i + 1));
@@ -279,9 +279,9 @@ uint64_t checksums_blank_run(struct replica *r, uint64_t extent, uint64_t most)
 
 /* --- In the background */
 
-/* Computes the checksums of an extent. Returns false if the extent is still being read, or if the
- * disk has failed. For an unreadable sector, the checksum is computed over the tombstone pattern
- * that replaces it, so whatever is read from that sector later counts as damaged. */
+/* Computes the checksums of an extent. Returns false if the extent is still being read, or if
+ * the disk has failed. An unreadable sector gets the checksum of a tombstone, so later reads
+ * treat it as damaged even if the disk returns data. */
 static bool sum_extent(struct replica *r, uint64_t extent)
 {
     const uint64_t start = extent * extent_len(r);

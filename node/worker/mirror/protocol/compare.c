@@ -177,9 +177,9 @@ static void send_differing_block(struct replica *r, struct compared_extent *x)
     }
 }
 
-/* Handles the result of an extent's second comparison, which checks the blocks that were sent to
- * the mirror after the first. Blocks that still differ are counted as `unmended` instead of
- * `mended`. They are not sent again. */
+/* After differing blocks have been sent to the mirror, their extent is compared again. This
+ * function moves the blocks that still differ from the `mended` count to `unmended`. They are
+ * not sent a second time. */
 static void count_unmended(struct replica *r, const struct compared_extent *x, uint64_t differing)
 {
     const uint64_t len = (uint64_t)__builtin_popcountll(differing & x->sent) * block_len(r);
@@ -363,8 +363,8 @@ void compare_step(struct replica *r)
          * every flush must wait for the mirror. */
         s->stage = STAGE_CAUGHT_UP;
         r->has_mirror_left = false;
-        /* Take a point now, so that both copies have one in common. Starting from this common
-         * point, the mirror fetches the points that it has missed, from newest to oldest. */
+        /* Take a point now, so that holder and mirror have one in common. The mirror works
+         * backwards from it to fetch the points that it has missed. */
         if (past_is_exchanged(r))
             points_take_now(r);
         points_send_current(r);

@@ -189,9 +189,9 @@ static bool needs_relay(const struct member *m)
 
 /* --- A takeover by the other of two machines: node/manager/control/plan/two_machines.h */
 
-/* On the manager of a two-node cluster, connects to the other node, to find out whether that node
- * has started its own cluster with `shoal recover --take-over`. A node that has done so no longer
- * connects to its former manager by itself. */
+/* Connects to the other node if this node manages a cluster of two. The other node may have started
+ * its own cluster with `shoal recover --take-over`. It would then never connect here again, so this
+ * is how the manager finds out. */
 static void dial_only_peer(struct member *m)
 {
     if (m->manager == NULL || member_list_count_others(&m->members, &m->identity.cert.node) != 1)

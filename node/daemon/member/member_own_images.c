@@ -1,12 +1,12 @@
 /* node/daemon/member/member_own_images.c - Reports this node's images to the managers, and fetches
- * the images of which the leader has told it to keep a copy.
+ * the images that the leader wants this node to keep.
  *
- * Whenever the local images change, they are listed, and the list is reported if it differs from
- * the last one. If an image to keep is not in the list, it is fetched, and tagged if the leader
- * asks for that. The images are then listed again.
+ * Whenever the local images change, the node lists them, and reports the list if it has changed. If
+ * a wanted image is missing, the node fetches it, tags it if the leader asks for that, and lists
+ * the images again. It fetches one image at a time.
  *
- * One image is fetched at a time. This module saves no state, because the managers send the list of
- * images to keep in the node's assignment. */
+ * This module saves no state, because the wanted images are part of the assignment that the
+ * managers send to the node. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -145,8 +145,9 @@ static void list(struct member *m)
 
 /* --- Fetching */
 
-/* Records an attempt to fetch an image, and delays the next attempt. Even a successful fetch counts
- * as a failure until the runtime lists the image. This prevents a tight loop of fetches. */
+/* Records an attempt to fetch an image, and delays the next one. Every attempt is added to
+ * `failures`, whatever its result. Otherwise, a fetch that reports success but leaves no image
+ * would be repeated in a tight loop. */
 static void note_attempt(struct member *m, const char *reference, int err, const char *message)
 {
     struct retry *retry =

@@ -125,8 +125,8 @@ static int demote_others(struct member *m, struct transaction *t)
     return rc;
 }
 
-/* Flags each mirrored volume's list of in-sync copies as possibly outdated ("in doubt"), because
- * this manager may have missed the last changes to the cluster's state. */
+/* The store records which copies of each mirrored volume are in sync. This function flags that
+ * record as unreliable, because this manager may have missed the cluster's last changes. */
 static int doubt_mirrors(struct member *m, struct transaction *t)
 {
     struct store_iter it;

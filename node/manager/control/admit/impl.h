@@ -11,12 +11,12 @@ int refuse(struct admit *a, int code, const char *format, ...) PRINTF_LIKE(3, 4)
 
 struct id admit_fresh_id(struct admit *a);
 
-/* Some code collects its changes to the store in a plan instead of a transaction. A request's
- * handler wraps calls to such code in these two functions.
+/* These two functions let a request handler call code that writes its changes into a plan instead
+ * of a transaction.
  *
- * admit_plan_begin() starts an empty plan. admit_plan_end() frees the plan, and returns `rc` or
- * -ENOMEM. If `rc` is not an error, it first appends the plan's changes to the request's
- * transaction. */
+ * admit_plan_begin() starts an empty plan. admit_plan_end() appends the plan's changes to the
+ * request's transaction, unless `rc` is an error. It then frees the plan, and returns `rc` or
+ * -ENOMEM. */
 struct plan;
 void admit_plan_begin(struct admit *a, struct plan *p);
 NODISCARD int admit_plan_end(struct admit *a, struct plan *p, int rc);

@@ -375,12 +375,12 @@ static struct ip_prefix subnet_avoiding(struct allocator *a, struct plan *p,
     return found;
 }
 
-/* Chooses a subnet for network `n`, if possible outside the /16 around each host's address. The
- * hosts' private network often has more subnets in that /16, which are reached by the default route
- * and so do not appear in the routing table.
+/* Chooses a subnet for network `n`. It tries to avoid the whole /16 around each host's address,
+ * because the hosts' private network often has more subnets there. The routing table does not show
+ * those subnets, since they are reached by the default route.
  *
- * If no subnet outside those ranges is free, risks an overlap rather than fail. `shoal doctor`
- * reports overlaps. */
+ * If nothing else is free, it chooses a subnet inside such a /16 and accepts the risk of an
+ * overlap. `shoal doctor` reports overlaps. */
 static struct ip_prefix choose_subnet(struct allocator *a, struct plan *p, const struct network *n)
 {
     struct ip_prefix found = subnet_avoiding(a, p, n, 16);

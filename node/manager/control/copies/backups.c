@@ -441,8 +441,8 @@ static const char *saved_snapshot(const struct volume_backup *b)
     return "";
 }
 
-/* Records in the volume's history that a point (a saved past state) was taken for this backup. The
- * holder took that point when it made the backup, so no new one is requested. */
+/* Adds an entry for this backup to the volume's rewind history. The entry refers to the point that
+ * the holder has already taken for the backup, so no new point is requested. */
 static void mark_backup(struct plan *p, struct volume *v)
 {
     const wall_ns taken_at = v->backup.job->taken_at;

@@ -13,8 +13,8 @@ void backup_configure(struct plan *p, struct volume *v, const struct backup_sett
 
 wall_ns backup_next_time(const char *schedule, wall_ns now); /* 0: never */
 
-/* Returns a hash of the repository, the host key, and the versions of the password and credentials
- * secrets. Never returns 0. */
+/* Returns a hash of the settings that give access to the backups. It covers the repository, the SSH
+ * host key, and the version of each secret (the password and the credentials). It is never 0. */
 uint64_t backup_keys_hash(const struct store *s, const struct backup_settings *settings);
 
 /* --- Requests. An error is explained in `why`; the plan is then to be dropped. `on` NULL: the holder if

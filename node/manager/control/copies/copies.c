@@ -134,9 +134,9 @@ static void match_command(void *ctx, const struct id *node, const struct copy_co
     /* Nodes before 0.15 drop this field. */
     as_read.may_grow = command->may_grow && m->command->may_grow;
     as_read.epoch = m->command->epoch == 0 ? 0 : command->epoch; /* nodes before 0.7 drop it */
-    /* Each report echoes its command, and is matched by that echo. An older node omits the fields
-     * that it does not know. Ignore those fields for COPY_INSTALL. Otherwise, downgrading a node
-     * during an installation would leave the command unfinished forever. */
+    /* A node's report repeats the command that it answers, but an older node leaves out the fields
+     * that it does not know. So do not compare those fields for COPY_INSTALL. Otherwise the command
+     * would never finish if its node were downgraded in the meantime. */
     if (command->action == COPY_INSTALL)
         as_read.set = m->command->set;
     if (command->action == COPY_INSTALL && command->backup != NULL && m->command->backup != NULL)

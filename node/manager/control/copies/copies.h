@@ -31,8 +31,8 @@ NODISCARD int mirror_request(struct plan *p, const struct volume *v, const struc
  * yet to undo it. */
 NODISCARD int activity_cancel(struct plan *p, const struct volume *v, enum activity a,
                               struct errmsg *why);
-/* Cancels a stuck request that a node set aside its outdated copy of the volume. That copy stays
- * where it is. */
+/* Stops asking a node to set aside its outdated copy of the volume, and leaves that copy in place.
+ * Returns ERR_CONFLICT unless the node is stuck on that request. */
 NODISCARD int removal_cancel(struct plan *p, const struct volume *v, struct errmsg *why);
 
 /* For a plan that is never stored, and in which the holder of the mirrored volume is down. Fails the volume's

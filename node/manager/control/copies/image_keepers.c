@@ -1,13 +1,14 @@
-/* Chooses the keepers of each needed image that no registry has. A keeper is a node that must store
- * a copy: it fetches the image if necessary, and never removes it as unused. The choice depends
- * only on the nodes' reports and the current keepers, so it survives a change of leader.
+/* Makes sure that the cluster does not lose a needed image that is in no registry. For each such
+ * image, it chooses some nodes as keepers. A keeper fetches the image if necessary, and never
+ * removes it as unused. The choice depends only on the nodes' reports and the current keepers, so
+ * it survives a change of leader.
  *
  * Invariants:
  * - An image has two keepers per architecture, provided that a live node has the image for that
- *   architecture and two nodes can store it. A keeper whose fetch has failed keeps trying, but does
+ *   architecture and two nodes can store it. A keeper whose fetch has failed tries again, but does
  *   not count as one of the two.
  * - Until two keepers have the image, every live node that has the image must keep it.
- * - No node is told to fetch an image that no node can send.
+ * - A node is told to fetch an image only if another node can send it.
  * - A keeper does not tag its copy, because the user may later give the tag to another image on the
  *   original node. The exception is a tag that would otherwise exist only on drained nodes. */
 #include "node/manager/control/copies/image_keepers.h"
@@ -24,8 +25,8 @@
 /* After this many nodes have failed to fetch an image, no further node tries, because the sending
  * node is probably at fault. */
 #define FAILED_KEEPERS_MAX 3
-/* The pause between two reconcile passes grows with the work of the first. It is PAUSE_PER_CHECK_NS
- * for each image on each node, plus PAUSE_PER_SERVICE_NS for each service. */
+/* The more work a reconcile pass has done, the longer the pause after it. The pause is
+ * PAUSE_PER_CHECK_NS for each image on each node, plus PAUSE_PER_SERVICE_NS for each service. */
 #define PAUSE_PER_CHECK_NS   (10 * NS_PER_US)
 #define PAUSE_PER_SERVICE_NS (200 * NS_PER_US)
 

@@ -1,5 +1,5 @@
-/* node/manager/control/copies/image_keepers.h - If a needed image is in no registry, keeps it on two
- * nodes: docs/reference/images.md. Pure. */
+/* node/manager/control/copies/image_keepers.h - Keeps each needed image on two nodes, unless a
+ * registry has it. See docs/reference/images.md. Pure. */
 #ifndef NODE_MANAGER_CONTROL_COPIES_IMAGE_KEEPERS_H
 #define NODE_MANAGER_CONTROL_COPIES_IMAGE_KEEPERS_H
 

@@ -82,10 +82,9 @@ static int add_service(struct omap *all, const struct service *s)
     return rc;
 }
 
-/* Looks for the base images of `image` in two places. The first is the nodes' image reports. A
- * node reports a base only while it has both the base and `image`, and that node may be gone.
- * The second place is therefore the lists of images that nodes must keep. In those lists, each
- * base image names an image that was built from it. */
+/* A node reports the base images of `image` only while it has both them and `image`. No such node
+ * may be left. So this function also searches each node's `kept_images` for entries whose `base_of`
+ * refers to `image`. */
 int image_needs_bases(const struct store *s, const char *image, struct str_list *out)
 {
     const uint64_t key = image_key(image);

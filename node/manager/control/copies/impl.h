@@ -104,8 +104,8 @@ NODISCARD int check_undoes(const struct plan *p, const struct id *node, struct e
 struct installation installation_begin(struct plan *p, const struct volume *v,
                                        const struct id *node);
 void installation_note_need(struct plan *p, const struct volume *v, const struct copy_report *r);
-/* Whether a mirrored volume has grown, or is about to grow, to hold the files that a restore or
- * `volume adopt` could not fit into it. */
+/* A restore or `volume adopt` may find a mirrored volume too small for its files. Returns whether
+ * the volume has since grown enough, or is about to. */
 bool installation_gets_room(const struct volume *v);
 /* Checks that the volume is large enough for the files of its restore or adoption. Returns 1 if it
  * is, 0 if it is about to grow, or ERR_CONFLICT if it cannot grow. */
@@ -133,10 +133,12 @@ void earlier_backups_configure(struct plan *p, struct volume *v, const struct ba
 void earlier_backups_list(struct plan *p, struct volume *v);
 void earlier_backups_drop_listing(struct volume *v);
 
-/* backup_keys.c: tests new backup keys (a password, credentials or host key) before backups use
- * them. Until the test succeeds, backup_keys_follow() puts the previous keys back into `wanted`.
- * `wanted` only borrows those strings. `v` must come from plan_edit_volume(), and its backups
- * must be configured by labels. */
+/* backup_keys.c
+ *
+ * backup_keys_follow() tests a changed password, credentials or host key before backups use them.
+ * Until the test succeeds, it replaces them in `wanted` with the previous values. The plan owns
+ * those strings. `v` must come from plan_edit_volume(), and its backups must be configured by
+ * labels. */
 void backup_keys_follow(struct plan *p, struct volume *v, struct backup_settings *wanted);
 void backup_keys_forget(struct volume *v);
 

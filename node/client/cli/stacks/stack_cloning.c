@@ -63,8 +63,8 @@ static bool has_volume(const struct volume_rows *rows, const char *name)
     return false;
 }
 
-/* Checks that the clone's volumes do not exist yet. A source volume without points is not copied,
- * and its clone should start empty. Without this check, the clone could instead start with data
+/* Checks that none of the clone's volumes exists yet. This matters when an original volume has no
+ * rewind points. Nothing is copied from it, so the cloned volume should start empty, not with data
  * left by an earlier clone. */
 static bool check_volumes_are_new(struct invocation *in, const struct stack_clone *c)
 {

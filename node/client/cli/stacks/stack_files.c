@@ -104,10 +104,11 @@ bool stack_read_logins(struct stack_api *api, const json_t *wanted, const struct
            stack_api_read_logins(api, wanted);
 }
 
-/* Sends the project's bind-mounted paths to the cluster, and mounts the copies in the services of
- * `wanted`. Applies only to a project that is read with Compose semantics. With --as-compose,
- * *out_writers gets the running services that write to those paths; otherwise `out_writers` is
- * NULL. */
+/* Uploads the project's bind-mounted paths, and makes the services in `wanted` mount the uploaded
+ * files. This applies only to a project that is read with Compose semantics.
+ *
+ * Pass `out_writers` for --as-compose, and NULL otherwise. It receives the running services that
+ * write to those paths. Those services are stopped unless `is_dry` is set. */
 static bool provide_paths(struct stack_api *api, json_t *wanted, const json_t *services,
                           bool is_dry, json_t **out_writers)
 {

@@ -1,5 +1,5 @@
-/* node/client/cli/stacks/stack_files.h - Reads local Compose files into the stack that a command
- * deploys or compares. The parameter `a` holds the command-line options of `stack deploy`. A
+/* node/client/cli/stacks/stack_files.h - Builds a stack from local Compose files, so that a command
+ * can deploy or compare it. The parameter `a` holds the command-line options of `stack deploy`. A
  * function that returns false or NULL has printed the error. */
 #ifndef NODE_CLIENT_CLI_STACKS_STACK_FILES_H
 #define NODE_CLIENT_CLI_STACKS_STACK_FILES_H

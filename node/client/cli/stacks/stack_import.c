@@ -515,8 +515,8 @@ static bool deploy(struct import *m)
     json_auto_t *stack = wanted_stack(m);
     struct stack_settings patient = m->settings;
 
-    /* Drop the import's own list of the images' VOLUME paths. This deploy then asks the cluster for
-     * those paths, just as later deploys will. */
+    /* The import has collected the VOLUME paths of the images itself. Discard them, so that this
+     * deploy gets them from the cluster, as later deploys will. */
     spec_put(stack, "ImageVolumes", NULL);
     patient.timeout = MAX(patient.timeout, (int64_t)DEPLOY_WAIT_NS);
     return stack_deploy(&m->api, stack, &patient, NULL);

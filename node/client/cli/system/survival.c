@@ -1,4 +1,5 @@
-/* Prints what the loss of each machine would cost each stack, and the ages of the backups and points. */
+/* Prints how the loss of each machine would affect each stack, and how old the backups and rewind
+ * points are. */
 #include "node/client/cli/system/survival.h"
 
 #include <stdio.h>

@@ -50,7 +50,7 @@ struct path_scan {
     struct path_facts facts;
     struct path dir;
     const json_t *skipped;
-    bool is_hidden; /* the folder's name, or that of one above it, begins with a dot */
+    bool is_hidden; /* this folder or one of its ancestors has a name that begins with a dot */
 };
 
 /* Adds a directory entry to the scan. Unreadable entries are skipped here, and reported when the

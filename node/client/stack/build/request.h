@@ -13,9 +13,9 @@ bool build_request(struct stack_api *api, const struct context *c, const json_t 
 /* Requests an image build from the build context already packed in `tar_fd`. Prints only errors. */
 bool build_request_quietly(struct stack_api *api, int tar_fd, const char *image);
 
-/* Asks the other managers to copy the image before a spec uses it, so that the deploy does not
- * depend on one node. A failed copy only causes a warning. Returns false only if the request gets
- * no answer. */
+/* Asks the other managers to fetch the image, so that the deploy does not depend on one node. Call
+ * this before a spec uses the image. If they fail to fetch it, a warning is printed. Returns false
+ * only if the request gets no answer. */
 bool build_share(struct stack_api *api, const char *image, const json_t *digest);
 
 #endif /* NODE_CLIENT_STACK_BUILD_REQUEST_H */

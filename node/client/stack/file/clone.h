@@ -16,8 +16,7 @@ json_t *stack_from_content(const char *name, const json_t *content);
  * error. */
 bool stack_to_content(const json_t *stack, struct stack_content *out);
 
-/* Returns a clone of `stack`, which the caller owns. Prints the parts of the original stack that
- * the clone does not get. */
+/* Returns a clone of `stack`, and prints what was left out of it. The caller owns the result. */
 json_t *stack_clone(const struct stack_clone *c, const json_t *stack);
 
 #endif /* NODE_CLIENT_STACK_FILE_CLONE_H */

@@ -89,9 +89,9 @@ static void read_network(struct stack_reader *r, struct compose_value *v, json_t
     check_name(r, v, spec);
 }
 
-/* Returns whether the volume has a label other than Shoal's own, which begin with LABEL_PREFIX. A
- * mirrored volume loses such foreign labels. Shoal's own labels still take effect, because the
- * managers read them from the services' specs. */
+/* Returns whether the volume has a label that does not begin with LABEL_PREFIX. Such labels are
+ * lost when the volume is mirrored. Shoal's own labels still take effect, because the managers read
+ * them from the services' specs. */
 static bool has_foreign_label(const struct compose_value *volume)
 {
     COMPOSE_EACH (label, compose_get(volume, "labels")) {

@@ -110,8 +110,8 @@ json_t *import_ports_observe(struct client *docker, const json_t *project, const
     json_auto_t *list = json_array();
 
     EACH_ITEM (c, at(project, "Containers")) {
-        /* Inspect the container again, because a restart during the copy would have changed its
-         * PID. */
+        /* Inspect the container again. It may have restarted with a new PID while its files were
+         * being copied. */
         json_auto_t *now = docker_is_running(c.value) ? docker_inspect(docker, c.value) : NULL;
 
         if (docker_is_running(c.value) && now == NULL)
@@ -206,7 +206,8 @@ static bool accepts(const char *address, json_int_t port)
     return has_accepted;
 }
 
-/* Returns the address at which a published port should answer, borrowed. NULL: none is known. */
+/* Returns the address at which a published port should answer, or NULL if none is known. The
+ * caller must not free the string. */
 static const char *address_of(const struct import_ports *p, const json_t *published,
                               const json_t *port)
 {
@@ -232,7 +233,8 @@ static bool answers_on_node(const struct import_ports *p, const json_t *service,
     return true;
 }
 
-/* Returns the first port that does not answer, borrowed, or NULL. */
+/* Returns the first entry of the port list that does not answer, or NULL if all answer. The list
+ * still owns the entry. */
 static const json_t *find_silent(const struct wait *w)
 {
     EACH_ITEM (port, w->p->list) {

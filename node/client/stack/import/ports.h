@@ -28,8 +28,8 @@ struct import_ports {
     bool are_tasks_here; /* the tasks run on this node, so their host-mode ports are here too */
 };
 
-/* Waits until every port in the list has a listening task at the same moment. The tasks must run on
- * this node. The check works even while clients cannot reach the published ports yet. */
+/* Waits until the stack's tasks listen on all the listed ports at once. The tasks must run on
+ * this node. This works even if the published ports are still closed to clients. */
 bool import_ports_await_tasks(struct import_ports p);
 
 /* Waits until this node accepts connections on the published TCP ports. */

@@ -9,8 +9,8 @@
 struct source {
     const char *path, *what;
     bool is_root;
-    /* Whether the stack writes to the path. If not, another container can keep reading the original
-     * without missing changes. */
+    /* Whether the stack writes to the path. If neither the stack nor the other container writes
+     * to it, the copied files stay equal to the originals, and there is no conflict. */
     bool is_written;
 };
 

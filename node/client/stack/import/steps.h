@@ -23,9 +23,10 @@ enum import_step {
     /* Send the images and the project's bind-mounted files to the cluster, and create the
      * volumes. */
     IMPORT_BRING,
-    IMPORT_COPY,    /* run one round of copying while the project runs */
-    IMPORT_CHECK,   /* have the managers check the stack, now that they see its images and data */
-    IMPORT_SAVE,    /* flush the copies, and write the Compose override file */
+    IMPORT_COPY,  /* run one round of copying while the project runs */
+    IMPORT_CHECK, /* have the managers check the stack, now that they see its images and data */
+    /* Sync the copied files to disk, and write the Compose override file. */
+    IMPORT_SAVE,
     IMPORT_OBSERVE, /* record which ports of the project answer */
     IMPORT_STOP_PROJECT,
     IMPORT_COPY_LAST,

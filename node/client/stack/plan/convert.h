@@ -1,8 +1,9 @@
-/* node/client/stack/plan/convert.h - Stops the services that write to a stack's bind mounts while
- * `stack deploy --as-compose` copies those files into volumes.
+/* node/client/stack/plan/convert.h - Supports `stack deploy --as-compose`, which copies a
+ * stack's bind-mounted files into volumes. The services that write to those files, the
+ * "writers", must be stopped meanwhile.
  *
- * The original files are only read, so the stack can go back to them if the deploy fails. `writers`
- * maps the names of these services to their specs; see stack_paths_find_writers(). A function that
+ * The original files are only read, so the stack can go back to them if the deploy fails.
+ * `writers` maps each writer's name to its spec; see stack_paths_find_writers(). A function that
  * returns false has already printed the error. */
 #ifndef NODE_CLIENT_STACK_PLAN_CONVERT_H
 #define NODE_CLIENT_STACK_PLAN_CONVERT_H

@@ -230,7 +230,8 @@ static void print_answer(const struct stack_plan *plan, const json_t *answer, js
         const bool is_per_node = json_is_true(at(v.value, "PerNode"));
 
         if (stack_paths_fill(plan->wanted, name))
-            continue; /* the plan has already printed this volume, with the path that fills it */
+            /* The plan's output has already shown this volume, and where its files come from. */
+            continue;
         printable_printf(stdout, "+ volume %s (new, empty, on %s)\n", name,
                          str_or(node, is_per_node ? "each node that gets a task"
                                                   : "the node that gets its task"));
@@ -421,9 +422,9 @@ static bool show(struct display *d, const struct stack_deploy *deploy)
     return is_sent && !d->is_undoing;
 }
 
-/* Fetches the managers' progress record of this deploy (its operation) into *out, which the caller
- * owns. The record only adds explanations to the output, so a failed request silently leaves *out
- * empty. */
+/* Fetches the deploy's operation, the record in which the managers track its progress. The
+ * caller owns *out. If the request fails, *out is empty and no error is printed, because the
+ * record only adds detail to the output. */
 static void read_operation(const struct display *d, struct operation *out)
 {
     json_auto_t *json = NULL;

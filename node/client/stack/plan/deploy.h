@@ -7,8 +7,8 @@
 #include "node/client/cli/client/answers.h"
 #include "node/client/stack/plan/plan.h"
 
-/* The answer to GET /stacks/NAME; see docs/formats/stack.md. If `support.is_managed` is false, the
- * managers cannot run deploys, and the client does so through apply.h. */
+/* The answer to GET /stacks/NAME; see docs/formats/stack.md. If `support.is_managed` is false,
+ * the managers cannot run deploys. The client then runs the deploy itself; see apply.h. */
 struct stack_status {
     struct stack_support support;
     struct stack_standing standing;
@@ -22,7 +22,7 @@ bool stack_status_read(struct stack_api *api, const char *name, struct stack_sta
 /* As stack_status_read(), but first waits until no deploy is in progress. */
 bool stack_status_await_idle(struct stack_api *api, const char *name, struct stack_status *out);
 
-/* Returns the number of the last revision, or 0. */
+/* Returns the stack's latest revision number, or 0 if it has no revisions. */
 uint64_t stack_status_last(const struct stack_status *status);
 bool stack_status_is_running(const struct stack_status *status);
 
@@ -37,9 +37,9 @@ struct stack_submission {
     struct stack_settings settings;
     bool is_rollback;
     bool is_check, is_quiet; /* set only by stack_check() and stack_check_quietly() */
-    /* The revision to roll back to. It is 0 if the deploy to revert was run by a client instead of
-     * the managers. The rollback then restores the state that this client saved before deploying
-     * (record.h). */
+    /* The revision to roll back to. Use 0 to revert a deploy that a client ran itself, without
+     * the managers. The stack then returns to the state that was saved before that deploy; see
+     * record.h. */
     uint64_t rollback_to;
     const struct rewind_request *rewind; /* for a rollback that also rewinds volumes, or NULL */
     /* Array of the networks, secrets and configs created by the attempts so far. The caller frees

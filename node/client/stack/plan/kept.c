@@ -139,8 +139,9 @@ void stack_share_volumes(const json_t *source, bool is_read_only, json_t *spec)
 
 /* --- The volumes of images */
 
-/* Returns the volumes that the image declares; the caller owns the result. For a multi-platform
- * image this takes a second request, because the API lists them only when asked by digest. */
+/* Returns the volumes that the image declares; the caller owns the result. The API lists the
+ * volumes of a multi-platform image only if the request names a digest, so such an image needs a
+ * second request. */
 static json_t *look_up(const struct stack_cluster *cluster, const char *image)
 {
     json_auto_t *answer = cluster->describe(cluster->api, image), *pinned = NULL;
@@ -151,9 +152,9 @@ static json_t *look_up(const struct stack_cluster *cluster, const char *image)
     return pinned == NULL ? NULL : look_up(cluster, text_at(pinned, ""));
 }
 
-/* Returns an array with one item per container of `spec`; the caller owns it. An item lists the
- * volumes that the container's image declares, or is null if they are unknown. The cluster is asked
- * only if the stack's "ImageVolumes" lacks the answer. */
+/* Finds out which volumes are declared by the image of each container in `spec`. Looks under
+ * "ImageVolumes" in `plan->wanted` first, and otherwise asks the cluster. Returns an array that
+ * the caller owns. It has one item per container: a list of paths, or null if they are unknown. */
 static json_t *look_up_volumes(const struct stack_cluster *cluster, const struct stack_plan *plan,
                                const json_t *spec)
 {
@@ -186,9 +187,9 @@ static bool is_unnamed_in_files(const struct stack_plan *plan, const json_t *mou
            stack_get(plan->wanted, "DeclaredVolumes", source) == NULL;
 }
 
-/* Appends `declared`, the image's VOLUME paths, to `out`. If those paths are unknown, appends the
- * mount points of the anonymous volumes of `held`, the container that is deployed now. This keeps
- * the deploy from dropping those volumes. */
+/* Appends to `out` the paths at which a container needs volumes. Normally these are `declared`,
+ * the image's VOLUME paths. If those are unknown, uses the paths at which the deployed container
+ * `held` has anonymous volumes, so that the deploy does not drop them. */
 static int list_paths(const struct stack_plan *plan, const json_t *declared, const json_t *held,
                       struct str_list *out)
 {
@@ -203,8 +204,8 @@ static int list_paths(const struct stack_plan *plan, const json_t *declared, con
     return rc;
 }
 
-/* Appends the volume names that are in use to `out`: those that the stack's services mount, and
- * those that its files declare. */
+/* Fills `out` with the volume names that are already taken. A name is taken if one of the
+ * stack's services mounts it, or if the Compose files declare it. */
 static int list_taken(const json_t *stack, struct str_list *out)
 {
     int rc = 0;

@@ -15,9 +15,10 @@ void stack_keep_names(const struct stack_plan *plan, json_t *spec);
  * that `spec` already mounts. */
 void stack_share_volumes(const json_t *source, bool is_read_only, json_t *spec);
 
-/* Gives names to the service's anonymous and image-declared volumes, so that their data is kept,
- * and adds to plan->notes. `declared` has one item per container: the array of its image's volume
- * paths, or null if unknown. Returns false after printing an error. */
+/* Gives names to the service's anonymous volumes and to those that its images declare, so that
+ * their data is kept. Describes any changes in plan->notes. `declared` has one item per
+ * container: an array of the image's VOLUME paths, or null if they are unknown. Returns false
+ * after printing an error. */
 bool stack_keep_volumes(struct stack_plan *plan, json_t *spec, const json_t *declared);
 
 /* The callbacks that make requests to the cluster. */
@@ -34,9 +35,9 @@ struct stack_cluster {
 bool stack_complete(const struct stack_cluster *cluster, struct stack_plan *plan, const char *name,
                     json_t *done);
 
-/* Gives a new stack its host names and volumes as stack_plan_make() would, but without any request:
- * the images' volumes come only from the stack's "ImageVolumes". Returns false after printing an
- * error. */
+/* Sets the host names and volumes of a new stack, as stack_plan_make() would, but does not
+ * contact the cluster. The VOLUME paths of images are therefore known only if `wanted` lists
+ * them under "ImageVolumes". Returns false after printing an error. */
 bool stack_plan_complete_new(json_t *wanted);
 
 #endif /* NODE_CLIENT_STACK_PLAN_KEPT_H */

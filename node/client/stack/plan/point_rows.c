@@ -45,8 +45,8 @@ static bool covers(const struct point_span *s, wall_ns time)
     return s->since <= time && (s->until == 0 || time <= s->until);
 }
 
-/* Returns the newest point that has the volume's state at `time`, or NULL. The node that holds the
- * volume uses the same rule to select a point. */
+/* Returns the point (saved state) that shows the volume as it was at `time`, or NULL. If several
+ * do, returns the newest. The volume's node selects a point by the same rule. */
 static const struct point_span *find_span(const struct point_spans *all, wall_ns time)
 {
     for (size_t i = all->spans.count; i-- > 0;)
@@ -61,13 +61,12 @@ static struct point_row *add_row(struct point_rows *rows, size_t volume, wall_ns
     return &rows->items[rows->count++];
 }
 
-/* Adds the rows of one volume: one for each point (a saved past state), and one for each mark (a
- * record of why a point was requested).
+/* Adds the rows for one volume. Each point (a saved state) gets a row. So does each mark (a note
+ * that says when and why a point was requested).
  *
- * A point represents the volume from when it was taken until the next write, which may be hours
- * later. Its row shows how many bytes changed after the point. The row is dated at the minute of
- * that next write, because that is when the data changed. If one of the point's marks already has a
- * row in that minute, the amount goes into the mark's row instead. */
+ * A point matches the volume until the next write, which may come hours later. The point's row
+ * shows how many bytes then changed, so the row carries the minute of that write. If a mark for
+ * the same point falls in that minute, the point and the mark share one row. */
 static void add_volume(struct point_rows *rows, size_t volume, const struct point_spans *all,
                        const struct volume_points *p)
 {
@@ -107,7 +106,8 @@ static void add_volume(struct point_rows *rows, size_t volume, const struct poin
         }
         row->changed = row->most_changed = s->changed + s->added;
         if (i == 0 && row->time - s->since >= POINTS_INTERVAL_NS)
-            (void)add_row(rows, volume, s->since); /* a row for the volume's earliest time */
+            /* Also list the earliest time to which the volume can be rewound. */
+            (void)add_row(rows, volume, s->since);
     }
 }
 

@@ -8,11 +8,12 @@
 
 struct point_row {
     wall_ns time;
-    /* The time to display, which a user may then pass to a command. It is `time` rounded up to a
-     * whole second. If the rounded time would select a later row or point, it is not rounded. */
+    /* The time that is shown to the user, who may pass it to a command. Normally this is `time`
+     * rounded up to a whole second. It is the exact `time` if rounding would make that command
+     * select a later state. */
     wall_ns name;
-    /* The total bytes written after this row's time. Each volume's writes are counted up to that
-     * volume's next row. */
+    /* How many bytes changed after `time`, summed over the volumes of this row. For each volume,
+     * the count ends at its next saved state. */
     uint64_t changed;
     /* The most bytes that a single volume contributes to `changed`. */
     uint64_t most_changed;
@@ -32,13 +33,13 @@ struct point_rows {
 NODISCARD int point_rows_make(const struct point_spans *spans, const struct volume_points *points,
                               size_t count, struct point_rows *out);
 
-/* Converts `name`, a rounded time that a user has copied from a row, to the time to send in a
- * request.
+/* Returns the time to send to the managers when the user has entered `name`, a rounded time from
+ * the list.
  *
- * A mark (the record of why a point was requested) is dated by the managers' clock, whereas the
- * point itself is dated by the clock of the volume's node. If these dates differ, a request must
- * carry the mark's exact time to find the point. So this function returns the exact time if `name`
- * refers to such a mark. In all other cases it returns `name` unchanged. */
+ * Usually that is `name` itself. The exception concerns points that were taken on request. The
+ * managers timestamp the request, and the volume's node timestamps the point with its own clock.
+ * If the two differ, only the request's exact timestamp finds the point, so that timestamp is
+ * returned. */
 wall_ns point_rows_exact_time(const struct point_spans *spans, const struct volume_points *points,
                               size_t count, wall_ns name);
 

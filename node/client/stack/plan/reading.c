@@ -62,8 +62,8 @@ static void warn(void *memory, const char *text)
 
 /* --- Reading */
 
-/* Returns an owned map from name to spec of the stack's deployed services, or NULL after printing
- * an error. */
+/* Fetches the stack's deployed services, and returns a map from each name to its spec. The
+ * caller owns the map. Returns NULL after printing an error. */
 static json_t *fetch_services(struct stack_api *api, const char *name)
 {
     json_auto_t *list = stack_api_list(api, "services", name);

@@ -82,9 +82,9 @@ static int add_service(struct omap *all, const struct service *s)
     return rc;
 }
 
-/* A node reports the base images of `image` only while it has both them and `image`. No such node
- * may be left. So this function also searches each node's `kept_images` for entries whose `base_of`
- * refers to `image`. */
+/* A node reports a base image only while it has both the base and `image`. That node may be gone,
+ * so this function also searches each node's `kept_images` for entries whose `base_of` refers to
+ * `image`. */
 int image_needs_bases(const struct store *s, const char *image, struct str_list *out)
 {
     const uint64_t key = image_key(image);

@@ -116,12 +116,17 @@ static inline uint64_t disk_room_margin(uint64_t reported)
     return reported / 8 + (UINT64_C(8) << 20);
 }
 
-#define NODE_STATUS_FIELDS(X, S)                                          \
-    X(S, 1, ENUM, node_state, state, "State", ALWAYS)                     \
-    X(S, 2, STR, LEN(OBJECT_TEXT_LEN_MAX), message, "Message", OPTIONAL)  \
-    X(S, 3, STR, LEN(64), addr, "Addr", OPTIONAL)                         \
-    X(S, 4, TIME, ANY, since, NULL, OPTIONAL) /* when this state began */ \
-    X(S, 5, LIST, OF(condition, CONDITIONS_MAX), conditions, "Conditions", OPTIONAL)
+#define NODE_STATUS_FIELDS(X, S)                                                     \
+    X(S, 1, ENUM, node_state, state, "State", ALWAYS)                                \
+    X(S, 2, STR, LEN(OBJECT_TEXT_LEN_MAX), message, "Message", OPTIONAL)             \
+    X(S, 3, STR, LEN(64), addr, "Addr", OPTIONAL)                                    \
+    X(S, 4, TIME, ANY, since, NULL, OPTIONAL) /* when this state began */            \
+    X(S, 5, LIST, OF(condition, CONDITIONS_MAX), conditions, "Conditions", OPTIONAL) \
+    /* The next two fields are only set for the worker of a two-node cluster. */     \
+    /* The worker was already down when the manager started. */                      \
+    X(S, 6, BOOL, ANY, is_absent, NULL, OPTIONAL)                                    \
+    /* The worker has proved to the manager that it now runs as a new cluster. */    \
+    X(S, 7, BOOL, ANY, has_taken_over, NULL, OPTIONAL)
 FIELDS_STRUCT(node_status, NODE_STATUS_FIELDS);
 
 #define MANAGER_STATUS_FIELDS(X, S)                                                              \

@@ -1,20 +1,22 @@
 #!/usr/bin/env bash
-# The only manager is merely cut off while its worker takes over. It stops its commits when the network returns.
+# The only manager is merely cut off while its worker takes over. It stops its tasks when the network returns.
 set -eu
 cd "$(dirname "$0")"
 . ../lib_cluster.sh
 . ../lib_volume.sh
 . ../lib_two_machines.sh
 
-# A commit that has not ended after five seconds goes on waiting in the background.
-commit_hangs() {
-    shoal 1 exec db.1 sh -c 'echo fork >/data/row && echo written && busybox sync /data/row && echo committed' >"$WORK/fork" 2>&1 &
-    ! within 5 ended $! && grep -q written "$WORK/fork"
+expect_fenced() {
+    expect_match_within 60 'h2 has taken over' shoal 1 doctor
+    expect_within 60 prints_no 10.99.0.50 host 1 ip addr
+    expect_within 60 prints_no . containers 1
+    expect_within 60 node_is 1 1 pause
 }
 
 scale_timers 25
 two_machines_up 1 1
 expect_exit 0 shoal 1 address create public 10.99.0.50
+expect_exit 0 shoal 1 service create --name plain --mode global --stop-signal KILL web:1 sleep 1d
 ip -n "$CLUSTER-sw" link set p1 nomaster
 expect_within 60 finds 2 no_manager
 expect_exit 0 shoal 2 recover --take-over --yes
@@ -26,12 +28,19 @@ expect_match_within 60 10.99.0.50 host 1 ip addr
 say "-- the survivor can still prove the takeover after a restart"
 daemon_restart 2 TERM
 ip -n "$CLUSTER-sw" link set p1 master br0
-expect_match_within 60 'blocks synced writes .fsync. on this machine, because h2 has taken over' shoal 1 doctor
-expect_within 60 prints_no 10.99.0.50 host 1 ip addr
-expect_within 60 commit_hangs
+expect_fenced
 write_row 2 third
-expect_error 'may have taken over' shoal 1 recover --take-over --yes
-expect_absent committed cat "$WORK/fork"
+expect_error 'taken over' shoal 1 recover --take-over --yes
 
-expect_rejoin
-expect_row 2 third
+say "-- the manager remembers it while the survivor is away"
+daemon_stop 2
+daemon_restart 1 TERM
+expect_within 60 shoal 1 node update --availability active h1
+expect_fenced
+
+say "-- its owner may still choose its data"
+expect_exit 0 shoal 1 node rm --force h2
+expect_exit 0 shoal 1 node update --availability active h1
+expect_row 1 alone
+expect_running 1 plain 1
+expect_match_within 60 10.99.0.50 host 1 ip addr

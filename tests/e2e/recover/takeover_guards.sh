@@ -30,4 +30,4 @@ expect_exit 0 shoal 2 init --advertise-addr "$(address 2)"
 expect_match_within 60 '"RefusedLinks"' api 1 GET /health/cluster
 expect_within 60 node_is 1 2 down
 write_row 1 alone
-expect_absent '"NeedsBoth": *true' api 1 GET /cluster/volumes/data
+expect_exit 0 node_is 1 1 active

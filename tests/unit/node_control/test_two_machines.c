@@ -32,7 +32,7 @@ TEST(test_only_the_copy_of_the_one_worker_is_doubted)
     check_effects(PAIR, cases, doubt);
 }
 
-#define ABSENT " h2.status.message='it has been down since before the manager started' "
+#define ABSENT " h2.is_absent "
 
 static void note_absence(struct plan *p)
 {
@@ -70,21 +70,26 @@ static void fence(struct plan *p)
     two_machines_fence(p, &sketch_get(p, "h2")->id);
 }
 
-TEST(test_commits_stop_once_the_worker_has_proved_its_takeover)
+#define FENCED "h2.has_taken_over h1.availability=pause "
+
+TEST(test_tasks_stop_once_the_worker_has_proved_its_takeover)
 {
     static const struct sketch_case cases[] = {
-        { "the manager writes alone", "", "v1.of_mirror.is_in_doubt v1.set.needs_both .version=8" },
-        { "commits wait for the mirror already", "v1.set.is_in_sync", "v1.of_mirror.is_in_doubt" },
-        { "a second pass", "v1.of_mirror.is_in_doubt v1.set.needs_both", "" },
+        { "an idle manager", "", FENCED },
+        { "its task", "s1 t1.node_id=h1", FENCED "t1.desired_state=shutdown" },
+        { "a task that has ended", "s1 t1.node_id=h1 t1.state=complete", FENCED },
+        { "a task of the worker", "s1 t1.node_id=h2", FENCED },
+        { "a drained manager", "h1.availability=drain", FENCED },
+        { "a second pass", FENCED, "" },
+        { "the proof is remembered", "h1.observed.replaced_by= h2.has_taken_over",
+          "h1.availability=pause" },
         { "no proof", "h1.observed.replaced_by=", "" },
         { "the proof is of a removed node", "h1.observed.replaced_by=h3", "" },
         { "only the worker says so", "h1.observed.replaced_by= h2.observed.replaced_by=h2", "" },
-        { "the worker had no copy", "v1.set.mirror.key=", "" },
-        { "a plain volume", "v1.mirror=", "" },
-        { "a removed volume", "| -v1", "" },
+        { "a user has added a node", "h3", "" },
     };
 
-    check_effects(PAIR "v1.set.version=7 h2.state=down h1.observed.replaced_by=h2", cases, fence);
+    check_effects("h1.spec.role=manager h2.state=down h1.observed.replaced_by=h2", cases, fence);
 }
 
 static void has_rival(struct plan *p)
@@ -97,6 +102,7 @@ TEST(test_addresses_are_left_only_to_a_worker_that_is_down_and_awaited)
     static const struct sketch_case cases[] = {
         { "both", "h2.state=down v1.of_mirror.is_in_doubt", "yes" },
         { "only down", "h2.state=down", "no" },
+        { "it has taken over", "h2.state=down h2.has_taken_over v1.mirror=", "yes" },
         { "it is back", "v1.of_mirror.is_in_doubt", "no" },
     };
 
@@ -163,7 +169,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_only_the_copy_of_the_one_worker_is_doubted),
         cmocka_unit_test(test_a_worker_that_was_down_before_the_start_is_awaited_too),
-        cmocka_unit_test(test_commits_stop_once_the_worker_has_proved_its_takeover),
+        cmocka_unit_test(test_tasks_stop_once_the_worker_has_proved_its_takeover),
         cmocka_unit_test(test_addresses_are_left_only_to_a_worker_that_is_down_and_awaited),
         cmocka_unit_test(test_a_voter_hands_over_only_to_a_sound_active_manager),
         cmocka_unit_test(test_a_task_waits_for_a_stray_copy),

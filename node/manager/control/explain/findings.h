@@ -82,6 +82,8 @@
       "Two managers reach each other only through a third.", \
       "allow TCP to port 2377 between all managers") \
     /* Nodes */ \
+    F(FINDING_TAKEN_OVER, "node_down", SEVERITY_ERROR, "The other of two machines has taken over.", \
+      "run `shoal leave --force` here, and join that machine's cluster") \
     F(FINDING_NODE_DOWN, "node_down", SEVERITY_WARNING, "A node is down.", \
       TO_REACH_NODE "`shoal node rm`") \
     F(FINDING_NEVER_READY, "node_down", SEVERITY_WARNING, "A new node is not ready after 20 s.", \
@@ -358,9 +360,6 @@
       "Some volumes would be better held by the node that now has their mirror. This is common after a " \
       "failover.", \
       "run `shoal volume rebalance`, which restarts the volumes' tasks once, or schedule the rebalance with `shoal update --rebalance-window`") \
-    F(FINDING_TAKEN_OVER, "volume_mirror", SEVERITY_ERROR, \
-      "The other node of this two-machine cluster has taken over, and now runs its own cluster.", \
-      "run `shoal leave --force` here, and join that machine's cluster") \
     F(FINDING_MAYBE_TAKEN_OVER, "volume_mirror", SEVERITY_ERROR, \
       "In a two-machine cluster, a volume waits for the other node, which may have newer data.", \
       "start the other node; if it has taken over, run `shoal leave --force` here and join its " \

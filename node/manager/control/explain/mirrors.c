@@ -215,12 +215,7 @@ void health_check_mirror(const struct store *s, const struct volume *v, struct c
     if (m->phase == MIRROR_OFF || m->size == 0 || volume_mirror_works(v))
         return;
     describe_lag(m, store_node(s, &m->set.mirror.node_id), &lag);
-    if (worker != NULL && two_machines_has_taken_over(s, worker))
-        finding_add(out, FINDING_TAKEN_OVER, &v->id,
-                    "volume %s blocks synced writes (fsync) on this machine, because %s has taken "
-                    "over the services and now runs them as a separate cluster",
-                    v->name, node_name(worker));
-    else if (mirror_is_in_doubt(m) && worker != NULL && node_is_down(worker))
+    if (mirror_is_in_doubt(m) && worker != NULL && node_is_down(worker))
         finding_add(out, FINDING_MAYBE_TAKEN_OVER, &v->id,
                     "volume %s waits for %s, because that node may have newer data and has not "
                     "contacted this manager since the manager started",

@@ -220,6 +220,7 @@ static void set_state(struct plan *p, const struct id *id, enum node_state state
         return;
     n->status.state = state;
     n->status.since = p->now.wall;
+    n->status.is_absent = n->status.has_taken_over = false;
     /* The node may return with another disk, and counts as ready before it has listed the volumes
      * on that disk. */
     if (state == NODE_DOWN)

@@ -2,14 +2,10 @@
  * has continued alone as a new cluster. */
 #include "node/manager/control/plan/two_machines.h"
 
-#include <errno.h>
-#include <string.h>
-
+#include "node/manager/control/plan/leave.h"
 #include "node/manager/control/plan/nodes.h"
 #include "node/shared/object/capability.h"
 #include "node/shared/object/volume_mirror.h"
-
-#define ABSENT "it has been down since before the manager started"
 
 /* Returns whether `n` is a worker that could continue alone as a new cluster. That needs Shoal
  * 0.15.0 or later; CAPABILITY_STACK_BACKUPS serves only as a test for that version. */
@@ -56,16 +52,11 @@ void two_machines_doubt_copies(struct plan *p, const struct id *node)
     }
 }
 
-static bool is_absent(const struct node *n)
-{
-    return strcmp(str_or_empty(n->status.message), ABSENT) == 0;
-}
-
 void two_machines_note_absence(struct plan *p, const struct id *node)
 {
     struct store_iter it;
 
-    if (store_count(p->store, OBJECT_NODE) != 2 || is_absent(plan_get_node(p, node)))
+    if (store_count(p->store, OBJECT_NODE) != 2 || plan_get_node(p, node)->status.is_absent)
         return;
     STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, stored) {
         const struct volume *seen = plan_get_volume(p, &stored->id);
@@ -75,8 +66,8 @@ void two_machines_note_absence(struct plan *p, const struct id *node)
         struct volume *held =
             n != NULL && id_equal(&seen->node_id, node) ? plan_edit_volume(p, &seen->id) : NULL;
 
-        if (n != NULL && str_set(&n->status.message, ABSENT) < 0)
-            p->err = -ENOMEM;
+        if (n != NULL)
+            n->status.is_absent = true;
         if (held != NULL)
             held->mirror->of_holder.is_in_doubt = true;
     }
@@ -86,40 +77,41 @@ void two_machines_doubt_mirror(const struct plan *p, struct volume *v)
 {
     const struct node *worker = two_machines_worker(p->store, v);
 
-    if (worker != NULL && !id_equal(&worker->id, &v->node_id) && is_absent(worker))
+    if (worker != NULL && !id_equal(&worker->id, &v->node_id) && worker->status.is_absent)
         v->mirror->of_mirror.is_in_doubt = true;
 }
 
-bool two_machines_has_taken_over(const struct store *s, const struct node *worker)
+/* Returns the manager from which `worker` has taken over, or NULL. */
+static const struct node *replaced_manager(const struct store *s, const struct node *worker)
 {
     struct store_iter it;
 
+    if (store_count(s, OBJECT_NODE) != 2 || worker->spec.role != ROLE_WORKER)
+        return NULL;
     STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
         if (n->spec.role == ROLE_MANAGER &&
-            id_equal(&n->description.observed.replaced_by, &worker->id))
-            return true;
-    return false;
+            (worker->status.has_taken_over ||
+             id_equal(&n->description.observed.replaced_by, &worker->id)))
+            return n;
+    return NULL;
 }
 
 void two_machines_fence(struct plan *p, const struct id *node)
 {
+    const struct node *manager = replaced_manager(p->store, plan_get_node(p, node));
     struct store_iter it;
+    struct node *n;
 
-    if (store_count(p->store, OBJECT_NODE) != 2 ||
-        !two_machines_has_taken_over(p->store, plan_get_node(p, node)))
+    if (manager == NULL)
         return;
-    two_machines_doubt_copies(p, node);
-    STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, stored) {
-        const struct volume *seen = plan_get_volume(p, &stored->id);
-        struct volume *v;
-
-        if (seen == NULL || two_machines_worker(p->store, seen) == NULL ||
-            mirror_set_waits_for_mirror(&seen->mirror->set) ||
-            (v = plan_edit_volume(p, &seen->id)) == NULL)
-            continue;
-        v->mirror->set.needs_both = true;
-        v->mirror->set.version++;
-    }
+    if ((n = plan_edit_node(p, node)) != NULL)
+        n->status.has_taken_over = true;
+    /* A drain would not do: a drained node keeps the tasks whose volumes cannot move. */
+    if ((n = plan_edit_node(p, &manager->id)) != NULL)
+        n->spec.availability = AVAILABILITY_PAUSE;
+    STORE_EACH (&it, p->store, OBJECT_TASK, struct task, t)
+        if (id_equal(&t->node_id, &manager->id) && t->status.state <= TASK_RUNNING)
+            task_shut(p, &t->id, TASK_SHUTDOWN);
 }
 
 const struct node *two_machines_rival(const struct store *s)
@@ -127,7 +119,10 @@ const struct node *two_machines_rival(const struct store *s)
     struct store_iter it;
 
     if (store_count(s, OBJECT_NODE) != 2)
-        return NULL; /* avoids scanning the volumes of a larger cluster */
+        return NULL; /* spares larger clusters the loops below */
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        if (replaced_manager(s, n) != NULL)
+            return n;
     STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v) {
         const struct node *worker = two_machines_worker(s, v);
 

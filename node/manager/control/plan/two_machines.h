@@ -8,8 +8,7 @@
  *     user has removed the worker. This also holds if the worker was already down before the boot.
  *   - A manager that was only cut off keeps its volumes mounted, because it cannot tell its own
  *     isolation from the loss of the worker. But it keeps dialling the worker. As soon as the
- *     worker answers as a node of another cluster, the manager stops committing writes to those
- *     volumes.
+ *     worker answers as a node of another cluster, the manager stops all its tasks.
  *
  * Below, a copy is "in doubt" if the manager's record of whether it is in sync may be outdated. */
 #ifndef NODE_MANAGER_CONTROL_PLAN_TWO_MACHINES_H
@@ -32,7 +31,7 @@ bool two_machines_await_worker(const struct plan *p, const struct volume *v);
 void two_machines_doubt_copies(struct plan *p, const struct id *node);
 
 /* Call this for a node that was already down when the manager started. If the node is a worker that
- * could take over, its status message marks it as absent until it returns. The copies for which it
+ * could take over, it is marked as absent until it returns. The copies for which it
  * is the holder are also marked as in doubt. */
 void two_machines_note_absence(struct plan *p, const struct id *node);
 
@@ -40,17 +39,14 @@ void two_machines_note_absence(struct plan *p, const struct id *node);
  * holder is blocked until the manager changes its record of which copies are in sync. */
 void two_machines_doubt_mirror(const struct plan *p, struct volume *v);
 
-/* Returns whether the manager has seen proof that the worker now runs as a new cluster. */
-bool two_machines_has_taken_over(const struct store *s, const struct node *worker);
-
-/* Call for a node that is down. If the node has taken over as a new cluster, marks its copies of
- * volumes as in doubt. Writes to those volumes then need both copies, so the manager can no longer
- * commit them alone. */
+/* Call this for a node that is down. If the node has proved that it has taken over, this function
+ * records that fact, pauses the manager's node, and stops the tasks there. The manager stays paused
+ * at least until a user removes the worker or adds a node. */
 void two_machines_fence(struct plan *p, const struct id *node);
 
-/* Returns the worker if it may have taken over, and otherwise NULL. This is assumed when the
- * manager cannot reach the worker and a mirrored volume is in doubt. The worker could then be
- * serving clients on the floating addresses, so the manager must not assign those addresses. */
+/* Returns the worker if it has taken over or may have, and otherwise NULL. A takeover is suspected
+ * if the worker is unreachable and a mirrored volume is in doubt. The worker could then be serving
+ * clients on the floating addresses, so the manager must not assign those addresses. */
 const struct node *two_machines_rival(const struct store *s);
 
 #endif /* NODE_MANAGER_CONTROL_PLAN_TWO_MACHINES_H */

@@ -436,7 +436,7 @@ void rewind_plan_print(struct invocation *in, const struct rewind_plan *plan)
     const struct rewind_target_list *targets = &plan->request.targets;
 
     for (size_t i = 0; i < targets->count; i++)
-        printable_printf(stdout, "volume %s gets the data from %s\n", targets->items[i].volume,
+        printable_printf(stdout, "volume %s gets the data of %s\n", targets->items[i].volume,
                          moment_show_exactly(targets->items[i].time).text);
     for (size_t i = 0; i < plan->unchanged.count; i++)
         printable_printf(stdout, "%s, and stays as it is\n", plan->unchanged.items[i]);

@@ -16,7 +16,7 @@
 
 static void print_copy(const char *volume, const char *source, wall_ns time)
 {
-    printable_printf(stdout, "volume %s gets the files of %s as of %s\n", volume, source,
+    printable_printf(stdout, "volume %s gets the files of %s from %s\n", volume, source,
                      moment_show(time).text);
     (void)fflush(stdout);
 }

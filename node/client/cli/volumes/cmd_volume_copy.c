@@ -310,7 +310,7 @@ static int run_failover(struct invocation *in)
         return EXIT_ERROR;
     print_age(&v);
     if (v.mirror != NULL && v.mirror->alone_since != 0)
-        printable_printf(stdout, "the volume's mirror has been out of sync since %s\n",
+        printable_printf(stdout, "its mirror fell behind at %s\n",
                          moment_show(v.mirror->alone_since).text);
     has_copy = copy_time(&v) != 0 || v.mirror != NULL;
     fields_deinit(&volume_type, &v);
@@ -342,8 +342,7 @@ static void print_protection(const char *name, const struct volume_protection *p
 
     for (size_t i = 0; i < ARRAY_LEN(parts); i++)
         if (parts[i].origin == ORIGIN_LABELS)
-            (void)printf("the settings for the volume's %s come from a service's labels\n",
-                         parts[i].what);
+            (void)printf("the labels of its service set its %s\n", parts[i].what);
         else if (parts[i].origin == ORIGIN_COMMAND)
             printable_printf(stdout,
                              "a command overrides the labels for its %s; `shoal volume protect %s` "
@@ -353,8 +352,7 @@ static void print_protection(const char *name, const struct volume_protection *p
         (void)puts("its repository has backups of earlier data, so scheduled backups wait until "
                    "you run `shoal volume restore --replace` or `shoal volume backup`");
     if (!str_is_empty(p->problem))
-        printable_printf(stdout, "the service's labels cannot be applied to the volume: %s\n",
-                         p->problem);
+        printable_printf(stdout, "the labels cannot be applied: %s\n", p->problem);
 }
 
 /* --- Status */
@@ -434,12 +432,11 @@ static void print_points(const char *volume, const struct volume_mirror *m)
 
 static void print_mirror(struct invocation *in, const struct volume_mirror *m)
 {
-    const char *const texts[][2] = { { m->failure, "the last operation on its mirror failed" },
+    const char *const texts[][2] = { { m->failure, "the last change of its mirror failed" },
                                      { m->of_holder.error, "its holder has a fault" },
                                      { m->of_mirror.error, "its mirror has a fault" },
                                      { m->obstacle, "it cannot fail over" },
-                                     { m->lost_files,
-                                       "these files in the volume have unreadable blocks" } };
+                                     { m->lost_files, "it has blocks that cannot be read, in" } };
     char age[64];
 
     if (!str_is_empty(m->set.mirror.node_id.text)) {
@@ -450,8 +447,7 @@ static void print_mirror(struct invocation *in, const struct volume_mirror *m)
                                                     "other, so their daemons relay the writes"
                                                   : "");
         else if (m->of_holder.is_connected)
-            (void)printf(", and is catching up: %.0f MB left to compare with the holder's copy\n",
-                         (double)m->remaining / 1e6);
+            (void)printf(", and is catching up: %.0f MB to compare\n", (double)m->remaining / 1e6);
         else
             (void)printf(", and is not connected; it fell behind %s\n",
                          ago(exact_time(m->alone_since).text, age, sizeof(age)));

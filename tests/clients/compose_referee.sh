@@ -70,7 +70,7 @@ expect_exit 0 shoal 1 volume create made-before
 expect_exit 0 shoal 1 stack deploy
 expect_match '^note: unlike under Compose, files outside volumes .* virtual IP'
 expect_match 'compose.override.yml is read too'
-expect_match 'other values .*: QUOTED, LITERAL, JOINED, LINES$'
+expect_match 'different values .*: QUOTED, LITERAL, JOINED, LINES$'
 expect_absent 'two words' echo "$OUT$ERR"
 expect_success '^no changes' shoal 1 stack diff
 expect_exit 0 on_h2 "$COMPOSE" up -d --pull never

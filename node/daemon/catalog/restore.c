@@ -83,11 +83,10 @@ static int choose_manifest(struct catalog_job *j)
     if (rc == 0)
         rc = read_manifest(j, row->id);
     if (rc == 0 && strcmp(j->manifest.stack, row->stack) != 0)
-        return errmsg_set(
-            &j->bg.errmsg, ERR_MALFORMED,
-            "backup %.8s does not contain the stack that the repository lists it under; "
-            "choose another backup",
-            row->id);
+        return errmsg_set(&j->bg.errmsg, ERR_MALFORMED,
+                          "backup %.8s contains another stack than the one that you asked for; "
+                          "choose another backup",
+                          row->id);
     return rc;
 }
 

@@ -45,7 +45,7 @@ expect_exit 0 shoal 1 stack deploy -c compose.yaml -c without-points.yaml blog
 expect_exit 0 shoal 1 stack deploy blog
 expect_match_within 30 'it can go back to about .*, and keeps its past for 24h' shoal 1 volume status blog_db
 oldest=$(shoal 1 volume status blog_db | sed -n 's/.*it can go back to about \(.*\), and keeps.*/\1/p')
-expect_success 'gets the data from' shoal 1 volume rewind --dry-run --to "$oldest" blog_db
+expect_success 'gets the data of' shoal 1 volume rewind --dry-run --to "$oldest" blog_db
 set_table one
 write_file 2 'rm -f /db/table; : >/db/migrated' added
 expect_exit 0 shoal 1 stack deploy blog
@@ -55,7 +55,7 @@ expect_success 'before deploying' shoal 1 volume points blog_db
 expect_error 'no point was saved before the deploy' shoal 1 stack rollback --with-data --yes --to 1 blog
 expect_error 'confirm with --yes' shoal 1 stack rollback --with-data blog </dev/null
 expect_match 'VERSION=1'
-expect_success 'volume blog_uploads gets the data from' shoal 1 stack rollback --with-data --yes blog
+expect_success 'volume blog_uploads gets the data of' shoal 1 stack rollback --with-data --yes blog
 expect_match 'volume blog_added did not exist then, and stays as it is'
 expect_exit 0 api 1 GET /stacks/blog
 expect_json '.Revisions[-1].State == "done"'

@@ -47,7 +47,7 @@ before=$(api 1 GET /stacks/shop | jq -er '.Revisions[-1].PointAt')
 set_table dropped
 expect_match_within 30 'its points are set aside until' shoal 1 volume status shop_data
 expect_prints good shoal 1 volume extract --at "$before" shop_data /table
-expect_success 'volume shop_data gets the data from' shoal 1 stack rollback --with-data --dry-run shop
+expect_success 'volume shop_data gets the data of' shoal 1 stack rollback --with-data --dry-run shop
 expect_exit 0 deploy 3 "$key"
 expect_within 30 claim_has '.Mirror.Points | .Keep > 0 and .SetAside == null'
 expect_exit 0 shoal 1 stack rewind --yes --to "$before" shop

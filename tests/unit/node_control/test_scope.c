@@ -295,7 +295,7 @@ TEST(test_names_must_be_those_of_its_stacks_or_listed)
         { TASK("'LogDriver':{'Name':'local','Options':{'max-size':'1m'}}"), NULL },
         { OF("blog"), "stack blog is outside grant ci" },
         { "'Name':'blog_web'", "one of those stacks" },
-        { "'Name':'shop_Admin_web'", "choose another" },
+        { "'Name':'shop_Admin_web'", "one of those stacks" },
         { "'Labels':{'shoal.later':''}", "label shoal.later" },
         { "'Labels':{'traefik.enable':'true'}", NULL },
         { "'Labels':{'Traefik.http.routers.a.rule':''}", "--label Traefik" },

@@ -21,7 +21,7 @@
 #include "node/shared/object/volume_mirror.h"
 
 #define TO_MARK_CACHE \
-    "give the volume the label " LABEL_VOLUME_CACHE "=true if its data may be lost"
+    "give the volume the label " LABEL_VOLUME_CACHE "=true if losing its data is acceptable"
 
 /* --- Mounts */
 
@@ -57,7 +57,8 @@ static bool describe_mount(struct plan *p, const struct service *s, const struct
     } else if (m->type == MOUNT_VOLUME && str_is_empty(m->source)) {
         errmsg_set(reason, 0, "service %s has an anonymous volume at %.300s", s->spec.name,
                    str_or_empty(m->target));
-        errmsg_set(remedy, 0, "give the volume a name, or use a tmpfs if its data may be lost");
+        errmsg_set(remedy, 0,
+                   "give the volume a name, or use a tmpfs if losing its data is acceptable");
     } else if (mount_is_per_node(p, s, m)) {
         errmsg_set(reason, 0, "service %s has a volume %.300s of its own on each node",
                    s->spec.name, m->source);
@@ -148,9 +149,9 @@ static bool describe_declared_volume(const struct service *s, const struct task 
                    s->spec.name);
     else
         return false;
-    errmsg_set(remedy, 0,
-               "mount a named volume at exactly that path, or a tmpfs if its data may "
-               "be lost");
+    errmsg_set(
+        remedy, 0,
+        "mount a named volume at exactly that path, or a tmpfs if losing its data is acceptable");
     return true;
 }
 

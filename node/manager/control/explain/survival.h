@@ -16,14 +16,14 @@
 FIELDS_ENUM(loss_cost, LOSS_COST_LIST);
 
 /* The worst that the loss of one node would do to one stack. */
-#define STACK_LOSS_FIELDS(X, S)                                                      \
-    X(S, 1, ID, ANY, node_id, "NodeID", ALWAYS)                                      \
-    X(S, 2, STR, ANY, node, "Node", ALWAYS)                                          \
-    X(S, 3, ENUM, loss_cost, cost, "Cost", ALWAYS)                                   \
-    X(S, 4, STR, ANY, reason, "Reason", ALWAYS)                                      \
-    /* how to avoid the outage or the loss of data */                                \
-    X(S, 5, STR, ANY, remedy, "Remedy", OPTIONAL)                                    \
-    /* true if the cost is unknown; it may be worse than a pause of a few seconds */ \
+#define STACK_LOSS_FIELDS(X, S)                                               \
+    X(S, 1, ID, ANY, node_id, "NodeID", ALWAYS)                               \
+    X(S, 2, STR, ANY, node, "Node", ALWAYS)                                   \
+    X(S, 3, ENUM, loss_cost, cost, "Cost", ALWAYS)                            \
+    X(S, 4, STR, ANY, reason, "Reason", ALWAYS)                               \
+    /* how to avoid the outage or the loss of data */                         \
+    X(S, 5, STR, ANY, remedy, "Remedy", OPTIONAL)                             \
+    /* true if Shoal cannot tell whether the stack would survive this loss */ \
     X(S, 6, BOOL, ANY, is_uncertain, "Uncertain", OPTIONAL)
 FIELDS_STRUCT(stack_loss, STACK_LOSS_FIELDS);
 

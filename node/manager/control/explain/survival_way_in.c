@@ -171,8 +171,8 @@ static void add_unowned_entrance(const struct describer *d, const char *name, co
     struct errmsg obstacle;
 
     errmsg_set(&obstacle, 0,
-               "service %s has a port only on %.64s, an address that may belong to a single "
-               "machine and be lost with it; publish the port on all addresses, or on "
+               "service %s has a port only on %.64s, an address that may be lost with one machine; "
+               "publish the port on all addresses, or on "
                "a floating address",
                d->s->spec.name, address);
     add_unknown(d, name, obstacle.text);

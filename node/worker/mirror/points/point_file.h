@@ -56,8 +56,9 @@ struct point {
     /* `since` and `until` were corrected after a jump of the clock. The time between the previous
      * point and this one then counts as unreliable too (`is_unmeasured`). */
     bool is_redated;
-    bool is_packed;  /* records may be packed (zero_runs.h), which Shoal 0.14.0 cannot read */
-    bool lacks_past; /* the other copy may have points just before this one that are missing here */
+    bool is_packed; /* records may be packed (zero_runs.h), which Shoal 0.14.0 cannot read */
+    /* This node may have missed some points just before this point. The other node may have them. */
+    bool lacks_past;
     enum point_purpose purpose; /* only valid with `is_marked` */
 
     /* The members below are not stored in the file. */

@@ -113,8 +113,8 @@ static void spare_earliest(struct point_log *l)
     }
 }
 
-/* Returns whether the oldest point has expired. It represents all times up to the next point, even
- * if points in between were merged away. So it expires only when the next point is older than
+/* Returns whether the oldest point has expired. A rewind to any time before the second point
+ * goes to the oldest one. So the oldest point expires only when the second point is older than
  * `keep`. */
 static bool has_oldest_expired(const struct point_log *l)
 {

@@ -83,7 +83,8 @@ uint64_t holder_request_flush(struct replica *r)
 /* Starts to serve as the holder, and requests a first flush.
  *
  * If this copy was the mirror until now, some writes that it received may not be on its disk yet.
- * The affected extents are recorded only in the peer's bitmap. So compare_step() does not let the
+ * A crash would lose them, and only the former holder's bitmap of dirty extents says which extents
+ * to repair. So compare_step() does not let the
  * peer clear that bitmap until the first flush has finished. */
 void holder_begin(struct replica *r)
 {

@@ -20,9 +20,9 @@ static bool has_settings(const struct service *s, const struct stack *st)
     return s != NULL && protection_is_of_stack(&s->spec) && is_of_stack(&s->spec.labels, st->name);
 }
 
-/* Looks among the services of the last deploy, which all have the same backup settings. The
- * stack's other services are considered only if all of those are gone. They are no longer in the
- * Compose file, so their settings may be outdated. */
+/* Any service of the last deploy can supply the backup settings, because all have the same.
+ * A service that has since left the Compose file may have outdated settings, so it is used only if
+ * no service of the last deploy exists any more. */
 const struct service *settings_find_service(const struct store *s, const struct stack *st)
 {
     const struct stack_step_list *steps = &st->deploy.steps;

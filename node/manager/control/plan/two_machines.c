@@ -98,16 +98,18 @@ static const struct node *replaced_manager(const struct store *s, const struct n
 
 void two_machines_fence(struct plan *p, const struct id *node)
 {
-    const struct node *manager = replaced_manager(p->store, plan_get_node(p, node));
+    const struct node *worker = plan_get_node(p, node);
+    const struct node *manager = replaced_manager(p->store, worker);
     struct store_iter it;
     struct node *n;
 
     if (manager == NULL)
         return;
-    if ((n = plan_edit_node(p, node)) != NULL)
+    if (!worker->status.has_taken_over && (n = plan_edit_node(p, node)) != NULL)
         n->status.has_taken_over = true;
     /* A drain would not do: a drained node keeps the tasks whose volumes cannot move. */
-    if ((n = plan_edit_node(p, &manager->id)) != NULL)
+    if (manager->spec.availability != AVAILABILITY_PAUSE &&
+        (n = plan_edit_node(p, &manager->id)) != NULL)
         n->spec.availability = AVAILABILITY_PAUSE;
     STORE_EACH (&it, p->store, OBJECT_TASK, struct task, t)
         if (id_equal(&t->node_id, &manager->id) && t->status.state <= TASK_RUNNING)

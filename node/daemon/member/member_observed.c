@@ -189,6 +189,20 @@ static bool needs_relay(const struct member *m)
 
 /* --- A takeover by the other of two machines: node/manager/control/plan/two_machines.h */
 
+/* The pause after a refused dial, each of which is logged. `shoal doctor` shows a refusal for 30 s. */
+#define REFUSED_PAUSE_NS (20 * NS_PER_S)
+
+static bool was_just_refused(const struct member *m, const struct id *node)
+{
+    for (size_t i = 0; i < LINK_REFUSALS_MAX; i++) {
+        const struct link_refusal *r = &links_refusals(m->links)[i];
+
+        if (id_equal(&r->node, node) && uv_hrtime() - r->at < REFUSED_PAUSE_NS)
+            return true;
+    }
+    return false;
+}
+
 /* Connects to the other node if this node manages a cluster of two. The other node may have started
  * its own cluster with `shoal recover --take-over`. It would then never connect here again, so this
  * is how the manager finds out. */
@@ -199,7 +213,7 @@ static void dial_only_peer(struct member *m)
     for (const struct omap_node *n = omap_first(&m->members.rows); n != NULL; n = omap_next(n)) {
         const struct id id = omap_key_id(n);
 
-        if (!link_is_up(m->links, &id))
+        if (!link_is_up(m->links, &id) && !was_just_refused(m, &id))
             link_wish(m->links, &id);
     }
 }

@@ -9,7 +9,7 @@ cd "$(dirname "$0")"
 expect_fenced() {
     expect_match_within 60 'h2 has taken over' shoal 1 doctor
     expect_within 60 prints_no 10.99.0.50 host 1 ip addr
-    expect_within 60 prints_no . containers 1
+    expect_within 60 runs_no_command 1 'sleep 1d'
     expect_within 60 node_is 1 1 pause
 }
 
@@ -23,6 +23,7 @@ expect_exit 0 shoal 2 recover --take-over --yes
 mirrored_db 2
 write_row 2 second
 write_row 1 alone
+expect_exit 0 runs_command 1 'sleep 1d'
 expect_match_within 60 10.99.0.50 host 1 ip addr
 
 say "-- the survivor can still prove the takeover after a restart"

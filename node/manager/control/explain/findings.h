@@ -82,13 +82,13 @@
       "Two managers reach each other only through a third.", \
       "allow TCP to port 2377 between all managers") \
     /* Nodes */ \
-    F(FINDING_TAKEN_OVER, "node_down", SEVERITY_ERROR, "The other of two machines has taken over.", \
-      "run `shoal leave --force` here, and join that machine's cluster") \
     F(FINDING_NODE_DOWN, "node_down", SEVERITY_WARNING, "A node is down.", \
       TO_REACH_NODE "`shoal node rm`") \
     F(FINDING_NEVER_READY, "node_down", SEVERITY_WARNING, "A new node is not ready after 20 s.", \
       "it must reach the leader's advertised address (default port 2377/tcp); `shoal node " \
       "inspect` shows that address") \
+    F(FINDING_TAKEN_OVER, "node_down", SEVERITY_ERROR, "The other of two machines has taken over.", \
+      "run `shoal leave --force` here, and join that machine's cluster") \
     F(FINDING_NO_MANAGER, "no_manager", SEVERITY_ERROR, "A node has no connection to a leader.", \
       "run `shoal doctor` on a manager, and allow TCP to the managers' port (default 2377); " \
       "if a two-machine cluster's manager is lost for good, run `shoal recover --take-over` " \

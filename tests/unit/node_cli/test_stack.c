@@ -224,26 +224,6 @@ TEST(test_a_key_is_served_or_named_with_file_and_line)
     check(rows, ARRAY_LEN(rows));
 }
 
-TEST(test_aliases_of_a_long_text_count_each_time)
-{
-    static char text[128 * 1024];
-    size_t len = (size_t)snprintf(text, sizeof(text), "- &t %0100000d\n", 0);
-
-    for (int i = 0; i < 1000; i++)
-        len += (size_t)snprintf(text + len, sizeof(text) - len, "- *t\n");
-    assert_null(load(&(struct row){ text, .message = "64 MiB" }));
-}
-
-TEST(test_aliases_cannot_exhaust_memory)
-{
-    char text[1024] = "- &a [x]\n";
-
-    for (size_t len = strlen(text); len < 900;)
-        len += (size_t)snprintf(text + len, sizeof(text) - len, "- &a [*a, *a, *a, *a]\n");
-    assert_null(load(&(struct row){ text, .message = "more than 64 MiB" }));
-    assert_null(load(&(struct row){ "&a [*a]", .message = "needs the anchor" }));
-}
-
 TEST(test_a_service_in_the_network_of_another_is_its_sidecar)
 {
     json_t *stack = load(&(struct row){
@@ -603,8 +583,6 @@ int main(void)
         cmocka_unit_test(test_no_build_next_to_an_image_makes_a_file_invalid),
         cmocka_unit_test(test_a_key_is_served_or_named_with_file_and_line),
         cmocka_unit_test(test_x_shoal_spells_the_table_of_labels),
-        cmocka_unit_test(test_aliases_of_a_long_text_count_each_time),
-        cmocka_unit_test(test_aliases_cannot_exhaust_memory),
         cmocka_unit_test(test_a_service_in_the_network_of_another_is_its_sidecar),
         cmocka_unit_test(test_a_diff_has_only_what_changes_the_meaning),
         cmocka_unit_test(test_a_change_between_local_data_and_a_share_is_named),

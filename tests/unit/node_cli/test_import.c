@@ -7,6 +7,7 @@
 #include "base/text/scan.h"
 #include "node/client/stack/file/file.h"
 #include "node/client/stack/file/paths.h"
+#include "node/client/stack/import/compare.h"
 #include "node/client/stack/import/plan.h"
 #include "tests/support/unit.h"
 
@@ -414,6 +415,300 @@ TEST(test_images_with_the_same_layers_differ_by_their_settings)
     }
 }
 
+TEST(test_a_container_is_compared_setting_by_setting)
+{
+#define QUOTE_IT "container; if the value is an unquoted number"
+    static const struct {
+        const char *members;
+        struct row row;
+    } rows[] = {
+        { "", { "a number", WEB("environment: [A=2]"), "", NULL, QUOTE_IT } },
+        { "", { "a word", WEB("environment: [A=x2]"), "", NULL, "container; " IMPORT_UP_TO_DATE } },
+        { "'Config':{'Env':['K']},", { "a variable without a value", WEB(""), "", PASSES } },
+        { "'Config':{'Env':['K={x']},",
+          { "one brace", WEB("environment: ['K={{']"), "", NULL, "value of K " } },
+        { "'Config':{'Entrypoint':['e']},",
+          { "an entrypoint", WEB(""), "", NULL, "`entrypoint`" } },
+        { "'Config':{'Entrypoint':['e'],'Cmd':['a']},",
+          { "another one", WEB("entrypoint: a"), "", NULL, "`entrypoint`" } },
+        { "'Config':{'Cmd':['a']},",
+          { "more arguments", WEB("entrypoint: a, command: b"), "", NULL, "`command`" } },
+        { "'Config':{'Cmd':['a'],'User':'u'},",
+          { "a user without an entrypoint", WEB("entrypoint: [], command: a"), "", NULL,
+            "`user`" } },
+        { "", { "an unknown host name", WEB("hostname: h"), "", PASSES } },
+        { "'Config':{'Hostname':'h'},",
+          { "one host name for all replicas", WEB("hostname: h, deploy: {replicas: 2}"), "",
+            PASSES } },
+        { "'HostConfig':{'PortBindings':{'80/tcp':[{'HostPort':''}]}},",
+          { "any port", WEB("ports: ['81:80']"), "", PASSES } },
+        { "'HostConfig':{'PortBindings':{'80/tcp':[{'HostPort':'1'}]}},",
+          { "the lowest port", WEB("ports: ['81:80']"), "", NULL, "`ports`" } },
+        { "'HostConfig':{'NetworkMode':'host','PortBindings':{'80/tcp':[{}]}},",
+          { "the host's network", WEB(""), "", PASSES } },
+        { "'HostConfig':{'Privileged':true},", { "a flag", WEB(""), "", NOTED("`privileged`") } },
+        { "'HostConfig':{'CapAdd':['A','B']},", { "a list", WEB(""), "", NOTED("`cap_add`") } },
+        { "'Config':{'Labels':{'a':'1'}},'ImageConfig':{'Labels':{'a':'1'}},",
+          { "a label of the image", WEB(""), "", PASSES } },
+        { "'NetworkSettings':{'Networks':{'bridge':{},'none':{}}},",
+          { "Docker's own networks", WEB(""), "", PASSES } },
+        { "'Name':'/s-web-old',", { "no number", WEB(""), "", ALIASES, "['s-web-old']" } },
+        { "'Name':'/t-web-1',", { "another project's name", WEB(""), "", ALIASES, "['t-web-1']" } },
+        { "'Name':'/s_web_1','Config':{'Cmd':['s_web_1']},",
+          { "one replica's name is no alias of all", WEB("command: s_web_1, deploy: {replicas: 2}"),
+            "", ALIASES, "null" } },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++)
+        check_with_members(&rows[i].row, rows[i].members);
+}
+
+TEST(test_each_mount_is_copied_left_in_place_or_refused)
+{
+#define DEVICE(options, device) \
+    WITH_DB("driver_opts: {" options ", device: " device "}"), MOUNTED(device)
+#define GLOBAL "deploy: {mode: global}"
+    static const struct row rows[] = {
+        { "an own volume", DB, "Copies.0.IsExternal", "false" },
+        { "an external one", WITH_DB("external: true"), VOLUME("db", "/db"), "Copies.0",
+          "{'From':'/docker/db','What':'Docker\\u0027s volume "
+          "db','Volume':'db','IsExternal':true}" },
+        { "one that is named like an anonymous one",
+          WITH_DB("external: true, name: s_web-db_volume"), VOLUME("db", "/db"),
+          "Copies.0.IsExternal", "true" },
+        { "an anonymous one", WEB("volumes: [/db]"), VOLUME("0a", "/db"), "Copies.0.IsExternal",
+          "false" },
+        { "a share is reached from every node", WITH_DB(NFS), MOUNTED(":/db"), "Override", "null" },
+        { "a bound folder is not", DEVICE("o: bind", "/srv"), TIED },
+        { "nor is a disk", DEVICE("type: ext4", "/dev/sdb"), "Notes",
+          "['s_web stays on h1, because it mounts /dev/sdb']" },
+        { "a bind keeps its owners", WEB("volumes: ['/srv:/s']"), BIND("/srv", "/s"), "Uncopied",
+          "[{'From':'/srv','What':'/srv','IsReadOnly':false}]" },
+        { "those of the system do not matter", WEB("volumes: ['/etc/localtime:/z']"),
+          BIND("/etc/localtime", "/z"), "Uncopied", "null" },
+        { "what is sent is only read", CERTS, "Uncopied.0.IsReadOnly", "true" },
+        { "a final slash in Docker", WEB("volumes: ['/srv:/s']"), BIND("/srv/", "/s//"), TIED },
+        { "a longer source", WEB("volumes: ['/srv:/s']"), BIND("/srv/a", "/s"), NULL,
+          "mount at /s " },
+        { "a shorter source", WEB("volumes: ['/srv/a:/s']"), BIND("/srv", "/s"), NULL,
+          "mount at /s " },
+        { "a volume for a bind", WEB("volumes: ['/srv:/s']"), VOLUME("v", "/s"), NULL,
+          "mount at /s " },
+        { "a new bind, the first of two", WEB("volumes: ['/srv:/s', '/srv:/t']"), "", NULL,
+          "mount at /s " },
+        { "a new bind after an old one", WEB("volumes: ['/srv:/s', '/srv:/t']"), BIND("/srv", "/s"),
+          NULL, "mount at /t " },
+        { "a tmpfs that is gone", WEB(""), "{'Type':'tmpfs','Destination':'/t'}", PASSES },
+        { "a global service with data",
+          WEB(GLOBAL ", volumes: ['db:/db', {type: tmpfs, target: /t}]"), VOLUME("db", "/db"),
+          TIED },
+        { "one without", WEB(GLOBAL), "", "Notes", "['the replicas of web get new host names']" },
+        { "replicas that survive",
+          WEB("deploy: {replicas: 2}, x-shoal: {survive: true}, volumes: ['db:/db']"),
+          VOLUME("db", "/db"), "Override", "null" },
+        { "a path that is now only read", WEB("volumes: ['./keys:/k:ro']"), BIND("/app/keys", "/k"),
+          "Roots.@.Use", "'read-only'" },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++)
+        check(&rows[i]);
+}
+
+#define OF(service, runs, members) \
+    "{'Service':'" service "','Name':'/" service "','State':{'Running':" #runs "}" members "}"
+#define RUNS(service, members) OF(service, true, members)
+#define WITH(mounts)           ",'Mounts':[" mounts "]"
+#define SINCE(year)            ",'Created':'" #year "-01-01T00:00:00Z'"
+#define SIDECAR(keys)                                                                  \
+    "services: {web: {image: w, volumes: ['db:/db']}, side: {image: s, network_mode: " \
+    "'service:web', " keys "}}\nvolumes: {db: {}}\n"
+
+static json_t *plan_for(const char *file, const char *containers, bool survives, struct errmsg *why)
+{
+    json_auto_t *stack = read_stack(file), *roots = NULL;
+    json_auto_t *project = parse(
+        path_of("{'Name':'s','Files':['/app/compose.yaml'],'Containers':[%s]}", containers).text);
+
+    assert_non_null(stack);
+    roots = stack_paths_decide(
+        &(struct path_planner){ .stack = stack, .examine = look, .bytes_max = UINT64_MAX });
+    return import_plan_make(
+        &(struct import_facts){ project, stack, roots, "h1", survives, seems_written }, why);
+}
+
+TEST(test_a_project_of_several_containers_is_planned_as_a_whole)
+{
+#define ON(volume) RUNS("web", WITH(VOLUME(volume, "/db")))
+#define PLAIN      RUNS("web", "")
+#define KEYS       WITH(BIND("/app/keys", "/k"))
+#define TWO        "services: {web: {image: w, volumes: ['./keys:/k']}, b: {image: b}}"
+    static const struct {
+        const char *why, *file, *containers;
+        const char *path, *part; /* of the JSON at that path; no path: of the refusal */
+        bool survives;
+    } rows[] = {
+        { .why = "scaled by hand", WEB(""), PLAIN "," PLAIN, "Notes.0", "web has 2 containers" },
+        { .why = "which is said once", WEB(""), PLAIN "," PLAIN, "Notes.1", "null" },
+        { .why = "scaled in the files",
+          WEB("deploy: {replicas: 2}"),
+          PLAIN "," PLAIN,
+          "Notes.0",
+          "new host names" },
+        { .why = "a global service has one",
+          WEB(GLOBAL),
+          PLAIN "," PLAIN,
+          "Notes.0",
+          "2 containers" },
+        { .why = "a stopped one does not count",
+          WEB(""),
+          PLAIN "," OF("web", false, ""),
+          "Notes",
+          "null" },
+        { .why = "nor does another service",
+          TWO,
+          RUNS("b", "") "," OF("web", true,
+                               WITH("{'Type':'bind','Source':'/app/keys','Destination':'/k'}")
+                                   SINCE(2020)),
+          "Notes",
+          "null" },
+        { .why = "a shared volume is copied once",
+          WITH_DB(""),
+          ON("a") "," ON("a"),
+          "Copies.1",
+          "null" },
+        { .why = "two volumes are not merged",
+          WITH_DB(""),
+          ON("a") "," ON("b") "," ON("a"),
+          NULL,
+          "both become the volume s_db" },
+        { .why = "too many anonymous ones",
+          WEB("volumes: [/db]"),
+          ON("a") "," ON("b"),
+          "Notes",
+          "at /db are not copied" },
+        { .why = "a service that is gone",
+          WEB(""),
+          RUNS("old", "") "," PLAIN,
+          NULL,
+          "container old runs" },
+        { .why = "and stopped",
+          WITH_DB(""),
+          ON("a") "," OF("old", false, WITH(VOLUME("a", "/x"))),
+          "Notes.0",
+          "old stays with Docker" },
+        { .why = "an unknown image",
+          WEB(""),
+          RUNS("web", ",'Config':{'Cmd':['a']}"),
+          "Notes",
+          "null" },
+        { .why = "the oldest writer counts",
+          TWO,
+          RUNS("web", KEYS SINCE(2021)) "," RUNS("web", KEYS SINCE(2020)) "," RUNS(
+              "web", KEYS SINCE(2022)) "," OF("old", false, WITH(BIND("/srv", "/s")) SINCE(2019)),
+          "Notes.0",
+          "may have written to ./keys" },
+        { .why = "each path is described", TWO, "", "Paths.0", "./keys is stored as settings" },
+        { .why = "a sidecar ties its main service",
+          SIDECAR("volumes: ['/srv:/s']"),
+          RUNS("side", WITH(BIND("/srv", "/s"))),
+          "Override.services.web",
+          "node.hostname==h1" },
+        { .why = "shares its volumes",
+          SIDECAR("volumes_from: [web]"),
+          RUNS("side", WITH(VOLUME("a", "/db"))),
+          "Copies.0.Volume",
+          "s_db" },
+        { .why = "has secrets",
+          SIDECAR("secrets: [k]") "secrets: {k: {external: true}}",
+          RUNS("side", WITH(READ_ONLY("/run/secrets/k"))),
+          "Notes",
+          "null" },
+        { .why = "and has no names",
+          SIDECAR(""),
+          RUNS("side", ",'Name':'/n','NetworkKeys':['default']"),
+          "Override",
+          "null" },
+        { .why = "--survive is written down",
+          WEB(""),
+          PLAIN,
+          "Override.x-shoal.survive",
+          "true",
+          true },
+        { .why = "unless the files have it",
+          WEB("") "x-shoal: {survive: true}",
+          PLAIN,
+          "Override",
+          "null",
+          true },
+        { .why = "it lets replicas move",
+          WEB("deploy: {replicas: 2}, volumes: ['db:/db']"),
+          ON("a"),
+          "Override.services",
+          "null",
+          true },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        struct errmsg text = { "" };
+        json_auto_t *plan = plan_for(rows[i].file, rows[i].containers, rows[i].survives, &text);
+
+        if (plan != NULL && rows[i].path != NULL)
+            (void)json_dumpb(find(plan, rows[i].path), text.text, sizeof(text.text) - 1,
+                             JSON_ENCODE_ANY);
+        if ((plan == NULL) != (rows[i].path == NULL) || strstr(text.text, rows[i].part) == NULL)
+            fail_msg("%s: %s", rows[i].why, text.text);
+    }
+}
+
+TEST(test_running_containers_come_after_those_that_they_need)
+{
+#define GUEST(service) RUNS(service, ",'HostConfig':{'NetworkMode':'container:1'}")
+    json_auto_t *plan = plan_for("services: {web: {image: i, depends_on: [api, db]}, api: {image: "
+                                 "i, depends_on: [db]}, db: {image: i}, "
+                                 "x: {image: i, network_mode: 'service:db'}, y: {image: i, "
+                                 "network_mode: 'service:db'}, idle: {image: i}}",
+                                 PLAIN "," GUEST("x") "," RUNS("db", "") "," GUEST("y") "," RUNS(
+                                     "api", "") "," OF("idle", false, ""),
+                                 false, &(struct errmsg){ "" });
+    struct path order = { "" };
+
+    EACH_ITEM (level, at(plan, "Order")) {
+        EACH_ITEM (c, level.value)
+            order = path_of("%s %s", order.text, text_at(c.value, "Service"));
+        order = path_of("%s;", order.text);
+    }
+    assert_string_equal(order.text, " db x y; api; web;");
+}
+
+TEST(test_the_override_is_yaml_without_variables)
+{
+    json_auto_t *plan = parse("{'Override':{'a':{'b':['$x','y'],'c':true},'d':{}}}");
+    struct buf text;
+
+    buf_init(&text, KIB);
+    assert_int_equal(import_plan_write_override(plan, &text), 0);
+    buf_put_byte(&text, 0);
+    assert_int_equal(text.ptr[0], '#');
+    assert_string_equal(strstr((const char *)text.ptr, "\na:"),
+                        "\na:\n  b:\n    - \"$$x\"\n    - \"y\"\n  c: true\nd: {}\n");
+    buf_deinit(&text);
+    buf_init(&text, 16);
+    assert_true(import_plan_write_override(plan, &text) < 0);
+    buf_deinit(&text);
+}
+
+TEST(test_images_differ_by_their_layers_and_by_the_second_of_their_creation)
+{
+    json_auto_t *image = parse("{'Created':'2020-01-01T00:00:00Z'}"),
+                *precise = parse("{'Created':'2020-01-01T00:00:00.5Z'}"),
+                *later = parse("{'Created':'2020-01-01T00:00:01Z'}"),
+                *larger = parse("{'Created':'2020-01-01T00:00:00Z','RootFS':{'Layers':['a']}}");
+
+    assert_true(import_is_same_image(image, precise));
+    assert_false(import_is_same_image(image, later));
+    assert_false(import_is_same_image(image, larger));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -425,6 +720,12 @@ int main(void)
         cmocka_unit_test(test_no_setting_of_a_container_is_dropped_unseen),
         cmocka_unit_test(test_a_running_one_off_container_is_refused),
         cmocka_unit_test(test_images_with_the_same_layers_differ_by_their_settings),
+        cmocka_unit_test(test_a_container_is_compared_setting_by_setting),
+        cmocka_unit_test(test_each_mount_is_copied_left_in_place_or_refused),
+        cmocka_unit_test(test_a_project_of_several_containers_is_planned_as_a_whole),
+        cmocka_unit_test(test_running_containers_come_after_those_that_they_need),
+        cmocka_unit_test(test_the_override_is_yaml_without_variables),
+        cmocka_unit_test(test_images_differ_by_their_layers_and_by_the_second_of_their_creation),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

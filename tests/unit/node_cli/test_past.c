@@ -217,6 +217,7 @@ TEST(test_a_rollback_takes_the_point_of_the_deploy_that_it_reverts)
         { "-d", 1, 0, 2, false },  { "-dd", 2, 1, 2, false }, { "-df", 1, 0, 3, true },
         { "-fd", 1, 0, 3, false }, { "-f", 0, 1, 2, false },  { "--d", 2, 1, 0, false },
         { "-d", 1, 2, 0, false },  { "-", 0, 0, 0, false },   { "-du", 1, 0, 2, false },
+        { "", 0, 0, 0, false },    { "dd", 0, 0, 1, false },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
@@ -240,10 +241,16 @@ TEST(test_older_managers_get_no_rollback_that_lowers_the_labels_of_points)
         const char *key, *present, *older; /* NULL: the revision lacks the service */
         bool is_refused;
     } rows[] = {
-        { LABEL_SURVIVE, "true", "true", false },  { LABEL_SURVIVE, "true", "false", true },
-        { LABEL_SURVIVE, "true", NULL, true },     { LABEL_VOLUME_REWIND, "1h", "2h", false },
-        { LABEL_VOLUME_REWIND, "2h", "1h", true }, { LABEL_VOLUME_REWIND_SPACE, "2G", "1G", true },
-        { LABEL_VOLUME_MIRROR, "1G", NULL, true }, { "team", "a", NULL, false },
+        { LABEL_SURVIVE, "true", "true", false },
+        { LABEL_SURVIVE, "true", "false", true },
+        { LABEL_SURVIVE, "true", NULL, true },
+        { LABEL_VOLUME_REWIND, "1h", "2h", false },
+        { LABEL_VOLUME_REWIND, "2h", "1h", true },
+        { LABEL_VOLUME_REWIND_SPACE, "2G", "1G", true },
+        { LABEL_VOLUME_MIRROR, "1G", NULL, true },
+        { "team", "a", NULL, false },
+        { LABEL_VOLUME_REWIND_SPACE, "1G", "2G", false },
+        { LABEL_VOLUME_REWIND_SPACE, "", "2G", true },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
@@ -308,6 +315,7 @@ TEST(test_an_undo_changes_only_the_volumes_of_the_last_rewind)
         { "a failure hides the records of both", 2, { FAILED(7), FAILED(7) }, NULL },
         { "a failure before the last rewind", 2, { FAILED(3), GOOD(5) }, "ny" },
         { "a failure that hides nothing", 2, { { 7, .has_failed = true }, GOOD(5) }, "yy" },
+        { "neither was rewound", 2, { { 0 }, { 0 } }, "yy" },
         { "a single volume", 1, { FAILED(7) }, "y" },
     };
 
@@ -345,6 +353,28 @@ TEST(test_the_times_of_a_message_are_shown_in_the_users_zone)
 
 #define MS(n) ((wall_ns)(n) * (wall_ns)NS_PER_MS)
 
+/* A row is NAME:CHANGED/VOLUME, then m if it has a mark, ? if its cause is unknown, and ! if a point is missing. */
+static void expect_list(const struct point_spans *spans, const struct volume_points *points,
+                        size_t count, const char *expected)
+{
+    struct point_rows rows;
+    char text[256] = "";
+
+    assert_int_equal(point_rows_make(spans, points, count, &rows), 0);
+    for (size_t i = 0; i < rows.count; i++) {
+        const struct point_row *r = &rows.items[i];
+
+        (void)snprintf(text + strlen(text), sizeof(text) - strlen(text), "%d:%d/%zu%s%s ",
+                       (int)(r->name / MS(1)), (int)r->changed, r->volume,
+                       r->mark != NULL ? "m"
+                       : r->is_marked  ? "?"
+                                       : "",
+                       r->lacks_point ? "!" : "");
+    }
+    free(rows.items);
+    assert_string_equal(text, expected);
+}
+
 TEST(test_a_list_gives_each_change_to_the_last_time_before_it)
 {
     struct point_span db[] = { { MS(10000), MS(130000), false, 1, 0 }, /* idle for two minutes */
@@ -361,28 +391,90 @@ TEST(test_a_list_gives_each_change_to_the_last_time_before_it)
                                          { .spans = { files, 1 } } };
     const struct volume_points points[] = { { .marks = { marks, ARRAY_LEN(marks) } },
                                             { .marks = { shifted, 1 } } };
-    struct point_rows rows;
-    char text[256] = "";
 
-    assert_int_equal(point_rows_make(spans, points, 2, &rows), 0);
-    for (size_t i = 0; i < rows.count; i++) {
-        const struct point_row *r = &rows.items[i];
-
-        (void)snprintf(text + strlen(text), sizeof(text) - strlen(text), "%d:%d/%zu%s%s ",
-                       (int)(r->name / MS(1)), (int)r->changed, r->volume,
-                       r->mark != NULL ? "m"
-                       : r->is_marked  ? "?"
-                                       : "",
-                       r->lacks_point ? "!" : "");
-    }
-    free(rows.items);
-    assert_string_equal(
-        text, "10000:0/0 120000:1/0 151000:50/0m 180000:9/1 201000:0/0m! 239500:3/0? 240000:0/0 ");
+    expect_list(
+        spans, points, 2,
+        "10000:0/0 120000:1/0 151000:50/0m 180000:9/1 201000:0/0m! 239500:3/0? 240000:0/0 ");
     assert_int_equal(point_rows_exact_time(spans, points, 2, MS(151000)), MS(150200));
     assert_int_equal(point_rows_exact_time(spans, points, 2, MS(150000)), MS(150000));
     assert_int_equal(point_rows_exact_time(spans, points, 2, MS(201000)), MS(201000));
     db[2].since = MS(150900);
     assert_int_equal(point_rows_exact_time(spans, points, 2, MS(151000)), MS(151000));
+}
+
+TEST(test_points_and_marks_share_rows_and_keep_names_that_select_them)
+{
+#define SPAN(from, to, bytes)             \
+    {                                     \
+        MS(from), MS(to), false, bytes, 0 \
+    }
+#define ASKED(from)             \
+    {                           \
+        MS(from), 0, true, 0, 0 \
+    }
+#define MARK(at)       \
+    {                  \
+        .time = MS(at) \
+    }
+    static struct {
+        const char *expected;
+        struct point_span spans[3][2]; /* by volume */
+        struct point_mark marks[3][2];
+    } rows[] = {
+        { "", .marks = { { MARK(1000) } } },
+        { "1000:5/0m ", { { SPAN(1000, 0, 5) } }, .marks = { { MARK(1000) } } },
+        { "2000:5/0m ", { { SPAN(1000, 2000, 5) } }, .marks = { { MARK(2000) } } },
+        { "1000:5/0m ",
+          { { SPAN(3000, 0, 5) } },
+          .marks = { { { .time = MS(1000), .holder_time = MS(3000) } } } },
+        /* The oldest time has a row if it is a minute before the next. */
+        { "60000:0/0 120000:5/0 ", .spans = { { SPAN(60000, 120000, 5) } } },
+        { "120000:5/0 ", .spans = { { SPAN(60001, 120000, 5) } } },
+        { "1000:1/0 120000:5/0 ", .spans = { { SPAN(1000, 2000, 1), SPAN(3000, 120000, 5) } } },
+        { "1000:0/0m 60000:5/0 70000:0/0m! ",
+          { { { MS(1000), MS(61000), true, 5, 0 } } },
+          .marks = { { MARK(1000), MARK(70000) } } },
+        /* A name is not rounded up to the next mark or point. */
+        { "1200:0/0m 2000:5/0m ",
+          { { SPAN(1000, 0, 5) } },
+          .marks = { { MARK(1200), MARK(2000) } } },
+        { "1200:1/0 60000:2/1 ", .spans = { { SPAN(1200, 0, 1) }, { SPAN(2000, 60000, 2) } } },
+        { "2000:1/0 60000:2/1 ", .spans = { { SPAN(1200, 0, 1) }, { SPAN(2001, 60000, 2) } } },
+        /* Volumes share a row. */
+        { "1000:9/1 ",
+          .spans = { { SPAN(1000, 0, 1) }, { SPAN(1000, 0, 5) }, { SPAN(1000, 0, 3) } } },
+        { "1000:4/0 ", .spans = { { SPAN(1000, 0, 2) }, { SPAN(1000, 0, 2) } } },
+        { "1000:0/0? ", .spans = { { SPAN(1000, 0, 0) }, { ASKED(1000) }, { SPAN(1000, 0, 0) } } },
+        { "1000:0/1 3000:0/0m! ",
+          { { SPAN(3000, 0, 0) }, { SPAN(1000, 2000, 0) }, { SPAN(3000, 0, 0) } },
+          .marks = { [1] = { MARK(3000) } } },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        struct point_spans spans[3] = { 0 };
+        struct volume_points points[3] = { 0 };
+
+        for (size_t v = 0; v < ARRAY_LEN(spans); v++) {
+            spans[v].spans.items = rows[i].spans[v];
+            points[v].marks.items = rows[i].marks[v];
+            for (size_t k = 0; k < 2; k++) {
+                spans[v].spans.count += rows[i].spans[v][k].since != 0;
+                points[v].marks.count += rows[i].marks[v][k].time != 0;
+            }
+        }
+        expect_list(spans, points, ARRAY_LEN(spans), rows[i].expected);
+    }
+}
+
+TEST(test_a_rounded_time_selects_the_last_mark_up_to_it)
+{
+    struct point_mark marks[] = { { .time = MS(1200), .holder_time = MS(5000) }, MARK(2000) };
+    struct volume_points points = { .marks = { marks, 1 } };
+    const struct point_spans spans = { 0 };
+
+    assert_int_equal(point_rows_exact_time(&spans, &points, 1, MS(2000)), MS(1200));
+    points.marks.count = 2;
+    assert_int_equal(point_rows_exact_time(&spans, &points, 1, MS(2000)), MS(2000));
 }
 
 int main(void)
@@ -400,6 +492,8 @@ int main(void)
         cmocka_unit_test(test_an_undo_changes_only_the_volumes_of_the_last_rewind),
         cmocka_unit_test(test_the_times_of_a_message_are_shown_in_the_users_zone),
         cmocka_unit_test(test_a_list_gives_each_change_to_the_last_time_before_it),
+        cmocka_unit_test(test_points_and_marks_share_rows_and_keep_names_that_select_them),
+        cmocka_unit_test(test_a_rounded_time_selects_the_last_mark_up_to_it),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

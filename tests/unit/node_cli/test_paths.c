@@ -74,16 +74,22 @@ static void warn(UNUSED void *ctx, const char *text)
     (void)stack_report("%s", text);
 }
 
-/* Returns the stack as it is deployed, or NULL. The image of a root that is sent has the name `version`. */
-static json_t *deploy(const char *text, const json_t *earlier, const char *version)
+static json_t *read_stack(const char *text)
 {
     char *names[] = { (char[]){ "a" } }, *environment[] = { (char[]){ "HOME=/home/u" }, NULL };
-    json_auto_t *stack = stack_file_read(
+
+    return stack_file_read(
         &(struct compose_host){ "/srv/app", unconst(text), read_file, read_file, warn },
         &(struct compose_request){ .name = "s",
                                    .files = { .items = names, .count = 1 },
                                    .environment = environment,
                                    .reading = COMPOSE_AS_COMPOSE });
+}
+
+/* Returns the stack as it is deployed, or NULL. The image of a root that is sent has the name `version`. */
+static json_t *deploy(const char *text, const json_t *earlier, const char *version)
+{
+    json_auto_t *stack = read_stack(text);
     json_auto_t *roots =
         stack == NULL ? NULL
                       : stack_paths_decide(&(struct path_planner){ stack, at(earlier, "services"),
@@ -520,6 +526,123 @@ TEST(test_a_project_in_the_root_directory_has_relative_paths_too)
     assert_string_equal(text_at(roots, "/data.Path"), "./data");
 }
 
+#define SIDE(mounts)                                                                              \
+    "services: {web: {image: i}, side: {image: i, network_mode: 'service:web', volumes: [" mounts \
+    "]}}"
+#define AGAIN(text) .earlier = text, text
+
+TEST(test_nested_and_recorded_paths_keep_their_places)
+{
+    static const struct row rows[] = {
+        { "a named volume is no path", .file = WEB("'v:/a'") "volumes: {v: {}}", "" },
+        { "a bind inside data", .file = WEB("'./data:/a', './data/x:/b'") SETTING("./data/x: bind"),
+          "/a=s_data_dir,data! /b=bind " },
+        { "data inside data", .file = WEB("'./data:/a', './data/db:/b', './data/c.txt:/c'"),
+          "/a=s_data_dir,data! /b=s_data_dir/db,data! /c=s_data_dir/c.txt,data! " },
+        { "settings and files inside settings",
+          .file = WEB("'./conf:/a', './conf/x:/b', './conf/binary.db:/c', './conf/d.txt:/d:ro'"),
+          "/a=s_conf_dir,settings! /b=s_conf_dir/x,settings! /c=s_conf_dir/binary.db,settings! "
+          "/d=s_conf_dir/d.txt,settings,ro! " },
+        { "a binary folder that is only read makes its parent data",
+          .file = WEB("'./tree:/a', './tree/binary:/b:ro'"),
+          "/a=s_tree_dir,data! /b=s_tree_dir/binary,data,ro! " },
+        { "the innermost volume has a path",
+          .file = WEB("'./c:/a', './c/db:/a/db', './c/db/x:/x:ro'"),
+          "/a=s_c_dir,settings! /a/db=s_c-db_dir,data! /x=s_c-db_dir/x,data,ro! " },
+        { "an inner volume is mounted once",
+          .file = BOTH("'.:/a:ro', './c:/a/c:ro'", "'./c/db:/b'"),
+          "/a=image,read-only! /a/c/db=s_c-db_dir,data,ro! /a/c=image,read-only! "
+          "/b=s_c-db_dir,data! " },
+        { "a sidecar's data is sent once", AGAIN(SIDE("'./data:/a'")), "/a=s_data_dir,data " },
+        { "inner data does not stop settings", AGAIN(WEB("'./tree:/a', './tree/binary:/a/binary'")),
+          "/a=s_tree_dir,settings! /a/binary=s_tree-binary_dir,data " },
+        { "what is only read is sent again", AGAIN(WEB("'./binary:/a:ro', './b.txt:/b:ro'")),
+          "/a=image,read-only! /b=image,read-only! " },
+        { "unless it is missing", AGAIN(WEB("'./missing:/a:ro'")), "/a=image,read-only ",
+          "is missing locally" },
+        { "data that was sent stays a folder", AGAIN(WEB("'./data:/a'")), "/a=s_data_dir,data ",
+          .later = { PATH_FILE, 1, 1, false } },
+        { "local data in a path that was missing", AGAIN(WEB("'./missing:/a'")),
+          "/a=s_missing_dir,data ", .later = { PATH_FOLDER, 1, 1, true } },
+        { "what is not sent has no limit", AGAIN(WEB("'./conf:/a'")), "/a=s_conf_dir,settings ",
+          "now has binary", .later = { PATH_FOLDER, PATH_BYTES_MAX + 1, 1, true } },
+        { "a setting changes the use", .earlier = WEB("'./conf:/a'"),
+          WEB("'./conf:/a'") SETTING("./conf: data"), "/a=s_conf_dir,data " },
+        { "or gives up the volume", .earlier = WEB("'./data:/a'"),
+          WEB("'.:/b:ro'") SETTING("./data: bind"), "/b=image,read-only! " },
+        { "a bind had no volume to lose", .earlier = WEB("'./data:/a'") SETTING("./data: bind"),
+          WEB("'./data:/a'"), "/a=s_data_dir,data! " },
+        { "nor is the same volume lost", .earlier = WEB("'data_dir:/a'") "volumes: {data_dir: {}}",
+          WEB("'./data:/a'"), "/a=s_data_dir,data! " },
+        { "a file of data is in no folder of data",
+          .earlier = WEB("'./a.txt:/a'") SETTING("./a.txt: data"), WEB("'./a.txt:/a:ro'"),
+          "/a=s_files/a.txt,data,ro " },
+        { "a narrower mount in the parent", .earlier = WEB("'../data:/a'"), WEB("'../data/x:/a'"),
+          "/a=s_data-603015_dir/x,data " },
+        { "and outside", .earlier = WEB("'/media:/a'") SETTING("/media: data"),
+          WEB("'/media/x:/a'") SETTING("/media/x: data"), "/a=s_media-f46f55_dir/x,data " },
+        { "a link beside other paths", .earlier = WEB("'./db:/b'"), WEB("'./link:/a', './db:/b'"),
+          "/a=s_link_dir,settings! /b=s_db_dir,data " },
+        { "a link to a bind", .file = WEB("'./link:/a', './link2:/b'") SETTING("./data: bind"),
+          "/a=s_link_dir,settings! /b=s_link2_dir,settings! " },
+        { "a link to an earlier volume", .earlier = WEB("'./data:/a'"), WEB("'./link:/a'"),
+          "/a=s_data_dir,data " },
+    };
+
+    check(rows, ARRAY_LEN(rows));
+}
+
+TEST(test_a_root_says_what_to_pack_and_how_large_its_volume_is)
+{
+#define NESTED WEB("'.:/a:ro', './x/db:/b', './c.txt:/c', './d:/d:ro'")
+    static const struct {
+        const char *file, *member, *expected;
+        uint64_t bytes;
+        const char *earlier;
+    } rows[] = {
+        { NESTED, "/srv/app.Hollow", .expected = "[\"x/db\"]" },
+        { NESTED, "/srv/app/x/db.Hollow", .expected = "" },
+        { WEB("'.:/a'"), "/srv/app.Bytes", "", .bytes = MIB - 1 },
+        { WEB("'.:/a'"), "/srv/app.Bytes", "1048576", .bytes = MIB },
+        { WEB("'.:/a'"), "/srv/app.Bytes", "1048576", .bytes = 2 * MIB - 1 },
+        { WEB("'.:/a:ro'"), "/srv/app.Bytes", "", .bytes = MIB },
+        { WEB("'.:/a:ro'"), "/srv/app.Use", "\"read-only\"", .bytes = PATH_BYTES_TO_COPY },
+        { WEB("'../apple:/a'"), "/srv/apple.Path", .expected = "\"../apple\"" },
+        { WEB("'./link:/a', './data:/b'"), "/srv/app/link", .expected = "" },
+        { WEB("'./c:/c'"), "/srv/app/db", "", .earlier = WEB("'./db:/a'") },
+        { WEB("'~/db:/a'"), "/home/u/db.Sends", "false",
+          .earlier = WEB("'~/db:/a'") SETTING("~/db: data") },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        const struct path_facts facts = { PATH_FOLDER, rows[i].bytes, 1, false };
+        json_auto_t *stack = read_stack(rows[i].file), *earlier = NULL, *roots = NULL;
+        char text[256] = "";
+
+        all_paths = rows[i].bytes == 0 ? NULL : &facts;
+        earlier = rows[i].earlier == NULL ? NULL : deploy(rows[i].earlier, NULL, "old");
+        roots = stack_paths_decide(
+            &(struct path_planner){ stack, at(earlier, "services"), look, UINT64_MAX, follow });
+        all_paths = NULL;
+        assert_non_null(roots);
+        (void)json_dumpb(at(roots, rows[i].member), text, sizeof(text) - 1, JSON_ENCODE_ANY);
+        assert_string_equal(text, rows[i].expected);
+    }
+}
+
+TEST(test_only_containers_with_paths_change_and_their_images_fill_no_volume)
+{
+    json_auto_t *stack = NULL;
+    const json_t *mount;
+
+    all_paths = NULL;
+    stack = deploy(BOTH("'./data:/a'", ""), NULL, "new");
+    mount = json_array_get(at(stack, "services.s_web." STACK_CONTAINER ".Mounts"), 0);
+    assert_true(json_is_true(at(mount, "VolumeOptions.NoCopy")));
+    assert_null(at(mount, "ReadOnly")); /* as the API returns it, so that no diff appears */
+    assert_string_equal(stack_label(at(stack, "services.s_db." STACK_CONTAINER), LABEL_FILES), "");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -534,6 +657,9 @@ int main(void)
         cmocka_unit_test(test_a_link_is_followed_in_a_checkout_that_lacks_its_data),
         cmocka_unit_test(test_only_a_new_stack_takes_its_reading_from_the_key),
         cmocka_unit_test(test_a_project_in_the_root_directory_has_relative_paths_too),
+        cmocka_unit_test(test_nested_and_recorded_paths_keep_their_places),
+        cmocka_unit_test(test_a_root_says_what_to_pack_and_how_large_its_volume_is),
+        cmocka_unit_test(test_only_containers_with_paths_change_and_their_images_fill_no_volume),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -574,6 +574,52 @@ TEST(test_equal_warnings_are_counted)
         "['a: x (also for b and 1 more)','b: y (also for a)','port 1: x','port 2: x','c: z']");
 }
 
+TEST(test_only_a_repeated_warning_is_counted)
+{
+    static const struct row rows[] = {
+        { WEB("user: $NO"), .path = "Name", "'s'", "NO is not set", .prints_one_line = true },
+        { WEB("user: $NO\n    hostname: $NO"), .path = "Name", "'s'",
+          "a:5: hostname: variable NO" },
+        { WEB("volumes:\n    - /a:/a:z\n    - /b:/b:z"), .path = "Name", "'s'",
+          "in 1 more line: " },
+    };
+
+    check(rows, ARRAY_LEN(rows));
+}
+
+TEST(test_a_backup_of_the_stack_reaches_each_service)
+{
+    static const struct row rows[] = {
+#define BACKUP(keys) "x-shoal: {backup: {" keys "}}\nsecrets: {k: {content: x}}\n"
+        { BACKUP("repository: /r, password-secret: k, schedule: '@hourly'")
+              WEB("x-shoal: {canary: 1}"),
+          LABELS("'shoal.canary':'1','" LABEL_BACKUP_STACK "':'true','" LABEL_BACKUP_SCHEDULE
+                 "':'@hourly','" LABEL_BACKUP_REPOSITORY "':'/r','" LABEL_BACKUP_PASSWORD_SECRET
+                 "':'s_k'") },
+        { BACKUP("password-secret: k") WEB(""), .message = "a:1: backup: " },
+        { BACKUP("repositry: /r") WEB(""), .message = "has no setting", .prints_one_line = true },
+    };
+
+    check(rows, ARRAY_LEN(rows));
+}
+
+TEST(test_rarer_forms_of_values_are_read_or_refused)
+{
+    static const struct row rows[] = {
+        { WEB("x-shoal: {allow: a}"), LABELS("'shoal.allow':'a'") },
+        { WEB("tty: yes"), .path = CONTAINER "TTY", "true" },
+        { WEB("environment:\n      A: ${NO-1.10}"), .path = CONTAINER "Env", "['A=1.10']",
+          .is_compose = true },
+        { WEB("deploy: [a]"), .message = "must be a mapping", .prints_one_line = true },
+        { WEB("") "secrets: {k: {content: ''}}", .message = "needs exactly one" },
+        { BUILT("{x-a: 1, labels: {}, target: t}"), .path = BUILD "Query.target", "'t'" },
+        { BUILT("{target: t}"), .path = BUILD "Context", "'/app'" },
+        { BUILT("~nobody"), .message = "cannot expand the ~" },
+    };
+
+    check(rows, ARRAY_LEN(rows));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -592,6 +638,9 @@ int main(void)
         cmocka_unit_test(test_a_change_between_a_volume_and_a_bind_is_named),
         cmocka_unit_test(test_the_key_gives_compose_s_meaning_where_swarm_has_another),
         cmocka_unit_test(test_equal_warnings_are_counted),
+        cmocka_unit_test(test_only_a_repeated_warning_is_counted),
+        cmocka_unit_test(test_a_backup_of_the_stack_reaches_each_service),
+        cmocka_unit_test(test_rarer_forms_of_values_are_read_or_refused),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

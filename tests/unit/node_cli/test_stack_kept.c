@@ -1,4 +1,5 @@
 /* A service that is read as Compose does keeps its host name and the volumes that its files do not name. */
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "node/client/stack/plan/diff.h"
@@ -144,6 +145,18 @@ TEST(test_each_volume_that_no_file_names_is_kept)
           "",
           "stays in the volume s_db-a_volume;",
           MOUNTS(VOLUME("s_db-a_volume", "/a")) },
+        { .why = "named in the files, and no longer mounted",
+          "",
+          "[null]",
+          "",
+          NULL,
+          MOUNTS(VOLUME("s_db-own_volume", "/a")) },
+        { .why = "a tmpfs",
+          MOUNTS("{'Type':'tmpfs','Target':'/b'}"),
+          "[[]]",
+          ":/b",
+          NULL,
+          MOUNTS(VOLUME("v", "/b")) },
         { .why = "moved",
           "",
           "[['/a-b']]",
@@ -237,6 +250,7 @@ TEST(test_a_slot_keeps_its_host_name)
         { "'Hostname':'all'", NULL, "'Mode':{'Replicated':{'Replicas':2}}", "all", "" },
         { "", NULL, "'Name':'s_My_db.2'", "s-my-db-2-{{.Task.Slot}}", "s-My_db.2-1" },
         { "", "'Hostname':'1a2b'", "'Labels':{}", "", "" },
+        { "'Hostname':'all'", NULL, LABELS(",'" LABEL_AUTOSCALE_MAX "':'3'"), "all", "" },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
@@ -279,6 +293,189 @@ TEST(test_a_new_volume_does_not_take_the_name_of_one_that_another_service_has_de
     stack_plan_deinit(&plan);
 }
 
+TEST(test_volumes_from_leaves_the_targets_of_own_files_and_mounts_alone)
+{
+    static const char *const own[] = { FILES_AT("/a"), MOUNTS(VOLUME("own", "/a")) };
+    json_auto_t *source = service(FILES_AT("/a") "," MOUNTS(VOLUME("a", "/a")), NULL);
+
+    for (size_t i = 0; i < ARRAY_LEN(own); i++) {
+        json_auto_t *spec = service(own[i], NULL), *before = json_deep_copy(spec);
+
+        stack_share_volumes(source, /*is_read_only=*/false, spec);
+        assert_true(json_equal(spec, before));
+    }
+}
+
+static json_t *describe(UNUSED struct stack_api *api, const char *image)
+{
+    json_auto_t *images = parse(
+        "{'plain':{'Volumes':['/a']},'multi':{'Descriptor':{'digest':'d'}},'multi@d':{'Volumes':['/"
+        "b']},'silent@d':{},'gone':null}");
+    json_t *answer = json_object_get(images, image);
+
+    assert_non_null(answer);
+    return json_is_null(answer) ? NULL : json_incref(answer);
+}
+
+static void carry_over(UNUSED struct stack_api *api, json_t *held, json_t *spec)
+{
+    assert_non_null(held);
+    spec_put(spec, STACK_CONTAINER ".User", json_string("carried"));
+}
+
+static const struct stack_cluster cluster = { NULL, describe, carry_over };
+
+TEST(test_the_cluster_is_asked_for_the_volumes_of_an_image)
+{
+    static const struct {
+        const char *container, *mounts;
+        const char *known; /* where the stack has ['/c'] */
+        bool warns, is_offline;
+    } rows[] = {
+        { "'Image':'plain'", .mounts = "s_db-a_volume:/a" },
+        { "'Image':'multi'", .mounts = "s_db-b_volume:/b" },
+        { "'Image':'plain'", "s_db-c_volume:/c", .known = "ImageVolumes.s_db" },
+        { "'Image':'silent@d'", "", .warns = true },
+        { "'Image':'gone'", "", .warns = true },
+        { "'Image':'gone'", "", .known = "Builds.s_db" },
+        { "'Image':'plain'", "", .is_offline = true },
+    };
+
+    for (size_t i = 0; i < 2 * ARRAY_LEN(rows); i++) {
+        const size_t n = i / 2;
+        const bool is_deployed = i % 2 == 1;
+        struct stack_plan plan = plan_with(service(is_deployed ? "" : NULL, NULL));
+        json_auto_t *done = json_object();
+        json_t *spec = service(rows[n].container, NULL);
+        char printed[1024] = "";
+        FILE *errors = stderr;
+        bool is_complete;
+
+        spec_put(plan.wanted, "services.s_db", spec);
+        if (rows[n].known != NULL)
+            spec_put(plan.wanted, rows[n].known, parse("['/c']"));
+        stderr = fmemopen(printed, sizeof(printed) - 1, "w");
+        is_complete = stack_complete(rows[n].is_offline ? NULL : &cluster, &plan, "s_db", done);
+        (void)fclose(stderr);
+        stderr = errors;
+        assert_true(is_complete);
+        assert_string_equal(mounts_of(spec), rows[n].mounts);
+        assert_int_equal(strstr(printed, "cannot find out") != NULL, rows[n].warns);
+        assert_int_equal(text_is(spec, STACK_CONTAINER ".User", "carried"),
+                         is_deployed && !rows[n].is_offline);
+        assert_string_equal(text_at(spec, STACK_CONTAINER ".Hostname"), "s-db-{{.Task.Slot}}");
+        stack_plan_deinit(&plan);
+    }
+}
+
+TEST(test_services_may_share_volumes_in_a_cycle_but_not_with_an_invalid_one)
+{
+    json_auto_t *stack = parse("{'VolumesFrom':{'s_db':{'s_b':false},'s_b':{'s_db':false}}}");
+
+    spec_put(stack, "services.s_db", service("", NULL));
+    spec_put(stack, "services.s_b", service(MOUNTS(VOLUME("", "/a")), "'Name':'s_b'"));
+    assert_true(stack_plan_complete_new(stack));
+    assert_string_equal(mounts_of(at(stack, "services.s_db")), "s_b-a_volume:/a");
+    spec_put(stack, "services.s_b.Mode", json_true());
+    assert_false(stack_plan_complete_new(stack));
+}
+
+#define TASK(container) "{'TaskTemplate':{'ContainerSpec':{" container "}}}"
+
+TEST(test_a_diff_spells_out_labels_and_omits_what_the_cluster_fills_in)
+{
+#define SCALED(labels, n) "{'Labels':{" labels "},'Mode':{'Replicated':{'Replicas':" #n "}}}"
+#define AUTOSCALED        "'" LABEL_AUTOSCALE_MAX "':'3'"
+    static const char *const rows[][3] = {
+        { "{}", TASK("'Init':false,'Args':[]"), "[]" },
+        { TASK("'Env':[1,2]"), TASK("'Env':[2,3]"), "['- Env: 1','+ Env: 3']" },
+        { TASK(MOUNTS("{'T':1}")), TASK(MOUNTS("{'T':1,'Options':{'Labels':{}}}")), "[]" },
+        { TASK("'Secrets':[{'SecretID':'a'}],'Configs':[{'ConfigID':'a'}]"),
+          TASK("'Secrets':[{'SecretID':'b'}],'Configs':[{'ConfigID':'b'}]"), "[]" },
+        { "{}",
+          "{'Labels':{'" STACK_IMAGE_LABEL "':'i'},'TaskTemplate':{'Placement':{'Platforms':[1]}}}",
+          "[]" },
+        { "{'Labels':{'a':1}}", TASK("'Labels':{'a':1}"),
+          "['- Labels.a: 1','+ ContainerLabels.a: 1']" },
+        { "{}", "{'UpdateConfig':{'Order':'start-first'}}",
+          "['+ UpdateConfig.Order: `start-first`']" },
+        { SCALED(AUTOSCALED, 1), SCALED(AUTOSCALED, 2), "[]" },
+        { "{}", SCALED("", 2), "['+ Mode.Replicated.Replicas: 2']" },
+        { "{}",
+          TASK("'Labels':{'" LABEL_FILES
+               "':'[{`Target`:`/t`,`Path`:`./a`,`Use`:`data`,`Image`:`i:1@d`}]'}"),
+          "['+ Files./t: `./a (data:1)`']" },
+        { "{}", TASK(SIDECAR("")),
+          "['+ SidecarOrder: [`side`]','+ Sidecars.side.Name: `side`','+ Sidecars.side.Image: "
+          "`i`']" },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        json_auto_t *a = parse(rows[i][0]), *b = parse(rows[i][1]), *expected = parse(rows[i][2]);
+        json_auto_t *lines = stack_diff_service(a, b);
+
+        if (!json_equal(lines, expected))
+            fail_msg("%s: %s", rows[i][1], json_dumps(lines, 0));
+    }
+    assert_false(stack_is_same_tag("web:stable", "web:latest"));
+}
+
+static json_t *stack_with_sidecar(const char *container)
+{
+    json_t *stack = stack_new("s");
+
+    stack_put_sidecars(spec_object(stack, "services.s_db"),
+                       json_pack("[{s:s},{s:s,s:o}]", "Name", "a", "Name", "b", "ContainerSpec",
+                                 parse(container)));
+    return stack;
+}
+
+TEST(test_a_sidecar_that_would_not_see_its_files_is_warned_of)
+{
+#define BOUND "{" MOUNTS("{'Type':'bind','Source':'/v','Target':'/a'}") "}"
+#define OPTIONS(name, options) \
+    "{" MOUNTS("{'Type':'volume','Source':'" name "','VolumeOptions':{" options "}}") "}"
+#define SHARE "'DriverConfig':{'Options':{'device':'/a'}}"
+    static const struct {
+        const char *before, *after;
+        size_t of_binds, of_shares;
+    } rows[] = {
+        { BOUND, "{" MOUNTS(VOLUME("v", "/a")) "}", 1, 0 },
+        { BOUND, "{" MOUNTS(VOLUME("v", "/a")) "," FILES_AT("/a") "}", 0, 0 },
+        { BOUND, "{" MOUNTS("{'Type':'image','Source':'i','Target':'/a'}") "}", 0, 0 },
+        { OPTIONS("v", LABELS("")), OPTIONS("v", SHARE), 0, 1 },
+        { OPTIONS("", LABELS("")), OPTIONS("", SHARE), 0, 0 },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        json_auto_t *a = stack_with_sidecar(rows[i].before), *b = stack_with_sidecar(rows[i].after);
+        json_auto_t *of_binds = stack_diff_binds(a, b), *of_shares = stack_diff_shares(a, b);
+
+        assert_int_equal(json_array_size(of_binds), rows[i].of_binds);
+        assert_int_equal(json_array_size(of_shares), rows[i].of_shares);
+    }
+}
+
+TEST(test_the_host_name_of_a_global_service_leaves_room_for_the_id_of_a_node)
+{
+    static const struct {
+        const char *mode;
+        bool is_global;
+    } rows[] = { { "'Mode':{'Replicated':{}}", false },
+                 { "'Mode':{'Global':{}}", true },
+                 { "'Mode':{'GlobalJob':{}}", true } };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        json_auto_t *spec = service("", rows[i].mode);
+        char expected[SLOT_NAME_MAX];
+
+        spec_put(spec, "Name", json_string(LONG));
+        slot_name_template(LONG, rows[i].is_global, expected);
+        stack_keep_names(&(struct stack_plan){ 0 }, spec);
+        assert_string_equal(text_at(spec, STACK_CONTAINER ".Hostname"), expected);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -288,6 +485,12 @@ int main(void)
         cmocka_unit_test(test_long_host_names_fit_the_dns_and_stay_apart),
         cmocka_unit_test(
             test_a_new_volume_does_not_take_the_name_of_one_that_another_service_has_deployed),
+        cmocka_unit_test(test_volumes_from_leaves_the_targets_of_own_files_and_mounts_alone),
+        cmocka_unit_test(test_the_cluster_is_asked_for_the_volumes_of_an_image),
+        cmocka_unit_test(test_services_may_share_volumes_in_a_cycle_but_not_with_an_invalid_one),
+        cmocka_unit_test(test_a_diff_spells_out_labels_and_omits_what_the_cluster_fills_in),
+        cmocka_unit_test(test_a_sidecar_that_would_not_see_its_files_is_warned_of),
+        cmocka_unit_test(test_the_host_name_of_a_global_service_leaves_room_for_the_id_of_a_node),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,31 +1,7 @@
 /* Single steps of the managers for a mirrored volume: requests, phases, rewinds, and the place of the mirror. */
 #include "node/manager/control/copies/mirror.h"
 #include "node/manager/control/copies/protection.h"
-#include "tests/unit/node_control/support_sketch.h"
-
-#define SIZE   "67108864"
-#define LARGER "134217728"
-
-/* v1 is mounted on h1, and in sync on h2. */
-#define MIRRORED                                                                     \
-    "z1 h1.since=-1h h2 v1.made_at=-1h v1.mirror.size=" SIZE " .is_mounted"          \
-    " .compared_at=-1h v1.set.epoch=1 .version=1 .size=" SIZE " .is_in_sync"         \
-    " v1.set.holder.id=x1 .node_id=h1 .key=1 v1.set.mirror.id=x2 .node_id=h2 .key=2" \
-    " v1.of_holder.is_connected .has_checksums .room=" SIZE                          \
-    " v1.of_mirror.is_connected .is_whole .has_checksums .room=" SIZE " .size=" SIZE " "
-
-#define ALONE       " v1.set.is_in_sync= v1.alone_since=-1m "
-#define UNFIT       " v1.unfit_since=-1s "
-#define IN_DOUBT    " v1.of_mirror.is_in_doubt "
-#define UNMADE      " v1.set.holder.key= "
-#define PLAIN       " v1.mirror= "
-#define IN_USE      " s1" MOUNTS(s1, 0, v1) "t1" CLAIMS(t1, v1)
-#define UNMOUNTED   " v1.mirror.phase=unmounting .is_mounted= "
-#define UNMOUNTS    " v1.mirror.phase=unmounting "
-#define HOLDER_ROOM " v1.mirror.size=" LARGER " v1.of_holder.room=" LARGER " "
-#define ROOM        HOLDER_ROOM " v1.of_mirror.room=" LARGER " "
-#define GROWN       " v1.set.size=" LARGER " .version=2 "
-#define RESTORED    BACKUPS JOB " v1.job.step=fetching "
+#include "tests/unit/node_control/support_mirror_sketch.h"
 
 static struct volume *volume(struct plan *p)
 {
@@ -90,6 +66,29 @@ TEST(test_a_pass_takes_the_next_step_and_no_other)
         { "and synchronous writes", OLD_MANAGER "v1.mirror.syncs_writes", "v1.cannot_sync_writes" },
 
         { "the former mirror stays", ALONE "v1.mirror.former.id=x5 .node_id=h3 h3", "" },
+        { "unless the holder is lost", ALONE "v1.mirror.former.id=x5 .node_id=h3 h3 h1.state=down",
+          "v1.mirror.former=" },
+        { "the holder's addresses", "h1.link_addrs.0=a", "v1.holder_addresses.0=a" },
+        { "a mirror that is down holds up growth while it is in sync",
+          HOLDER_ROOM UNFIT "h2.state=down", "v1.of_mirror.error='node h2 is down or stopping'" },
+        { "one that is not made does not",
+          HOLDER_ROOM "v1.set.mirror.key=", GROWN "v1.growth=announced" },
+        { "nobody waits for the report of a removed node", IN_DOUBT ALONE UNFIT "-h2",
+          "v1.of_mirror.is_in_doubt=" },
+        { "only the holder ends the filling",
+          UNMADE "v1.mirror.phase=filling h1.lacks_rsync" IN_USE, "" },
+        { "a check needs no rsync", IN_USE "v1.fsck_due=1 .phase=stopping h1.lacks_rsync", "" },
+#define INSTALLS RESTORED "v1.job.step=stopping "
+#define REPLACED PLAIN "v1.mirror.phase=off .failure='its data was abandoned or replaced' "
+        { "a restore writes into the image", INSTALLS, "" },
+        { "which may grow for it", INSTALLS "v1.growth=remounting", UNMOUNTS },
+        { "but not yet", RESTORED "v1.growth=remounting", "" },
+        { "one elsewhere may be cancelled", INSTALLS ".node_id=h2", "" },
+        { "but ends a conversion", INSTALLS ".node_id=h2 v1.mirror.size=0", REPLACED },
+        { "one replaces a missing image",
+          INSTALLS "v1.state=missing .made_at=", REPLACED "v1.made_at=1" },
+        { "only after the fetch", RESTORED "v1.state=missing", "" },
+        { "a failover to a standby copy", MOVE "v1.move.is_failover", REPLACED },
         { "another holder ends the mirror", "v1.node_id=h2 .made_at=",
           PLAIN "v1.mirror.phase=off .failure='its data was abandoned or replaced'" },
     };
@@ -107,7 +106,7 @@ static void ask(struct plan *p)
     struct errmsg why = { "" };
 
     if (mirror_request(p, object_volume(sketch_get(p, "v1")), on, &request, &why) < 0)
-        say("%.24s", why.text);
+        say("%.24s", str_or(why.text, "no reason"));
 }
 
 #define REFUSES(change, text, ...)                                        \
@@ -150,6 +149,18 @@ TEST(test_a_request_is_refused_with_its_reason_or_has_its_effect)
         DOES("v1.mirror.syncs_writes", "v1.mirror.syncs_writes=", .writes = WRITES_ASYNC),
         DOES("v1.mirror.syncs_writes h2.plugins=", "", .min_copies = 1),
         REFUSES("h2.plugins=", "node h2 needs version 0.", .writes = WRITES_SYNC),
+#define SYNCED IN_USE "v1.services.0=s1 s1.mounts.0.labels[" LABEL_VOLUME_MIRROR_WRITES "]=sync"
+        DOES(SYNCED, "v1.mirror.syncs_writes", .writes = WRITES_SYNC),
+        DOES(SYNCED, "", .min_copies = 1),
+        REFUSES("v1.mirror.syncs_writes h3.plugins=", "node h3 needs version 0.", .node = h3),
+        REFUSES(OLD_MANAGER, "the version of Shoal on ", .min_copies = 1),
+        DOES("h1.lacks_rsync", "", .min_copies = 1),
+        DOES(INSTALLS, "v1.mirror.size=" LARGER, .size = 128 * MIB),
+        REFUSES(INSTALLS, BEING_RESTORED, .size = 0),
+        REFUSES(INSTALLS, BEING_RESTORED, .size = 128 * MIB, .node = h2),
+        REFUSES(INSTALLS, BEING_RESTORED, .size = 128 * MIB, .min_copies = 1),
+        REFUSES(INSTALLS, BEING_RESTORED, .size = 128 * MIB, .writes = WRITES_SYNC),
+        REFUSES("h3 v1.of_holder.error=a" ALONE, "its holder has a fault, ", .node = h3),
         REFUSES("", "h1 holds it; choose anot", .node = h1),
         DOES("", "", .node = h2),
         REFUSES("h3 v1.of_holder.error=a", "its holder has a fault, ", .node = h3),
@@ -176,6 +187,11 @@ TEST(test_a_request_is_refused_with_its_reason_or_has_its_effect)
         DOES("v1.failure=a v1.needs_both", "v1.mirror.size=0 .failure=", .is_off = true),
         DOES(ALONE, "v1.mirror.size=0", .is_off = true),
         REFUSES(IN_DOUBT, DOUBTED, .is_off = true),
+        DOES(MOVE, "v1.mirror.size=0", .is_off = true), /* it is queued */
+#define USED     IN_USE "v1.services.0=s1 "
+#define LABELLED " .labels[" LABEL_VOLUME_MIRROR "]=64M "
+        REFUSES(USED MOUNTS(s1, 0, v1) LABELLED, "service s1 asks for the ", .is_off = true),
+        DOES(USED MOUNTS(s1, 1, v2) LABELLED, "v1.mirror.size=0", .is_off = true),
         REFUSES(BLOCKED, "its writes are blocked u", .is_off = true),
 
         DOES("v1.failure=a v1.needs_both v1.fsck.number=9000000000000000000",
@@ -191,6 +207,9 @@ TEST(test_a_request_is_refused_with_its_reason_or_has_its_effect)
 
         DOES("", "v1.is_verifying .is_comparing .compared_at=-59m59.999999999s", .verifies = true),
         DOES("v1.is_verifying", "", .verifies = true),
+#define VERIFIES "v1.is_verifying .is_comparing .compared_at=-59m59.999999999s "
+        DOES("v1.failure=a", VERIFIES, .verifies = true),
+        DOES("v1.failure='it was cancelled'", VERIFIES ".failure=", .verifies = true),
         REFUSES("", "a request with Verify ca", .verifies = true, .node = h2),
         REFUSES("", "a request with Verify ca", .verifies = true, .size = 1),
         REFUSES("", "a request with Verify ca", .verifies = true, .min_copies = 1),
@@ -201,6 +220,8 @@ TEST(test_a_request_is_refused_with_its_reason_or_has_its_effect)
         REFUSES("v1.of_mirror.has_checksums=", "its mirror runs a versio", .verifies = true),
 
         DOES("v1.aside.keep=1h .budget=1", "v1.aside=", .frees_points = true),
+        DOES("v1.aside.keep=1h v1.points.pins.0.time=-1m", "v1.aside.until=+0s",
+             .frees_points = true),
         REFUSES("", "only points that are set", .frees_points = true),
         REFUSES("", "FreePoints cannot be com", .frees_points = true, .is_off = true),
         REFUSES("", "FreePoints cannot be com", .frees_points = true, .verifies = true),
@@ -354,6 +375,10 @@ TEST(test_a_rewind_begins_only_at_rest)
         { "writes wait", BLOCKED, "its writes are blocked u" },
         { "another rewind", STEP("checking"), "it is being rewound; see" },
     };
+    static const struct sketch_case undoes[] = {
+        { "the holder's clock has dated the undo", "v1.undo_to=+1m1ns", "" },
+        { "and the present", "v1.present=+1m1ns", "" },
+    };
     static const struct sketch_case wrong_time[] = { { "the time", "",
                                                        "the requested time must " } };
 
@@ -361,6 +386,7 @@ TEST(test_a_rewind_begins_only_at_rest)
     check_effects(MIRRORED KEEPS, begins, request_rewind);
     check_answers(MIRRORED KEEPS, refusals, request_rewind);
     target++;
+    check_answers(MIRRORED KEEPS, undoes, request_rewind);
     check_answers(MIRRORED KEEPS, wrong_time, request_rewind);
     target = 0;
     check_answers(MIRRORED KEEPS, wrong_time, request_rewind);
@@ -404,6 +430,51 @@ TEST(test_a_rewind_goes_from_step_to_step)
         { "the mirror is mixed", ALONE "v1.is_mirror_mixed", "" },
         { "until it is in sync", "v1.is_mirror_mixed", "v1.is_mirror_mixed=" },
         { "no rewind mixes nothing", ALONE, "" },
+        { "it is no longer at rest", STEP("checking") BLOCKED,
+          ENTERS("none") ".error='volume v1: its writes are blocked until a mirror is in sync; run "
+                         "`shoal volume mirror` with --min-copies 1 first'" },
+#define SECOND(v) " " #v "=v1 " #v ".name=" #v " "
+        { "each volume must finish", STEP("checking") ".size=2" SECOND(v2) "v2.rewind.is_done",
+          "" },
+        { "only the first one steps", STEP("checking") ".size=2 .is_done" SECOND(v0), "" },
+        { "other volumes do not count", SECOND(v2) "v3" STEP("checking") ".is_done",
+          ENTERS("stopping") },
+
+#define WRITTEN WRITING "v1.rewind.is_done "
+#define SUCCEEDS                                                                         \
+    ENTERS("none")                                                                       \
+    "v1.undo_to=-2m .rewound_at=+0s v1.marks.0.time=-1m .holder_time=-2m .cause=rewind " \
+    ".state=taken .target=-1h "
+        { "a search keeps the present", WRITTEN "v1.present=-24h .rewound_at=-2h", SUCCEEDS },
+        { "a new one replaces it", WRITTEN "v1.present=-3h .rewound_at=-2h1s",
+          SUCCEEDS "v1.present=-2m" },
+        { "also if its point is gone", WRITTEN "v1.present=-25h .rewound_at=-2h",
+          SUCCEEDS "v1.present=-2m" },
+        { "or it is not set", WRITTEN "v1.oldest= .rewound_at=-2h", SUCCEEDS "v1.present=-2m" },
+        { "a return to it ends the search", WRITTEN "v1.present=-1h", SUCCEEDS "v1.present=" },
+        { "it lasts as long as points do", "v1.present=-25h .rewound_at=-24h", "" },
+        { "and no longer", "v1.present=-25h .rewound_at=-24h1s", "v1.present=" },
+        { "without an undo, later states are gone",
+          WRITTEN ".has_no_undo v1.present=-1h .undo_to=-5m",
+          ENTERS("none") "v1.present= .undo_to=" },
+        { "earlier ones stay", WRITTEN ".has_no_undo v1.present=-2h", ENTERS("none") },
+        { "an error starts no return", WRITING "v1.rewind.has_no_undo .error=a", "" },
+        { "but ends it before the writing", STEP("marking") ".has_no_undo .error=a",
+          ENTERS("none") },
+
+        { "a new volume packs its points", "v1.packs= .oldest=", "v1.packs" },
+        { "unless a node is old", "v1.packs= .oldest= h2.plugins= h2.engine.version=0.14.0", "" },
+        { "older points", "v1.packs=", "v1.upgraded_at=+0s" },
+        { "have yet to expire", "v1.packs= .upgraded_at=-23h", "" },
+        { "and have expired", "v1.packs= .upgraded_at=-24h", "v1.packs" },
+
+#define ASKED(time) " v1.confirms_marks .mark_at=" time " v1.marks.0.time=" time " "
+#define MISSED      " v1.mark_at= v1.marks.0.state=missed "
+        { "a mark is awaited", ASKED("+0s"), "" },
+        { "not for ever", ASKED("-1h"), MISSED },
+        { "nor after the clock was set back", ASKED("+1h"), MISSED },
+        { "nor from a holder that is down", ASKED("+0s") "h1.state=down", MISSED },
+        { "an old holder keeps its request", ASKED("-1h") "v1.confirms_marks=", "" },
     };
 
     check_effects(MIRRORED KEEPS, cases, step_rewind);
@@ -474,6 +545,25 @@ TEST(test_the_holder_s_report_ends_a_step)
             "the rewind reversible; free some space, or rewind with --no-undo, which gives up the "
             "present data and the points after the target time'" } },
         { { SERVES }, "a", { "it writes", WRITING, "" } },
+#define NO_UNDO " v1.rewind.has_no_undo "
+        { { SERVES, .points.has_target = true, .points.lacks_room = true },
+          "",
+          { "no undo needs no room", STEP("checking") NO_UNDO, "v1.rewind.is_done" } },
+        { { SERVES }, "", { "it writes without an undo", WRITING NO_UNDO ".error=a", "" } },
+        { { SERVES, .points.outcome = REWIND_WRITTEN },
+          "",
+          { "which another holder could not", WRITING NO_UNDO ".error=a",
+            "v1.rewind.is_done .error=" } },
+        { { SERVES, .points.outcome = REWIND_WRITTEN },
+          "",
+          { "a return keeps its cause", WRITING "v1.rewind.error=a", "v1.rewind.is_done" } },
+        { { SERVES, .points.confirms_marks = true },
+          "",
+          { "it confirms marks", "", "v1.confirms_marks" } },
+        { { OLDEST(AGO(24 * 60 - 1)) },
+          "",
+          { "a marked point has gone", "v1.marks.0.time=-24h", "v1.oldest=-23h59m" } },
+        { { OLDEST(AGO(24 * 60 - 1)) }, "", { "long ago", "v1.marks.0.time=-25h", "" } },
         { { SERVES, .points.outcome = REWIND_WRITTEN, .is_attached = true },
           "",
           { "attached", WRITING, "" } },

@@ -115,6 +115,16 @@ TEST(test_what_is_known_of_a_stack_before_any_loss)
           IDLE },
         { "only the old version runs", "t1.image=old t1.spec_version=0 t2.state=starting",
           "a (the newest version of service s1 is not running);" },
+        { "the new one is told to stop", "t1.image=old t1.spec_version=0 t2.desired_state=shutdown",
+          "a (the newest version of service s1 is not running);" },
+        { "a job may finish in its old version",
+          "-t2 t1.image=old t1.spec_version=0 s1.replicated= s1.replicated_job", "a;" },
+        { "an earlier task has failed", "t1.state=failed t2.running_since=+0s .updated_at=+0s",
+          IDLE },
+        { "the last run has failed", "s1.schedule.runs.0.state=failed",
+          "a (the last run of s1 has failed);" },
+        { "no run yet", "s1.schedule", "a;" },
+        { "the trial of a backup", "a1.name=a a1.revisions.0.number=1 .is_trial", "" },
         { "both run", "t1.image=old t1.spec_version=0", "a;" },
 
         { "volumes by name", USES(0, v1) USES(1, v2) "v1.name=v3 s1.mounts.0.source=v3",
@@ -130,6 +140,19 @@ TEST(test_what_is_known_of_a_stack_before_any_loss)
         { "one that only a task has", "v1.services.0=s1" CLAIMS(t1, v1), "a v1;" },
         { "as a cache", "v1.services.0=s1" CLAIMS(t1, v1) ".is_cache", "a;" },
         { "or a former task", "v1.services.0=s1" CLAIMS(t1, v1) "t1.desired_state=shutdown", "a;" },
+        { "of a service that is gone", "v1.services.0=s7", "a;" },
+        { "writes need both copies", USES(0, v1) MIRRORED "v1.needs_both", "a v1;" },
+        { "or go on alone", USES(0, v1) MIRRORED "v1.is_in_sync=", "a v1;" },
+        { "they wait, which is said once",
+          USES(0, v1) MIRRORED "v1.needs_both .is_in_sync= v1.services.1=s2 s2.replicas=0" OF_STACK(
+              s2, "a") MOUNTS(s2, 0, v1),
+          "a v1 (writes to volume v1 wait for its mirror);" },
+#define CRAMPED USES(0, v1) MIRRORED "v1.used_percent=60 h2.disk_room=1 "
+#define ASKS    " s1.spec.labels[" LABEL_SURVIVE "]=true "
+        { "it cannot grow", CRAMPED ASKS,
+          "a! v1 (volume v1 is 60 % full, and the disk of h2 has no room to let it grow);" },
+        { "it has a fixed size", CRAMPED ASKS "s1.mounts.0.labels[" LABEL_VOLUME_MIRROR "]=64M",
+          "a! v1;" },
         { "nearly full", USES(0, v1) MIRRORED "v1.used_percent=94", "a v1;" },
         { "full", USES(0, v1) MIRRORED "v1.used_percent=95", "a v1 (volume v1 is full);" },
     };
@@ -183,6 +206,21 @@ TEST(test_each_entrance_has_its_way_and_the_first_obstacle_is_the_caveat)
           "80/tcp: not known; " NO_ADDRESS },
         { "on every node", PORT(s1, 0, 80) IN_HOST_MODE GLOBAL "t5.node_id=h3",
           "80/tcp: not known; " NO_ADDRESS },
+        { "which is down", PORT(s1, 0, 80) IN_HOST_MODE GLOBAL "h3.state=down t5.node_id=h7",
+          "80/tcp: not known; " NO_ADDRESS },
+        { "its task is not ready",
+          PORT(s1, 0, 80) IN_HOST_MODE GLOBAL
+          "t5.node_id=h3 .state=starting t6.node_id=h3 .desired_state=shutdown t7.node_id=h7",
+          "80/tcp: not known; " HOST_MODE },
+        { "on every node by chance", PORT(s1, 0, 80) IN_HOST_MODE "t5.node_id=h3",
+          "80/tcp: not known; " HOST_MODE },
+        { "on every node with another port", PORT(s1, 0, 0) IN_HOST_MODE GLOBAL "t5.node_id=h3",
+          "1/tcp: not known; " HOST_MODE },
+        { "no cluster yet", PORT(s1, 0, 80) "-z1", "" },
+        { "an interface", PORT(s1, 0, 80) ON(80, "eth1") OWN("dns"), "eth1:80/tcp: your own ; " },
+        { "a lone service",
+          "s1.spec.labels=" PORT(s1, 0, 80) ON(80, "lo") PORT(s1, 1, 81) OWN("dns"),
+          "lo:80/tcp" FOR_TOOLS "81/tcp: your own ; " },
         { "without constraints", PORT(s1, 0, 80) IN_HOST_MODE GLOBAL "t5.node_id=h3 s1.placement",
           "80/tcp: not known; " NO_ADDRESS },
         { "on some", PORT(s1, 0, 80) IN_HOST_MODE GLOBAL "s1.constraints.0=node.role==manager",
@@ -210,6 +248,8 @@ TEST(test_each_entrance_has_its_way_and_the_first_obstacle_is_the_caveat)
         { "on some nodes", PROXY "s2.constraints.0=node.role==manager",
           "a.example: not known; service s1 is behind an HTT" },
         { "on one", PROXY "t4.state=starting", "a.example: not known; " },
+        { "the other is told to stop", PROXY "t4.desired_state=shutdown",
+          "a.example: not known; " },
         { "which is all", PROXY "-t4 -t2 -h2 -h3", "a.example: not known; " NO_ADDRESS },
     };
 
@@ -327,6 +367,204 @@ TEST(test_what_a_service_needs_from_other_nodes)
     check_answers(SERVED "t3.node_id=h3 .slot=3" OF_STACK(s2, "a"), cases, tell_losses);
 }
 
+struct loss_row {
+    const char *why, *change;
+    const char *cost;   /* of the loss of h1, for the first stack */
+    const char *phrase; /* of the reason or the remedy */
+};
+
+static struct survival rehearse(const char *baseline, const char *change)
+{
+    struct sketch sk = { 0 };
+    struct store *s = sketch_store(&sk, baseline, change);
+    struct survival all = { 0 };
+
+    assert_int_equal(survival_rehearse(s, STATE_NOW, SURVIVAL_OF_ALL, &all), 0);
+    sketch_clear(&sk);
+    store_free(s);
+    return all;
+}
+
+static void check_losses(const char *baseline, const struct loss_row *rows, size_t count)
+{
+    size_t failures = 0;
+
+    for (const struct loss_row *row = rows; row < rows + count; row++) {
+        struct survival all = rehearse(baseline, row->change);
+        const struct stack_survival *stack = all.stacks.items;
+        const struct stack_loss *loss = stack->losses.items;
+        const char *cost = "nothing";
+        struct errmsg text = { "" };
+
+        if (stack->losses.count > 0 && strcmp(loss->node, "h1") == 0) {
+            cost = loss->is_uncertain ? "not known" : enum_text(&loss_cost_names, (int)loss->cost);
+            errmsg_set(&text, 0, "%s; %s", loss->reason, str_or_empty(loss->remedy));
+            assert_true(loss->cost < COST_OUTAGE || stack->verdict == VERDICT_DEPENDS);
+        }
+        if (strcmp(cost, row->cost) != 0 || strstr(text.text, row->phrase) == NULL) {
+            print_error("%s: %s: %s\n", row->why, cost, text.text);
+            failures++;
+        }
+        fields_deinit(&survival_type, &all);
+    }
+    assert_int_equal(failures, 0);
+}
+
+TEST(test_the_loss_of_a_copy_costs_what_its_failover_does)
+{
+#define SWAPPED     " v1.node_id=h2 v1.set.holder.node_id=h2 v1.set.mirror.node_id=h1 "
+#define TWO_VOLUMES MOUNTS(s1, 1, v2) "v2=v1 v2.name=v2 "
+    static const struct loss_row rows[] = {
+        { "the holder", "", "seconds", "v1 fails over to h2;" },
+        { "the mirror", SWAPPED, "seconds", "pause" },
+        { "writes need both", "v1.needs_both", "outage", "--min-copies 1 v1" },
+        { "also without the mirror", SWAPPED "v1.needs_both", "outage", "--min-copies 1 v1" },
+        { "in doubt", "v1.of_mirror.is_in_doubt", "outage", "could not fail over" },
+        { "hindered", "v1.is_hindered", "outage", "could not restart" },
+        { "mirroring has failed", "v1.mirror.phase=off", "data", "volume status v1" },
+        { "delayed writes", "v1.write_delay_s=30 v1.of_holder.lag_s=35", "seconds", "last 35 s" },
+        { "which the holder cannot", "v1.write_delay_s=30 .cannot_delay_writes", "seconds",
+          "to h2;" },
+        { "the longest delay is named", TWO_VOLUMES "v1.write_delay_s=5 v2.write_delay_s=9",
+          "seconds", "last 9 s" },
+        { "a worse loss is", TWO_VOLUMES "v1.write_delay_s=5 v2.is_in_sync=", "data",
+          "v2 is not in sync" },
+        { "it links the other managers", "h2.direct= h3.direct= h3.relayed.0=h2", "outage",
+          "each other only through h1" },
+        { "or may do so", "h2.direct= h3.direct=", "not known", "has not reported" },
+        { "a doubt that costs nothing", "h4", "seconds", "fails over" },
+        { "a holder that is down anyway", "v1.mirror= v1.node_id=h4 h4.state=down", "nothing", "" },
+        { "or removed", "v1.mirror= v1.node_id=h4", "nothing", "" },
+    };
+
+    check_losses(SERVED WITH_V1 MIRRORED "v1.of_mirror.is_whole .is_connected", rows,
+                 ARRAY_LEN(rows));
+}
+
+TEST(test_the_loss_of_an_address_counts_for_the_services_that_use_it)
+{
+#define FLOATS(i, h) " z1.floating." #i ".name=f" #i " .address=10.0.0.1" #i " .node_id=" #h " "
+#define PUBLIC(i, n) \
+    PORT(s1, i, n) "s1.spec.endpoint.ports." #i ".target_port=1 .published_port=" #n " "
+#define STUCK "outage", "10.0.0.10 could not move"
+    static const struct loss_row rows[] = {
+        { "no port", "", "nothing", "" },
+        { "no other node has the subnet", PUBLIC(0, 80), STUCK },
+        { "no quorum", PUBLIC(0, 80) "h3.state=down", "outage", "no quorum, so the address" },
+        { "another node has it", PUBLIC(0, 80) FLOATS(0, h2), "nothing", "" },
+        { "the first address does not work", PUBLIC(0, 80) FLOATS(0, h2) FLOATS(1, h1), "outage",
+          "10.0.0.11" },
+        { "a port on it", PUBLIC(0, 80) ON(80, "10.0.0.10"), STUCK },
+        { "on any address", PUBLIC(0, 80) ON(80, "0.0.0.0"), STUCK },
+        { "on an interface", PUBLIC(0, 80) ON(80, "eth1"), STUCK },
+        { "on another address", PUBLIC(0, 80) ON(80, "10.0.0.7"), "nothing", "" },
+        { "after an open port", PUBLIC(0, 81) PUBLIC(1, 80) ON(80, "10.0.0.7"), STUCK },
+        { "beside a host name", PUBLIC(0, 80) ON(80, "10.0.0.7") PROXY, STUCK },
+        { "on the node's own", PUBLIC(0, 80) ON(80, "10.0.0.7") "h1.status.addr=10.0.0.7", "outage",
+          "open only on" },
+    };
+
+    check_losses(SERVED FLOATS(0, h1), rows, ARRAY_LEN(rows));
+}
+
+TEST(test_a_replacement_is_judged_on_each_node_that_it_may_try)
+{
+#define ONLY_H3_HAS_F ON_H1 READS_F HAS_F(h1) LACKS_F(h2) HAS_F(h3)
+#define ONLY_H2_HAS_F ON_H1 READS_F HAS_F(h1) HAS_F(h2) LACKS_F(h3)
+#define DEVICE                                                                       \
+    MOUNTS(s2, 0, o)                                                                 \
+    ".volume_options.driver_config.options[device]=/dev/f h1.sources.0.name=/dev/f " \
+    "h2.sources.0.name=/dev/f h3.sources.0.name=/dev/f "
+#define SHARE \
+    MOUNTS(s2, 0, o) ".volume_options.driver_config.options[type]=nfs .options[device]=nas:/ "
+#define SEES_NAS(h, state) " " #h ".sources.0.name='2049 nas' .state=" #state " "
+#define EVERYWHERE         SCHEDULED "s2.replicated_job= s2.global_job "
+#define WRITES_F           SCHEDULED READS_F ".read_only=" HAS_F(h1) HAS_F(h2) HAS_F(h3)
+#define RAN_ON(h) \
+    ON_H1 ".node_id=" #h " .state=complete t5.service_id=s2 .node_id= .desired_state=shutdown "
+#define RESERVES(s) " " #s ".reservations.memory_bytes=8 "
+    static const struct loss_row rows[] = {
+        { "a second task starts",
+          ON_H1 NOT_H3 "t5.service_id=s2 .slot=2 .node_id=h2 .state=starting", "seconds", "on h2" },
+        { "or stops", ON_H1 NOT_H3 "t5.service_id=s2 .slot=2 .node_id=h2 .desired_state=shutdown",
+          "seconds", "on h2" },
+        { "or has lost its node", ON_H1 NOT_H3 "t5.service_id=s2 .slot=2 .node_id=h7", "seconds",
+          "on h2" },
+        { "the task stops anyway", ON_H1 ".desired_state=shutdown", "nothing", "" },
+        { "room for one of two", ON_H1 "t5.service_id=s2 .slot=2 h2.memory_bytes=8" RESERVES(s2),
+          "seconds", "on h2" },
+        { "another service takes the room", ON_H1 "h2.memory_bytes=16" RESERVES(s1) RESERVES(s2),
+          "outage", "nowhere else" },
+        { "the second try has the path", ONLY_H3_HAS_F, "seconds", "on h3" },
+        { "the first has", ONLY_H2_HAS_F, "seconds", "on h2" },
+        { "with a restart policy", ONLY_H2_HAS_F "s2.restart.condition=any", "seconds", "on h2" },
+        { "there is no second try", ONLY_H2_HAS_F "s2.restart.condition=none", "not known",
+          "h3 lacks" },
+        { "or there are few", ONLY_H2_HAS_F "s2.restart.condition=any .max_attempts=1", "not known",
+          "h3 lacks" },
+        { "the only try fails", ONLY_H3_HAS_F "s2.restart.condition=none", "outage",
+          "copy that path" },
+        { "the second finds an empty folder", ONLY_H3_HAS_F ".state=1", "data", "on h3 without" },
+        { "a node without the device is tried again", ONLY_H3_HAS_F DEVICE, "not known",
+          "h2 lacks" },
+        { "also the second", ONLY_H2_HAS_F DEVICE, "not known", "h3 lacks" },
+        { "none has it", ONLY_H3_HAS_F ".state=0" DEVICE, "outage", "h2 lacks; make that device" },
+        { "what is only read may come from another server", ONLY_H2_HAS_F "h2.sources.0.server=a",
+          "seconds", "on h2" },
+        { "but not from the lost node",
+          READS_F HAS_F(h2) ".server=10.0.0.7 h1.status.addr=10.0.0.7", "outage",
+          "file server is h1" },
+        { "an unknown file server", SHARE, "not known", "address of the file server nas" },
+        { "one node knows it", SHARE SEES_NAS(h2, 2), "nothing", "" },
+        { "only the next node reaches it", ON_H1 NOT_H3 SHARE SEES_NAS(h1, 0) SEES_NAS(h2, 2),
+          "seconds", "on h2" },
+        { "a path needs no server", READS_F, "nothing", "" },
+        { "a schedule needs a quorum", SCHEDULED "h3.state=down", "outage", "would start no run" },
+        { "a global one needs a node", EVERYWHERE NOT_H3 "h2.availability=pause h4.state=down",
+          "outage", "no other node" },
+        { "it has written there", WRITES_F RAN_ON(h1), "data", "/f" },
+        { "it may", WRITES_F, "data", "/f" },
+        { "it has run elsewhere", WRITES_F RAN_ON(h2), "nothing", "" },
+        { "it must", WRITES_F "s2.constraints.0=node.hostname!=h1", "nothing", "" },
+    };
+
+    /* h3 has more tasks, so the scheduler tries h2 first. */
+    check_losses(SERVED "t3.node_id=h3 .slot=3 t9.node_id=h3 .slot=4" OF_STACK(s2, "a"), rows,
+                 ARRAY_LEN(rows));
+}
+
+TEST(test_a_stack_shows_its_backup_and_each_volume_its_past)
+{
+#define SAVED                                                                                      \
+    SERVED USES(0, v1) MIRRORED "a1.name=a a1.revisions.0.number=1 a1.backups.good_at=1 .error=e " \
+                                "a1.backups.trial.ended_at=2 .error=e v1.oldest=3 .reach=4"
+    struct survival on = rehearse(SAVED, "a1.backups.settings.repository=/r .password=p "
+                                         "v1.is_saved_with_stack v1.points.keep=1h"),
+                    off = rehearse(SAVED, "");
+    const struct total_loss *total = &on.stacks.items[0].total_loss;
+    const struct stack_backup *volume = on.stacks.items[0].backups.items;
+
+    assert_true(total->has_repository && total->has_backup_failed && total->has_trial_failed);
+    assert_int_equal(total->backed_up_at, 1);
+    assert_int_equal(volume->tried_at, 2);
+    assert_true(volume->has_trial_failed);
+    assert_int_equal(volume->oldest_point, 3);
+    assert_int_equal(volume->reach, 4);
+    assert_false(off.stacks.items[0].total_loss.has_repository);
+    assert_int_equal(off.stacks.items[0].backups.items[0].oldest_point, 0);
+    fields_deinit(&survival_type, &on);
+    fields_deinit(&survival_type, &off);
+}
+
+TEST(test_the_nodes_are_listed_by_name_even_without_a_stack)
+{
+    struct survival all = rehearse("z1 h1.hostname=b h2.hostname=a", "");
+
+    assert_int_equal(all.nodes.count, 2);
+    assert_string_equal(all.nodes.items[0], "a");
+    fields_deinit(&survival_type, &all);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -336,6 +574,11 @@ int main(void)
         cmocka_unit_test(test_what_a_volume_adds_to_a_loss),
         cmocka_unit_test(test_traffic_through_a_relay_needs_a_quorum),
         cmocka_unit_test(test_what_a_service_needs_from_other_nodes),
+        cmocka_unit_test(test_the_loss_of_a_copy_costs_what_its_failover_does),
+        cmocka_unit_test(test_the_loss_of_an_address_counts_for_the_services_that_use_it),
+        cmocka_unit_test(test_a_replacement_is_judged_on_each_node_that_it_may_try),
+        cmocka_unit_test(test_a_stack_shows_its_backup_and_each_volume_its_past),
+        cmocka_unit_test(test_the_nodes_are_listed_by_name_even_without_a_stack),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

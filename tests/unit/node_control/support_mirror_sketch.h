@@ -28,4 +28,16 @@
 #define GROWN       " v1.set.size=" LARGER " .version=2 "
 #define RESTORED    BACKUPS JOB " v1.job.step=fetching "
 
+/* The task also has v2, which is as v1 is up to here. */
+#define GROUPED          \
+    IN_USE MOUNTS(s1, 1, \
+                  v2) "t1.volumes.1.id=v2 .name=v2 .epoch=1 v1.services.0=s1 v2=v1 v2.name=v2 "
+
+#define AGO(minutes) (STATE_NOW - (minutes)*POINTS_INTERVAL_NS)
+
+static inline struct volume *volume(struct plan *p)
+{
+    return plan_edit_volume(p, &sketch_get(p, "v1")->id);
+}
+
 #endif /* TESTS_UNIT_NODE_CONTROL_SUPPORT_MIRROR_SKETCH_H */

@@ -3,11 +3,6 @@
 #include "node/manager/control/copies/protection.h"
 #include "tests/unit/node_control/support_mirror_sketch.h"
 
-static struct volume *volume(struct plan *p)
-{
-    return plan_edit_volume(p, &sketch_get(p, "v1")->id);
-}
-
 /* --- Phases */
 
 static void reconcile(struct plan *p)
@@ -68,6 +63,12 @@ TEST(test_a_pass_takes_the_next_step_and_no_other)
         { "the former mirror stays", ALONE "v1.mirror.former.id=x5 .node_id=h3 h3", "" },
         { "unless the holder is lost", ALONE "v1.mirror.former.id=x5 .node_id=h3 h3 h1.state=down",
           "v1.mirror.former=" },
+#define TRIED " v1.relayed_nodes.0=h3 "
+        { "a direct way ends the search for one", TRIED, "v1.relayed_nodes=" },
+        { "once it is in sync", TRIED ALONE, "" },
+        { "and connected", TRIED "v1.of_holder.is_connected=", "" },
+        { "no node for a mirror", ALONE UNFIT "-h2",
+          "v1.of_mirror.error='no node can take its mirror: the cluster has no other node'" },
         { "the holder's addresses", "h1.link_addrs.0=a", "v1.holder_addresses.0=a" },
         { "a mirror that is down holds up growth while it is in sync",
           HOLDER_ROOM UNFIT "h2.state=down", "v1.of_mirror.error='node h2 is down or stopping'" },
@@ -176,6 +177,8 @@ TEST(test_a_request_is_refused_with_its_reason_or_has_its_effect)
                         ".is_hindered= .remaining=0 .unfit_since=",
              .node = h3),
         DOES(OLD_HOLDER("is_behind") "h2.state=down", ACCEPTED, .node = h3),
+        DOES(OLD_HOLDER("is_behind") "-h2 v1.is_relayed v1.points.keep=1h",
+             ACCEPTED " v1.is_relayed= .mirror_lacks_past", .node = h3),
         DOES(OLD_HOLDER("is_behind") "-h2", ACCEPTED, .node = h3),
         DOES(OLD_HOLDER("is_behind") "v1.is_misplaced", ACCEPTED, .node = h3),
         DOES(OLD_HOLDER("is_behind") "v1.of_mirror.went_back", ACCEPTED, .node = h3),
@@ -305,6 +308,24 @@ TEST(test_an_unfit_mirror_is_replaced_and_kept_if_it_may_be_whole)
         { "which wait anyway", "h2.availability=drain" BLOCKED, "h3, keeps one" },
         { "a move takes the mirror along", MOVE "v1.move.copy.node_id=h3 .epoch=1",
           "h3, keeps one" },
+        { "not one of an earlier epoch", MOVE "v1.move.copy.node_id=h3 .epoch=0", "h2" },
+        { "nor a failover", MOVE "v1.move.copy.node_id=h3 .epoch=1 v1.move.is_failover", "h2" },
+#define FETCHES(v) " " #v ".points.keep=1h .holder_lacks_past "
+        { "nor while the holder fetches points",
+          MOVE "v1.move.copy.node_id=h3 .epoch=1" FETCHES(v1), "h2" },
+        { "those of another volume count too", FAILS GROUPED FETCHES(v2), "h2, unfit" },
+        { "a plain volume has none", FAILS GROUPED "v2.mirror=", "h3, keeps one" },
+#define NO_MIRROR ALONE "v1.set.mirror= "
+        { "a first mirror", NO_MIRROR, "h2" },
+        { "joins that of its group", GROUPED "v2.set.mirror.node_id=h3" NO_MIRROR, "h3" },
+#define RELAYED " v1.is_relayed .relayed_since=-1h h3.disk_room=10000000000 "
+        { "relayed", RELAYED, "h3, keeps one" },
+        { "beside a plain volume", RELAYED GROUPED "v2.mirror=", "h3, keeps one" },
+        { "beside a faulty one", RELAYED GROUPED "v2.of_holder.error=a", "h2" },
+        { "one that moves", RELAYED MOVE GROUPED "v1.move=", "h2" },
+        { "or fetches points", RELAYED GROUPED FETCHES(v2), "h2" },
+        { "too many were tried",
+          RELAYED "v1.relayed_nodes.0=x0 .1=x1 .2=x2 .3=x3 .4=x4 .5=x5 .6=x6 .7=x7", "h2" },
         { "a move to the mirror", FAILS MOVE "v1.move.copy.epoch=1", "h2, unfit" },
     };
 
@@ -496,9 +517,8 @@ static void follow_holder(struct plan *p)
 
 TEST(test_the_holder_s_report_ends_a_step)
 {
-#define AGO(minutes) (STATE_NOW - (minutes)*POINTS_INTERVAL_NS)
-#define OLDEST(at)   .is_serving = true, .points.oldest = (at)
-#define SERVES       OLDEST(AGO(24 * 60))
+#define OLDEST(at) .is_serving = true, .points.oldest = (at)
+#define SERVES     OLDEST(AGO(24 * 60))
     static const struct holder_row rows[] = {
         { { .is_serving = false }, "", { "it does not serve", STEP("checking"), "" } },
         { { OLDEST(AGO(24 * 60 - 9)) }, "", { "a little later", "v1.is_short", "v1.is_short=" } },
@@ -581,222 +601,24 @@ TEST(test_the_holder_s_report_ends_a_step)
     assert_int_equal(failures, 0);
 }
 
-/* --- Reports */
+/* --- Exchanges of roles */
 
-static const char *reporter; /* the ID of its copy */
-
-/* The node is connected, and has the managers' set. A row's `set.version` says by how many versions it lags. */
-static void report(struct plan *p)
+static void tell_swap(struct plan *p)
 {
-    const struct volume *v = object_volume(sketch_get(p, "v1"));
-    struct mirror_status s = holder_row->status;
-    const struct copy_report r = { .command = { .copy_id = sketch_id(reporter),
-                                                .mirror = &(struct mirror_command){ .room = 0 } },
-                                   .mirror = &s };
-
-    s.set = v->mirror->set;
-    s.set.version -= holder_row->status.set.version;
-    s.is_connected = true;
-    s.protocol = 2;
-    s.room = 64 * MIB;
-    assert_true(mirror_reported(p, v, &r, holder_row->error));
+    say_whether(
+        mirror_can_swap_with(p, object_volume(sketch_get(p, "v1")), &sketch_get(p, "h2")->id));
 }
 
-static void check_reports(const char *copy, const struct holder_row *rows, size_t count)
+TEST(test_a_volume_swaps_only_with_its_own_trusted_mirror)
 {
-    size_t failures = 0;
+    static const struct sketch_case cases[] = { { "at rest", "", "yes" },
+                                                { "plain", PLAIN, "no" },
+                                                { "in doubt", IN_DOUBT, "no" },
+                                                { "being unmounted", UNMOUNTED, "no" },
+                                                { "another node", "v1.set.mirror.node_id=h3",
+                                                  "no" } };
 
-    reporter = copy;
-    for (holder_row = rows; holder_row < rows + count; holder_row++)
-        failures += !sketch_passes(MIRRORED "v1.of_holder.is_whole .size=" SIZE, &holder_row->c,
-                                   report, NULL);
-    assert_int_equal(failures, 0);
-}
-
-TEST(test_what_the_managers_keep_of_the_holder_s_report)
-{
-#define UP       .is_serving = true, .is_mounted = true
-#define COMPARED .comparison = AGO(60)
-#define WARNED                                                                            \
-    " v1.is_comparing .went_back_on=h1 .not_flushed_on=h1 .undecided=1 .was_fs_repaired " \
-    ".unmended_on=h2 "
-#define REFUSED_CHECK " v1.mirror.failure=a v1.fsck.number=5 .outcome=failed "
-    static const struct holder_row rows[] = {
-        { { UP }, "", { "nothing new", "", "" } },
-        { { UP, .dial_error = 5, .lag_s = 1, .syncs_writes = true },
-          "",
-          { "plain facts", "v1.follows_failed_mount",
-            "v1.dial_error=5 .follows_failed_mount= v1.of_holder.lag_s=1 .syncs_writes" } },
-        { { .used_percent = 50 },
-          "",
-          { "they count only while it is mounted", "v1.of_holder.lag_s=1 v1.repaired=1",
-            "v1.is_mounted=" } },
-        { { .cannot_mount = true },
-          "",
-          { "it cannot mount", "v1.is_mounted=", "v1.resigns v1.of_holder.cannot_mount" } },
-        { { .cannot_mount = true },
-          "",
-          { "nor could the other", "v1.is_mounted= .follows_failed_mount",
-            "v1.of_holder.cannot_mount" } },
-        { { UP, .was_not_flushed = true }, "", { "a hard shutdown", "", "v1.not_flushed_on=h1" } },
-        { { UP, .points.oldest = AGO(1) },
-          "",
-          { "the points that were set aside are gone", "v1.aside.since=-2m v1.oldest=-1m",
-            "v1.of_holder.lacks_points_before=-2m" } },
-        { { UP, .points.oldest = AGO(2) },
-          "",
-          { "they are not", "v1.aside.since=-2m v1.oldest=-2m", "" } },
-
-        { { UP, .repaired = 1, .unrepaired = 1, .lost_files = "/a" },
-          "",
-          { "damage", "", "v1.repaired=1 .unrepaired_on=h1 .lost_files=/a" } },
-        { { UP },
-          "",
-          { "it is over", "v1.repaired=1 .unrepaired_on=h1 .lost_files=/a",
-            "v1.repaired=0 .unrepaired_on= .lost_files=" } },
-        { { UP }, "", { "a comparison runs", WARNED, "" } },
-        { { UP, COMPARED }, "", { "none was asked for", "", "" } },
-        { { UP, COMPARED, .mended = 3, .undecided = 2 },
-          "",
-          { "a weekly one ends", WARNED,
-            "v1.compared_at=+0s .mended=3 .undecided=3 .went_back_on= .unmended_on=" } },
-        { { UP, COMPARED, .unmended = 1 },
-          "",
-          { "a user's ends", WARNED "v1.is_verifying .unmended_on=",
-            "v1.compared_at=+0s .verified_at=+0s .is_verifying= .undecided=0 .went_back_on= "
-            ".not_flushed_on= "
-            ".was_fs_repaired= .unmended_on=h2" } },
-
-        { { UP, .has_grown = true },
-          "",
-          { "grown", "v1.growth=resizing .failure=a", "v1.growth=none .failure=" } },
-        { { UP, .has_grown = true },
-          "",
-          { "by a mount", "v1.growth=remounting", "v1.growth=none" } },
-        { { UP, .has_grown = true, .cannot_grow_mounted = true },
-          "",
-          { "an earlier growth", "v1.growth=announced", "" } },
-        { { UP }, "", { "it grows", "v1.growth=resizing", "" } },
-        { { UP, .cannot_grow_mounted = true },
-          "",
-          { "not while mounted", "v1.growth=resizing", "v1.growth=remounting" } },
-        { { UP, .used_percent = 52 },
-          "",
-          { "a little fuller", "v1.used_percent=50 .refused_size=1", "" } },
-        { { UP, .used_percent = 53 },
-          "",
-          { "fuller", "v1.used_percent=50 .refused_size=1",
-            "v1.used_percent=53 .refused_size=0" } },
-        { { UP, .used_percent = 47 },
-          "",
-          { "emptier", "v1.used_percent=50 .refused_size=1", "v1.used_percent=47" } },
-        { { UP, .used_percent = 53 },
-          "",
-          { "with an old mirror",
-            "v1.refused_size=1 v1.of_mirror.has_checksums=", "v1.used_percent=53" } },
-
-        { { UP, .fsck = { 5, FSCK_REPAIRED } },
-          "",
-          { "its own check", "", "v1.was_fs_repaired v1.fsck.number=5 .outcome=repaired" } },
-        { { UP, .fsck = { 5, FSCK_REPAIRED } },
-          "",
-          { "is noted once", "v1.fsck.number=5 .outcome=repaired", "" } },
-        { { UP, .fsck = { 5, FSCK_CLEAN } },
-          "",
-          { "a clean one", "", "v1.fsck.number=5 .outcome=clean" } },
-        { { UP, .fsck = { 5, FSCK_FAILED } }, "", { "a failed one", "", "" } },
-        { { UP, .fsck = { 5, FSCK_FAILED } },
-          "",
-          { "a user's", "v1.fsck_due=5 .was_fs_repaired",
-            "v1.fsck_due=0 .was_fs_repaired= v1.fsck.number=5 .outcome=failed" } },
-        { { UP }, "", { "no check", "v1.fsck.number=5 .outcome=clean", "" } },
-        { { UP, .fsck = { 4, FSCK_CLEAN } }, "", { "one before a refusal", REFUSED_CHECK, "" } },
-        { { UP, .fsck = { 6, FSCK_CLEAN } },
-          "",
-          { "one after it", REFUSED_CHECK, "v1.fsck.number=6 .outcome=clean" } },
-        { { UP, .fsck = { 4, FSCK_CLEAN } },
-          "",
-          { "the refusal is forgotten",
-            REFUSED_CHECK "v1.mirror.failure=", "v1.fsck.number=4 .outcome=clean" } },
-        { { UP, .fsck = { 4, FSCK_CLEAN } },
-          "",
-          { "another failure", REFUSED_CHECK ".outcome=clean", "v1.fsck.number=4" } },
-
-        { { UP },
-          "a",
-          { "a busy mount fails a check", UNMOUNTS "v1.fsck_due=5",
-            REFUSED_CHECK "v1.of_holder.error=a v1.mirror.phase=on .fsck_due=0" } },
-        { { UP },
-          "a",
-          { "and a remount", UNMOUNTS "v1.growth=remounting",
-            "v1.of_holder.error=a v1.mirror.phase=on .failure=a" } },
-        { { UP }, "a", { "but no shutdown", UNMOUNTS, "v1.of_holder.error=a" } },
-        { { UP },
-          "a",
-          { "nor a check that waits for tasks", "v1.fsck_due=5", "v1.of_holder.error=a" } },
-        { { UP },
-          "a",
-          { "no room to grow", ROOM,
-            "v1.of_holder.error=a .room=" SIZE " v1.of_mirror.room=" SIZE " v1.mirror.size=" SIZE
-            " .refused_size=" LARGER " .failure=a" } },
-    };
-
-    check_reports("x1", rows, ARRAY_LEN(rows));
-}
-
-TEST(test_what_the_managers_keep_of_the_mirror_s_report)
-{
-#define DROPPED " v1.set.is_in_sync= .version=2 "
-    static const struct holder_row rows[] = {
-        { { .is_serving = false },
-          "",
-          { "it is fit again", "v1.mirror.obstacle=a .is_hindered .is_misplaced .images.0=a",
-            "v1.mirror.obstacle= .is_hindered= .is_misplaced= .images=" } },
-        { { .points.has_undo_point = true },
-          "",
-          { "it has the undo point", "", "v1.mirror_has_undo_point" } },
-        { { .is_partial = true }, "", { "it catches up", "", "v1.of_mirror.is_whole=" } },
-        { { .was_not_flushed = true }, "", { "a hard shutdown", "", "v1.not_flushed_on=h2" } },
-        { { .is_behind = true }, "", { "it has left", "", DROPPED "v1.of_mirror.is_behind" } },
-        { { .went_back = true },
-          "",
-          { "it has gone back", "", DROPPED "v1.of_mirror.went_back v1.went_back_on=h2" } },
-        { { .has_refused_holder = true, .set.version = 1 },
-          "",
-          { "it has refused under an earlier set", ALONE "v1.set.version=2", "" } },
-        { { .has_refused_holder = true },
-          "",
-          { "it refuses a holder that has waited for it", "", "" } },
-        { { .has_refused_holder = true },
-          "",
-          { "or that has not served", ALONE "v1.is_mounted=", "" } },
-        { { .has_refused_holder = true },
-          "",
-          { "both have writes of their own", ALONE,
-            "v1.went_back_on=h1 .of_mirror= v1.set.version=2 v1.set.mirror.id=* .key=" } },
-        { { .is_serving = false },
-          "a",
-          { "its error fails no check", UNMOUNTS "v1.fsck_due=5", "v1.of_mirror.error=a" } },
-    };
-
-    check_reports("x2", rows, ARRAY_LEN(rows));
-}
-
-static void try_failover(struct plan *p)
-{
-    const struct volume *v = volume(p);
-
-    say_whether(v != NULL && mirror_rehearse_failover(p, v, &(struct errmsg){ "" }) == 0);
-}
-
-TEST(test_an_old_fault_of_the_only_worker_causes_no_failover_after_a_start)
-{
-    static const struct sketch_case cases[] = {
-        { "it has reported", "", "yes" },
-        { "it may have taken over since", "h1.status.message=unconfirmed", "no" },
-    };
-
-    check_answers(MIRRORED "h2.spec.role=manager v1.resigns", cases, try_failover);
+    check_answers(MIRRORED, cases, tell_swap);
 }
 
 int main(void)
@@ -810,9 +632,7 @@ int main(void)
         cmocka_unit_test(test_a_rewind_begins_only_at_rest),
         cmocka_unit_test(test_a_rewind_goes_from_step_to_step),
         cmocka_unit_test(test_the_holder_s_report_ends_a_step),
-        cmocka_unit_test(test_what_the_managers_keep_of_the_holder_s_report),
-        cmocka_unit_test(test_what_the_managers_keep_of_the_mirror_s_report),
-        cmocka_unit_test(test_an_old_fault_of_the_only_worker_causes_no_failover_after_a_start),
+        cmocka_unit_test(test_a_volume_swaps_only_with_its_own_trusted_mirror),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

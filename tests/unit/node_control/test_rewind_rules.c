@@ -6,11 +6,6 @@
     MIRRORED "v1.points.keep=24h v1.rewind.id=x7 .size=1 .target=1000000000 .undo_point=-2m " \
              ".step=writing "
 
-static struct volume *volume(struct plan *p)
-{
-    return plan_edit_volume(p, &sketch_get(p, "v1")->id);
-}
-
 static void cancel(struct plan *p)
 {
     struct volume *v = volume(p);

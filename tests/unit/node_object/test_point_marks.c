@@ -1,4 +1,6 @@
 /* The record of what a volume's points were taken for stays short, and follows the holder. */
+#include <string.h>
+
 #include "node/shared/object/point_marks.h"
 #include "tests/support/unit.h"
 
@@ -83,6 +85,61 @@ TEST(test_backups_and_jobs_go_before_deploys_and_a_pinned_mark_stays)
     assert_int_equal(p.marks.count, 2);
 }
 
+TEST(test_a_mark_owns_its_name_and_lasts_as_long_as_points_do)
+{
+    struct volume_points own = { .keep = HOUR };
+    char name[POINT_MARK_NAME_MAX + 2] = "";
+
+    memset(name, 'a', sizeof(name) - 1);
+    assert_int_equal(marks_add(&own, &(struct point_mark){ .time = HOUR, .name = name }), 0);
+    assert_string_equal(own.marks.items[0].name, name + 1);
+    assert_int_equal(marks_add(&own, &(struct point_mark){ .time = 2 * HOUR }), 0);
+    assert_non_null(marks_find(&own, HOUR));
+    assert_int_equal(marks_add(&own, &(struct point_mark){ .time = 2 * HOUR + 1 }), 0);
+    assert_null(marks_find(&own, HOUR));
+    fields_deinit(&volume_points_type, &own);
+}
+
+TEST(test_only_an_open_and_recent_request_is_awaited)
+{
+    static const struct {
+        wall_ns mark_at;
+        enum mark_state state;
+        bool is_awaited;
+    } rows[] = { { HOUR + MARK_WAIT_NS - 1, MARK_ASKED, true },
+                 { HOUR + MARK_WAIT_NS, MARK_ASKED, false },
+                 { 0, MARK_ASKED, false },
+                 { HOUR, MARK_TAKEN, false } };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        struct point_mark mark = { .time = HOUR, .state = rows[i].state };
+        const struct volume_points own = { .confirms_marks = true,
+                                           .mark_at = rows[i].mark_at,
+                                           .marks = { &mark, 1 } };
+
+        assert_int_equal(marks_are_awaited(&own), rows[i].is_awaited);
+    }
+}
+
+TEST(test_only_an_upgrade_of_the_holder_cancels_an_overdue_request)
+{
+    static const struct {
+        bool confirmed, confirms;
+        wall_ns now, mark_at;
+    } rows[] = { { false, true, HOUR + 1, 0 },
+                 { false, true, HOUR, HOUR },
+                 { true, true, HOUR + 1, HOUR },
+                 { false, false, HOUR + 1, HOUR } };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        struct volume_points own = { .confirms_marks = rows[i].confirmed, .mark_at = HOUR };
+
+        marks_follow_holder(&own, &(struct points_status){ .confirms_marks = rows[i].confirms },
+                            rows[i].now);
+        assert_int_equal(own.mark_at, rows[i].mark_at);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -92,6 +149,9 @@ int main(void)
             test_a_point_that_comes_after_the_wait_is_not_that_of_the_mark, set_up, tear_down),
         cmocka_unit_test_setup_teardown(
             test_backups_and_jobs_go_before_deploys_and_a_pinned_mark_stays, set_up, tear_down),
+        cmocka_unit_test(test_a_mark_owns_its_name_and_lasts_as_long_as_points_do),
+        cmocka_unit_test(test_only_an_open_and_recent_request_is_awaited),
+        cmocka_unit_test(test_only_an_upgrade_of_the_holder_cancels_an_overdue_request),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

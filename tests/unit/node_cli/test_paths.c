@@ -257,6 +257,7 @@ TEST(test_the_limits_and_words_that_tell_data_from_settings)
         TARGET("/db", "data"),
         TARGET("/a/LOGS//", "data"),
         TARGET("/a/b-2.state", "data"),
+        TARGET("/.cache", "data"),
         TARGET("/dbx", "settings"),
         TARGET("/dbss", "settings"),
         TARGET("/xdb", "settings"),

@@ -121,6 +121,16 @@ TEST(test_what_the_managers_keep_of_the_holder_s_report)
           "",
           { "such a mirror is dropped", "h3 v1.of_mirror.went_back",
             "v1.set.is_in_sync= .version=2" } },
+        { { UP },
+          "",
+          { "its room and size", "v1.of_holder.room=0 .size=0 v1.mirror.size=0",
+            "v1.of_holder.room=" SIZE " .size=" SIZE } },
+        { { UP }, "", { "its points are gone", "v1.oldest=-1h", "v1.oldest=" } },
+        { { UP }, "", { "old data waits for a decision", "v1.of_holder.went_back", RESET } },
+        { { UP },
+          "a",
+          { "a busy mount fails the end", UNMOUNTS "v1.mirror.size=0",
+            "v1.of_holder.error=a v1.mirror.phase=on .failure=a .size=" SIZE } },
         { { UP }, "", { "an unmount takes time", UNMOUNTS "v1.fsck_due=5", "" } },
         { { .is_serving = true },
           "a",
@@ -294,7 +304,7 @@ TEST(test_a_failover_needs_the_whole_group_and_waits_after_a_common_outage)
         { "the holder is lost", LOST, "yes" },
         { "so is the mirror", LOST "h2.state=down", "no" },
         { "which has just returned", LOST "h2.since=+0s", "no" },
-        { "a while ago", LOST "h2.since=-30m", "yes" },
+        { "ten seconds ago", LOST "h2.since=-10s", "yes" },
         { "by a clock that was ahead", LOST "h2.since=+1s", "yes" },
         { "not after the holder was lost", LOST "h2.since=+0s h1.since=+0s", "yes" },
         { "the holder has shut down", LOST SHUT_DOWN "h2.since=+0s", "yes" },
@@ -305,7 +315,7 @@ TEST(test_a_failover_needs_the_whole_group_and_waits_after_a_common_outage)
         { "or still mounted", SHUT_DOWN GROUPED "v1.is_mounted", "no" },
     };
 
-    check_answers(MIRRORED "h2.since=-2h h3", cases, try_failover);
+    check_answers(MIRRORED "h2.since=-2h h3.since=-2h", cases, try_failover);
 }
 
 static void tell_failover(struct plan *p)
@@ -369,6 +379,76 @@ TEST(test_a_holder_that_the_quorum_needs_is_an_obstacle)
     check_answers(MIRRORED "h1.spec.role=manager", cases, tell_obstacle);
 }
 
+static void force_failover(struct plan *p)
+{
+    struct errmsg why = { "" };
+    struct id id;
+
+    say_whether(mirror_force_failover(p, object_volume(sketch_get(p, "v1")), &id, &why) == 0);
+}
+
+TEST(test_no_failover_is_forced_past_new_data_or_without_the_group)
+{
+    static const struct sketch_case cases[] = {
+        { "a restore elsewhere fetches", RESTORED ".node_id=h3", "yes" },
+        { "and installs", RESTORED ".node_id=h3 .step=installing", "no" },
+        { "an adoption", MOVE "v1.move.source=a", "no" },
+        { "a rewind writes", "v1.rewind.step=writing", "no" },
+        { "another volume is mirrored elsewhere", GROUPED "v2.set.mirror.node_id=h3", "no" },
+    };
+
+    check_answers(MIRRORED LOST "h3", cases, force_failover);
+}
+
+static const struct ending {
+    struct copy_report report;
+    const char *error;
+    struct sketch_case c;
+} * ending;
+
+static void tell_ending(struct plan *p)
+{
+    struct copy_report r = ending->report;
+    const struct volume *v = volume(p);
+
+    r.has_ended = true;
+    r.command.copy_id = sketch_id("x1");
+    r.command.mirror = &(struct mirror_command){ .precopies = true };
+    if (v == NULL || !mirror_reported(p, v, &r, ending->error) || v->mirror == NULL)
+        return;
+    say("%u MiB%s%s%s: %s", volume_is_mirrored(v) ? (unsigned)(v->mirror->size / MIB) : 0,
+        v->made_at == 0 ? ", new" : "",
+        v->mirror->set.needs_both && v->mirror->syncs_writes ? ", strict" : "",
+        str_is_empty(v->mirror->of_holder.error) ? "" : ", faulty",
+        str_or_empty(v->mirror->failure));
+}
+
+TEST(test_a_conversion_that_ends_leaves_what_the_user_wants)
+{
+#define EXTRACTION                     \
+    {                                  \
+        .command.action = COPY_INSTALL \
+    }
+#define AUTOMATIC UNMADE IN_USE "v1.services.0=s1 s1.spec.labels[" LABEL_SURVIVE "]=true"
+    static const struct ending rows[] = {
+        { EXTRACTION, "a", { "it has failed", "v1.mirror.size=0", "64 MiB, faulty: a" } },
+        { EXTRACTION, "a", { "it was cancelled", "", "64 MiB: it was cancelled" } },
+        { EXTRACTION,
+          "",
+          { "too late", "v1.needs_both v1.mirror.syncs_writes",
+            "64 MiB, new, strict: it was cancelled" } },
+        { { .needed_size = 128 * MIB }, "a", { "the files do not fit", AUTOMATIC, "256 MiB: " } },
+        { { .needed_size = 128 * MIB }, "a", { "into a fixed size", UNMADE, "0 MiB: a" } },
+        { { .needed_size = MIRROR_SIZE_MAX + 1 }, "a", { "or into any", AUTOMATIC, "0 MiB: a" } },
+        { { .needed_size = 64 * MIB }, "a", { "another failure", AUTOMATIC, "0 MiB: a" } },
+    };
+    size_t failures = 0;
+
+    for (ending = rows; ending < rows + ARRAY_LEN(rows); ending++)
+        failures += !sketch_passes(MIRRORED, &ending->c, NULL, tell_ending);
+    assert_int_equal(failures, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -378,6 +458,8 @@ int main(void)
         cmocka_unit_test(test_a_failover_needs_the_whole_group_and_waits_after_a_common_outage),
         cmocka_unit_test(test_a_new_holder_starts_afresh_and_knows_whether_writes_are_missing),
         cmocka_unit_test(test_a_holder_that_the_quorum_needs_is_an_obstacle),
+        cmocka_unit_test(test_no_failover_is_forced_past_new_data_or_without_the_group),
+        cmocka_unit_test(test_a_conversion_that_ends_leaves_what_the_user_wants),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

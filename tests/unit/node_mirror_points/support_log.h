@@ -31,7 +31,11 @@ static struct copy {
     size_t disk_len;   /* 0: the disk is never full */
     int write_error;   /* of the points' files */
     uint64_t bad_file; /* cannot be written; 0: none */
-    size_t read_len, blocking_syncs;
+    int list_error, resize_error, remove_error, sync_error;
+    int record_error;    /* when anything but a header is read */
+    unsigned torn_reads; /* so many of the next reads get a wrong first byte */
+    size_t read_len, file_writes, blocking_syncs;
+    struct point_sync last_blocking_sync;
     bool lists_backwards;
     uint8_t writes;
     int64_t clock_ahead; /* minutes */
@@ -55,7 +59,7 @@ static inline int list_files(UNUSED void *ctx, int (*each)(void *arg, uint64_t n
 
         rc = copy.files[number].exists ? each(arg, number) : 0;
     }
-    return rc;
+    return rc < 0 ? rc : copy.list_error;
 }
 
 static inline int read_file(UNUSED void *ctx, uint64_t number, uint64_t offset, uint8_t *out,
@@ -65,8 +69,14 @@ static inline int read_file(UNUSED void *ctx, uint64_t number, uint64_t offset, 
 
     if (!f->exists)
         return -ENOENT;
+    if (offset > 0 && copy.record_error != 0)
+        return copy.record_error;
     len = offset >= f->len ? 0 : MIN(len, f->len - offset);
     memcpy(out, f->bytes + offset, len);
+    if (len > 0 && copy.torn_reads > 0) {
+        copy.torn_reads--;
+        out[0] ^= 1;
+    }
     copy.read_len += len;
     return (int)len;
 }
@@ -85,12 +95,15 @@ static inline int write_file(UNUSED void *ctx, uint64_t number, uint64_t offset,
         return -ENOSPC;
     memcpy(f->bytes + offset, bytes.ptr, bytes.len);
     f->len = len;
+    copy.file_writes++;
     return 0;
 }
 
 static inline int resize_file(UNUSED void *ctx, uint64_t number, uint64_t len)
 {
     assert_true(number < FILES_MAX);
+    if (copy.resize_error != 0)
+        return copy.resize_error;
     copy.files[number].exists = true;
     copy.files[number].len = len;
     return 0;
@@ -99,13 +112,14 @@ static inline int resize_file(UNUSED void *ctx, uint64_t number, uint64_t len)
 static inline int remove_file(UNUSED void *ctx, uint64_t number)
 {
     copy.files[number].exists = false;
-    return 0;
+    return copy.remove_error;
 }
 
-static inline int sync_files(UNUSED void *ctx, UNUSED struct point_sync which)
+static inline int sync_files(UNUSED void *ctx, struct point_sync which)
 {
     copy.blocking_syncs++;
-    return 0;
+    copy.last_blocking_sync = which;
+    return copy.sync_error;
 }
 
 static const struct point_io files_io = { list_files,  read_file,   write_file,

@@ -43,7 +43,7 @@ static int write_file(void *side, uint64_t number, uint64_t offset, struct slice
     assert_true(f->exists && offset + bytes.len <= sizeof(f->bytes));
     memcpy(f->bytes + offset, bytes.ptr, bytes.len);
     f->len = MAX(f->len, offset + bytes.len);
-    return 0;
+    return ((struct side *)side)->files_error;
 }
 
 static int resize_file(void *side, uint64_t number, uint64_t len)
@@ -117,19 +117,21 @@ static int write_checksums(void *side, uint64_t offset, struct slice data)
 
     assert_true(offset + data.len <= sizeof(s->checksums));
     memcpy(s->checksums + offset, data.ptr, data.len);
-    return 0;
+    return s->checksums_write_error;
 }
 
 static int save_checksums(void *side)
 {
     ((struct side *)side)->costs.saves++;
-    return 0;
+    return ((struct side *)side)->checksums_save_error;
 }
 
 static int save_state(void *side, const struct replica_state *state)
 {
     struct side *s = side;
 
+    if (s->state_error != 0)
+        return s->state_error;
     s->state = *state;
     s->costs.saves++;
     return 0;
@@ -142,7 +144,7 @@ static int save_bits(void *side, enum replica_bitmap which, size_t offset, struc
     assert_true(offset + bits.len <= sizeof(s->saved_bitmaps[which]));
     memcpy(s->saved_bitmaps[which] + offset, bits.ptr, bits.len);
     s->costs.saves++;
-    return 0;
+    return s->bits_error;
 }
 
 static void keep(void *side, UNUSED uint64_t offset, struct slice data)
@@ -176,6 +178,8 @@ static void end_request(struct side *s, struct disk_request *q)
         err = save_bits(s, q->bitmap, q->offset, slice_of(q->data, q->len));
     else if (q->verb == VERB_SAVE_STATE)
         err = save_state(s, q->state);
+    else
+        err = q->verb == VERB_SYNC ? s->sync_error : s->files_sync_error;
     replica_end_request(s->replica, q, err);
 }
 
@@ -231,6 +235,8 @@ static void send_message(void *side, const uint8_t head[REPLICA_HEAD_LEN], struc
 
     assert_true(head[0] < ARRAY_LEN(s->costs.sent) && to->inbox_count < ARRAY_LEN(to->inbox));
     s->costs.sent[head[0]]++;
+    s->last_sent[head[0]] =
+        (struct message){ head[0], be_get(head + 1, 8), be_get(head + 9, 8), { .len = data.len } };
     if (pair.is_cut || !to->is_connected)
         return;
     memcpy(to->inbox[to->inbox_count].bytes, head, REPLICA_HEAD_LEN);
@@ -252,8 +258,9 @@ static void disconnect(void *side)
     s->inbox_count = 0;
 }
 
-static void detach(UNUSED void *side)
+static void detach(void *side)
 {
+    ((struct side *)side)->detaches++;
 }
 
 static void release(void *side, UNUSED struct slice memory)
@@ -318,6 +325,48 @@ void pair_run(uint64_t ms)
             step(&pair.mirror);
         }
     }
+}
+
+void pair_idle(uint64_t ms)
+{
+    for (; ms > 1000; ms -= REPLICA_TICK_NS / NS_PER_MS) {
+        pair.now += REPLICA_TICK_NS - TICK_MS * NS_PER_MS;
+        pair_run(TICK_MS);
+    }
+    pair_run(ms);
+}
+
+mono_ns pair_step_at(struct side *s, mono_ns now)
+{
+    pair.now = now;
+    return replica_step(s->replica, now) - now;
+}
+
+void pair_cut(void)
+{
+    pair.is_cut = true;
+    pair_disconnect();
+}
+
+void pair_forget_costs(void)
+{
+    pair.holder.costs = pair.mirror.costs = (struct costs){ 0 };
+}
+
+void pair_compare(bool is_urgent)
+{
+    pair.command.comparison++;
+    pair.command.is_comparison_urgent = is_urgent;
+    pair_command();
+}
+
+void pair_assert_no_buffers(const struct side *s)
+{
+    const struct queue *q = &s->replica->queue;
+
+    assert_int_equal(q->buffer_count, 0);
+    for (enum pool_name pool = 0; pool < POOL_COUNT; pool++)
+        assert_true(pool_has_room(s->replica, pool, q->pools[pool].sectors * SECTOR_LEN));
 }
 
 void pair_run_until(uint64_t ms)
@@ -413,7 +462,8 @@ void pair_restart(struct side *s)
     stop(s);
     memcpy(s->bitmaps, s->saved_bitmaps, sizeof(s->bitmaps));
     assert_int_equal(point_log_open(&log, /*is_trusted=*/true, &s->log), 0);
-    cfg.points = s->log;
+    cfg.points = s->has_no_log ? NULL : s->log;
+    cfg.has_no_checksums = s->has_no_checksums;
     assert_int_equal(replica_new(&cfg, &s->replica), 0);
 }
 

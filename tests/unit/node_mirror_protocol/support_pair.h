@@ -44,6 +44,11 @@ struct side {
     size_t bad_sector;   /* cannot be read; 0: none */
     int write_error;     /* of the image */
     int checksums_error; /* when they are read */
+    int checksums_write_error, checksums_save_error, state_error, bits_error, sync_error;
+    int files_error, files_sync_error;       /* of the points */
+    bool has_no_log, has_no_checksums;       /* for the next process */
+    struct message last_sent[MESSAGE_KINDS]; /* of the data, only the length */
+    size_t detaches;
     struct costs {
         size_t read_extents; /* a bit for each */
         size_t reads, writes, written, syncs, files_syncs, saves, kept, sent[MESSAGE_KINDS];
@@ -74,6 +79,8 @@ void pair_restart(struct side *s);
 void pair_disconnect(void);
 void pair_command(void); /* gives both `pair.command` */
 void pair_run(uint64_t ms);
+/* The same, but until the last second only with the steps that an idle replica asks for. */
+void pair_idle(uint64_t ms);
 void pair_run_until(uint64_t ms); /* since FIRST_TIME */
 
 /* Steps the replica, and ends its requests other than syncs, until it has no more. No time passes. */
@@ -89,7 +96,16 @@ uint64_t pair_write(size_t sector, size_t count, uint8_t byte);
 int pair_read(size_t sector, size_t count, uint8_t *out);
 void pair_deliver(struct side *to, struct message m);
 
-#define HOLDER_STATUS replica_status(pair.holder.replica)
-#define MIRROR_STATUS replica_status(pair.mirror.replica)
+/* Returns the time until the step that the replica asks for. */
+mono_ns pair_step_at(struct side *s, mono_ns now);
+void pair_cut(void); /* and both copies notice at once */
+void pair_forget_costs(void);
+void pair_compare(bool is_urgent);
+void pair_assert_no_buffers(const struct side *s);
+
+#define HOLDER_REPLICA (pair.holder.replica)
+#define MIRROR_REPLICA (pair.mirror.replica)
+#define HOLDER_STATUS  replica_status(pair.holder.replica)
+#define MIRROR_STATUS  replica_status(pair.mirror.replica)
 
 #endif /* TESTS_UNIT_NODE_MIRROR_PROTOCOL_SUPPORT_PAIR_H */

@@ -80,7 +80,7 @@ static void tell(const char *story)
     for (char *end; *story != '\0'; story = end) {
         char letter;
 
-        pair_run_until(1000 * strtoull(story, &end, 10));
+        pair_idle(1000 * strtoull(story, &end, 10) - pair.now / NS_PER_MS);
         letter = *end++;
         act(letter, *end == ' ' ? 0 : strtoll(end, &end, 10));
     }
@@ -129,6 +129,12 @@ TEST(test_both_copies_take_the_promised_points)
         { "or after the time that the copy had run", "10t-100 21.", "0-20 120-", NULL },
         { "points get their right time when it is taken back", "10t-120 25w 61w 70t0 71.",
           "0-20 20-25 60-61 70-", NULL },
+        { "no step is followed during a rewind", "9s1 10t-100 30.", "0-", NULL },
+        { "each rewind has its origin", "10s3 11w 12s0 13w 14s3", "0-11* 11-13 13-*", NULL },
+        { "a catch-up adds no point to a rewind", "10s3 11c1 20w 30c0 31.", "0-20*", NULL },
+        { "a mark waits for a rewind", "5w 6s4 7m10 81s0", "0-5 5-*", NULL },
+        { "for a minute after its 15 s", "5w 6s4 7m10 83s0", "0-5 5-", NULL },
+        { "protocol 2 has no points", "1v2 2c1 6w 9c0 61.", "0-6 60-", "0-" },
         { "points are turned off", "5w 6k0 61.", "", NULL },
         { "old points go", "5w 6k60 70w 121.", "60-70 120-", NULL },
         { "a mirror learns when its point ended", "10c1 20w 30c0 61.", "0-20 20-", NULL },
@@ -363,8 +369,8 @@ int main(void)
         cmocka_unit_test_teardown(test_a_copy_says_that_it_lacks_points_until_it_has_them,
                                   pair_end),
         cmocka_unit_test_teardown(test_a_point_is_not_reported_before_it_is_on_disk, pair_end),
-        cmocka_unit_test_teardown(test_each_blank_sector_that_gets_data_is_counted_once, pair_end),
         cmocka_unit_test_teardown(test_only_sequential_writes_are_saved_ahead, pair_end),
+        cmocka_unit_test_teardown(test_each_blank_sector_that_gets_data_is_counted_once, pair_end),
         cmocka_unit_test_teardown(test_a_mirror_that_has_the_present_point_has_missed_none,
                                   pair_end),
     };

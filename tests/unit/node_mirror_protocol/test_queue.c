@@ -12,7 +12,7 @@ static void begin_idle(size_t sectors, int64_t points_keep)
     pair_begin(points_keep);
     if (sectors > 0)
         (void)pair_write(0, sectors, 1);
-    pair_run(95000);
+    pair_idle(95000);
     pair.holder.costs = pair.mirror.costs = (struct costs){ 0 };
     pair.holder.releases = 0;
 }

@@ -3,18 +3,13 @@
 
 #include "tests/unit/node_mirror_protocol/support_pair.h"
 
-static void forget_costs(void)
-{
-    pair.holder.costs = pair.mirror.costs = (struct costs){ 0 };
-}
-
 /* Has data in the first sectors, and neither marks nor dirty bits. */
 static void begin_idle(size_t sectors)
 {
     pair_begin(0);
     (void)pair_write(0, sectors, 1);
-    pair_run(95000);
-    forget_costs();
+    pair_idle(95000);
+    pair_forget_costs();
 }
 
 static int read_sector(size_t sector, uint8_t expected)
@@ -45,13 +40,6 @@ static void restart_holder(void)
     pair.command.set.version++;
     pair_command();
     assert_true(HOLDER_STATUS.is_serving);
-}
-
-static void compare(bool is_urgent)
-{
-    pair.command.comparison++;
-    pair.command.is_comparison_urgent = is_urgent;
-    pair_command();
 }
 
 /* --- Times */
@@ -168,14 +156,14 @@ TEST(test_writes_mark_their_extents_and_sequential_ones_the_next_too)
         assert_int_equal(saved_bits(&pair.holder, BITMAP_MARKS), 0);
         assert_int_equal(saved_bits(&pair.mirror, BITMAP_DIRTY), 0);
         (void)pair_write(rows[i].first, 1, 2);
-        forget_costs();
+        pair_forget_costs();
         (void)pair_write(rows[i].second, rows[i].count, 2);
         assert_int_equal(pair.holder.costs.saves, rows[i].saves);
         pair_run(29000);
         assert_int_equal(saved_bits(&pair.holder, BITMAP_MARKS), rows[i].marks);
         assert_int_equal(saved_bits(&pair.holder, BITMAP_DIRTY), rows[i].marks);
         assert_int_equal(saved_bits(&pair.mirror, BITMAP_MARKS), 0);
-        pair_run(32000);
+        pair_idle(32000);
     }
 }
 
@@ -227,7 +215,7 @@ TEST(test_a_new_mirror_gets_the_blocks_with_data_and_nobody_reads_the_rest)
     pair.mirror.state = (struct replica_state){ .summed_extents = REPLICA_ALL_SUMMED };
     pair_restart(&pair.mirror);
     pair_command();
-    forget_costs();
+    pair_forget_costs();
     pair.is_cut = false;
     pair.holder.stuck_verbs = 1 << VERB_READ;
     pair_run(50);
@@ -269,7 +257,7 @@ TEST(test_an_image_without_checksums_gets_them_in_the_background)
 TEST(test_a_comparison_reads_the_disks_and_pauses_unless_a_user_waits)
 {
     begin_idle(8);
-    compare(/*is_urgent=*/false);
+    pair_compare(/*is_urgent=*/false);
     pair_run(400);
     assert_int_equal(HOLDER_STATUS.remaining, (EXTENTS - 10) * EXTENT_LEN);
     assert_int_equal(replica_step(pair.holder.replica, pair.now), pair.now + TICK_MS * NS_PER_MS);
@@ -277,7 +265,7 @@ TEST(test_a_comparison_reads_the_disks_and_pauses_unless_a_user_waits)
     assert_int_equal(HOLDER_STATUS.comparison, 1);
     assert_int_equal(pair.holder.costs.read_extents, UINT32_MAX);
     assert_int_equal(pair.mirror.costs.read_extents, UINT32_MAX);
-    compare(/*is_urgent=*/true);
+    pair_compare(/*is_urgent=*/true);
     pair_run(200);
     assert_int_equal(HOLDER_STATUS.comparison, 2);
     pair_run(2000);
@@ -288,10 +276,10 @@ TEST(test_an_interrupted_comparison_continues_with_its_counts)
 {
     begin_idle(8);
     pair.mirror.image[0] ^= 1;
-    compare(/*is_urgent=*/false);
+    pair_compare(/*is_urgent=*/false);
     pair_run(1100);
     restart_holder();
-    forget_costs();
+    pair_forget_costs();
     pair_run(1000);
     assert_int_equal(HOLDER_STATUS.comparison, 1);
     assert_int_equal(HOLDER_STATUS.mended, BLOCK_LEN);
@@ -320,7 +308,7 @@ TEST(test_a_comparison_counts_each_kind_of_difference)
         memset(&pair.mirror.checksums[2 * REPLICA_CHECKSUM_LEN], 0,
                rows[i].is_hidden ? sums_len : 0);
         pair.mirror.drops_writes = rows[i].drops_writes;
-        compare(/*is_urgent=*/true);
+        pair_compare(/*is_urgent=*/true);
         pair_run(500);
         assert_int_equal(HOLDER_STATUS.repaired, rows[i].repaired * BLOCK_LEN);
         assert_int_equal(HOLDER_STATUS.mended, rows[i].mended * BLOCK_LEN);
@@ -328,7 +316,7 @@ TEST(test_a_comparison_counts_each_kind_of_difference)
         assert_int_equal(HOLDER_STATUS.unmended, rows[i].unmended * BLOCK_LEN);
         assert_int_equal(pair.mirror.costs.kept, rows[i].undecided * BLOCK_LEN);
         pair.mirror.drops_writes = false;
-        compare(/*is_urgent=*/true);
+        pair_compare(/*is_urgent=*/true);
         pair_run(500);
         assert_int_equal(HOLDER_STATUS.repaired + HOLDER_STATUS.undecided + HOLDER_STATUS.unmended,
                          0);
@@ -346,12 +334,12 @@ TEST(test_a_read_of_a_damaged_sector_waits_five_minutes_for_the_mirror)
     pair.holder.image[3 * SECTOR_LEN] ^= 1;
     assert_int_equal(read_sector(3, 1), -EAGAIN);
     assert_true(replica_needs_step(pair.holder.replica));
-    pair_run(299900);
+    pair_idle(299900);
     assert_int_equal(read_sector(3, 1), -EAGAIN);
     assert_int_equal(read_sector(1, 1), 0);
     assert_int_equal(read_sector(4, 0), 0);
     pair_run(200);
-    forget_costs();
+    pair_forget_costs();
     assert_int_equal(read_sector(3, 1), -EIO);
     assert_int_equal(pair.holder.costs.reads, 0);
     assert_int_equal(read_sector(2, 1), 0);
@@ -482,7 +470,7 @@ TEST(test_a_failed_disk_stops_its_copy)
     assert_int_equal(HOLDER_STATUS.disk_error, -ENOSPC);
     assert_int_equal(saved_bits(&pair.holder, BITMAP_MARKS), UINT32_MAX);
     assert_true(replica_is_closed(pair.holder.replica));
-    forget_costs();
+    pair_forget_costs();
     pair_run(61000);
     assert_memory_equal(&pair.holder.costs, &(struct costs){ 0 }, sizeof(struct costs));
     assert_true(replica_flushed(pair.holder.replica) < write);
@@ -497,13 +485,13 @@ TEST(test_a_peer_of_the_first_protocol_gets_no_newer_message)
     pair.protocol = 1;
     pair.mirror.state.peer_generation = 0;
     pair_restart(&pair.mirror);
-    forget_costs();
+    pair_forget_costs();
     pair.is_cut = true;
     (void)pair_write(0, 2, 1);
     pair_run(50);
     pair.holder.image[0] ^= 1;
     pair.is_cut = false;
-    compare(/*is_urgent=*/true);
+    pair_compare(/*is_urgent=*/true);
     replica_depart(pair.mirror.replica);
     pair_run(1000);
     assert_true(HOLDER_STATUS.is_connected);
@@ -596,7 +584,7 @@ TEST(test_a_message_that_no_honest_peer_sends_ends_the_connection)
         if (rows[i].receiver == GREETED_HOLDER)
             replica_greet(to->replica, REPLICA_PROTOCOL, zeros, hello);
         if (rows[i].receiver == COMPARING_HOLDER)
-            compare(/*is_urgent=*/true);
+            pair_compare(/*is_urgent=*/true);
         if (rows[i].receiver == FETCHING_HOLDER) {
             to->image[0] = 1;
             assert_int_equal(read_sector(0, 0), -EAGAIN);
@@ -669,7 +657,7 @@ TEST(test_a_mirror_confirms_in_the_step_in_which_it_catches_up)
     pair_run(1000);
     for (int syncs = 0; syncs < 10 && session->stage != STAGE_CAUGHT_UP; syncs++) {
         pair_run(100);
-        forget_costs();
+        pair_forget_costs();
         pair_end_first(&pair.mirror, VERB_SYNC);
         (void)replica_step(pair.mirror.replica, pair.now);
     }

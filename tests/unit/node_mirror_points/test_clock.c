@@ -79,6 +79,24 @@ TEST(test_a_small_step_back_never_repeats_a_time)
     assert_int_equal(steps, 0);
 }
 
+TEST(test_a_second_step_waits_as_long_as_the_first_had_lasted)
+{
+    assert_int_equal(run(1000, 1019, 0), 0);
+    assert_int_equal(run(1020, 1069, 60), 60);
+    assert_int_equal(run(1070, 1119, 600), 60);
+    assert_int_equal(run(1120, 1120, 600), 600);
+    assert_int_equal(returns, 0);
+}
+
+TEST(test_the_clock_stands_within_an_instant_and_creeps_while_it_is_ahead)
+{
+    for (int64_t back = 0; back <= 1; back++) {
+        point_clock_advance(&points_clock, START, 0);
+        point_clock_advance(&points_clock, START - back, 0);
+        assert_int_equal(points_clock.now, START + 2 * back);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -88,6 +106,9 @@ int main(void)
         cmocka_unit_test_teardown(
             test_a_step_that_is_taken_back_is_followed_at_once_but_not_its_repetition, reset),
         cmocka_unit_test_teardown(test_a_small_step_back_never_repeats_a_time, reset),
+        cmocka_unit_test_teardown(test_a_second_step_waits_as_long_as_the_first_had_lasted, reset),
+        cmocka_unit_test_teardown(
+            test_the_clock_stands_within_an_instant_and_creeps_while_it_is_ahead, reset),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

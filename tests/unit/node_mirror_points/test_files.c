@@ -168,7 +168,9 @@ TEST(test_a_marker_needs_its_words_and_its_whole_length)
     assert_int_equal(rewind_marker_origin(slice_of(bytes, 25)), 7);
     assert_int_equal(rewind_marker_origin(slice_of(bytes, 24)), 0);
     assert_true(rewind_marker_has_no_undo(slice_of(bytes, 25)));
-    bytes[0] ^= 1;
+    rewind_marker_write(bytes, 7, /*has_no_undo=*/false);
+    assert_false(rewind_marker_has_no_undo(slice_of(bytes, 25)));
+    bytes[0] = bytes[24] = 1;
     assert_false(rewind_marker_has_no_undo(slice_of(bytes, 25)));
 }
 
@@ -580,6 +582,89 @@ TEST(test_only_the_sectors_in_the_targets_chain_count_as_saved)
     assert_int_equal(point_log_unsaved(copy.log, 4, 24), 0xffffff);
 }
 
+TEST(test_the_removal_of_a_point_that_may_return_is_synced)
+{
+    start_from("0>3 1 2.");
+    assert_int_equal(point_log_forgo_after(copy.log, time_of(1)), 0);
+    log_drop_oldest(copy.log);
+    assert_int_equal(copy.blocking_syncs, 1);
+    log_drop_oldest(copy.log); /* the target, which is then not looked for */
+    settle(0);
+    assert_int_equal(point_log_take_damage_count(copy.log), 0);
+}
+
+/* --- Records */
+
+TEST(test_each_run_of_zeros_or_data_is_one_record)
+{
+    static const struct point_record expected[] = {
+        { 64, 2, NULL }, { 66, 2, copy.image + 2 * SECTOR_LEN }, { 68, 60, NULL }, { 128, 64, NULL }
+    };
+    struct point_reader *reader;
+
+    start_from("0");
+    reader = &copy.log->job.reader;
+    copy.image[2 * SECTOR_LEN] = copy.image[4 * SECTOR_LEN - 1] = 1;
+    assert_int_equal(point_log_save(copy.log, 64, UINT64_MAX, copy.image), 0);
+    assert_int_equal(point_log_save(copy.log, 128, UINT64_MAX, NULL), 0);
+    assert_int_equal(point_reader_start(reader, 1), 0);
+    for (size_t i = 0; i < ARRAY_LEN(expected); i++) {
+        struct point_record r;
+
+        assert_int_equal(point_reader_next(reader, &r), 1);
+        assert_int_equal(r.sector, expected[i].sector);
+        assert_int_equal(r.count, expected[i].count);
+        assert_int_equal(r.data == NULL, expected[i].data == NULL);
+        if (r.data != NULL)
+            assert_memory_equal(r.data, expected[i].data, r.count * SECTOR_LEN);
+    }
+    assert_int_equal(point_log_unsaved(copy.log, 64, 64) | point_log_unsaved(copy.log, 128, 64), 0);
+    for (uint64_t group = 20; group > 0; group--)
+        point_log_note_write(copy.log, group * 64,
+                             slice_of(copy.image + SECTOR_LEN, 3 * SECTOR_LEN));
+    point_log_note_write(copy.log, 129, slice_of(copy.image + 2 * SECTOR_LEN, SECTOR_LEN));
+    point_log_note_write(copy.log, 140, slice_of(copy.image, 2 * SECTOR_LEN));
+    assert_int_equal(newest_point(copy.log)->added, 3 * SECTOR_LEN); /* 65, 129 and 130 */
+}
+
+TEST(test_a_write_goes_on_when_its_first_record_costs_all_points)
+{
+    start_from("0");
+    set_policy(AMPLE);
+    assert_true(take_at(1));
+    assert_non_null(point_log_current(copy.log));
+    for (int64_t minute = 2; minute <= 3; minute++)
+        assert_int_equal(point_log_end_current(copy.log, time_of(minute)), 0);
+    assert_int_equal(newest_point(copy.log)->until, time_of(2));
+    copy.write_error = -EIO;
+    assert_int_equal(point_log_save(copy.log, 0, 5, NULL), 0);
+    point_log_note_write(copy.log, 0, slice_of(copy.image, SECTOR_LEN));
+    assert_offers("none is left", "");
+    assert_int_equal(copy.log->first_unconfirmed, 0);
+    set_policy((struct point_policy){ .is_rewinding = true });
+    log_give_up(copy.log, -EIO); /* nothing is left that a rewind could need */
+    assert_int_equal(step_after(MINUTE), 0);
+}
+
+TEST(test_a_log_that_fails_while_it_takes_a_point_keeps_all_files)
+{
+    start_from("0 1.");
+    copy.bad_file = 2;
+    assert_false(take_at(2));
+    set_policy((struct point_policy){ .keep = 0 });
+    log_drop_damaged(copy.log, 2);
+    assert_int_equal(step_after(2 * MINUTE), -EIO);
+    assert_int_equal(copy.log->all.count, 3);
+}
+
+TEST(test_a_start_rewrites_only_the_newest_header_if_corrections_are_complete)
+{
+    write_headers("0 1? 2d 3.");
+    copy.file_writes = 0;
+    reopen(true);
+    assert_int_equal(copy.file_writes, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -617,6 +702,14 @@ int main(void)
         cmocka_unit_test_teardown(
             test_a_rewind_without_an_undo_ends_a_fetch_for_good_and_confirms_no_later_point, stop),
         cmocka_unit_test_teardown(test_only_the_sectors_in_the_targets_chain_count_as_saved, stop),
+        cmocka_unit_test_teardown(test_the_removal_of_a_point_that_may_return_is_synced, stop),
+        cmocka_unit_test_teardown(test_each_run_of_zeros_or_data_is_one_record, stop),
+        cmocka_unit_test_teardown(test_a_write_goes_on_when_its_first_record_costs_all_points,
+                                  stop),
+        cmocka_unit_test_teardown(test_a_log_that_fails_while_it_takes_a_point_keeps_all_files,
+                                  stop),
+        cmocka_unit_test_teardown(
+            test_a_start_rewrites_only_the_newest_header_if_corrections_are_complete, stop),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

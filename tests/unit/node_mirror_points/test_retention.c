@@ -1,4 +1,5 @@
 /* What one review of the points decides and predicts, on both sides of each limit. */
+#include "tests/support/oom.h"
 #include "tests/unit/node_mirror_points/support_headers.h"
 
 /* A decision is one of these, or the minute of the point that is merged away. */
@@ -402,6 +403,92 @@ TEST(test_a_merge_that_fails_keeps_its_victim)
     }
 }
 
+TEST(test_a_job_without_memory_pauses_for_a_minute)
+{
+    enum { MERGE, SURVEY, SURVEY_AT_DEPLOY };
+
+    oom_fail_at(1);
+    assert_int_equal(point_log_open(&config, /*is_trusted=*/true, &copy.log), -ENOMEM);
+    for (int job = MERGE; job <= SURVEY_AT_DEPLOY; job++) {
+        start_from("0 1 2* 3.");
+        oom_fail_at(job == SURVEY_AT_DEPLOY ? 2 : 1);
+        if (job == MERGE)
+            merge_begin(copy.log, &copy.log->all.items[1]);
+        else
+            survey_begin(copy.log);
+        settle(0);
+        assert_true(oom_has_failed());
+        assert_int_equal(copy.log->merge_at, time_of(1));
+        assert_int_equal(copy.log->seen.count, 0);
+        assert_offers("no memory", "0 1 2* 3");
+    }
+}
+
+TEST(test_a_job_ends_with_its_file_and_its_sync_no_longer_matters)
+{
+    struct point_sync which;
+
+    live_through("0 1 2 3.");
+    merge_begin(copy.log, &copy.log->all.items[1]);
+    job_step(copy.log);
+    which = begin_sync();
+    assert_covers(which, 1, 1, false);
+    log_drop_oldest(copy.log);
+    assert_int_equal(copy.log->job.kind, JOB_NONE);
+    assert_int_equal(point_log_synced(copy.log, which, -EIO), 0);
+    assert_int_equal(copy.log->merge_at, 0);
+    job_begin(copy.log, JOB_CHECK, 3);
+    assert_true(job_read_file(copy.log, 3));
+    for (int drops = 1; drops <= 2; drops++) {
+        log_drop_oldest(copy.log);
+        assert_int_equal(copy.log->job.kind, drops == 1 ? JOB_CHECK : JOB_NONE);
+    }
+}
+
+TEST(test_a_merge_that_was_cancelled_copies_all_records_again)
+{
+    live_through("0 1 2 3.");
+    set_policy((struct point_policy){ .keep = FOREVER, .budget = used() });
+    for (int merges = 0; merges < 3; merges++) {
+        merge_begin(copy.log, &copy.log->all.items[1]);
+        job_step(copy.log);
+        if (merges == 1)
+            job_cancel(copy.log);
+        settle(3);
+    }
+    assert_offers("merged", "0 3");
+    assert_int_equal(copy.log->seen.of_file, 1);
+    log_drop_oldest(copy.log); /* a fetched point may get its number */
+    assert_int_equal(copy.log->seen.of_file, 0);
+}
+
+TEST(test_a_check_waits_for_drops_but_not_for_a_pin)
+{
+    live_through("0 1+ 2+ 3.");
+    set_policy((struct point_policy){ .keep = MINUTE, .budget = MIB, .pin = time_of(1) });
+    point_log_begin_check(copy.log);
+    copy.read_len = 0;
+    assert_int_equal(step_after(3 * MINUTE), 1);
+    assert_int_equal(copy.read_len, 0);
+    settle(3);
+    assert_false(point_log_is_checking(copy.log));
+}
+
+TEST(test_a_full_list_loses_surplus_points_before_large_ones)
+{
+    start_from("0 1 2r/900 99/90000 100r 101r 102r 103r 104r 105r 106r 107r 108r 109r 110r 111r "
+               "112r 113r 114r 115r 116r 117r/90000 118/90000 119r 120.");
+    assert_int_equal(decide_within(MIB, 0), 1);
+}
+
+TEST(test_a_survey_takes_many_long_records_in_one_step)
+{
+    live_through("0+ 1+ 2+ 3.");
+    survey_begin(copy.log);
+    job_step(copy.log);
+    assert_true(copy.log->survey.is_valid);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -425,6 +512,13 @@ int main(void)
         cmocka_unit_test_teardown(test_a_branch_goes_once_the_header_that_skips_it_is_synced, stop),
         cmocka_unit_test_teardown(test_a_second_merge_into_a_file_does_not_read_it_again, stop),
         cmocka_unit_test_teardown(test_a_merge_that_fails_keeps_its_victim, stop),
+        cmocka_unit_test_teardown(test_a_job_without_memory_pauses_for_a_minute, stop),
+        cmocka_unit_test_teardown(test_a_job_ends_with_its_file_and_its_sync_no_longer_matters,
+                                  stop),
+        cmocka_unit_test_teardown(test_a_merge_that_was_cancelled_copies_all_records_again, stop),
+        cmocka_unit_test_teardown(test_a_check_waits_for_drops_but_not_for_a_pin, stop),
+        cmocka_unit_test_teardown(test_a_full_list_loses_surplus_points_before_large_ones, stop),
+        cmocka_unit_test_teardown(test_a_survey_takes_many_long_records_in_one_step, stop),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

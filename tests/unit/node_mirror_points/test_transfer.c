@@ -403,6 +403,40 @@ TEST(test_a_sender_drops_a_damaged_file_and_misses_it)
     }
 }
 
+TEST(test_the_records_of_all_files_up_to_the_shared_point_are_sent)
+{
+    struct point_record record;
+    struct point p;
+
+    live_through("0 1 2 3");
+    assert_false(point_log_was_absent(copy.log) || header_of(1).lacks_past); /* fetching is off */
+    assert_int_equal(begin_sending(NONE, 0, 0, &p), POINT_NONE);
+    assert_int_equal(begin_sending(NONE, 1, 3, &p), POINT_PAUSED);
+    for (uint64_t sector = 0; sector < 3; sector++) {
+        assert_int_equal(point_send_next(copy.log, &record), POINT_PAUSED);
+        assert_int_equal(record.sector, sector);
+    }
+    assert_int_equal(point_send_next(copy.log, &record), POINT_SENT);
+}
+
+TEST(test_a_gap_is_noticed_at_a_start_and_again_when_a_point_goes)
+{
+    write_headers("0#3 5#9.");
+    config.gap_len = 4;
+    reopen(true);
+    config.gap_len = 0;
+    set_policy(AMPLE);
+    for (int gaps = 0; gaps < 2; gaps++) {
+        assert_true(asks());
+        point_fetch_end(copy.log, POINT_NONE, NULL);
+    }
+    settle(0);
+    log_drop_oldest(copy.log);
+    assert_asks(NONE, 5, 5);
+    assert_int_equal(step_after(0), 0);
+    assert_int_equal(point_log_summary(copy.log).used, used());
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -432,6 +466,10 @@ int main(void)
         cmocka_unit_test_teardown(test_the_newest_point_of_the_gap_is_sent, stop),
         cmocka_unit_test_teardown(test_sending_fails_only_if_one_of_its_files_goes, stop),
         cmocka_unit_test_teardown(test_a_sender_drops_a_damaged_file_and_misses_it, stop),
+        cmocka_unit_test_teardown(test_the_records_of_all_files_up_to_the_shared_point_are_sent,
+                                  stop),
+        cmocka_unit_test_teardown(test_a_gap_is_noticed_at_a_start_and_again_when_a_point_goes,
+                                  stop),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

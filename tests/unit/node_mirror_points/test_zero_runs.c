@@ -64,12 +64,21 @@ TEST(test_wrong_lengths_are_refused)
     }
 }
 
+TEST(test_a_run_at_the_end_counts_from_eight_zeros_on)
+{
+    memset(plain, 0, 64);
+    memset(plain + 16, 1, 8);
+    assert_int_equal(round_trip(32), 4 + 8 + 4);
+    assert_int_equal(round_trip(31), 4 + 15 + 4);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_each_mixture_of_bytes_and_zeros_reads_back),
         cmocka_unit_test(test_only_what_gets_shorter_is_packed),
         cmocka_unit_test(test_wrong_lengths_are_refused),
+        cmocka_unit_test(test_a_run_at_the_end_counts_from_eight_zeros_on),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

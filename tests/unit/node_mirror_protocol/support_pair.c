@@ -236,7 +236,7 @@ static void send_message(void *side, const uint8_t head[REPLICA_HEAD_LEN], struc
     assert_true(head[0] < ARRAY_LEN(s->costs.sent) && to->inbox_count < ARRAY_LEN(to->inbox));
     s->costs.sent[head[0]]++;
     s->last_sent[head[0]] =
-        (struct message){ head[0], be_get(head + 1, 8), be_get(head + 9, 8), { .len = data.len } };
+        (struct message){ head[0], be_get(head + 1, 8), be_get(head + 9, 8), data };
     if (pair.is_cut || !to->is_connected)
         return;
     memcpy(to->inbox[to->inbox_count].bytes, head, REPLICA_HEAD_LEN);

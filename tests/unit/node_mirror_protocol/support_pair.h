@@ -47,7 +47,7 @@ struct side {
     int checksums_write_error, checksums_save_error, state_error, bits_error, sync_error;
     int files_error, files_sync_error;       /* of the points */
     bool has_no_log, has_no_checksums;       /* for the next process */
-    struct message last_sent[MESSAGE_KINDS]; /* of the data, only the length */
+    struct message last_sent[MESSAGE_KINDS]; /* their data must not be read */
     size_t detaches;
     struct costs {
         size_t read_extents; /* a bit for each */

@@ -556,6 +556,78 @@ TEST(test_a_new_holder_lets_no_mirror_catch_up_before_its_first_flush)
     assert_int_equal(pair.holder.costs.sent[MESSAGE_COMPARE], 0);
 }
 
+TEST(test_an_intact_load_takes_the_fast_path)
+{
+    struct buffer *load = NULL;
+
+    begin();
+    for (size_t len = SECTOR_LEN; len <= EXTENT_LEN + SECTOR_LEN; len += SECTOR_LEN) {
+        while (!load_range(HOLDER_REPLICA, POOL_READS, &load, EXTENT_LEN, len))
+            pair_end_first(&pair.holder, VERB_READ);
+        load->data[len] ^= 1; /* what follows it does not matter */
+        assert_int_equal(checksums_is_intact(HOLDER_REPLICA, load), len <= EXTENT_LEN);
+        load_release(HOLDER_REPLICA, &load);
+    }
+}
+
+TEST(test_a_loss_does_not_concern_reads_and_writes_that_end_before_it)
+{
+    uint8_t data[7 * SECTOR_LEN];
+
+    begin();
+    damage(&pair.holder, 7);
+    losses_add(HOLDER_REPLICA, 7 * SECTOR_LEN);
+    (void)pair_write(6, 1, 9);
+    assert_true(mirror_losses_have(&HOLDER_REPLICA->losses, 7));
+    assert_int_equal(pair_read(0, 7, data), 0);
+    pair.holder.checksums_error = -EIO;
+    assert_int_equal(byte_of(7), -EIO);
+}
+
+TEST(test_the_last_extent_gets_its_checksums_and_none_beyond)
+{
+    for (size_t extents = EXTENTS - 1; extents <= EXTENTS; extents++) {
+        pair_begin(0);
+        pair_cut();
+        pair.mirror.state.set.size = extents * EXTENT_LEN;
+        pair.mirror.state.summed_extents = extents;
+        set_bit(pair.mirror.saved_bitmaps[BITMAP_DIRTY], 8);
+        set_bit(pair.mirror.saved_bitmaps[BITMAP_DIRTY], EXTENTS - 1);
+        pair_restart(&pair.mirror);
+        pair_run(100);
+        assert_int_equal(pair.mirror.costs.reads, extents == EXTENTS ? 2 : 1);
+        assert_int_equal(checksums_blank_run(MIRROR_REPLICA, 0, extents), extents);
+    }
+}
+
+TEST(test_a_repair_is_judged_only_after_it_was_read_back)
+{
+    begin();
+    pair.holder.hangs = true;
+    find_damage(3);
+    pair_run(30);
+    pair.holder.hangs = false;
+    pair.holder.stuck_verbs = 1 << VERB_READ;
+    pair_run(30);
+    assert_int_equal(HOLDER_STATUS.repaired + HOLDER_STATUS.unrepaired, 0);
+    pair_idle(10000);
+    assert_int_equal(HOLDER_STATUS.wish, WISH_RESIGN);
+}
+
+TEST(test_a_mirror_of_the_first_protocol_gets_whole_blocks_and_ends_no_loss)
+{
+    begin();
+    pair_cut();
+    (void)pair_write(6, 2, 99);
+    losses_add(HOLDER_REPLICA, 100 * SECTOR_LEN);
+    pair.protocol = 1;
+    MIRROR_REPLICA->generations.heard = 0;
+    pair.is_cut = false;
+    pair_run(200);
+    assert_int_equal(pair.holder.last_sent[MESSAGE_WRITE].data.len, BLOCK_LEN);
+    assert_true(mirror_losses_have(&HOLDER_REPLICA->losses, 100));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -602,6 +674,14 @@ int main(void)
         cmocka_unit_test_teardown(test_a_mended_extent_is_compared_again_after_its_flush, pair_end),
         cmocka_unit_test_teardown(test_a_new_holder_lets_no_mirror_catch_up_before_its_first_flush,
                                   pair_end),
+        cmocka_unit_test_teardown(test_an_intact_load_takes_the_fast_path, pair_end),
+        cmocka_unit_test_teardown(test_a_loss_does_not_concern_reads_and_writes_that_end_before_it,
+                                  pair_end),
+        cmocka_unit_test_teardown(test_the_last_extent_gets_its_checksums_and_none_beyond,
+                                  pair_end),
+        cmocka_unit_test_teardown(test_a_repair_is_judged_only_after_it_was_read_back, pair_end),
+        cmocka_unit_test_teardown(
+            test_a_mirror_of_the_first_protocol_gets_whole_blocks_and_ends_no_loss, pair_end),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

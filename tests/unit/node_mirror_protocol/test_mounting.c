@@ -225,6 +225,64 @@ TEST(test_the_mount_gets_the_write_delay_except_around_a_point_that_is_asked_for
     }
 }
 
+TEST(test_a_rewind_clears_errors_and_reports_its_outcome_only_for_its_command)
+{
+    static const struct {
+        enum fsck_outcome ended;
+        enum rewind_outcome reported;
+    } rows[] = { { FSCK_CLEAN, REWIND_WRITTEN },
+                 { FSCK_DAMAGED, REWIND_UNREADABLE },
+                 { FSCK_FAILED, REWIND_PENDING } };
+    static const struct mirror_command commands[] = {
+        { .points = { .step = REWIND_WRITING, .target = 1, .origin = 2 } },
+        { .points = { .step = REWIND_WRITING, .target = 1, .origin = 3 } },
+        { .points = { .step = REWIND_MARKING, .target = 1, .origin = 2 } },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        struct mounting m = { .has_errors = true, .fsck = { 7, FSCK_DAMAGED } };
+        struct mirror_status status = { 0 };
+
+        mounting_begin(&m, ACTION_REWIND, commands, 1);
+        mounting_end(&m, rows[i].ended);
+        for (size_t k = 0; k < ARRAY_LEN(commands); k++) {
+            mounting_describe(&m, &commands[k], /*has_mount=*/false, &status);
+            assert_int_equal(status.points.outcome, k == 0 ? rows[i].reported : REWIND_PENDING);
+        }
+        assert_false(m.has_errors || status.cannot_mount);
+        assert_int_equal(status.fsck.number, 7);
+    }
+}
+
+TEST(test_only_a_mount_has_a_delay_and_a_lag)
+{
+    const struct mirror_command command = { .write_delay_s = 9, .syncs_writes = true };
+    struct mirror_status status = { SERVES };
+    struct mounting m = { .lag_s = 4 };
+
+    mounting_note_delay(&m, 1, &command, 5 * (int64_t)NS_PER_S);
+    assert_int_equal(decide(&m, &command, status, HOLDER), ACTION_MOUNT);
+    mounting_describe(&m, &command, /*has_mount=*/false, &status);
+    assert_int_equal(status.lag_s, 0);
+    mounting_begin(&m, ACTION_SET_DELAY, &command, 1);
+    assert_int_equal(m.running_for, 9);
+}
+
+TEST(test_a_lag_counts_for_30_seconds_from_its_last_occurrence)
+{
+    static const mono_ns rows[][3] = { { 0, 4, 4 },
+                                       { 16, 20, 4 },
+                                       { 49, 49, 4 },
+                                       { 50, 50, 1 },
+                                       { 0, UINT64_C(1) << 33, UINT64_C(1) << 31 } };
+    struct mounting m = { 0 };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        mounting_note_write_back(&m, 0, rows[i][0] * NS_PER_S, rows[i][1] * NS_PER_S);
+        assert_int_equal(m.lag_s, rows[i][2]);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -238,6 +296,9 @@ int main(void)
         cmocka_unit_test(test_the_lag_is_never_below_the_write_delay),
         cmocka_unit_test(
             test_the_mount_gets_the_write_delay_except_around_a_point_that_is_asked_for),
+        cmocka_unit_test(test_a_rewind_clears_errors_and_reports_its_outcome_only_for_its_command),
+        cmocka_unit_test(test_only_a_mount_has_a_delay_and_a_lag),
+        cmocka_unit_test(test_a_lag_counts_for_30_seconds_from_its_last_occurrence),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

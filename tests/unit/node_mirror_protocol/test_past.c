@@ -460,6 +460,7 @@ TEST(test_background_work_pauses_unless_writes_wait_for_it)
     (void)pair_begin_write(0, 1, 3);
     assert_int_equal(pair_step_at(&pair.holder, pair.now), 1);
     assert_int_equal(pair_count_requests(&pair.holder, VERB_READ), 0);
+    assert_int_equal(replica_applied(HOLDER_REPLICA), 2);
     replica_close(HOLDER_REPLICA);
     pair_settle(&pair.holder);
     assert_true(point_log_is_learning(pair.holder.log));
@@ -536,6 +537,101 @@ TEST(test_a_damaged_sector_is_saved_only_if_a_write_changes_it)
     }
 }
 
+TEST(test_a_repair_ends_the_current_point_at_its_time)
+{
+    uint8_t data[SECTOR_LEN];
+
+    begin(4);
+    pair.holder.image[0] ^= 1;
+    assert_int_equal(pair_read(0, 1, data), -EAGAIN);
+    pair_run(TICK_MS);
+    assert_int_equal(newest_point(pair.holder.log)->until, wall_now());
+}
+
+TEST(test_the_last_message_of_a_long_record_has_its_rest)
+{
+    struct point_log *log;
+
+    begin(8);
+    log = pair.holder.log;
+    assert_true(points_note_write(HOLDER_REPLICA, wall_now()));
+    assert_int_equal(point_log_save(log, 0, 7, pair.holder.image), 0);
+    take();
+    HOLDER_REPLICA->cfg.write_len_max = BLOCK_LEN;
+    ask_holder();
+    assert_has_sent(2, 2, 1, POINT_SENT);
+    assert_ptr_equal(pair.holder.last_sent[MESSAGE_RECORD].data.ptr,
+                     log->sending.reader.buffer + POINT_RECORD_HEAD_LEN + BLOCK_LEN);
+}
+
+TEST(test_a_check_waits_for_missing_points)
+{
+    begin(1);
+    pair.is_cut = true;
+    log_set_lacks_past(pair.holder.log, pair.holder.log->all.items, true);
+    HOLDER_REPLICA->session.past.check = CHECK_ANSWERED;
+    assert_false(past_end_check(HOLDER_REPLICA));
+}
+
+TEST(test_a_catch_up_ends_with_a_point_unless_a_rewind_writes)
+{
+    for (int rewinds = 0; rewinds <= 1; rewinds++) {
+        begin(1);
+        pair.command.points.step = rewinds == 1 ? REWIND_WRITING : REWIND_NONE;
+        pair_command();
+        (void)pair_write(0, 1, 2);
+        pair_disconnect();
+        pair_run(100);
+        assert_int_equal(point_log_current(pair.mirror.log) == NULL, rewinds);
+    }
+}
+
+TEST(test_a_mirror_corrects_no_point_by_its_own_clock)
+{
+    begin(1);
+    set_clock_back_for_a_job(100);
+    replica_mark_point(MIRROR_REPLICA, 0);
+    (void)pair_step_at(&pair.mirror, pair.now);
+    pair_run(50);
+    pair.set_back = 0;
+    pair_settle(&pair.mirror);
+    assert_non_null(point_log_current(pair.mirror.log));
+    assert_false(newest_point(pair.mirror.log)->is_redated);
+}
+
+TEST(test_a_record_takes_its_own_sync_beside_that_of_a_fetch)
+{
+    struct side *s = &pair.mirror;
+
+    begin(1);
+    pair.is_cut = true;
+    deliver(s, MESSAGE_CHECK, 0, 0, 0);
+    deliver(s, MESSAGE_RECORD, s->last_sent[MESSAGE_ASK].at, 16, 16 * SECTOR_LEN);
+    deliver(s, MESSAGE_WRITE, 0, 0, SECTOR_LEN);
+    assert_int_equal(pair_count_requests(s, VERB_SYNC_POINTS), 2);
+}
+
+TEST(test_the_last_sector_is_read_because_one_checksum_proves_nothing)
+{
+    begin(1);
+    (void)pair_write(127, 1, 2);
+    assert_int_equal(pair.holder.costs.reads, 1);
+}
+
+TEST(test_a_write_whose_sectors_were_saved_meanwhile_saves_nothing_ahead)
+{
+    begin(64);
+    (void)pair_write(10, 4, 2);
+    pair.holder.stuck_verbs = 1 << VERB_READ;
+    (void)pair_write(14, 1, 2);
+    assert_int_equal(point_log_save(pair.holder.log, 14, 1, pair.holder.image), 0);
+    pair_run(20);
+    assert_int_equal(replica_applied(HOLDER_REPLICA), 2);
+    pair.holder.stuck_verbs = 0;
+    pair_run(20);
+    assert_int_equal(saved_sectors(&pair.holder), 5);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -578,6 +674,18 @@ int main(void)
                                   pair_end),
         cmocka_unit_test_teardown(test_a_damaged_sector_is_saved_only_if_a_write_changes_it,
                                   pair_end),
+        cmocka_unit_test_teardown(test_a_repair_ends_the_current_point_at_its_time, pair_end),
+        cmocka_unit_test_teardown(test_the_last_message_of_a_long_record_has_its_rest, pair_end),
+        cmocka_unit_test_teardown(test_a_check_waits_for_missing_points, pair_end),
+        cmocka_unit_test_teardown(test_a_catch_up_ends_with_a_point_unless_a_rewind_writes,
+                                  pair_end),
+        cmocka_unit_test_teardown(test_a_mirror_corrects_no_point_by_its_own_clock, pair_end),
+        cmocka_unit_test_teardown(test_a_record_takes_its_own_sync_beside_that_of_a_fetch,
+                                  pair_end),
+        cmocka_unit_test_teardown(test_the_last_sector_is_read_because_one_checksum_proves_nothing,
+                                  pair_end),
+        cmocka_unit_test_teardown(
+            test_a_write_whose_sectors_were_saved_meanwhile_saves_nothing_ahead, pair_end),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -530,6 +530,54 @@ TEST(test_a_mirror_lets_messages_pass_four_comparisons_of_other_extents)
     }
 }
 
+TEST(test_a_write_waits_for_each_of_the_two_bitmaps)
+{
+    for (enum replica_bitmap saved = 0; saved < BITMAP_COUNT; saved++) {
+        struct replica *r = begin();
+
+        assert_false(replica_prepare_bits(r, 0, SECTOR_LEN));
+        assert_int_equal(bits_save_now(r, saved), 0);
+        assert_false(replica_prepare_bits(r, 0, SECTOR_LEN));
+    }
+}
+
+TEST(test_a_long_write_is_sent_in_pieces_and_forces_a_flush)
+{
+    static uint8_t data[REPLICA_DATA_LEN_MAX + SECTOR_LEN];
+    const struct message *last = &pair.holder.last_sent[MESSAGE_WRITE];
+    struct replica *r = begin();
+
+    pair.is_cut = true;
+    holder_send_write(r, EXTENT_LEN, slice_of(data, sizeof(data)));
+    assert_int_equal(pair.holder.costs.sent[MESSAGE_WRITE], 2);
+    assert_int_equal(last->at, EXTENT_LEN + REPLICA_DATA_LEN_MAX);
+    assert_ptr_equal(last->data.ptr, data + REPLICA_DATA_LEN_MAX);
+    assert_int_equal(last->data.len, SECTOR_LEN);
+    assert_int_equal(pair_step_at(&pair.holder, pair.now), 0);
+    assert_int_equal(pair.holder.costs.sent[MESSAGE_FLUSH], 1);
+}
+
+TEST(test_a_joined_write_grows_to_half_an_extent)
+{
+    struct replica *r = begin();
+
+    for (size_t sector = 0; sector < 3; sector++)
+        (void)queue_sectors(sector, 1);
+    queue_step(r);
+    assert_int_equal(requests(VERB_WRITE), 2);
+}
+
+TEST(test_no_write_takes_the_memory_that_an_earlier_one_waits_for)
+{
+    struct replica *r = begin_with_point();
+
+    (void)buffer_new(r, POOL_BACKLOG, QUEUE_LEN - 2 * SECTOR_LEN);
+    (void)pair_write(10, 1, 2);
+    (void)pair_write(20, 2, 2);
+    (void)pair_write(30, 1, 2);
+    assert_int_equal(requests(VERB_READ), 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -564,6 +612,11 @@ int main(void)
             pair_end),
         cmocka_unit_test_teardown(
             test_a_mirror_lets_messages_pass_four_comparisons_of_other_extents, pair_end),
+        cmocka_unit_test_teardown(test_a_write_waits_for_each_of_the_two_bitmaps, pair_end),
+        cmocka_unit_test_teardown(test_a_long_write_is_sent_in_pieces_and_forces_a_flush, pair_end),
+        cmocka_unit_test_teardown(test_a_joined_write_grows_to_half_an_extent, pair_end),
+        cmocka_unit_test_teardown(test_no_write_takes_the_memory_that_an_earlier_one_waits_for,
+                                  pair_end),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -536,6 +536,90 @@ TEST(test_copies_without_a_log_work_beside_those_with_one)
     }
 }
 
+TEST(test_a_holder_that_has_served_needs_no_inquiry)
+{
+    begin();
+    replica_stop_serving(HOLDER_REPLICA);
+    change_set();
+    assert_int_equal(HOLDER_STATUS.wish, WISH_RESTART);
+}
+
+TEST(test_the_mirrors_marks_count_for_one_connection)
+{
+    begin();
+    for (size_t marks = 2; marks-- > 0;) {
+        greet(REPLICA_PROTOCOL);
+        pair_deliver(&pair.holder, (struct message){ MESSAGE_MARKS, 2,
+                                                     .data = slice_of((uint8_t[]){ 1 }, marks) });
+        pair_deliver(&pair.holder, (struct message){ .kind = MESSAGE_READY, .at = UINT64_MAX });
+        assert_int_equal(compare_is_equal(HOLDER_REPLICA, 16 * EXTENT_LEN), marks == 0);
+    }
+}
+
+TEST(test_the_first_mirror_that_is_made_needs_no_full_comparison)
+{
+    begin();
+    HOLDER_REPLICA->cfg.state.set.mirror.key[0] = 0;
+    change_set();
+    assert_int_equal(pair.holder.saved_bitmaps[BITMAP_MARKS][3], 0);
+}
+
+TEST(test_a_mirror_that_is_not_whole_shares_no_newer_generation)
+{
+    begin();
+    pair_cut();
+    MIRROR_REPLICA->cfg.state.generation++;
+    assert_true(accepts(&pair.mirror, 4, 1));
+    pair_run(50);
+    assert_int_equal(pair.mirror.costs.saves, 0);
+    assert_true(generation_save(MIRROR_REPLICA, MIRROR_REPLICA->cfg.state));
+    assert_int_equal(pair.mirror.state.shared_generation + 1, pair.mirror.state.generation);
+}
+
+TEST(test_answers_and_reported_progress_each_keep_a_slow_mirror_connected)
+{
+    for (uint64_t reports = 0; reports <= 1; reports++) {
+        begin();
+        pair.is_cut = true;
+        assert_false(acknowledges());
+        for (uint64_t second = 1; second < 10; second++) {
+            assert_false(acknowledges());
+            pair_deliver(&pair.holder,
+                         (struct message){ .kind = MESSAGE_PING, .value = reports * second });
+            if (reports == 0)
+                pair_deliver(&pair.holder, (struct message){ .kind = MESSAGE_FLUSHED,
+                                                             .at = HOLDER_REPLICA->requested - 1 });
+            (void)pair_step_at(&pair.holder, pair.now + NS_PER_S);
+            assert_true(pair.holder.is_connected);
+        }
+        pair_disconnect();
+        assert_int_equal(HOLDER_STATUS.wish, WISH_NONE); /* it may reconnect */
+    }
+}
+
+TEST(test_sweeps_and_reports_of_the_generation_come_every_30_seconds)
+{
+    begin();
+    pair_idle(60000 - pair.now / NS_PER_MS);
+    assert_int_equal(pair.holder.saved_bitmaps[BITMAP_DIRTY][0], 1);
+    pair_idle(2000);
+    assert_true(acknowledges());
+    for (int timer = 0; timer < 3; timer++) {
+        struct replica *r = HOLDER_REPLICA;
+        mono_ns *const due[] = { &r->session.sweep_at, &r->checksums.sweep_at,
+                                 &r->generations.report_at };
+
+        r->generations.reported = 0;
+        *due[timer] = pair.now;
+        pair_settle(&pair.holder);
+        assert_int_equal(*due[timer], pair.now + 30 * NS_PER_S);
+    }
+    pair_cut();
+    assert_false(acknowledges());
+    pair_run(1100);
+    assert_true(HOLDER_STATUS.generation < pair.holder.state.generation);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -573,6 +657,16 @@ int main(void)
                                   pair_end),
         cmocka_unit_test_teardown(test_a_closed_copy_leaves_no_dirty_bits, pair_end),
         cmocka_unit_test_teardown(test_copies_without_a_log_work_beside_those_with_one, pair_end),
+        cmocka_unit_test_teardown(test_a_holder_that_has_served_needs_no_inquiry, pair_end),
+        cmocka_unit_test_teardown(test_the_mirrors_marks_count_for_one_connection, pair_end),
+        cmocka_unit_test_teardown(test_the_first_mirror_that_is_made_needs_no_full_comparison,
+                                  pair_end),
+        cmocka_unit_test_teardown(test_a_mirror_that_is_not_whole_shares_no_newer_generation,
+                                  pair_end),
+        cmocka_unit_test_teardown(
+            test_answers_and_reported_progress_each_keep_a_slow_mirror_connected, pair_end),
+        cmocka_unit_test_teardown(test_sweeps_and_reports_of_the_generation_come_every_30_seconds,
+                                  pair_end),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

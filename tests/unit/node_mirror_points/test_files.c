@@ -665,6 +665,31 @@ TEST(test_a_start_rewrites_only_the_newest_header_if_corrections_are_complete)
     assert_int_equal(copy.file_writes, 1);
 }
 
+TEST(test_padding_is_no_record_for_a_reader_of_heads)
+{
+    struct point_record record;
+    struct point_reader *reader;
+
+    start_from("0.");
+    copy.log->cfg.padding_len = 100;
+    writer_pad(copy.log, &copy.log->writer, newest_point(copy.log));
+    reader = &copy.log->job.reader;
+    reader->skips_data = true;
+    assert_int_equal(point_reader_start(reader, 1), 0);
+    assert_int_equal(point_reader_next(reader, &record), 0);
+}
+
+TEST(test_a_point_that_cannot_be_discarded_costs_all_points)
+{
+    start_from("0 1 2 3.");
+    set_policy(AMPLE);
+    copy.bad_file = 4;
+    assert_int_equal(point_log_forgo_after(copy.log, time_of(0)), 0);
+    assert_offers("a failed header", "");
+    assert_int_equal(log_used(copy.log), 0);
+    assert_false(point_log_lacks_past(copy.log));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -710,6 +735,8 @@ int main(void)
                                   stop),
         cmocka_unit_test_teardown(
             test_a_start_rewrites_only_the_newest_header_if_corrections_are_complete, stop),
+        cmocka_unit_test_teardown(test_padding_is_no_record_for_a_reader_of_heads, stop),
+        cmocka_unit_test_teardown(test_a_point_that_cannot_be_discarded_costs_all_points, stop),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -150,6 +150,7 @@ static int save_bits(void *side, enum replica_bitmap which, size_t offset, struc
 static void keep(void *side, UNUSED uint64_t offset, struct slice data)
 {
     ((struct side *)side)->costs.kept += data.len;
+    ((struct side *)side)->last_kept_byte = data.ptr[0];
 }
 
 /* --- Requests. Each takes effect when it ends. */

@@ -49,6 +49,7 @@ struct side {
     bool has_no_log, has_no_checksums;       /* for the next process */
     struct message last_sent[MESSAGE_KINDS]; /* their data must not be read */
     size_t detaches;
+    uint8_t last_kept_byte;
     struct costs {
         size_t read_extents; /* a bit for each */
         size_t reads, writes, written, syncs, files_syncs, saves, kept, sent[MESSAGE_KINDS];

@@ -628,6 +628,58 @@ TEST(test_a_mirror_of_the_first_protocol_gets_whole_blocks_and_ends_no_loss)
     assert_true(mirror_losses_have(&HOLDER_REPLICA->losses, 100));
 }
 
+TEST(test_a_mirror_keeps_its_own_version_of_an_undecided_block)
+{
+    begin();
+    pair_deliver(&pair.mirror,
+                 (struct message){ MESSAGE_WRITE,
+                                   .data = slice_of(pair.holder.image + EXTENT_LEN, SECTOR_LEN) });
+    pair_compare(/*is_urgent=*/true);
+    pair_run(300);
+    assert_int_equal(pair.mirror.last_kept_byte, 5);
+}
+
+TEST(test_a_repair_waits_for_memory_and_its_end_asks_for_a_step)
+{
+    struct buffer *others;
+
+    begin();
+    others = buffer_new(HOLDER_REPLICA, POOL_BACKGROUND, 8 * EXTENT_LEN - BLOCK_LEN);
+    losses_add(HOLDER_REPLICA, 4 * SECTOR_LEN);
+    find_damage(3);
+    pair_run(30);
+    assert_int_equal(byte_of(3), -EAGAIN);
+    buffer_free(HOLDER_REPLICA, others);
+    assert_int_equal(pair_step_at(&pair.holder, pair.now), 0);
+    pair_settle(&pair.holder);
+    assert_int_equal(byte_of(3), 4);
+    assert_true(mirror_losses_have(&HOLDER_REPLICA->losses, 4)); /* of the next block */
+}
+
+TEST(test_no_bit_is_cleared_while_the_flush_of_its_sweep_is_under_way)
+{
+    begin();
+    pair.holder.hangs = true;
+    (void)pair_write(100, 1, 1);
+    pair_idle(95000);
+    assert_true(has_bit(pair.holder.saved_bitmaps[BITMAP_MARKS], 25));
+    assert_true(has_bit(pair.holder.saved_bitmaps[BITMAP_DIRTY], 25));
+    pair.holder.hangs = false;
+    pair_run(100);
+    assert_false(has_bit(pair.holder.saved_bitmaps[BITMAP_DIRTY], 25));
+}
+
+TEST(test_a_flush_of_an_earlier_connection_is_not_awaited)
+{
+    begin();
+    reconnect(REPLICA_PROTOCOL);
+    for (int second = 0; second < 7; second++) {
+        pair.now += NS_PER_S;
+        answer(MESSAGE_PING, 0, 0);
+    }
+    assert_true(pair.holder.is_connected);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -682,6 +734,13 @@ int main(void)
         cmocka_unit_test_teardown(test_a_repair_is_judged_only_after_it_was_read_back, pair_end),
         cmocka_unit_test_teardown(
             test_a_mirror_of_the_first_protocol_gets_whole_blocks_and_ends_no_loss, pair_end),
+        cmocka_unit_test_teardown(test_a_mirror_keeps_its_own_version_of_an_undecided_block,
+                                  pair_end),
+        cmocka_unit_test_teardown(test_a_repair_waits_for_memory_and_its_end_asks_for_a_step,
+                                  pair_end),
+        cmocka_unit_test_teardown(test_no_bit_is_cleared_while_the_flush_of_its_sweep_is_under_way,
+                                  pair_end),
+        cmocka_unit_test_teardown(test_a_flush_of_an_earlier_connection_is_not_awaited, pair_end),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -632,6 +632,23 @@ TEST(test_a_write_whose_sectors_were_saved_meanwhile_saves_nothing_ahead)
     assert_int_equal(saved_sectors(&pair.holder), 5);
 }
 
+TEST(test_reading_ahead_takes_at_most_half_of_the_memory)
+{
+    begin(128);
+    HOLDER_REPLICA->cfg.queue_len = 8 * SECTOR_LEN;
+    (void)pair_write(10, 6, 2);
+    (void)pair_write(16, 1, 2);
+    assert_int_equal(saved_sectors(&pair.holder), 7 + 4);
+}
+
+TEST(test_a_copy_without_a_connection_still_reports_missing_points)
+{
+    begin(1);
+    pair_cut();
+    point_log_set_absent(pair.mirror.log, true);
+    assert_true(MIRROR_STATUS.points.lacks_past);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -686,6 +703,9 @@ int main(void)
                                   pair_end),
         cmocka_unit_test_teardown(
             test_a_write_whose_sectors_were_saved_meanwhile_saves_nothing_ahead, pair_end),
+        cmocka_unit_test_teardown(test_reading_ahead_takes_at_most_half_of_the_memory, pair_end),
+        cmocka_unit_test_teardown(test_a_copy_without_a_connection_still_reports_missing_points,
+                                  pair_end),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

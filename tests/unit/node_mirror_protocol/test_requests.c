@@ -578,6 +578,48 @@ TEST(test_no_write_takes_the_memory_that_an_earlier_one_waits_for)
     assert_int_equal(requests(VERB_READ), 1);
 }
 
+TEST(test_a_bitmap_has_one_save_under_way)
+{
+    struct replica *r = begin();
+
+    for (size_t extent = 0; extent < EXTENTS; extent += 16) {
+        assert_false(prepares(extent, 1));
+        bits_step(r);
+        assert_int_equal(requests(VERB_SAVE_BITS), 1);
+    }
+}
+
+TEST(test_cold_checksums_wait_for_memory)
+{
+    struct replica *r = begin();
+    struct entry e = { 0 };
+
+    pair.holder.has_cold_checksums = true;
+    (void)buffer_new(r, POOL_BACKLOG, QUEUE_LEN);
+    assert_int_equal(entry_load_checksums(r, &e, 0, SECTOR_LEN), LACKS_MEMORY);
+}
+
+TEST(test_a_joined_write_waits_once_for_an_earlier_read)
+{
+    (void)begin();
+    (void)load_sectors(POOL_READS, 0, 2);
+    (void)queue_sectors(0, 1);
+    (void)queue_sectors(1, 1);
+    pair_settle(&pair.holder);
+    assert_int_equal(pair.holder.costs.writes, 1);
+}
+
+TEST(test_time_with_a_full_backlog_is_no_silence)
+{
+    (void)begin();
+    while (replica_can_receive(MIRROR_REPLICA))
+        pair_deliver(&pair.mirror,
+                     (struct message){ MESSAGE_WRITE, .data = slice_of(zeros, SECTOR_LEN) });
+    for (int steps = 0; steps < 2; steps++)
+        (void)pair_step_at(&pair.mirror, pair.now + SILENCE_NS);
+    assert_true(pair.mirror.is_connected);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -617,6 +659,10 @@ int main(void)
         cmocka_unit_test_teardown(test_a_joined_write_grows_to_half_an_extent, pair_end),
         cmocka_unit_test_teardown(test_no_write_takes_the_memory_that_an_earlier_one_waits_for,
                                   pair_end),
+        cmocka_unit_test_teardown(test_a_bitmap_has_one_save_under_way, pair_end),
+        cmocka_unit_test_teardown(test_cold_checksums_wait_for_memory, pair_end),
+        cmocka_unit_test_teardown(test_a_joined_write_waits_once_for_an_earlier_read, pair_end),
+        cmocka_unit_test_teardown(test_time_with_a_full_backlog_is_no_silence, pair_end),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -165,8 +165,8 @@ TEST(test_a_marker_needs_its_words_and_its_whole_length)
 
     rewind_marker_write(bytes, 7, /*has_no_undo=*/true);
     assert_memory_equal(bytes, "shoal rewinding\0\0\0\0\0\0\0\0\7\1", 25);
-    assert_int_equal(rewind_marker_origin(slice_of(bytes, 25)), 7);
-    assert_int_equal(rewind_marker_origin(slice_of(bytes, 24)), 0);
+    assert_int_equal(rewind_marker_undo_point(slice_of(bytes, 25)), 7);
+    assert_int_equal(rewind_marker_undo_point(slice_of(bytes, 24)), 0);
     assert_true(rewind_marker_has_no_undo(slice_of(bytes, 25)));
     rewind_marker_write(bytes, 7, /*has_no_undo=*/false);
     assert_false(rewind_marker_has_no_undo(slice_of(bytes, 25)));

@@ -234,9 +234,9 @@ TEST(test_a_rewind_clears_errors_and_reports_its_outcome_only_for_its_command)
                  { FSCK_DAMAGED, REWIND_UNREADABLE },
                  { FSCK_FAILED, REWIND_PENDING } };
     static const struct mirror_command commands[] = {
-        { .points = { .step = REWIND_WRITING, .target = 1, .origin = 2 } },
-        { .points = { .step = REWIND_WRITING, .target = 1, .origin = 3 } },
-        { .points = { .step = REWIND_MARKING, .target = 1, .origin = 2 } },
+        { .points = { .step = REWIND_WRITING, .target = 1, .undo_point = 2 } },
+        { .points = { .step = REWIND_WRITING, .target = 1, .undo_point = 3 } },
+        { .points = { .step = REWIND_MARKING, .target = 1, .undo_point = 2 } },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {

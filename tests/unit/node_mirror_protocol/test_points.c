@@ -130,7 +130,7 @@ TEST(test_both_copies_take_the_promised_points)
         { "points get their right time when it is taken back", "10t-120 25w 61w 70t0 71.",
           "0-20 20-25 60-61 70-", NULL },
         { "no step is followed during a rewind", "9s1 10t-100 30.", "0-", NULL },
-        { "each rewind has its origin", "10s3 11w 12s0 13w 14s3", "0-11* 11-13 13-*", NULL },
+        { "each rewind has its undo point", "10s3 11w 12s0 13w 14s3", "0-11* 11-13 13-*", NULL },
         { "a catch-up adds no point to a rewind", "10s3 11c1 20w 30c0 31.", "0-20*", NULL },
         { "a mark waits for a rewind", "5w 6s4 7m10 81s0", "0-5 5-*", NULL },
         { "for a minute after its 15 s", "5w 6s4 7m10 83s0", "0-5 5-", NULL },

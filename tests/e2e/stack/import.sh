@@ -89,7 +89,7 @@ expect_within 30 order
 
 say "-- the plan, and projects that cannot move as they are"
 expect_success '\+ volume shop_db \([0-9.]+ MB from Docker.s volume shop_db, on h1\)' import --dry-run --survive
-for line in 'shop_uploads_dir .* from ./uploads' 'shop_db-index_volume .*anonymous' 'path ./cgi-bin is only read' '\+ service shop_web'; do expect_match "$line"; done
+for line in 'shop_uploads_dir .* from ./uploads' 'shop_db-index_volume .*anonymous' 'path ./cgi-bin is mounted read-only' '\+ service shop_web'; do expect_match "$line"; done
 expect_absent 'warning.*(image|empty)' sh -c 'echo "$0"' "$ERR"
 expect_absent shop shoal 1 volume ls
 expect_exit 1 test -e compose.shoal.yaml

@@ -42,7 +42,7 @@ expect_app_has() { expect_match_within 90 "^$1\$" inside app 'echo $(cat /data/s
 
 say "-- the plan says what becomes of each path, and a diff sends nothing"
 expect_success '^\+ path \./data is stored as data in the volume shop_data_dir' shoal 1 stack diff
-expect_match '^\+ path \./site is only read'
+expect_match '^\+ path \./site is mounted read-only'
 expect_absent project-files shoal 1 image ls
 expect_exit 0 shoal 1 stack deploy
 expect_prints '1 70:71 0' inside front 'echo $(cat /site/link) $(busybox stat -c %u:%g /site/index.html) $(busybox stat -c %s /site/empty)'

@@ -36,4 +36,4 @@ expect_match_within 60 'switch the volume to the mount option .sync.: the remoun
 
 : >mended
 expect_match_within 60 ' /data .* rw,sync,' shoal 1 exec db.1 cat /proc/self/mountinfo
-expect_within 60 prints_no 'was remounted' shoal 1 volume status data
+expect_within 60 prints_no 'the remount had no effect' shoal 1 volume status data

@@ -106,7 +106,7 @@ write_large 14
 sync -f "$disk"
 # The 14 MB would just fit above the reserve of 10 MB, but the next writes would then cost the points.
 fallocate -l $(($(df -m --output=avail "$disk" | tail -n 1) - 30))M "$disk/filler"
-expect_error 'below --disk-min-free' shoal 1 volume extract --at "$undone" blog_db /table
+expect_error 'less free disk space than .* --disk-min-free' shoal 1 volume extract --at "$undone" blog_db /table
 rm "$disk/filler"
 sync -f "$disk"
 expect_prints two shoal 1 volume extract --at "$undone" blog_db /table

@@ -60,8 +60,8 @@ for name in data wal; do expect_prints 2 grep -c . <<<"$(snapshots $name)"; done
 say "-- a repository that cannot be opened ends a backup or restore before anything stops"
 task=$(rows 1 db)
 mv "$WORK/repository/data" "$WORK/unmounted"
-expect_error 'the same task also mounts volume data' shoal 1 volume backup wal
-expect_error 'the same task also mounts volume data' shoal 1 volume restore --replace wal
+expect_error 'volume data of the same task' shoal 1 volume backup wal
+expect_error 'volume data of the same task' shoal 1 volume restore --replace wal
 mv "$WORK/unmounted" "$WORK/repository/data"
 expect_prints "$task" rows 1 db
 

@@ -88,12 +88,13 @@ void catalog_ask(struct catalog *c, enum catalog_use use, const struct catalog_r
     j->run = use == CATALOG_LIST ? catalog_list : catalog_restore;
     j->done = done;
     j->owner = owner;
-    rc = c->job_count >= JOBS_MAX
-             ? errmsg_set(
-                   &why, ERR_UNAVAILABLE,
-                   "this manager is already running %d backup or restore jobs; try again later",
-                   JOBS_MAX)
-             : fields_copy(&catalog_request_type, request, &j->request);
+    rc =
+        c->job_count >= JOBS_MAX
+            ? errmsg_set(
+                  &why, ERR_UNAVAILABLE,
+                  "this manager is already running %d jobs on backup repositories; try again later",
+                  JOBS_MAX)
+            : fields_copy(&catalog_request_type, request, &j->request);
     if (rc == 0)
         rc = str_set(&j->author, author);
     if (rc == 0)

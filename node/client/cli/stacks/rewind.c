@@ -362,7 +362,7 @@ bool rewind_plan_aim_at_undo(struct invocation *in, struct rewind_plan *plan)
             return false;
         t->time = times.undo_to;
         if (t->time == 0 && targets->count == 1)
-            return stack_report("volume %s has not been rewound, so there is nothing to undo",
+            return stack_report("volume %s is not currently rewound, so there is nothing to undo",
                                 t->volume);
         if (t->time == 0 && !leave_out(plan, i, "has not been rewound"))
             return false;
@@ -383,11 +383,12 @@ bool rewind_plan_aim_at_present(struct invocation *in, struct rewind_plan *plan)
         t->time = times.present;
         if (t->time == 0 && targets->count == 1)
             return stack_report(
-                "--present has nothing to return to: either %s has not been rewound, or the points "
+                "--present has nothing to return to: either %s is not currently rewound, or the "
+                "points "
                 "from before its rewind have expired, or the rewind was made by a Shoal version "
                 "before 0.15.0; choose a time with --to",
                 in->args.positional[0]);
-        if (t->time == 0 && !leave_out(plan, i, "has no rewind to undo"))
+        if (t->time == 0 && !leave_out(plan, i, "has no state for --present to return to"))
             return false;
     }
     return true;

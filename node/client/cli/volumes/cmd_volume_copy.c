@@ -418,8 +418,8 @@ static void print_points(const char *volume, const struct volume_mirror *m)
         printable_printf(stdout,
                          "its points are set aside until %s, because the service's labels no "
                          "longer ask for them. The points will be deleted at that time, or sooner "
-                         "if disk space runs low. To keep them, restore the previous retention "
-                         "period in the labels; `shoal volume points --free %s` deletes them now\n",
+                         "if disk space runs low. To keep them, deploy again with the previous "
+                         "labels; `shoal volume points --free %s` deletes them now\n",
                          moment_show(points->aside.until).text, volume);
     if (points->rewind.step != REWIND_NONE)
         printable_printf(stdout, "it is being rewound to %s: %s\n",

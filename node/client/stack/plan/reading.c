@@ -131,7 +131,7 @@ static json_t *choose_with_override(struct stack_api *api, const struct compose_
     if (request->reading == COMPOSE_AS_COMPOSE &&
         !text_is(whole, "Name", text_at(outline, "Name"))) {
         (void)stack_report(
-            "%s changes the stack's name to %s, but the existing stack of that name ignores "
+            "%s changes the stack's name to %s, but that stack ignores "
             "override files, as `docker stack deploy` does; list the files to use with -c",
             request->override_file, text_at(whole, "Name"));
         return NULL;

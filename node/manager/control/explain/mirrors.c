@@ -141,11 +141,11 @@ static void check_points_aside(const struct volume *v, struct cluster_health *ou
 
     time_format(aside->until - aside->until % (wall_ns)NS_PER_S, until);
     if (aside->keep != 0)
-        finding_add_with(
-            out, FINDING_POINTS_ASIDE, &v->id, PARTICULARS(v->name),
-            "the points of volume %s are set aside until %s, because the volume's labels no longer "
-            "enable rewind; they are deleted at that time, or sooner if the disk fills up",
-            v->name, until);
+        finding_add_with(out, FINDING_POINTS_ASIDE, &v->id, PARTICULARS(v->name),
+                         "the points of volume %s are set aside until %s, because the labels that "
+                         "kept them were removed or lowered; they are deleted at that time, or "
+                         "sooner if the disk fills up",
+                         v->name, until);
 }
 
 static void warn_of_reach(const struct volume *v, struct cluster_health *out)

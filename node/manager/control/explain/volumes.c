@@ -259,8 +259,8 @@ static void check_pending_copies(const struct store *s, const struct node *n,
 
         if (copy_is_stray(s, c->name))
             finding_add_with(out, FINDING_PENDING_COPY, &n->id, PARTICULARS(c->name),
-                             "%s has what may be the last copy of volume %s, left over from a "
-                             "former cluster; the node %s%.600s",
+                             "%s has what may be the last copy of volume %s, and the managers no "
+                             "longer track that copy; the node %s%.600s",
                              node_name(n), kept_name_of(c->name).of,
                              str_is_empty(c->error)
                                  ? "is turning that copy into a usable volume"

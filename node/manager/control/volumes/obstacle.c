@@ -23,7 +23,7 @@ static void advise_cancel(const struct volume *v, enum activity a, struct obstac
 static void advise_repair(const char *node, struct obstacle *out)
 {
     errmsg_set(&out->way_out, 0,
-               "repair node %.64s, which still has all the data and will retry; if that node is "
+               "repair node %.64s, and the operation continues by itself; if that node is "
                "lost for good, remove it with `shoal node rm %.64s`",
                node, node);
 }

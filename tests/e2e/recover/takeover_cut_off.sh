@@ -16,7 +16,7 @@ expect_fenced() {
 scale_timers 25
 two_machines_up 1 1
 expect_exit 0 shoal 1 address create public 10.99.0.50
-expect_exit 0 shoal 1 service create --name plain --mode global --stop-signal KILL web:1 sleep 1d
+expect_exit 0 shoal 1 service create --name plain --mode global --stop-grace-period 1h web:1 sleep 1d
 ip -n "$CLUSTER-sw" link set p1 nomaster
 expect_within 60 finds 2 no_manager
 expect_exit 0 shoal 2 recover --take-over --yes
@@ -31,12 +31,13 @@ daemon_restart 2 TERM
 ip -n "$CLUSTER-sw" link set p1 master br0
 expect_fenced
 write_row 2 third
+expect_exit 1 prints_match 'shoal join --token' shoal 1 doctor
 expect_error 'taken over' shoal 1 recover --take-over --yes
 
 say "-- the manager remembers it while the survivor is away"
 daemon_stop 2
 daemon_restart 1 TERM
-expect_within 60 shoal 1 node update --availability active h1
+expect_within 60 fails_with 'stays paused' shoal 1 node update --availability active h1
 expect_fenced
 
 say "-- its owner may still choose its data"

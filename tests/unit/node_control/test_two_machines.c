@@ -76,7 +76,7 @@ TEST(test_tasks_stop_once_the_worker_has_proved_its_takeover)
 {
     static const struct sketch_case cases[] = {
         { "an idle manager", "", FENCED },
-        { "its task", "s1 t1.node_id=h1", FENCED "t1.desired_state=shutdown" },
+        { "its task", "s1 t1.node_id=h1", FENCED "t1.desired_state=shutdown .stop_grace=0s" },
         { "a task that has ended", "s1 t1.node_id=h1 t1.state=complete", FENCED },
         { "a task of the worker", "s1 t1.node_id=h2", FENCED },
         { "a drained manager", "h1.availability=drain", FENCED },

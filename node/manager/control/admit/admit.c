@@ -11,6 +11,7 @@
 #include "node/manager/control/admit/impl.h"
 #include "node/manager/control/copies/last_copies.h"
 #include "node/manager/control/plan/nodes.h"
+#include "node/manager/control/plan/two_machines.h"
 #include "node/manager/control/policy/removed.h"
 
 int refuse(struct admit *a, int code, const char *format, ...)
@@ -265,6 +266,18 @@ int admit_node_join(struct admit *a, const struct node *node)
     return transaction_create(a->out, OBJECT_NODE, node_object(&new));
 }
 
+static int check_may_unpause(struct admit *a)
+{
+    const struct node *rival = two_machines_rival(a->store);
+
+    if (rival == NULL || !rival->status.has_taken_over)
+        return 0;
+    return refuse(
+        a, ERR_INVALID,
+        "this manager stays paused, because %s has taken over as a new cluster; see `shoal doctor`",
+        node_name(rival));
+}
+
 int admit_node_update(struct admit *a, const struct id *id, uint64_t version,
                       const struct node_spec *spec)
 {
@@ -281,6 +294,8 @@ int admit_node_update(struct admit *a, const struct id *id, uint64_t version,
         rc = check_may_demote(a, n);
     if (n->spec.role == ROLE_WORKER && spec->role == ROLE_MANAGER)
         rc = check_room_for_manager(a) < 0 ? ERR_INVALID : check_may_promote(a, n);
+    if (rc == 0 && n->spec.role == ROLE_MANAGER && spec->availability != AVAILABILITY_PAUSE)
+        rc = check_may_unpause(a);
     if (rc == 0)
         rc = fields_copy(&node_type, n, &copy);
     if (rc < 0)

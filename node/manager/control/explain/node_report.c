@@ -322,6 +322,9 @@ static void check_refused_link(struct checkup *c, const struct node_report *r,
     struct errmsg message, remedy;
     char time[TIME_TEXT_MAX];
 
+    /* The advice below would make the machine that has taken over leave its new cluster. */
+    if (finding_find(c->out, FINDING_TAKEN_OVER, &link->node) != NULL)
+        return;
     time_format(seconds(r->time) * (wall_ns)NS_PER_S, time);
     if (link->cause == REFUSAL_DATE) {
         errmsg_set(&message, 0,

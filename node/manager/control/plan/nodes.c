@@ -220,7 +220,7 @@ static void set_state(struct plan *p, const struct id *id, enum node_state state
         return;
     n->status.state = state;
     n->status.since = p->now.wall;
-    n->status.is_absent = n->status.has_taken_over = false;
+    n->status.is_absent = false;
     /* The node may return with another disk, and counts as ready before it has listed the volumes
      * on that disk. */
     if (state == NODE_DOWN)
@@ -405,8 +405,7 @@ bool nodes_reconcile(struct liveness *l, struct plan *p)
         }
         if (was_down_at_start && state != NODE_READY)
             two_machines_note_absence(p, &id);
-        if (state == NODE_DOWN)
-            two_machines_fence(p, &id);
+        two_machines_fence(p, &id);
     }
     return changed;
 }

@@ -2,6 +2,9 @@
  * has continued alone as a new cluster. */
 #include "node/manager/control/plan/two_machines.h"
 
+#include <errno.h>
+#include <stdlib.h>
+
 #include "node/manager/control/plan/leave.h"
 #include "node/manager/control/plan/nodes.h"
 #include "node/shared/object/capability.h"
@@ -96,6 +99,22 @@ static const struct node *replaced_manager(const struct store *s, const struct n
     return NULL;
 }
 
+/* Stops the task without a grace period, during which it could acknowledge more writes. */
+static void kill_task(struct plan *p, const struct id *id)
+{
+    const struct task *seen = plan_get_task(p, id);
+    struct task *t;
+
+    if (seen == NULL || seen->status.state > TASK_RUNNING || task_target(seen) >= TASK_SHUTDOWN ||
+        (t = plan_edit_task(p, id)) == NULL)
+        return;
+    free(t->stop_grace);
+    t->stop_grace = calloc(1, sizeof(*t->stop_grace));
+    if (t->stop_grace == NULL)
+        p->err = -ENOMEM;
+    task_shut(p, id, TASK_SHUTDOWN);
+}
+
 void two_machines_fence(struct plan *p, const struct id *node)
 {
     const struct node *worker = plan_get_node(p, node);
@@ -112,8 +131,8 @@ void two_machines_fence(struct plan *p, const struct id *node)
         (n = plan_edit_node(p, &manager->id)) != NULL)
         n->spec.availability = AVAILABILITY_PAUSE;
     STORE_EACH (&it, p->store, OBJECT_TASK, struct task, t)
-        if (id_equal(&t->node_id, &manager->id) && t->status.state <= TASK_RUNNING)
-            task_shut(p, &t->id, TASK_SHUTDOWN);
+        if (id_equal(&t->node_id, &manager->id))
+            kill_task(p, &t->id);
 }
 
 const struct node *two_machines_rival(const struct store *s)

@@ -39,8 +39,8 @@ void two_machines_note_absence(struct plan *p, const struct id *node);
  * holder is blocked until the manager changes its record of which copies are in sync. */
 void two_machines_doubt_mirror(const struct plan *p, struct volume *v);
 
-/* Call this for a node that is down. If the node has proved that it has taken over, this function
- * records that fact, pauses the manager's node, and stops the tasks there. The manager stays paused
+/* Call this for each node. If the node has proved that it has taken over, this function
+ * records that fact, pauses the manager's node, and kills the tasks there. The manager stays paused
  * at least until a user removes the worker or adds a node. */
 void two_machines_fence(struct plan *p, const struct id *node);
 

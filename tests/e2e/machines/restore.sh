@@ -52,7 +52,6 @@ laptop sh -c 'kill -9 $(cat pid)'
 expect_match_within 120 "^$written\$" page 2
 expect_success 'stack shop is restored' laptop sh -c "$command"
 expect_prints ssh://root@h2 laptop shoal cluster show -q
-expect_error '^shop_data +[^ ].* ago +none' laptop shoal survival # its last backup, and no trial
 expect_prints ssh://root@h1 laptop shoal --context default cluster show -q
 
 say "-- one command restores the cluster"

@@ -182,7 +182,7 @@ static void add_backup(struct plan *p, struct stack_survival *stack, const struc
         p->err = -ENOMEM;
         return;
     }
-    b->backed_up_at = v->backup.good_at != 0 ? v->backup.good_at : v->backup.restored_from;
+    b->backed_up_at = v->backup.good_at;
     b->tried_at = v->backup.trial.ended_at;
     b->has_trial_failed = !str_is_empty(v->backup.trial.error);
     if (v->protection.is_saved_with_stack) {

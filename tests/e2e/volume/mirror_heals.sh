@@ -114,6 +114,8 @@ expect_prints saved cat "$(mounted_on 3)/work"
 say "-- a last flush that fails is an error of the shutdown, and reaches the owner"
 expect_exit 0 shoal 1 service scale db=0
 daemon_stop 3
+# The next round of the write-back would save the write.
+for pid in $(pgrep -f "shoal-mirror write-back $WORK/3/"); do kill -KILL "$pid"; done
 echo unsaved >"$(mounted_on 3)/unsaved"
 pid=$(mirror_pid 3)
 kill -KILL "$pid"

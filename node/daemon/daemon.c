@@ -656,11 +656,11 @@ int daemon_main(int argc, char **argv, const char *commit)
     if (rc < 0)
         log_warn("daemon", "traffic between nodes pauses until the daemon starts again: %s",
                  err_text(rc));
-    (void)uv_loop_close(&d->loop); /* the process exits anyway */
     log_output_flush();
     /* The daemon has shut down, but an abandoned libuv request, such as a DNS lookup, may still be
      * running. In that case use _exit(), because a normal exit waits for libuv's threads. */
     if (d->loop.active_reqs.count > 0)
         _exit(d->exit_code);
+    (void)uv_loop_close(&d->loop); /* the process exits anyway */
     return d->exit_code;
 }

@@ -194,6 +194,8 @@ void handle_swarm_leave(struct request *r)
         no = "You are attempting to leave the swarm on a node that is participating as a manager. "
              "Removing the last manager erases all current state of the swarm. Use `--force` to "
              "ignore this message. ";
+    else if (request_flag(r, "takeover") && !forced)
+        no = "takeover=1 needs force=1, because the node leaves without asking its manager";
     if (no != NULL) {
         reply_status(r, MHD_HTTP_SERVICE_UNAVAILABLE, "%s", no);
         return;

@@ -67,7 +67,7 @@ static int next_preparation(struct runner *tr, wall_ns wall)
     for (unsigned i = 0; i <= tr->sidecars.count; i++)
         if (!tr->containers[i].has_image)
             return choose(tr, AGENT_IMAGE_ENSURE, i);
-    if (!tr->has_sandbox)
+    if (tr->sandbox != RUNNER_SANDBOX_READY)
         return choose(tr, AGENT_SANDBOX_CREATE, MAIN_CONTAINER);
     for (unsigned i = 0; i <= tr->sidecars.count; i++)
         if (!tr->containers[i].exists)
@@ -89,7 +89,7 @@ static int next_towards_running(struct runner *tr, wall_ns wall)
         }
         status_advance(tr, TASK_STARTING, "starting", wall);
     }
-    if (!tr->has_sandbox) /* adopted: the overlay must know it again */
+    if (tr->sandbox != RUNNER_SANDBOX_READY) /* adopted: the overlay must know it again */
         return choose(tr, AGENT_SANDBOX_CREATE, MAIN_CONTAINER);
     for (unsigned position = 0; position <= tr->sidecars.count; position++) {
         unsigned number = sidecars_start_order(&tr->sidecars, position);
@@ -114,7 +114,7 @@ static int next_release(struct runner *tr)
     for (unsigned i = TASK_CONTAINERS_MAX; i-- > 0;) /* one that ran has logs */
         if (tr->containers[i].exists && (tr->task == NULL || !tr->containers[i].started))
             return choose(tr, AGENT_CONTAINER_REMOVE, i);
-    if (tr->has_sandbox)
+    if (tr->sandbox != RUNNER_SANDBOX_NONE)
         return choose(tr, AGENT_SANDBOX_DESTROY, MAIN_CONTAINER);
     return RUNNER_NOTHING;
 }
@@ -187,7 +187,7 @@ bool runner_is_gone(const struct runner *tr)
     for (unsigned i = 0; i < TASK_CONTAINERS_MAX; i++)
         if (tr->containers[i].exists)
             return false;
-    return tr->task == NULL && tr->token == 0 && !tr->has_sandbox;
+    return tr->task == NULL && tr->token == 0 && tr->sandbox == RUNNER_SANDBOX_NONE;
 }
 
 /* --- What happened */
@@ -255,11 +255,6 @@ static void operation_failed(struct runner *tr, const struct agent_result *r, mo
         tr->operation == AGENT_IMAGE_ENSURE || tr->operation == AGENT_SANDBOX_CREATE ||
         tr->operation == AGENT_CONTAINER_CREATE || tr->operation == AGENT_CONTAINER_START;
 
-    /* The creation of a sandbox can fail after its namespace was made, as when the task's network
-     * is unassigned meanwhile. A task that is shut down makes no further attempt, so its release
-     * must destroy what may be there. */
-    if (tr->operation == AGENT_SANDBOX_CREATE && desired(tr) >= TASK_SHUTDOWN)
-        tr->has_sandbox = true;
     if (tr->stopping && towards_running)
         return; /* a cancelled pull: what it was for is not wanted any more */
     tr->attempts++;
@@ -287,7 +282,7 @@ static void operation_succeeded(struct runner *tr, const struct agent_result *r,
         c->has_image = true;
         break;
     case AGENT_SANDBOX_CREATE:
-        tr->has_sandbox = true;
+        tr->sandbox = RUNNER_SANDBOX_READY;
         break;
     case AGENT_CONTAINER_CREATE:
         c->exists = true;
@@ -310,7 +305,7 @@ static void operation_succeeded(struct runner *tr, const struct agent_result *r,
         c->exists = false;
         break;
     case AGENT_SANDBOX_DESTROY:
-        tr->has_sandbox = false;
+        tr->sandbox = RUNNER_SANDBOX_NONE;
         break;
     case AGENT_NETWORK_SET:
     case AGENT_NETWORK_REMOVE:
@@ -336,6 +331,8 @@ void runner_begin(struct runner *tr, enum agent_operation_kind kind, uint64_t to
     CHECK(tr->token == 0);
     tr->token = token;
     tr->operation = kind;
+    if (kind == AGENT_SANDBOX_CREATE)
+        tr->sandbox = RUNNER_SANDBOX_PARTIAL;
 }
 
 void runner_result(struct runner *tr, const struct agent_result *r, mono_ns now, wall_ns wall)

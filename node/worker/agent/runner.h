@@ -37,6 +37,14 @@ struct runner_container {
     wall_ns exited_at;
 };
 
+enum runner_sandbox {
+    RUNNER_SANDBOX_NONE,
+    /* Its creation is in progress or has failed. A creation can fail after the namespace was made, so
+     * such a sandbox has to be destroyed too. */
+    RUNNER_SANDBOX_PARTIAL,
+    RUNNER_SANDBOX_READY,
+};
+
 enum runner_readiness {
     RUNNER_READY,     /* also without a check */
     RUNNER_UNCHECKED, /* since the container or this daemon started */
@@ -75,7 +83,7 @@ struct runner {
     bool settled;                 /* `task` was compared with what was observed at start */
     struct sidecar_list sidecars; /* of `task`, since then */
     struct runner_container containers[TASK_CONTAINERS_MAX]; /* by number */
-    bool has_sandbox;
+    enum runner_sandbox sandbox;
 
     struct exclusive_resources resources;
     struct id blocker; /* the task that has to stop before this one starts; or none */

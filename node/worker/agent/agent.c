@@ -628,7 +628,7 @@ static int step_runner(struct agent *a, struct runner *tr, mono_ns now, wall_ns 
         op.task = NULL;
         status_fail(tr, MAIN_CONTAINER, TASK_CAUSE_UNKNOWN, work_quarantine_text(WORK_AGENT));
     }
-    if (runner_may_start(tr))
+    if (runner_may_be_blocked(tr))
         tr->blocker = find_blocker(a, tr);
     kind = runner_next(tr, now, wall);
     work_end();

@@ -3,6 +3,7 @@
 #include "node/worker/agent/exclusive_resources.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "node/shared/object/sidecar.h"
@@ -39,6 +40,22 @@ static int add_volumes(const struct template_context *context, const struct task
     return rc;
 }
 
+static int add_host_ports(const struct task *t, struct port_list *out)
+{
+    for (size_t i = 0; i < t->ports.count; i++) {
+        const struct port *p = &t->ports.items[i];
+        struct port *copy;
+
+        if (p->publish_mode != PUBLISH_HOST || p->published_port == 0)
+            continue;
+        copy = LIST_ADD(out);
+        if (copy == NULL)
+            return -ENOMEM;
+        *copy = (struct port){ .protocol = p->protocol, .published_port = p->published_port };
+    }
+    return 0;
+}
+
 int exclusive_resources_read(const struct task *t, const struct id *node_id,
                              struct exclusive_resources *out)
 {
@@ -57,6 +74,8 @@ int exclusive_resources_read(const struct task *t, const struct id *node_id,
     for (size_t i = 0; i < sidecars.count && rc == 0; i++)
         rc = add_volumes(&context, &sidecars.items[i].container, &f.volumes);
     sidecars_clear(&sidecars);
+    if (rc == 0)
+        rc = add_host_ports(t, &f.host_ports);
     if (rc < 0)
         exclusive_resources_deinit(&f);
     else
@@ -67,6 +86,8 @@ int exclusive_resources_read(const struct task *t, const struct id *node_id,
 void exclusive_resources_deinit(struct exclusive_resources *f)
 {
     str_list_clear(&f->volumes);
+    free(f->host_ports.items);
+    f->host_ports = (struct port_list){ 0 };
 }
 
 static bool share_a_volume(const struct exclusive_resources *a, const struct exclusive_resources *b)
@@ -91,4 +112,15 @@ bool exclusive_resources_must_wait(const struct task *t, const struct exclusive_
     if (state == OTHER_TASK_STOPS)
         return has_same_slot || share_a_volume(own, other);
     return has_same_slot && t->sharing == TASK_SHARING_ALONE;
+}
+
+bool exclusive_resources_share_a_port(const struct exclusive_resources *a,
+                                      const struct exclusive_resources *b)
+{
+    for (size_t i = 0; i < a->host_ports.count; i++)
+        for (size_t k = 0; k < b->host_ports.count; k++)
+            if (a->host_ports.items[i].published_port == b->host_ports.items[k].published_port &&
+                a->host_ports.items[i].protocol == b->host_ports.items[k].protocol)
+                return true;
+    return false;
 }

@@ -1,5 +1,5 @@
-/* node/worker/agent/exclusive_resources.h - Finds a task's exclusive resources, its slot and the volumes that it
- * writes, and decides whether it must wait for another task on its node. Pure.
+/* node/worker/agent/exclusive_resources.h - Finds a task's exclusive resources (its slot, its host ports and the volumes that it
+ * writes) and decides whether it must wait for another task on its node. Pure.
  *
  * The leader keeps the order of a replacement, but it takes the tasks of a node that is down for stopped,
  * and knows no order between services. So the node checks again before each start. */
@@ -13,7 +13,8 @@ struct exclusive_resources {
     bool is_known;
     struct id service_id;
     uint64_t slot;
-    struct str_list volumes; /* named ones that it or a sidecar writes; owned */
+    struct str_list volumes;     /* named ones that it or a sidecar writes; owned */
+    struct port_list host_ports; /* only the protocol and the published port of each; owned */
 };
 
 /* -ENOMEM: *out is unchanged */
@@ -28,5 +29,10 @@ enum other_task_state { OTHER_TASK_STAYS, OTHER_TASK_STOPS };
 bool exclusive_resources_must_wait(const struct task *t, const struct exclusive_resources *own,
                                    const struct exclusive_resources *other,
                                    enum other_task_state state);
+
+/* A task keeps its host ports until its sandbox is destroyed. The leader gives them away earlier, as soon
+ * as the task has reported a final state. */
+bool exclusive_resources_share_a_port(const struct exclusive_resources *a,
+                                      const struct exclusive_resources *b);
 
 #endif /* NODE_WORKER_AGENT_EXCLUSIVE_RESOURCES_H */

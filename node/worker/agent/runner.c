@@ -34,20 +34,27 @@ static bool is_unwanted(const struct runner *tr)
     return desired(tr) >= TASK_SHUTDOWN || tr->cut_off != NULL;
 }
 
-/* --- One writer */
+/* --- Waiting for other tasks */
 
-bool runner_may_start(const struct runner *tr)
+bool runner_may_be_blocked(const struct runner *tr)
 {
-    return tr->token == 0 && desired(tr) >= TASK_RUNNING && !is_unwanted(tr) &&
-           !runner_is_ending(tr) && tr->containers[MAIN_CONTAINER].exists && !has_started(tr);
+    if (tr->token != 0 || is_unwanted(tr) || runner_is_ending(tr) || has_started(tr))
+        return false;
+    if (tr->sandbox != RUNNER_SANDBOX_READY)
+        return tr->resources.host_ports.count > 0;
+    return desired(tr) >= TASK_RUNNING && tr->containers[MAIN_CONTAINER].exists;
 }
 
 bool runner_waits_for(const struct runner *tr, const struct runner *other)
 {
     bool stops = is_unwanted(other) || !task_is_live(other->task) || runner_is_ending(other);
 
-    return other != tr &&
-           exclusive_resources_must_wait(tr->task, &tr->resources, &other->resources,
+    if (other == tr)
+        return false;
+    if (tr->sandbox != RUNNER_SANDBOX_READY)
+        return stops && other->sandbox != RUNNER_SANDBOX_NONE &&
+               exclusive_resources_share_a_port(&tr->resources, &other->resources);
+    return exclusive_resources_must_wait(tr->task, &tr->resources, &other->resources,
                                          stops ? OTHER_TASK_STOPS : OTHER_TASK_STAYS) &&
            runner_is_active(other);
 }
@@ -60,6 +67,12 @@ static int choose(struct runner *tr, enum agent_operation_kind kind, unsigned nu
     return (int)kind;
 }
 
+static int await_blocker(struct runner *tr)
+{
+    status_waiting(tr);
+    return RUNNER_NOTHING;
+}
+
 /* The main container is created first, because the sidecars get its anonymous volumes. */
 static int next_preparation(struct runner *tr, wall_ns wall)
 {
@@ -68,7 +81,8 @@ static int next_preparation(struct runner *tr, wall_ns wall)
         if (!tr->containers[i].has_image)
             return choose(tr, AGENT_IMAGE_ENSURE, i);
     if (tr->sandbox != RUNNER_SANDBOX_READY)
-        return choose(tr, AGENT_SANDBOX_CREATE, MAIN_CONTAINER);
+        return id_is_none(&tr->blocker) ? choose(tr, AGENT_SANDBOX_CREATE, MAIN_CONTAINER)
+                                        : await_blocker(tr);
     for (unsigned i = 0; i <= tr->sidecars.count; i++)
         if (!tr->containers[i].exists)
             return choose(tr, AGENT_CONTAINER_CREATE, i);
@@ -83,10 +97,8 @@ static int next_towards_running(struct runner *tr, wall_ns wall)
 
         if (op != RUNNER_NOTHING || desired(tr) < TASK_RUNNING)
             return op;
-        if (!id_is_none(&tr->blocker)) {
-            status_waiting(tr);
-            return RUNNER_NOTHING;
-        }
+        if (!id_is_none(&tr->blocker))
+            return await_blocker(tr);
         status_advance(tr, TASK_STARTING, "starting", wall);
     }
     if (tr->sandbox != RUNNER_SANDBOX_READY) /* adopted: the overlay must know it again */

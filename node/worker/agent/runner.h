@@ -123,8 +123,9 @@ enum { RUNNER_NOTHING = -1 };
 /* What to do now: an agent_operation_kind, or RUNNER_NOTHING. */
 int runner_next(struct runner *tr, mono_ns now, wall_ns wall);
 
-/* Its start may be the next step: set `blocker` before runner_next(). */
-bool runner_may_start(const struct runner *tr);
+/* Two steps can have to wait for another task: the creation of the sandbox, which opens the host ports,
+ * and the start. If this returns true, set `blocker` before runner_next(). */
+bool runner_may_be_blocked(const struct runner *tr);
 bool runner_waits_for(const struct runner *tr, const struct runner *other);
 
 /* It has no row and nothing on this host: free it. */

@@ -9,7 +9,7 @@
 /* GET /stacks/NAME always returns these fields. If the stack has a history, the answer also has
  * the fields of stack_standing and of the stack object. */
 #define STACK_SUPPORT_FIELDS(X, S)                                                          \
-    /* All managers support backups of whole stacks. */                                     \
+    /* True if all managers support backups of whole stacks. */                             \
     X(S, 20, BOOL, ANY, backs_up, "BacksUp", OPTIONAL)                                      \
     /* Each of the next three flags is set if all managers support the feature. */          \
     X(S, 1, BOOL, ANY, is_managed, "Managed", ALWAYS)                                       \

@@ -21,7 +21,8 @@ static bool is_snapshot_id(const char *text)
     return strspn(text, "0123456789abcdef") == SNAPSHOT_ID_LEN;
 }
 
-/* The manifest's volume names must be checked too, because they are used in paths. */
+/* Returns what is wrong with the manifest, or NULL if it is valid. Volume names become part of file
+ * paths, so they must not begin with a dot or contain a slash. */
 static const char *find_fault(const struct stack_manifest *m)
 {
     for (size_t i = 0; i < m->services.count; i++)

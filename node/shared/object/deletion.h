@@ -41,7 +41,7 @@ enum deletion_cause {
     DELETION_UNWANTED,
     DELETION_NAMED,  /* by a user */
     DELETION_PRUNED, /* a user has asked to remove all unused volumes */
-    /* Old data has been kept for the full SET_ASIDE_S. */
+    /* The retention period for old data (SET_ASIDE_S) has ended. */
     DELETION_EXPIRED,
     DELETION_COMMANDED, /* the managers have a copy discarded or overwritten */
     DELETION_REPLACED,  /* by the next copy or backup of the same data */

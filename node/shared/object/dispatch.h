@@ -103,8 +103,8 @@ FIELDS_STRUCT(peer, PEER_FIELDS);
     X(S, 6, U64, ANY, raft_id, NULL, OPTIONAL)                                                   \
     /* The managers have recorded that the receiving node's daemon is stopping. */               \
     X(S, 7, BOOL, ANY, stopped, NULL, OPTIONAL)                                                  \
-    /* The leader's answers to this node, which has asked for IP addresses for its standalone */ \
-    /* containers. See claim.h. */                                                               \
+    /* A node asks the leader for IP addresses for its standalone containers. This list has */   \
+    /* the replies; see claim.h. */                                                              \
     X(S, 20, LIST, OF(claim, CLAIMS_MAX), claims, NULL, OPTIONAL)                                \
     /* The host paths, devices and file servers that services need. The node reports which of */ \
     /* them it finds; see sources.h. */                                                          \

@@ -18,11 +18,12 @@ struct naming {
     const struct image_volumes *in;
     const struct service_spec *spec;
     struct str_list *taken;
-    /* The name that this container has as a service of the stack. The names of its volumes begin
-     * with it. */
+    /* The prefix of the generated volume names: the service's name, or "<stack>_<sidecar>" for a
+     * sidecar. */
     char owner[2 * (OBJECT_NAME_LEN_MAX + 1)];
     const struct task_container *now; /* may be NULL */
-    /* The main container, if this container inherits its mounts; otherwise NULL. */
+    /* The task's main container. It is set only if `container` is a sidecar that inherits the main
+     * container's mounts. */
     const struct task_container *main;
     struct task_container *container;
 };

@@ -26,8 +26,8 @@
 #define OUTPUT_MAX  2048
 #define RUN_MAX_MS  (24 * 3600 * 1000)
 #define SPARE_BYTES (256 * MIB)
-#define OWNERS_MAX \
-    (64 * KIB) /* the limit for the list of owners; a program's argument may have 128 KiB */
+/* The list of owners is passed to rsync as one argument, which Linux limits to 128 KiB. */
+#define OWNERS_MAX  (64 * KIB)
 #define LARGE       "+4194304c" /* over 4 MiB, as an argument of `find -size` */
 #define LIST_MAX    (64 * MIB)
 #define BLOCK_BYTES (64 * KIB)

@@ -23,8 +23,9 @@ enum import_step {
     /* Send the images and the project's bind-mounted files to the cluster, and create the
      * volumes. */
     IMPORT_BRING,
-    IMPORT_COPY,  /* run one round of copying while the project runs */
-    IMPORT_CHECK, /* have the managers check the stack, now that they see its images and data */
+    IMPORT_COPY, /* run one round of copying while the project runs */
+    /* The managers validate the stack. By now they can see its images and data. */
+    IMPORT_CHECK,
     /* Sync the copied files to disk, and write the Compose override file. */
     IMPORT_SAVE,
     IMPORT_OBSERVE, /* record which ports of the project answer */

@@ -324,8 +324,8 @@ struct display {
     /* Maps each service name to a SAID_* value: how much of its progress has been printed. */
     json_t *seen;
     json_t *unplaced; /* names of new volumes whose node is not known yet; may be NULL */
-    /* Hash of the deploy's state when the nodes of the `unplaced` volumes were last looked up. It
-     * avoids repeating the lookup while the deploy makes no progress. */
+    /* show_placed() stores a hash of the deploy's state here when it fetches the list of volumes.
+     * It can then skip that request while the deploy makes no progress. */
     uint64_t deploy_hash;
     bool is_undoing, has_awaited_volumes;
     mono_ns started_at, explain_at;

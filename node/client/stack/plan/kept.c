@@ -40,9 +40,9 @@ static json_t *containers_of(const json_t *spec)
 
 /* --- Names */
 
-/* Gives a single-replica service the network alias STACK-SERVICE-1. That is Compose's name for the
- * container, so other services may be configured to use it. No alias is needed if the service has
- * the default host name, because the replica's host name is then STACK-SERVICE-1 already. */
+/* Gives a single-replica service the network alias STACK-SERVICE-1. Compose gives the container
+ * that name, so other services may be configured to use it. The alias is omitted if the host name
+ * template already expands to that name. */
 static void add_numbered_alias(const struct stack_plan *plan, json_t *spec)
 {
     const char *stack = stack_label(spec, STACK_LABEL), *name = text_at(spec, "Name");

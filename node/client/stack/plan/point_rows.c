@@ -64,9 +64,9 @@ static struct point_row *add_row(struct point_rows *rows, size_t volume, wall_ns
 /* Adds the rows for one volume. Each point (a saved state) gets a row. So does each mark (a note
  * that says when and why a point was requested).
  *
- * A point matches the volume until the next write, which may come hours later. The point's row
- * shows how many bytes then changed, so the row carries the minute of that write. If a mark for
- * the same point falls in that minute, the point and the mark share one row. */
+ * A point's row shows how many bytes changed after the point, so the row is dated to the minute in
+ * which those changes began. On an idle volume, that may be hours after the point was taken. If the
+ * point has a mark in that same minute, they share one row. */
 static void add_volume(struct point_rows *rows, size_t volume, const struct point_spans *all,
                        const struct volume_points *p)
 {

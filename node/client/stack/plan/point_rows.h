@@ -33,13 +33,12 @@ struct point_rows {
 NODISCARD int point_rows_make(const struct point_spans *spans, const struct volume_points *points,
                               size_t count, struct point_rows *out);
 
-/* Returns the time to send to the managers when the user has entered `name`, a rounded time from
- * the list.
+/* Converts `name`, a rounded time that the user has picked from the list, to the time to send to
+ * the managers. Usually the result is `name` itself.
  *
- * Usually that is `name` itself. The exception concerns points that were taken on request. The
- * managers timestamp the request, and the volume's node timestamps the point with its own clock.
- * If the two differ, only the request's exact timestamp finds the point, so that timestamp is
- * returned. */
+ * A point that was taken on request has two timestamps: one from the managers' clock, and one from
+ * the clock of the volume's node. If they differ, a rounded time would miss the point, so the
+ * result is the managers' exact timestamp. */
 wall_ns point_rows_exact_time(const struct point_spans *spans, const struct volume_points *points,
                               size_t count, wall_ns name);
 

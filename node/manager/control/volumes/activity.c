@@ -62,8 +62,9 @@ static const char table[ACTIVITY_COUNT][2 * ACTIVITY_LASTING_COUNT] = {
 /* clang-format on */
 
 static const struct {
-    const char *doing;           /* completes "it ..." in a message about the volume */
-    const char *kind, *instance; /* parts of the ID of the activity's operation */
+    const char *doing; /* completes "it ..." in a message about the volume */
+    /* activity_id() builds the operation ID from these two strings. */
+    const char *kind, *instance;
 } names[ACTIVITY_LASTING_COUNT] = {
     [ACTIVITY_MOVE] = { "is being moved", "move", "" },
     [ACTIVITY_FAILOVER] = { "is failing over", "failover", "" },
@@ -158,10 +159,13 @@ static const struct node *installing_node(const struct store *s, const struct vo
     return has_job(v, BACKUP_INSTALLING) ? store_node(s, &v->backup.job->node_id) : NULL;
 }
 
-/* Whether the activity `present` is too far along for a new activity to interrupt it. A move or
- * restore is too far along once a node begins to install the data, because the old data may already
- * be replaced. Work on a mirrored volume, such as a conversion, is too far along once the tasks
- * begin to stop, because its remaining steps rely on knowing whether the volume is mounted. */
+/* Returns whether it is too late to interrupt the activity `present`.
+ *
+ * For a move or restore, it is too late once a node begins to install the data, because the old
+ * data may already be replaced.
+ *
+ * For a mirror activity, such as a conversion, it is too late once the tasks begin to stop. The
+ * remaining steps need to know whether the volume is mounted. */
 static bool has_gone_too_far(const struct store *s, const struct volume *v, enum activity present)
 {
     if (present <= ACTIVITY_ADOPTION)
@@ -176,9 +180,9 @@ enum encounter activity_meets(const struct store *s, const struct volume *v, enu
 {
     if (!volume_is_doing(v, present))
         return ENCOUNTER_BESIDE;
-    /* A rewind must not wait for the removal of the mirror while a point is pinned (protected from
-     * deletion). That would be a deadlock: the removal waits for the pin to be released, and the
-     * deploy releases the pin only after the rewind. */
+    /* Avoid a deadlock. A deploy that rewinds a volume pins the target point (protects it from
+     * deletion) until the rewind is done. Unmirroring waits until no point is pinned, so the rewind
+     * must not wait for unmirroring. */
     if (wanted == ACTIVITY_REWIND && present == ACTIVITY_UNMIRRORING &&
         volume_is_doing(v, ACTIVITY_PIN))
         return ENCOUNTER_BESIDE;

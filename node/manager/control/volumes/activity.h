@@ -31,7 +31,8 @@ enum activity {
     ACTIVITY_FSCK,
     ACTIVITY_REWIND,
     ACTIVITY_VERIFICATION,
-    /* Points (saved states) must not be deleted, because a stack is being cloned or rolled back. */
+    /* A stack is being cloned or rolled back. Meanwhile, the volume keeps the points (saved states)
+     * that are needed for that. */
     ACTIVITY_PIN,
     ACTIVITY_CLONE, /* the volume is being filled from a point of another volume */
     ACTIVITY_LASTING_COUNT,

@@ -8,11 +8,11 @@
 #define GRAIN          (64 * (uint64_t)MIB) /* every size and step is a multiple of this */
 #define EMPTY_SIZE_MIN (128 * (uint64_t)MIB)
 #define EMPTY_SIZE_MAX (2 * (uint64_t)GIB)
-/* A new, empty volume gets 1/EMPTY_SHARE of its node's free space. Once the volume is more than
- * USED_AT_PERCENT full, it grows to 1/USED_SHARE of the free space.
+/* A new volume is sized in two stages. It starts at 1/EMPTY_SHARE of its node's free space. Once it
+ * is more than USED_AT_PERCENT full, it grows to 1/USED_SHARE of the free space.
  *
- * Growing takes some seconds, in which a bulk import could fill a small volume. So an empty volume
- * gets at least IMPORT_ROOM, or 1/USED_SHARE of the free space if that is less. */
+ * Growing takes some seconds, in which a bulk import could fill a small volume. So a smaller
+ * starting size is raised to IMPORT_ROOM, but never beyond the size of the second stage. */
 #define USED_SHARE  16
 #define EMPTY_SHARE 64
 #define IMPORT_ROOM (512 * (uint64_t)MIB)
@@ -34,9 +34,10 @@ static uint64_t room_of(const struct node *n)
     return n == NULL || n->description.disk_room == 0 ? UINT64_MAX : n->description.disk_room;
 }
 
-/* Rounds `bytes` down to a power of two between EMPTY_SIZE_MIN and EMPTY_SIZE_MAX, so that small
- * changes of the free space rarely change the result. The size should be stable because a failed
- * attempt to mirror a volume is repeated whenever the size increases. */
+/* Rounds `bytes` down to a power of two between EMPTY_SIZE_MIN and EMPTY_SIZE_MAX.
+ *
+ * If mirroring a volume has failed, it is retried whenever the computed size increases. Without
+ * rounding, every small gain in free space would trigger a retry. */
 static uint64_t size_within(uint64_t bytes)
 {
     uint64_t size = EMPTY_SIZE_MAX;

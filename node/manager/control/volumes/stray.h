@@ -18,12 +18,12 @@ struct stray_copy {
  * the volume NAME. */
 bool copy_is_stray(const struct store *s, const char *name);
 
-/* Returns the stray copy that a task must wait for before it mounts volume `w`. The result's `node`
- * is NULL if the task need not wait.
+/* Returns the stray copy that keeps a task from mounting volume `w`. If there is none, the result's
+ * `node` is NULL.
  *
- * Stray copies are ignored if some node already has a volume named w->name, because the task can
- * use that volume. The exception is a copy with `is_pending`: what looks like the volume may then
- * be only the empty mount point of that copy. */
+ * If some node already has a volume named w->name, the task normally uses that volume and does not
+ * wait. It still waits if a stray copy has `is_pending` set, because the node may be listing the
+ * copy's empty mount point as that volume. */
 struct stray_copy stray_copy_awaited(const struct store *s, const struct wanted_volume *w);
 
 /* Returns a text that says where the copy is and what the user can do. The caller must name the

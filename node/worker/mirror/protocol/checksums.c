@@ -24,9 +24,9 @@
 #include "base/check.h"
 #include "node/worker/mirror/protocol/impl.h"
 
-/* A sector is lost if it is damaged and could not be repaired. If its checksum may be outdated,
- * this value is stored instead. Otherwise a later repair could accept old data from the mirror,
- * because that data matches the outdated checksum. */
+/* The placeholder for the checksum of a lost sector (one that could not be repaired) whose correct
+ * checksum is not known. Keeping an outdated checksum would be unsafe: old data on the mirror could
+ * match it, and a later repair would accept that data. */
 #define CHECKSUM_UNKNOWN UINT32_MAX
 
 static size_t extent_sectors(const struct replica *r)
@@ -333,8 +333,10 @@ static bool sum_next(struct replica *r)
 }
 
 /* Clears the dirty bits of the extents whose checksums are now durable, and saves how many extents
- * have checksums. The checksums were synced after the previous call of sweep(). So a checksum is
- * durable if it was computed before that call and has not changed since. */
+ * have checksums.
+ *
+ * The previous sweep() requested a sync, which has now finished. So an extent stays dirty only if
+ * it was written after that sweep, or if its checksums have yet to be recomputed. */
 static void record_clean_extents(struct replica *r)
 {
     const struct checksums *c = &r->checksums;

@@ -358,9 +358,9 @@ void compare_step(struct replica *r)
         if (!r->repair.is_running)
             fill_window(r);
     } else if (s->stage == STAGE_CATCHING_UP && r->synced >= r->first_flush) {
-        /* All differences have been sent. Once the mirror confirms the flush below, it may take
-         * over as the holder again, even if it had earlier announced a shutdown. So from now on,
-         * every flush must wait for the mirror. */
+        /* All differences have been sent. Once the mirror confirms the flush below, it may be
+         * promoted to holder. So every flush must wait for the mirror from now on, and an earlier
+         * shutdown notice from the mirror no longer counts. */
         s->stage = STAGE_CAUGHT_UP;
         r->has_mirror_left = false;
         /* Take a point now, so that holder and mirror have one in common. The mirror works

@@ -122,8 +122,8 @@ void generation_change_set(struct replica *r, struct replica_state *next, bool h
     g->has_refused_holder = false;
     if (!has_new_peer)
         return;
-    /* A new peer means that this copy no longer counts as outdated. The managers pair an outdated
-     * copy with a new peer only if a user has chosen to keep this copy's data. */
+    /* Forget the old peer's generation, and clear the flags that mark this copy as outdated. That
+     * is safe: an outdated copy gets a new peer only if a user has chosen to keep its data. */
     next->peer_generation = g->heard = 0;
     next->is_behind = next->went_back = false;
 }
@@ -133,9 +133,9 @@ void generation_change_set(struct replica *r, struct replica_state *next, bool h
 bool generation_may_serve(const struct replica *r, const struct mirror_set *s)
 {
     const struct generations *g = &r->generations;
-    /* A process that has just started cannot tell whether its disk was rolled back. If it was, an
-     * epoch that is already over would look new. So the process first checks with its peer, then
-     * asks the managers for a new epoch, and serves only the epoch that they grant in reply. */
+    /* After a restart, the disk may have been rolled back, so an old epoch could look new. A
+     * restarted holder therefore checks with its peer, and then asks the managers for a fresh
+     * epoch. `is_granted` is true if `s` is their reply. */
     const bool is_granted = g->wished_restart_in != 0 && s->version == g->wished_restart_in + 1;
     const bool is_first_epoch = r->cfg.state.set.epoch == 0 && s->epoch == 1;
 

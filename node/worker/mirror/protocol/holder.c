@@ -82,10 +82,9 @@ uint64_t holder_request_flush(struct replica *r)
 
 /* Starts to serve as the holder, and requests a first flush.
  *
- * If this copy was the mirror until now, some writes that it received may not be on its disk yet.
- * A crash would lose them, and only the former holder's bitmap of dirty extents says which extents
- * to repair. So compare_step() does not let the
- * peer clear that bitmap until the first flush has finished. */
+ * A mirror that has just been promoted may have writes that are not on its disk yet. If it crashes
+ * now, only the former holder's bitmap records which extents need repair. So compare_step() waits
+ * for the first flush before it lets the former holder clear that bitmap. */
 void holder_begin(struct replica *r)
 {
     r->is_serving = r->generations.is_trusted = true;
@@ -138,8 +137,8 @@ bool holder_may_count_mirror(const struct replica *r)
 /* Returns whether a flush may succeed on the holder's disk alone. */
 static bool may_go_alone(const struct replica *r)
 {
-    /* Wait for the mirror if it has been sent all its missing data. It will be reported as in sync
-     * once it confirms that data, so it must not miss a flush in between. */
+    /* A mirror that has caught up can be reported as in sync at any moment, so it must not miss a
+     * flush. */
     if (r->session.stage == STAGE_CAUGHT_UP)
         return false;
     /* Wait for the mirror if the user requires two copies of each write. A shutdown is exempt,

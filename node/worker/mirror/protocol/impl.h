@@ -40,7 +40,8 @@ enum message_kind {
      * generation that it has received from the holder. */
     MESSAGE_READY = 4,
     MESSAGE_WRITE = 5, /* write `data` to the image at offset `at` */
-    /* Requests flush number `at`. `value` is 1 if the mirror has been sent all its missing data. */
+    /* Asks the mirror to flush. `at`: the flush's sequence number. `value`: 1 if the holder has
+     * sent all the data that the mirror lacked. */
     MESSAGE_FLUSH = 6,
     MESSAGE_FLUSHED = 7, /* flush number `at` is on the mirror's disk */
     MESSAGE_COMPARE = 8, /* compare extent `at` with the block hashes in `data` */
@@ -164,18 +165,20 @@ struct session {
     /* How many requests the slower disk had completed at the last step. The slower disk is the one,
      * on the holder or on the mirror, that has finished fewer flushes. */
     uint64_t slower_progress;
-    /* When the slower disk last made progress, or both disks were last at the same flush. */
+    /* A stall of the slower disk is measured from this time. It is reset whenever that disk makes
+     * progress, or both disks have finished the same flush. */
     mono_ns moved_at;
     struct comparison comparison;
     enum { FETCH_NONE, FETCH_SENT, FETCH_ANSWERED } fetch;
     uint64_t fetched_damage; /* the sectors that the mirror has reported as damaged */
-    /* Whether the block under repair was known to be up to date on the mirror when the holder
-     * requested it. If not, the holder accepts only sectors that match its own checksums. */
+    /* A repair fetches a block from the mirror. This is true if the holder knew at that time that
+     * the mirror's block was up to date. Otherwise, a fetched sector is accepted only if it matches
+     * the holder's checksum. */
     bool is_fetched_equal;
     uint64_t overwritten; /* the sectors of the fetched block that were written since the fetch */
     size_t retried_losses;
-    /* On connecting, the mirror reports which point (saved past state) its image is at. This is the
-     * sequence number that the point has in the holder's undo log. */
+    /* On connecting, the mirror names its current point (saved state). The holder looks that point
+     * up in its own undo log, and stores the point's sequence number here. */
     uint64_t point_of_mirror;
     struct past_exchange past;
 
@@ -210,8 +213,8 @@ struct generations {
     uint64_t reported;
     bool has_changed; /* the image has changed on disk since the generation was last raised */
     bool is_trusted;  /* this process knows that its disk was not rolled back */
-    /* True once this copy has asked its peer whether this copy's disk was rolled back, and has got
-     * an answer or timed out. It is reset when the in-sync list changes. */
+    /* A restarted holder compares generations with its peer to detect a rolled-back disk. This is
+     * set once the peer has answered or timed out, and cleared when the in-sync list changes. */
     bool has_inquired;
     bool has_refused_holder;
     /* The version that the in-sync list had when this holder asked the managers for a new epoch. */
@@ -229,11 +232,11 @@ struct repair {
     bool has_reader; /* an application's read needs this repair, not just a comparison */
     uint64_t block, failed_block;
     uint64_t failed_sectors; /* a bit for each sector of `failed_block` that is still damaged */
-    /* When the running repair last had a usable connection to the mirror. The repair's first step
-     * initializes it to the current time; before that it is 0. */
+    /* The last time that this repair could reach the mirror. repair_step() replaces the initial 0
+     * with the current time, which starts the timeout. */
     mono_ns connected_at;
-    /* When the mirror was last connected. The first step of an epoch initializes it to the current
-     * time; before that it is 0. */
+    /* The last time that the mirror was connected, even if no repair was running. It is 0 at the
+     * start of an epoch, until repair_step() sets it to the current time. */
     mono_ns mirror_seen_at;
     mono_ns failed_until;
     uint64_t repaired;   /* bytes */
@@ -284,8 +287,9 @@ struct points {
     uint32_t damaged;
     bool has_taken_undo_point, has_command, has_policy;
     struct buffer *marker_load;
-    /* During a rewind, the time of the point to restore if the rewind is interrupted; otherwise 0.
-     * It comes from the marker that a rewind writes to the image (points/marker.h). */
+    /* A rewind writes a marker to the image (see points/marker.h). The marker says which point to
+     * restore if the rewind is interrupted. This is the time of that point, or 0 without a
+     * marker. */
     wall_ns marker_undo_point;
     enum { MARKER_STAYS, MARKER_OVERWRITTEN, MARKER_SYNCING } marker;
     uint8_t *block; /* a scratch buffer of one block */
@@ -295,8 +299,8 @@ struct points {
 struct streams {
     struct write_stream {
         uint64_t end;
-        /* How many bytes this run has written since the last point (`len`), and since the last sync
-         * began (`unsynced_len`). */
+        /* Both count the bytes written in this run. `len` is reset when a point is taken, and
+         * `unsynced_len` when a sync begins. */
         uint64_t len, unsynced_len;
         uint64_t filled_end;
         mono_ns written_at;
@@ -377,8 +381,9 @@ struct replica {
     /* Flushes have sequence numbers. Each field holds the newest flush that has reached the stage
      * of that name; see holder.c. */
     uint64_t requested, syncing, synced, flushed;
-    /* Writes have sequence numbers too. Each field holds the newest write that has reached the
-     * stage of that name. */
+    /* Writes have sequence numbers too. A write is `accepted` into the backlog, `applied` to the
+     * image, `covered` by a requested flush, and finally `acknowledged`. Each field holds the
+     * newest write to reach that stage. `to_flush` is the newest write that must be flushed. */
     uint64_t accepted, applied, to_flush, covered, acknowledged;
     struct open_flushes open_flushes;
     uint64_t first_flush; /* the sequence number of this epoch's first flush */
